@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-// What people type is a number or a name. A name made of digits needs NamedID.
+// User input is parsed as a number or a name. A name that consists of digits needs NamedID.
 func ExampleParseIdentifier() {
 	for _, text := range []string{"7", "orders"} {
 		id, err := galgo.ParseIdentifier(text)
@@ -38,7 +38,7 @@ func ExampleParseDuration() {
 	// Output: 5400000000 <nil>
 }
 
-// The options that a topic can be given a new value of.
+// The options that can be updated after a topic is created.
 func ExampleTopicOptionCatalogue() {
 	for _, o := range galgo.TopicOptionCatalogue() {
 		if o.Updatable {
@@ -51,14 +51,14 @@ func ExampleTopicOptionCatalogue() {
 	// max_topic_size
 }
 
-// Headers go with a message; each has a typed key and a typed value.
+// A user header of a message has a typed key and a typed value.
 func ExampleHeader() {
 	h := galgo.Header{Key: galgo.StringValue("attempt"), Value: galgo.Uint32Value(3)}
 	fmt.Println(h.Key, h.Value, h.Value.Kind)
 	// Output: attempt 3 uint32
 }
 
-// Errors match by their code; the detail is for people.
+// Errors match by their code; the detail is human-readable text.
 func ExampleError() {
 	err := fmt.Errorf("create stream: %w", galgo.Errorf(galgo.CodeInvalidIdentifier, "the name is empty"))
 	fmt.Println(errors.Is(err, &galgo.Error{Code: galgo.CodeInvalidIdentifier}))

@@ -15,7 +15,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// queue has changes wait behind one that the server does not answer yet. Each creates a stream.
+// queue makes operations wait behind one whose response the server delays. Each creates a stream.
 type queue struct {
 	t       *testing.T
 	s       *clienttest.Server
@@ -62,7 +62,7 @@ func created(body []byte) schema.Part {
 	return schema.Part{Operation: schema.OperationCreateStream, Body: schema.StreamInfo{Name: streamName(body)}.Append(nil)}
 }
 
-// runs answers for the first n changes of a bundle.
+// runs returns the results of the first n operations of a bundle.
 func runs(n int) clienttest.Handler {
 	return func(r *clienttest.Request) clienttest.Answer {
 		parts, _ := schema.DecodeBundle(r.Body)
@@ -74,7 +74,7 @@ func runs(n int) clienttest.Handler {
 	}
 }
 
-// first answers the first bundles so, and runs all later ones.
+// first gives these responses to the first bundles, and runs all later ones.
 func first(results ...clienttest.Answer) clienttest.Handler {
 	return func(r *clienttest.Request) (a clienttest.Answer) {
 		if len(results) == 0 {
@@ -94,7 +94,7 @@ func (q *queue) succeed(names ...string) {
 	}
 }
 
-// wantSent compares the bundles, and then the changes that went alone.
+// wantSent compares the bundles, and then the operations that were sent alone.
 func (q *queue) wantSent(want ...string) {
 	q.t.Helper()
 	var sent []string
@@ -114,7 +114,7 @@ func (q *queue) wantSent(want ...string) {
 	}
 }
 
-func TestChangesThatWaitShareARequest(t *testing.T) {
+func TestQueuedOperationsAreBundled(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
 		s.Handle(wire.CommandBundle, runs(2))
@@ -126,7 +126,7 @@ func TestChangesThatWaitShareARequest(t *testing.T) {
 	})
 }
 
-func TestChangesOneAfterTheOtherAskForNoBundles(t *testing.T) {
+func TestSequentialOperationsDoNotProbeForBundles(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandDeleteStream, clienttest.OK(nil))
 		for range 3 {
@@ -169,7 +169,7 @@ func TestServerWithoutBundles(t *testing.T) {
 	}
 }
 
-func TestNextServerIsAskedForBundlesAgain(t *testing.T) {
+func TestNextServerIsProbedForBundles(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
 		q := queued(t, s, c, "a", "b")
@@ -181,7 +181,7 @@ func TestNextServerIsAskedForBundlesAgain(t *testing.T) {
 	})
 }
 
-func TestBundleIsRepeatedAsItWas(t *testing.T) {
+func TestBundleIsRetriedUnchanged(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
 		s.Handle(wire.CommandBundle, first(clienttest.HangUp(), clienttest.Reject(galgo.CodeTransientNotCommitted)))
@@ -192,7 +192,7 @@ func TestBundleIsRepeatedAsItWas(t *testing.T) {
 	})
 }
 
-func TestBundleThatIsRefusedGoesInPieces(t *testing.T) {
+func TestRefusedBundleIsSentAsSingleRequests(t *testing.T) {
 	for _, code := range []galgo.Code{galgo.CodeFeatureUnavailable, galgo.CodeInvalidCommand} {
 		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 			offerBundles(s)
@@ -219,7 +219,7 @@ func TestNoBundleIsMadeWithoutAConnection(t *testing.T) {
 	})
 }
 
-// No change of a bundle that may have run is sent under another number.
+// No operation of a bundle that may have been applied is resent under another request number.
 func TestBundleOfUnknownOutcome(t *testing.T) {
 	deleted := schema.Part{Operation: schema.OperationDeleteStream}
 	one := created(nil)
@@ -265,7 +265,7 @@ func TestCallerLeavesABundle(t *testing.T) {
 	})
 }
 
-func TestBundleWithoutCallersIsGivenUp(t *testing.T) {
+func TestBundleWithoutCallersIsCancelled(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
 		s.Script(wire.CommandBundle, clienttest.Silence())
@@ -281,7 +281,7 @@ func TestBundleWithoutCallersIsGivenUp(t *testing.T) {
 	})
 }
 
-func TestCloseEndsChangesThatWait(t *testing.T) {
+func TestCloseFailsQueuedOperations(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		offerBundles(s)
 		q := queued(t, s, c, "a", "b")

@@ -91,7 +91,7 @@ func TestCallsRoundTrip(t *testing.T) {
 	})
 }
 
-func TestCommandsWithoutAnAnswer(t *testing.T) {
+func TestCommandsWithAnEmptyResponse(t *testing.T) {
 	calls := map[wire.Command]func(*Client, context.Context) error{
 		wire.CommandUpdateStream:     func(c *Client, ctx context.Context) error { return c.UpdateStream(ctx, orders, "x") },
 		wire.CommandDeleteStream:     func(c *Client, ctx context.Context) error { return c.DeleteStream(ctx, orders) },
@@ -140,7 +140,7 @@ func TestMissingThingsHaveTheirCode(t *testing.T) {
 	})
 }
 
-func TestWhatCannotTravelIsNotSent(t *testing.T) {
+func TestInvalidRequestsAreNotSent(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		ctx, none := t.Context(), galgo.Identifier{}
 		_, send := c.SendMessages(ctx, none, events, galgo.Balanced(), []galgo.Message{message("a")})
@@ -206,7 +206,7 @@ func TestOneMetadataOperationAtATime(t *testing.T) {
 	})
 }
 
-func TestRefusalsThatAskForIt(t *testing.T) {
+func TestRetriableErrorsAreRetried(t *testing.T) {
 	open, never := galgo.CodeTransientNotCommitted, galgo.CodeTransientNotAccepted
 	for _, code := range []galgo.Code{open, never} {
 		for name, refusal := range map[string]clienttest.Answer{"result": clienttest.Reject(code), "status": clienttest.Deny(code)} {
@@ -247,7 +247,7 @@ func TestRetryBudget(t *testing.T) {
 	}
 }
 
-func TestDoubtOutlivesARefusal(t *testing.T) {
+func TestUnknownOutcomeSurvivesALaterError(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandCreateStream, clienttest.HangUp(), clienttest.Reject(galgo.CodeTransientNotAccepted))
 		_, err := c.CreateStream(t.Context(), "x")
@@ -295,7 +295,7 @@ func TestAlreadyApplied(t *testing.T) {
 	})
 }
 
-func TestLostAnswerOfAMetadataOperation(t *testing.T) {
+func TestLostResponseOfAMetadataOperation(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandCreateStream, clienttest.HangUp(), clienttest.OK(streamReply("x")))
 		if _, err := c.CreateStream(t.Context(), "x"); err != nil {
@@ -305,7 +305,7 @@ func TestLostAnswerOfAMetadataOperation(t *testing.T) {
 	})
 }
 
-func TestLostAnswerAndLostSession(t *testing.T) {
+func TestLostResponseAndLostSession(t *testing.T) {
 	firsts := map[string]clienttest.Answer{
 		"connection lost":     clienttest.HangUp(),
 		"outcome open (57)":   clienttest.Reject(galgo.CodeTransientNotCommitted),
@@ -332,7 +332,7 @@ func TestLostAnswerAndLostSession(t *testing.T) {
 	}
 }
 
-func TestServerThatDoesNotTellOfSessions(t *testing.T) {
+func TestServerThatReportsNoIncarnation(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.TellNothing()
 		s.HangUp()
@@ -343,7 +343,7 @@ func TestServerThatDoesNotTellOfSessions(t *testing.T) {
 	})
 }
 
-func TestNeverAcceptedIsRepeatedUnderANewSession(t *testing.T) {
+func TestNeverAcceptedIsRetriedInANewSession(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		n := 0
 		s.Handle(wire.CommandCreateStream, func(r *clienttest.Request) clienttest.Answer {
@@ -366,7 +366,7 @@ func TestNeverAcceptedIsRepeatedUnderANewSession(t *testing.T) {
 	})
 }
 
-func TestReadsAreRepeatedAndCommittingPollsAreNot(t *testing.T) {
+func TestReadsAreRetriedAndCommittingPollsAreNot(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandPollMessages, clienttest.HangUp(), clienttest.OK(poll(0, "a")))
 		request := PollRequest{Consumer: worker, Stream: orders, Topic: events, Strategy: galgo.FromNext(), Count: 10}
@@ -380,7 +380,7 @@ func TestReadsAreRepeatedAndCommittingPollsAreNot(t *testing.T) {
 	})
 }
 
-func TestRepeatedDeleteOfAnOffset(t *testing.T) {
+func TestRetriedDeleteOfAnOffset(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandDeleteConsumerOffset, clienttest.HangUp(), clienttest.Deny(galgo.CodeConsumerOffsetNotFound))
 		if err := c.DeleteOffset(t.Context(), worker, orders, events, 0); err != nil {

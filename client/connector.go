@@ -201,7 +201,7 @@ func (c *connector) connect(ctx context.Context, addr string) (*serverConn, erro
 		if ctx.Err() != nil && !errors.Is(err, context.Cause(ctx)) {
 			err = fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
-		return nil, fmt.Errorf("sign in at %s: %w", addr, err)
+		return nil, fmt.Errorf("log in at %s: %w", addr, err)
 	}
 	return l, nil
 }

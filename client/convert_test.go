@@ -39,9 +39,9 @@ func setAll(v reflect.Value, n *int) {
 	}
 }
 
-// What servers answer with arrives with every field of the protocol's, and a scripted
-// server can send it.
-func TestAnswersKeepEveryField(t *testing.T) {
+// The public response types keep every field of the wire types, and a scripted server can encode
+// them.
+func TestResponsesKeepEveryField(t *testing.T) {
 	same(t, statsOf)
 	same(t, clusterOf)
 	same(t, nodeGroupsOf)

@@ -118,7 +118,7 @@ func ExampleClient_SendMessages() {
 	// Output: partition 0 offset 0
 }
 
-// A producer gathers messages into batches, which is faster than a call for each.
+// A producer batches messages, which is faster than one call per message.
 func ExampleClient_NewProducer() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
@@ -145,7 +145,7 @@ func ExampleClient_NewProducer() {
 	// Output: 99 <nil>
 }
 
-// A consumer reads one partition, and goes on where it was when it is started again.
+// A consumer reads one partition, and resumes from its stored offset after a restart.
 func ExampleConsumer_Next() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
@@ -175,8 +175,8 @@ func ExampleConsumer_Next() {
 	// Output: dear reader
 }
 
-// The members of a group share the partitions of a topic. Start the same program again,
-// with a client of its own, to have another member.
+// The partitions of a topic are divided among the members of a group. To add a member, start the
+// same program again, with its own client.
 func ExampleGroupConsumer_Run() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
@@ -196,7 +196,7 @@ func ExampleGroupConsumer_Run() {
 	errStop := errors.New("stop")
 	err = k.Run(ctx, func(_ context.Context, partition uint32, m galgo.Message) error {
 		if string(m.Payload) == "stop" {
-			return errStop // ends Run; this message comes again
+			return errStop // ends Run; this message is redelivered
 		}
 		fmt.Printf("partition %d: %s\n", partition, m.Payload)
 		return nil
@@ -212,7 +212,7 @@ func ExampleGroupConsumer_Run() {
 	// partition 0: a lamp
 }
 
-// An error tells the code of the protocol, and whether the call took effect.
+// An error has the protocol's code, and says whether the call took effect.
 func ExampleError() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
@@ -231,7 +231,7 @@ func ExampleError() {
 	// not applied
 }
 
-// Options of a topic take text, as people write it.
+// Topic options accept human-readable text.
 func ExampleTopicOption() {
 	ctx := context.Background()
 	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))

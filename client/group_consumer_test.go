@@ -15,19 +15,19 @@ import (
 
 var groupSpec = GroupConsumerSpec{Stream: orders, Topic: events, Group: galgo.NamedID("g"), Count: 2}
 
-// seat is a server with one consumer group. The client is its only member, and the test
-// says which partitions the client has.
-type seat struct {
+// fakeGroup is a server with one consumer group. The client is its only member, and the test sets its
+// assignment.
+type fakeGroup struct {
 	member, exists bool
 	generation     uint64
 	partitions     []uint32
-	shelves        map[uint32]*shelf
+	shelves        map[uint32]*fakePartition
 	refuseStore    galgo.Code
 	stored         []uint64
 	commits        int // polls that commit
 }
 
-func (q *seat) install(s *clienttest.Server) {
+func (q *fakeGroup) install(s *clienttest.Server) {
 	s.Handle(wire.CommandCreateConsumerGroup, func(*clienttest.Request) clienttest.Answer {
 		q.exists = true
 		return clienttest.OK(schema.ConsumerGroupDetails{GroupInfo: schema.GroupInfo{Name: "g"}}.Append(nil))
@@ -86,10 +86,10 @@ func inPartition(a clienttest.Answer, id uint32) clienttest.Answer {
 	return a.Edit(func(payload []byte) { payload[0] = byte(id) })
 }
 
-func newSeat(partitions ...uint32) *seat {
-	q := &seat{exists: true, generation: 1, partitions: partitions, shelves: map[uint32]*shelf{}}
+func newSeat(partitions ...uint32) *fakeGroup {
+	q := &fakeGroup{exists: true, generation: 1, partitions: partitions, shelves: map[uint32]*fakePartition{}}
 	for id := range uint32(3) {
-		q.shelves[id] = &shelf{}
+		q.shelves[id] = &fakePartition{}
 	}
 	return q
 }
@@ -147,7 +147,7 @@ func TestGroupConsumerJoinsAgain(t *testing.T) {
 		k := c.NewGroupConsumer(groupSpec)
 		next(t, k)
 		q.member = false
-		q.refuseStore = galgo.CodeResourceNotFound // what was given cannot be committed now
+		q.refuseStore = galgo.CodeResourceNotFound // the delivered messages cannot be committed now
 		s.HangUp()
 		if got := next(t, k); !slices.Equal(got, []string{"a", "b"}) {
 			t.Errorf("got %v, want what was not committed", got)
@@ -160,7 +160,7 @@ func TestGroupConsumerJoinsAgain(t *testing.T) {
 
 // The offset of a partition that goes to another member is stored at once, as that member
 // waits for it.
-func TestGroupConsumerCommitsWhatItLoses(t *testing.T) {
+func TestGroupConsumerCommitsRevokedPartitions(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		q := newSeat(0, 1)
 		q.shelves[0].payloads = []string{"a"}
@@ -248,7 +248,7 @@ func TestCommitModes(t *testing.T) {
 				}
 			})
 			bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-				h := &shelf{payloads: []string{"a", "b", "c", "d"}}
+				h := &fakePartition{payloads: []string{"a", "b", "c", "d"}}
 				h.install(s)
 				single := spec
 				single.Commit = tt.mode
@@ -313,7 +313,7 @@ func TestGroupCalls(t *testing.T) {
 
 // With manual commits the caller can still commit a partition that is about to go to another
 // member, which waits for that.
-func TestGroupConsumerCommitsManuallyWhatIsTakenAway(t *testing.T) {
+func TestGroupConsumerCommitsRevokedPartitionsManually(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		q := newSeat(0, 1)
 		q.shelves[0].payloads = []string{"a"}
@@ -339,13 +339,13 @@ func TestGroupConsumerCommitsManuallyWhatIsTakenAway(t *testing.T) {
 
 // A consumer that joins again, or gets a partition back, continues at the offset of the
 // group and not at its own: another member may have read further.
-func TestGroupConsumerGoesOnWhereTheGroupIs(t *testing.T) {
-	for name, change := range map[string]func(*seat, *clienttest.Server){
-		"joins again": func(q *seat, s *clienttest.Server) {
+func TestGroupConsumerResumesAtTheGroupsOffset(t *testing.T) {
+	for name, change := range map[string]func(*fakeGroup, *clienttest.Server){
+		"joins again": func(q *fakeGroup, s *clienttest.Server) {
 			q.member, q.generation = false, 5
 			s.HangUp()
 		},
-		"gets it back": func(q *seat, _ *clienttest.Server) { q.partitions, q.generation = nil, 2 },
+		"gets it back": func(q *fakeGroup, _ *clienttest.Server) { q.partitions, q.generation = nil, 2 },
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
@@ -357,7 +357,7 @@ func TestGroupConsumerGoesOnWhereTheGroupIs(t *testing.T) {
 				k := c.NewGroupConsumer(spec)
 				next(t, k)
 				change(q, s)
-				q.shelves[0].stored = []uint64{4} // by who had the partition meanwhile
+				q.shelves[0].stored = []uint64{4} // by the partition's owner in the meantime
 				if len(q.partitions) == 0 {
 					time.Sleep(assignmentTTL)
 					ctx, cancel := context.WithTimeout(t.Context(), emptyAssignmentTTL/2)

@@ -74,8 +74,8 @@ func message(payload string) galgo.Message {
 	return galgo.Message{ID: galgo.MessageID{1}, Timestamp: 1, Payload: []byte(payload)}
 }
 
-// log is a partition as in a galgo server: it stores a numbered send once, and remembers the
-// last 64 of a client.
+// log is a partition as in a galgo server: it deduplicates the last 64 idempotent sends of a
+// client.
 type log struct {
 	payloads []string
 	ring     []uint64
@@ -91,7 +91,7 @@ func (l *log) store(r *clienttest.Request) clienttest.Answer {
 		return clienttest.Deny(galgo.CodeInvalidFormat)
 	}
 	if r.RequestChecksum == [16]byte{} {
-		return clienttest.Deny(galgo.CodeInvalidCommand) // not numbered: galgo's client must
+		return clienttest.Deny(galgo.CodeInvalidCommand) // galgo's client must make every send idempotent
 	}
 	base, known := l.bases[r.Request]
 	switch {

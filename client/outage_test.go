@@ -11,14 +11,15 @@ import (
 	"galgo/client/clienttest"
 )
 
-// cutOff has no server to be reached for a time that is many retry budgets long.
-func cutOff(s *clienttest.Server) {
+// disconnectFor makes the server unreachable for many retry budgets.
+func disconnectFor(s *clienttest.Server) {
 	s.Refuse(errors.New("no route to host"))
 	s.HangUp()
 	time.AfterFunc(10*time.Minute, func() { s.Refuse(nil) })
 }
 
-// reader notes what a consumer reads and is told, and ends its Run at the message "end".
+// reader records the messages and outages that a consumer sees, and ends its Run at the message
+// "end".
 type reader struct {
 	got     []string
 	outages int
@@ -30,7 +31,7 @@ func (r *reader) read(s *clienttest.Server, m galgo.Message) error {
 	r.got = append(r.got, string(m.Payload))
 	switch string(m.Payload) {
 	case "cut":
-		cutOff(s)
+		disconnectFor(s)
 	case "end":
 		return errEnd
 	}
@@ -50,7 +51,7 @@ func (r *reader) check(t *testing.T, err error) {
 func TestConsumerOutlastsAnOutage(t *testing.T) {
 	for _, mode := range []CommitMode{CommitOnNext, CommitManually, CommitEach, CommitAtIntervals, CommitOnPoll} {
 		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-			h := shelf{payloads: []string{"a", "cut", "b", "end"}}
+			h := fakePartition{payloads: []string{"a", "cut", "b", "end"}}
 			h.install(s)
 			var r reader
 			spec := spec
@@ -74,10 +75,10 @@ func TestGroupConsumerOutlastsAnOutage(t *testing.T) {
 
 func TestOutageEndsWithTheContextAndTheClient(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{}
+		h := fakePartition{}
 		h.install(s)
 		k := c.NewConsumer(spec)
-		cutOff(s)
+		disconnectFor(s)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
 		if _, err := k.Next(ctx); !errors.Is(err, context.DeadlineExceeded) {

@@ -79,7 +79,7 @@ func TestAbandonedPollTakesTheMemoryAway(t *testing.T) {
 	})
 }
 
-func TestPollThatIsNotWhatItSays(t *testing.T) {
+func TestMalformedPollResponse(t *testing.T) {
 	good := poll(0, "a", "b")
 	count := slices.Clone(good)
 	count[12] = 3
@@ -151,14 +151,14 @@ func TestHeadersRoundTrip(t *testing.T) {
 	}
 }
 
-// shelf answers polls by offset and polls for the next messages from a list, and keeps the
-// stored offset.
-type shelf struct {
+// fakePartition serves polls by offset and polls for the next messages from a list, and keeps the stored
+// offset.
+type fakePartition struct {
 	payloads []string
 	stored   []uint64
 }
 
-func (h *shelf) poll(r *clienttest.Request) clienttest.Answer {
+func (h *fakePartition) poll(r *clienttest.Request) clienttest.Answer {
 	p, err := wire.DecodePollMessagesRequest(r.Body)
 	if err != nil {
 		return clienttest.Deny(galgo.CodeInvalidCommand)
@@ -173,7 +173,7 @@ func (h *shelf) poll(r *clienttest.Request) clienttest.Answer {
 	return clienttest.OK(poll(from, h.payloads[from:min(from+uint64(p.Count), uint64(len(h.payloads)))]...))
 }
 
-func (h *shelf) store(r *clienttest.Request) clienttest.Answer {
+func (h *fakePartition) store(r *clienttest.Request) clienttest.Answer {
 	o, err := wire.DecodeStoreOffsetRequest(r.Body)
 	if err != nil || o.Ack != galgo.AckQuorum {
 		return clienttest.Deny(galgo.CodeInvalidCommand)
@@ -182,7 +182,7 @@ func (h *shelf) store(r *clienttest.Request) clienttest.Answer {
 	return clienttest.OK(nil)
 }
 
-func (h *shelf) install(s *clienttest.Server) {
+func (h *fakePartition) install(s *clienttest.Server) {
 	s.Handle(wire.CommandPollMessages, h.poll)
 	s.Handle(wire.CommandStoreConsumerOffset, h.store)
 }
@@ -191,7 +191,7 @@ var spec = ConsumerSpec{Consumer: worker, Stream: orders, Topic: events, Count: 
 
 func TestConsumerCommitsABatchWhenTheNextIsAskedFor(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{payloads: []string{"a", "b", "c"}, stored: nil}
+		h := fakePartition{payloads: []string{"a", "b", "c"}, stored: nil}
 		h.install(s)
 		k := c.NewConsumer(spec)
 		var got []string
@@ -218,7 +218,7 @@ func TestConsumerCommitsABatchWhenTheNextIsAskedFor(t *testing.T) {
 
 func TestConsumerWaits(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{}
+		h := fakePartition{}
 		h.install(s)
 		k := c.NewConsumer(spec)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -235,7 +235,7 @@ func TestConsumerWaits(t *testing.T) {
 
 func TestConsumerRunStopsAtTheFailedMessage(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{payloads: []string{"a", "b", "c", "d"}}
+		h := fakePartition{payloads: []string{"a", "b", "c", "d"}}
 		h.install(s)
 		k := c.NewConsumer(spec)
 		bad := errors.New("bad")
@@ -267,7 +267,7 @@ func TestConsumerRunStopsAtTheFailedMessage(t *testing.T) {
 
 func TestConsumerFirstMessageFails(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{payloads: []string{"a"}}
+		h := fakePartition{payloads: []string{"a"}}
 		h.install(s)
 		bad := errors.New("bad")
 		k := c.NewConsumer(spec)
@@ -279,7 +279,7 @@ func TestConsumerFirstMessageFails(t *testing.T) {
 
 func TestConsumerCommitsManually(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{payloads: []string{"a", "b", "c"}}
+		h := fakePartition{payloads: []string{"a", "b", "c"}}
 		h.install(s)
 		manual := spec
 		manual.Commit = CommitManually
@@ -297,7 +297,7 @@ func TestConsumerCommitsManually(t *testing.T) {
 
 func TestConsumerThatResumesBeyondTheEnd(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-		h := shelf{payloads: []string{"a"}}
+		h := fakePartition{payloads: []string{"a"}}
 		h.install(s)
 		beyond := spec
 		beyond.Start, beyond.Resumes = galgo.FromOffset(100), true

@@ -23,7 +23,7 @@ func (c *Client) sendOne(ctx context.Context, payload string) (Placement, error)
 	return c.SendMessages(ctx, orders, events, galgo.ToPartition(0), []galgo.Message{message(payload)})
 }
 
-func TestSendTellsWhere(t *testing.T) {
+func TestSendReturnsItsPlacement(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		want := Placement{StreamID: 1, TopicID: 2, PartitionID: 3, BaseOffset: 4}
 		s.Script(wire.CommandSendMessages, clienttest.OK(wire.AppendSendConfirmations(nil, wire.SendConfirmation(want))))
@@ -69,7 +69,7 @@ func TestSendWithoutAConfirmation(t *testing.T) {
 	})
 }
 
-func TestLostAnswersOfFiveSends(t *testing.T) {
+func TestLostResponsesOfFiveSends(t *testing.T) {
 	for _, committed := range []bool{true, false} {
 		t.Run(fmt.Sprintf("committed=%v", committed), func(t *testing.T) {
 			bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
@@ -133,7 +133,7 @@ func TestSendAcrossALostSession(t *testing.T) {
 	})
 }
 
-func TestSendRefusedForTheMoment(t *testing.T) {
+func TestSendAfterARetriableError(t *testing.T) {
 	for _, code := range []galgo.Code{galgo.CodeTransientNotCommitted, galgo.CodeTransientNotAccepted} {
 		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 			var l log
@@ -152,7 +152,7 @@ func TestSendRefusedForTheMoment(t *testing.T) {
 	}
 }
 
-func TestSendThatFailsAfterDoubt(t *testing.T) {
+func TestSendThatFailsAfterAnUnknownOutcome(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandSendMessages, clienttest.HangUp(), clienttest.Deny(galgo.CodeResourceNotFound))
 		_, err := c.sendOne(t.Context(), "a")
@@ -216,12 +216,12 @@ func TestRemovedPartitionIsNoticed(t *testing.T) {
 	})
 }
 
-// TestWindowKeepsSendsRecognisable stores, refuses and repeats sends in random order at a
-// server that remembers 64 of them. The server recognises each that is repeated.
+// TestWindowKeepsSendsRecognisable stores, refuses and retries sends in random order at a server
+// that remembers 64 of them. The server must deduplicate every retry.
 func TestWindowKeepsSendsRecognisable(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, l := newWindow(), log{}
-		var out []uint64 // numbers whose sends have no answer
+		var out []uint64 // numbers of unacknowledged sends
 		stored := map[uint64]bool{}
 		t.Repeat(map[string]func(*rapid.T){
 			"send": func(t *rapid.T) {
@@ -408,9 +408,9 @@ func TestProducerClosedInAHurry(t *testing.T) {
 	})
 }
 
-// TestWindowAtItsWorst stores a send, then all others that can be stored before it is
-// repeated: those with lower numbers that were in flight with it, and all with higher
-// numbers that the window allows.
+// TestWindowAtItsWorst stores a send, then all others that can be stored before its retry: those
+// with lower numbers that were in flight with it, and all with higher numbers that the window
+// allows.
 func TestWindowAtItsWorst(t *testing.T) {
 	w, l := newWindow(), log{}
 	take := func() uint64 {

@@ -15,7 +15,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-func TestSignInCarriesTheCredentials(t *testing.T) {
+func TestLoginCarriesTheCredentials(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		r := s.Requests(wire.CommandLoginRegister)[0]
 		login, err := wire.DecodeRegisterRequest(r.Body)
@@ -28,7 +28,7 @@ func TestSignInCarriesTheCredentials(t *testing.T) {
 	})
 }
 
-func TestSignInWithToken(t *testing.T) {
+func TestLoginWithToken(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		login, err := wire.DecodeRegisterRequest(s.Requests(wire.CommandLoginRegister)[0].Body)
 		if err != nil || login.Token == nil || login.Token.Token != "secret" {
@@ -37,7 +37,7 @@ func TestSignInWithToken(t *testing.T) {
 	}, WithToken("secret"))
 }
 
-func TestSignInRefused(t *testing.T) {
+func TestLoginRefused(t *testing.T) {
 	cases := []struct {
 		name   string
 		answer clienttest.Answer
@@ -66,7 +66,7 @@ func TestSignInRefused(t *testing.T) {
 	}
 }
 
-func TestSignInIsRepeatedWhileTheServerAsksForIt(t *testing.T) {
+func TestLoginIsRetriedAfterRetriableErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New()
 		defer s.Close()
@@ -81,7 +81,7 @@ func TestSignInIsRepeatedWhileTheServerAsksForIt(t *testing.T) {
 	})
 }
 
-func TestSignInIsBoundedInTime(t *testing.T) {
+func TestLoginTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New()
 		defer s.Close()
@@ -211,7 +211,7 @@ func TestRefusedReconnectIsFinal(t *testing.T) {
 	})
 }
 
-func TestStatusUnauthenticatedSignsInAgain(t *testing.T) {
+func TestStatusUnauthenticatedLogsInAgain(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		s.Script(wire.CommandGetStreams, clienttest.Deny(galgo.CodeUnauthenticated), clienttest.OK(nil))
 		if _, err := c.Streams(t.Context()); err != nil {
@@ -278,7 +278,7 @@ func TestUnsolicitedReplyBreaksTheConnection(t *testing.T) {
 	})
 }
 
-func TestCloseSignsOutAndEndsCalls(t *testing.T) {
+func TestCloseLogsOutAndEndsCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := clienttest.New()
 		defer s.Close()

@@ -71,7 +71,7 @@ func TestUserChanges(t *testing.T) {
 	})
 }
 
-func TestAccountsThatCannotBe(t *testing.T) {
+func TestInvalidAccounts(t *testing.T) {
 	bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 		ctx, long := t.Context(), strings.Repeat("x", 101)
 		create := func(name, password string) error {

@@ -6,7 +6,7 @@ import (
 	"galgo/client/galgotest"
 )
 
-// A test has a node of its own, and a client that is signed in.
+// A test gets its own node, and a client that is logged in.
 func ExampleStart() {
 	_ = func(t *testing.T) { // TestOrders, say
 		c := galgotest.Start(t).Client()

@@ -12,8 +12,8 @@ import (
 	"galgo/client/galgotest"
 )
 
-// Members come and go while messages are sent: each message is handled, those at the edge
-// of a change perhaps twice.
+// Members join and leave while messages are sent. Each message is handled, perhaps twice around a
+// rebalance.
 func TestGroupConsumersShareATopic(t *testing.T) {
 	ctx := t.Context()
 	n := galgotest.Start(t)

@@ -74,7 +74,7 @@ func TestReaderThatBeginsAtTheEnd(t *testing.T) {
 	}
 }
 
-func TestReaderThatBeginsBehindExpiredMessagesLooksOnce(t *testing.T) {
+func TestReaderThatBeginsAfterExpiredMessagesChecksOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var b Bookmark
 		looks := 0

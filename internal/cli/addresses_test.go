@@ -42,7 +42,7 @@ func TestSeveralAddresses(t *testing.T) {
 	wantExit(t, []string{home}, "me -a "+closedPort(t)+","+closedPort(t), ExitUnreachable)
 }
 
-// Whoever has set GALGO_ADDRESS may think that it counts.
+// A user who has set GALGO_ADDRESS may believe that it applies.
 func TestContextThatWinsIsNamed(t *testing.T) {
 	addr := galgotest.Start(t).Addr()
 	home := "GALGO_HOME=" + t.TempDir()
@@ -60,7 +60,7 @@ func TestContextThatWinsIsNamed(t *testing.T) {
 	}
 }
 
-// A server that hangs up is told apart from one that is not there.
+// A server that closes the connection gets another hint than one that is not running.
 func TestServerThatHangsUp(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -93,7 +93,7 @@ func TestAnyTwoAddressesThatDifferAreNamed(t *testing.T) {
 	wantExit(t, []string{home}, "me -a "+addr, ExitOK, "Connecting to "+addr+", set by the command line; context prod is "+other)
 }
 
-func TestWhatIsNoAddress(t *testing.T) {
+func TestInvalidAddress(t *testing.T) {
 	for _, address := range []string{"tcp://127.0.0.1:8090", "127.0.0.1:80900", "8090"} {
 		e := env{globals: globals{address: address}}
 		if err := e.checkAddress(); exitOf(err) != ExitUsage {

@@ -35,8 +35,8 @@ func openTerminal(t *testing.T) (person, program *os.File) {
 	return person, program
 }
 
-// atTerminal runs a command at a terminal. If it asks whether to go on, answer is called. It returns the exit
-// status and what was shown.
+// atTerminal runs a command on a terminal, and calls reply if it asks for confirmation. It returns
+// the exit status and the output.
 func atTerminal(t *testing.T, ctx context.Context, environ []string, line string, reply func(person io.Writer)) (int, string) {
 	t.Helper()
 	person, program := openTerminal(t)
@@ -101,7 +101,7 @@ func TestDeletingAsksAtATerminal(t *testing.T) {
 	must(t, environ, "stream delete shop")
 }
 
-// An interrupt ends the question, and what was asked about stays.
+// An interrupt ends the prompt, and nothing is deleted.
 func TestInterruptedQuestion(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
@@ -112,7 +112,7 @@ func TestInterruptedQuestion(t *testing.T) {
 	must(t, environ, "stream get shop")
 }
 
-func TestAmountsInWords(t *testing.T) {
+func TestHumanReadableAmounts(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0 topics", 1: "1 topic", 999: "999 topics", 10_000: "10,000 topics", 1_234_567: "1,234,567 topics"} {
 		if got := count(n, "topic"); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
@@ -125,7 +125,7 @@ func TestAmountsInWords(t *testing.T) {
 	}
 }
 
-func TestOldLetterIsExplainedAtATerminal(t *testing.T) {
+func TestLegacyShorthandIsExplainedOnATerminal(t *testing.T) {
 	_, environ := start(t)
 	for flag, details := range map[string]bool{"-p": true, "--partition-id": false} {
 		status, shown := atTerminal(t, t.Context(), environ, "message send orders events hello "+flag+" 0", nil)

@@ -47,7 +47,7 @@ func TestWrongSideOfTLSIsNamed(t *testing.T) {
 	}
 }
 
-func TestWhyNothingIsAccepted(t *testing.T) {
+func TestStallIsExplained(t *testing.T) {
 	away := wire.NodeStatus(client.NodeUnreachable)
 	for says, script := range map[string]func(*clienttest.Server){
 		"host is full: 4.1 kB of 10.0 GB are free": func(s *clienttest.Server) {
@@ -79,7 +79,7 @@ func TestWhyNothingIsAccepted(t *testing.T) {
 	}
 }
 
-func TestStatusWhileSignInsAreRefused(t *testing.T) {
+func TestStatusWhileLoginsAreRefused(t *testing.T) {
 	t.Parallel()
 	s, environ := start(t)
 	s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))

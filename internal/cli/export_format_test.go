@@ -19,7 +19,7 @@ func readExport(text string) (all []fingerprint, err error) {
 	return all, err
 }
 
-func TestExportThatIsCutOffIsNoticed(t *testing.T) {
+func TestTruncatedExportIsDetected(t *testing.T) {
 	whole := strings.TrimSpace(readFile(t, "testdata/export-1.ndjson"))
 	in := bufio.NewReaderSize(nil, sendBatchBytes) // one for all
 	for n := range len(whole) {

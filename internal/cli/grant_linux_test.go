@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestChangingSingleRights(t *testing.T) {
+func TestChangingSinglePermissions(t *testing.T) {
 	environ := startNode(t)
 	for _, line := range []string{"stream create other", "stream create shop", "topic create shop orders 1", "user create ann secret -g r_srv"} {
 		must(t, environ, line)

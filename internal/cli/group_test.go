@@ -7,7 +7,7 @@ import (
 )
 
 // To poll a partition that another member has is an error. Without one, the partition would look empty.
-func TestShareOf(t *testing.T) {
+func TestPartitionsToPoll(t *testing.T) {
 	for _, tt := range []struct {
 		only, want []uint32
 	}{

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/when"
 )
 
-func TestWordsCanBeGivenBack(t *testing.T) {
+func TestHumanReadableValuesRoundTrip(t *testing.T) {
 	for bytes, want := range map[uint64]string{galgo.Never: "unlimited", 10 << 30: "10 GiB", 1536 << 20: "1536 MiB", 5e9: "5 GB", 1<<30 + 1: "1073741825 B"} {
 		if back, _ := schema.ParseTopicSize(want); humanLimit(bytes) != want || back != bytes {
 			t.Errorf("%d bytes are %q and come back as %d, want %q", bytes, humanLimit(bytes), back, want)

@@ -51,7 +51,7 @@ func TestParseID(t *testing.T) {
 	}
 }
 
-// Digits that are the id of one thing and the name of another must not hit either.
+// Digits that are the id of one object and the name of another must select neither.
 func TestDigitsThatNameTwoThings(t *testing.T) {
 	environ := startNode(t)
 	for _, line := range []string{
@@ -79,7 +79,7 @@ func TestDigitsThatNameTwoThings(t *testing.T) {
 
 func TestDigitsThatNameTwoUsers(t *testing.T) {
 	s, environ := start(t)
-	furnishUsers(s)
+	scriptUsers(s)
 	s.Handle(wire.CommandGetUser, func(r *clienttest.Request) clienttest.Answer {
 		asked, err := schema.DecodeUserRequest(r.Body)
 		if err != nil {
@@ -103,14 +103,14 @@ func TestDigitsThatNameTwoUsers(t *testing.T) {
 	}
 }
 
-// Whoever may not read of users can change himself by his id.
-func TestDigitsOfAUserWithoutRights(t *testing.T) {
+// A user who may not read other users can still change itself by its id.
+func TestDigitsOfAUserWithoutPermissions(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "user create ann secret")
 	must(t, environ, "user password 1 secret better -u ann -p secret")
 }
 
-// A name may begin with a prefix. It goes on working as long as nothing else is meant by it.
+// A name may begin with a prefix. It keeps working as long as it is unambiguous.
 func TestNamesThatBeginWithAPrefix(t *testing.T) {
 	environ := startNode(t)
 	for _, line := range []string{"stream create shop", "stream create name:shop", "stream create name:store", "stream create id:0", "stream create id:77"} {
@@ -141,7 +141,7 @@ func TestDigitsThatNameOneThing(t *testing.T) {
 	must(t, environ, "stream delete 0")
 }
 
-// What is missing is named, also where it is what something else would be in.
+// The error names the missing object, even if that is a parent of the requested one.
 func TestMissingThingsAreNamed(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "stream create shop")

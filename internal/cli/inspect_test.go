@@ -144,7 +144,7 @@ func inspectDamagedMessages(t *testing.T, dir string) {
 	t.Fatalf("no segment with a message among %v", logs)
 }
 
-func TestInspectWhatIsNoDataDirectory(t *testing.T) {
+func TestInspectOfANonDataDirectory(t *testing.T) {
 	if r := run([]string{"inspect", "superblock", filepath.Join(t.TempDir(), "none")}, nil, ""); r.status != int(ExitError) {
 		t.Errorf("missing directory: exit %d, %s", r.status, r.stderr)
 	}
@@ -218,9 +218,10 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-// A sealed directory can be inspected without a key; with one its content is checked, too. inspect prints
-// which keys are still needed. With a wrong key each part is a problem. verify needs the keys.
-func TestInspectOfASealedDirectory(t *testing.T) {
+// An encrypted directory can be inspected without a key; with a key its content is checked too.
+// inspect prints which keys are in use. With a wrong key each item is a problem. verify needs the
+// keys.
+func TestInspectOfAnEncryptedDirectory(t *testing.T) {
 	const key, other = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "HxECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 	dir := fillWith(t, config.Encryption{Enabled: true, Key: key}, someWork...)
 	file := filepath.Join(t.TempDir(), "disk.key")

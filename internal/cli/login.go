@@ -73,7 +73,7 @@ func login(ctx context.Context, e *env, args []string) error {
 			return nil
 		})
 		if err == nil {
-			e.say("Signed in at %s%s.", e.serverAddress(), session.until())
+			e.say("Logged in to %s%s.", e.serverAddress(), session.until())
 		}
 		return err
 	})
@@ -110,7 +110,7 @@ func logout(ctx context.Context, e *env, _ []string) error {
 	}
 	err = e.changeProfile(func(p *profile) error { delete(p.Sessions, e.serverAddress()); return nil })
 	if err == nil {
-		e.say("Signed out at %s.", e.serverAddress())
+		e.say("Logged out of %s.", e.serverAddress())
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 // home starts a scripted server, and returns an environment with a directory for the profile.
 func home(t *testing.T) (s *clienttest.Server, address string, environ []string) {
 	s, environ = start(t)
-	furnishUsers(s)
+	scriptUsers(s)
 	return s, strings.TrimPrefix(environ[0], "GALGO_ADDRESS="), []string{"GALGO_HOME=" + t.TempDir()}
 }
 

@@ -14,7 +14,7 @@ func TestFirstStartIsShort(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ctx, stop := context.WithCancel(t.Context())
 	in, out := io.Pipe()
-	environ := append(lonely(t), "GALGO_WAL_FILE_SIZE=1MiB")
+	environ := append(untunedEnv(t), "GALGO_WAL_FILE_SIZE=1MiB")
 	go func() { out.CloseWithError(RunNode(ctx, config.LoadInput{Env: environ}, out, out)) }()
 	var log string
 	for lines := bufio.NewScanner(in); !strings.Contains(log, "listening") && lines.Scan(); {

@@ -18,7 +18,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// TestStartWaitsUntilFree: for a while, in virtual time. What does not pass is left to the start.
+// The wait is bounded, and runs in virtual time. Other errors are left for the node's startup to
+// report.
 func TestStartWaitsUntilFree(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
@@ -54,7 +55,7 @@ func TestStartWaitsUntilFree(t *testing.T) {
 	}
 }
 
-// TestFindOccupied: each address and the data directory is looked at, and free again afterwards.
+// Each address and the data directory is probed, and is free again afterwards.
 func TestFindOccupied(t *testing.T) {
 	c := config.Default()
 	c.TakeFreePorts()

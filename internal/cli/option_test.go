@@ -18,7 +18,7 @@ func TestEveryOptionHasItsForms(t *testing.T) {
 }
 
 // What a list prints of a topic makes another topic with the same options.
-func TestPrintedOptionsCanBeGivenBack(t *testing.T) {
+func TestPrintedOptionsRoundTrip(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
 	for _, expiry := range []string{"never", "7 days", "1.5s", "90 min", "1152921504606846976µs"} {

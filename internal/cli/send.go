@@ -124,7 +124,7 @@ func (f *sendFlags) source(e *env, args []string) (*payloads, error) {
 		return p, nil
 	}
 	if isTerminal(e.program.Stdin) {
-		e.say("Type messages, one a line; end with Ctrl-D.")
+		e.say("Type messages, one per line; end with Ctrl-D.")
 	}
 	return &payloads{lines: bufio.NewReaderSize(e.program.Stdin, 64<<10)}, nil
 }

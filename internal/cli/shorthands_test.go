@@ -11,17 +11,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// secondMeanings are the released uses of a letter for another flag than elsewhere. Do not add to them: give a new
+// releasedShorthands are the released uses of a letter for another flag than elsewhere. Do not add to them: give a new
 // flag a free letter, or none.
-var secondMeanings = []string{
+var releasedShorthands = []string{
 	"message poll -o", "message poll -a", "message send -p", "snapshot -o", "user create -u",
 	"message poll -c", "ping -c", "snapshot -c", "message poll -f", "message flush -f", "message poll -g",
 	"message poll -m", "message send -m", "topic create -m", "topic update -m",
 	"message poll -n", "tail -n", "message poll -s", "snapshot -s",
 }
 
-func TestALetterHasOneMeaning(t *testing.T) {
-	meanings, left := map[string]string{}, slices.Clone(secondMeanings)
+func TestAShorthandHasOneMeaning(t *testing.T) {
+	meanings, left := map[string]string{}, slices.Clone(releasedShorthands)
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -46,7 +46,7 @@ func TestALetterHasOneMeaning(t *testing.T) {
 	}
 }
 
-func TestOldLettersNameTheOtherFlag(t *testing.T) {
+func TestLegacyShorthandsNameTheOtherFlag(t *testing.T) {
 	environ := live(t, 1)
 	if r := must(t, environ, "message send orders events -p0 a b"); r.stderr != "" {
 		t.Errorf("a script that works is told %q", r.stderr)

@@ -53,19 +53,20 @@ func (s notifySocket) await(state string) {
 	}
 }
 
-// lonely are the variables of a server of a test: it leaves the garbage collector of the test alone.
-func lonely(t *testing.T) []string {
+// untunedEnv returns the variables of a test server that does not change the garbage collector of the
+// test process.
+func untunedEnv(t *testing.T) []string {
 	return []string{"GOGC=100", "GOMEMLIMIT=off", "GALGO_SYSTEM_PATH=" + filepath.Join(t.TempDir(), "data"), "GALGO_TCP_ADDRESS=127.0.0.1:0",
 		"GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false", "GALGO_HTTP_ENABLED=false", "GALGO_KAFKA_ENABLED=false"}
 }
 
-// TestSystemdIsTold: a server says that it serves, that it is alive, and that it stops.
-func TestSystemdIsTold(t *testing.T) {
+// A server reports readiness, watchdog pings and its shutdown.
+func TestSystemdIsNotified(t *testing.T) {
 	s := newNotifySocket(t)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	t.Chdir(t.TempDir())
-	environ := append(lonely(t), "NOTIFY_SOCKET="+s.name, "WATCHDOG_USEC=30000")
+	environ := append(untunedEnv(t), "NOTIFY_SOCKET="+s.name, "WATCHDOG_USEC=30000")
 	go func() {
 		err := RunNode(ctx, config.LoadInput{Env: environ}, io.Discard, io.Discard)
 		if err != nil {
@@ -83,7 +84,7 @@ func TestSystemdIsTold(t *testing.T) {
 	}
 }
 
-// TestUnitTellsPanicsFromMistakes: both end with status 2 without the variable of the unit.
+// Without the variable that the unit sets, a panic and a usage error would both exit with status 2.
 func TestUnitTellsPanicsFromMistakes(t *testing.T) {
 	const panics = "GALGO_TEST_PANICS"
 	if os.Getenv(panics) != "" {

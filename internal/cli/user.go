@@ -38,7 +38,7 @@ func userCreateCommand() *command {
 		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
 		legacyShorthands: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
-			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may sign in")
+			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may log in")
 			rights.register(fs)
 		},
 		run: func(ctx context.Context, e *env, args []string) error {

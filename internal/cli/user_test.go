@@ -11,8 +11,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// furnishUsers has a scripted server answer the commands of users and tokens.
-func furnishUsers(s *clienttest.Server) {
+// scriptUsers has a scripted server answer the commands of users and tokens.
+func scriptUsers(s *clienttest.Server) {
 	script := func(c wire.Command, payload []byte) { s.Script(c, clienttest.OK(payload)) }
 	ann := schema.UserInfo{ID: 1, CreatedAt: someTime, Status: galgo.UserActive, Username: "ann"}
 	rights := &galgo.Permissions{
@@ -42,7 +42,7 @@ func TestUserCommands(t *testing.T) {
 	} {
 		t.Run(strings.NewReplacer(" ", "_", "-", "", ":", "_", "#", "_", ",", "_").Replace(line), func(t *testing.T) {
 			s, environ := start(t)
-			furnishUsers(s)
+			scriptUsers(s)
 			args := strings.Fields(line)
 			golden(t, args, run(args, environ, ""))
 		})
@@ -72,9 +72,9 @@ func TestUserHelp(t *testing.T) {
 }
 
 // The flags of the command line arrive at the server as permissions.
-func TestRightsOfACommandLine(t *testing.T) {
+func TestPermissionFlags(t *testing.T) {
 	s, environ := start(t)
-	furnishUsers(s)
+	scriptUsers(s)
 	r := run(strings.Fields("user create ann secret -u inactive -g m_srv -g r_usr,send_messages -s 7:r_str,manage_topics -s 1#2:m_top,r_top#9:p_msg,s_msg"), environ, "")
 	if r.status != 0 {
 		t.Fatalf("exit %d: %s", r.status, r.stderr)

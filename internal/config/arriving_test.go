@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestVariablesOfServices: Kubernetes sets these in each pod, and nobody asked for them.
+// Kubernetes sets these variables in every pod.
 func TestVariablesOfServices(t *testing.T) {
 	var env []string
 	for _, name := range []string{"GALGO", "GALGO_TCP", "GALGO_CLUSTER_NODES_0", "IGGY"} {
@@ -71,7 +71,7 @@ func TestEnvFileOfWindows(t *testing.T) {
 	wantText(t, onlyProblem(t, LoadInput{Env: []string{"GALGO_ENV_PATH=" + utf16}}), utf16, "UTF-8")
 }
 
-// TestEnvFileNamesLines: what a file of variables has for nobody is named with its line.
+// An unknown variable in an environment file is reported with its line.
 func TestEnvFileNamesLines(t *testing.T) {
 	path := writeFile(t, "\nset GALGO_TCP_ADDRESS=a:1\nTZ=UTC\nIGGY_TCP_ADRESS=a:1\n")
 	_, s := mustLoad(t, LoadInput{Env: []string{"GALGO_ENV_PATH=" + path}})

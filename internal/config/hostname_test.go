@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// rosterOfHosts returns a configuration of nodes with equal ports.
-func rosterOfHosts(hosts ...string) Config {
-	c := rosterOf(len(hosts))
+// clusterOfHosts returns a configuration of nodes with equal ports.
+func clusterOfHosts(hosts ...string) Config {
+	c := clusterOf(len(hosts))
 	for i, host := range hosts {
 		c.Cluster.Nodes[i].IP, c.Cluster.Nodes[i].Ports = host, c.Cluster.Nodes[0].Ports
 	}
@@ -18,7 +18,7 @@ func rosterOfHosts(hosts ...string) Config {
 
 func TestNodesByHostName(t *testing.T) {
 	for host, bound := range map[string]string{"galgo-0.galgo": "0.0.0.0", "a.example.com.": "0.0.0.0", "3com": "0.0.0.0", "localhost": "localhost"} {
-		c := rosterOfHosts(host, "b", "c")
+		c := clusterOfHosts(host, "b", "c")
 		if err := c.Validate(); err != nil {
 			t.Errorf("%s: %v", host, err)
 		}
@@ -28,13 +28,13 @@ func TestNodesByHostName(t *testing.T) {
 		}
 	}
 	for _, host := range []string{"", ".", "10.0.0.256", "10.0.1", "a:9090", "[::1]", "a..svc", "a.$(NAMESPACE).svc", "tcp://a"} {
-		wantText(t, rosterOfHosts(host, "b", "c").Validate(), "cluster.nodes.0.ip", "host name")
+		wantText(t, clusterOfHosts(host, "b", "c").Validate(), "cluster.nodes.0.ip", "host name")
 	}
-	wantText(t, rosterOfHosts("a", "b", "A.").Validate(), "cluster.nodes.2.ports.tcp", "a:8090")
+	wantText(t, clusterOfHosts("a", "b", "A.").Validate(), "cluster.nodes.2.ports.tcp", "a:8090")
 }
 
 func TestEqualPortsAtAdvertisedNames(t *testing.T) {
-	c := rosterOfHosts("0.0.0.0", "0.0.0.0", "0.0.0.0")
+	c := clusterOfHosts("0.0.0.0", "0.0.0.0", "0.0.0.0")
 	for i := range c.Cluster.Nodes {
 		c.Cluster.Nodes[i].AdvertisedAddress = fmt.Sprint("galgo-", i)
 	}
@@ -44,7 +44,7 @@ func TestEqualPortsAtAdvertisedNames(t *testing.T) {
 }
 
 func TestReplicaByHostName(t *testing.T) {
-	text := CurrentTOML(rosterOfHosts("galgo-10.svc", "galgo-1.svc", "db.east", "db.west", "10.0.0.1"), Bound{})
+	text := CurrentTOML(clusterOfHosts("galgo-10.svc", "galgo-1.svc", "db.east", "db.west", "10.0.0.1"), Bound{})
 	file := writeFile(t, strings.Replace(text, "replica_id = 0\n", "", 1))
 	for hostname, want := range map[string]int{"galgo-1": 1, "Galgo-10": 0, "db.west": 3, "node-4.example.com": 4} {
 		// The variable is empty in a pod that has no label with its index.

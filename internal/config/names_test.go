@@ -126,7 +126,7 @@ func TestBothNamesOfAKey(t *testing.T) {
 	}
 }
 
-func TestVariablesThatMustNotBePassedOver(t *testing.T) {
+func TestCriticalVariables(t *testing.T) {
 	for _, line := range []string{
 		"IGGY_ENCRYPTON_ENABLED=true", "IGGY_ENCRYPTION_ENABLE=true", "IGGY_ENCRYPT=1", "IGGY_PAHT=/data", "IGGY_SYSTEM_PTH=/data", "IGGY_DATA_DIR=/data",
 		"IGGY_TLS_ENABLED=true", "IGGY_TCP_TSL_ENABLED=true", "IGGY_TCP_SSL=true", "IGGY_CLUSTER_AUHT_ENABLED=true", "IGGY_ROOT_PASWORD=xyzzy",

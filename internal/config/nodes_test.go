@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// rosterOf returns a valid configuration of n nodes on one host.
-func rosterOf(n int) Config {
+// clusterOf returns a valid configuration of n nodes on one host.
+func clusterOf(n int) Config {
 	c := Default()
 	c.Cluster.Enabled = true
 	for i := range n {
@@ -20,7 +20,7 @@ func rosterOf(n int) Config {
 	return c
 }
 
-func TestRosterOfOneLoads(t *testing.T) {
+func TestClusterOfOneLoads(t *testing.T) {
 	in := LoadInput{
 		File:  writeFile(t, "[cluster]\nenabled = true\n[[cluster.nodes]]\nname = 'a'\nip = '10.0.0.1'\nreplica_id = 0\n[cluster.nodes.ports]\ntcp = 1\nquic = 2\nhttp = 3\nwebsocket = 4\ntcp_replica = 5\n"),
 		Env:   []string{"IGGY_CLUSTER_NODES_0_PORTS_TCP_REPLICA=6", "GALGO_CLUSTER_NODES_0_ADVERTISED_ADDRESSES_0_CLIENT_CIDR=10.0.0.0/8", "GALGO_CLUSTER_NODES_0_ADVERTISED_ADDRESSES_0_ADDRESS=inside"},
@@ -45,7 +45,7 @@ func TestRosterOfOneLoads(t *testing.T) {
 	}
 }
 
-func TestReplicaMustBeSaid(t *testing.T) {
+func TestReplicaIDIsRequired(t *testing.T) {
 	env := []string{"GALGO_CLUSTER_ENABLED=true"}
 	for _, f := range []string{"NAME=a", "IP=127.0.0.1", "PORTS_TCP=1", "PORTS_QUIC=2", "PORTS_HTTP=3", "PORTS_WEBSOCKET=4", "PORTS_TCP_REPLICA=5"} {
 		env = append(env, "GALGO_CLUSTER_NODES_0_"+f)
@@ -54,8 +54,8 @@ func TestReplicaMustBeSaid(t *testing.T) {
 	mustLoad(t, LoadInput{Env: append(env, "GALGO_REPLICA_ID=0")})
 }
 
-func TestLargerRoster(t *testing.T) {
-	file := writeFile(t, CurrentTOML(rosterOf(3), Bound{}))
+func TestLargerCluster(t *testing.T) {
+	file := writeFile(t, CurrentTOML(clusterOf(3), Bound{}))
 	c, _ := mustLoad(t, LoadInput{File: file, Flags: map[string]string{"replace": "true"}})
 	if len(c.Cluster.Nodes) != 3 || !c.Replace {
 		t.Errorf("got %+v", c.Cluster)
@@ -94,7 +94,7 @@ func TestLinksBetweenNodes(t *testing.T) {
 		{"elections too short", func(c *Cluster) { c.Timing.ViewChangeRetransmit = c.Timing.ViewChangeStatus / 3 }, []string{"cluster.view_change_status_timeout"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cfg := rosterOf(3)
+			cfg := clusterOf(3)
 			c.change(&cfg.Cluster)
 			err := cfg.Validate()
 			wantText(t, err, c.want...)
@@ -105,8 +105,8 @@ func TestLinksBetweenNodes(t *testing.T) {
 	}
 }
 
-func TestRosterValidation(t *testing.T) {
-	if err := rosterOf(3).Validate(); err != nil {
+func TestClusterNodesValidation(t *testing.T) {
+	if err := clusterOf(3).Validate(); err != nil {
 		t.Fatalf("a roster of three: %v", err)
 	}
 	for _, tt := range []struct {
@@ -115,7 +115,7 @@ func TestRosterValidation(t *testing.T) {
 		want   []string
 	}{
 		{"no nodes", func(c *Config) { c.Cluster.Nodes = nil }, []string{"cluster.nodes", "1 to 32"}},
-		{"too many", func(c *Config) { *c = rosterOf(33) }, []string{"cluster.nodes", "1 to 32"}},
+		{"too many", func(c *Config) { *c = clusterOf(33) }, []string{"cluster.nodes", "1 to 32"}},
 		{"not in it", func(c *Config) { c.Cluster.ReplicaID = 3 }, []string{"replica_id"}},
 		{"no name", func(c *Config) { c.Cluster.Nodes[1].Name = "" }, []string{"cluster.nodes.1.name"}},
 		{"name twice", func(c *Config) { c.Cluster.Nodes[1].Name = "node-0" }, []string{"cluster.nodes.1.name", "another name than cluster.nodes.0"}},
@@ -142,7 +142,7 @@ func TestRosterValidation(t *testing.T) {
 		{"one node, one port twice", func(c *Config) { c.Cluster.Nodes[1].Ports.TCPReplica = 8091 }, []string{"cluster.nodes.1.ports.tcp_replica", "cluster.nodes.1 has"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c := rosterOf(3)
+			c := clusterOf(3)
 			tt.change(&c)
 			problems := problemsOf(t, c.Validate())
 			if len(problems) != 1 {
@@ -154,7 +154,7 @@ func TestRosterValidation(t *testing.T) {
 }
 
 func TestPortOfDisabledTransportMayBeMissing(t *testing.T) {
-	c := rosterOf(3)
+	c := clusterOf(3)
 	c.QUIC.Enabled, c.Cluster.Nodes[1].Ports.QUIC = false, 0
 	if err := c.Validate(); err != nil {
 		t.Error(err)
@@ -163,7 +163,7 @@ func TestPortOfDisabledTransportMayBeMissing(t *testing.T) {
 
 // TestUDPAndTCPShareANumber: QUIC may have the port of another protocol.
 func TestUDPAndTCPShareANumber(t *testing.T) {
-	c := rosterOf(1)
+	c := clusterOf(1)
 	c.Cluster.Nodes[0].Ports.QUIC = c.Cluster.Nodes[0].Ports.TCP
 	if err := c.Validate(); err != nil {
 		t.Error(err)
@@ -190,7 +190,7 @@ func TestHostFor(t *testing.T) {
 	}
 }
 
-// TestRosterAlone: the addresses that a node binds and tells clients if it runs alone.
+// The addresses that a single node binds and advertises.
 func TestRosterAlone(t *testing.T) {
 	for _, tt := range []struct {
 		name, address, advertised, bound string
@@ -232,7 +232,7 @@ func TestWildcardWithoutAdvertisedAddressWarns(t *testing.T) {
 }
 
 func TestRosterInCluster(t *testing.T) {
-	c := rosterOf(3)
+	c := clusterOf(3)
 	c.Cluster.ReplicaID, c.TCP.Address = 1, "0.0.0.0:7"
 	c.Cluster.Nodes[2].AdvertisedAddress = "third"
 	if got := c.Listen().TCP; got != "0.0.0.0:8091" {

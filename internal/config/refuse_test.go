@@ -220,8 +220,8 @@ func TestKeysWithoutEffect(t *testing.T) {
 	}
 }
 
-// TestStrongerLayerHealsUnavailable: a value that a stronger layer replaces is no error.
-func TestStrongerLayerHealsUnavailable(t *testing.T) {
+// TestLaterLayerOverridesUnavailable: a value that a stronger layer replaces is no error.
+func TestLaterLayerOverridesUnavailable(t *testing.T) {
 	mustLoad(t, LoadInput{
 		File: writeFile(t, "[telemetry]\nenabled = true\n"),
 		Env:  []string{"GALGO_TELEMETRY_ENABLED=false"},

@@ -44,7 +44,7 @@ func TestDefaultIsValid(t *testing.T) {
 func TestDocs(t *testing.T)   { golden(t, "../../docs/configuration.md", markdown()) }
 func TestSample(t *testing.T) { golden(t, "testdata/sample.toml", Sample()) }
 func TestCurrentIsAsBefore(t *testing.T) {
-	golden(t, "testdata/current_config.toml", CurrentTOML(rosterOf(1), Bound{TCP: "127.0.0.1:41234"}))
+	golden(t, "testdata/current_config.toml", CurrentTOML(clusterOf(1), Bound{TCP: "127.0.0.1:41234"}))
 }
 
 // TestSampleLoads loads the sample file, with the keys commented out and without.
@@ -91,7 +91,7 @@ func TestCurrentReads(t *testing.T) {
 	text := rapid.StringMatching(`[a-z"\\ é]{1,12}`)
 	port := rapid.IntRange(1, 65535)
 	rapid.Check(t, func(r *rapid.T) {
-		c := rosterOf(1)
+		c := clusterOf(1)
 		c.Cluster.Enabled = rapid.Bool().Draw(r, "enabled")
 		c.Cluster.Name, c.Cluster.Nodes[0].Name = text.Draw(r, "cluster"), text.Draw(r, "node")
 		c.Cluster.Nodes[0].Ports = Ports{TCP: 10, QUIC: port.Draw(r, "quic"), HTTP: 11, WebSocket: 12, TCPReplica: 13}

@@ -133,7 +133,7 @@ func readsBack[T comparable](t *testing.T, text string, parse func(string) (T, e
 // parses has a line.
 func FuzzFile(f *testing.F) {
 	f.Add(Sample())
-	f.Add(CurrentTOML(rosterOf(3), Bound{}))
+	f.Add(CurrentTOML(clusterOf(3), Bound{}))
 	f.Add("a.b = [1,\n2]\n[[cluster.nodes]]\nname = '''\n[x]\n'''\nports = {tcp = 1}\n[cluster.nodes.ports]\nquic = 2\n")
 	f.Add("[a.'b.c']\n\"d\\\"\" = \"#\" # x\n")
 	f.Fuzz(func(t *testing.T, text string) {

@@ -9,7 +9,7 @@ import (
 )
 
 // The memory limit of a server follows from its configuration. GOGC and GOMEMLIMIT win.
-func TestCollectGarbage(t *testing.T) {
+func TestTuneGC(t *testing.T) {
 	percent, limit := debug.SetGCPercent(100), debug.SetMemoryLimit(math.MaxInt64)
 	defer func() { debug.SetGCPercent(percent); debug.SetMemoryLimit(limit) }()
 	var c config.Config

@@ -13,7 +13,7 @@ import (
 	"galgo/internal/node/host"
 )
 
-// machine is a file system that tells of memory.
+// machine returns a file system with these files, and a /proc/meminfo of 8 GiB.
 func machine(files map[string]string) fstest.MapFS {
 	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal:        8388608 kB\nMemFree:         1 kB\n")}}
 	for name, text := range files {
@@ -59,8 +59,8 @@ func TestAllowedMemory(t *testing.T) {
 	}
 }
 
-// TestMemoryIsShared: budget and limit of the process fit into what it may use.
-func TestMemoryIsShared(t *testing.T) {
+// The request budget and the Go memory limit fit into the memory that the process may use.
+func TestBudgetAndLimitFitIntoMemory(t *testing.T) {
 	load := func(set ...string) (config.Config, config.Sources) {
 		t.Helper()
 		t.Chdir(t.TempDir())

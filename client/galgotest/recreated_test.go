@@ -11,7 +11,7 @@ import (
 	"galgo/client/galgotest"
 )
 
-// renewed is a topic with one partition that a test has begin anew.
+// renewed is a topic with one partition, which a test purges or recreates.
 type renewed struct {
 	*testing.T
 	c             *client.Client
@@ -82,7 +82,7 @@ func (r renewed) consumer(mode client.CommitMode) *client.Consumer {
 	return r.c.NewConsumer(client.ConsumerSpec{Consumer: reader, Stream: r.stream, Topic: r.topic, Commit: mode, Count: 5})
 }
 
-func TestConsumersFollowAPartitionThatBeginsAnew(t *testing.T) {
+func TestConsumersFollowARecreatedPartition(t *testing.T) {
 	c := galgotest.Start(t).Client()
 	for how, renew := range map[string]func(renewed){"purge": renewed.purge, "topic": renewed.newTopic, "partition": renewed.newPartition} {
 		for _, mode := range []client.CommitMode{client.CommitOnNext, client.CommitManually, client.CommitOnPoll} {
@@ -92,7 +92,7 @@ func TestConsumersFollowAPartitionThatBeginsAnew(t *testing.T) {
 				group := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: r.stream, Topic: r.topic, Group: galgo.NamedID("g"), Create: true, Commit: mode})
 				r.want(single.Next, "old", 10)
 				r.want(group.Next, "old", 10)
-				for _, n := range []int{13, 4} { // beyond the old place, and short of it
+				for _, n := range []int{13, 4} { // past the old position, and short of it
 					renew(r)
 					r.send("new", n)
 					r.want(single.Next, "new", n)
@@ -103,7 +103,7 @@ func TestConsumersFollowAPartitionThatBeginsAnew(t *testing.T) {
 	}
 }
 
-func TestConsumerAnewAtTheSameLength(t *testing.T) {
+func TestConsumerOfARecreatedPartitionOfTheSameLength(t *testing.T) {
 	r := newRenewed(t, galgotest.Start(t).Client())
 	k := r.consumer(client.CommitOnNext)
 	r.want(k.Next, "old", 10)
@@ -113,8 +113,8 @@ func TestConsumerAnewAtTheSameLength(t *testing.T) {
 	r.want(k.Next, "new", 10)
 }
 
-// The next process goes by the stored offset.
-func TestNoOldOffsetIsStoredAnew(t *testing.T) {
+// The next process starts from the stored offset.
+func TestNoOldOffsetIsStoredInARecreatedPartition(t *testing.T) {
 	r := newRenewed(t, galgotest.Start(t).Client())
 	k := r.consumer(client.CommitOnNext)
 	r.want(k.Next, "old", 10)

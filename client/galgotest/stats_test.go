@@ -9,9 +9,9 @@ import (
 	"galgo/client/galgotest"
 )
 
-// Numbers are of what is there: a purge takes all of a topic out of them, a deletion of
-// segments what was in these, and the offset stays that of the last message written.
-func TestFiguresAfterAPurgeAndADeletion(t *testing.T) {
+// Statistics count the messages that exist: a purge removes those of a topic, and a deletion those
+// of its segments. The current offset stays that of the last message written.
+func TestStatsAfterAPurgeAndADeletion(t *testing.T) {
 	ctx := context.Background()
 	c := galgotest.Start(t).Client()
 	if _, err := c.CreateStream(ctx, "s"); err != nil {
