@@ -194,7 +194,7 @@ func TestGroupShowsInGalgoAndMovesThere(t *testing.T) {
 	c.is([]any{c.described(), c.listed("stable"), c.listed("Empty")}, "[Stable consumer/range 1 [crew] []]")
 
 	c.Do("POST"+crewPath+"/seek", `{"offset":2}`).Want(409, "group_has_members")
-	c.is(strings.Contains(fmt.Sprint(c.own.JoinConsumerGroup(t.Context(), crewStreamID, crewTopicID, crewID)), "Kafka clients are"), "true")
+	c.is(strings.Contains(fmt.Sprint(c.own.JoinConsumerGroup(t.Context(), crewStreamID, crewTopicID, crewID)), "Kafka clients as members"), "true")
 	c.code(c.commit(outsider, 0, 1, ""), kerr.UnknownMemberID)
 	c.code(c.forget(0), kerr.GroupSubscribedToTopic)
 	c.code(c.delete("crew"), kerr.NonEmptyGroup)
