@@ -255,7 +255,7 @@ func TestInspectOfAnEncryptedDirectory(t *testing.T) {
 		status        int
 		says          string
 	}{
-		"no key":  {nil, nil, 1, "sealed"},
+		"no key":  {nil, nil, 1, "no key is configured"},
 		"a file":  {[]string{"--key-file", file}, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other}, 0, "Nothing is wrong"},
 		"older":   {nil, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other, "GALGO_SYSTEM_ENCRYPTION_OLDER_KEYS=" + key}, 0, "Nothing is wrong"},
 		"another": {nil, []string{"GALGO_SYSTEM_ENCRYPTION_KEY=" + other}, 1, "older_keys"},
