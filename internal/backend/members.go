@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"time"
+
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -37,3 +39,7 @@ type Members interface {
 	// Only the loop of the metadata primary may call it.
 	HandOvers(view *metadata.View, now uint64) []metadata.Completion
 }
+
+// SessionTimeout returns how long a group member or a node may be silent, given the heartbeat
+// interval: 36 s for the default of 30 s.
+func SessionTimeout(interval time.Duration) time.Duration { return interval + interval/5 }

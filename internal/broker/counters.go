@@ -52,8 +52,8 @@ type kindCounters struct {
 }
 
 // Count records a finished request. Protocols call it through Conn.Served.
-func (c *Counters) Count(k Kind, begun time.Time, code galgo.Code) {
-	µs := uint64(time.Since(begun).Microseconds())
+func (c *Counters) Count(k Kind, took time.Duration, code galgo.Code) {
+	µs := uint64(took.Microseconds())
 	n := &c.kinds[k]
 	n.latency[min(bits.Len64(µs), latencies-1)].Add(1)
 	n.total.Add(µs)

@@ -20,9 +20,9 @@ func TestCounters(t *testing.T) {
 	}
 	m.Release()
 	c := r.broker.Counters()
-	c.Count(broker.KindPoll, time.Now().Add(-3*time.Millisecond), galgo.CodeOK)
-	c.Count(broker.KindPoll, time.Now(), galgo.CodeTopicIDNotFound)
-	c.Count(broker.KindLogin, time.Now().Add(-time.Hour), galgo.Code(1<<31))
+	c.Count(broker.KindPoll, 3*time.Millisecond, galgo.CodeOK)
+	c.Count(broker.KindPoll, 0, galgo.CodeTopicIDNotFound)
+	c.Count(broker.KindLogin, time.Hour, galgo.Code(1<<31))
 	all := c.Totals()
 	if all.MessagesIn != 2 || all.MessagesOut != 1 || all.BytesIn == 0 || all.BytesOut == 0 {
 		t.Errorf("messages and bytes: %+v", all)

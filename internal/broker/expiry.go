@@ -4,13 +4,10 @@ import (
 	"context"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
 )
-
-// SessionTimeout returns how long a group member or a node may be silent, given the heartbeat
-// interval: 36 s for the default of 30 s.
-func SessionTimeout(interval time.Duration) time.Duration { return interval + interval/5 }
 
 // watchSessions expires the sessions of silent group members until ctx ends, so that other members
 // get their partitions. Clients that are in no group may be silent forever.
@@ -20,7 +17,7 @@ func (b *Broker) watchSessions(ctx context.Context) {
 		return
 	}
 	for clock.Sleep(ctx, b.clock, interval) {
-		b.expireSessions(SessionTimeout(interval))
+		b.expireSessions(backend.SessionTimeout(interval))
 	}
 }
 

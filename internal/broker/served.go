@@ -35,7 +35,7 @@ func (c *Conn) Served(r Served) {
 	if r.Kind == KindPoll {
 		c.consumer.NotePoll()
 	}
-	c.broker.counters.Count(r.Kind, r.Begun, r.Code)
+	c.broker.counters.Count(r.Kind, c.broker.clock.Now().Sub(r.Begun), r.Code)
 	if c.broker.Traces() {
 		c.broker.options.Tracer(c, r)
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -180,7 +179,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 // absenceTicks is how long a node may be unreachable before its sessions are detached: the
 // heartbeat timeout of clients, but at least two election timeouts.
 func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
-	return uint64(max(int(broker.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
+	return uint64(max(int(backend.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
 
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {

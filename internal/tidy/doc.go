@@ -1,5 +1,5 @@
 // Package tidy holds the tree to its rules. It has tests only: which package may
-// import which (imports_test.go), what the pure packages must not touch
+// import which (imports_test.go, layers_test.go), what the pure packages must not touch
 // (pure_test.go), how large things may grow (size_test.go), what must be
 // explained (docs_test.go) and which files must be there (files_test.go).
 //

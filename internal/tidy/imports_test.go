@@ -30,111 +30,153 @@ const (
 	wsock  = "github.com/coder/websocket"        // WebSocket
 	jose   = "github.com/go-jose/go-jose/v4"     // JSON Web Tokens and key sets
 	cors   = "github.com/rs/cors"                // requests across origins
+	jx     = "github.com/go-faster/jx"           // JSON without reflection
 	franz  = "github.com/twmb/franz-go"          // Kafka's protocol
 	porcu  = "github.com/anishathalye/porcupine" // linearizability, of histories in the simulator
 )
 
-// table is the direction of imports: what decides knows nobody, the node knows
-// everybody. A package without a row has that of the nearest directory above it,
-// and may import its relatives there (disk/memdisk may import disk).
+// table says which package may import which. A package without a row has that of the nearest
+// directory above it, and may also import the packages below that directory.
 var table = map[string]row{
-	".":               {why: "the vocabulary: values only, so that everybody can speak it"},
-	"internal/codec":  {internal: []string{"."}, why: "values as bytes: below every format"},
-	"internal/batch":  {internal: []string{".", "internal/codec"}, external: []string{xxh3}, why: "the format in which messages are sent, kept and polled; its checksum is XXH3"},
-	"internal/record": {internal: []string{".", "internal/codec"}, why: "how user headers keep a key, for all who write or show one"},
-	"internal/metadata/schema": {internal: []string{".", "internal/codec"},
-		why: "what can be asked of the metadata, as the log keeps it: clients link it, so it knows no machine"},
-	"internal/protocol/iggy/wire": {internal: []string{".", "internal/batch", "internal/codec", "internal/metadata/schema"}, external: []string{xxh3},
-		why: "the client protocol knows words and bytes, not who sends them; the checksum of a request is XXH3"},
-	"internal/protocol/iggy/classic": {internal: []string{".", "internal/batch", "internal/codec", "internal/protocol/iggy/wire", "internal/metadata/schema"}, external: []string{xxh3},
-		why: "as wire, which has what both dialects share; a polled message has a checksum of its own, XXH3 too"},
-	"internal/vsr": {external: []string{xxh3}, why: "the core is pure and knows neither requests nor files; the identity of a prepare is XXH3"},
-	"internal/metadata": {internal: []string{".", "internal/codec", "internal/metadata/schema"}, external: []string{btree},
-		why: "a machine knows requests and its state; snapshots are taken of copy-on-write trees"},
-	"internal/partition": {internal: []string{".", "internal/batch", "internal/storage/cipher", "internal/storage/disk", "internal/storage/layout"}, external: []string{xxh3},
-		why: "a machine knows requests and its state, which here is files behind the disk seam, sealed or not"},
-	"internal/storage/cipher": {why: "keys and bytes, and no file: whoever seals says what the bytes are about"},
-	"internal/storage/disk":   {internal: []string{"internal/storage/layout"}, external: []string{xsys}, why: "the seam to files is below everything"},
-	"internal/storage/layout": {why: "names of files and directories, for all who look for them"},
-	"internal/storage/wal": {internal: []string{"internal/storage/cipher", "internal/storage/disk", "internal/vsr"}, external: []string{xxh3},
-		why: "a log writes to the disk seam; it knows the prepare header because that is one format, known in one place"},
-	"internal/storage/superblock": {internal: []string{"internal/storage/disk", "internal/storage/layout"}, external: []string{xxh3}, why: "a store of one record on the disk seam"},
-	"internal/storage/snapshot":   {internal: []string{"internal/storage/cipher", "internal/storage/disk"}, external: []string{xxh3}, why: "checkpoint files are bytes to it, whoever made them"},
-	"internal/config":             {internal: []string{"internal/storage/layout"}, external: []string{toml}, why: "settings are plain values; whoever needs one is handed it"},
-	"internal/auth":               {internal: []string{".", "internal/protocol/iggy/wire"}, external: []string{xcrypt}, why: "hashes and rules, without sessions or sockets"},
-	"internal/socket":             {why: "system calls on a connection, whatever it carries"},
-	"internal/cluster/peer":       {internal: []string{"internal/socket", "internal/vsr"}, external: []string{xxh3}, why: "links carry the core's frames and know nothing else of it"},
-	"internal/observe/logging":    {internal: []string{"internal/config", "internal/vsr"}, why: "it turns settings into a log, and events into records and numbers"},
-	"internal/protocol/transport": {internal: []string{"internal/protocol/iggy/classic", "internal/socket", "internal/protocol/iggy/wire"}, external: []string{quicgo, wsock},
-		why: "both ends of a connection know where a frame begins and ends, and nothing of sessions; quic-go and coder/websocket stay behind it"},
-	"internal/broker": {internal: []string{".", "internal/position", "internal/batch", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xsync},
-		why: "what a login, a send or a poll means, for every protocol; it reaches the shards through an interface that it declares, and knows the views and read plans of the machines, since reads do not pass a shard's loop"},
-	"internal/broker/brokertest": {internal: []string{".", "internal/batch", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/broker", "internal/storage/disk/memdisk", "internal/metadata", "internal/partition", "internal/metadata/schema"},
-		why: "the two machines as a node, for tests of whatever stands above the broker"},
-	"internal/protocol/iggy": {internal: []string{".", "internal/batch", "internal/protocol/iggy/classic", "internal/codec", "internal/protocol/iggy/wire", "internal/auth", "internal/broker", "internal/metadata", "internal/partition", "internal/protocol/transport", "internal/metadata/schema"}, external: []string{xxh3, xsync},
-		why: "sessions run over whatever carries frames, and reach the shards through an interface they declare; of the machines they know the immutable views and read plans, since reads do not pass a shard's loop"},
-	"internal/cluster/router": {internal: []string{".", "internal/batch", "internal/broker", "internal/cluster/peer", "internal/metadata", "internal/partition", "internal/vsr", "internal/metadata/schema"},
-		why: "it stands between the edge and the engine, whose interface it declares, and asks peers"},
-	"internal/protocol/httpapi": {internal: aboveBroker, external: []string{xxh3, xsync, jose, cors},
-		why: "as the edge, in another language; what it needs of the node is asked through interfaces that it declares"},
-	"internal/protocol/httpapi/iggyapi": {internal: append([]string{"internal/protocol/httpapi"}, aboveBroker...), external: []string{"github.com/go-faster/jx", "github.com/segmentio/asm"},
-		why: "routes; messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
-	"internal/protocol/httpapi/mcp": {internal: []string{"internal/protocol/httpapi"}, external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
-		why: "tools for assistants are a client of /v1, and know no broker"},
-	"internal/protocol/httpapi/apitest": {internal: []string{"client", "internal/auth", "internal/config", "internal/freeport", "internal/node"},
-		why: "real nodes, for the tests of routes"},
-	"internal/protocol/httpapi/v1": {internal: slices.Concat(aboveBroker, []string{"internal/protocol/httpapi", "internal/position", "internal/observe/logging", "internal/when"}), external: []string{"github.com/go-faster/jx"},
-		why: "galgo's own routes; jx reads and writes messages without reflection, and keeps the bytes of a value"},
-	"internal/protocol/kafka": {internal: append([]string{"internal/protocol/transport", "internal/protocol/kafka/coordinator", "internal/protocol/kafka/records"}, aboveBroker...), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
-		why: "one more protocol above the broker; kmsg is generated from Kafka's own definitions, and batches come compressed"},
-	"internal/protocol/kafka/coordinator": {internal: []string{"internal/metadata"}, external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
-		why: "decides about the members of a group, without I/O"},
-	"internal/protocol/kafka/kafkatest": {internal: []string{"internal/auth", "internal/config", "internal/freeport", "internal/protocol/httpapi/apitest"}, external: []string{franz},
-		why: "real nodes and a published client, for the tests of Kafka's protocol"},
-	"internal/observe/metrics": {internal: []string{".", "internal/broker", "internal/storage/disk", "internal/protocol/httpapi", "internal/storage/layout", "internal/metadata", "internal/shard"}, external: []string{xsync, "github.com/prometheus/client_golang"},
-		why: "it reads what the parts of a node count; the library of Prometheus stays behind it"},
-	"internal/observe/tracing": {internal: []string{".", "internal/broker"}, external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
-		why: "it makes spans of what the broker tells; the clients and services of OTLP would link gRPC"},
-	"internal/shard": {internal: []string{".", "internal/storage/cipher", "internal/batch", "internal/vsr", "internal/storage/wal", "internal/storage/superblock", "internal/storage/snapshot", "internal/storage/disk", "internal/storage/disk/overlay", "internal/storage/layout", "internal/metadata", "internal/partition", "internal/metadata/schema"}, external: []string{xxh3},
-		why: "the driver knows the core, the log, the stores and the two machines it drives, and nothing of clients or links"},
-	"internal/verify": {internal: []string{".", "internal/storage/cipher", "internal/batch", "internal/vsr", "internal/storage/wal", "internal/storage/superblock", "internal/storage/snapshot", "internal/storage/disk", "internal/storage/layout", "internal/storage/disk/overlay", "internal/metadata", "internal/partition", "internal/shard", "internal/metadata/schema"}, external: []string{xxh3},
-		why: "it opens data directories as the driver does, on an overlay, and compares what the machines make of them"},
-	"internal/engine": {internal: []string{".", "internal/storage/cipher", "internal/batch", "internal/vsr", "internal/storage/superblock", "internal/storage/disk", "internal/metadata", "internal/partition", "internal/config", "internal/broker", "internal/shard", "internal/metadata/schema"},
-		why: "the shards of a node and what the edge is answered: no socket, no goroutine, so that the simulator runs it as it is"},
-	"internal/node": {internal: slices.Concat(below, routes), external: []string{xsync, xsys}, why: "one server put together: it knows everything below and is known by few"},
-	"internal/sim": {internal: slices.Concat(below, []string{"internal/storage/disk/memdisk"}), external: []string{porcu, xxh3},
-		why: "the simulator stands where the node does; porcupine judges what its clients were answered; it forges checksums"},
-	"internal/when":     {why: "times as people type them, for commands and for HTTP"},
-	"internal/position": {internal: []string{"."}, why: "the arithmetic of lag and seek, for commands and for the broker"},
-	"internal/bookmark": {internal: []string{"."}, why: "a rule about messages and offsets, for consumers and for tail"},
+	// Values and formats.
+	".":              {why: "the public vocabulary holds only values, so that every package can use it"},
+	"internal/codec": {internal: own("."), why: "it encodes values, below every format"},
+	"internal/batch": {internal: own(". codec"), external: []string{xxh3},
+		why: "it is the format in which messages are sent, stored and polled"},
+	"internal/record":   {internal: own(". codec"), why: "it is the encoding of keys in user headers, for all writers and readers"},
+	"internal/when":     {why: "it parses times, for commands and for HTTP"},
+	"internal/position": {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
+	"internal/bookmark": {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
+	"internal/config": {internal: own("storage/layout"), external: []string{toml},
+		why: "settings are plain values, which are passed to the packages that need them"},
+	"internal/clock":  {why: "it is an interface to time and concurrency"},
+	"internal/socket": {why: "it makes system calls on a connection, whatever that carries"},
 
-	"client": {internal: []string{".", "internal/bookmark", "internal/batch", "internal/codec", "internal/metadata/schema", "internal/protocol/iggy/wire", "internal/protocol/transport"}, why: "a client links no server; what it dials with is the other end of what servers listen with"},
-	"client/galgotest": {internal: []string{".", "client", "internal/node", "internal/config", "internal/storage/disk", "internal/storage/disk/memdisk"},
-		why: "a node in process, for users' tests"},
-	"internal/cli": {internal: slices.Concat(below, []string{"client", "internal/bookmark", "internal/freeport", "internal/protocol/httpapi/mcp", "internal/node", "internal/position", "internal/record", "internal/sim", "internal/observe/tracing", "internal/verify", "internal/when"}), external: []string{cobra, pflag, xsys, xterm, xsync},
-		why: "commands use the client, start the node and print a data directory's files; x/term tells whether a terminal listens"},
-	"cmd/galgo":         {internal: []string{"internal/cli"}, why: "main calls cli.Run and nothing else, so that tests can too"},
-	"internal/freeport": {why: "it finds ports, for whoever starts servers"},
-	"internal/memnet":   {why: "a network for tests knows nobody"},
-	"internal/tidy":     {why: "it reads sources, it links none"},
-	"test": {internal: slices.Concat(below, []string{"client", "internal/node", "internal/cli", "internal/memnet", "internal/storage/disk/memdisk"}),
-		why: "tests of whole processes, and of whole nodes in virtual time"},
-	"test/clients": {internal: []string{".", "client", "internal/freeport"},
-		why: "it runs published clients against the binary, and asks the cluster with galgo's own"},
-	"test/corespeed": {internal: []string{"internal/vsr", "internal/storage/wal", "internal/storage/disk"}, external: []string{xsys},
-		why: "a measurement of the core alone; x/sys tells the processor time used"},
+	// Protocols translate, and reach the node only through the broker.
+	"internal/protocol/iggy": {internal: own(aboveBroker + "protocol/iggy/... protocol/listener protocol/transport"), external: []string{xxh3},
+		why: "sessions run over any transport"},
+	"internal/protocol/iggy/wire": {internal: own(". batch codec metadata/schema"), external: []string{xxh3},
+		why: "a codec knows bytes and values, not connections"},
+	"internal/protocol/iggy/classic": {internal: own(". batch codec metadata/schema protocol/iggy/wire"), external: []string{xxh3},
+		why: "a codec knows bytes and values; wire has what both versions share"},
+	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/transport protocol/kafka/..."), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
+		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
+	"internal/protocol/kafka/coordinator": {internal: own("metadata"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
+		why: "it decides the membership of a Kafka group, without I/O"},
+	"internal/protocol/kafka/kafkatest": {internal: own("auth config freeport protocol/httpapi/apitest"), external: []string{franz},
+		why: "it starts real nodes and a published client for tests"},
+	"internal/protocol/httpapi": {internal: own(aboveBroker + "protocol/listener"), external: []string{xxh3, xsync, jose, cors},
+		why: "it declares interfaces for what it needs from the node"},
+	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi"), external: []string{jx, "github.com/segmentio/asm"},
+		why: "messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
+	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi position observe/logging when"), external: []string{jx},
+		why: "jx reads and writes messages without reflection, and keeps the bytes of a value"},
+	"internal/protocol/httpapi/mcp": {internal: own("protocol/httpapi"), external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
+		why: "the tools for assistants are a client of /v1, and do not know the broker"},
+	"internal/protocol/httpapi/apitest": {internal: own("client auth config freeport node"), why: "it starts real nodes for tests"},
+	"internal/protocol/listener": {internal: own("broker broker/limits clock protocol/transport"),
+		why: "it accepts connections for the protocols, and reads no request"},
+	"internal/protocol/transport": {internal: own("protocol/iggy/classic protocol/iggy/wire socket"), external: []string{quicgo, wsock},
+		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
+
+	// The broker decides what a request means, for every protocol.
+	"internal/broker": {internal: own(". auth backend batch broker/... clock codec metadata/... partition position"), external: []string{xsync},
+		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
+	"internal/broker/brokertest": {internal: own(". auth backend metadata/... partition storage/disk/memdisk storage/segment"),
+		why: "it makes a backend of the two state machines, for tests"},
+	"internal/auth": {internal: own("."), external: []string{xcrypt},
+		why: "it hashes and checks passwords, without sessions or sockets"},
+	"internal/backend": {internal: own(". metadata/... partition"),
+		why: "it is the contract between broker and engine, so it knows neither"},
+
+	// Replication.
+	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer metadata/... partition vsr"),
+		why: "it wraps one backend as another, and forwards to peers"},
+	"internal/cluster/peer": {internal: own("socket vsr"), external: []string{xxh3},
+		why: "connections carry the messages of the consensus core and know nothing else of it"},
+	"internal/engine": {internal: own(". vsr storage/... replica/... backend batch config metadata/... partition shard/..."),
+		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
+	"internal/shard": {internal: own(". vsr storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
+		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
+	"internal/replica": {internal: own(". vsr storage/... replica/..."), external: []string{xxh3},
+		why: "a replica knows its state machine only through an interface"},
+	"internal/vsr": {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
+	"internal/metadata": {internal: own(". codec metadata/schema"), external: []string{btree},
+		why: "a state machine knows its operations and its state; snapshots are copy-on-write trees"},
+	"internal/metadata/schema": {internal: own(". codec"),
+		why: "clients link the operations of the metadata, so they must not need the state machine"},
+	"internal/partition": {internal: own(". batch storage/segment"), external: []string{xxh3},
+		why: "the state machine of a partition leaves files to the segment store"},
+	"internal/verify": {internal: own(". vsr storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
+		why: "it opens data directories as a shard does, on an overlay, and compares the results"},
+
+	// Storage.
+	"internal/storage/segment": {internal: own("batch storage/cipher storage/disk storage/layout"), external: []string{xxh3},
+		why: "it stores batches, and knows neither consumers nor producers"},
+	"internal/storage/wal": {internal: own("storage/cipher storage/disk vsr"), external: []string{xxh3},
+		why: "the header of a prepare is one format, which vsr defines"},
+	"internal/storage/superblock": {internal: own("storage/disk storage/layout"), external: []string{xxh3},
+		why: "it stores one record"},
+	"internal/storage/snapshot": {internal: own("storage/cipher storage/disk"), external: []string{xxh3},
+		why: "the contents of checkpoint files are opaque to it"},
+	"internal/storage/disk": {internal: own("storage/layout"), external: []string{xsys},
+		why: "it is the interface to files, below all storage"},
+	"internal/storage/cipher": {why: "it encrypts bytes, and opens no file"},
+	"internal/storage/layout": {why: "it names files and directories"},
+
+	// Observation.
+	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
+	"internal/observe/metrics": {internal: own(". broker/... metadata protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
+	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
+		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
+
+	// Programs.
+	"internal/node": {internal: own(server + "node/host"), external: []string{xsync, xsys}, why: "it assembles a server, so it knows every part"},
+	"internal/sim": {internal: own(server), external: []string{porcu, xxh3},
+		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
+	"internal/cli": {internal: own(server + "client bookmark freeport node/... position record sim verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
+		why: "commands use the client, start the node and inspect data directories"},
+	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
+	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport"),
+		why: "a client must not link the server"},
+	"client/galgotest": {internal: own(". client node config storage/disk/..."),
+		why: "it runs a node in the process, for users' tests"},
+
+	// Tests.
+	"internal/freeport": {why: "it finds ports for servers"},
+	"internal/memnet":   {why: "it is a network in memory"},
+	"internal/tidy":     {why: "it reads sources and links none"},
+	"test":              {internal: own(server + "client node cli memnet"), why: "it tests whole processes, and whole nodes in virtual time"},
+	"test/clients": {internal: own(". client freeport"),
+		why: "it runs published clients against the binary, and checks the result with galgo's own"},
+	"test/corespeed": {internal: own("vsr storage/wal storage/disk"), external: []string{xsys},
+		why: "it measures the consensus core alone; x/sys reads the CPU time"},
 }
 
-// aboveBroker is what routes of HTTP may know.
-var aboveBroker = []string{"internal/record", ".", "internal/auth", "internal/batch", "internal/broker", "internal/codec", "internal/config", "internal/metadata", "internal/metadata/schema", "internal/partition", "internal/protocol/iggy/wire"}
+// aboveBroker is what a protocol may use.
+const aboveBroker = ". auth backend batch broker/... codec config metadata/... partition protocol/iggy/wire record "
 
-// routes are the packages that the node puts on its HTTP listener.
-var routes = []string{"internal/observe/metrics", "internal/protocol/httpapi/console", "internal/protocol/httpapi/iggyapi", "internal/protocol/httpapi/mcp", "internal/protocol/httpapi/v1"}
+// server is everything that a node is made of.
+const server = ". auth backend batch broker/... clock cluster/... codec config engine metadata/... observe/... partition " +
+	"protocol/... replica/... shard/... storage/... vsr "
 
-// below is everything a node is made of.
-var below = []string{".", "internal/auth", "internal/batch", "internal/broker", "internal/storage/cipher", "internal/codec", "internal/config", "internal/storage/disk", "internal/protocol/iggy", "internal/engine", "internal/protocol/httpapi", "internal/protocol/kafka", "internal/storage/layout", "internal/metadata", "internal/metadata/schema",
-	"internal/partition", "internal/cluster/peer", "internal/cluster/router", "internal/shard", "internal/storage/snapshot", "internal/storage/superblock", "internal/observe/logging",
-	"internal/protocol/transport", "internal/vsr", "internal/storage/wal", "internal/protocol/iggy/wire"}
+// own returns the directories of packages that are listed without "internal/". As with the go
+// command, "x/..." stands for x and all packages below it.
+func own(names string) (dirs []string) {
+	for _, name := range strings.Fields(names) {
+		if name != "." && name != "client" {
+			name = "internal/" + name
+		}
+		dirs = append(dirs, name)
+	}
+	return dirs
+}
+
+func matches(pattern, dir string) bool {
+	root, all := strings.CutSuffix(pattern, "/...")
+	return dir == root || all && within(dir, []string{root})
+}
 
 // nodeUsers may import the node from their tests.
 var nodeUsers = []string{"client", "cmd", "internal/cli", "internal/node", "internal/sim", "test"}
@@ -194,7 +236,8 @@ func checkOwn(dir string, test bool, target string, r row, owner string) string 
 		}
 		return ""
 	}
-	if slices.Contains(r.internal, target) || dir != owner && within(target, []string{owner}) {
+	listedInRow := slices.ContainsFunc(r.internal, func(pattern string) bool { return matches(pattern, target) })
+	if listedInRow || dir != owner && within(target, []string{owner}) {
 		return ""
 	}
 	return fmt.Sprintf("%s must not import %s: it may import %s, since %s%s", dir, target, listed(r.internal), r.why, importAdvice)

@@ -16,7 +16,7 @@ var pure = []string{".", "internal/codec", "internal/batch", "internal/protocol/
 
 // seamed packages do their work through the disk seam, on their caller's
 // goroutine.
-var seamed = []string{"internal/partition", "internal/storage/wal"}
+var seamed = []string{"internal/partition", "internal/storage/segment", "internal/storage/wal"}
 
 // bannedInPure maps an import to what to use instead. A name that ends in /
 // stands for all below it.
@@ -155,6 +155,25 @@ func clocks(tree *tree, dirs []string) []string {
 		}
 		return ""
 	})
+}
+
+// The simulator runs these packages as coroutines in virtual time, which works only if they take
+// time and concurrency from package clock.
+var clocked = []string{
+	"internal/broker", "internal/broker/audit", "internal/broker/authn", "internal/broker/await", "internal/broker/fetch",
+	"internal/broker/groups", "internal/broker/limits", "internal/cluster/router",
+}
+
+func TestBrokerAndRouterUseTheirClock(t *testing.T) {
+	report(t, complain(mustTree(t), clocked, func(n ast.Node) string {
+		if _, ok := n.(*ast.GoStmt); ok {
+			return "no go statement here; use clock.Clock.Go"
+		}
+		if name, ok := selector(n, "time"); ok && slices.Contains(clockReaders, name) {
+			return "no time." + name + " here; use the clock.Clock of the options"
+		}
+		return ""
+	}))
 }
 
 // selector returns the name of pkg.name.

@@ -9,7 +9,6 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -36,8 +35,8 @@ func (p *peer) falls(when string, interval time.Duration) {
 	p.t.Helper()
 	began := time.Now()
 	p.wantEviction(p.receive(), wire.EvictionStaleClient)
-	if took := time.Since(began); took < interval || took > broker.SessionTimeout(interval)+interval {
-		p.t.Errorf("%s: told after %v, want some %v", when, took, broker.SessionTimeout(interval))
+	if took := time.Since(began); took < interval || took > backend.SessionTimeout(interval)+interval {
+		p.t.Errorf("%s: told after %v, want some %v", when, took, backend.SessionTimeout(interval))
 	}
 }
 
