@@ -80,7 +80,7 @@ func TestCertificatesAreRenewed(t *testing.T) {
 			t.Fatal("the node with the new certificate does not serve")
 		}
 		time.Sleep(10 * time.Second)
-		if s := nodes[0].node.cluster.links.Status(2); !s.Connected || !s.Judged {
+		if s := nodes[0].node.cluster.links.Status(2); !s.Connected || !s.Accepted {
 			t.Errorf("the links to the node with the new certificate: %+v", s)
 		}
 	})

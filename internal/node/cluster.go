@@ -134,7 +134,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if err != nil {
 		return err
 	}
-	if phase == peer.Begun {
+	if phase == peer.Joined {
 		err = c.node.retryOnFullDisk(ctx, work, func() error { return c.takePart(number, last) })
 	} else {
 		c.links.SetState(number, last, phase)
@@ -142,7 +142,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if err != nil {
 		return err
 	}
-	if err := c.listen(work); err != nil || phase == peer.Begun {
+	if err := c.listen(work); err != nil || phase == peer.Joined {
 		return err
 	}
 	if err := c.node.retryOnFullDisk(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
@@ -184,11 +184,11 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 		return 0, 0, 0, err
 	}
 	if l.Outdated {
-		return 0, 0, 0, fmt.Errorf("%w: %w", ErrOutdatedDisk, peer.ErrPast)
+		return 0, 0, 0, fmt.Errorf("%w: %w", ErrOutdatedDisk, peer.ErrOutdatedDisk)
 	}
 	number = max(o.Clock.Now(), l.Number+1)
 	if booted && formatted {
-		return peer.Begun, number, l.Number, nil
+		return peer.Joined, number, l.Number, nil
 	}
 	untouched, err := engine.Untouched(c.disk, o)
 	switch {
@@ -197,7 +197,7 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 	case booted || !untouched && formatted:
 		return 0, 0, 0, fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
 	case formatted:
-		return peer.Formed, number, 0, nil
+		return peer.Formatted, number, 0, nil
 	}
 	return peer.Empty, number, 0, nil
 }
@@ -211,7 +211,7 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 	for {
 		c.node.health.waitsFor(fmt.Sprintf("the other nodes: %v; this one is %v", c.missing(), phase))
 		next, err := c.nextPhase(phase, o)
-		if err != nil || next == peer.Begun {
+		if err != nil || next == peer.Joined {
 			return err
 		}
 		if next != phase {
@@ -233,21 +233,21 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, error) {
 	all, begun, formed := c.others()
 	switch {
-	case phase == peer.Formed && c.highestBootSeen() > 0:
-		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrPast)
-	case phase == peer.Formed && formed:
-		return peer.Begun, nil
-	case phase == peer.Formed:
+	case phase == peer.Formatted && c.highestBootSeen() > 0:
+		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrOutdatedDisk)
+	case phase == peer.Formatted && formed:
+		return peer.Joined, nil
+	case phase == peer.Formatted:
 	case c.node.cfg.Replace && begun != "":
 		o.Replace = true
-		return peer.Begun, engine.Format(c.disk, o)
+		return peer.Joined, engine.Format(c.disk, o)
 	case c.node.cfg.Replace && all:
 		return phase, fmt.Errorf("%w; start without --replace", ErrNothingToReplace)
 	case c.node.cfg.Replace:
 	case begun != "":
 		return phase, fmt.Errorf("%w, as node %q says; if the disk of this replica is lost, start once with --replace, else attach its data directory", ErrEmpty, begun)
 	case all:
-		return peer.Formed, engine.Format(c.disk, o)
+		return peer.Formatted, engine.Format(c.disk, o)
 	}
 	return phase, nil
 }
@@ -300,8 +300,8 @@ func (c *cluster) others() (all bool, begun string, formed bool) {
 		}
 		s := c.links.Status(uint8(i))
 		all = all && s.Connected
-		formed = formed && s.Connected && s.Judged && s.Phase >= peer.Formed
-		if s.Connected && s.Phase == peer.Begun {
+		formed = formed && s.Connected && s.Accepted && s.Phase >= peer.Formatted
+		if s.Connected && s.Phase == peer.Joined {
 			begun = c.name(i)
 		}
 	}
@@ -342,7 +342,7 @@ func (c *cluster) takePart(number, last uint64) error {
 	if known >= number {
 		return c.failNewerBoot(known, number)
 	}
-	c.links.SetState(number, last, peer.Begun)
+	c.links.SetState(number, last, peer.Joined)
 	return nil
 }
 
@@ -379,19 +379,19 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 	}
 }
 
-// Asked implements peer.Handler.
-func (c *cluster) Asked(from, subject uint8, question []byte, answer func([]byte)) {
+// HandleCall implements peer.Handler.
+func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([]byte)) {
 	if subject == router.SubjectSurvey {
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if r := c.router.Load(); r != nil {
-		r.Asked(from, subject, question, answer)
+		r.HandleCall(from, subject, question, answer)
 	} else {
 		answer(nil)
 	}
 }
 
-// Heard implements peer.Handler.
-func (c *cluster) Heard(replica uint8) {
+// StatusChanged implements peer.Handler.
+func (c *cluster) StatusChanged(replica uint8) {
 	if s := c.links.Status(replica); c.setReported(replica, s.Connected) && s.Connected {
 		c.node.log.Info("connected to a peer", "node", c.name(int(replica)), "it is", s.Phase.String())
 	}
@@ -421,7 +421,7 @@ func (c *cluster) setReported(replica uint8, there bool) bool {
 
 // NewerBootSeen implements peer.Handler. A running process cannot change its boot number, so the
 // node stops. The next start chooses a higher number, unless the disk is an old copy.
-func (c *cluster) Outlived(boot uint64, cause error) {
+func (c *cluster) NewerBootSeen(boot uint64, cause error) {
 	c.mu.Lock()
 	c.bootSeen = max(c.bootSeen, boot)
 	own := c.boot
@@ -429,7 +429,7 @@ func (c *cluster) Outlived(boot uint64, cause error) {
 	switch {
 	case own == 0:
 		c.wakeUp()
-	case errors.Is(cause, peer.ErrPast):
+	case errors.Is(cause, peer.ErrOutdatedDisk):
 		c.node.fail(c.failOutdatedDisk(own, cause))
 	case boot > own:
 		c.node.fail(c.failNewerBoot(boot, own))

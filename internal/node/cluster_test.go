@@ -167,13 +167,13 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 	if next, err := n.cluster.nextPhase(peer.Empty, o); next != peer.Empty || err != nil {
 		t.Errorf("alone an empty node comes to be %v, %v", next, err)
 	}
-	if next, err := n.cluster.nextPhase(peer.Formed, o); next != peer.Formed || err != nil {
+	if next, err := n.cluster.nextPhase(peer.Formatted, o); next != peer.Formatted || err != nil {
 		t.Errorf("alone a formatted node comes to be %v, %v", next, err)
 	}
 	if err := engine.Format(d, o); err != nil {
 		t.Fatal(err)
 	}
-	if phase, _, _, err := n.cluster.readPhase(o); phase != peer.Formed || err != nil {
+	if phase, _, _, err := n.cluster.readPhase(o); phase != peer.Formatted || err != nil {
 		t.Errorf("a disk that was formatted, and no more: %v, %v", phase, err)
 	}
 	a, b, e := begin(t, c[0], d), begin(t, c[1], empty()), begin(t, c[2], empty())
@@ -204,7 +204,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 		p.serves(t)
 	}
 	for _, other := range []*running{a, b} {
-		for other.node.cluster.links.Status(2).Life < p.node.cluster.boot {
+		for other.node.cluster.links.Status(2).Boot < p.node.cluster.boot {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -275,7 +275,7 @@ func TestDiskOfThePast(t *testing.T) {
 		p.serves(t)
 	}
 	for _, other := range []*running{a, b} {
-		for other.node.cluster.links.Status(2).Life < p.node.cluster.boot {
+		for other.node.cluster.links.Status(2).Boot < p.node.cluster.boot {
 			time.Sleep(time.Millisecond)
 		}
 	}
@@ -322,9 +322,9 @@ func TestLivesThatAreToldAtOnce(t *testing.T) {
 	c := &cluster{node: n, disk: d, boot: 1000, wake: make(chan struct{}, 1)}
 	var all sync.WaitGroup
 	for i := range uint64(50) {
-		all.Go(func() { c.Outlived(1001+i, nil) })
+		all.Go(func() { c.NewerBootSeen(1001+i, nil) })
 		if i == 20 {
-			all.Go(func() { c.Outlived(1000, peer.ErrPast) })
+			all.Go(func() { c.NewerBootSeen(1000, peer.ErrOutdatedDisk) })
 		}
 	}
 	all.Wait()
@@ -339,7 +339,7 @@ func TestLifeThatIsOutlivedBeforeItBegins(t *testing.T) {
 	d := empty()
 	n := &Node{log: slog.New(slog.DiscardHandler), fatal: func(error) {}}
 	c := &cluster{node: n, disk: d, wake: make(chan struct{}, 1)}
-	c.Outlived(500, nil)
+	c.NewerBootSeen(500, nil)
 	if err := c.takePart(400, 300); !errors.Is(err, ErrNewerBoot) || c.boot != 0 {
 		t.Errorf("takes part as %d: %v", c.boot, err)
 	}

@@ -47,7 +47,7 @@ func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus
 	switch s := c.links.Status(uint8(replica)); {
 	case !s.Connected:
 		return role, backend.NodeUnreachable
-	case s.Phase != peer.Begun:
+	case s.Phase != peer.Joined:
 		return role, backend.NodeStarting
 	}
 	return role, backend.NodeHealthy

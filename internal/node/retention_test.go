@@ -12,7 +12,7 @@ import (
 // oddPeer answers as the test says for replica 1, and with the time for the others.
 type oddPeer func(done func([]byte, error))
 
-func (p oddPeer) Ask(to uint8, _ peer.Lane, _ uint8, _, _ []byte, done func([]byte, error)) func() {
+func (p oddPeer) Call(to uint8, _ peer.Channel, _ uint8, _, _ []byte, done func([]byte, error)) func() {
 	if to == 1 {
 		p(done)
 	} else {
@@ -24,7 +24,7 @@ func (p oddPeer) Ask(to uint8, _ peer.Lane, _ uint8, _, _ []byte, done func([]by
 func TestSurveyWantsAllNodes(t *testing.T) {
 	for name, odd := range map[string]oddPeer{
 		"of an earlier release": func(done func([]byte, error)) { done(nil, nil) },
-		"down":                  func(done func([]byte, error)) { done(nil, peer.ErrNotAsked) },
+		"down":                  func(done func([]byte, error)) { done(nil, peer.ErrNotSent) },
 		"silent":                func(func([]byte, error)) {},
 	} {
 		watching(t, 24*time.Hour, func(clock *settable) {

@@ -21,7 +21,7 @@ type rpcConn struct {
 	life    int
 	broken  bool
 	pending []*rpcCall
-	queues  map[peer.Lane][]func() // Requests in transit. Only looked up.
+	queues  map[peer.Channel][]func() // Requests in transit. Only looked up.
 }
 
 type rpcCall struct {
@@ -35,12 +35,12 @@ func (c *rpcCall) finish(response []byte, err error) {
 	}
 }
 
-// Ask implements router.Peers.
-func (r *rpc) Ask(to uint8, lane peer.Lane, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
+// Call implements router.Peers.
+func (r *rpc) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
 	w, call := r.from.w, &rpcCall{done}
 	c := r.connect(to)
 	if c == nil {
-		call.finish(nil, peer.ErrNotAsked)
+		call.finish(nil, peer.ErrNotSent)
 		return func() {}
 	}
 	w.cover.Forwarded++
@@ -51,7 +51,7 @@ func (r *rpc) Ask(to uint8, lane peer.Lane, subject uint8, head, body []byte, do
 		if !r.carries(c, r.from, c.to) {
 			return
 		}
-		c.to.router.Asked(r.from.id, subject, request, func(response []byte) {
+		c.to.router.HandleCall(r.from.id, subject, request, func(response []byte) {
 			response = slices.Clone(response)
 			r.from.w.after(r.delay(), func() {
 				if r.carries(c, c.to, r.from) {
@@ -82,7 +82,7 @@ func (r *rpc) connect(id uint8) *rpcConn {
 	if to.engine == nil || w.net.isCut(r.from, to) || w.net.isCut(to, r.from) {
 		return nil
 	}
-	r.conns[id] = &rpcConn{to: to, life: to.life, queues: map[peer.Lane][]func(){}}
+	r.conns[id] = &rpcConn{to: to, life: to.life, queues: map[peer.Channel][]func(){}}
 	return r.conns[id]
 }
 

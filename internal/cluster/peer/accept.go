@@ -22,18 +22,18 @@ const (
 	// unhandledMax bounds the bytes that were read from a connection and are not handled yet.
 	// Beyond it the connection is not read. A single record may be longer.
 	unhandledMax = 32 << 20
-	// questionBytesMax bounds the bytes of unanswered questions between two nodes, in each
+	// requestBytesMax bounds the bytes of unanswered questions between two nodes, in each
 	// direction. Beyond it no question is sent, and one that comes gets an empty answer. The
 	// connection is read on, because answers may wait for frames that come over it.
-	questionBytesMax = 32 << 20
-	// questionOverhead is added to the size of each question, so that the number of short ones
+	requestBytesMax = 32 << 20
+	// requestOverhead is added to the size of each question, so that the number of short ones
 	// is bounded too.
-	questionOverhead = 512
+	requestOverhead = 512
 	// allocFirst is how much memory a record gets before any of it has come: enough that the usual
 	// batches, of about 1 MB, are not copied. It gets more as it comes, so that a peer cannot claim
 	// memory by announcing a long record.
 	allocFirst = 4 << 20
-	// readStep is how much of a record has to come within silenceMax.
+	// readStep is how much of a record has to come within idleTimeout.
 	readStep = 1 << 20
 )
 
@@ -58,12 +58,12 @@ func (l *Links) accept(ctx context.Context, listener net.Listener) error {
 			l.log.Warn("a peer cannot connect", "err", err)
 			select {
 			case <-ctx.Done():
-			case <-time.After(pauseMax):
+			case <-time.After(backoffMax):
 			}
 			continue
 		}
-		place := l.lobby.enter(conn)
-		open.Go(func() { l.admit(ctx, conn, place) })
+		pending := l.pendingHandshakes.enter(conn)
+		open.Go(func() { l.admit(ctx, conn, pending) })
 	}
 }
 
@@ -78,14 +78,14 @@ func temporary(err error) bool {
 }
 
 // admit does the handshake with a new connection, and reads from it until it ends.
-func (l *Links) admit(ctx context.Context, conn net.Conn, place *stranger) {
+func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) {
 	defer conn.Close()
 	closed := context.AfterFunc(ctx, func() { conn.Close() })
 	defer closed()
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	secured, h, err := l.identify(ctx, conn)
-	if !l.lobby.leave(place) {
-		err = ErrCrowded
+	if !l.pendingHandshakes.leave(pending) {
+		err = ErrTooManyHandshakes
 	}
 	if err != nil {
 		if ctx.Err() == nil {
@@ -94,19 +94,19 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, place *stranger) {
 		return
 	}
 	conn.SetDeadline(time.Time{})
-	l.lobby.learn(sighting{h.from, false}, conn.RemoteAddr())
-	in := newIncoming(l.peers[h.from], h.lane, h.life, secured)
-	in.begun = h.phase == Begun
+	l.pendingHandshakes.learn(nodeAddress{h.from, false}, conn.RemoteAddr())
+	in := newIncoming(l.peers[h.from], h.channel, h.boot, secured)
+	in.joined = h.phase == Joined
 	ended := context.AfterFunc(ctx, in.close)
 	defer ended()
-	in.link.spoke(commonVersion(h.versionMin, h.versionMax))
+	in.link.setVersion(commonVersion(h.versionMin, h.versionMax))
 	if !in.link.connected(in, h.phase) {
 		return
 	}
 	err = in.read()
 	in.link.disconnected(in)
 	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-		l.log.Warn("connection of a peer ended", "node", in.link.node().Name, "lane", in.lane.String(), "err", err)
+		l.log.Warn("connection of a peer ended", "node", in.link.node().Name, "lane", in.channel.String(), "err", err)
 	}
 }
 
@@ -138,7 +138,7 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 // reason is the fixed text of the kind of an error. The full text may hold bytes that a
 // stranger has sent.
 func reason(err error) string {
-	for _, kind := range []error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrCluster, ErrRoster, ErrReplica, ErrLife, ErrPast, ErrCrowded} {
+	for _, kind := range []error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrCluster, ErrMembership, ErrReplica, ErrOutdatedBoot, ErrOutdatedDisk, ErrTooManyHandshakes} {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}
@@ -148,20 +148,20 @@ func reason(err error) string {
 
 // incoming is a connection that a peer has dialed. One goroutine reads from it.
 type incoming struct {
-	link      *link
-	lane      Lane
-	life      uint64
-	begun     bool // that life had begun, so its number is final
-	conn      net.Conn
-	window    *window // of all records but questions
-	questions *window
+	link     *link
+	channel  Channel
+	boot     uint64
+	joined   bool // that life had begun, so its number is final
+	conn     net.Conn
+	window   *window // of all records but questions
+	requests *window
 
 	delivering sync.Mutex // held while a record is given to its handler
 	closed     bool
 }
 
-func newIncoming(k *link, lane Lane, life uint64, conn net.Conn) *incoming {
-	return &incoming{link: k, lane: lane, life: life, conn: conn, window: newWindow(unhandledMax), questions: newWindow(questionBytesMax)}
+func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming {
+	return &incoming{link: k, channel: channel, boot: boot, conn: conn, window: newWindow(unhandledMax), requests: newWindow(requestBytesMax)}
 }
 
 // close ends the connection, even while the reader waits for room in the window. After it
@@ -208,7 +208,7 @@ func (in *incoming) read() error {
 // already, which saves a call for most records.
 func (in *incoming) extendDeadline(r *bufio.Reader, bytes int) {
 	if r.Buffered() < bytes {
-		in.conn.SetReadDeadline(time.Now().Add(silenceMax))
+		in.conn.SetReadDeadline(time.Now().Add(idleTimeout))
 	}
 }
 
@@ -248,20 +248,20 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		switch {
 		case err != nil:
 			return err
-		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.lane == Bulk):
-			return fmt.Errorf("%w: %v of %d for %d on the %v lane of replica %d", ErrRecord, m.Kind, m.From, m.To, in.lane, in.link.id)
-		case in.begun && m.Boot > in.life: // the group would drop all later frames of the peer
-			return fmt.Errorf("%w: %v of life %d on a connection of life %d", ErrRecord, m.Kind, m.Boot, in.life)
+		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
+			return fmt.Errorf("%w: %v of %d for %d on the %v lane of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
+		case in.joined && m.Boot > in.boot: // the group would drop all later frames of the peer
+			return fmt.Errorf("%w: %v of life %d on a connection of life %d", ErrRecord, m.Kind, m.Boot, in.boot)
 		}
 		l.handler.Deliver(m, done)
 		return nil
 	case recordCall:
-		in.handleQuestion(body)
+		in.handleRequest(body)
 		return nil
-	case recordAnswer:
-		l.calls.answered(in.link.id, binary.LittleEndian.Uint64(body), body[answerHeadSize:])
+	case recordResponse:
+		l.calls.complete(in.link.id, binary.LittleEndian.Uint64(body), body[responseHeadSize:])
 	case recordLost:
-		l.calls.unanswered(in.link.id, binary.LittleEndian.Uint64(body))
+		l.calls.fail(in.link.id, binary.LittleEndian.Uint64(body))
 	case recordState:
 		in.link.stateReceived(in, binary.LittleEndian.Uint64(body), Phase(body[8]))
 	}
@@ -269,18 +269,18 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 	return nil
 }
 
-// handleQuestion gives a question to the handler, or answers it with nothing if too many wait
+// handleRequest gives a question to the handler, or answers it with nothing if too many wait
 // for their answers.
-func (in *incoming) handleQuestion(body []byte) {
+func (in *incoming) handleRequest(body []byte) {
 	id, subject := binary.LittleEndian.Uint64(body), body[8]
-	if !in.questions.tryAcquire(questionOverhead + len(body)) {
-		in.link.answer(id, nil)
+	if !in.requests.tryAcquire(requestOverhead + len(body)) {
+		in.link.respond(id, nil)
 		return
 	}
-	in.link.links.handler.Asked(in.link.id, subject, body[callHeadSize:], func(answer []byte) {
+	in.link.links.handler.HandleCall(in.link.id, subject, body[callHeadSize:], func(answer []byte) {
 		// Release first: the peer may send the next question as soon as it has the answer.
-		in.questions.release(questionOverhead + len(body))
-		in.link.answer(id, answer)
+		in.requests.release(requestOverhead + len(body))
+		in.link.respond(id, answer)
 	})
 }
 

@@ -13,14 +13,14 @@ import (
 
 // Errors of a question.
 var (
-	// ErrNotAsked: the question was never sent, so the peer has done nothing.
-	ErrNotAsked = errors.New("peer: there is no connection to the node, or too much waits for it")
+	// ErrNotSent: the question was never sent, so the peer has done nothing.
+	ErrNotSent = errors.New("peer: there is no connection to the node, or too much waits for it")
 	// ErrLost: the question was sent, and no answer will come. The peer may have handled it.
 	ErrLost = errors.New("peer: the connection was lost before the answer came")
 )
 
-// questionsMax bounds the number of questions that wait for their answers.
-const questionsMax = 1 << 16
+// requestsMax bounds the number of questions that wait for their answers.
+const requestsMax = 1 << 16
 
 // calls are the questions of this node that wait for their answers.
 type calls struct {
@@ -42,8 +42,8 @@ func newCalls() *calls { return &calls{next: rand.Uint64(), pending: map[uint64]
 func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	size += questionOverhead
-	if len(c.pending) >= questionsMax || c.bytes[to] > 0 && c.bytes[to]+size > questionBytesMax {
+	size += requestOverhead
+	if len(c.pending) >= requestsMax || c.bytes[to] > 0 && c.bytes[to]+size > requestBytesMax {
 		return 0, false
 	}
 	c.next++
@@ -79,12 +79,12 @@ func (c *calls) forget(id uint64) {
 	}
 }
 
-// answered ends a question with its answer. An answer from another peer than the one that was
+// complete ends a question with its answer. An answer from another peer than the one that was
 // asked is ignored.
-func (c *calls) answered(from uint8, id uint64, answer []byte) { c.finish(from, id, answer, nil) }
+func (c *calls) complete(from uint8, id uint64, answer []byte) { c.finish(from, id, answer, nil) }
 
-// unanswered ends a question whose answer will not come.
-func (c *calls) unanswered(from uint8, id uint64) { c.finish(from, id, nil, ErrLost) }
+// fail ends a question whose answer will not come.
+func (c *calls) fail(from uint8, id uint64) { c.finish(from, id, nil, ErrLost) }
 
 func (c *calls) finish(from uint8, id uint64, answer []byte, err error) {
 	c.mu.Lock()
@@ -99,8 +99,8 @@ func (c *calls) finish(from uint8, id uint64, answer []byte, err error) {
 	}
 }
 
-// lost ends all questions to a peer with ErrLost, in the order in which they were asked.
-func (c *calls) lost(to uint8) {
+// failAll ends all questions to a peer with ErrLost, in the order in which they were asked.
+func (c *calls) failAll(to uint8) {
 	var ids []uint64
 	over := map[uint64]call{}
 	c.mu.Lock()
@@ -122,42 +122,42 @@ func (c *calls) lost(to uint8) {
 // shortBody is the largest answer, in bytes, that goes on the control lane.
 const shortBody = 16 << 10
 
-// Ask sends a question to a peer. Questions on one lane arrive in the order in which they were
-// asked. done is called once, from any goroutine, with the answer, ErrNotAsked or ErrLost; it
+// Call sends a question to a peer. Questions on one lane arrive in the order in which they were
+// asked. done is called once, from any goroutine, with the answer, ErrNotSent or ErrLost; it
 // must not block. After cancel, done is not called any more, but the question still counts
 // towards the bounds until it is answered or lost, as it does at the peer.
-func (l *Links) Ask(to uint8, lane Lane, subject uint8, head, body []byte, done func(answer []byte, err error)) (cancel func()) {
+func (l *Links) Call(to uint8, channel Channel, subject uint8, head, body []byte, done func(answer []byte, err error)) (cancel func()) {
 	nothing := func() {}
 	if int(to) >= len(l.peers) || to == l.o.Self {
-		done(nil, ErrNotAsked)
+		done(nil, ErrNotSent)
 		return nothing
 	}
 	id, ok := l.calls.begin(to, callHeadSize+len(head)+len(body), done)
 	if !ok {
-		done(nil, ErrNotAsked)
+		done(nil, ErrNotSent)
 		return nothing
 	}
 	b := make([]byte, 0, callHeadSize+len(head))
 	b = append(binary.LittleEndian.AppendUint64(b, id), subject)
-	if !l.peers[to].out[lane].queue.put(dataEntry(recordCall, append(b, head...), body), rankQuestion) {
+	if !l.peers[to].out[channel].queue.put(dataEntry(recordCall, append(b, head...), body), priorityRequest) {
 		if _, ok := l.calls.end(id); ok {
-			done(nil, ErrNotAsked)
+			done(nil, ErrNotSent)
 		}
 		return nothing
 	}
 	return func() { l.calls.forget(id) }
 }
 
-// answer sends the answer to a question of the peer. If the connection breaks the answer is
+// respond sends the answer to a question of the peer. If the connection breaks the answer is
 // lost, and the peer notices that. If there is no room for the answer, the peer is told that
 // it is lost: the question may have been handled.
-func (k *link) answer(id uint64, answer []byte) {
+func (k *link) respond(id uint64, answer []byte) {
 	head := binary.LittleEndian.AppendUint64(nil, id)
-	e, lane := dataEntry(recordAnswer, head, answer), Control
+	e, channel := dataEntry(recordResponse, head, answer), Control
 	if e.size > shortBody {
-		lane = Bulk
+		channel = Bulk
 	}
-	if !k.out[lane].queue.put(e, rankAnswer) {
-		k.out[Control].queue.force(dataEntry(recordLost, head, nil), rankAnswer)
+	if !k.out[channel].queue.put(e, priorityResponse) {
+		k.out[Control].queue.force(dataEntry(recordLost, head, nil), priorityResponse)
 	}
 }

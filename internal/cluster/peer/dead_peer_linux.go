@@ -16,7 +16,7 @@ func detectDeadPeer(conn *net.TCPConn) {
 	conn.SetKeepAliveConfig(keepAlive) // an error of either call shows again at the first use
 	if raw, err := conn.SyscallConn(); err == nil {
 		raw.Control(func(fd uintptr) {
-			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(silenceMax.Milliseconds()))
+			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(idleTimeout.Milliseconds()))
 		})
 	}
 }

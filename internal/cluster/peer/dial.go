@@ -20,48 +20,48 @@ const (
 	writeTimeout     = 15 * time.Second // for a batch, and a second more for each MiB
 	pingInterval     = time.Second
 	// A connection counts as dead when nothing was read from it, or what was written was not
-	// acknowledged, for silenceMax.
-	silenceMax = 6 * time.Second
-	pauseMin   = 50 * time.Millisecond
-	pauseMax   = 3 * time.Second
+	// acknowledged, for idleTimeout.
+	idleTimeout = 6 * time.Second
+	backoffMin  = 50 * time.Millisecond
+	backoffMax  = 3 * time.Second
 )
 
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
 
 // outgoing is one lane to a peer. One goroutine dials and writes.
 type outgoing struct {
-	link   *link
-	lane   Lane
-	queue  *queue
-	retry  chan struct{} // holds a token when the peer has just connected: dial at once
-	logged string        // the last failure that was logged; it is not logged again
+	link    *link
+	channel Channel
+	queue   *queue
+	retry   chan struct{} // holds a token when the peer has just connected: dial at once
+	logged  string        // the last failure that was logged; it is not logged again
 
 	version uint16 // of the present connection
 	batch   []entry
 	scratch []byte
 }
 
-func newOutgoing(k *link, lane Lane) *outgoing {
-	return &outgoing{link: k, lane: lane, queue: newQueue(), retry: make(chan struct{}, 1)}
+func newOutgoing(k *link, channel Channel) *outgoing {
+	return &outgoing{link: k, channel: channel, queue: newQueue(), retry: make(chan struct{}, 1)}
 }
 
 // run keeps the lane connected until ctx ends.
 func (o *outgoing) run(ctx context.Context) {
-	pause := pauseMin
+	pause := backoffMin
 	for ctx.Err() == nil {
 		conn, process, err := o.connect(ctx)
 		if err == nil {
 			began := time.Now()
 			err = o.serve(ctx, conn, process)
-			if time.Since(began) > pauseMax {
-				pause, o.logged = pauseMin, ""
+			if time.Since(began) > backoffMax {
+				pause, o.logged = backoffMin, ""
 			}
 		}
 		o.logFailure(err)
 		if !o.wait(ctx, pause) {
 			return
 		}
-		pause = min(2*pause, pauseMax)
+		pause = min(2*pause, backoffMax)
 	}
 }
 
@@ -95,7 +95,7 @@ func (o *outgoing) logFailure(err error) {
 	}
 	o.logged = kind
 	n := o.link.node()
-	o.link.links.log.Warn("no connection to a node; it is dialed again and again", "node", n.Name, "address", n.Address, "lane", o.lane.String(), "err", err)
+	o.link.links.log.Warn("no connection to a node; it is dialed again and again", "node", n.Name, "address", n.Address, "lane", o.channel.String(), "err", err)
 }
 
 // failureKind is the same for failures with the same reason. Their texts may have a local port or
@@ -142,19 +142,19 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 		}
 		conn = t
 	}
-	v, err := l.dialerHandshake(conn, o.link.id, o.lane)
-	if own, phase := l.state(); v.life > own || phase != Begun && v.life > 0 || errors.Is(err, ErrPast) {
-		l.handler.Outlived(v.life, err)
+	v, err := l.dialerHandshake(conn, o.link.id, o.channel)
+	if own, phase := l.state(); v.boot > own || phase != Joined && v.boot > 0 || errors.Is(err, ErrOutdatedDisk) {
+		l.handler.NewerBootSeen(v.boot, err)
 	}
 	if err != nil {
 		conn.Close()
 		return nil, 0, err
 	}
 	conn.SetDeadline(time.Time{})
-	l.lobby.learn(sighting{o.link.id, true}, conn.RemoteAddr())
+	l.pendingHandshakes.learn(nodeAddress{o.link.id, true}, conn.RemoteAddr())
 	o.version = v.version
-	o.link.spoke(v.version)
-	o.link.accepted(o.lane)
+	o.link.setVersion(v.version)
+	o.link.accepted(o.channel)
 	return conn, v.own, nil
 }
 
@@ -171,15 +171,15 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 		cancel(err)
 	}()
 	o.queue.reopen(true)
-	o.link.opened(o.lane, process, cancel)
-	if o.lane == Control {
-		o.queue.put(o.link.links.stateEntry(), rankConsensus)
+	o.link.opened(o.channel, process, cancel)
+	if o.channel == Control {
+		o.queue.put(o.link.links.stateEntry(), priorityConsensus)
 	}
 	err := o.write(ctx, conn)
 	o.queue.reopen(false)
 	conn.Close()
 	<-gone
-	o.link.closed(o.lane)
+	o.link.closed(o.channel)
 	return err
 }
 

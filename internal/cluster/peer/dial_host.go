@@ -10,7 +10,7 @@ import (
 const (
 	lookupTimeout = 15 * time.Second       // a resolver waits 5 s for each of up to three name servers
 	dialTimeout   = 3 * time.Second        // for each address
-	headStart     = 300 * time.Millisecond // of an address before the next; package net gives as much
+	fallbackDelay = 300 * time.Millisecond // of an address before the next; package net gives as much
 )
 
 // dial connects to a host. It looks the host up each time, as a node may come back at another
@@ -56,7 +56,7 @@ func (l *Links) dialAny(ctx context.Context, hosts []string, port string) (net.C
 		})
 		select {
 		case <-attempt.Done():
-		case <-time.After(headStart):
+		case <-time.After(fallbackDelay):
 		}
 		if ctx.Err() != nil {
 			break

@@ -38,7 +38,7 @@ func TestEachReasonIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
 	o := options(0, "a.test:1", "b.test:1")
 	o.Log = slog.New(slog.NewTextHandler(&log, nil))
-	lane := mustNew(t, o).peers[1].out[Control]
+	channel := mustNew(t, o).peers[1].out[Control]
 	reasons := []func(int) error{
 		func(i int) error { return &net.DNSError{Err: fmt.Sprint("read udp 127.0.0.1:", i)} },
 		func(int) error { return &net.DNSError{IsNotFound: true} },
@@ -50,8 +50,8 @@ func TestEachReasonIsLoggedOnce(t *testing.T) {
 		},
 	}
 	for _, reason := range reasons {
-		lane.logFailure(reason(1))
-		lane.logFailure(reason(2))
+		channel.logFailure(reason(1))
+		channel.logFailure(reason(2))
 	}
 	if got := strings.Count(log.String(), "\n"); got != len(reasons) {
 		t.Errorf("%d records, want %d\n%s", got, len(reasons), &log)

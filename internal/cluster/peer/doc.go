@@ -7,7 +7,7 @@
 // acknowledgements. The bulk lane carries bodies, which therefore cannot delay them.
 //
 // Frames may be lost: a frame is dropped when there is no connection or its queue is full, and
-// the core repeats what matters. A question ends with an answer, with ErrNotAsked when it was
+// the core repeats what matters. A question ends with an answer, with ErrNotSent when it was
 // certainly not sent, or with ErrLost when nobody knows whether it was handled.
 //
 // Start with Links in links.go: it puts the rest together.

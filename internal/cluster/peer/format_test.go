@@ -14,10 +14,10 @@ func frameOf(to uint8) vsr.Message { return vsr.Message{Kind: vsr.MessageSuspect
 
 func exampleHello() hello {
 	h := hello{
-		versionMin: 1, versionMax: 2, lane: Bulk, from: 1, to: 2, proves: true, life: 0x0102030405060708, last: 0x1112131415161718, phase: Begun, clusterName: "prod", name: "b",
+		versionMin: 1, versionMax: 2, channel: Bulk, from: 1, to: 2, proves: true, boot: 0x0102030405060708, last: 0x1112131415161718, phase: Joined, clusterName: "prod", name: "b",
 	}
 	copy(h.cluster[:], "cluster--cluster")
-	copy(h.roster[:], "roster----roster")
+	copy(h.membership[:], "roster----roster")
 	copy(h.nonce[:], strings.Repeat("n", nonceSize))
 	return h
 }
@@ -38,7 +38,7 @@ func TestGoldenBytes(t *testing.T) {
 		"hello": {h.append(nil), "47414c474f4c4e4b" + "0100" + "0200" + "01" + "01" + "02" + "01" + "636c75737465722d2d636c7573746572" + "726f737465722d2d2d2d726f73746572" +
 			"0807060504030201" + "02" + "04" + "01" + "0000000000" + "1817161514131211" + strings.Repeat("6e", 32) + "70726f64" + "62"},
 		"challenge": {c.append(nil), "47414c474f4c4e4b" + "0100" + "0100" + "0300" + "01" + "00" + strings.Repeat("6d", 32)},
-		"verdict":   {verdict{status: statusLife, life: 258, own: 772}.append(nil), "04" + "00000000000000" + "0201000000000000" + "0403000000000000"},
+		"verdict":   {verdict{status: statusOutdatedBoot, boot: 258, own: 772}.append(nil), "04" + "00000000000000" + "0201000000000000" + "0403000000000000"},
 		"call":      {append(callBytes, body...), "11000000" + "02" + "000000" + "77801069bd9fa867" + "010000000000000007" + "7175657374696f6e"},
 		"state":     {stateBytes, "09000000" + "04" + "000000" + "8268e4ae4d3751dd" + "090000000000000002"},
 	} {
@@ -46,7 +46,7 @@ func TestGoldenBytes(t *testing.T) {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, g.want)
 		}
 	}
-	if got := rosterDigest([]string{"a", "b"}); hex.EncodeToString(got[:]) != "b2be193fe322f62693fcc2bb0f3af738" {
+	if got := membershipDigest([]string{"a", "b"}); hex.EncodeToString(got[:]) != "b2be193fe322f62693fcc2bb0f3af738" {
 		t.Errorf("digest of a roster: %x", got)
 	}
 }
@@ -57,7 +57,7 @@ func TestHelloRoundTrip(t *testing.T) {
 	if err != nil || got != h {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	for at, b := range map[int]byte{0: 0, 8: 9, 12: byte(lanes), 56: byte(phases), 57: 200} {
+	for at, b := range map[int]byte{0: 0, 8: 9, 12: byte(channels), 56: byte(phases), 57: 200} {
 		bad := h.append(nil)
 		bad[at] = b
 		if _, err := decodeHello(bad); !errors.Is(err, ErrHandshake) {
@@ -73,8 +73,8 @@ func TestRecordBounds(t *testing.T) {
 		least, most int
 	}{
 		{recordFrame, vsr.EnvelopeSize, vsr.FrameMax}, {recordCall, callHeadSize, callHeadSize + BodyMax},
-		{recordAnswer, answerHeadSize, answerHeadSize + BodyMax}, {recordState, stateSize, stateSize}, {recordPing, 0, 0},
-		{recordLost, answerHeadSize, answerHeadSize},
+		{recordResponse, responseHeadSize, responseHeadSize + BodyMax}, {recordState, stateSize, stateSize}, {recordPing, 0, 0},
+		{recordLost, responseHeadSize, responseHeadSize},
 	} {
 		for size, ok := range map[int]bool{c.least - 1: c.least == 0, c.least: true, c.most: true, c.most + 1: false} {
 			var b [recordHeadSize]byte
@@ -95,8 +95,8 @@ func TestRecordBounds(t *testing.T) {
 
 func TestStatuses(t *testing.T) {
 	for s := range statuses {
-		v, err := decodeVerdict(verdict{status: s, life: 7}.append(nil))
-		if err != nil || v.status != s || v.life != 7 || (v.status.err() == nil) != (s == statusWelcome) {
+		v, err := decodeVerdict(verdict{status: s, boot: 7}.append(nil))
+		if err != nil || v.status != s || v.boot != 7 || (v.status.err() == nil) != (s == statusAccepted) {
 			t.Errorf("status %d: %+v, %v, %v", s, v, err, v.status.err())
 		}
 	}

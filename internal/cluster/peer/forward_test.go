@@ -39,10 +39,10 @@ func (h *leading) Deliver(m vsr.Message, done func()) {
 	done()
 }
 
-func (h *leading) Asked(_, _ uint8, question []byte, answer func([]byte)) {
+func (h *leading) HandleCall(_, _ uint8, request []byte, answer func([]byte)) {
 	h.mu.Lock()
 	h.op++
-	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: h.op, Timestamp: uint64(h.op)}, Body: question}
+	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: h.op, Timestamp: uint64(h.op)}, Body: request}
 	h.pending[h.op] = answer
 	h.mu.Unlock()
 	p.Finalize()
@@ -62,7 +62,7 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 			t.Fatal(err)
 		}
 		h.links, hs[i] = links, h
-		links.SetState(100, 100, Begun)
+		links.SetState(100, 100, Joined)
 		n := node{Links: links, recorder: &h.recorder}
 		n.begin(t, l)
 	}
@@ -72,16 +72,16 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 	body := bytes.Repeat([]byte{7}, 1<<20)
 	var all sync.WaitGroup
 	for i := range hs {
-		for range 2 * questionBytesMax >> 20 {
+		for range 2 * requestBytesMax >> 20 {
 			all.Go(func() {
 				for {
 					outcome := make(chan error, 1)
-					hs[i].links.Ask(uint8(1-i), Bulk, 2, nil, body, func(_ []byte, err error) { outcome <- err })
+					hs[i].links.Call(uint8(1-i), Bulk, 2, nil, body, func(_ []byte, err error) { outcome <- err })
 					err := <-outcome
 					if err == nil {
 						return
 					}
-					if !errors.Is(err, ErrNotAsked) {
+					if !errors.Is(err, ErrNotSent) {
 						t.Errorf("a question ends with %v", err)
 						return
 					}
@@ -106,7 +106,7 @@ type silent struct {
 	asked int
 }
 
-func (h *silent) Asked(uint8, uint8, []byte, func([]byte)) { h.asked++ }
+func (h *silent) HandleCall(uint8, uint8, []byte, func([]byte)) { h.asked++ }
 
 // A question beyond the bound gets an empty answer, and the records behind it are read.
 func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
@@ -116,7 +116,7 @@ func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	links.SetState(100, 100, Begun)
+	links.SetState(100, 100, Joined)
 	a := node{Links: links, recorder: &h.recorder}
 	a.begin(t, la)
 	b := run(t, options(1, la.Addr().String(), lb.Addr().String()), lb)
@@ -126,9 +126,9 @@ func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
 	id, _ := b.calls.begin(0, 1, func(answer []byte, _ error) { got <- answer })
 	put := func(id uint64, size int) {
 		head := append(binary.LittleEndian.AppendUint64(nil, id), 1)
-		b.peers[0].out[Bulk].queue.put(dataEntry(recordCall, head, make([]byte, size)), rankQuestion)
+		b.peers[0].out[Bulk].queue.put(dataEntry(recordCall, head, make([]byte, size)), priorityRequest)
 	}
-	put(id+1, questionBytesMax)
+	put(id+1, requestBytesMax)
 	put(id, shortBody)
 	if answer := <-got; len(answer) != 0 {
 		t.Errorf("answered with %q", answer)
@@ -146,8 +146,8 @@ type ordered struct {
 	seen []uint32
 }
 
-func (h *ordered) Asked(_, _ uint8, question []byte, answer func([]byte)) {
-	h.seen = append(h.seen, binary.LittleEndian.Uint32(question))
+func (h *ordered) HandleCall(_, _ uint8, request []byte, answer func([]byte)) {
+	h.seen = append(h.seen, binary.LittleEndian.Uint32(request))
 	answer([]byte{1})
 }
 
@@ -160,7 +160,7 @@ func TestQuestionsKeepTheirOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	links.SetState(100, 100, Begun)
+	links.SetState(100, 100, Joined)
 	b := node{Links: links, recorder: &h.recorder}
 	b.begin(t, lb)
 	a.await(t, 1)
@@ -172,7 +172,7 @@ func TestQuestionsKeepTheirOrder(t *testing.T) {
 			size = 200 << 10
 		}
 		all.Add(1)
-		a.Ask(1, Bulk, 2, binary.LittleEndian.AppendUint32(nil, i), make([]byte, size), func([]byte, error) { all.Done() })
+		a.Call(1, Bulk, 2, binary.LittleEndian.AppendUint32(nil, i), make([]byte, size), func([]byte, error) { all.Done() })
 	}
 	all.Wait()
 	b.stop()

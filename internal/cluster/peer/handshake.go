@@ -25,13 +25,13 @@ func bindingOf(conn net.Conn) ([]byte, error) {
 	return s.ExportKeyingMaterial(bindingLabel, nil, macSize)
 }
 
-func (l *Links) newHello(to uint8, lane Lane) hello {
+func (l *Links) newHello(to uint8, channel Channel) hello {
 	h := hello{
-		versionMin: VersionMin, versionMax: VersionMax, lane: lane, from: l.o.Self, to: to, proves: l.keys.prove(),
-		cluster: l.o.Cluster, roster: l.roster, clusterName: l.o.ClusterName, name: l.o.Nodes[l.o.Self].Name,
+		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.prove(),
+		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.o.Nodes[l.o.Self].Name,
 	}
 	l.mu.Lock()
-	h.life, h.last, h.phase = l.life, l.last, l.phase
+	h.boot, h.last, h.phase = l.boot, l.last, l.phase
 	l.mu.Unlock()
 	rand.Read(h.nonce[:]) // never fails: the runtime ends the process instead
 	return h
@@ -40,12 +40,12 @@ func (l *Links) newHello(to uint8, lane Lane) hello {
 // dialerHandshake is the handshake of the node that dialed. It returns the verdict of the other
 // node also when that refuses: it names the latest life of this node that the other one knows,
 // and the life of the other one.
-func (l *Links) dialerHandshake(conn net.Conn, to uint8, lane Lane) (v verdict, err error) {
+func (l *Links) dialerHandshake(conn net.Conn, to uint8, channel Channel) (v verdict, err error) {
 	var t transcript
 	if t.binding, err = bindingOf(conn); err != nil {
 		return v, err
 	}
-	h := l.newHello(to, lane)
+	h := l.newHello(to, channel)
 	t.hello = h.append(nil)
 	if _, err := conn.Write(t.hello); err != nil {
 		return v, err
@@ -172,19 +172,19 @@ func (l *Links) verdictOn(h *hello) verdict {
 	switch {
 	case h.cluster != l.o.Cluster:
 		return verdict{status: statusCluster}
-	case h.roster != l.roster:
-		return verdict{status: statusRoster}
+	case h.membership != l.membership:
+		return verdict{status: statusMembership}
 	case h.to != l.o.Self || h.from == l.o.Self || int(h.from) >= len(l.peers):
 		return verdict{status: statusReplica}
 	}
 	own, _ := l.state()
-	v := verdict{life: l.peers[h.from].latestLife(), own: own}
+	v := verdict{boot: l.peers[h.from].latestBoot(), own: own}
 	switch {
-	case h.phase != Begun || h.life == v.life:
-	case h.life < v.life:
-		v.status = statusLife
-	case h.last < v.life:
-		v.status = statusPast
+	case h.phase != Joined || h.boot == v.boot:
+	case h.boot < v.boot:
+		v.status = statusOutdatedBoot
+	case h.last < v.boot:
+		v.status = statusOutdatedDisk
 	}
 	return v
 }

@@ -22,13 +22,13 @@ var (
 )
 
 // shake does a handshake between two nodes, and returns what each side says of it.
-func shake(t *testing.T, dialer, acceptor Options, lane Lane) (life uint64, dialed, accepted error) {
+func shake(t *testing.T, dialer, acceptor Options, channel Channel) (boot uint64, dialed, accepted error) {
 	t.Helper()
 	a, b := mustNew(t, dialer), mustNew(t, acceptor)
-	return shakeOver(t, a, b, lane, nil)
+	return shakeOver(t, a, b, channel, nil)
 }
 
-func shakeOver(t *testing.T, a, b node, lane Lane, relay func(t *testing.T, from, to net.Conn)) (life uint64, dialed, accepted error) {
+func shakeOver(t *testing.T, a, b node, channel Channel, relay func(t *testing.T, from, to net.Conn)) (boot uint64, dialed, accepted error) {
 	t.Helper()
 	l := listen(t, "127.0.0.1:0")
 	defer l.Close()
@@ -63,11 +63,11 @@ func shakeOver(t *testing.T, a, b node, lane Lane, relay func(t *testing.T, from
 	if a.o.TLS != nil {
 		c = tls.Client(ca, a.o.TLS.client(a.o.Nodes[1]))
 	}
-	v, dialed := a.dialerHandshake(c, 1, lane)
+	v, dialed := a.dialerHandshake(c, 1, channel)
 	if dialed != nil {
 		ca.Close()
 	}
-	return v.life, dialed, <-done
+	return v.boot, dialed, <-done
 }
 
 // Nodes of one cluster accept each other. Both sides of any other handshake learn what is wrong, as
@@ -101,8 +101,8 @@ func TestHandshake(t *testing.T) {
 		{"another cluster", func(o *Options) { o.Cluster[0]++ }, nil, ErrCluster, ErrCluster},
 		{"another cluster, with a secret", func(o *Options) { o.Cluster[0]++; o.Secret = oldSecret }, secret(oldSecret, nil), ErrCluster, ErrCluster},
 		{"another cluster, with another secret", func(o *Options) { o.Cluster[0]++; o.Secret = third }, secret(oldSecret, nil), ErrProof, io.EOF},
-		{"another name", nil, func(o *Options) { o.Nodes[0].Name = "x" }, ErrRoster, ErrRoster},
-		{"more nodes", nil, func(o *Options) { o.Nodes = append(o.Nodes, Node{"n2", ""}) }, ErrRoster, ErrRoster},
+		{"another name", nil, func(o *Options) { o.Nodes[0].Name = "x" }, ErrMembership, ErrMembership},
+		{"more nodes", nil, func(o *Options) { o.Nodes = append(o.Nodes, Node{"n2", ""}) }, ErrMembership, ErrMembership},
 		{"another address", nil, func(o *Options) { o.Nodes[0].Address = "x:1" }, nil, nil},
 		{"itself", nil, func(o *Options) { o.Self = 0 }, ErrReplica, ErrReplica},
 		{"a third node", func(o *Options) { o.Nodes = append(o.Nodes, Node{"n2", ""}) }, func(o *Options) { o.Self, o.Nodes = 2, append(o.Nodes, Node{"n2", ""}) }, ErrReplica, ErrReplica},
@@ -142,19 +142,19 @@ func TestLives(t *testing.T) {
 		phase     Phase
 		err       error
 	}{
-		{100, 99, Begun, ErrLife}, {100, 0, Formed, nil}, {100, 0, Empty, nil}, {500, 400, Begun, nil}, {501, 500, Begun, nil},
-		{502, 501, Begun, nil}, {501, 499, Begun, ErrPast}, {501, 0, Formed, nil}, {501, 0, Empty, nil},
+		{100, 99, Joined, ErrOutdatedBoot}, {100, 0, Formatted, nil}, {100, 0, Empty, nil}, {500, 400, Joined, nil}, {501, 500, Joined, nil},
+		{502, 501, Joined, nil}, {501, 499, Joined, ErrOutdatedDisk}, {501, 0, Formatted, nil}, {501, 0, Empty, nil},
 	} {
 		a, b := mustNew(t, options(0, "a:1", "b:1")), mustNew(t, options(1, "a:1", "b:1"))
 		a.SetState(c.own, c.last, c.phase)
 		in := newIncoming(b.peers[0], Control, 500, nil)
-		in.link.connected(in, Begun)
-		in.link.stateReceived(in, 900, Formed)                  // has taken part in nothing
-		in.link.stateReceived(&incoming{life: 950}, 950, Begun) // over a connection that was replaced
-		in.link.stateReceived(in, lifeMax+1, Begun)             // there would be no later one
-		life, dialed, accepted := shakeOver(t, a, b, Control, nil)
-		if life != 500 || !errors.Is(dialed, c.err) || !errors.Is(accepted, c.err) {
-			t.Errorf("life %d after %d, %v: told %d, %v and %v; want 500, %v", c.own, c.last, c.phase, life, dialed, accepted, c.err)
+		in.link.connected(in, Joined)
+		in.link.stateReceived(in, 900, Formatted)                // has taken part in nothing
+		in.link.stateReceived(&incoming{boot: 950}, 950, Joined) // over a connection that was replaced
+		in.link.stateReceived(in, bootMax+1, Joined)             // there would be no later one
+		boot, dialed, accepted := shakeOver(t, a, b, Control, nil)
+		if boot != 500 || !errors.Is(dialed, c.err) || !errors.Is(accepted, c.err) {
+			t.Errorf("life %d after %d, %v: told %d, %v and %v; want 500, %v", c.own, c.last, c.phase, boot, dialed, accepted, c.err)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestVersions(t *testing.T) {
 		_, err := b.acceptorHandshake(cb)
 		done <- err
 	}()
-	h := hello{versionMin: VersionMax + 1, versionMax: VersionMax + 2, lane: Control, to: 1, cluster: b.o.Cluster, roster: b.roster, phase: Begun}
+	h := hello{versionMin: VersionMax + 1, versionMax: VersionMax + 2, channel: Control, to: 1, cluster: b.o.Cluster, membership: b.membership, phase: Joined}
 	go ca.Write(h.append(nil))
 	answer := make([]byte, challengeSize+macSize)
 	if _, err := io.ReadFull(ca, answer); err != nil {

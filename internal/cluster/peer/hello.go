@@ -25,9 +25,9 @@ type Phase uint8
 
 // Phases. A node that is empty or formed has promised nothing to any other node.
 const (
-	Empty  Phase = iota // its disk was never formatted
-	Formed              // its disk is formatted
-	Begun               // it takes part in the cluster, and may have promised something
+	Empty     Phase = iota // its disk was never formatted
+	Formatted              // its disk is formatted
+	Joined                 // it takes part in the cluster, and may have promised something
 	phases
 )
 
@@ -36,18 +36,18 @@ func (p Phase) String() string {
 	return [...]string{"empty", "formed", "begun", "unknown"}[min(p, phases)]
 }
 
-// Lane is one of the two connections from a node to another.
-type Lane uint8
+// Channel is one of the two connections from a node to another.
+type Channel uint8
 
 // Lanes.
 const (
-	Control Lane = iota
+	Control Channel = iota
 	Bulk
-	lanes
+	channels
 )
 
 // String names the lane.
-func (l Lane) String() string { return [...]string{"control", "bulk", "unknown"}[min(l, lanes)] }
+func (l Channel) String() string { return [...]string{"control", "bulk", "unknown"}[min(l, channels)] }
 
 // handshakeMagic begins the first message of both sides.
 const handshakeMagic = "GALGOLNK"
@@ -85,11 +85,11 @@ const flagProves = 1 // the sender proves that it knows the secret, and wants it
 //	104     n  the names
 type hello struct {
 	versionMin, versionMax uint16
-	lane                   Lane
+	channel                Channel
 	from, to               uint8
 	proves                 bool
-	cluster, roster        [16]byte
-	life, last             uint64
+	cluster, membership    [16]byte
+	boot, last             uint64
 	phase                  Phase
 	clusterName, name      string
 	nonce                  [nonceSize]byte
@@ -123,42 +123,42 @@ type challenge struct {
 type verdict struct {
 	version   uint16 // that the challenge named; not among the bytes of the verdict
 	status    status
-	life, own uint64
+	boot, own uint64
 }
 
 // status says whether a connection is accepted, or why not.
 type status uint8
 
 const (
-	statusWelcome status = iota
+	statusAccepted status = iota
 	statusCluster
-	statusRoster
+	statusMembership
 	statusReplica
-	statusLife
-	statusPast
+	statusOutdatedBoot
+	statusOutdatedDisk
 	statuses
 )
 
-// lifeMax bounds the numbers of lives, so that a node can always begin a later one. Lives are
+// bootMax bounds the numbers of lives, so that a node can always begin a later one. Lives are
 // times in µs, which do not come near it.
-const lifeMax = 1 << 62
+const bootMax = 1 << 62
 
 // Errors of the handshake.
 var (
-	ErrHandshake = errors.New("peer: the other end does not speak the protocol of galgo's links")
-	ErrVersion   = errors.New("peer: no version of the links is known to both nodes; upgrade one release at a time")
-	ErrProof     = errors.New("peer: the other node does not know cluster.auth.shared_secret")
-	ErrNoProof   = errors.New("peer: one of the two nodes has cluster.auth.enabled, the other has not")
-	ErrCluster   = errors.New("peer: the other node belongs to another cluster; check cluster.name and the address of the node")
-	ErrRoster    = errors.New("peer: the other node has another roster; name and replica_id of all nodes must be the same on all")
-	ErrReplica   = errors.New("peer: the other node is not the replica that the roster has at its address")
-	ErrLife      = errors.New("peer: the other node knows a later life of this one; is the replica running twice?")
-	ErrCrowded   = errors.New("peer: it did not introduce itself, and others came: its place was given to one of them")
-	ErrPast      = errors.New("peer: the disk of this node is of the past: it does not know a life that the other node has heard; a copy that was put back may have forgotten promises, so empty the data directory and start with --replace")
+	ErrHandshake         = errors.New("peer: the other end does not speak the protocol of galgo's links")
+	ErrVersion           = errors.New("peer: no version of the links is known to both nodes; upgrade one release at a time")
+	ErrProof             = errors.New("peer: the other node does not know cluster.auth.shared_secret")
+	ErrNoProof           = errors.New("peer: one of the two nodes has cluster.auth.enabled, the other has not")
+	ErrCluster           = errors.New("peer: the other node belongs to another cluster; check cluster.name and the address of the node")
+	ErrMembership        = errors.New("peer: the other node has another roster; name and replica_id of all nodes must be the same on all")
+	ErrReplica           = errors.New("peer: the other node is not the replica that the roster has at its address")
+	ErrOutdatedBoot      = errors.New("peer: the other node knows a later life of this one; is the replica running twice?")
+	ErrTooManyHandshakes = errors.New("peer: it did not introduce itself, and others came: its place was given to one of them")
+	ErrOutdatedDisk      = errors.New("peer: the disk of this node is of the past: it does not know a life that the other node has heard; a copy that was put back may have forgotten promises, so empty the data directory and start with --replace")
 )
 
 var statusErrors = [...]error{
-	statusWelcome: nil, statusCluster: ErrCluster, statusRoster: ErrRoster, statusReplica: ErrReplica, statusLife: ErrLife, statusPast: ErrPast,
+	statusAccepted: nil, statusCluster: ErrCluster, statusMembership: ErrMembership, statusReplica: ErrReplica, statusOutdatedBoot: ErrOutdatedBoot, statusOutdatedDisk: ErrOutdatedDisk,
 }
 
 func (s status) err() error {
@@ -173,10 +173,10 @@ func (h *hello) append(b []byte) []byte {
 	b = append(b, handshakeMagic...)
 	b = le.AppendUint16(b, h.versionMin)
 	b = le.AppendUint16(b, h.versionMax)
-	b = append(b, byte(h.lane), h.from, h.to, flags(h.proves))
+	b = append(b, byte(h.channel), h.from, h.to, flags(h.proves))
 	b = append(b, h.cluster[:]...)
-	b = append(b, h.roster[:]...)
-	b = le.AppendUint64(b, h.life)
+	b = append(b, h.membership[:]...)
+	b = le.AppendUint64(b, h.boot)
 	b = append(b, byte(h.phase), byte(len(h.clusterName)), byte(len(h.name)), 0, 0, 0, 0, 0)
 	b = le.AppendUint64(b, h.last)
 	b = append(b, h.nonce[:]...)
@@ -211,12 +211,12 @@ func decodeHello(b []byte) (hello, error) {
 	}
 	le := binary.LittleEndian
 	h := hello{
-		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), lane: Lane(b[12]), from: b[13], to: b[14], proves: b[15]&flagProves != 0,
-		cluster: [16]byte(b[16:32]), roster: [16]byte(b[32:48]), life: le.Uint64(b[48:]), phase: Phase(b[56]), last: le.Uint64(b[64:]), nonce: [nonceSize]byte(b[72:104]),
+		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: b[13], to: b[14], proves: b[15]&flagProves != 0,
+		cluster: [16]byte(b[16:32]), membership: [16]byte(b[32:48]), boot: le.Uint64(b[48:]), phase: Phase(b[56]), last: le.Uint64(b[64:]), nonce: [nonceSize]byte(b[72:104]),
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}
-	if h.versionMin == 0 || h.versionMin > h.versionMax || h.lane >= lanes || h.phase >= phases || h.life > lifeMax {
-		return hello{}, fmt.Errorf("%w: versions %d..%d, lane %d, phase %d, life %d", ErrHandshake, h.versionMin, h.versionMax, h.lane, h.phase, h.life)
+	if h.versionMin == 0 || h.versionMin > h.versionMax || h.channel >= channels || h.phase >= phases || h.boot > bootMax {
+		return hello{}, fmt.Errorf("%w: versions %d..%d, lane %d, phase %d, life %d", ErrHandshake, h.versionMin, h.versionMax, h.channel, h.phase, h.boot)
 	}
 	return h, nil
 }
@@ -244,7 +244,7 @@ func decodeChallenge(b []byte) (challenge, error) {
 
 func (v verdict) append(b []byte) []byte {
 	b = append(b, byte(v.status), 0, 0, 0, 0, 0, 0, 0)
-	b = binary.LittleEndian.AppendUint64(b, v.life)
+	b = binary.LittleEndian.AppendUint64(b, v.boot)
 	return binary.LittleEndian.AppendUint64(b, v.own)
 }
 
@@ -252,8 +252,8 @@ func decodeVerdict(b []byte) (verdict, error) {
 	if len(b) != verdictSize {
 		return verdict{}, fmt.Errorf("%w: a verdict of %d bytes", ErrHandshake, len(b))
 	}
-	v := verdict{status: status(b[0]), life: binary.LittleEndian.Uint64(b[8:]), own: binary.LittleEndian.Uint64(b[16:])}
-	if v.own > lifeMax {
+	v := verdict{status: status(b[0]), boot: binary.LittleEndian.Uint64(b[8:]), own: binary.LittleEndian.Uint64(b[16:])}
+	if v.own > bootMax {
 		return verdict{}, fmt.Errorf("%w: a verdict of life %d", ErrHandshake, v.own)
 	}
 	return v, nil
@@ -268,9 +268,9 @@ func commonVersion(least, most uint16) uint16 {
 	return v
 }
 
-// rosterDigest is a digest of which node is which replica. Addresses are left out: a node may
+// membershipDigest is a digest of which node is which replica. Addresses are left out: a node may
 // move while the others still have its old address.
-func rosterDigest(names []string) (digest [16]byte) {
+func membershipDigest(names []string) (digest [16]byte) {
 	h := sha256.New()
 	h.Write([]byte("galgo roster\n"))
 	for id, name := range names {

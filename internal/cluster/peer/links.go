@@ -41,33 +41,33 @@ type Options struct {
 type Handler interface {
 	// Deliver takes a frame. The handler calls done when it is finished with it.
 	Deliver(m vsr.Message, done func())
-	// Asked takes a question. The handler calls answer once, at any time.
-	Asked(from, subject uint8, question []byte, answer func([]byte))
-	// Heard reports that Links.Status of a peer may have changed.
-	Heard(replica uint8)
+	// HandleCall takes a question. The handler calls answer once, at any time.
+	HandleCall(from, subject uint8, request []byte, answer func([]byte))
+	// StatusChanged reports that Links.Status of a peer may have changed.
+	StatusChanged(replica uint8)
 	// LinkDown reports that the connection to a peer broke.
 	LinkDown(replica uint8)
-	// Outlived reports that a peer knows a later life of this node, or any life while this
-	// node has not begun. ErrPast says that this node's disk does not know that life, although
+	// NewerBootSeen reports that a peer knows a later life of this node, or any life while this
+	// node has not begun. ErrOutdatedDisk says that this node's disk does not know that life, although
 	// it should: the disk is an old copy.
-	Outlived(life uint64, err error)
+	NewerBootSeen(boot uint64, err error)
 }
 
 // Links connect a node to its peers.
 type Links struct {
-	o       Options
-	keys    keys
-	roster  [16]byte
-	handler Handler
-	log     *slog.Logger
-	peers   []*link // by replica; nil for this node
-	calls   *calls
-	lobby   *lobby
+	o                 Options
+	keys              keys
+	membership        [16]byte
+	handler           Handler
+	log               *slog.Logger
+	peers             []*link // by replica; nil for this node
+	calls             *calls
+	pendingHandshakes *pendingHandshakes
 
 	refusals refusalLog
 
 	mu         sync.Mutex
-	life, last uint64
+	boot, last uint64
 	phase      Phase
 }
 
@@ -91,7 +91,7 @@ func New(o Options, h Handler) (*Links, error) {
 		names = append(names, n.Name)
 	}
 	l := &Links{
-		o: o, keys: k, roster: rosterDigest(names), handler: h, log: o.Log, calls: newCalls(), lobby: newLobby(o.Nodes),
+		o: o, keys: k, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), pendingHandshakes: newPendingHandshakes(o.Nodes),
 		peers: make([]*link, len(o.Nodes)),
 	}
 	for i := range o.Nodes {
@@ -109,18 +109,18 @@ func (l *Links) Run(ctx context.Context, listener net.Listener) error {
 	defer cancel()
 	closed := context.AfterFunc(ctx, func() { listener.Close() })
 	defer closed()
-	var lanesOut sync.WaitGroup
+	var writers sync.WaitGroup
 	for _, k := range l.peers {
 		if k == nil {
 			continue
 		}
 		for _, o := range k.out {
-			lanesOut.Go(func() { o.run(ctx) })
+			writers.Go(func() { o.run(ctx) })
 		}
 	}
 	err := l.accept(ctx, listener)
 	cancel()
-	lanesOut.Wait()
+	writers.Wait()
 	return err
 }
 
@@ -130,47 +130,47 @@ func (l *Links) Send(m vsr.Message) {
 	if int(m.To) >= len(l.peers) || l.peers[m.To] == nil {
 		return
 	}
-	lane, r := Control, rankConsensus
+	channel, r := Control, priorityConsensus
 	if bulky(m.Kind) {
-		lane = Bulk
+		channel = Bulk
 		if m.Kind != vsr.MessagePrepare {
-			r = rankRepair
+			r = priorityRepair
 		}
 	}
-	l.peers[m.To].out[lane].queue.put(frameEntry(m), r)
+	l.peers[m.To].out[channel].queue.put(frameEntry(m), r)
 }
 
 // SetState tells the peers the phase of this node, its life, and the last life that its disk knew
 // before this one. A peer that knows a later one refuses this node: its disk is an old copy. The
 // caller makes a life durable before it sets the phase Begun.
-func (l *Links) SetState(life, last uint64, phase Phase) {
+func (l *Links) SetState(boot, last uint64, phase Phase) {
 	l.mu.Lock()
-	l.life, l.last, l.phase = life, last, phase
+	l.boot, l.last, l.phase = boot, last, phase
 	l.mu.Unlock()
 	for _, k := range l.peers {
 		if k != nil {
-			k.out[Control].queue.put(l.stateEntry(), rankConsensus)
+			k.out[Control].queue.put(l.stateEntry(), priorityConsensus)
 		}
 	}
 }
 
-func (l *Links) state() (life uint64, phase Phase) {
+func (l *Links) state() (boot uint64, phase Phase) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.life, l.phase
+	return l.boot, l.phase
 }
 
 func (l *Links) stateEntry() entry {
-	life, phase := l.state()
-	return dataEntry(recordState, append(binary.LittleEndian.AppendUint64(nil, life), byte(phase)), nil)
+	boot, phase := l.state()
+	return dataEntry(recordState, append(binary.LittleEndian.AppendUint64(nil, boot), byte(phase)), nil)
 }
 
 // Status is what this node knows of a peer.
 type Status struct {
 	Connected bool // its control connection to this node is there
 	Phase     Phase
-	Life      uint64 // the latest life that has begun; 0: none is known
-	Judged    bool   // it has accepted this node, and said which life of it it knows; see Handler.Outlived
+	Boot      uint64 // the latest life that has begun; 0: none is known
+	Accepted  bool   // it has accepted this node, and said which life of it it knows; see Handler.Outlived
 	Version   uint16 // of its last handshake; 0: there was none
 }
 
@@ -182,26 +182,26 @@ func (l *Links) Status(replica uint8) Status {
 	k := l.peers[replica]
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Life: k.life, Judged: k.judged, Version: k.version}
+	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.boot, Accepted: k.acceptedUs, Version: k.version}
 }
 
 // link holds all connections between this node and one peer.
 type link struct {
 	links *Links
 	id    uint8
-	out   [lanes]*outgoing
+	out   [channels]*outgoing
 
 	mu      sync.Mutex
-	in      [lanes]*incoming // the newest of each lane
+	in      [channels]*incoming // the newest of each lane
 	phase   Phase
-	life    uint64 // the latest life that has begun
+	boot    uint64 // the latest life that has begun
 	version uint16 // see Status
-	// judged: the peer has accepted the control connection that this node dialed.
-	judged bool
+	// acceptedUs: the peer has accepted the control connection that this node dialed.
+	acceptedUs bool
 	// process is the life that the peer named on its newest connection. It identifies the
 	// peer's process.
 	process uint64
-	dialed  [lanes]dialedConn
+	dialed  [channels]dialedConn
 }
 
 // dialedConn is a connection that this node has dialed.
@@ -215,18 +215,18 @@ var errReplaced = errors.New("peer: the node has begun another life")
 
 func newLink(l *Links, id uint8) *link {
 	k := &link{links: l, id: id}
-	for lane := range lanes {
-		k.out[lane] = newOutgoing(k, lane)
+	for channel := range channels {
+		k.out[channel] = newOutgoing(k, channel)
 	}
 	return k
 }
 
 func (k *link) node() Node { return k.links.o.Nodes[k.id] }
 
-func (k *link) latestLife() uint64 {
+func (k *link) latestBoot() uint64 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.life
+	return k.boot
 }
 
 // connected registers a new connection of the peer. It closes the previous one of the same lane,
@@ -237,26 +237,26 @@ func (k *link) latestLife() uint64 {
 // it. connected then returns false, and the peer dials again.
 func (k *link) connected(in *incoming, phase Phase) bool {
 	k.mu.Lock()
-	if phase != Begun && k.phase == Begun && k.in[Control] != nil && k.in[Control].life != in.life {
+	if phase != Joined && k.phase == Joined && k.in[Control] != nil && k.in[Control].boot != in.boot {
 		k.mu.Unlock()
 		return false
 	}
-	if phase == Begun {
-		k.life = max(k.life, in.life)
+	if phase == Joined {
+		k.boot = max(k.boot, in.boot)
 	}
-	if in.lane == Control {
+	if in.channel == Control {
 		k.phase = phase
 	}
-	k.process = in.life
-	cut := k.cutEarlierProcesses()
+	k.process = in.boot
+	cut := k.closeEarlierProcesses()
 	var old []*incoming
-	for lane, c := range k.in {
-		if c != nil && (Lane(lane) == in.lane || c.life != in.life) {
+	for channel, c := range k.in {
+		if c != nil && (Channel(channel) == in.channel || c.boot != in.boot) {
 			old = append(old, c)
-			k.in[lane] = nil
+			k.in[channel] = nil
 		}
 	}
-	k.in[in.lane] = in
+	k.in[in.channel] = in
 	k.mu.Unlock()
 	for _, c := range old {
 		c.close()
@@ -264,18 +264,18 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 	if len(old) > 0 || cut {
 		// Answers may have been lost with the old connection, or with a process that is gone
 		// although its connections still look open.
-		k.links.calls.lost(k.id)
+		k.links.calls.failAll(k.id)
 	}
-	k.links.handler.Heard(k.id)
+	k.links.handler.StatusChanged(k.id)
 	for _, o := range k.out {
 		o.retryNow()
 	}
 	return true
 }
 
-// cutEarlierProcesses ends the connections that this node has dialed to an earlier process of the
+// closeEarlierProcesses ends the connections that this node has dialed to an earlier process of the
 // peer. It is called under the lock.
-func (k *link) cutEarlierProcesses() (some bool) {
+func (k *link) closeEarlierProcesses() (some bool) {
 	for _, s := range k.dialed {
 		if s.cut != nil && s.process < k.process {
 			s.cut(errReplaced)
@@ -286,70 +286,70 @@ func (k *link) cutEarlierProcesses() (some bool) {
 }
 
 // opened registers a connection that this node has dialed.
-func (k *link) opened(lane Lane, process uint64, cut func(error)) {
+func (k *link) opened(channel Channel, process uint64, cut func(error)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.dialed[lane] = dialedConn{process, cut}
-	k.cutEarlierProcesses()
+	k.dialed[channel] = dialedConn{process, cut}
+	k.closeEarlierProcesses()
 }
 
 // stateReceived takes the state that a peer has sent, unless the connection was replaced.
-func (k *link) stateReceived(in *incoming, life uint64, phase Phase) {
-	if phase >= phases || life > lifeMax {
+func (k *link) stateReceived(in *incoming, boot uint64, phase Phase) {
+	if phase >= phases || boot > bootMax {
 		return
 	}
 	k.mu.Lock()
 	if k.in[Control] == in {
 		k.phase = max(k.phase, phase) // phases only grow, and two that are sent at the same time may arrive in any order
-		if phase == Begun {
-			k.life = max(k.life, life)
+		if phase == Joined {
+			k.boot = max(k.boot, boot)
 		}
 	}
 	k.mu.Unlock()
-	k.links.handler.Heard(k.id)
+	k.links.handler.StatusChanged(k.id)
 }
 
 // disconnected removes a connection of the peer. If no newer one has replaced it, the peer may be
 // gone, and whoever waits for it is told at once.
 func (k *link) disconnected(in *incoming) {
 	k.mu.Lock()
-	current := k.in[in.lane] == in
+	current := k.in[in.channel] == in
 	if current {
-		k.in[in.lane] = nil
+		k.in[in.channel] = nil
 	}
 	k.mu.Unlock()
 	if current {
-		k.broken(in.lane)
+		k.broken(in.channel)
 	}
 }
 
 // accepted notes that the peer has accepted a connection of this node.
-func (k *link) accepted(lane Lane) {
-	k.setJudged(lane, true)
-	k.links.handler.Heard(k.id)
+func (k *link) accepted(channel Channel) {
+	k.setAccepted(channel, true)
+	k.links.handler.StatusChanged(k.id)
 }
 
 // closed notes that a connection that this node dialed has ended.
-func (k *link) closed(lane Lane) {
+func (k *link) closed(channel Channel) {
 	k.mu.Lock()
-	k.dialed[lane] = dialedConn{}
+	k.dialed[channel] = dialedConn{}
 	k.mu.Unlock()
-	k.setJudged(lane, false)
-	k.broken(lane)
+	k.setAccepted(channel, false)
+	k.broken(channel)
 }
 
-func (k *link) setJudged(lane Lane, judged bool) {
-	if lane == Control {
+func (k *link) setAccepted(channel Channel, acceptedUs bool) {
+	if channel == Control {
 		k.mu.Lock()
-		k.judged = judged
+		k.acceptedUs = acceptedUs
 		k.mu.Unlock()
 	}
 }
 
 // broken ends the questions to the peer, and tells the core if the control lane broke.
-func (k *link) broken(lane Lane) {
-	k.links.calls.lost(k.id)
-	if lane == Control {
+func (k *link) broken(channel Channel) {
+	k.links.calls.failAll(k.id)
+	if channel == Control {
 		k.links.handler.LinkDown(k.id)
 	}
 }

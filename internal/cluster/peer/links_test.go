@@ -33,16 +33,16 @@ func (r *recorder) Deliver(m vsr.Message, done func()) {
 	done()
 }
 
-func (r *recorder) Asked(_, subject uint8, question []byte, answer func([]byte)) {
+func (r *recorder) HandleCall(_, subject uint8, request []byte, answer func([]byte)) {
 	r.mu.Lock()
 	r.asked++
 	r.mu.Unlock()
 	if subject != 0 {
-		answer(append([]byte{subject}, question...))
+		answer(append([]byte{subject}, request...))
 	}
 }
 
-func (r *recorder) Heard(uint8) {}
+func (r *recorder) StatusChanged(uint8) {}
 
 func (r *recorder) LinkDown(replica uint8) {
 	r.mu.Lock()
@@ -50,10 +50,10 @@ func (r *recorder) LinkDown(replica uint8) {
 	r.down = append(r.down, replica)
 }
 
-func (r *recorder) Outlived(life uint64, _ error) {
+func (r *recorder) NewerBootSeen(boot uint64, _ error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.outlived = max(r.outlived, life)
+	r.outlived = max(r.outlived, boot)
 }
 
 // holds waits until a condition on what was recorded holds.
@@ -94,7 +94,7 @@ func mustNew(t *testing.T, o Options) node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.SetState(100, 100, Begun)
+	l.SetState(100, 100, Joined)
 	return node{Links: l, recorder: r}
 }
 
@@ -208,7 +208,7 @@ func TestQuestions(t *testing.T) {
 	}
 	ask := func(to, subject uint8, head, body []byte) chan outcome {
 		c := make(chan outcome, 2)
-		a.Ask(to, Lane(len(body)%2), subject, head, body, func(answer []byte, err error) { c <- outcome{answer, err} })
+		a.Call(to, Channel(len(body)%2), subject, head, body, func(answer []byte, err error) { c <- outcome{answer, err} })
 		return c
 	}
 	for _, size := range []int{0, 10, shortBody, 3 << 20} {
@@ -218,7 +218,7 @@ func TestQuestions(t *testing.T) {
 			t.Errorf("a question of %d bytes is answered with %d, %v", size, len(got.answer), got.err)
 		}
 	}
-	if got := <-ask(0, 1, nil, nil); !errors.Is(got.err, ErrNotAsked) {
+	if got := <-ask(0, 1, nil, nil); !errors.Is(got.err, ErrNotSent) {
 		t.Errorf("asking oneself: %v", got.err)
 	}
 	open := ask(1, 0, nil, nil)
@@ -228,7 +228,7 @@ func TestQuestions(t *testing.T) {
 	}
 	a.holds(t, "told that the link is down", func() bool { return slices.Contains(a.down, 1) })
 	for {
-		if got := <-ask(1, 1, nil, nil); errors.Is(got.err, ErrNotAsked) {
+		if got := <-ask(1, 1, nil, nil); errors.Is(got.err, ErrNotSent) {
 			break
 		}
 	}
@@ -246,30 +246,30 @@ func TestAnswersThatNobodyWaitsFor(t *testing.T) {
 	c := newCalls()
 	told := 0
 	id, _ := c.begin(1, 10, func([]byte, error) { told++ })
-	c.answered(2, id, nil)
+	c.complete(2, id, nil)
 	if told != 0 || len(c.pending) != 1 {
 		t.Error("another replica answered")
 	}
-	c.answered(1, id, nil)
-	c.answered(1, id, nil)
-	c.lost(1)
+	c.complete(1, id, nil)
+	c.complete(1, id, nil)
+	c.failAll(1)
 	if told != 1 || c.bytes[1] != 0 {
 		t.Errorf("told %d times, %d bytes are under way", told, c.bytes[1])
 	}
-	if _, ok := c.begin(2, questionBytesMax+1, nil); !ok {
+	if _, ok := c.begin(2, requestBytesMax+1, nil); !ok {
 		t.Error("a long question is never asked")
 	}
 	if _, ok := c.begin(2, 1, nil); ok {
 		t.Error("the bytes of questions are not bounded")
 	}
-	if _, ok := c.begin(3, questionBytesMax-questionOverhead, nil); !ok {
+	if _, ok := c.begin(3, requestBytesMax-requestOverhead, nil); !ok {
 		t.Error("a node has too much to answer, and another is not asked")
 	}
 	if a, b := newCalls(), newCalls(); a.next == b.next {
 		t.Error("two lives number their questions alike")
 	}
 	c.next = 5
-	for len(c.pending) < questionsMax {
+	for len(c.pending) < requestsMax {
 		c.pending[uint64(len(c.pending)+10)] = call{}
 	}
 	if _, ok := c.begin(1, 1, nil); ok {
@@ -283,13 +283,13 @@ func TestReconnect(t *testing.T) {
 	b.stop()
 	a.holds(t, "told that the link is down", func() bool { return slices.Contains(a.down, 1) && !a.Status(1).Connected })
 	again := mustNew(t, b.o)
-	again.SetState(200, 100, Formed)
+	again.SetState(200, 100, Formatted)
 	again.begin(t, listen(t, b.o.Nodes[1].Address))
 	a.await(t, 1)
-	a.holds(t, "the phase is heard", func() bool { return a.Status(1).Phase == Formed })
-	again.SetState(201, 100, Begun)
+	a.holds(t, "the phase is heard", func() bool { return a.Status(1).Phase == Formatted })
+	again.SetState(201, 100, Joined)
 	a.holds(t, "the change is heard", func() bool {
-		return a.Status(1) == Status{Connected: true, Phase: Begun, Life: 201, Judged: true, Version: VersionMax}
+		return a.Status(1) == Status{Connected: true, Phase: Joined, Boot: 201, Accepted: true, Version: VersionMax}
 	})
 }
 
@@ -301,10 +301,10 @@ func TestLaterLifeTakesThePlace(t *testing.T) {
 	o.Nodes = slices.Clone(o.Nodes)
 	o.Nodes[1].Address = "127.0.0.1:0" // of no use: both run at once
 	later := mustNew(t, o)
-	later.SetState(300, 200, Begun)
+	later.SetState(300, 200, Joined)
 	later.begin(t, listen(t, "127.0.0.1:0"))
 	b.holds(t, "the earlier life learns of the later", func() bool { return b.outlived == 300 })
-	a.holds(t, "the later life is there", func() bool { return a.Status(1).Connected && a.Status(1).Life == 300 })
+	a.holds(t, "the later life is there", func() bool { return a.Status(1).Connected && a.Status(1).Boot == 300 })
 	var first vsr.Message
 	a.holds(t, "the later life is heard", func() bool {
 		later.Send(vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 77})
@@ -325,14 +325,14 @@ func TestConnectionsOfOtherLivesAreClosed(t *testing.T) {
 	n := mustNew(t, options(0, "a:1", "b:1"))
 	k := n.peers[1]
 	old, other := net.Pipe()
-	k.connected(newIncoming(k, Bulk, 100, old), Begun)
+	k.connected(newIncoming(k, Bulk, 100, old), Joined)
 	k.connected(newIncoming(k, Control, 90, nil), Empty)
 	other.SetReadDeadline(time.Now().Add(time.Second))
 	if _, err := other.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the connection of another life: %v", err)
 	}
-	if k.in[Bulk] != nil || k.life != 100 {
-		t.Errorf("it still counts; latest life %d", k.life)
+	if k.in[Bulk] != nil || k.boot != 100 {
+		t.Errorf("it still counts; latest life %d", k.boot)
 	}
 }
 
@@ -342,13 +342,13 @@ func TestWhoHasNotBegunReplacesNobody(t *testing.T) {
 	k := n.peers[1]
 	live, _ := net.Pipe()
 	other, _ := net.Pipe()
-	if !k.connected(newIncoming(k, Control, 100, live), Begun) {
+	if !k.connected(newIncoming(k, Control, 100, live), Joined) {
 		t.Fatal("not connected")
 	}
-	for _, lane := range []Lane{Control, Bulk} {
-		for _, phase := range []Phase{Empty, Formed} {
-			if k.connected(newIncoming(k, lane, 200, other), phase) || n.Status(1) != (Status{Connected: true, Phase: Begun, Life: 100}) {
-				t.Errorf("one that is %v took the place over %v: %+v", phase, lane, n.Status(1))
+	for _, channel := range []Channel{Control, Bulk} {
+		for _, phase := range []Phase{Empty, Formatted} {
+			if k.connected(newIncoming(k, channel, 200, other), phase) || n.Status(1) != (Status{Connected: true, Phase: Joined, Boot: 100}) {
+				t.Errorf("one that is %v took the place over %v: %+v", phase, channel, n.Status(1))
 			}
 		}
 	}

@@ -6,15 +6,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// rank is the priority of what waits on a lane.
-type rank uint8
+// priority is the priority of what waits on a lane.
+type priority uint8
 
 const (
-	rankConsensus rank = iota // frames that acknowledgements wait for
-	rankAnswer                // answers, which clients wait for
-	rankQuestion              // questions; their answers may wait for frames
-	rankRepair                // frames that repair a replica that is behind
-	ranks
+	priorityConsensus priority = iota // frames that acknowledgements wait for
+	priorityResponse                  // answers, which clients wait for
+	priorityRequest                   // questions; their answers may wait for frames
+	priorityRepair                    // frames that repair a replica that is behind
+	priorities
 )
 
 // Bounds of what waits on a lane, for each rank. A single entry may be longer.
@@ -24,9 +24,9 @@ const (
 )
 
 // countMax bounds the entries of a rank. Answers have room for all questions that a peer may ask.
-func countMax(r rank) int {
-	if r == rankAnswer {
-		return questionBytesMax / questionOverhead
+func countMax(r priority) int {
+	if r == priorityResponse {
+		return requestBytesMax / requestOverhead
 	}
 	return queueCountMax
 }
@@ -69,9 +69,9 @@ func dataEntry(kind recordKind, head, body []byte) entry {
 // nothing, since that would be out of date when one comes.
 type queue struct {
 	mu        sync.Mutex
-	waiting   [ranks]ring
-	bytes     [ranks]int
-	overtaken [ranks]int // bytes of higher ranks that were sent since an entry of this rank was
+	waiting   [priorities]ring
+	bytes     [priorities]int
+	overtaken [priorities]int // bytes of higher ranks that were sent since an entry of this rank was
 	open      bool
 	wake      chan struct{} // holds a token when something waits
 }
@@ -79,7 +79,7 @@ type queue struct {
 func newQueue() *queue { return &queue{wake: make(chan struct{}, 1)} }
 
 // put queues an entry; false if there is no connection or no room.
-func (q *queue) put(e entry, r rank) bool {
+func (q *queue) put(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	n := q.waiting[r].len()
@@ -91,7 +91,7 @@ func (q *queue) put(e entry, r rank) bool {
 }
 
 // force queues an entry without a bound: the caller has one.
-func (q *queue) force(e entry, r rank) {
+func (q *queue) force(e entry, r priority) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.open {
@@ -99,7 +99,7 @@ func (q *queue) force(e entry, r rank) {
 	}
 }
 
-func (q *queue) add(e entry, r rank) {
+func (q *queue) add(e entry, r priority) {
 	q.waiting[r].push(e)
 	q.bytes[r] += e.size
 	select {
@@ -112,10 +112,10 @@ func (q *queue) add(e entry, r rank) {
 func (q *queue) take(batch []entry) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for r := rankRepair; r > rankConsensus; r-- {
+	for r := priorityRepair; r > priorityConsensus; r-- {
 		count := 1
 		switch nothing := q.bytesBefore(r) == 0; {
-		case nothing && r < rankRepair:
+		case nothing && r < priorityRepair:
 			count = batchCountMax
 		case !nothing && q.overtaken[r] < turnBytes:
 			continue
@@ -123,11 +123,11 @@ func (q *queue) take(batch []entry) []entry {
 		q.overtaken[r] = 0
 		batch = q.write(batch, r, count)
 	}
-	return q.write(batch, rankConsensus, batchCountMax)
+	return q.write(batch, priorityConsensus, batchCountMax)
 }
 
 // bytesBefore counts the waiting bytes of higher ranks.
-func (q *queue) bytesBefore(r rank) (n int) {
+func (q *queue) bytesBefore(r priority) (n int) {
 	for before := range r {
 		n += q.bytes[before]
 	}
@@ -135,16 +135,16 @@ func (q *queue) bytesBefore(r rank) (n int) {
 }
 
 // write moves entries of a rank to batch, and counts their bytes for the lower ranks.
-func (q *queue) write(batch []entry, r rank, count int) []entry {
+func (q *queue) write(batch []entry, r priority, count int) []entry {
 	before := q.bytes[r]
 	batch = q.move(batch, r, count)
-	for behind := r + 1; behind < ranks; behind++ {
+	for behind := r + 1; behind < priorities; behind++ {
 		q.overtaken[behind] += before - q.bytes[r]
 	}
 	return batch
 }
 
-func (q *queue) move(batch []entry, r rank, count int) []entry {
+func (q *queue) move(batch []entry, r priority, count int) []entry {
 	w, size := &q.waiting[r], 0
 	for n := 0; w.len() > 0 && n < count && (n == 0 || size+w.first().size <= batchBytesMax); n++ {
 		e := w.pop()
@@ -159,5 +159,5 @@ func (q *queue) move(batch []entry, r rank, count int) []entry {
 func (q *queue) reopen(open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.open, q.waiting, q.bytes, q.overtaken = open, [ranks]ring{}, [ranks]int{}, [ranks]int{}
+	q.open, q.waiting, q.bytes, q.overtaken = open, [priorities]ring{}, [priorities]int{}, [priorities]int{}
 }

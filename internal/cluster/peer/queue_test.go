@@ -12,15 +12,15 @@ func sized(n int) entry { return entry{kind: recordCall, size: n} }
 // A queue without a connection takes nothing, and is empty when the next one comes.
 func TestQueueTakesNothingWithoutAConnection(t *testing.T) {
 	q := newQueue()
-	if q.put(sized(1), rankConsensus) {
+	if q.put(sized(1), priorityConsensus) {
 		t.Error("taken before there is a connection")
 	}
 	q.reopen(true)
-	if !q.put(sized(1), rankConsensus) {
+	if !q.put(sized(1), priorityConsensus) {
 		t.Error("not taken")
 	}
 	q.reopen(false)
-	if q.put(sized(1), rankConsensus) || len(q.take(nil)) != 0 {
+	if q.put(sized(1), priorityConsensus) || len(q.take(nil)) != 0 {
 		t.Error("something is left of a connection that ended")
 	}
 }
@@ -35,13 +35,13 @@ func TestQueueIsBounded(t *testing.T) {
 		q := newQueue()
 		q.reopen(true)
 		n := 0
-		for q.put(sized(c.size), rankConsensus) {
+		for q.put(sized(c.size), priorityConsensus) {
 			n++
 		}
 		if n != c.room {
 			t.Errorf("%s: %d fit, want %d", c.name, n, c.room)
 		}
-		if !q.put(sized(1), rankRepair) {
+		if !q.put(sized(1), priorityRepair) {
 			t.Errorf("%s: the other rank has no room of its own", c.name)
 		}
 	}
@@ -52,10 +52,10 @@ func TestQueueRanks(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
 	const size = 256 << 10
-	q.put(sized(size+1), rankRepair)
-	q.put(sized(size+1), rankRepair)
+	q.put(sized(size+1), priorityRepair)
+	q.put(sized(size+1), priorityRepair)
 	for range 2 * turnBytes / size {
-		q.put(sized(size), rankConsensus)
+		q.put(sized(size), priorityConsensus)
 	}
 	first, turn, n := true, 0, 0
 	for {
@@ -80,11 +80,11 @@ func TestQueueRanks(t *testing.T) {
 func TestQueueRankOfQuestions(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
-	q.put(sized(3), rankRepair)
+	q.put(sized(3), priorityRepair)
 	for range 3 {
-		q.put(sized(2), rankQuestion)
+		q.put(sized(2), priorityRequest)
 	}
-	q.put(sized(1), rankConsensus)
+	q.put(sized(1), priorityConsensus)
 	var sizes []int
 	for batch := q.take(nil); len(batch) > 0; batch = q.take(nil) {
 		for _, e := range batch {
@@ -94,11 +94,11 @@ func TestQueueRankOfQuestions(t *testing.T) {
 	if !slices.Equal(sizes, []int{1, 2, 2, 2, 3}) {
 		t.Errorf("left in the order %v", sizes)
 	}
-	q.put(sized(2), rankQuestion)
+	q.put(sized(2), priorityRequest)
 	for range 2 * turnBytes / batchBytesMax {
-		q.put(sized(batchBytesMax), rankConsensus)
+		q.put(sized(batchBytesMax), priorityConsensus)
 	}
-	for n := 0; q.waiting[rankQuestion].len() > 0; n++ {
+	for n := 0; q.waiting[priorityRequest].len() > 0; n++ {
 		if q.take(nil); n > turnBytes/batchBytesMax {
 			t.Fatal("under load no question leaves")
 		}
@@ -110,15 +110,15 @@ func TestQueueBatches(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
 	for range batchCountMax + 1 {
-		q.put(sized(1), rankConsensus)
+		q.put(sized(1), priorityConsensus)
 	}
-	q.put(sized(batchBytesMax+1), rankConsensus)
+	q.put(sized(batchBytesMax+1), priorityConsensus)
 	for i, want := range []int{batchCountMax, 1, 1, 0} {
 		if got := len(q.take(nil)); got != want {
 			t.Errorf("batch %d has %d entries, want %d", i, got, want)
 		}
 	}
-	for r := range ranks {
+	for r := range priorities {
 		if q.bytes[r] != 0 {
 			t.Errorf("%d bytes are left of rank %d", q.bytes[r], r)
 		}

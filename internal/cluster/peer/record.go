@@ -34,7 +34,7 @@ type recordKind uint8
 const (
 	recordFrame recordKind = 1 + iota
 	recordCall
-	recordAnswer
+	recordResponse
 	recordState
 	recordPing
 	recordLost
@@ -42,9 +42,9 @@ const (
 )
 
 const (
-	callHeadSize   = 9
-	answerHeadSize = 8
-	stateSize      = 9
+	callHeadSize     = 9
+	responseHeadSize = 8
+	stateSize        = 9
 	// BodyMax bounds a question or an answer in bytes.
 	BodyMax = 64<<20 + 64<<10
 )
@@ -79,12 +79,12 @@ func decodeRecordHead(b []byte) (recordHead, error) {
 		least, most = vsr.EnvelopeSize, vsr.FrameMax
 	case recordCall:
 		least, most = callHeadSize, callHeadSize+BodyMax
-	case recordAnswer:
-		least, most = answerHeadSize, answerHeadSize+BodyMax
+	case recordResponse:
+		least, most = responseHeadSize, responseHeadSize+BodyMax
 	case recordState:
 		least, most = stateSize, stateSize
 	case recordLost:
-		least, most = answerHeadSize, answerHeadSize
+		least, most = responseHeadSize, responseHeadSize
 	case recordPing:
 	default:
 		return h, fmt.Errorf("%w: kind %d", ErrRecord, b[4])

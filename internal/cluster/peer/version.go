@@ -11,8 +11,8 @@ func (e *entry) knownIn(version uint16) bool {
 	return version > 1 || e.kind != recordFrame || e.message.Kind <= lastKindOfVersion1
 }
 
-// spoke notes the version of a handshake with the peer.
-func (k *link) spoke(version uint16) {
+// setVersion notes the version of a handshake with the peer.
+func (k *link) setVersion(version uint16) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.version = version

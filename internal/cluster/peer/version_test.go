@@ -36,14 +36,14 @@ func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 	if a.Status(1).Version != 0 {
 		t.Error("a peer that was never met has a version")
 	}
-	for range lanes {
+	for range channels {
 		conn, err := lb.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
 		h := acceptAsVersion1(t, conn)
-		go newIncoming(b.peers[0], h.lane, h.life, conn).read()
+		go newIncoming(b.peers[0], h.channel, h.boot, conn).read()
 	}
 	b.holds(t, "the known frames arrive", func() bool {
 		a.Send(vsr.Message{Kind: 255, To: 1})

@@ -31,7 +31,7 @@ func viewWithRoot(t *testing.T) *metadata.View {
 func TestFreshIsAsFarAsWhoDecides(t *testing.T) {
 	here := &fakeNode{leader: []int{-1, -1, 1, 1, 1}}
 	there := &fakeNode{leader: []int{0, 1}, view: viewWithRoot(t)}
-	r, p := twoNodes(here, there, peer.ErrNotAsked, nil)
+	r, p := twoNodes(here, there, peer.ErrNotSent, nil)
 	if !r.askFresh() {
 		t.Error("not fresh")
 	}

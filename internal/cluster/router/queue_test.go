@@ -23,13 +23,13 @@ type heldPeers struct {
 
 type held struct {
 	to      uint8
-	lane    peer.Lane
+	lane    peer.Channel
 	request uint64
 	attempt uint64
 	answer  func([]byte, error)
 }
 
-func (p *heldPeers) Ask(to uint8, lane peer.Lane, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *heldPeers) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	h := held{to: to, lane: lane, answer: done}
 	_, attempt, rest, _ := cutAttempt(slices.Concat(head, body))
 	h.attempt = attempt
@@ -168,9 +168,9 @@ func TestRefusalsSayWhy(t *testing.T) {
 		b := newRouter(n, 1, nil)
 		var got []outcome
 		answer := func(a []byte) { got = append(got, refusalOf(a)) }
-		b.Asked(0, subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
-		b.Asked(0, subjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &partition.OffsetRequest{Group: 5}, 0), answer)
-		b.Asked(0, subjectMetadata, appendMetadata(nil, &metadata.Request{}), answer)
+		b.HandleCall(0, subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
+		b.HandleCall(0, subjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &partition.OffsetRequest{Group: 5}, 0), answer)
+		b.HandleCall(0, subjectMetadata, appendMetadata(nil, &metadata.Request{}), answer)
 		if !slices.Equal(got, []outcome{want, want, want}) {
 			t.Errorf("the leader is %d: refused with %v, want %d", leader, got, want)
 		}
@@ -312,9 +312,9 @@ type peersOf struct {
 	self int
 }
 
-func (p *peersOf) Ask(to uint8, _ peer.Lane, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *peersOf) Call(to uint8, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	if p.net.draw(20) == 0 {
-		done(nil, peer.ErrNotAsked)
+		done(nil, peer.ErrNotSent)
 		return func() {}
 	}
 	w := p.net.wires[p.self][to]
@@ -368,7 +368,7 @@ func (w *link) step(c *lossy) bool {
 	bytes := f.bytes
 	f.bytes = nil
 	c.mu.Unlock()
-	w.to.router.Asked(w.from, f.subject, bytes, func(answer []byte) {
+	w.to.router.HandleCall(w.from, f.subject, bytes, func(answer []byte) {
 		c.mu.Lock()
 		here := w.life == life
 		if here {
@@ -486,7 +486,7 @@ type slowPeers struct {
 	asked            []uint64
 }
 
-func (p *slowPeers) Ask(_ uint8, _ peer.Lane, _ uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *slowPeers) Call(_ uint8, _ peer.Channel, _ uint8, head, body []byte, done func([]byte, error)) func() {
 	_, _, rest, _ := cutAttempt(slices.Concat(head, body))
 	req, _, _ := decodeSend(rest)
 	if req.Request == 1 {

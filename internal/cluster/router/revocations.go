@@ -49,7 +49,7 @@ func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Respons
 		timeout := r.clock.AfterFunc(revocationWait, respond)
 		var responses atomic.Int32
 		for replica := range uint8(vsr.ReplicasMax) { // A request to this node, or to one that does not exist, fails at once.
-			r.peers.Ask(replica, peer.Control, subjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
+			r.peers.Call(replica, peer.Control, subjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
 				if responses.Add(1) == vsr.ReplicasMax {
 					timeout.Stop()
 					respond()

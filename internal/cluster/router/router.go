@@ -61,7 +61,7 @@ type Local interface {
 
 // Peers sends requests to other nodes. See peer.Links.
 type Peers interface {
-	Ask(to uint8, lane peer.Lane, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 }
 
 // Router is the backend of the broker on a node of a cluster.
@@ -130,7 +130,7 @@ func (r *Router) awaitMetadata(v metadata.Response, respond func(metadata.Respon
 }
 
 // channelOf chooses the peer channel for a request that needs no order.
-func channelOf(size int) peer.Lane {
+func channelOf(size int) peer.Channel {
 	if size > shortBody {
 		return peer.Bulk
 	}

@@ -108,7 +108,7 @@ type fakePeers struct {
 	asked  []uint8
 }
 
-func (p *fakePeers) Ask(to uint8, _ peer.Lane, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *fakePeers) Call(to uint8, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	p.mu.Lock()
 	p.asked = append(p.asked, to)
 	err := next(&p.fail)
@@ -116,7 +116,7 @@ func (p *fakePeers) Ask(to uint8, _ peer.Lane, subject uint8, head, body []byte,
 	if err != nil {
 		done(nil, err)
 	} else {
-		p.others[to].Asked(0, subject, slices.Concat(head, body), func(b []byte) { done(b, nil) })
+		p.others[to].HandleCall(0, subject, slices.Concat(head, body), func(b []byte) { done(b, nil) })
 	}
 	return func() {}
 }
@@ -173,7 +173,7 @@ func TestSend(t *testing.T) {
 		{"nobody leads for a while", []galgo.Code{refused}, []galgo.Code{accepted}, []int{-1, -1, 1}, nil, accepted, 1, true, false},
 		{"this node comes to lead", []galgo.Code{refused, refused, accepted}, nil, []int{-1}, nil, accepted, 0, false, false},
 		{"the other does not lead any more", []galgo.Code{refused}, []galgo.Code{refused, refused, accepted}, []int{1}, nil, accepted, 3, true, false},
-		{"no connection for a while", []galgo.Code{refused}, []galgo.Code{accepted}, []int{1}, []error{peer.ErrNotAsked, peer.ErrNotAsked, nil}, accepted, 3, true, false},
+		{"no connection for a while", []galgo.Code{refused}, []galgo.Code{accepted}, []int{1}, []error{peer.ErrNotSent, peer.ErrNotSent, nil}, accepted, 3, true, false},
 		{"the answer is lost", []galgo.Code{refused}, []galgo.Code{accepted}, []int{1}, []error{peer.ErrLost}, open, 1, false, false},
 		{"the answer is lost, and the log will know it", []galgo.Code{refused}, []galgo.Code{accepted}, []int{1}, []error{peer.ErrLost, nil}, accepted, 2, true, true},
 		{"the answer is lost, and it is under way", []galgo.Code{refused}, []galgo.Code{open, open, accepted}, []int{1}, []error{peer.ErrLost, nil}, accepted, 4, true, true},
@@ -290,7 +290,7 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 		{subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{}, 0), damaged...)}, {subjectStoreOffset, make([]byte, attemptSize+offsetSize+1)}, {subjectFresh, []byte{1}},
 	} {
 		answers := 0
-		r.Asked(0, q.subject, q.question, func(b []byte) {
+		r.HandleCall(0, q.subject, q.question, func(b []byte) {
 			answers++
 			if len(b) > 0 {
 				t.Errorf("subject %d is answered %x", q.subject, b)

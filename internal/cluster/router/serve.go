@@ -11,9 +11,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Asked executes or refuses a request that a peer has forwarded, and never forwards it again. An
+// HandleCall executes or refuses a request that a peer has forwarded, and never forwards it again. An
 // empty response means that the request was not executed.
-func (r *Router) Asked(from, subject uint8, body []byte, respond func([]byte)) {
+func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byte)) {
 	switch subject {
 	case subjectMetadata:
 		if req, err := decodeMetadata(body); err == nil {

@@ -32,7 +32,7 @@ func (s SurveyResponse) Append(b []byte) []byte {
 // of Level1, or has not responded when ctx ends.
 func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
 	onResponse := make(chan []byte, 1)
-	cancel := links.Ask(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
+	cancel := links.Call(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
 	select {
 	case response := <-onResponse:
 		return decodeSurvey(response)

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// place is an address in a network that exists in the test only.
-type place string
+// pending is an address in a network that exists in the test only.
+type pending string
 
-func (p place) Network() string { return "tcp" }
-func (p place) String() string  { return string(p) }
+func (p pending) Network() string { return "tcp" }
+func (p pending) String() string  { return string(p) }
 
 // slow is an end of a pipe with a remote address, whose reads take 3 ms.
 type slow struct {
 	net.Conn
-	from place
+	from pending
 }
 
 func (c *slow) RemoteAddr() net.Addr { return c.from }
@@ -33,13 +33,13 @@ func (c *slow) Read(b []byte) (int, error) {
 
 // door is a listener that tests connect to.
 type door struct {
-	at     place
+	at     pending
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func newDoor(at place) *door {
+func newDoor(at pending) *door {
 	return &door{at: at, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
@@ -60,7 +60,7 @@ func (d *door) Close() error {
 func (d *door) Addr() net.Addr { return d.at }
 
 // connect connects from a place.
-func (d *door) connect(ctx context.Context, from place) (net.Conn, error) {
+func (d *door) connect(ctx context.Context, from pending) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case d.conns <- &slow{there, from}:
@@ -81,33 +81,33 @@ func (d *door) connect(ctx context.Context, from place) (net.Conn, error) {
 func TestStrangersDoNotKeepNodesOut(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		addresses [2]string         // of the roster
-		from      func(n int) place // of the strangers
-		each      time.Duration     // between two of them
-		peer      place             // where the other node comes from
+		addresses [2]string           // of the roster
+		from      func(n int) pending // of the strangers
+		each      time.Duration       // between two of them
+		peer      pending             // where the other node comes from
 	}{
 		{"from everywhere, to a node that is known by its address", [2]string{"10.0.0.1:1", "10.0.0.2:1"},
-			func(n int) place { return place(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) pending { return pending(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from one place, to a node that has a name only", [2]string{"a.example:1", "b.example:1"},
-			func(n int) place { return "11.0.0.1:9" }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) pending { return "11.0.0.1:9" }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from one network", [2]string{"a.example:1", "b.example:1"},
-			func(n int) place { return place(fmt.Sprintf("[2001:db8::%x]:9", n&0xffff)) }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) pending { return pending(fmt.Sprintf("[2001:db8::%x]:9", n&0xffff)) }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from where the node is", [2]string{"10.0.0.1:1", "10.0.0.2:1"},
-			func(n int) place { return place(fmt.Sprint("10.0.0.2:", n&0x7fff)) }, 2 * time.Millisecond, "10.0.0.2:5"},
+			func(n int) pending { return pending(fmt.Sprint("10.0.0.2:", n&0x7fff)) }, 2 * time.Millisecond, "10.0.0.2:5"},
 		{"from everywhere, but not faster than a node speaks", [2]string{"a.example:1", "b.example:1"},
-			func(n int) place { return place(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, time.Millisecond, "10.0.0.2:5"},
+			func(n int) pending { return pending(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, time.Millisecond, "10.0.0.2:5"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				doors := [2]*door{newDoor(place(c.addresses[0])), newDoor(place(c.addresses[1]))}
-				at := [2]place{"10.0.0.1:5", c.peer}
+				doors := [2]*door{newDoor(pending(c.addresses[0])), newDoor(pending(c.addresses[1]))}
+				at := [2]pending{"10.0.0.1:5", c.peer}
 				var nodes [2]node
 				ctx, cancel := context.WithCancel(t.Context())
-				var strangers sync.WaitGroup
-				strangers.Go(func() {
+				var unknown sync.WaitGroup
+				unknown.Go(func() {
 					for n := 0; ctx.Err() == nil; n++ {
 						if conn, err := doors[0].connect(ctx, c.from(n)); err == nil {
-							strangers.Go(func() {
+							unknown.Go(func() {
 								io.Copy(io.Discard, conn)
 								conn.Close()
 							})
@@ -123,20 +123,20 @@ func TestStrangersDoNotKeepNodesOut(t *testing.T) {
 				}
 				time.Sleep(time.Second)
 				for i, n := range nodes {
-					if s := n.Status(uint8(1 - i)); !s.Connected || !s.Judged {
+					if s := n.Status(uint8(1 - i)); !s.Connected || !s.Accepted {
 						t.Errorf("node %d after a second: %+v", i, s)
 					}
 				}
-				nodes[0].lobby.mu.Lock()
-				if n := len(nodes[0].lobby.waiting); n > strangersMax+sourceMax {
+				nodes[0].pendingHandshakes.mu.Lock()
+				if n := len(nodes[0].pendingHandshakes.waiting); n > unknownSourcesMax+sourceMax {
 					t.Errorf("%d strangers are kept", n)
 				}
-				nodes[0].lobby.mu.Unlock()
+				nodes[0].pendingHandshakes.mu.Unlock()
 				cancel()
 				for _, n := range nodes {
 					n.stop()
 				}
-				strangers.Wait()
+				unknown.Wait()
 			})
 		})
 	}
@@ -216,11 +216,11 @@ func TestSilenceEndsAHandshake(t *testing.T) {
 			}
 			conn.Close()
 		}
-		r.lobby.mu.Lock()
-		if len(r.lobby.waiting) > 0 {
+		r.pendingHandshakes.mu.Lock()
+		if len(r.pendingHandshakes.waiting) > 0 {
 			t.Error("a place is kept")
 		}
-		r.lobby.mu.Unlock()
+		r.pendingHandshakes.mu.Unlock()
 		r.stop()
 	})
 }

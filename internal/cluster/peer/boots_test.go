@@ -22,21 +22,21 @@ type restarted struct {
 }
 
 // linked runs a node, and a peer of this life that accepts its lanes and reads nothing.
-func linked(t *testing.T, life uint64) (r restarted, conns []net.Conn) {
+func linked(t *testing.T, boot uint64) (r restarted, conns []net.Conn) {
 	t.Helper()
 	r = restarted{door: newDoor("10.0.0.1:1"), peer: newDoor("10.0.0.2:1")}
 	o := options(0, "10.0.0.1:1", "10.0.0.2:1")
 	o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return r.peer.connect(ctx, "10.0.0.1:5") }
 	r.node = run(t, o, r.door)
-	return r, r.takeLanes(t, life)
+	return r, r.takeLanes(t, boot)
 }
 
 // takeLanes is a process of the peer that accepts both lanes and does nothing else.
-func (r *restarted) takeLanes(t *testing.T, life uint64) (conns []net.Conn) {
+func (r *restarted) takeLanes(t *testing.T, boot uint64) (conns []net.Conn) {
 	t.Helper()
 	b := mustNew(t, options(1, "10.0.0.1:1", "10.0.0.2:1"))
-	b.SetState(life, life-1, Begun)
-	for range lanes {
+	b.SetState(boot, boot-1, Joined)
+	for range channels {
 		conn := <-r.peer.conns
 		if _, err := b.acceptorHandshake(conn); err != nil {
 			t.Fatal(err)
@@ -48,15 +48,15 @@ func (r *restarted) takeLanes(t *testing.T, life uint64) (conns []net.Conn) {
 }
 
 // introduce is a process of the peer that dials and does the handshake.
-func (r *restarted) introduce(t *testing.T, life uint64, lane Lane) net.Conn {
+func (r *restarted) introduce(t *testing.T, boot uint64, channel Channel) net.Conn {
 	t.Helper()
 	conn, err := r.door.connect(t.Context(), "10.0.0.2:5")
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := mustNew(t, options(1, "10.0.0.1:1", "10.0.0.2:1"))
-	b.SetState(life, life-1, Begun)
-	if _, err := b.dialerHandshake(conn, 0, lane); err != nil {
+	b.SetState(boot, boot-1, Joined)
+	if _, err := b.dialerHandshake(conn, 0, channel); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(100 * time.Millisecond) // of the bubble
@@ -65,7 +65,7 @@ func (r *restarted) introduce(t *testing.T, life uint64, lane Lane) net.Conn {
 
 func (r *restarted) ask() chan error {
 	outcome := make(chan error, 2)
-	r.Ask(1, Control, 1, []byte("question"), nil, func(_ []byte, err error) { outcome <- err })
+	r.Call(1, Control, 1, []byte("question"), nil, func(_ []byte, err error) { outcome <- err })
 	return outcome
 }
 
@@ -125,7 +125,7 @@ func TestLaneToAnEarlierProcessIsCut(t *testing.T) {
 		n := mustNew(t, options(0, "a:1", "b:1"))
 		k := n.peers[1]
 		conn, _ := net.Pipe()
-		k.connected(newIncoming(k, Control, 300, conn), Begun)
+		k.connected(newIncoming(k, Control, 300, conn), Joined)
 		var cause error
 		k.opened(Bulk, 200, func(err error) { cause = err })
 		if !errors.Is(cause, errReplaced) {
@@ -146,14 +146,14 @@ func TestRecordsOfAReplacedConnectionAreDropped(t *testing.T) {
 	k := n.peers[1]
 	old, _ := net.Pipe()
 	in := newIncoming(k, Control, 100, old)
-	k.connected(in, Begun)
+	k.connected(in, Joined)
 	frame, _ := vsr.AppendFrame(nil, &vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0})
 	call := append(binary.LittleEndian.AppendUint64(nil, 7), 1, 'q')
 	if err := in.dispatch(recordFrame, frame); err != nil || len(n.frames) != 1 {
 		t.Fatalf("not delivered: %v", err)
 	}
 	now, _ := net.Pipe()
-	k.connected(newIncoming(k, Control, 200, now), Begun)
+	k.connected(newIncoming(k, Control, 200, now), Joined)
 	for kind, body := range map[recordKind][]byte{recordFrame: frame, recordCall: call} {
 		if err := in.dispatch(kind, body); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("a record of kind %d: %v", kind, err)
@@ -171,9 +171,9 @@ func TestAnswersWithoutRoomAreLost(t *testing.T) {
 		o.queue.reopen(true)
 	}
 	k := n.peers[1]
-	k.answer(1, make([]byte, queueBytesMax))
-	k.answer(2, make([]byte, shortBody))
-	if n := k.out[Bulk].queue.waiting[rankAnswer].len(); n != 1 {
+	k.respond(1, make([]byte, queueBytesMax))
+	k.respond(2, make([]byte, shortBody))
+	if n := k.out[Bulk].queue.waiting[priorityResponse].len(); n != 1 {
 		t.Errorf("%d answers wait in the room of answers, want 1", n)
 	}
 	batch := k.out[Control].queue.take(nil)
@@ -195,14 +195,14 @@ func TestAnswersWithoutRoomAreLost(t *testing.T) {
 func TestAnswersHaveTheirOwnRoom(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
-	for q.put(sized(1), rankAnswer) {
+	for q.put(sized(1), priorityResponse) {
 	}
-	if !q.put(sized(2), rankConsensus) || !q.put(sized(3), rankQuestion) {
+	if !q.put(sized(2), priorityConsensus) || !q.put(sized(3), priorityRequest) {
 		t.Error("answers take the room of others")
 	}
 	batch := q.take(nil)
-	if batch[0].size != 2 || q.waiting[rankAnswer].len() != questionBytesMax/questionOverhead || len(batch) != 1 {
-		t.Errorf("first %d of %d; %d answers are left", batch[0].size, len(batch), q.waiting[rankAnswer].len())
+	if batch[0].size != 2 || q.waiting[priorityResponse].len() != requestBytesMax/requestOverhead || len(batch) != 1 {
+		t.Errorf("first %d of %d; %d answers are left", batch[0].size, len(batch), q.waiting[priorityResponse].len())
 	}
 }
 
@@ -211,12 +211,12 @@ func TestAnswersHaveTheirOwnRoom(t *testing.T) {
 // at the same time could wait for each other for ever.
 func TestPhasesDoNotGoBack(t *testing.T) {
 	n := mustNew(t, options(0, "127.0.0.1:1", "127.0.0.1:2"))
-	k, in := n.Links.peers[1], &incoming{lane: Control, life: 7}
+	k, in := n.Links.peers[1], &incoming{channel: Control, boot: 7}
 	k.connected(in, Empty)
-	for _, phase := range []Phase{Formed, Empty, Begun, Formed} {
+	for _, phase := range []Phase{Formatted, Empty, Joined, Formatted} {
 		k.stateReceived(in, 7, phase)
 	}
-	if got := n.Status(1); got.Phase != Begun || got.Life != 7 {
-		t.Errorf("the peer counts as %v in life %d, it has begun life 7", got.Phase, got.Life)
+	if got := n.Status(1); got.Phase != Joined || got.Boot != 7 {
+		t.Errorf("the peer counts as %v in life %d, it has begun life 7", got.Phase, got.Boot)
 	}
 }
