@@ -81,7 +81,7 @@ func TestBadSendsNameTheirCauseAndStoreNothing(t *testing.T) {
 		`{"json":1,"key":"a","key_base64":""}`: "only one of",
 		`{"json":1,"headers":[{"key":"a"}]}`:   "0 bytes",
 		`{"json":1,"headers":[{"key":"a","type":"int8","value":128}]}`:   "not a valid int8",
-		`{"json":1,"headers":[{"key":"a","type":"uint128","value":-1}]}`: "no uint128",
+		`{"json":1,"headers":[{"key":"a","type":"uint128","value":-1}]}`: "not a valid uint128",
 	} {
 		n.Do("POST "+topic+"/messages", "{\"text\":\"good\"}\n\n"+line, lines).Want(400, "line 3: ", want)
 	}
@@ -145,7 +145,7 @@ func TestWhereAReadBegins(t *testing.T) {
 	equal(t, "one partition of a cursor", readAll(n, "partition=1&cursor="+newest.Cursor), "d")
 	createTopic(n, "other", 3)
 	n.Do("GET /v1/streams/s/topics/other/messages?cursor="+newest.Cursor, "").Want(400, "does not belong to topic")
-	n.Do("GET "+topic+"/messages?cursor="+newest.Cursor[:12], "").Want(400, "cut short")
+	n.Do("GET "+topic+"/messages?cursor="+newest.Cursor[:12], "").Want(400, "truncated")
 	n.Do("GET "+topic+"/messages?offset=1&time=now", "").Want(400, "only one of")
 	n.Do("GET "+topic+"/messages?partition=3", "").Want(404, `partition \"3\"`)
 }
