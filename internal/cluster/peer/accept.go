@@ -19,27 +19,28 @@ import (
 
 const (
 	readBuffer = 64 << 10
-	// unhandledMax bounds the bytes that were read from a connection and are not handled yet.
-	// Beyond it the connection is not read. A single record may be longer.
+	// unhandledMax limits the bytes that were read from a connection and that handlers have not
+	// finished with. At the limit the reader waits. A single record may be larger.
 	unhandledMax = 32 << 20
-	// requestBytesMax bounds the bytes of unanswered questions between two nodes, in each
-	// direction. Beyond it no question is sent, and one that comes gets an empty answer. The
-	// connection is read on, because answers may wait for frames that come over it.
+	// requestBytesMax limits the bytes of pending requests between two nodes, in each direction. At
+	// the limit the sender sends no more requests, and the receiver returns empty responses. The
+	// receiver keeps reading, because the pending requests may be waiting for consensus frames on
+	// the same connection.
 	requestBytesMax = 32 << 20
-	// requestOverhead is added to the size of each question, so that the number of short ones
-	// is bounded too.
+	// requestOverhead is added to the size of each request, so that the number of small requests is
+	// limited too.
 	requestOverhead = 512
-	// allocFirst is how much memory a record gets before any of it has come: enough that the usual
-	// batches, of about 1 MB, are not copied. It gets more as it comes, so that a peer cannot claim
-	// memory by announcing a long record.
+	// allocFirst is the most memory that is allocated for a record before its bytes arrive. It is
+	// enough to read a typical batch of about 1 MB without a copy. The buffer grows only as data
+	// arrives, so a peer cannot exhaust memory by announcing a large record.
 	allocFirst = 4 << 20
-	// readStep is how much of a record has to come within idleTimeout.
+	// readStep is the number of bytes of a record that must arrive within idleTimeout.
 	readStep = 1 << 20
 )
 
 // accept accepts connections until the context ends or the listener fails.
 func (l *Links) accept(ctx context.Context, listener net.Listener) error {
-	stop := ctx // Accept fails when this one ends; the context below may end a moment later
+	stop := ctx // Accept fails when the parent context ends. The child below may end a moment later.
 	ctx, cancel := context.WithCancel(ctx)
 	var open sync.WaitGroup
 	defer open.Wait()
@@ -55,14 +56,14 @@ func (l *Links) accept(ctx context.Context, listener net.Listener) error {
 		case err != nil && !temporary(err):
 			return fmt.Errorf("peer: accept on %s: %w", listener.Addr(), err)
 		case err != nil:
-			l.log.Warn("a peer cannot connect", "err", err)
+			l.log.Warn("cannot accept a connection from a peer; retrying", "err", err)
 			select {
 			case <-ctx.Done():
 			case <-time.After(backoffMax):
 			}
 			continue
 		}
-		pending := l.pendingHandshakes.enter(conn)
+		pending := l.handshakes.enter(conn)
 		open.Go(func() { l.admit(ctx, conn, pending) })
 	}
 }
@@ -77,14 +78,14 @@ func temporary(err error) bool {
 	return false
 }
 
-// admit does the handshake with a new connection, and reads from it until it ends.
+// admit performs the handshake on a new connection, and then reads from it until it closes.
 func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) {
 	defer conn.Close()
 	closed := context.AfterFunc(ctx, func() { conn.Close() })
 	defer closed()
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	secured, h, err := l.identify(ctx, conn)
-	if !l.pendingHandshakes.leave(pending) {
+	if !l.handshakes.leave(pending) {
 		err = ErrTooManyHandshakes
 	}
 	if err != nil {
@@ -94,7 +95,7 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 		return
 	}
 	conn.SetDeadline(time.Time{})
-	l.pendingHandshakes.learn(nodeAddress{h.from, false}, conn.RemoteAddr())
+	l.handshakes.learn(nodeAddress{h.from, false}, conn.RemoteAddr())
 	in := newIncoming(l.peers[h.from], h.channel, h.boot, secured)
 	in.joined = h.phase == Joined
 	ended := context.AfterFunc(ctx, in.close)
@@ -126,8 +127,8 @@ func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, hello, e
 	return conn, h, err
 }
 
-// logRefusal logs that a connection was refused, once for each reason and source address: a
-// peer that is refused dials again and again.
+// logRefusal logs a refused connection once for each reason and source address, because a refused
+// peer keeps redialing.
 func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 	if errors.Is(err, io.EOF) || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
 		return
@@ -135,8 +136,8 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 	l.log.Warn("a connection between nodes is refused", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
 }
 
-// reason is the fixed text of the kind of an error. The full text may hold bytes that a
-// stranger has sent.
+// reason returns the text of the sentinel error in err. The full text is no good as a key, since it
+// may contain bytes from an unauthenticated client.
 func reason(err error) string {
 	for _, kind := range []error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrCluster, ErrMembership, ErrReplica, ErrOutdatedBoot, ErrOutdatedDisk, ErrTooManyHandshakes} {
 		if errors.Is(err, kind) {
@@ -151,12 +152,12 @@ type incoming struct {
 	link     *link
 	channel  Channel
 	boot     uint64
-	joined   bool // that life had begun, so its number is final
+	joined   bool // The peer had joined at the handshake, so its boot number is final.
 	conn     net.Conn
-	window   *window // of all records but questions
+	window   *window // For all records except requests.
 	requests *window
 
-	delivering sync.Mutex // held while a record is given to its handler
+	delivering sync.Mutex // Held while a record is passed to the handler.
 	closed     bool
 }
 
@@ -164,9 +165,9 @@ func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming
 	return &incoming{link: k, channel: channel, boot: boot, conn: conn, window: newWindow(unhandledMax), requests: newWindow(requestBytesMax)}
 }
 
-// close ends the connection, even while the reader waits for room in the window. After it
-// returns no record is delivered any more, not even one that was read before: it may come from
-// a life of the peer that is over.
+// close closes the connection, even while the reader is blocked on the window. After it returns, no
+// more records are delivered, not even buffered ones: they may come from an earlier process of the
+// peer.
 func (in *incoming) close() {
 	in.window.close()
 	in.conn.Close()
@@ -204,15 +205,15 @@ func (in *incoming) read() error {
 	}
 }
 
-// extendDeadline bounds the wait for this many bytes. It does nothing if they are buffered
-// already, which saves a call for most records.
+// extendDeadline sets the read deadline for the next bytes. It does nothing if they are already
+// buffered, which saves a call for most records.
 func (in *incoming) extendDeadline(r *bufio.Reader, bytes int) {
 	if r.Buffered() < bytes {
 		in.conn.SetReadDeadline(time.Now().Add(idleTimeout))
 	}
 }
 
-// readBody reads a record into new memory, which grows as the record comes.
+// readBody reads a record into a new buffer, which grows as the data arrives.
 func (in *incoming) readBody(r *bufio.Reader, size int) ([]byte, error) {
 	b := make([]byte, 0, min(size, allocFirst))
 	for len(b) < size {
@@ -232,8 +233,8 @@ func (in *incoming) readBody(r *bufio.Reader, size int) ([]byte, error) {
 	return b, nil
 }
 
-// dispatch gives a record to its handler. Its room in the window is free again when the
-// handler is done with it.
+// dispatch passes a record to the handler. The record's bytes are released from the window when the
+// handler has finished with it.
 func (in *incoming) dispatch(kind recordKind, body []byte) error {
 	in.delivering.Lock()
 	defer in.delivering.Unlock()
@@ -249,9 +250,9 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		case err != nil:
 			return err
 		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
-			return fmt.Errorf("%w: %v of %d for %d on the %v lane of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
-		case in.joined && m.Boot > in.boot: // the group would drop all later frames of the peer
-			return fmt.Errorf("%w: %v of life %d on a connection of life %d", ErrRecord, m.Kind, m.Boot, in.boot)
+			return fmt.Errorf("%w: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
+		case in.joined && m.Boot > in.boot: // The group would drop all later frames of the peer.
+			return fmt.Errorf("%w: %v with boot number %d on a connection with boot number %d", ErrRecord, m.Kind, m.Boot, in.boot)
 		}
 		l.handler.Deliver(m, done)
 		return nil
@@ -269,22 +270,22 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 	return nil
 }
 
-// handleRequest gives a question to the handler, or answers it with nothing if too many wait
-// for their answers.
+// handleRequest passes a request to the handler. If too many requests are pending, it sends an
+// empty response instead.
 func (in *incoming) handleRequest(body []byte) {
 	id, subject := binary.LittleEndian.Uint64(body), body[8]
 	if !in.requests.tryAcquire(requestOverhead + len(body)) {
 		in.link.respond(id, nil)
 		return
 	}
-	in.link.links.handler.HandleCall(in.link.id, subject, body[callHeadSize:], func(answer []byte) {
-		// Release first: the peer may send the next question as soon as it has the answer.
+	in.link.links.handler.HandleCall(in.link.id, subject, body[callHeadSize:], func(response []byte) {
+		// Release first: the peer may send the next request as soon as it has the response.
 		in.requests.release(requestOverhead + len(body))
-		in.link.respond(id, answer)
+		in.link.respond(id, response)
 	})
 }
 
-// window bounds the bytes that a reader has given to handlers and that are not done.
+// window limits the bytes that a reader has passed to handlers and that they have not released yet.
 type window struct {
 	mu     sync.Mutex
 	used   int
@@ -295,7 +296,7 @@ type window struct {
 
 func newWindow(limit int) *window { return &window{limit: limit, freed: make(chan struct{}, 1)} }
 
-// tryAcquire takes n if there is room for it, or if the window is empty.
+// tryAcquire reserves n bytes if they fit, or if the window is empty.
 func (w *window) tryAcquire(n int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -306,7 +307,7 @@ func (w *window) tryAcquire(n int) bool {
 	return true
 }
 
-// acquire waits until there is room for n, and takes it. It returns false if the window is closed.
+// acquire blocks until it has reserved n bytes. It returns false if the window is closed.
 func (w *window) acquire(n int) bool {
 	for !w.tryAcquire(n) {
 		if w.isClosed() {
@@ -330,7 +331,7 @@ func (w *window) release(n int) {
 	w.wake()
 }
 
-// close ends all waits.
+// close makes current and future calls of acquire fail.
 func (w *window) close() {
 	w.mu.Lock()
 	w.closed = true

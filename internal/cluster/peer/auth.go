@@ -7,16 +7,16 @@ import (
 	"fmt"
 )
 
-// SecretMin is the least length of a shared secret in bytes. Anybody who connects gets a proof
-// made with it, and can then try secrets offline.
+// SecretMin is the minimum length of a shared secret in bytes. Any client that connects receives an
+// HMAC made with the secret, and can use it to guess the secret offline.
 const SecretMin = 32
 
-// keys are derived from the shared secret, and prove that a node knows it. While the secret is
-// being replaced, proofs with the previous one are accepted, and none are made. The zero value
-// is for a cluster without a secret: it proves nothing and accepts everything.
+// keys are the HMAC keys derived from the shared secret. During a rotation of the secret, a node
+// accepts proofs made with the previous secret, but makes its own only with the new one. The zero
+// value disables authentication: it makes no proofs and accepts every peer.
 type keys struct {
-	own      []byte   // makes the proofs of this node
-	accepted [][]byte // check those of others
+	own      []byte   // Signs the proofs of this node.
+	accepted [][]byte // Verify the proofs of peers.
 }
 
 func newKeys(secret, previous []byte) (keys, error) {
@@ -43,24 +43,24 @@ func newKeys(secret, previous []byte) (keys, error) {
 
 func (k *keys) prove() bool { return k.own != nil }
 
-// side says who makes a proof. It is part of the proof, so that no proof can be used for
-// another one.
+// side identifies the step of the handshake that a proof belongs to. The HMAC covers it, so a proof
+// cannot be replayed for another step.
 type side byte
 
 const (
-	sideAccepted side = 1 + iota // the node that accepted the connection, with its challenge
-	sideDialed                   // the node that dialed
-	sideVerdict                  // the node that accepted, with its verdict
+	sideAccepted side = 1 + iota // The acceptor's challenge.
+	sideDialed                   // The dialer's response to the challenge.
+	sideVerdict                  // The acceptor's verdict.
 )
 
-// transcript holds the messages of a handshake so far, and names its TLS session.
+// transcript holds the handshake messages so far, and the channel binding of the TLS session.
 type transcript struct {
 	hello, challenge, verdict []byte
 	binding                   []byte // empty without TLS
 }
 
-// proof is the HMAC of the transcript. Each part follows its length, so that no two transcripts
-// have the same bytes.
+// proof returns the HMAC of the transcript. Each part is prefixed with its length, so that
+// different transcripts have different encodings.
 func (t *transcript) proof(key []byte, s side) []byte {
 	m := hmac.New(sha256.New, key)
 	m.Write([]byte{byte(s)})
@@ -72,7 +72,7 @@ func (t *transcript) proof(key []byte, s side) []byte {
 	return m.Sum(nil)
 }
 
-// sign returns the proof of this node; zeros without a secret.
+// sign returns this node's proof, or zeros if there is no secret.
 func (k *keys) sign(t *transcript, s side) []byte {
 	if !k.prove() {
 		return make([]byte, macSize)

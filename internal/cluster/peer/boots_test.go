@@ -17,22 +17,22 @@ import (
 // stay open.
 type restarted struct {
 	node
-	door *door
-	peer *door
+	fakeListener *fakeListener
+	peer         *fakeListener
 }
 
-// linked runs a node, and a peer of this life that accepts its lanes and reads nothing.
+// linked runs a node, and a peer of this boot number that accepts its channels and reads nothing.
 func linked(t *testing.T, boot uint64) (r restarted, conns []net.Conn) {
 	t.Helper()
-	r = restarted{door: newDoor("10.0.0.1:1"), peer: newDoor("10.0.0.2:1")}
+	r = restarted{fakeListener: newDoor("10.0.0.1:1"), peer: newDoor("10.0.0.2:1")}
 	o := options(0, "10.0.0.1:1", "10.0.0.2:1")
 	o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return r.peer.connect(ctx, "10.0.0.1:5") }
-	r.node = run(t, o, r.door)
-	return r, r.takeLanes(t, boot)
+	r.node = run(t, o, r.fakeListener)
+	return r, r.takeChannels(t, boot)
 }
 
-// takeLanes is a process of the peer that accepts both lanes and does nothing else.
-func (r *restarted) takeLanes(t *testing.T, boot uint64) (conns []net.Conn) {
+// takeChannels is a process of the peer that accepts both channels and does nothing else.
+func (r *restarted) takeChannels(t *testing.T, boot uint64) (conns []net.Conn) {
 	t.Helper()
 	b := mustNew(t, options(1, "10.0.0.1:1", "10.0.0.2:1"))
 	b.SetState(boot, boot-1, Joined)
@@ -43,14 +43,14 @@ func (r *restarted) takeLanes(t *testing.T, boot uint64) (conns []net.Conn) {
 		}
 		conns = append(conns, conn)
 	}
-	time.Sleep(time.Second) // of the bubble: the lanes are open
+	time.Sleep(time.Second) // of the bubble: the channels are open
 	return conns
 }
 
 // introduce is a process of the peer that dials and does the handshake.
 func (r *restarted) introduce(t *testing.T, boot uint64, channel Channel) net.Conn {
 	t.Helper()
-	conn, err := r.door.connect(t.Context(), "10.0.0.2:5")
+	conn, err := r.fakeListener.connect(t.Context(), "10.0.0.2:5")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func (r *restarted) introduce(t *testing.T, boot uint64, channel Channel) net.Co
 
 func (r *restarted) ask() chan error {
 	outcome := make(chan error, 2)
-	r.Call(1, Control, 1, []byte("question"), nil, func(_ []byte, err error) { outcome <- err })
+	r.Call(1, Control, 1, []byte("request"), nil, func(_ []byte, err error) { outcome <- err })
 	return outcome
 }
 
@@ -79,11 +79,11 @@ func outcomeOf(t *testing.T, c chan error) error {
 	}
 }
 
-// When a new process of the peer connects, questions to the old one end, although its connections
+// When a new process of the peer connects, requests to the old one end, although its connections
 // still look open.
 //
 // It fails without this: connections that this node has dialed to the old process are cut.
-func TestQuestionsEndWithTheProcess(t *testing.T) {
+func TestRequestsEndWithTheProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, old := linked(t, 200)
 		c := r.introduce(t, 200, Control)
@@ -101,13 +101,13 @@ func TestQuestionsEndWithTheProcess(t *testing.T) {
 			t.Error("the core is not told that the process is gone")
 		}
 		r.recorder.mu.Unlock()
-		again := r.takeLanes(t, 300)
+		again := r.takeChannels(t, 300)
 		outcome = r.ask()
 		later := r.introduce(t, 300, Bulk)
 		if len(outcome) > 0 {
-			t.Errorf("a question to the new process ends with %v", <-outcome)
+			t.Errorf("a request to the new process ends with %v", <-outcome)
 		}
-		// The same process dials once more: an answer may have been lost on the way.
+		// The same process dials once more: a response may have been lost on the way.
 		last := r.introduce(t, 300, Control)
 		if err := outcomeOf(t, outcome); !errors.Is(err, ErrLost) {
 			t.Errorf("the outcome is %v, want %v", err, ErrLost)
@@ -119,8 +119,8 @@ func TestQuestionsEndWithTheProcess(t *testing.T) {
 	})
 }
 
-// A lane to an old process that opens after a newer one has connected is cut at once.
-func TestLaneToAnEarlierProcessIsCut(t *testing.T) {
+// A channel to an old process that opens after a newer one has connected is cut at once.
+func TestChannelToAnEarlierProcessIsCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := mustNew(t, options(0, "a:1", "b:1"))
 		k := n.peers[1]
@@ -140,7 +140,7 @@ func TestLaneToAnEarlierProcessIsCut(t *testing.T) {
 }
 
 // A record that was read from a connection, but not delivered before the connection was replaced,
-// is dropped: it comes from a life that is over.
+// is dropped: it comes from an earlier process.
 func TestRecordsOfAReplacedConnectionAreDropped(t *testing.T) {
 	n := mustNew(t, options(0, "a:1", "b:1"))
 	k := n.peers[1]
@@ -160,12 +160,12 @@ func TestRecordsOfAReplacedConnectionAreDropped(t *testing.T) {
 		}
 	}
 	if len(n.frames) != 1 || n.asked != 0 {
-		t.Errorf("%d frames, %d questions", len(n.frames), n.asked)
+		t.Errorf("%d frames, %d requests", len(n.frames), n.asked)
 	}
 }
 
-// When there is no room for an answer, the peer is told at once that it is lost.
-func TestAnswersWithoutRoomAreLost(t *testing.T) {
+// When there is no space in the queue for a response, the peer is told at once that it is lost.
+func TestResponsesAreLostWhenTheQueueIsFull(t *testing.T) {
 	n := mustNew(t, options(0, "a:1", "b:1"))
 	for _, o := range n.peers[1].out {
 		o.queue.reopen(true)
@@ -174,11 +174,11 @@ func TestAnswersWithoutRoomAreLost(t *testing.T) {
 	k.respond(1, make([]byte, queueBytesMax))
 	k.respond(2, make([]byte, shortBody))
 	if n := k.out[Bulk].queue.waiting[priorityResponse].len(); n != 1 {
-		t.Errorf("%d answers wait in the room of answers, want 1", n)
+		t.Errorf("%d answers wait in the queue space of answers, want 1", n)
 	}
 	batch := k.out[Control].queue.take(nil)
 	if len(batch) != 1 || batch[0].kind != recordLost || binary.LittleEndian.Uint64(batch[0].head) != 2 {
-		t.Fatalf("instead of an answer: %+v", batch)
+		t.Fatalf("instead of a response: %+v", batch)
 	}
 	outcome := make(chan error, 1)
 	id, _ := n.calls.begin(1, 1, func(_ []byte, err error) { outcome <- err })
@@ -191,14 +191,14 @@ func TestAnswersWithoutRoomAreLost(t *testing.T) {
 	}
 }
 
-// Answers have a bound of their own: they do not take the room of frames and questions.
-func TestAnswersHaveTheirOwnRoom(t *testing.T) {
+// Responses have a bound of their own: they do not take the queue space of frames and requests.
+func TestResponsesHaveTheirOwnLimit(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
 	for q.put(sized(1), priorityResponse) {
 	}
 	if !q.put(sized(2), priorityConsensus) || !q.put(sized(3), priorityRequest) {
-		t.Error("answers take the room of others")
+		t.Error("answers take the queue space of others")
 	}
 	batch := q.take(nil)
 	if batch[0].size != 2 || q.waiting[priorityResponse].len() != requestBytesMax/requestOverhead || len(batch) != 1 {
@@ -217,6 +217,6 @@ func TestPhasesDoNotGoBack(t *testing.T) {
 		k.stateReceived(in, 7, phase)
 	}
 	if got := n.Status(1); got.Phase != Joined || got.Boot != 7 {
-		t.Errorf("the peer counts as %v in life %d, it has begun life 7", got.Phase, got.Boot)
+		t.Errorf("the peer counts as %v with boot number %d, it has joined with boot number 7", got.Phase, got.Boot)
 	}
 }

@@ -11,34 +11,35 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Errors of a question.
+// Errors of Links.Call.
 var (
-	// ErrNotSent: the question was never sent, so the peer has done nothing.
-	ErrNotSent = errors.New("peer: there is no connection to the node, or too much waits for it")
-	// ErrLost: the question was sent, and no answer will come. The peer may have handled it.
-	ErrLost = errors.New("peer: the connection was lost before the answer came")
+	// ErrNotSent means that the request was never sent, so the peer has not executed it.
+	ErrNotSent = errors.New("peer: request not sent: the node is not connected, or its queue is full")
+	// ErrLost means that the request may have been sent, but no response will arrive. Its outcome
+	// is unknown.
+	ErrLost = errors.New("peer: the connection was lost before the response arrived; the outcome is unknown")
 )
 
-// requestsMax bounds the number of questions that wait for their answers.
+// requestsMax limits the number of pending requests to all peers together.
 const requestsMax = 1 << 16
 
-// calls are the questions of this node that wait for their answers.
+// calls tracks the requests of this node that are waiting for a response.
 type calls struct {
 	mu      sync.Mutex
-	next    uint64 // begins at random, so that an answer to an earlier process matches nothing
+	next    uint64 // Starts at a random value, so that a response to an earlier process matches no request.
 	pending map[uint64]call
-	bytes   [vsr.ReplicasMax]int // of the pending questions, by the peer that was asked
+	bytes   [vsr.ReplicasMax]int // Size of the pending requests, by peer.
 }
 
 type call struct {
 	to   uint8
 	size int
-	done func(answer []byte, err error)
+	done func(response []byte, err error)
 }
 
 func newCalls() *calls { return &calls{next: rand.Uint64(), pending: map[uint64]call{}} }
 
-// begin registers a question and gives it a number; false if too many are pending.
+// begin registers a request and assigns its ID. It returns false if too many are pending.
 func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,13 +53,14 @@ func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, 
 	return c.next, true
 }
 
-// remove is called under the lock.
+// remove requires c.mu.
 func (c *calls) remove(id uint64, q call) {
 	delete(c.pending, id)
 	c.bytes[q.to] -= q.size
 }
 
-// end removes a question without calling done; false if done was called already.
+// end removes a request without calling done. It returns false if the request has already
+// completed.
 func (c *calls) end(id uint64) (call, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,7 +71,8 @@ func (c *calls) end(id uint64) (call, bool) {
 	return q, ok
 }
 
-// forget replaces done by nothing. The question still counts until it is answered or lost.
+// forget discards the callback of a request. The request counts towards the limits until it
+// completes or fails.
 func (c *calls) forget(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -79,14 +82,14 @@ func (c *calls) forget(id uint64) {
 	}
 }
 
-// complete ends a question with its answer. An answer from another peer than the one that was
-// asked is ignored.
-func (c *calls) complete(from uint8, id uint64, answer []byte) { c.finish(from, id, answer, nil) }
+// complete passes a response to the callback of its request. It ignores a response from any peer
+// other than the one that the request was sent to.
+func (c *calls) complete(from uint8, id uint64, response []byte) { c.finish(from, id, response, nil) }
 
-// fail ends a question whose answer will not come.
+// fail completes a request with ErrLost.
 func (c *calls) fail(from uint8, id uint64) { c.finish(from, id, nil, ErrLost) }
 
-func (c *calls) finish(from uint8, id uint64, answer []byte, err error) {
+func (c *calls) finish(from uint8, id uint64, response []byte, err error) {
 	c.mu.Lock()
 	q, ok := c.pending[id]
 	ok = ok && q.to == from
@@ -95,11 +98,11 @@ func (c *calls) finish(from uint8, id uint64, answer []byte, err error) {
 	}
 	c.mu.Unlock()
 	if ok {
-		q.done(answer, err)
+		q.done(response, err)
 	}
 }
 
-// failAll ends all questions to a peer with ErrLost, in the order in which they were asked.
+// failAll completes all requests to a peer with ErrLost, in the order in which they were sent.
 func (c *calls) failAll(to uint8) {
 	var ids []uint64
 	over := map[uint64]call{}
@@ -113,20 +116,20 @@ func (c *calls) failAll(to uint8) {
 	}
 	last := c.next
 	c.mu.Unlock()
-	slices.SortFunc(ids, func(a, b uint64) int { return cmp.Compare(last-b, last-a) }) // the numbers wrap
+	slices.SortFunc(ids, func(a, b uint64) int { return cmp.Compare(last-b, last-a) }) // IDs wrap around.
 	for _, id := range ids {
 		over[id].done(nil, ErrLost)
 	}
 }
 
-// shortBody is the largest answer, in bytes, that goes on the control lane.
+// shortBody is the size in bytes of the largest response that uses the control channel.
 const shortBody = 16 << 10
 
-// Call sends a question to a peer. Questions on one lane arrive in the order in which they were
-// asked. done is called once, from any goroutine, with the answer, ErrNotSent or ErrLost; it
-// must not block. After cancel, done is not called any more, but the question still counts
-// towards the bounds until it is answered or lost, as it does at the peer.
-func (l *Links) Call(to uint8, channel Channel, subject uint8, head, body []byte, done func(answer []byte, err error)) (cancel func()) {
+// Call sends a request to a peer. Requests on one channel arrive in the order in which they were
+// sent. done is called once, on any goroutine, with the response, ErrNotSent or ErrLost, and must
+// not block. After cancel, done is no longer called, but the request counts towards the limits
+// until it completes or fails, as it does at the peer.
+func (l *Links) Call(to uint8, channel Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func()) {
 	nothing := func() {}
 	if int(to) >= len(l.peers) || to == l.o.Self {
 		done(nil, ErrNotSent)
@@ -148,12 +151,12 @@ func (l *Links) Call(to uint8, channel Channel, subject uint8, head, body []byte
 	return func() { l.calls.forget(id) }
 }
 
-// respond sends the answer to a question of the peer. If the connection breaks the answer is
-// lost, and the peer notices that. If there is no room for the answer, the peer is told that
-// it is lost: the question may have been handled.
-func (k *link) respond(id uint64, answer []byte) {
+// respond queues the response to a peer's request. If the connection breaks, the response is lost
+// and the peer fails its request. If the queue is full, respond sends a recordLost instead, which
+// tells the peer that the outcome is unknown.
+func (k *link) respond(id uint64, response []byte) {
 	head := binary.LittleEndian.AppendUint64(nil, id)
-	e, channel := dataEntry(recordResponse, head, answer), Control
+	e, channel := dataEntry(recordResponse, head, response), Control
 	if e.size > shortBody {
 		channel = Bulk
 	}

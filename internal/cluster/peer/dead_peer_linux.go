@@ -5,15 +5,15 @@ import (
 	"syscall"
 )
 
-// userTimeout is TCP_USER_TIMEOUT, which package syscall does not name everywhere.
+// userTimeout is TCP_USER_TIMEOUT, which package syscall does not define for all architectures.
 const userTimeout = 0x12
 
-// detectDeadPeer has the system end a connection whose other end is gone. On an idle connection
-// keep-alive probes find that out. With unacknowledged data there are no probes: by default TCP
-// repeats the data for a quarter of an hour, in longer and longer intervals, and the node would
-// stay cut off long after the network has healed. TCP_USER_TIMEOUT bounds that.
+// detectDeadPeer makes the kernel close a connection whose peer is unreachable. Keep-alive probes
+// detect that on an idle connection, but TCP sends no probes while data is unacknowledged. By
+// default it then retransmits for about 15 minutes with exponential backoff, and the node would
+// stay disconnected long after the network has recovered. TCP_USER_TIMEOUT limits that time.
 func detectDeadPeer(conn *net.TCPConn) {
-	conn.SetKeepAliveConfig(keepAlive) // an error of either call shows again at the first use
+	conn.SetKeepAliveConfig(keepAlive) // Errors are ignored here: a broken connection fails at its first use.
 	if raw, err := conn.SyscallConn(); err == nil {
 		raw.Control(func(fd uintptr) {
 			syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(idleTimeout.Milliseconds()))

@@ -4,5 +4,5 @@ package peer
 
 import "net"
 
-// detectDeadPeer has the system end a connection whose other end is gone.
+// detectDeadPeer makes the kernel close an idle connection whose peer is unreachable.
 func detectDeadPeer(conn *net.TCPConn) { conn.SetKeepAliveConfig(keepAlive) }

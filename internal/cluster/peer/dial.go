@@ -17,10 +17,10 @@ import (
 
 const (
 	handshakeTimeout = 10 * time.Second
-	writeTimeout     = 15 * time.Second // for a batch, and a second more for each MiB
+	writeTimeout     = 15 * time.Second // For one batch, plus one second for each MiB.
 	pingInterval     = time.Second
-	// A connection counts as dead when nothing was read from it, or what was written was not
-	// acknowledged, for idleTimeout.
+	// idleTimeout is how long a connection may go without incoming data, or with unacknowledged
+	// outgoing data, before it counts as dead.
 	idleTimeout = 6 * time.Second
 	backoffMin  = 50 * time.Millisecond
 	backoffMax  = 3 * time.Second
@@ -28,15 +28,15 @@ const (
 
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 5 * time.Second, Interval: 2 * time.Second, Count: 3}
 
-// outgoing is one lane to a peer. One goroutine dials and writes.
+// outgoing is one channel to a peer. A single goroutine dials it and writes to it.
 type outgoing struct {
 	link    *link
 	channel Channel
 	queue   *queue
-	retry   chan struct{} // holds a token when the peer has just connected: dial at once
-	logged  string        // the last failure that was logged; it is not logged again
+	retry   chan struct{} // Signaled when the peer has just connected to this node, to skip the backoff.
+	logged  string        // The kind of the last logged failure, to suppress repeats.
 
-	version uint16 // of the present connection
+	version uint16 // The protocol version of the current connection.
 	batch   []entry
 	scratch []byte
 }
@@ -45,7 +45,7 @@ func newOutgoing(k *link, channel Channel) *outgoing {
 	return &outgoing{link: k, channel: channel, queue: newQueue(), retry: make(chan struct{}, 1)}
 }
 
-// run keeps the lane connected until ctx ends.
+// run keeps the channel connected until ctx ends.
 func (o *outgoing) run(ctx context.Context) {
 	pause := backoffMin
 	for ctx.Err() == nil {
@@ -65,8 +65,8 @@ func (o *outgoing) run(ctx context.Context) {
 	}
 }
 
-// wait waits before the next attempt; false if ctx has ended. The pause is jittered, so that
-// nodes that were started together do not dial in step.
+// wait backs off before the next attempt, and returns false if ctx ends. The delay has jitter, so
+// that nodes that started together do not dial in lockstep.
 func (o *outgoing) wait(ctx context.Context, pause time.Duration) bool {
 	timer := time.NewTimer(pause/2 + rand.N(pause))
 	defer timer.Stop()
@@ -79,7 +79,7 @@ func (o *outgoing) wait(ctx context.Context, pause time.Duration) bool {
 	return true
 }
 
-// retryNow ends the pause before the next attempt.
+// retryNow ends the current backoff.
 func (o *outgoing) retryNow() {
 	select {
 	case o.retry <- struct{}{}:
@@ -87,7 +87,7 @@ func (o *outgoing) retryNow() {
 	}
 }
 
-// logFailure logs why there is no connection, once for each reason.
+// logFailure logs a connection failure, unless the previous one had the same cause.
 func (o *outgoing) logFailure(err error) {
 	kind := failureKind(err)
 	if kind == o.logged || errors.Is(err, context.Canceled) {
@@ -95,11 +95,11 @@ func (o *outgoing) logFailure(err error) {
 	}
 	o.logged = kind
 	n := o.link.node()
-	o.link.links.log.Warn("no connection to a node; it is dialed again and again", "node", n.Name, "address", n.Address, "lane", o.channel.String(), "err", err)
+	o.link.links.log.Warn("no connection to a node; retrying", "node", n.Name, "address", n.Address, "lane", o.channel.String(), "err", err)
 }
 
-// failureKind is the same for failures with the same reason. Their texts may have a local port or
-// the present time in them.
+// failureKind returns a key that is equal for failures with the same cause. The error text is no
+// such key, as it may contain a local port or the current time.
 func failureKind(err error) string {
 	if e, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Sprint("lookup ", e.IsNotFound, e.IsTimeout)
@@ -122,8 +122,8 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return socket.Quick(conn), nil
 }
 
-// connect dials the peer and does the handshake. It returns the life of the process at the
-// other end.
+// connect dials the peer and performs the handshake. It returns the peer's boot number, which
+// identifies its process.
 func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err error) {
 	l := o.link.links
 	bare, err := l.dial(ctx, o.link.node().Address)
@@ -151,21 +151,22 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 		return nil, 0, err
 	}
 	conn.SetDeadline(time.Time{})
-	l.pendingHandshakes.learn(nodeAddress{o.link.id, true}, conn.RemoteAddr())
+	l.handshakes.learn(nodeAddress{o.link.id, true}, conn.RemoteAddr())
 	o.version = v.version
 	o.link.setVersion(v.version)
 	o.link.accepted(o.channel)
 	return conn, v.own, nil
 }
 
-// serve writes what is queued until the connection ends, and closes it.
+// serve writes queued entries until the connection fails or ctx ends, and then closes the
+// connection.
 func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	closed := context.AfterFunc(ctx, func() { conn.Close() })
 	defer closed()
 	gone := make(chan struct{})
-	go func() { // the peer never writes to this connection: the read returns when it ends
+	go func() { // The peer never writes to this connection, so the read returns when it closes.
 		defer close(gone)
 		_, err := io.ReadFull(conn, make([]byte, 1))
 		cancel(err)
@@ -183,7 +184,7 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 	return err
 }
 
-// write writes what is queued, and a ping when nothing is.
+// write writes the queued entries, and sends pings while the queue is empty.
 func (o *outgoing) write(ctx context.Context, conn net.Conn) error {
 	idle := time.NewTicker(pingInterval)
 	defer idle.Stop()
@@ -207,15 +208,15 @@ func (o *outgoing) write(ctx context.Context, conn net.Conn) error {
 	}
 }
 
-// bodyCopied is the largest body, in bytes, that is copied behind its head. A longer one is a
-// buffer of its own in the same write.
+// bodyCopied is the size in bytes of the largest body that is copied behind its header. A larger
+// body is a separate buffer of the same vectored write.
 const bodyCopied = 4 << 10
 
-// writeBatch writes the batch with one system call if possible. Heartbeats of many groups come
-// due together, and share it.
+// writeBatch writes the batch with one system call if possible. The heartbeats of many groups are
+// due at the same time, and so need only one call.
 func (o *outgoing) writeBatch(conn net.Conn) error {
 	type piece struct {
-		end  int // in scratch
+		end  int // Offset in scratch at which the body is inserted.
 		body []byte
 	}
 	var pieces []piece
@@ -252,7 +253,7 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 	return err
 }
 
-// appendRecord encodes an entry without its body, which the caller writes behind it.
+// appendRecord appends the encoding of an entry except for its body, which the caller writes next.
 func appendRecord(b []byte, e *entry) (head, body []byte) {
 	start := len(b)
 	b = append(b, make([]byte, recordHeadSize)...)

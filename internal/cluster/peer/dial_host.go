@@ -9,12 +9,13 @@ import (
 
 const (
 	lookupTimeout = 15 * time.Second       // a resolver waits 5 s for each of up to three name servers
-	dialTimeout   = 3 * time.Second        // for each address
-	fallbackDelay = 300 * time.Millisecond // of an address before the next; package net gives as much
+	dialTimeout   = 3 * time.Second        // For each address.
+	fallbackDelay = 300 * time.Millisecond // Until the next address is tried, as in net.Dialer.
 )
 
-// dial connects to a host. It looks the host up each time, as a node may come back at another
-// address. net.Dialer would have one time limit for the lookup and all addresses together.
+// dial connects to a host. It resolves the name each time, because a node may restart at another
+// address. It avoids net.Dialer's resolution, which has one timeout for the lookup and all
+// addresses together.
 func (l *Links) dial(ctx context.Context, address string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(address)
 	hosts := []string{host}
@@ -32,8 +33,9 @@ func (l *Links) dial(ctx context.Context, address string) (net.Conn, error) {
 	return l.dialAny(ctx, hosts, port)
 }
 
-// dialAny dials the addresses in order until one answers. It begins with the next when one has
-// failed or has had its head start. If none answers, the error is that of the first.
+// dialAny dials the addresses in order until one connects. It starts the next attempt when the
+// previous one has failed or has run for fallbackDelay. If all fail, it returns the error of the
+// first.
 func (l *Links) dialAny(ctx context.Context, hosts []string, port string) (net.Conn, error) {
 	ctx, connected := context.WithCancel(ctx)
 	defer connected()
@@ -44,7 +46,8 @@ func (l *Links) dialAny(ctx context.Context, hosts []string, port string) (net.C
 		attempts.Go(func() {
 			defer end()
 			conn, err := l.o.Dial(attempt, net.JoinHostPort(host, port))
-			if errs[i] = err; err != nil {
+			errs[i] = err
+			if err != nil {
 				return
 			}
 			select {

@@ -47,7 +47,7 @@ func TestGoldenBytes(t *testing.T) {
 		}
 	}
 	if got := membershipDigest([]string{"a", "b"}); hex.EncodeToString(got[:]) != "b2be193fe322f62693fcc2bb0f3af738" {
-		t.Errorf("digest of a roster: %x", got)
+		t.Errorf("digest of a membership: %x", got)
 	}
 }
 

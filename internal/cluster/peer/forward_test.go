@@ -13,7 +13,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// leading is a node that leads a group. Each question is a send: it becomes a prepare, and is
+// leading is a node that leads a group. Each request is a send: it becomes a prepare, and is
 // answered when the peer has acknowledged that. So it is for two nodes of three when the third is
 // away.
 type leading struct {
@@ -31,26 +31,26 @@ func (h *leading) Deliver(m vsr.Message, done func()) {
 		h.links.Send(vsr.Message{Kind: vsr.MessagePrepareOk, From: h.self, To: m.From, Op: m.Op})
 	case vsr.MessagePrepareOk:
 		h.mu.Lock()
-		answer := h.pending[m.Op]
+		respond := h.pending[m.Op]
 		delete(h.pending, m.Op)
 		h.mu.Unlock()
-		answer([]byte("stored"))
+		respond([]byte("stored"))
 	}
 	done()
 }
 
-func (h *leading) HandleCall(_, _ uint8, request []byte, answer func([]byte)) {
+func (h *leading) HandleCall(_, _ uint8, request []byte, respond func([]byte)) {
 	h.mu.Lock()
 	h.op++
 	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: h.op, Timestamp: uint64(h.op)}, Body: request}
-	h.pending[h.op] = answer
+	h.pending[h.op] = respond
 	h.mu.Unlock()
 	p.Finalize()
 	h.links.Send(vsr.Message{Kind: vsr.MessagePrepare, From: h.self, To: 1 - h.self, Op: p.Op, Identity: p.Identity, Prepare: p})
 }
 
-// Two nodes ask each other more than the bound on questions allows, and each answer waits for a
-// frame from the asker. There is no deadlock, since questions beyond the bound do not stop a
+// Two nodes ask each other more than the bound on requests allows, and each response waits for a
+// frame from the asker. There is no deadlock, since requests beyond the bound do not stop a
 // connection from being read.
 func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
@@ -82,7 +82,7 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 						return
 					}
 					if !errors.Is(err, ErrNotSent) {
-						t.Errorf("a question ends with %v", err)
+						t.Errorf("a request ends with %v", err)
 						return
 					}
 					time.Sleep(time.Millisecond)
@@ -100,7 +100,7 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 	}
 }
 
-// silent answers nothing.
+// silent never responds.
 type silent struct {
 	recorder
 	asked int
@@ -108,8 +108,8 @@ type silent struct {
 
 func (h *silent) HandleCall(uint8, uint8, []byte, func([]byte)) { h.asked++ }
 
-// A question beyond the bound gets an empty answer, and the records behind it are read.
-func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
+// A request beyond the bound gets an empty response, and the records behind it are read.
+func TestRequestsBeyondTheBoundGetEmptyResponses(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
 	h := &silent{}
 	links, err := New(options(0, la.Addr().String(), lb.Addr().String()), h)
@@ -123,15 +123,15 @@ func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
 	a.await(t, 1)
 	b.await(t, 0)
 	got := make(chan []byte, 1)
-	id, _ := b.calls.begin(0, 1, func(answer []byte, _ error) { got <- answer })
+	id, _ := b.calls.begin(0, 1, func(response []byte, _ error) { got <- response })
 	put := func(id uint64, size int) {
 		head := append(binary.LittleEndian.AppendUint64(nil, id), 1)
 		b.peers[0].out[Bulk].queue.put(dataEntry(recordCall, head, make([]byte, size)), priorityRequest)
 	}
 	put(id+1, requestBytesMax)
 	put(id, shortBody)
-	if answer := <-got; len(answer) != 0 {
-		t.Errorf("answered with %q", answer)
+	if response := <-got; len(response) != 0 {
+		t.Errorf("answered with %q", response)
 	}
 	b.Send(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0})
 	a.holds(t, "what follows is read", func() bool { return len(a.frames) == 1 })
@@ -140,19 +140,19 @@ func TestQuestionsBeyondTheBoundAreAnsweredWithNothing(t *testing.T) {
 	}
 }
 
-// ordered records the order of questions, which begin with their number.
+// ordered records the order of requests, which begin with their number.
 type ordered struct {
 	recorder
 	seen []uint32
 }
 
-func (h *ordered) HandleCall(_, _ uint8, request []byte, answer func([]byte)) {
+func (h *ordered) HandleCall(_, _ uint8, request []byte, respond func([]byte)) {
 	h.seen = append(h.seen, binary.LittleEndian.Uint32(request))
-	answer([]byte{1})
+	respond([]byte{1})
 }
 
-// Questions on one lane arrive in the order in which they were asked, whatever their length.
-func TestQuestionsKeepTheirOrder(t *testing.T) {
+// Requests on one channel arrive in the order in which they were asked, whatever their length.
+func TestRequestsKeepTheirOrder(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
 	a := run(t, options(0, la.Addr().String(), lb.Addr().String()), la)
 	h := &ordered{}
@@ -177,6 +177,6 @@ func TestQuestionsKeepTheirOrder(t *testing.T) {
 	all.Wait()
 	b.stop()
 	if len(h.seen) != 100 || !slices.IsSorted(h.seen) {
-		t.Errorf("%d questions came in the order %v", len(h.seen), h.seen)
+		t.Errorf("%d requests came in the order %v", len(h.seen), h.seen)
 	}
 }

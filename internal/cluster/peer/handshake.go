@@ -8,11 +8,12 @@ import (
 	"net"
 )
 
-// bindingLabel names the value that the proofs take from the TLS session. With it, a proof is
-// wrong in any other session, and nobody can relay a handshake between two sessions.
+// bindingLabel is the TLS exporter label of the channel binding. The proofs cover the binding, so a
+// proof is invalid in any other TLS session, and a man in the middle cannot relay a handshake.
 const bindingLabel = "EXPORTER-galgo-links"
 
-// bindingOf derives a value that only the two ends of a TLS session know; nil without TLS.
+// bindingOf returns the channel binding, a value that only the two ends of a TLS session know. It
+// returns nil without TLS.
 func bindingOf(conn net.Conn) ([]byte, error) {
 	t, ok := conn.(*tls.Conn)
 	if !ok {
@@ -37,9 +38,9 @@ func (l *Links) newHello(to uint8, channel Channel) hello {
 	return h
 }
 
-// dialerHandshake is the handshake of the node that dialed. It returns the verdict of the other
-// node also when that refuses: it names the latest life of this node that the other one knows,
-// and the life of the other one.
+// dialerHandshake performs the dialer's side of the handshake. It returns the acceptor's verdict
+// even if the connection is refused, because the verdict has the highest boot number that the
+// acceptor has seen of this node.
 func (l *Links) dialerHandshake(conn net.Conn, to uint8, channel Channel) (v verdict, err error) {
 	var t transcript
 	if t.binding, err = bindingOf(conn); err != nil {
@@ -66,7 +67,7 @@ func (l *Links) dialerHandshake(conn net.Conn, to uint8, channel Channel) (v ver
 		return v, err
 	}
 	if c.version != commonVersion(c.versionMin, c.versionMax) || c.version == 0 {
-		return v, fmt.Errorf("%w: this one knows %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, c.versionMin, c.versionMax)
+		return v, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, c.versionMin, c.versionMax)
 	}
 	if _, err := conn.Write(l.keys.sign(&t, sideDialed)); err != nil {
 		return v, err
@@ -100,8 +101,8 @@ func readAll(r io.Reader, parts ...[]byte) error {
 	return nil
 }
 
-// acceptorHandshake is the handshake of the node that accepted. A node that does not prove that it
-// knows the secret learns the supported versions and nothing else.
+// acceptorHandshake performs the acceptor's side of the handshake. A client that does not prove
+// that it knows the secret learns only the supported versions.
 func (l *Links) acceptorHandshake(conn net.Conn) (h hello, err error) {
 	var t transcript
 	if t.binding, err = bindingOf(conn); err != nil {
@@ -151,14 +152,15 @@ func (l *Links) sendChallenge(conn net.Conn, h *hello, t *transcript) error {
 	}
 	switch {
 	case c.version == 0:
-		return fmt.Errorf("%w: this one knows %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, h.versionMin, h.versionMax)
+		return fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, h.versionMin, h.versionMax)
 	case c.proves != h.proves:
 		return ErrNoProof
 	}
 	return nil
 }
 
-// sendVerdict tells the other node whether the connection is accepted, and returns an error if not.
+// sendVerdict tells the dialer whether the connection is accepted, and returns an error if it is
+// not.
 func (l *Links) sendVerdict(conn net.Conn, h *hello, t *transcript) error {
 	v := l.verdictOn(h)
 	t.verdict = v.append(nil)

@@ -21,8 +21,8 @@ var (
 	third     = bytes.Repeat([]byte("t"), SecretMin)
 )
 
-// shake does a handshake between two nodes, and returns what each side says of it.
-func shake(t *testing.T, dialer, acceptor Options, channel Channel) (boot uint64, dialed, accepted error) {
+// handshakePair does a handshake between two nodes, and returns what each side says of it.
+func handshakePair(t *testing.T, dialer, acceptor Options, channel Channel) (boot uint64, dialed, accepted error) {
 	t.Helper()
 	a, b := mustNew(t, dialer), mustNew(t, acceptor)
 	return shakeOver(t, a, b, channel, nil)
@@ -78,7 +78,7 @@ func shakeOver(t *testing.T, a, b node, channel Channel, relay func(t *testing.T
 //   - a node that proves nothing learns nothing
 //   - a node with a secret refuses one without
 //   - proofs are made with the new secret, never with the previous one
-//   - another cluster, another roster and another replica are refused
+//   - another cluster, another membership and another replica are refused
 func TestHandshake(t *testing.T) {
 	secret := func(own, previous []byte) func(*Options) {
 		return func(o *Options) { o.Secret, o.Previous = own, previous }
@@ -115,7 +115,7 @@ func TestHandshake(t *testing.T) {
 			if c.acceptor != nil {
 				c.acceptor(&acceptor)
 			}
-			_, dialed, accepted := shake(t, dialer, acceptor, Bulk)
+			_, dialed, accepted := handshakePair(t, dialer, acceptor, Bulk)
 			if !errors.Is(dialed, c.dialed) && !(errors.Is(c.dialed, io.EOF) && dialed != nil) {
 				t.Errorf("who dialed: %v, want %v", dialed, c.dialed)
 			}
@@ -129,14 +129,14 @@ func TestHandshake(t *testing.T) {
 	}
 }
 
-// A peer that dials is told the latest life that is known of it. It is refused if its own life is
-// earlier and has begun.
+// A peer that dials is told the highest boot number that is known of it. It is refused if its own boot number is
+// lower and it has joined.
 //
 // It fails without any of these:
-//   - a disk that does not know the latest life is refused: it is an old copy
-//   - the number of a life is bounded, so that there is always a later one
-//   - the phase and life of a peer are taken from its newest connection
-func TestLives(t *testing.T) {
+//   - a disk that does not know the highest boot number is refused: it is an old copy
+//   - a boot number is bounded, so that there is always a later one
+//   - the phase and boot number of a peer are taken from its newest connection
+func TestBootNumbers(t *testing.T) {
 	for _, c := range []struct {
 		own, last uint64
 		phase     Phase
@@ -154,7 +154,7 @@ func TestLives(t *testing.T) {
 		in.link.stateReceived(in, bootMax+1, Joined)             // there would be no later one
 		boot, dialed, accepted := shakeOver(t, a, b, Control, nil)
 		if boot != 500 || !errors.Is(dialed, c.err) || !errors.Is(accepted, c.err) {
-			t.Errorf("life %d after %d, %v: told %d, %v and %v; want 500, %v", c.own, c.last, c.phase, boot, dialed, accepted, c.err)
+			t.Errorf("boot number %d after %d, %v: told %d, %v and %v; want 500, %v", c.own, c.last, c.phase, boot, dialed, accepted, c.err)
 		}
 	}
 }
@@ -178,11 +178,11 @@ func TestVersions(t *testing.T) {
 	}()
 	h := hello{versionMin: VersionMax + 1, versionMax: VersionMax + 2, channel: Control, to: 1, cluster: b.o.Cluster, membership: b.membership, phase: Joined}
 	go ca.Write(h.append(nil))
-	answer := make([]byte, challengeSize+macSize)
-	if _, err := io.ReadFull(ca, answer); err != nil {
+	response := make([]byte, challengeSize+macSize)
+	if _, err := io.ReadFull(ca, response); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := decodeChallenge(answer[:challengeSize]); err != nil || got.version != 0 || got.versionMax != VersionMax {
+	if got, err := decodeChallenge(response[:challengeSize]); err != nil || got.version != 0 || got.versionMax != VersionMax {
 		t.Errorf("challenge %+v, %v", got, err)
 	}
 	if err := <-done; !errors.Is(err, ErrVersion) {
@@ -428,7 +428,7 @@ func TestCertificates(t *testing.T) {
 		oa, ob := options(0, "127.0.0.1:1", c.host+":2"), options(1, "127.0.0.1:1", c.host+":2")
 		oa.Secret, ob.Secret = oldSecret, oldSecret
 		oa.TLS, ob.TLS = &TLS{Roots: func() *x509.CertPool { return c.ca }}, nodes[c.cert]
-		if _, dialed, _ := shake(t, oa, ob, Control); (dialed == nil) != c.ok {
+		if _, dialed, _ := handshakePair(t, oa, ob, Control); (dialed == nil) != c.ok {
 			t.Errorf("%s: %v", c.name, dialed)
 		}
 	}

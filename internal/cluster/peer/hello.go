@@ -7,80 +7,80 @@ import (
 	"fmt"
 )
 
-// The versions of the protocol between nodes that this galgo speaks. Two nodes use the highest
-// that both know, so that a cluster can be upgraded node by node. The bytes of frames and
-// questions belong to the version.
+// The supported versions of the protocol between nodes. Two nodes use the highest version that both
+// support, which allows rolling upgrades. The version also covers the encoding of frames and
+// requests.
 const (
 	VersionMin = 1
-	// VersionKafka adds kinds of frames, questions, and the operations that Kafka's protocol asks for.
-	VersionKafka = 2
-	// VersionBundles adds bundles of changes to the operations of the metadata.
+	// VersionSequences adds the kinds of frames, requests and operations that the Kafka protocol needs.
+	VersionSequences = 2
+	// VersionBundles adds the metadata operation that bundles several changes.
 	VersionBundles = 3
 	VersionMax     = VersionBundles
 )
 
-// Phase says how far a node has come in joining its cluster. Nodes exchange their phases when
-// they start; docs/decisions/0018 says why.
+// Phase is a node's progress in joining its cluster. Nodes exchange their phases when they start;
+// docs/decisions/0018 explains why.
 type Phase uint8
 
-// Phases. A node that is empty or formed has promised nothing to any other node.
+// The phases. A node that has not joined has made no promises to other nodes.
 const (
-	Empty     Phase = iota // its disk was never formatted
-	Formatted              // its disk is formatted
-	Joined                 // it takes part in the cluster, and may have promised something
+	Empty     Phase = iota // The data directory was never formatted.
+	Formatted              // The data directory is formatted.
+	Joined                 // The node takes part in consensus, and may have voted or acknowledged ops.
 	phases
 )
 
-// String names the phase.
+// String returns the name of the phase.
 func (p Phase) String() string {
-	return [...]string{"empty", "formed", "begun", "unknown"}[min(p, phases)]
+	return [...]string{"empty", "formatted", "joined", "unknown"}[min(p, phases)]
 }
 
-// Channel is one of the two connections from a node to another.
+// Channel is one of the two connections from a node to a peer.
 type Channel uint8
 
-// Lanes.
+// The channels. Control carries small messages, and Bulk carries messages with bodies.
 const (
 	Control Channel = iota
 	Bulk
 	channels
 )
 
-// String names the lane.
+// String returns the name of the channel.
 func (l Channel) String() string { return [...]string{"control", "bulk", "unknown"}[min(l, channels)] }
 
-// handshakeMagic begins the first message of both sides.
+// handshakeMagic starts the first message of each side.
 const handshakeMagic = "GALGOLNK"
 
 const (
 	nonceSize     = 32
 	macSize       = sha256.Size
 	nameMax       = 255
-	helloSize     = 104 // and the names
-	challengeSize = 48  // what its proof covers
-	verdictSize   = 24  // as above
+	helloSize     = 104 // Without the names.
+	challengeSize = 48  // Without the proof.
+	verdictSize   = 24  // Without the proof.
 )
 
-const flagProves = 1 // the sender proves that it knows the secret, and wants it proven
+const flagProves = 1 // The sender has a shared secret: it sends proofs and requires them.
 
-// hello is the first message, from the node that dialed. All integers are little-endian.
+// hello is the first message of the handshake, sent by the dialer. All integers are little-endian.
 //
 //	off  size  field
 //	  0     8  magic        "GALGOLNK"
-//	  8     2  version min  of the links
+//	  8     2  version min  of the protocol between nodes
 //	 10     2  version max
-//	 12     1  lane
+//	 12     1  channel
 //	 13     1  from         replica
 //	 14     1  to           replica
 //	 15     1  flags        1: the sender proves that it knows the secret
 //	 16    16  cluster
-//	 32    16  roster       digest: which name has which replica id
-//	 48     8  life         number of the sender's life, see vsr.Config.Boot
+//	 32    16  membership   digest of the node names by replica id
+//	 48     8  boot         the sender's boot number, see vsr.Config.Boot
 //	 56     1  phase
 //	 57     1  length of the name of the cluster
 //	 58     1  length of the name of the sender
 //	 59     5  reserved     zero
-//	 64     8  last         life that the sender's disk knew of before this one
+//	 64     8  last         the boot number that the sender found on its disk
 //	 72    32  nonce
 //	104     n  the names
 type hello struct {
@@ -95,11 +95,11 @@ type hello struct {
 	nonce                  [nonceSize]byte
 }
 
-// challenge answers the hello.
+// challenge is the acceptor's response to the hello.
 //
 //	off  size  field
 //	  0     8  magic        "GALGOLNK"
-//	  8     2  version      that is spoken from now on; 0: none is known to both
+//	  8     2  version      used from now on; 0: there is no common version
 //	 10     2  version min  of the sender
 //	 12     2  version max
 //	 14     1  flags        as above
@@ -112,16 +112,17 @@ type challenge struct {
 	nonce                           [nonceSize]byte
 }
 
-// verdict ends the handshake. It follows the proof of the node that dialed.
+// verdict is the last message of the handshake. The acceptor sends it after it has verified the
+// dialer's proof.
 //
 //	off  size  field
 //	  0     1  status
 //	  1     7  reserved     zero
-//	  8     8  life         of the one who dialed, the latest that is known; 0: none
-//	 16     8  own life     of the sender
+//	  8     8  boot         the highest boot number seen of the dialer; 0: none
+//	 16     8  own boot     the sender's boot number
 //	 24    32  proof        zero without a secret
 type verdict struct {
-	version   uint16 // that the challenge named; not among the bytes of the verdict
+	version   uint16 // Copied from the challenge. It is not encoded in the verdict.
 	status    status
 	boot, own uint64
 }
@@ -139,22 +140,22 @@ const (
 	statuses
 )
 
-// bootMax bounds the numbers of lives, so that a node can always begin a later one. Lives are
-// times in µs, which do not come near it.
+// bootMax limits boot numbers, so that a node can always choose a higher one. Boot numbers are
+// timestamps in µs, which stay far below it.
 const bootMax = 1 << 62
 
 // Errors of the handshake.
 var (
-	ErrHandshake         = errors.New("peer: the other end does not speak the protocol of galgo's links")
-	ErrVersion           = errors.New("peer: no version of the links is known to both nodes; upgrade one release at a time")
-	ErrProof             = errors.New("peer: the other node does not know cluster.auth.shared_secret")
-	ErrNoProof           = errors.New("peer: one of the two nodes has cluster.auth.enabled, the other has not")
+	ErrHandshake         = errors.New("peer: the other end does not speak galgo's cluster protocol")
+	ErrVersion           = errors.New("peer: the nodes have no version of the cluster protocol in common; upgrade one release at a time")
+	ErrProof             = errors.New("peer: authentication failed: the other node has a different cluster.auth.shared_secret")
+	ErrNoProof           = errors.New("peer: cluster.auth.enabled is set on only one of the two nodes")
 	ErrCluster           = errors.New("peer: the other node belongs to another cluster; check cluster.name and the address of the node")
-	ErrMembership        = errors.New("peer: the other node has another roster; name and replica_id of all nodes must be the same on all")
-	ErrReplica           = errors.New("peer: the other node is not the replica that the roster has at its address")
-	ErrOutdatedBoot      = errors.New("peer: the other node knows a later life of this one; is the replica running twice?")
-	ErrTooManyHandshakes = errors.New("peer: it did not introduce itself, and others came: its place was given to one of them")
-	ErrOutdatedDisk      = errors.New("peer: the disk of this node is of the past: it does not know a life that the other node has heard; a copy that was put back may have forgotten promises, so empty the data directory and start with --replace")
+	ErrMembership        = errors.New("peer: the other node has a different membership; every node must list the same names and replica_ids in cluster.nodes")
+	ErrReplica           = errors.New("peer: the other node is not the replica that cluster.nodes lists at its address")
+	ErrOutdatedBoot      = errors.New("peer: the other node has seen a higher boot number of this replica; is the replica running twice?")
+	ErrTooManyHandshakes = errors.New("peer: too many pending handshakes; the oldest connection was closed")
+	ErrOutdatedDisk      = errors.New("peer: the data directory is an outdated copy: the other node has seen a boot number that it has not recorded; a restored copy may lack votes and acknowledged writes, so empty the data directory and start with --replace")
 )
 
 var statusErrors = [...]error{
@@ -163,7 +164,7 @@ var statusErrors = [...]error{
 
 func (s status) err() error {
 	if s >= statuses {
-		return fmt.Errorf("%w: it refuses with the unknown status %d", ErrHandshake, s)
+		return fmt.Errorf("%w: it refused the connection with unknown status %d", ErrHandshake, s)
 	}
 	return statusErrors[s]
 }
@@ -191,7 +192,7 @@ func flags(proves bool) byte {
 	return 0
 }
 
-// helloNames is how many bytes follow the fixed part of a hello.
+// helloNames returns the number of bytes that follow the fixed part of a hello.
 func helloNames(b []byte) (int, error) {
 	if len(b) < helloSize || string(b[:8]) != handshakeMagic {
 		return 0, fmt.Errorf("%w: it begins with %q", ErrHandshake, b[:min(len(b), 8)])
@@ -199,8 +200,8 @@ func helloNames(b []byte) (int, error) {
 	return int(b[57]) + int(b[58]), nil
 }
 
-// decodeHello reads a whole hello. It checks only what all versions have in common: later
-// versions may give a meaning to the rest.
+// decodeHello decodes a complete hello. It validates only the fields that all versions have in
+// common, because later versions may use the reserved bytes and flags.
 func decodeHello(b []byte) (hello, error) {
 	names, err := helloNames(b)
 	if err != nil {
@@ -216,7 +217,7 @@ func decodeHello(b []byte) (hello, error) {
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}
 	if h.versionMin == 0 || h.versionMin > h.versionMax || h.channel >= channels || h.phase >= phases || h.boot > bootMax {
-		return hello{}, fmt.Errorf("%w: versions %d..%d, lane %d, phase %d, life %d", ErrHandshake, h.versionMin, h.versionMax, h.channel, h.phase, h.boot)
+		return hello{}, fmt.Errorf("%w: versions %d..%d, channel %d, phase %d, boot number %d", ErrHandshake, h.versionMin, h.versionMax, h.channel, h.phase, h.boot)
 	}
 	return h, nil
 }
@@ -233,7 +234,7 @@ func (c *challenge) append(b []byte) []byte {
 
 func decodeChallenge(b []byte) (challenge, error) {
 	if len(b) != challengeSize || string(b[:8]) != handshakeMagic {
-		return challenge{}, fmt.Errorf("%w: it answers with %q", ErrHandshake, b[:min(len(b), 8)])
+		return challenge{}, fmt.Errorf("%w: its response begins with %q", ErrHandshake, b[:min(len(b), 8)])
 	}
 	le := binary.LittleEndian
 	return challenge{
@@ -254,12 +255,12 @@ func decodeVerdict(b []byte) (verdict, error) {
 	}
 	v := verdict{status: status(b[0]), boot: binary.LittleEndian.Uint64(b[8:]), own: binary.LittleEndian.Uint64(b[16:])}
 	if v.own > bootMax {
-		return verdict{}, fmt.Errorf("%w: a verdict of life %d", ErrHandshake, v.own)
+		return verdict{}, fmt.Errorf("%w: a verdict with boot number %d", ErrHandshake, v.own)
 	}
 	return v, nil
 }
 
-// commonVersion is the highest version that both ends know; 0 if there is none.
+// commonVersion returns the highest version that both nodes support, or 0 if there is none.
 func commonVersion(least, most uint16) uint16 {
 	v := min(most, VersionMax)
 	if v < max(least, VersionMin) {
@@ -268,8 +269,8 @@ func commonVersion(least, most uint16) uint16 {
 	return v
 }
 
-// membershipDigest is a digest of which node is which replica. Addresses are left out: a node may
-// move while the others still have its old address.
+// membershipDigest hashes the mapping from replica IDs to node names. It omits addresses, because a
+// node may move while its peers are still configured with its old address.
 func membershipDigest(names []string) (digest [16]byte) {
 	h := sha256.New()
 	h.Write([]byte("galgo roster\n"))

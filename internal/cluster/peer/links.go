@@ -12,7 +12,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Node is a node of the roster.
+// Node is a member of the cluster.
 type Node struct {
 	Name    string
 	Address string // host:port that peers dial
@@ -24,45 +24,45 @@ type Options struct {
 	ClusterName string
 	Self        uint8
 	Nodes       []Node // by replica id
-	// Secret proves that a node belongs to the cluster. Previous is accepted too, while the
-	// secret is being replaced. Without a secret every node that connects is believed.
+	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
+	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
-	TLS              *TLS // nil for none; with a secret only
-	// Dial connects to an address; nil for TCP.
+	TLS              *TLS // Nil disables TLS. TLS requires a Secret.
+	// Dial connects to an address. Nil means TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	Log  *slog.Logger
 
-	// lookup returns the addresses of a host; nil if Dial takes names.
+	// lookup resolves a host name. It is nil if Dial resolves names itself.
 	lookup func(ctx context.Context, host string) ([]string, error)
 }
 
-// Handler takes what comes from peers. Its methods are called from the goroutines of the
+// Handler receives messages and events from peers. Its methods are called on the goroutines of the
 // connections and must not block.
 type Handler interface {
-	// Deliver takes a frame. The handler calls done when it is finished with it.
+	// Deliver receives a consensus message. The handler calls done when it has finished with it.
 	Deliver(m vsr.Message, done func())
-	// HandleCall takes a question. The handler calls answer once, at any time.
-	HandleCall(from, subject uint8, request []byte, answer func([]byte))
+	// HandleCall receives a request. The handler calls respond exactly once, at any time.
+	HandleCall(from, subject uint8, request []byte, respond func([]byte))
 	// StatusChanged reports that Links.Status of a peer may have changed.
 	StatusChanged(replica uint8)
 	// LinkDown reports that the connection to a peer broke.
 	LinkDown(replica uint8)
-	// NewerBootSeen reports that a peer knows a later life of this node, or any life while this
-	// node has not begun. ErrOutdatedDisk says that this node's disk does not know that life, although
-	// it should: the disk is an old copy.
+	// NewerBootSeen reports that a peer has seen a higher boot number of this node, or any boot
+	// number while this node has not joined. err is ErrOutdatedDisk if this node's disk should have
+	// recorded that boot number and has not, which means that the disk is an old copy.
 	NewerBootSeen(boot uint64, err error)
 }
 
 // Links connect a node to its peers.
 type Links struct {
-	o                 Options
-	keys              keys
-	membership        [16]byte
-	handler           Handler
-	log               *slog.Logger
-	peers             []*link // by replica; nil for this node
-	calls             *calls
-	pendingHandshakes *pendingHandshakes
+	o          Options
+	keys       keys
+	membership [16]byte
+	handler    Handler
+	log        *slog.Logger
+	peers      []*link // by replica; nil for this node
+	calls      *calls
+	handshakes *pendingHandshakes
 
 	refusals refusalLog
 
@@ -71,7 +71,7 @@ type Links struct {
 	phase      Phase
 }
 
-// New prepares links. Run starts them.
+// New creates the links of a node. Run starts them.
 func New(o Options, h Handler) (*Links, error) {
 	k, err := newKeys(o.Secret, o.Previous)
 	if err != nil {
@@ -81,7 +81,7 @@ func New(o Options, h Handler) (*Links, error) {
 		o.Dial, o.lookup = dialTCP, net.DefaultResolver.LookupHost
 	}
 	if o.TLS != nil && !k.prove() {
-		return nil, fmt.Errorf("peer: TLS between nodes wants a shared secret, which proves who the other end is")
+		return nil, fmt.Errorf("peer: TLS between nodes requires a shared secret, which authenticates the nodes")
 	}
 	var names []string
 	for _, n := range o.Nodes {
@@ -91,7 +91,7 @@ func New(o Options, h Handler) (*Links, error) {
 		names = append(names, n.Name)
 	}
 	l := &Links{
-		o: o, keys: k, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), pendingHandshakes: newPendingHandshakes(o.Nodes),
+		o: o, keys: k, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), handshakes: newPendingHandshakes(o.Nodes),
 		peers: make([]*link, len(o.Nodes)),
 	}
 	for i := range o.Nodes {
@@ -124,8 +124,8 @@ func (l *Links) Run(ctx context.Context, listener net.Listener) error {
 	return err
 }
 
-// Send implements shard.Network. It never blocks: it drops the message if there is no connection
-// or no room in the queue.
+// Send implements replica.Network. It never blocks: it drops the message if there is no connection
+// or the queue is full.
 func (l *Links) Send(m vsr.Message) {
 	if int(m.To) >= len(l.peers) || l.peers[m.To] == nil {
 		return
@@ -140,9 +140,10 @@ func (l *Links) Send(m vsr.Message) {
 	l.peers[m.To].out[channel].queue.put(frameEntry(m), r)
 }
 
-// SetState tells the peers the phase of this node, its life, and the last life that its disk knew
-// before this one. A peer that knows a later one refuses this node: its disk is an old copy. The
-// caller makes a life durable before it sets the phase Begun.
+// SetState announces this node's boot number and phase to its peers. last is the boot number that
+// the node found on its disk. A peer that has seen a higher one refuses this node, since its disk
+// must be an old copy. The caller must make the boot number durable before it sets the phase
+// Joined.
 func (l *Links) SetState(boot, last uint64, phase Phase) {
 	l.mu.Lock()
 	l.boot, l.last, l.phase = boot, last, phase
@@ -165,16 +166,16 @@ func (l *Links) stateEntry() entry {
 	return dataEntry(recordState, append(binary.LittleEndian.AppendUint64(nil, boot), byte(phase)), nil)
 }
 
-// Status is what this node knows of a peer.
+// Status is this node's view of a peer.
 type Status struct {
-	Connected bool // its control connection to this node is there
+	Connected bool // The peer's control connection to this node is open.
 	Phase     Phase
-	Boot      uint64 // the latest life that has begun; 0: none is known
-	Accepted  bool   // it has accepted this node, and said which life of it it knows; see Handler.Outlived
-	Version   uint16 // of its last handshake; 0: there was none
+	Boot      uint64 // The highest boot number with which the peer has joined; 0 if none was seen.
+	Accepted  bool   // The peer has accepted this node and checked its boot number; see Handler.NewerBootSeen.
+	Version   uint16 // The protocol version of the last handshake; 0 if there was none.
 }
 
-// Status returns what this node knows of a peer.
+// Status returns this node's view of a peer.
 func (l *Links) Status(replica uint8) Status {
 	if int(replica) >= len(l.peers) || l.peers[replica] == nil {
 		return Status{}
@@ -192,26 +193,26 @@ type link struct {
 	out   [channels]*outgoing
 
 	mu      sync.Mutex
-	in      [channels]*incoming // the newest of each lane
+	in      [channels]*incoming // The newest connection of each channel.
 	phase   Phase
-	boot    uint64 // the latest life that has begun
-	version uint16 // see Status
-	// acceptedUs: the peer has accepted the control connection that this node dialed.
+	boot    uint64 // See Status.Boot.
+	version uint16 // See Status.Version.
+	// acceptedUs is set while the peer has accepted the control connection that this node dialed.
 	acceptedUs bool
-	// process is the life that the peer named on its newest connection. It identifies the
-	// peer's process.
+	// process is the boot number on the peer's newest connection, whether or not the peer has
+	// joined. It identifies the peer's process.
 	process uint64
 	dialed  [channels]dialedConn
 }
 
 // dialedConn is a connection that this node has dialed.
 type dialedConn struct {
-	process uint64      // of the peer, that accepted it
-	cut     func(error) // ends it; nil: there is no connection
+	process uint64      // The boot number of the peer that accepted it.
+	cut     func(error) // Closes it. Nil if there is no connection.
 }
 
-// errReplaced ends connections to an earlier process of the peer.
-var errReplaced = errors.New("peer: the node has begun another life")
+// errReplaced is the cause with which connections to an earlier process of the peer are closed.
+var errReplaced = errors.New("peer: the node has restarted")
 
 func newLink(l *Links, id uint8) *link {
 	k := &link{links: l, id: id}
@@ -229,12 +230,12 @@ func (k *link) latestBoot() uint64 {
 	return k.boot
 }
 
-// connected registers a new connection of the peer. It closes the previous one of the same lane,
-// and all of other lives, so that nothing is delivered from them any more. The phase counts only
-// if it comes over the control lane, which keeps its order.
+// connected registers a new connection from the peer. It closes the previous connection of the same
+// channel and all connections with other boot numbers, so that they deliver no more records. It
+// takes the phase only from the control channel, where updates arrive in order.
 //
-// If the peer has a connected process that has begun, a process that has not begun cannot replace
-// it. connected then returns false, and the peer dials again.
+// A process that has not joined cannot replace a connected process that has. In that case connected
+// returns false, and the peer dials again.
 func (k *link) connected(in *incoming, phase Phase) bool {
 	k.mu.Lock()
 	if phase != Joined && k.phase == Joined && k.in[Control] != nil && k.in[Control].boot != in.boot {
@@ -262,8 +263,8 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 		c.close()
 	}
 	if len(old) > 0 || cut {
-		// Answers may have been lost with the old connection, or with a process that is gone
-		// although its connections still look open.
+		// Responses may have been lost with the old connection, or with a dead process whose
+		// connections still look open.
 		k.links.calls.failAll(k.id)
 	}
 	k.links.handler.StatusChanged(k.id)
@@ -273,8 +274,8 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 	return true
 }
 
-// closeEarlierProcesses ends the connections that this node has dialed to an earlier process of the
-// peer. It is called under the lock.
+// closeEarlierProcesses closes the connections that this node has dialed to an earlier process of
+// the peer, and reports whether there were any. It requires k.mu.
 func (k *link) closeEarlierProcesses() (some bool) {
 	for _, s := range k.dialed {
 		if s.cut != nil && s.process < k.process {
@@ -293,14 +294,15 @@ func (k *link) opened(channel Channel, process uint64, cut func(error)) {
 	k.closeEarlierProcesses()
 }
 
-// stateReceived takes the state that a peer has sent, unless the connection was replaced.
+// stateReceived records the boot number and phase that a peer has sent, unless the connection was
+// replaced.
 func (k *link) stateReceived(in *incoming, boot uint64, phase Phase) {
 	if phase >= phases || boot > bootMax {
 		return
 	}
 	k.mu.Lock()
 	if k.in[Control] == in {
-		k.phase = max(k.phase, phase) // phases only grow, and two that are sent at the same time may arrive in any order
+		k.phase = max(k.phase, phase) // Phases only advance, but concurrent updates may arrive in any order.
 		if phase == Joined {
 			k.boot = max(k.boot, boot)
 		}
@@ -309,8 +311,8 @@ func (k *link) stateReceived(in *incoming, boot uint64, phase Phase) {
 	k.links.handler.StatusChanged(k.id)
 }
 
-// disconnected removes a connection of the peer. If no newer one has replaced it, the peer may be
-// gone, and whoever waits for it is told at once.
+// disconnected removes a connection from the peer. Unless a newer connection has replaced it, the
+// peer may be down, so its pending requests fail at once.
 func (k *link) disconnected(in *incoming) {
 	k.mu.Lock()
 	current := k.in[in.channel] == in
@@ -323,13 +325,13 @@ func (k *link) disconnected(in *incoming) {
 	}
 }
 
-// accepted notes that the peer has accepted a connection of this node.
+// accepted records that the peer has accepted a connection from this node.
 func (k *link) accepted(channel Channel) {
 	k.setAccepted(channel, true)
 	k.links.handler.StatusChanged(k.id)
 }
 
-// closed notes that a connection that this node dialed has ended.
+// closed records that a connection that this node dialed has ended.
 func (k *link) closed(channel Channel) {
 	k.mu.Lock()
 	k.dialed[channel] = dialedConn{}
@@ -346,7 +348,8 @@ func (k *link) setAccepted(channel Channel, acceptedUs bool) {
 	}
 }
 
-// broken ends the questions to the peer, and tells the core if the control lane broke.
+// broken fails the pending requests to the peer. If the control channel broke, it also calls
+// Handler.LinkDown.
 func (k *link) broken(channel Channel) {
 	k.links.calls.failAll(k.id)
 	if channel == Control {

@@ -16,8 +16,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// recorder is a handler that records its calls. It answers a question with the subject and the
-// question itself, and never answers subject 0.
+// recorder is a handler that records its calls. It answers a request with the subject and the
+// request itself, and never answers subject 0.
 type recorder struct {
 	mu       sync.Mutex
 	frames   []vsr.Message
@@ -33,12 +33,12 @@ func (r *recorder) Deliver(m vsr.Message, done func()) {
 	done()
 }
 
-func (r *recorder) HandleCall(_, subject uint8, request []byte, answer func([]byte)) {
+func (r *recorder) HandleCall(_, subject uint8, request []byte, respond func([]byte)) {
 	r.mu.Lock()
 	r.asked++
 	r.mu.Unlock()
 	if subject != 0 {
-		answer(append([]byte{subject}, request...))
+		respond(append([]byte{subject}, request...))
 	}
 }
 
@@ -148,7 +148,7 @@ func pair(t *testing.T, change func(*Options)) (a, b node) {
 	return a, b
 }
 
-// await waits until both lanes to a peer take frames.
+// await waits until both channels to a peer take frames.
 func (n node) await(t *testing.T, peer uint8) {
 	t.Helper()
 	n.holds(t, fmt.Sprintf("connected to %d", peer), func() bool {
@@ -170,7 +170,7 @@ func prepare(op vsr.Op, size int) *vsr.Prepare {
 	return p
 }
 
-// Frames arrive unchanged, and in order on each lane.
+// Frames arrive unchanged, and in order on each channel.
 func TestFrames(t *testing.T) {
 	a, b := pair(t, nil)
 	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, allocFirst, 5 << 20}
@@ -185,37 +185,39 @@ func TestFrames(t *testing.T) {
 	for _, m := range b.frames {
 		switch m.Kind {
 		case vsr.MessageCommit:
-			if beat++; m.Beat != beat || m.From != 0 {
+			beat++
+			if m.Beat != beat || m.From != 0 {
 				t.Errorf("beat %d of %d, want %d", m.Beat, m.From, beat)
 			}
 		case vsr.MessagePrepare:
-			if op++; m.Op != op || len(m.Prepare.Body) != sizes[op-1] {
+			op++
+			if m.Op != op || len(m.Prepare.Body) != sizes[op-1] {
 				t.Errorf("op %d with %d bytes, want %d", m.Op, len(m.Prepare.Body), op)
 			}
 		}
 	}
 }
 
-// Questions of any length are answered, and those to a peer that is gone end.
+// Requests of any length are answered, and those to a peer that is gone end.
 //
-// It fails without this: when a connection breaks, the questions to that peer end, and the core is
+// It fails without this: when a connection breaks, the requests to that peer end, and the core is
 // told.
-func TestQuestions(t *testing.T) {
+func TestRequests(t *testing.T) {
 	a, b := pair(t, nil)
 	type outcome struct {
-		answer []byte
-		err    error
+		response []byte
+		err      error
 	}
 	ask := func(to, subject uint8, head, body []byte) chan outcome {
 		c := make(chan outcome, 2)
-		a.Call(to, Channel(len(body)%2), subject, head, body, func(answer []byte, err error) { c <- outcome{answer, err} })
+		a.Call(to, Channel(len(body)%2), subject, head, body, func(response []byte, err error) { c <- outcome{response, err} })
 		return c
 	}
 	for _, size := range []int{0, 10, shortBody, 3 << 20} {
 		body := slices.Repeat([]byte{9}, size)
 		got := <-ask(1, 5, []byte("head"), body)
-		if want := "\x05head" + string(body); string(got.answer) != want || got.err != nil {
-			t.Errorf("a question of %d bytes is answered with %d, %v", size, len(got.answer), got.err)
+		if want := "\x05head" + string(body); string(got.response) != want || got.err != nil {
+			t.Errorf("a request of %d bytes is answered with %d, %v", size, len(got.response), got.err)
 		}
 	}
 	if got := <-ask(0, 1, nil, nil); !errors.Is(got.err, ErrNotSent) {
@@ -233,16 +235,16 @@ func TestQuestions(t *testing.T) {
 		}
 	}
 	if n := len(a.calls.pending); n != 0 {
-		t.Errorf("%d questions are kept", n)
+		t.Errorf("%d requests are kept", n)
 	}
 }
 
-// An answer counts once, and only from the peer that was asked.
+// A response counts once, and only from the peer that was asked.
 //
 // It fails without any of these:
-//   - the numbers of questions begin at random, so no two processes use the same
-//   - questions that wait for answers are bounded in number, and in bytes for each peer
-func TestAnswersThatNobodyWaitsFor(t *testing.T) {
+//   - the numbers of requests begin at random, so no two processes use the same
+//   - requests that wait for responses are bounded in number, and in bytes for each peer
+func TestResponsesThatNobodyWaitsFor(t *testing.T) {
 	c := newCalls()
 	told := 0
 	id, _ := c.begin(1, 10, func([]byte, error) { told++ })
@@ -257,27 +259,27 @@ func TestAnswersThatNobodyWaitsFor(t *testing.T) {
 		t.Errorf("told %d times, %d bytes are under way", told, c.bytes[1])
 	}
 	if _, ok := c.begin(2, requestBytesMax+1, nil); !ok {
-		t.Error("a long question is never asked")
+		t.Error("a long request is never sent")
 	}
 	if _, ok := c.begin(2, 1, nil); ok {
-		t.Error("the bytes of questions are not bounded")
+		t.Error("the bytes of requests are not bounded")
 	}
 	if _, ok := c.begin(3, requestBytesMax-requestOverhead, nil); !ok {
 		t.Error("a node has too much to answer, and another is not asked")
 	}
 	if a, b := newCalls(), newCalls(); a.next == b.next {
-		t.Error("two lives number their questions alike")
+		t.Error("two processes use the same request IDs")
 	}
 	c.next = 5
 	for len(c.pending) < requestsMax {
 		c.pending[uint64(len(c.pending)+10)] = call{}
 	}
 	if _, ok := c.begin(1, 1, nil); ok {
-		t.Error("questions are not bounded")
+		t.Error("requests are not bounded")
 	}
 }
 
-// A node that restarts is connected again, with its new phase and life.
+// A node that restarts is connected again, with its new phase and boot number.
 func TestReconnect(t *testing.T) {
 	a, b := pair(t, nil)
 	b.stop()
@@ -295,7 +297,7 @@ func TestReconnect(t *testing.T) {
 
 // When two processes run as the same replica, the earlier one is told, and nothing from it is
 // delivered any more.
-func TestLaterLifeTakesThePlace(t *testing.T) {
+func TestHigherBootReplacesLower(t *testing.T) {
 	a, b := pair(t, nil)
 	o := b.o
 	o.Nodes = slices.Clone(o.Nodes)
@@ -303,10 +305,10 @@ func TestLaterLifeTakesThePlace(t *testing.T) {
 	later := mustNew(t, o)
 	later.SetState(300, 200, Joined)
 	later.begin(t, listen(t, "127.0.0.1:0"))
-	b.holds(t, "the earlier life learns of the later", func() bool { return b.outlived == 300 })
-	a.holds(t, "the later life is there", func() bool { return a.Status(1).Connected && a.Status(1).Boot == 300 })
+	b.holds(t, "the earlier process learns of the later", func() bool { return b.outlived == 300 })
+	a.holds(t, "the later process is connected", func() bool { return a.Status(1).Connected && a.Status(1).Boot == 300 })
 	var first vsr.Message
-	a.holds(t, "the later life is heard", func() bool {
+	a.holds(t, "the later process is heard", func() bool {
 		later.Send(vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 77})
 		b.Send(vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 66})
 		if len(a.frames) > 0 {
@@ -315,13 +317,13 @@ func TestLaterLifeTakesThePlace(t *testing.T) {
 		return len(a.frames) > 0
 	})
 	if first.View != 77 {
-		t.Errorf("heard view %d, of the life that is over", first.View)
+		t.Errorf("heard view %d, from the earlier process", first.View)
 	}
 }
 
-// When a peer connects in another life, its connections of the life before are closed on both
-// lanes.
-func TestConnectionsOfOtherLivesAreClosed(t *testing.T) {
+// When a peer connects with another boot number, its earlier connections are closed on both
+// channels.
+func TestConnectionsOfOtherBootsAreClosed(t *testing.T) {
 	n := mustNew(t, options(0, "a:1", "b:1"))
 	k := n.peers[1]
 	old, other := net.Pipe()
@@ -329,15 +331,15 @@ func TestConnectionsOfOtherLivesAreClosed(t *testing.T) {
 	k.connected(newIncoming(k, Control, 90, nil), Empty)
 	other.SetReadDeadline(time.Now().Add(time.Second))
 	if _, err := other.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
-		t.Errorf("the connection of another life: %v", err)
+		t.Errorf("the connection of another boot number: %v", err)
 	}
 	if k.in[Bulk] != nil || k.boot != 100 {
-		t.Errorf("it still counts; latest life %d", k.boot)
+		t.Errorf("it still counts; highest boot number %d", k.boot)
 	}
 }
 
-// A process that has not begun does not replace a connected one that has, of the same replica.
-func TestWhoHasNotBegunReplacesNobody(t *testing.T) {
+// A process that has not joined does not replace a connected one that has, of the same replica.
+func TestUnjoinedProcessReplacesNoJoinedOne(t *testing.T) {
 	n := mustNew(t, options(0, "a:1", "b:1"))
 	k := n.peers[1]
 	live, _ := net.Pipe()
@@ -363,7 +365,7 @@ func TestWhoHasNotBegunReplacesNobody(t *testing.T) {
 // It fails without any of these:
 //   - a frame must come from the replica of the handshake
 //   - a frame must be for this replica
-//   - a frame must be of the connection's lane
+//   - a frame must be of the connection's channel
 //   - a record must match its checksum
 func TestRecordsThatEndAConnection(t *testing.T) {
 	frame := func(m vsr.Message) entry { return frameEntry(m) }
@@ -377,8 +379,8 @@ func TestRecordsThatEndAConnection(t *testing.T) {
 	}{
 		{"of another replica", frame(vsr.Message{Kind: vsr.MessageCommit, From: 2, To: 0}), nil},
 		{"for another replica", frame(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 2}), nil},
-		{"of a life that has not begun", frame(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0, Boot: 101}), nil},
-		{"on the wrong lane", frame(vsr.Message{Kind: vsr.MessagePrepare, From: 1, To: 0, Op: 1, Identity: p.Identity, Prepare: p}), nil},
+		{"of a process that has not joined", frame(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0, Boot: 101}), nil},
+		{"on the wrong channel", frame(vsr.Message{Kind: vsr.MessagePrepare, From: 1, To: 0, Op: 1, Identity: p.Identity, Prepare: p}), nil},
 		{"a torn frame", frame(commit), func(b []byte) { b[len(b)-1]++ }},
 		{"a torn record", torn, func(b []byte) { b[len(b)-1]++ }},
 		{"an unknown kind", torn, func(b []byte) { b[4] = byte(recordKinds) }},

@@ -6,37 +6,38 @@ import (
 	"sync"
 )
 
-// Bounds of the connections that have not finished the handshake.
+// Limits on the connections that have not finished the handshake.
 const (
-	unknownSourcesMax = 64 // from sources where no node was seen
-	sourceMax         = 16 // from one source, even if a node was seen there
+	unknownSourcesMax = 64 // From all addresses at which no node has been seen.
+	sourceMax         = 16 // From one address, even if a node has been seen there.
 )
 
-// pendingHandshakes holds the accepted connections that have not finished the handshake, and bounds their
-// number. A new one is always let in. If there is no room, the oldest is closed for it: a node
-// finishes the handshake at once, so the oldest is most likely silent. Sources where nodes were
-// seen have places of their own, which connections from elsewhere cannot take.
+// handshakes limits the accepted connections that have not finished the handshake. It always
+// admits a new connection, and at a limit closes the oldest one instead. A real node finishes the
+// handshake at once, so the oldest connection is most likely idle. Addresses at which nodes have
+// been seen have their own slots, which connections from other addresses cannot take.
 type pendingHandshakes struct {
 	mu      sync.Mutex
 	waiting []*pendingConn // oldest first
 	sources map[nodeAddress]string
 }
 
-// nodeAddress is one of the two ways to see the source address of a node. The latest of each counts.
+// nodeAddress is the key of a node's last known address. There are two for each node, one for each
+// direction.
 type nodeAddress struct {
 	node   uint8
-	dialed bool // this node dialed it there; else it dialed from there
+	dialed bool // True for the address that this node dialed, false for the one that the peer dialed from.
 }
 
-// pendingConn is a connection whose other end is not known yet.
+// pendingConn is a connection that is not authenticated yet.
 type pendingConn struct {
 	conn        net.Conn
 	source      string
 	knownSource bool
 }
 
-// newPendingHandshakes learns the sources of nodes whose address in the roster is an IP address. Those of
-// the others are learned from connections.
+// newPendingHandshakes starts with the addresses of the nodes that are configured by IP address.
+// Those of the other nodes are learned from their connections.
 func newPendingHandshakes(nodes []Node) *pendingHandshakes {
 	b := &pendingHandshakes{sources: map[nodeAddress]string{}}
 	for i, n := range nodes {
@@ -48,14 +49,14 @@ func newPendingHandshakes(nodes []Node) *pendingHandshakes {
 	return b
 }
 
-// learn notes the source address of a node.
+// learn records an address of a node.
 func (b *pendingHandshakes) learn(at nodeAddress, remote net.Addr) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sources[at] = sourceOf(remote)
 }
 
-// enter adds a connection, and closes another if there is no room.
+// enter adds a connection. If a limit is reached, it closes an older one.
 func (b *pendingHandshakes) enter(conn net.Conn) *pendingConn {
 	s := &pendingConn{conn: conn, source: sourceOf(conn.RemoteAddr())}
 	b.mu.Lock()
@@ -74,18 +75,20 @@ func (b *pendingHandshakes) enter(conn net.Conn) *pendingConn {
 	return s
 }
 
-// victim returns the connection to close for s; nil if there is room.
+// victim returns the connection to close in order to admit s, or nil if no limit is reached.
 func (b *pendingHandshakes) victim(s *pendingConn) *pendingConn {
 	var oldestOfSource, oldestUnknown *pendingConn
 	ofSource, unknown := 0, 0
 	for _, w := range b.waiting {
 		if w.source == s.source {
-			if ofSource++; ofSource == 1 {
+			ofSource++
+			if ofSource == 1 {
 				oldestOfSource = w
 			}
 		}
 		if !w.knownSource {
-			if unknown++; unknown == 1 {
+			unknown++
+			if unknown == 1 {
 				oldestUnknown = w
 			}
 		}
@@ -99,14 +102,14 @@ func (b *pendingHandshakes) victim(s *pendingConn) *pendingConn {
 	return nil
 }
 
-// leave removes a connection; false if it was closed for another one.
+// leave removes a connection. It returns false if the connection was closed to admit another one.
 func (b *pendingHandshakes) leave(s *pendingConn) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.remove(s)
 }
 
-// remove is called under the lock.
+// remove requires b.mu.
 func (b *pendingHandshakes) remove(s *pendingConn) bool {
 	for i, w := range b.waiting {
 		if w == s {
@@ -117,8 +120,8 @@ func (b *pendingHandshakes) remove(s *pendingConn) bool {
 	return false
 }
 
-// sourceOf is what counts as one source: an IPv4 address, or a /64 network of IPv6, as one host
-// can use all addresses of its network.
+// sourceOf returns the key by which connections are counted: the IPv4 address, or the IPv6 /64
+// prefix, because one host can use all addresses of its prefix.
 func sourceOf(a net.Addr) string {
 	host, _, err := net.SplitHostPort(a.String())
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 	"time"
 )
 
-// pending is an address in a network that exists in the test only.
-type pending string
+// fakeAddr is an address in a network that exists in the test only.
+type fakeAddr string
 
-func (p pending) Network() string { return "tcp" }
-func (p pending) String() string  { return string(p) }
+func (p fakeAddr) Network() string { return "tcp" }
+func (p fakeAddr) String() string  { return string(p) }
 
 // slow is an end of a pipe with a remote address, whose reads take 3 ms.
 type slow struct {
 	net.Conn
-	from pending
+	from fakeAddr
 }
 
 func (c *slow) RemoteAddr() net.Addr { return c.from }
@@ -31,19 +31,19 @@ func (c *slow) Read(b []byte) (int, error) {
 	return c.Conn.Read(b)
 }
 
-// door is a listener that tests connect to.
-type door struct {
-	at     pending
+// fakeListener is a listener that tests connect to.
+type fakeListener struct {
+	at     fakeAddr
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func newDoor(at pending) *door {
-	return &door{at: at, conns: make(chan net.Conn), closed: make(chan struct{})}
+func newDoor(at fakeAddr) *fakeListener {
+	return &fakeListener{at: at, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
-func (d *door) Accept() (net.Conn, error) {
+func (d *fakeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-d.conns:
 		return c, nil
@@ -52,15 +52,15 @@ func (d *door) Accept() (net.Conn, error) {
 	}
 }
 
-func (d *door) Close() error {
+func (d *fakeListener) Close() error {
 	d.once.Do(func() { close(d.closed) })
 	return nil
 }
 
-func (d *door) Addr() net.Addr { return d.at }
+func (d *fakeListener) Addr() net.Addr { return d.at }
 
-// connect connects from a place.
-func (d *door) connect(ctx context.Context, from pending) (net.Conn, error) {
+// connect connects from an address.
+func (d *fakeListener) connect(ctx context.Context, from fakeAddr) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case d.conns <- &slow{there, from}:
@@ -72,35 +72,35 @@ func (d *door) connect(ctx context.Context, from pending) (net.Conn, error) {
 	}
 }
 
-// Nodes connect to each other while strangers open connections all the time and say nothing.
+// Nodes connect to each other while unknown clients open connections all the time and say nothing.
 //
 // It fails without any of these:
 //   - connections without a handshake are bounded, and the oldest is closed for a new one
 //   - those from one source are bounded, and an IPv6 network is one source
-//   - sources where nodes were seen have places of their own
-func TestStrangersDoNotKeepNodesOut(t *testing.T) {
+//   - sources where nodes were seen have slots of their own
+func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		addresses [2]string           // of the roster
-		from      func(n int) pending // of the strangers
-		each      time.Duration       // between two of them
-		peer      pending             // where the other node comes from
+		addresses [2]string            // of the membership
+		from      func(n int) fakeAddr // of the strangers
+		each      time.Duration        // between two of them
+		peer      fakeAddr             // where the other node comes from
 	}{
 		{"from everywhere, to a node that is known by its address", [2]string{"10.0.0.1:1", "10.0.0.2:1"},
-			func(n int) pending { return pending(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) fakeAddr { return fakeAddr(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from one place, to a node that has a name only", [2]string{"a.example:1", "b.example:1"},
-			func(n int) pending { return "11.0.0.1:9" }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) fakeAddr { return "11.0.0.1:9" }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from one network", [2]string{"a.example:1", "b.example:1"},
-			func(n int) pending { return pending(fmt.Sprintf("[2001:db8::%x]:9", n&0xffff)) }, 100 * time.Microsecond, "10.0.0.2:5"},
+			func(n int) fakeAddr { return fakeAddr(fmt.Sprintf("[2001:db8::%x]:9", n&0xffff)) }, 100 * time.Microsecond, "10.0.0.2:5"},
 		{"from where the node is", [2]string{"10.0.0.1:1", "10.0.0.2:1"},
-			func(n int) pending { return pending(fmt.Sprint("10.0.0.2:", n&0x7fff)) }, 2 * time.Millisecond, "10.0.0.2:5"},
+			func(n int) fakeAddr { return fakeAddr(fmt.Sprint("10.0.0.2:", n&0x7fff)) }, 2 * time.Millisecond, "10.0.0.2:5"},
 		{"from everywhere, but not faster than a node speaks", [2]string{"a.example:1", "b.example:1"},
-			func(n int) pending { return pending(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, time.Millisecond, "10.0.0.2:5"},
+			func(n int) fakeAddr { return fakeAddr(fmt.Sprintf("11.%d.%d.%d:9", n>>16&255, n>>8&255, n&255)) }, time.Millisecond, "10.0.0.2:5"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				doors := [2]*door{newDoor(pending(c.addresses[0])), newDoor(pending(c.addresses[1]))}
-				at := [2]pending{"10.0.0.1:5", c.peer}
+				doors := [2]*fakeListener{newDoor(fakeAddr(c.addresses[0])), newDoor(fakeAddr(c.addresses[1]))}
+				at := [2]fakeAddr{"10.0.0.1:5", c.peer}
 				var nodes [2]node
 				ctx, cancel := context.WithCancel(t.Context())
 				var unknown sync.WaitGroup
@@ -127,11 +127,11 @@ func TestStrangersDoNotKeepNodesOut(t *testing.T) {
 						t.Errorf("node %d after a second: %+v", i, s)
 					}
 				}
-				nodes[0].pendingHandshakes.mu.Lock()
-				if n := len(nodes[0].pendingHandshakes.waiting); n > unknownSourcesMax+sourceMax {
+				nodes[0].handshakes.mu.Lock()
+				if n := len(nodes[0].handshakes.waiting); n > unknownSourcesMax+sourceMax {
 					t.Errorf("%d strangers are kept", n)
 				}
-				nodes[0].pendingHandshakes.mu.Unlock()
+				nodes[0].handshakes.mu.Unlock()
 				cancel()
 				for _, n := range nodes {
 					n.stop()
@@ -143,7 +143,7 @@ func TestStrangersDoNotKeepNodesOut(t *testing.T) {
 }
 
 // Each refusal is logged once, and the number of different ones is bounded.
-func TestComplaintsAreBounded(t *testing.T) {
+func TestRefusalLogIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c refusalLog
 		told := 0
@@ -197,14 +197,14 @@ func TestListenerThatFails(t *testing.T) {
 	})
 }
 
-// A handshake has a deadline on both sides: a silent end keeps neither a place nor a dialer.
+// A handshake has a deadline on both sides: a silent end keeps neither a slot nor a dialer.
 func TestSilenceEndsAHandshake(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := restarted{door: newDoor("10.0.0.1:1"), peer: newDoor("10.0.0.2:1")}
+		r := restarted{fakeListener: newDoor("10.0.0.1:1"), peer: newDoor("10.0.0.2:1")}
 		o := options(0, "10.0.0.1:1", "10.0.0.2:1")
 		o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return r.peer.connect(ctx, "10.0.0.1:5") }
-		r.node = run(t, o, r.door)
-		silent, err := r.door.connect(t.Context(), "10.0.0.9:1")
+		r.node = run(t, o, r.fakeListener)
+		silent, err := r.fakeListener.connect(t.Context(), "10.0.0.9:1")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -216,11 +216,11 @@ func TestSilenceEndsAHandshake(t *testing.T) {
 			}
 			conn.Close()
 		}
-		r.pendingHandshakes.mu.Lock()
-		if len(r.pendingHandshakes.waiting) > 0 {
+		r.handshakes.mu.Lock()
+		if len(r.handshakes.waiting) > 0 {
 			t.Error("a place is kept")
 		}
-		r.pendingHandshakes.mu.Unlock()
+		r.handshakes.mu.Unlock()
 		r.stop()
 	})
 }

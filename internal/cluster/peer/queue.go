@@ -6,24 +6,26 @@ import (
 	"galgo/internal/vsr"
 )
 
-// priority is the priority of what waits on a lane.
+// priority orders the entries that are queued on a channel. Lower values are sent first.
 type priority uint8
 
 const (
-	priorityConsensus priority = iota // frames that acknowledgements wait for
-	priorityResponse                  // answers, which clients wait for
-	priorityRequest                   // questions; their answers may wait for frames
-	priorityRepair                    // frames that repair a replica that is behind
+	priorityConsensus priority = iota // Frames that commits wait for.
+	priorityResponse                  // Responses, which clients wait for.
+	priorityRequest                   // Requests, whose responses may wait for frames.
+	priorityRepair                    // Frames that let a lagging replica catch up.
 	priorities
 )
 
-// Bounds of what waits on a lane, for each rank. A single entry may be longer.
+// Limits on the entries that are queued on a channel, for each priority. A single entry may be
+// larger.
 const (
 	queueCountMax = 8192
 	queueBytesMax = 64 << 20
 )
 
-// countMax bounds the entries of a rank. Answers have room for all questions that a peer may ask.
+// countMax returns the limit on the entries of a priority. The limit for responses covers all
+// requests that a peer may have pending.
 func countMax(r priority) int {
 	if r == priorityResponse {
 		return requestBytesMax / requestOverhead
@@ -31,23 +33,23 @@ func countMax(r priority) int {
 	return queueCountMax
 }
 
-// turnBytes is after how many bytes of higher ranks one entry of a lower rank is sent. So a
-// replica that is behind catches up under load too.
+// turnBytes prevents starvation: after this many bytes of higher priorities, one entry of a lower
+// priority is sent. So a lagging replica catches up even under load.
 const turnBytes = 4 << 20
 
-// Bounds of one batch, which is written at once.
+// Limits on one batch, which is written with one call.
 const (
 	batchCountMax = 256
 	batchBytesMax = 1 << 20
 )
 
-// entry is a record that waits to be written. The bytes that it refers to never change.
+// entry is a queued record. The bytes that it refers to must not change.
 type entry struct {
 	kind    recordKind
-	message vsr.Message // of a frame
-	head    []byte      // of all other kinds, with body behind it
+	message vsr.Message // For recordFrame.
+	head    []byte      // For all other kinds, followed by body.
 	body    []byte
-	size    int // in bytes, roughly
+	size    int // Approximate encoded size in bytes.
 }
 
 func frameEntry(m vsr.Message) entry {
@@ -65,20 +67,20 @@ func dataEntry(kind recordKind, head, body []byte) entry {
 	return entry{kind: kind, head: head, body: body, size: recordHeadSize + len(head) + len(body)}
 }
 
-// queue holds what waits to be written to a lane. While there is no connection it takes
-// nothing, since that would be out of date when one comes.
+// queue holds the entries to be written to a channel. It rejects entries while there is no
+// connection, since they would be stale after a reconnect.
 type queue struct {
 	mu        sync.Mutex
 	waiting   [priorities]ring
 	bytes     [priorities]int
-	overtaken [priorities]int // bytes of higher ranks that were sent since an entry of this rank was
+	overtaken [priorities]int // Bytes of higher priorities that were sent since this priority's last turn.
 	open      bool
-	wake      chan struct{} // holds a token when something waits
+	wake      chan struct{} // Signaled when an entry is added.
 }
 
 func newQueue() *queue { return &queue{wake: make(chan struct{}, 1)} }
 
-// put queues an entry; false if there is no connection or no room.
+// put queues an entry. It returns false if there is no connection or the queue is full.
 func (q *queue) put(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -90,7 +92,7 @@ func (q *queue) put(e entry, r priority) bool {
 	return true
 }
 
-// force queues an entry without a bound: the caller has one.
+// force queues an entry regardless of the limits. The caller must limit such entries itself.
 func (q *queue) force(e entry, r priority) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -108,7 +110,7 @@ func (q *queue) add(e entry, r priority) {
 	}
 }
 
-// take appends what to write next to batch, and removes it from the queue.
+// take moves the next entries to write from the queue to batch.
 func (q *queue) take(batch []entry) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -126,7 +128,7 @@ func (q *queue) take(batch []entry) []entry {
 	return q.write(batch, priorityConsensus, batchCountMax)
 }
 
-// bytesBefore counts the waiting bytes of higher ranks.
+// bytesBefore returns the queued bytes of priorities higher than r.
 func (q *queue) bytesBefore(r priority) (n int) {
 	for before := range r {
 		n += q.bytes[before]
@@ -134,7 +136,8 @@ func (q *queue) bytesBefore(r priority) (n int) {
 	return n
 }
 
-// write moves entries of a rank to batch, and counts their bytes for the lower ranks.
+// write moves entries of one priority to batch, and counts their bytes towards the turns of lower
+// priorities.
 func (q *queue) write(batch []entry, r priority, count int) []entry {
 	before := q.bytes[r]
 	batch = q.move(batch, r, count)
@@ -155,7 +158,7 @@ func (q *queue) move(batch []entry, r priority, count int) []entry {
 	return batch
 }
 
-// reopen empties the queue. From now on it takes entries if open is true.
+// reopen empties the queue, which from then on accepts entries if open is true.
 func (q *queue) reopen(open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

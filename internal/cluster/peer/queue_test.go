@@ -25,7 +25,7 @@ func TestQueueTakesNothingWithoutAConnection(t *testing.T) {
 	}
 }
 
-// Each rank is bounded by count and by bytes, on its own.
+// Each priority is bounded by count and by bytes, on its own.
 func TestQueueIsBounded(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -48,7 +48,7 @@ func TestQueueIsBounded(t *testing.T) {
 }
 
 // Prepares go before repair, and repair still gets its turn.
-func TestQueueRanks(t *testing.T) {
+func TestQueuePriorities(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
 	const size = 256 << 10
@@ -76,8 +76,8 @@ func TestQueueRanks(t *testing.T) {
 	}
 }
 
-// Questions go after prepares and before repair, and get their turn under load.
-func TestQueueRankOfQuestions(t *testing.T) {
+// Requests go after prepares and before repair, and get their turn under load.
+func TestQueuePriorityOfRequests(t *testing.T) {
 	q := newQueue()
 	q.reopen(true)
 	q.put(sized(3), priorityRepair)
@@ -100,7 +100,7 @@ func TestQueueRankOfQuestions(t *testing.T) {
 	}
 	for n := 0; q.waiting[priorityRequest].len() > 0; n++ {
 		if q.take(nil); n > turnBytes/batchBytesMax {
-			t.Fatal("under load no question leaves")
+			t.Fatal("under load no request leaves")
 		}
 	}
 }

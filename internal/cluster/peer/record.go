@@ -10,23 +10,23 @@ import (
 	"galgo/internal/vsr"
 )
 
-// recordHeadSize is the length of the head of each record on a connection. All integers are
+// recordHeadSize is the length of the header of each record on a connection. All integers are
 // little-endian.
 //
 //	off  size  field
-//	  0     4  size      of what follows the head, in bytes
+//	  0     4  size      of the payload, in bytes
 //	  4     1  kind
 //	  5     3  reserved  zero
-//	  8     8  checksum  XXH3-64 of what follows; 0 for a frame, which has its own
+//	  8     8  checksum  XXH3-64 of the payload; 0 for a frame, which has its own
 //
-// The record follows, by kind:
+// The payload follows, by kind:
 //
-//	frame   a frame of the core (internal/vsr)
-//	call    8 id, 1 subject, then the question
-//	answer  8 id, then the answer
-//	state   8 life, 1 phase of the sender
-//	ping    nothing
-//	lost    8 id of a question whose answer there was no room for
+//	frame     a consensus message (internal/vsr)
+//	call      8 id, 1 subject, then the request
+//	response  8 id, then the response
+//	state     8 boot number, 1 phase of the sender
+//	ping      nothing
+//	lost      8 id of a request whose response was dropped by a full queue
 const recordHeadSize = 16
 
 type recordKind uint8
@@ -45,11 +45,11 @@ const (
 	callHeadSize     = 9
 	responseHeadSize = 8
 	stateSize        = 9
-	// BodyMax bounds a question or an answer in bytes.
+	// BodyMax is the maximum size of a request or a response in bytes.
 	BodyMax = 64<<20 + 64<<10
 )
 
-// Errors of a record that a peer has sent. They end the connection.
+// Errors in a record from a peer. They close the connection.
 var (
 	ErrRecord   = errors.New("peer: a record is malformed")
 	ErrChecksum = errors.New("peer: a record does not match its checksum")
@@ -69,7 +69,7 @@ func (h recordHead) put(b []byte) {
 	le.PutUint64(b[8:], h.checksum)
 }
 
-// decodeRecordHead reads a head. It refuses a size that the kind cannot have.
+// decodeRecordHead decodes a record header. It rejects a size that is invalid for the kind.
 func decodeRecordHead(b []byte) (recordHead, error) {
 	le := binary.LittleEndian
 	h := recordHead{size: int(le.Uint32(b)), kind: recordKind(b[4]), checksum: le.Uint64(b[8:])}
@@ -103,7 +103,7 @@ func (h recordHead) check(body []byte) error {
 	return nil
 }
 
-// sumOf is the checksum of a record in two parts.
+// sumOf returns the checksum of head followed by body.
 func sumOf(head, body []byte) uint64 {
 	if len(body) == 0 {
 		return xxh3.Hash(head)
@@ -114,7 +114,7 @@ func sumOf(head, body []byte) uint64 {
 	return h.Sum64()
 }
 
-// bulky reports whether a message has a body. Those and no others go on the bulk lane.
+// bulky reports whether messages of a kind have a body. Exactly those use the bulk channel.
 func bulky(k vsr.MessageKind) bool {
 	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk || k == vsr.MessageCopy
 }

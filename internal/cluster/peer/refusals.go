@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Bounds of the log: this many different refusals in each interval.
+// At most refusalsMax distinct refusals are logged in each refusalsInterval.
 const (
 	refusalsMax      = 64
 	refusalsInterval = 10 * time.Minute
 )
 
-// refusalLog remembers which refused connections were logged. So a peer that dials again and
-// again is logged once, and connections from many addresses cannot fill the log.
+// refusalLog remembers which refused connections were logged. A peer that keeps redialing is logged
+// once, and connections from many addresses cannot flood the log.
 type refusalLog struct {
 	mu     sync.Mutex
 	logged map[string]bool

@@ -11,15 +11,15 @@ import (
 // protocolName is the name of the protocol in TLS (ALPN).
 const protocolName = "galgo-links"
 
-// TLS secures the links. The node that accepts a connection shows a certificate. The node that
-// dials has none: its proof of the shared secret, which is bound to the TLS session, says who it
-// is.
+// TLS configures encryption between nodes. The acceptor presents a certificate. The dialer has
+// none: it authenticates with its proof of the shared secret, which is bound to the TLS session.
 type TLS struct {
 	// Certificate returns the certificate of this node. It is called for each connection.
 	Certificate func() *tls.Certificate
-	// Roots returns the authorities for the certificates of peers, also for each connection. If
-	// it is nil, any certificate is accepted. The proof of the shared secret is trusted then:
-	// nobody between two nodes can pass it on from one TLS session to another.
+	// Roots returns the certificate authorities for peers, and is also called for each connection.
+	// If Roots is nil, any certificate is accepted and only the shared secret authenticates the
+	// peer. That is safe, because a man in the middle cannot relay a proof between two TLS
+	// sessions.
 	Roots func() *x509.CertPool
 }
 
@@ -27,8 +27,8 @@ func (t *TLS) server() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, Certificates: []tls.Certificate{*t.Certificate()}, SessionTicketsDisabled: true}
 }
 
-// client is the configuration to dial a node with. The node's certificate must be for the host
-// that is dialed, or for the name of the node.
+// client returns the configuration for dialing a node. The node's certificate must be valid for the
+// dialed host or for the node's name.
 func (t *TLS) client(n Node) *tls.Config {
 	host, _, _ := net.SplitHostPort(n.Address)
 	return &tls.Config{
@@ -36,7 +36,7 @@ func (t *TLS) client(n Node) *tls.Config {
 		InsecureSkipVerify: true, // VerifyConnection checks the certificate, for either name
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if s.NegotiatedProtocol != protocolName {
-				return fmt.Errorf("%w: over TLS it speaks %q", ErrHandshake, s.NegotiatedProtocol)
+				return fmt.Errorf("%w: it negotiated the ALPN protocol %q", ErrHandshake, s.NegotiatedProtocol)
 			}
 			if t.Roots == nil {
 				return nil
@@ -48,7 +48,7 @@ func (t *TLS) client(n Node) *tls.Config {
 
 func (t *TLS) verify(chain []*x509.Certificate, names ...string) error {
 	if len(chain) == 0 {
-		return errors.New("peer: the other node shows no certificate")
+		return errors.New("peer: the other node presented no certificate")
 	}
 	o := x509.VerifyOptions{Roots: t.Roots(), Intermediates: x509.NewCertPool()}
 	for _, c := range chain[1:] {
@@ -56,8 +56,8 @@ func (t *TLS) verify(chain []*x509.Certificate, names ...string) error {
 	}
 	var err error
 	for _, o.DNSName = range names {
-		var failed error
-		if _, failed = chain[0].Verify(o); failed == nil {
+		_, failed := chain[0].Verify(o)
+		if failed == nil {
 			return nil
 		}
 		err = errors.Join(err, failed)
