@@ -236,3 +236,14 @@ func FuzzMemoAndConsumerBytes(f *testing.F) {
 		r.is(string(r.state), string(r.Encode()))
 	})
 }
+
+// A host keeps running for a client that has got a member id and has not joined with it. The limit
+// on such hosts relies on ForgetNewIDs to end that.
+func TestForgettingNewIDsLeavesTheGroupIdle(t *testing.T) {
+	r := newRig(t)
+	q := joinOf("", nil, "range")
+	q.Version = 4
+	r.is("true false", r.join(q).ErrorCode == kerr.MemberIDRequired.Code, r.Idle())
+	r.ForgetNewIDs()
+	r.is("true", r.Idle())
+}
