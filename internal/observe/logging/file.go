@@ -12,60 +12,60 @@ import (
 )
 
 const (
-	// waitingMax bounds the records that wait in memory, in bytes: before the file is
-	// opened, and while it accepts none.
+	// waitingMax limits the bytes that are buffered before the file is opened, and while writes to
+	// it fail.
 	waitingMax = 1 << 20
-	// retryAfter is the pause after an error before the next attempt, so that a
-	// broken disk is not tried at each record.
+	// retryAfter is the backoff after an error, so that a broken disk is not retried for each
+	// record.
 	retryAfter = time.Second
 )
 
-// Modes of the directory and the files. Tools of the same group may read them.
+// The modes of the directory and the files. Tools that run in the same Unix group may read them.
 const (
 	dirMode  = 0o750
 	fileMode = 0o640
 )
 
-// phase says whether a file may be touched.
+// phase is the state of the log file's life cycle.
 type phase uint8
 
 const (
-	early phase = iota // the directory may belong to another server: no file is touched
+	early phase = iota // The directory may belong to another server, so no file is touched.
 	opened
 	ended
 )
 
-// file is an io.Writer of whole lines that bounds its own size. Records wait in memory, in order,
-// until they are written in full. So none is lost while a file is rotated, or while the disk is
-// full or gone, up to waitingMax.
+// file is an io.Writer for whole lines that rotates and limits its files. Records are buffered in
+// order until they are completely written. So up to waitingMax, no record is lost during a rotation
+// or while the disk is full or unavailable.
 type file struct {
 	path      string
-	limit     int64 // bytes of one file; a longer record has a file of its own
-	totalMax  int64 // bytes of all files together
-	countMax  int   // rotated files
+	limit     int64 // Bytes of one file. A larger record gets its own file.
+	totalMax  int64 // Bytes of all files together.
+	countMax  int   // Number of rotated files.
 	retention time.Duration
 	clock     func() time.Time
-	complain  func(error)                                                     // called with mu held
+	onError   func(error)                                                     // called with mu held
 	openFile  func(name string, flag int, mode os.FileMode) (*os.File, error) // os.OpenFile, except in tests
 
-	drops atomic.Uint64 // lines since the start; not under mu, which is held while the disk hangs
+	drops atomic.Uint64 // Lines dropped since the start. It does not use mu, which is held while the disk hangs.
 
 	mu      sync.Mutex
 	phase   phase
-	out     *os.File // nil while it has to be opened
+	out     *os.File // Nil if the file must be opened first.
 	size    int64    // size of out
 	kept    int64    // size of all rotated files, as last counted
 	waiting []byte   // whole lines
-	missing int      // lines that waiting had no room for
+	missing int      // Lines that were dropped because the buffer was full.
 
-	writeAgain  time.Time // after an error: time of the next attempt
+	writeAgain  time.Time // The time of the next attempt after an error.
 	rotateAgain time.Time
-	troubles    int  // errors so far
-	reported    bool // standard error has the present trouble
+	failures    int  // The number of errors so far.
+	reported    bool // The current failure was reported on standard error.
 }
 
-// Write takes one line. It returns no error: the caller could do nothing about a log file, so
-// errors go to standard error.
+// Write writes one line. It reports errors on standard error and never returns one, because the
+// caller could not handle it.
 func (f *file) Write(line []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -108,7 +108,7 @@ func (f *file) end() {
 	}
 }
 
-// flush writes the waiting records, as far as the file accepts them.
+// flush writes the buffered records until a write fails.
 func (f *file) flush() {
 	var err error
 	if f.out == nil {
@@ -123,7 +123,7 @@ func (f *file) flush() {
 	}
 	f.waiting = append(f.waiting[:0], rest...)
 	if err == nil && f.missing > 0 {
-		if err = f.writeLine(missingRecord(f.clock(), f.missing, "records are missing here: the log file did not take them; standard error had them", jsonHandler)); err == nil {
+		if err = f.writeLine(missingRecord(f.clock(), f.missing, "log records were dropped here: writes to the log file failed; see standard error", jsonHandler)); err == nil {
 			f.missing = 0
 		}
 	}
@@ -134,24 +134,24 @@ func (f *file) flush() {
 	}
 }
 
-// writeLine writes one line to the file. After an error no part of the line is in the file, and
-// the file is to be opened anew, as it may never work again: its filesystem may be gone.
+// writeLine writes one line to the file. After an error it removes any partial line and closes the
+// file. The descriptor may never work again, for example if its filesystem was unmounted.
 func (f *file) writeLine(line []byte) error {
-	f.makeRoom(int64(len(line)))
+	f.enforceLimits(int64(len(line)))
 	n, err := f.out.Write(line)
 	if err == nil {
 		f.size += int64(n)
 		return nil
 	}
 	if n > 0 {
-		f.out.Truncate(f.size) // if this fails, open completes the broken line
+		f.out.Truncate(f.size) // If this fails, open terminates the partial line.
 	}
-	f.out.Close() // its error would add nothing to that of the write
+	f.out.Close() // The write's error is the one to report.
 	f.out = nil
 	return err
 }
 
-// open opens or creates the file, and adds up the sizes of the files that are there.
+// open opens or creates the file, and sums the sizes of the existing files.
 func (f *file) open() error {
 	if err := os.MkdirAll(filepath.Dir(f.path), dirMode); err != nil {
 		return err
@@ -172,15 +172,15 @@ func (f *file) open() error {
 	return nil
 }
 
-// endLine completes a line that a crash has cut, so that the next record begins a new one. It
-// returns the size of the file.
+// endLine terminates a partial line that a crash has left, so that the next record starts on a new
+// line. It returns the size of the file.
 func endLine(out *os.File) (int64, error) {
 	info, err := out.Stat()
 	if err != nil {
 		return 0, err
 	}
 	if !info.Mode().IsRegular() {
-		return 0, fmt.Errorf("%s is no regular file; move it away", out.Name())
+		return 0, fmt.Errorf("%s is not a regular file; move it away", out.Name())
 	}
 	size := info.Size()
 	if size == 0 {
@@ -197,12 +197,12 @@ func endLine(out *os.File) (int64, error) {
 	return size + int64(n), err
 }
 
-// report writes an error to standard error, and then no other until check finds that everything
-// works again.
+// report writes an error to standard error. It suppresses further errors until check finds that the
+// file works again.
 func (f *file) report(err error) {
-	f.troubles++
+	f.failures++
 	if !f.reported {
 		f.reported = true
-		f.complain(err)
+		f.onError(err)
 	}
 }

@@ -64,7 +64,7 @@ func TestRetriesArePaced(t *testing.T) {
 	for range 100 {
 		b.number(1)
 	}
-	if n := b.file.troubles; n != 1 {
+	if n := b.file.failures; n != 1 {
 		t.Errorf("tried %d times within %v, want once", n, retryAfter)
 	}
 }
@@ -126,8 +126,8 @@ func TestNoRegularFile(t *testing.T) {
 	must(t, os.Remove(b.path("")))
 	must(t, os.Symlink("/dev/null", b.path("")))
 	b.Open()
-	if text := b.stderr.String(); !strings.Contains(text, "no regular file") {
-		t.Errorf("got %q, want that it is no regular file", text)
+	if text := b.stderr.String(); !strings.Contains(text, "not a regular file") {
+		t.Errorf("got %q, want that it is not a regular file", text)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/config"
 )
 
-// levelHandler applies the configured level. Loggers with the attribute log=audit do not follow it, but
-// system.logging.audit: an operator who wants a quiet log has not asked to lose the audit records.
+// levelHandler applies the configured level. Loggers with the attribute log=audit follow
+// system.logging.audit instead, so that a quiet log level does not suppress audit records.
 type levelHandler struct {
 	slog.Handler
 	level slog.Level

@@ -17,28 +17,28 @@ import (
 // FileName is the name of the log file in the log directory.
 const FileName = "galgo-server.log"
 
-// Logs is the log of a server. Any goroutine may call its methods.
+// Logs is the log of a server. Its methods are safe for concurrent use.
 type Logs struct {
 	logger *slog.Logger
 	stderr *queue
-	lines  *queue // of the file; nil without one
+	lines  *queue // The queue of the file. Nil without a file.
 	file   *file  // nil if records go to standard error only
 	every  time.Duration
 }
 
-// closeGrace is how long a log that takes nothing holds up the end of the process.
+// closeGrace is how long a stalled output may delay the end of the process.
 const closeGrace = time.Second
 
-// New returns logs that write to stderr at once and, if the configuration says so, to files below
-// dataDir after [Logs.Open]. clock tells the age of files; nil is the wall clock. An error means
-// that the configuration was not validated. Errors of files are not returned.
+// New returns logs that write to stderr at once and, if files are enabled, to files below dataDir
+// after [Logs.Open]. clock is used for the age of files; nil means the wall clock. An error means
+// that the configuration is invalid. File errors are not returned.
 func New(c config.Logging, dataDir string, stderr io.Writer, clock func() time.Time) (*Logs, error) {
 	if clock == nil {
 		clock = time.Now
 	}
 	options := slog.HandlerOptions{Level: config.LevelTrace, ReplaceAttr: replace}
 	console := newQueue(stderr, func(lines int) []byte {
-		return missingRecord(clock(), lines, "lines are missing here: standard error did not take them", func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, &options) })
+		return missingRecord(clock(), lines, "log records were dropped here: standard error was not read fast enough", func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, &options) })
 	})
 	text := slog.NewTextHandler(console, &options)
 	if !c.FileEnabled {
@@ -48,15 +48,15 @@ func New(c config.Logging, dataDir string, stderr io.Writer, clock func() time.T
 		return nil, err
 	}
 	f := newFile(c, filepath.Join(dataDir, c.Path, FileName), clock)
-	f.complain = func(err error) {
+	f.onError = func(err error) {
 		if c.SlogLevel() <= slog.LevelError {
-			record := slog.NewRecord(clock(), slog.LevelError, "log file: records may be here only until it works again", 0)
+			record := slog.NewRecord(clock(), slog.LevelError, "cannot write or rotate the log file; until that works, records may appear only on standard error", 0)
 			record.AddAttrs(slog.String("err", err.Error()))
 			text.Handle(context.Background(), record) // there is nowhere left to report an error
 		}
 	}
 	lines := newQueue(f, func(lines int) []byte {
-		return missingRecord(clock(), lines, "records are missing here: the log file did not take them in time", jsonHandler)
+		return missingRecord(clock(), lines, "log records were dropped here: writes to the log file were too slow", jsonHandler)
 	})
 	json := slog.NewJSONHandler(lines, &options)
 	return &Logs{withLevel(slog.NewMultiHandler(json, text), c), console, lines, f, c.RotationCheckInterval}, nil
@@ -66,24 +66,24 @@ func jsonHandler(w io.Writer) slog.Handler {
 	return slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: replace})
 }
 
-// missingRecord is a record that says how many others are missing at its place.
+// missingRecord formats the record that reports how many records were dropped at this point.
 func missingRecord(now time.Time, records int, message string, handler func(io.Writer) slog.Handler) []byte {
 	var line bytes.Buffer
 	record := slog.NewRecord(now, slog.LevelError, message, 0)
 	record.AddAttrs(slog.Int("records", records))
-	handler(&line).Handle(context.Background(), record) // a buffer accepts everything
+	handler(&line).Handle(context.Background(), record) // Writes to a buffer do not fail.
 	return line.Bytes()
 }
 
-// check refuses settings with which the wrong files would be removed, or a loop would never end.
+// check rejects settings that would remove the wrong files or cause an endless loop.
 func check(c config.Logging) error {
 	switch {
 	case !filepath.IsLocal(c.Path):
-		return fmt.Errorf("telemetry: system.logging.path %q: want a path inside system.path", c.Path)
+		return fmt.Errorf("logging: system.logging.path %q: want a path inside system.path", c.Path)
 	case c.RotationCheckInterval <= 0:
-		return fmt.Errorf("telemetry: system.logging.rotation_check_interval %v: want more than 0", c.RotationCheckInterval)
+		return fmt.Errorf("logging: system.logging.rotation_check_interval %v: want more than 0", c.RotationCheckInterval)
 	case c.Retention <= 0:
-		return fmt.Errorf("telemetry: system.logging.retention %v: want more than 0", c.Retention)
+		return fmt.Errorf("logging: system.logging.retention %v: want more than 0", c.Retention)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func newFile(c config.Logging, path string, clock func() time.Time) *file {
 	return f
 }
 
-// bytesOf returns a limit that may be 0, which means none.
+// bytesOf converts a configured limit, where 0 means unlimited.
 func bytesOf(size config.ByteSize) int64 {
 	if size == 0 {
 		return math.MaxInt64
@@ -109,8 +109,8 @@ func bytesOf(size config.ByteSize) int64 {
 	return int64(min(size, math.MaxInt64))
 }
 
-// Start has goroutines write the records from now on, so that whoever logs never waits for a terminal, a pipe or a
-// disk. Before, records are written by whoever logs.
+// Start makes logging asynchronous, so that a caller never blocks on a terminal, a pipe or a disk.
+// Before Start, each caller writes its own records.
 func (l *Logs) Start() {
 	l.stderr.start()
 	if l.lines != nil {
@@ -118,7 +118,8 @@ func (l *Logs) Start() {
 	}
 }
 
-// Dropped counts the records that standard error and the file did not take, since the start.
+// Dropped returns how many records were dropped for standard error and for the file since the
+// start.
 func (l *Logs) Dropped() (stderr, file uint64) {
 	if l.file != nil {
 		file = l.lines.drops.Load() + l.file.drops.Load()
@@ -126,15 +127,15 @@ func (l *Logs) Dropped() (stderr, file uint64) {
 	return l.stderr.drops.Load(), file
 }
 
-// Console is standard error, for text that is not a record: it comes in order with the records.
+// Console returns a writer for plain text on standard error, which keeps its order with the
+// records.
 func (l *Logs) Console() io.Writer { return l.stderr }
 
 // Logger returns the logger of the server.
 func (l *Logs) Logger() *slog.Logger { return l.logger }
 
-// Open opens the log file and writes the records that were logged before; see the package
-// documentation for when to call it. If the file cannot be opened, standard error says so, and it
-// is tried again later.
+// Open opens the log file and writes the buffered records; the package documentation says when to
+// call it. If the file cannot be opened, that is reported on standard error and retried later.
 func (l *Logs) Open() {
 	if l.file != nil {
 		l.file.begin()
@@ -170,9 +171,9 @@ func (l *Logs) Reopen() {
 // Close closes the log file. Later records go to standard error only.
 func (l *Logs) Close() {
 	if l.file != nil && l.lines.stop(closeGrace) {
-		l.file.end() // else it would wait for the disk that hangs
+		l.file.end() // After a timeout, end would block on the disk that hangs.
 	}
 }
 
-// Stop writes what waits for standard error, for a bounded time. Call it last.
+// Stop flushes the queue of standard error, with a timeout. Call it last.
 func (l *Logs) Stop() { l.stderr.stop(closeGrace) }

@@ -7,32 +7,32 @@ import (
 	"time"
 )
 
-// queueMax bounds the lines that wait to be taken, in bytes.
+// queueMax limits the queued lines, in bytes.
 const queueMax = 1 << 20
 
-// queueState says what becomes of a line.
+// queueState determines how a line is written.
 type queueState uint8
 
 const (
-	direct queueState = iota // whoever logs writes it
-	queued                   // the goroutine of the queue writes it
-	ending                   // as queued, until nothing waits any more
-	lost                     // the writer stalls and the process ends: it is dropped
+	direct queueState = iota // The caller writes it.
+	queued                   // The queue's goroutine writes it.
+	ending                   // Like queued, until the queue is empty.
+	lost                     // It is dropped: the writer has stalled and the process is ending.
 )
 
-// queue passes lines on to a writer that may stall: a pipe that nobody reads, a disk that hangs. Whoever logs does not
-// wait for it. Lines for which there is no room are dropped and counted.
+// queue passes lines to a writer that may stall, such as a pipe that is not read or a disk that
+// hangs. Callers do not wait for the writer. When the queue is full, lines are dropped and counted.
 type queue struct {
 	to      io.Writer
-	missing func(lines int) []byte // the line that tells of dropped ones
-	drops   atomic.Uint64          // since the start
+	missing func(lines int) []byte // Formats the line that reports dropped lines.
+	drops   atomic.Uint64          // Lines dropped since the start.
 
 	mu      sync.Mutex
 	state   queueState
 	waiting [][]byte
 	bytes   int
-	dropped int           // behind those that wait
-	changed chan struct{} // holds a token when there is something to do
+	dropped int           // Lines dropped after the queued ones.
+	changed chan struct{} // Signaled when there is work.
 	ended   chan struct{}
 }
 
@@ -40,7 +40,7 @@ func newQueue(to io.Writer, missing func(lines int) []byte) *queue {
 	return &queue{to: to, missing: missing, changed: make(chan struct{}, 1), ended: make(chan struct{})}
 }
 
-// Write takes one line.
+// Write writes or queues one line.
 func (q *queue) Write(line []byte) (int, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -50,24 +50,24 @@ func (q *queue) Write(line []byte) (int, error) {
 	case q.state == lost:
 		return len(line), nil
 	case q.dropped > 0 || q.bytes+len(line) > queueMax:
-		q.dropped++ // also what would have room: lines keep their order
+		q.dropped++ // Once one line is dropped, later ones are too, so that there is a single gap to report.
 		q.drops.Add(1)
 	default:
 		q.waiting = append(q.waiting, append([]byte(nil), line...))
 		q.bytes += len(line)
 	}
-	q.nudge()
+	q.wake()
 	return len(line), nil
 }
 
-func (q *queue) nudge() {
+func (q *queue) wake() {
 	select {
 	case q.changed <- struct{}{}:
 	default:
 	}
 }
 
-// start has a goroutine of the queue write the lines from now on.
+// start starts the goroutine that writes the lines from now on.
 func (q *queue) start() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -95,7 +95,7 @@ func (q *queue) run() {
 	}
 }
 
-// take returns what waits. more is false when the queue has ended.
+// take removes and returns the queued lines. more is false when the queue has ended.
 func (q *queue) take() (lines [][]byte, dropped int, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -110,7 +110,8 @@ func (q *queue) take() (lines [][]byte, dropped int, more bool) {
 	return nil, 0, false
 }
 
-// stop waits until everything is written, for at most grace, and reports whether it is. Whoever logs writes later lines.
+// stop waits up to grace for the queue to drain, and reports whether it did. After that, callers
+// write their own lines again; after a timeout, lines are dropped.
 func (q *queue) stop(grace time.Duration) bool {
 	q.mu.Lock()
 	running := q.state == queued
@@ -121,7 +122,7 @@ func (q *queue) stop(grace time.Duration) bool {
 	if !running {
 		return true
 	}
-	q.nudge()
+	q.wake()
 	select {
 	case <-q.ended:
 		return true

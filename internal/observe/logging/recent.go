@@ -11,25 +11,25 @@ import (
 )
 
 const (
-	recentMax     = 64   // different messages
-	recentTextMax = 1000 // letters of a message, and of its details
+	recentMax     = 64   // Distinct messages.
+	recentTextMax = 1000 // Characters of a message, and of its details.
 	recentMinutes = 60
 )
 
-// Warning stands for the warnings or errors of the last hour that have one message.
+// Warning summarizes the warnings or errors of the last hour that have the same message.
 type Warning struct {
 	Level   slog.Level
 	Message string
-	Details string    // the attributes of the last one
-	Time    time.Time // of the last one
+	Details string    // The attributes of the latest record.
+	Time    time.Time // The time of the latest record.
 	Count   uint64
 }
 
-// Recent keeps the warnings and errors of the last hour. Records with one message take one place, so a flood of them pushes
-// nothing else out. The zero value is ready.
+// Recent keeps the warnings and errors of the last hour. Records with the same message share one
+// entry, so a flood of them evicts no other message. The zero value is ready to use.
 type Recent struct {
 	mu    sync.Mutex
-	kinds []*tally // the one that was written last comes last
+	kinds []*tally // Least recently logged first.
 	total uint64
 }
 
@@ -50,8 +50,11 @@ func (r *Recent) add(w Warning) {
 	if at := slices.IndexFunc(r.kinds, func(t *tally) bool { return t.Message == w.Message && t.Level == w.Level }); at >= 0 {
 		t = r.kinds[at]
 		r.kinds = slices.Delete(r.kinds, at, at+1)
-	} else if t = new(tally); len(r.kinds) == recentMax {
-		r.kinds = slices.Delete(r.kinds, 0, 1)
+	} else {
+		t = new(tally)
+		if len(r.kinds) == recentMax {
+			r.kinds = slices.Delete(r.kinds, 0, 1)
+		}
 	}
 	minute := max(0, w.Time.Unix()/60)
 	slot := &t.minutes[minute%recentMinutes]
@@ -62,7 +65,7 @@ func (r *Recent) add(w Warning) {
 	t.Warning, r.kinds, r.total = w, append(r.kinds, t), r.total+1
 }
 
-// Warnings returns those of the last hour, newest first.
+// Warnings returns the entries of the last hour, newest first.
 func (r *Recent) Warnings() (all []Warning) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -110,7 +113,8 @@ func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
 }
 
 func (h *recentHandler) note(a slog.Attr) {
-	if a.Value = a.Value.Resolve(); a.Value.Kind() != slog.KindGroup {
+	a.Value = a.Value.Resolve()
+	if a.Value.Kind() != slog.KindGroup {
 		h.details += " " + h.group + replace(nil, a).String()
 		return
 	}

@@ -7,12 +7,11 @@ import (
 	"galgo/internal/config"
 )
 
-// hidden stands for a secret that is set.
+// hidden replaces a secret that is not empty.
 const hidden = "******"
 
-// replace gives attributes the form in which they are written. Times are in UTC, so that the logs
-// of several nodes can be compared. Levels have galgo's names, and secrets are hidden. Values are
-// resolved before it is called.
+// replace formats attributes for output. It converts times to UTC, so that the logs of several
+// nodes can be compared, names the trace level, and hides secrets. Values must be resolved already.
 func replace(_ []string, a slog.Attr) slog.Attr {
 	switch {
 	case isSecret(a):
@@ -25,8 +24,8 @@ func replace(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// isSecret is the last line of defence, as nothing should log a secret at all. An empty value is
-// not hidden: that it is empty is worth knowing.
+// isSecret reports whether an attribute must be hidden. It is only a safety net: no code should log
+// a secret. An empty value is not hidden, because it helps to know that a secret is empty.
 func isSecret(a slog.Attr) bool {
 	switch a.Value.Kind() {
 	case slog.KindAny:
@@ -34,7 +33,7 @@ func isSecret(a slog.Attr) bool {
 	case slog.KindString:
 		return a.Value.String() != "" && namesSecret(a.Key)
 	}
-	return false // a number, a time or a switch counts or bounds secrets, and is none itself
+	return false // A number, a time or a boolean can describe secrets, but is not a secret itself.
 }
 
 func holdsSecrets(value any) bool {

@@ -11,13 +11,13 @@ import (
 	"time"
 )
 
-// rotatedMax bounds the rotated files. The oldest is overwritten when there would be more. It also
-// bounds the renames of one rotation.
+// rotatedMax limits the number of rotated files, and so the renames in one rotation. At the limit
+// the oldest file is overwritten.
 const rotatedMax = 1000
 
 // rotated is a file that is no longer written.
 type rotated struct {
-	number   int // from 1, the newest
+	number   int // 1 is the newest.
 	size     int64
 	modified time.Time // when its last record was written
 }
@@ -31,8 +31,8 @@ func sizeOf(files []rotated) (sum int64) {
 
 func (f *file) numbered(n int) string { return f.path + "." + strconv.Itoa(n) }
 
-// numberOf returns the number of a rotated file. Other files, such as .1.gz or one with a date,
-// have none.
+// numberOf returns the number of a rotated file. It returns false for other files, such as those
+// that end in .1.gz or in a date.
 func (f *file) numberOf(name string) (int, bool) {
 	text, ok := strings.CutPrefix(name, filepath.Base(f.path)+".")
 	n, err := strconv.Atoi(text)
@@ -64,9 +64,9 @@ func (f *file) rotated() ([]rotated, error) {
 	return files, nil
 }
 
-// makeRoom rotates and removes files so that n more bytes keep the limits. If that fails the bytes
-// are written all the same: a log that is too long is better than none.
-func (f *file) makeRoom(n int64) {
+// enforceLimits rotates and removes files so that n more bytes fit within the limits. If that fails, the
+// bytes are written anyway: an oversized log is better than none.
+func (f *file) enforceLimits(n int64) {
 	if f.clock().Before(f.rotateAgain) {
 		return
 	}
@@ -87,13 +87,13 @@ func (f *file) rotationEnded(err error) {
 	}
 }
 
-// rotate begins a new file. The old one stays open until the new one is. If there can be no new
-// one, records go on to the old one under its new name.
+// rotate starts a new file. The old file stays open until the new one is. If the new file cannot be
+// created, records continue to go to the old one under its new name.
 func (f *file) rotate() error {
 	if err := f.shift(); err != nil {
 		return err
 	}
-	// It does not exist if another program has moved it.
+	// The file does not exist if another program has moved it.
 	if err := os.Rename(f.path, f.numbered(1)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -104,8 +104,8 @@ func (f *file) rotate() error {
 	return errors.Join(old.Close(), f.prune(0))
 }
 
-// shift renames rotated files so that .1 is free. It begins with the oldest, so that none is
-// overwritten. Files behind a gap in the numbers stay as they are.
+// shift renames the rotated files so that .1 is free. It starts with the oldest, so that none is
+// overwritten. Files after a gap in the numbers keep their names.
 func (f *file) shift() error {
 	files, err := f.rotated()
 	if err != nil {
@@ -144,28 +144,28 @@ func (f *file) prune(n int64) error {
 	return nil
 }
 
-// check runs at intervals. It removes old files, and retries what failed before.
+// check runs periodically. It removes old files, and retries failed writes and rotations.
 func (f *file) check() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.phase != opened {
 		return
 	}
-	before := f.troubles
+	before := f.failures
 	f.reopenIfMoved()
 	f.flush()
 	if f.out != nil {
 		f.rotateAgain = time.Time{}
-		f.makeRoom(0)
+		f.enforceLimits(0)
 		f.rotationEnded(f.prune(0))
 	}
-	if f.troubles == before {
+	if f.failures == before {
 		f.reported = false
 	}
 }
 
-// reopenIfMoved opens the file anew if another program has moved or removed it. It also reads the
-// size again, as another program may have cut the file.
+// reopenIfMoved reopens the file if another program has moved or removed it. It also refreshes the
+// size, because another program may have truncated the file.
 func (f *file) reopenIfMoved() {
 	if f.out == nil {
 		return
@@ -182,5 +182,5 @@ func (f *file) reopenIfMoved() {
 		f.report(err)
 		return
 	}
-	old.Close() // its error does not matter, as each write has returned its own
+	old.Close() // Each write has already reported its own error.
 }

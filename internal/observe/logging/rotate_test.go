@@ -178,7 +178,7 @@ func TestRotationRetriesArePaced(t *testing.T) {
 	for n := range 20 {
 		b.number(n)
 	}
-	if n := b.file.troubles; n != 1 {
+	if n := b.file.failures; n != 1 {
 		t.Errorf("tried %d times within %v, want once", n, retryAfter)
 	}
 	must(t, os.RemoveAll(b.path(".1")))

@@ -12,7 +12,8 @@ import (
 	"galgo/internal/storage/layout"
 )
 
-// WatchDisk adds a disk. It returns the disk to use in its place, whose syncs are timed.
+// WatchDisk adds the metrics of a disk. The caller must use the returned wrapper, which times the
+// syncs.
 func (m *Metrics) WatchDisk(d disk.Disk) disk.Disk {
 	if sized, ok := d.(interface {
 		Free() (free, total uint64, err error)
@@ -58,7 +59,7 @@ func (t *syncTimer) SyncEnded(name string, dir bool, took time.Duration) {
 		to = t.directory
 	case strings.HasPrefix(name, layout.Groups):
 		to = t.segment
-	case path.Base(path.Dir(name)) == path.Base(layout.MetadataLog): // the logs of shards have the same name
+	case path.Base(path.Dir(name)) == path.Base(layout.MetadataLog): // The WAL directories of shards have the same base name.
 		to = t.wal
 	}
 	to.Observe(took.Seconds())

@@ -1,8 +1,7 @@
-// Package metrics shows a node to Prometheus. It reads at each scrape what the parts of the node count anyway; only syncs are
-// timed for it.
+// Package metrics exports the metrics of a node to Prometheus. Each scrape reads statistics that
+// the node keeps anyway; only disk syncs are timed for this package.
 //
-//   - families.go: all names, which never change; docs/monitoring.md lists them
-//   - metrics.go, source.go: a scrape, which leaves out the parts that do not answer
-//   - requests.go, topics.go, shards.go, disk.go, process.go: the parts
-//   - http.go: the two listeners, and who sees the names of topics
+// A component that does not respond in time is omitted from the scrape, so metrics stay available
+// while a disk or a shard hangs. The names, types and labels of metrics never change.
+// docs/monitoring.md lists them.
 package metrics

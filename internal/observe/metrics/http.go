@@ -14,36 +14,39 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// scrapesMax bounds the scrapes that a listener serves at a time: each holds all its series in memory.
+// scrapesMax limits the concurrent scrapes on a listener, because each holds all its series in
+// memory.
 const scrapesMax = 8
 
-const tooManyScrapes = "too many scrapes are under way; try again"
+const tooManyScrapes = "too many concurrent scrapes; try again"
 
-// Handler serves the metrics to anybody. The series that name topics and consumer groups are there only with names.
+// Handler serves the metrics without authentication. It includes the series with names of topics
+// and consumer groups only if names is true.
 func (m *Metrics) Handler(names bool) http.Handler {
-	places := semaphore.NewWeighted(scrapesMax)
+	slots := semaphore.NewWeighted(scrapesMax)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !places.TryAcquire(1) {
+		if !slots.TryAcquire(1) {
 			http.Error(w, tooManyScrapes, http.StatusServiceUnavailable)
 			return
 		}
-		defer places.Release(1)
+		defer slots.Release(1)
 		m.serve(w, r, func(*metadata.Topic) bool { return names })
 	})
 }
 
-// Route serves the metrics to users who may read servers, with the names of the topics that they may read.
+// Route serves the metrics to users with the read_servers permission. A user sees the names of only
+// those topics that the user may read.
 func (m *Metrics) Route(path string) httpapi.Route {
-	places := semaphore.NewWeighted(scrapesMax)
+	slots := semaphore.NewWeighted(scrapesMax)
 	return httpapi.Route{Pattern: "GET " + path, Uncounted: true, Serve: func(r *httpapi.Request) error {
 		if err := authorize(r); err != nil {
 			return err
 		}
-		if !places.TryAcquire(1) {
+		if !slots.TryAcquire(1) {
 			r.Server.Broker.Limits().Refused("scrapes", slog.String("address", r.RemoteAddr))
 			return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
 		}
-		defer places.Release(1)
+		defer slots.Release(1)
 		m.serve(r.Writer(), r.Request, func(t *metadata.Topic) bool {
 			return r.Conn.View().Allows(r.Session.Actor, metadata.RuleGetTopic, t.Stream, t.ID)
 		})
@@ -51,7 +54,8 @@ func (m *Metrics) Route(path string) httpapi.Route {
 	}}
 }
 
-// authorize asks no other node about a user who has the right here: metrics matter most when there is no quorum.
+// authorize checks the user's permission. If the local metadata grants it, no other node is
+// contacted, because metrics matter most when there is no quorum.
 func authorize(r *httpapi.Request) error {
 	code := r.Try(func() galgo.Code {
 		if !r.Conn.View().Allows(r.Session.Actor, metadata.RuleServerInfo, 0, 0) {
@@ -60,13 +64,13 @@ func authorize(r *httpapi.Request) error {
 		return galgo.CodeOK
 	})
 	if code == galgo.CodeUnauthorized {
-		return httpapi.Coded(code, "reading the metrics takes the right read_servers")
+		return httpapi.Coded(code, "reading the metrics requires the read_servers permission")
 	}
 	return r.Refusal(code)
 }
 
 func (m *Metrics) serve(w http.ResponseWriter, r *http.Request, sees func(*metadata.Topic) bool) {
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(httpapi.StallTime)) // fails only where there is no connection
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(httpapi.StallTime)) // Fails only for a writer without a connection.
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(scrape{m.watched(), sees})
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(w, r)

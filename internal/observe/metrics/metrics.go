@@ -10,8 +10,9 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Metrics are those of one node, which adds each part by a Watch method as soon as it has the part. The zero value has none.
-// Any goroutine may call the methods.
+// Metrics collects the metrics of one node. The node registers each component with a Watch method
+// as soon as the component exists. The zero value is ready to use, and the methods are safe for
+// concurrent use.
 type Metrics struct {
 	mu      sync.Mutex
 	sources []*source
@@ -32,31 +33,31 @@ func (m *Metrics) watched() []*source {
 // sample is the value of one series.
 type sample struct {
 	prometheus.Metric
-	topic *metadata.Topic // that its labels name, if any
+	topic *metadata.Topic // The topic in the labels, if any.
 }
 
 type samples []sample
 
 func (s *samples) add(f *family, value float64, labels ...string) { s.addOf(nil, f, value, labels...) }
 
-// addOf adds a series that is shown only to those who may see a topic.
+// addOf adds a series that is shown only to users who may see the topic.
 func (s *samples) addOf(topic *metadata.Topic, f *family, value float64, labels ...string) {
 	*s = append(*s, sample{f.series(value, labels...), topic})
 }
 
-// series is one of a counter or a gauge.
+// series returns one series of a counter or a gauge.
 func (f *family) series(value float64, labels ...string) prometheus.Metric {
 	kind := prometheus.GaugeValue
 	if f.kind == counter {
 		kind = prometheus.CounterValue
 	}
 	for i := range labels {
-		labels[i] = strings.ToValidUTF8(labels[i], "\uFFFD") // the library takes nothing else
+		labels[i] = strings.ToValidUTF8(labels[i], "\uFFFD") // The Prometheus library rejects invalid UTF-8.
 	}
 	return prometheus.MustNewConstMetric(f.desc, kind, value, labels...)
 }
 
-// collect adds the series of a collector of the library.
+// collect adds the series of a prometheus.Collector.
 func (s *samples) collect(c prometheus.Collector) {
 	found := make(chan prometheus.Metric, 32)
 	go func() {
@@ -81,10 +82,11 @@ type scrape struct {
 	sees    func(*metadata.Topic) bool
 }
 
-// Describe describes nothing: which families there are depends on how far the node has started.
+// Describe sends no descriptions, because the set of families depends on how far the node has
+// started.
 func (scrape) Describe(chan<- *prometheus.Desc) {}
 
-// Collect reads all sources at the same time.
+// Collect reads all sources concurrently.
 func (s scrape) Collect(out chan<- prometheus.Metric) {
 	readings := make([]*reading, len(s.sources))
 	for i, source := range s.sources {

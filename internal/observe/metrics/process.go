@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
 
-// runtimeCollectors are made at the first scrape, for all nodes of the process.
+// runtimeCollectors are created at the first scrape, and shared by all nodes of the process.
 var runtimeCollectors = sync.OnceValue(func() []prometheus.Collector {
 	return []prometheus.Collector{collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})}
 })
@@ -27,7 +27,7 @@ func (m *Metrics) WatchProcess(version string, phase func() string) {
 	}})
 }
 
-// WatchLog adds how many records of the server's log were dropped.
+// WatchLog adds the number of dropped log records.
 func (m *Metrics) WatchLog(dropped func() (stderr, file uint64)) {
 	m.watch(&source{name: "log", read: func(s *samples) {
 		stderr, file := dropped()
@@ -36,7 +36,8 @@ func (m *Metrics) WatchLog(dropped func() (stderr, file uint64)) {
 	}})
 }
 
-// WatchCertificate adds the certificate of a setting, unless its expiry is the zero time.
+// WatchCertificate adds the expiry time of the certificate that a setting names, unless that is the
+// zero time.
 func (m *Metrics) WatchCertificate(setting string, expiry func() time.Time) {
 	if !expiry().IsZero() {
 		m.watch(&source{name: setting, read: func(s *samples) { s.add(certificateEnd, float64(expiry().Unix()), setting) }})

@@ -9,7 +9,8 @@ import (
 	"galgo/internal/broker/limits"
 )
 
-// The buckets of all histograms end at powers of two of microseconds, as the broker counts: from 32 µs to 34 s.
+// The upper bounds of all histogram buckets are powers of two in microseconds, like those of the
+// broker's counters. They range from 32 µs to 34 s.
 const (
 	firstBucket = 5
 	lastBucket  = 25
@@ -47,7 +48,8 @@ func (s *samples) addTotals(t broker.Totals) {
 func (s *samples) addRequests(r *broker.RequestTotals) {
 	kind := r.Kind.String()
 	s.add(requests, float64(r.Count), kind)
-	// Alerts watch these codes, and rate() misses the first errors of a series that was not there before them.
+	// Export these codes from the start. Alerts watch them, and rate() misses the errors with which
+	// a series first appears.
 	for _, code := range []galgo.Code{galgo.CodeError, galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted} {
 		if r.Codes[code] == 0 {
 			s.add(requestErrors, 0, kind, code.String())
@@ -58,7 +60,8 @@ func (s *samples) addRequests(r *broker.RequestTotals) {
 	}
 	buckets, below := map[float64]uint64{}, uint64(0)
 	for i, n := range r.Latency[:lastBucket+1] {
-		if below += n; i >= firstBucket {
+		below += n
+		if i >= firstBucket {
 			buckets[bucketEnd(i)] = below
 		}
 	}
@@ -66,9 +69,9 @@ func (s *samples) addRequests(r *broker.RequestTotals) {
 }
 
 func (s *samples) addUsage(b *broker.Broker) {
-	places, budget := b.Usage()
-	s.add(connections, float64(places.Used))
-	s.add(connectionsMax, float64(places.Limit))
+	slots, budget := b.Usage()
+	s.add(connections, float64(slots.Used))
+	s.add(connectionsMax, float64(slots.Limit))
 	s.add(budgetUsed, float64(budget.Used))
 	s.add(budgetMax, float64(budget.Limit))
 	s.add(budgetWaits, float64(budget.Waits))

@@ -5,7 +5,8 @@ import (
 	"galgo/internal/shard"
 )
 
-// WatchShard adds a shard. read may wait for its loop; it returns false when the loop has ended.
+// WatchShard adds the metrics of a shard. read may block on the shard's event loop, and returns
+// false when the loop has ended.
 func (m *Metrics) WatchShard(name string, read func() (shard.Stats, bool)) {
 	m.watch(&source{name: "shard_" + name, loop: true, read: func(s *samples) {
 		if f, ok := read(); ok {
@@ -15,11 +16,11 @@ func (m *Metrics) WatchShard(name string, read func() (shard.Stats, bool)) {
 }
 
 func (s *samples) addShard(name string, f *shard.Stats) {
-	var leading, unled, unreadable, behind, open, view, full float64
+	var leading, withoutPrimary, unreadable, behind, open, view, full float64
 	for i := range f.Groups {
 		g := &f.Groups[i]
 		leading += oneIf(g.Primary)
-		unled += oneIf(!g.Led)
+		withoutPrimary += oneIf(!g.Led)
 		unreadable += oneIf(!g.Readable)
 		behind += float64(g.CommitMax - min(g.CommitMin, g.CommitMax))
 		open += float64(g.Head - min(g.CommitMax, g.Head))
@@ -28,7 +29,7 @@ func (s *samples) addShard(name string, f *shard.Stats) {
 	}
 	s.add(replicas, float64(len(f.Groups)), name)
 	s.add(primaries, leading, name)
-	s.add(leaderless, unled, name)
+	s.add(leaderless, withoutPrimary, name)
 	s.add(stale, unreadable, name)
 	s.add(replicationLag, behind, name)
 	s.add(uncommitted, open, name)
@@ -41,9 +42,9 @@ func (s *samples) addShard(name string, f *shard.Stats) {
 	s.add(walBytes, float64(f.LogBytes), name)
 	s.add(walLive, float64(f.LogLive), name)
 	s.add(checkpointFailures, float64(f.CheckpointFailures), name)
-	s.add(damageWaiting, float64(len(f.Findings.Unrepaired)), name)
+	s.add(corruptionWaiting, float64(len(f.Findings.Unrepaired)), name)
 	for i, kind := range corruption.Kinds {
-		s.add(damageMended, float64(f.Findings.Repaired[i]), name, string(kind))
+		s.add(corruptionRepaired, float64(f.Findings.Repaired[i]), name, string(kind))
 	}
 	if f.TailsLimit > 0 {
 		s.add(scrubEnded, float64(f.Scrub.Ended)/1e6, name)
@@ -53,7 +54,7 @@ func (s *samples) addShard(name string, f *shard.Stats) {
 	}
 }
 
-// WatchPeers adds the other nodes of a cluster. connected returns them by name.
+// WatchPeers adds the state of the connections to other nodes. connected returns it by node name.
 func (m *Metrics) WatchPeers(connected func() map[string]bool) {
 	m.watch(&source{name: "peers", read: func(s *samples) {
 		for name, up := range connected() {

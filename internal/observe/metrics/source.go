@@ -5,15 +5,17 @@ import (
 	"time"
 )
 
-// patience is how long a scrape waits for a source. By default Prometheus gives up after 10 s.
-const patience = 3 * time.Second
+// sourceTimeout is how long a scrape waits for a source. Prometheus's default scrape timeout is 10
+// s.
+const sourceTimeout = 3 * time.Second
 
-// source is a part of the node that is read by itself, because it may hang on a loop, a disk or a lock. It has one reading at
-// a time, which scrapes share. So however many come, a source that hangs holds one goroutine.
+// source is a part of the node that is read on its own goroutine, because it may block on an event
+// loop, a disk or a lock. Concurrent scrapes share one reading, so a source that hangs blocks only
+// one goroutine.
 type source struct {
 	name string
-	read func(*samples) // adds none if it fails
-	loop bool           // it is read on the loop of a shard
+	read func(*samples) // Adds no samples if it fails.
+	loop bool           // Whether read runs on the event loop of a shard.
 
 	mu   sync.Mutex
 	last *reading
@@ -22,15 +24,15 @@ type source struct {
 type reading struct {
 	deadline time.Time
 	done     chan struct{}
-	found    samples // valid after done
+	found    samples // Valid after done is closed.
 }
 
-// begin returns the reading that is under way, or starts one.
+// begin returns the reading that is in progress, or starts one.
 func (s *source) begin() *reading {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.last == nil || s.last.ended() {
-		r := &reading{deadline: time.Now().Add(patience), done: make(chan struct{})}
+		r := &reading{deadline: time.Now().Add(sourceTimeout), done: make(chan struct{})}
 		s.last = r
 		go func() {
 			defer close(r.done)
@@ -55,7 +57,7 @@ func (r *reading) ended() bool {
 	}
 }
 
-// wait returns nothing if the reading is late.
+// wait returns the samples, or nil if the reading misses its deadline.
 func (r *reading) wait() samples {
 	select {
 	case <-r.done:

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/broker/groups"
 )
 
-// lagPatience is how long a scrape asks the shards for lag. It leaves time to show what was found.
-const lagPatience = patience * 2 / 3
+// lagTimeout limits how long a scrape queries the shards. It leaves time to return partial results.
+const lagTimeout = sourceTimeout * 2 / 3
 
 // topics reads the topics and consumer groups of a broker.
 type topics struct {
@@ -21,7 +21,8 @@ type topics struct {
 	namesMax int
 }
 
-// largest returns the n largest things. Equal ones keep their order, so that idle things keep their series.
+// largest returns the n largest elements. The sort is stable, so that idle topics and groups keep
+// their series between scrapes.
 func largest[T any](all []T, n int, size func(T) uint64) []T {
 	if len(all) <= n {
 		return all
@@ -57,7 +58,7 @@ func (t *topics) readSizes(s *samples) {
 }
 
 func (t *topics) readHolds(s *samples) {
-	ctx, cancel := t.askingShards()
+	ctx, cancel := t.shardContext()
 	defer cancel()
 	sum := uint64(0)
 	for i, held := range t.broker.HeldTopics(ctx) {
@@ -73,9 +74,10 @@ func (t *topics) readHolds(s *samples) {
 	s.add(heldBytes, float64(sum))
 }
 
-// askingShards bounds the time of a scrape's requests to the shards. There is none while a loop hangs: requests would pile up there.
-func (t *topics) askingShards() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(context.Background(), lagPatience)
+// shardContext returns the context for a scrape's requests to the shards. It is already canceled
+// while an event loop hangs, because requests would pile up there.
+func (t *topics) shardContext() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(context.Background(), lagTimeout)
 	if slices.ContainsFunc(t.metrics.watched(), (*source).isHangingLoop) {
 		cancel()
 	}
@@ -108,7 +110,7 @@ func (t *topics) readLags(s *samples) {
 }
 
 func (t *topics) measureLags() (all []lag, unknown int) {
-	ctx, cancel := t.askingShards() // without time the meter still has the partitions in which nothing has happened
+	ctx, cancel := t.shardContext() // Even if ctx is canceled, the meter has cached results for idle partitions.
 	defer cancel()
 	for e, found := range t.broker.Lags(ctx, t.lags) {
 		if found.Uncommitted() {
@@ -120,7 +122,7 @@ func (t *topics) measureLags() (all []lag, unknown int) {
 		}
 		one := lag{Entry: e, messages: found.Messages}
 		if found.Oldest > 0 {
-			one.age = max(0, time.Since(time.UnixMicro(int64(found.Oldest)))) // the clock of another node has stamped it
+			one.age = max(0, time.Since(time.UnixMicro(int64(found.Oldest)))) // The timestamp may come from another node's clock.
 		}
 		all = append(all, one)
 	}

@@ -21,18 +21,18 @@ import (
 
 const (
 	attemptsMax  = 5
-	firstPause   = 250 * time.Millisecond // between attempts; it doubles
-	answerMax    = 64 << 10
+	firstBackoff = 250 * time.Millisecond // The first backoff. It doubles with each attempt.
+	responseMax  = 64 << 10
 	warnInterval = 10 * time.Minute
 )
 
-// collector is an otlptrace.Client for OTLP over HTTP. One goroutine of the SDK uploads; while it waits, spans queue up to a
-// bound and are then dropped.
+// collector is an otlptrace.Client for OTLP over HTTP. The SDK uploads on one goroutine. While an
+// upload blocks, spans queue up to a limit and are then dropped.
 type collector struct {
 	endpoint *url.URL
 	header   http.Header
 	gzip     bool
-	timeout  time.Duration // of a batch, with all attempts; 0: none
+	timeout  time.Duration // For one batch, including retries. 0 means no timeout.
 
 	client http.Client
 	open   context.Context
@@ -45,7 +45,7 @@ func newCollector(endpoint *url.URL, secure *tls.Config, log *slog.Logger) *coll
 	c := &collector{endpoint: endpoint, log: log}
 	c.open, c.cancel = context.WithCancel(context.Background())
 	c.client.Transport = &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: secure, TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute}
-	// The headers have the key to the collector, which no other host may get.
+	// Do not follow redirects: the headers contain the collector's API key.
 	c.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return c
 }
@@ -53,29 +53,31 @@ func newCollector(endpoint *url.URL, secure *tls.Config, log *slog.Logger) *coll
 func (c *collector) Start(context.Context) error { return nil }
 func (c *collector) Stop(context.Context) error  { return nil }
 
-// close ends the upload that is under way, and all later ones. The SDK would call Stop only after them.
+// close cancels the current upload and all later ones. Stop cannot do that, because the SDK calls
+// it only after the uploads have ended.
 func (c *collector) close() {
 	c.cancel()
 	c.client.CloseIdleConnections()
 }
 
-// UploadTraces logs its errors itself, since the SDK would report each.
+// UploadTraces logs errors itself, with a rate limit, because the SDK would report every one.
 func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceSpans) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(c.open, func() { cancel(nil) })()
 	if c.timeout > 0 {
-		defer time.AfterFunc(c.timeout, func() { cancel(fmt.Errorf("no answer in %v", c.timeout)) }).Stop()
+		defer time.AfterFunc(c.timeout, func() { cancel(fmt.Errorf("no response in %v", c.timeout)) }).Stop()
 	}
 	if err := c.upload(ctx, spans); err != nil && c.open.Err() == nil && time.Since(c.warned) >= warnInterval {
 		c.warned = time.Now()
-		c.log.Warn("spans are dropped: the collector does not take them; check it, or set OTEL_TRACES_EXPORTER=none", "collector", c.endpoint.Host, "err", err)
+		c.log.Warn("spans are dropped: the export to the collector failed; check the collector, or set OTEL_TRACES_EXPORTER=none", "collector", c.endpoint.Host, "err", err)
 	}
 	return nil
 }
 
 func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) error {
-	// OTLP keeps TracesData the same as ExportTraceServiceRequest, whose package imports gRPC.
+	// OTLP guarantees that TracesData has the same encoding as ExportTraceServiceRequest, whose
+	// package imports gRPC.
 	body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: spans})
 	if err != nil {
 		return err
@@ -83,7 +85,7 @@ func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) 
 	if c.gzip {
 		body = compress(body)
 	}
-	for attempt, pause := 1, firstPause; ; attempt, pause = attempt+1, 2*pause {
+	for attempt, pause := 1, firstBackoff; ; attempt, pause = attempt+1, 2*pause {
 		retry, after, err := c.post(ctx, body)
 		if !retry || attempt == attemptsMax {
 			return err
@@ -99,12 +101,13 @@ func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) 
 func compress(body []byte) []byte {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	w.Write(body) // a buffer accepts everything
+	w.Write(body) // Writes to a buffer do not fail.
 	w.Close()
 	return packed.Bytes()
 }
 
-// post makes one attempt. OTLP says which failures may be retried, and lets the collector ask for a pause.
+// post makes one attempt. It reports whether OTLP allows a retry, and the delay that the collector
+// requests.
 func (c *collector) post(ctx context.Context, body []byte) (retry bool, after time.Duration, _ error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.endpoint.String(), bytes.NewReader(body))
 	if err != nil {
@@ -115,23 +118,23 @@ func (c *collector) post(ctx context.Context, body []byte) (retry bool, after ti
 	if c.gzip {
 		request.Header.Set("Content-Encoding", "gzip")
 	}
-	answer, err := c.client.Do(request)
+	response, err := c.client.Do(request)
 	if err != nil {
-		return true, 0, errors.Unwrap(err) // a *url.Error, whose URL may have a key
+		return true, 0, errors.Unwrap(err) // Unwrap the *url.Error, whose URL may contain a key.
 	}
-	defer answer.Body.Close()
-	_, _ = io.CopyN(io.Discard, answer.Body, answerMax) // so that the connection is used again
-	if answer.StatusCode/100 == 2 {
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, responseMax) // Drain the body, so that the connection is reused.
+	if response.StatusCode/100 == 2 {
 		return false, 0, nil
 	}
-	switch answer.StatusCode {
+	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		retry = true
 	}
-	return retry, retryAfter(answer.Header.Get("Retry-After"), time.Now()), fmt.Errorf("it answers with status %d", answer.StatusCode)
+	return retry, retryAfter(response.Header.Get("Retry-After"), time.Now()), fmt.Errorf("the collector responded with status %d", response.StatusCode)
 }
 
-// retryAfter reads the header, which has seconds or a date (RFC 9110, section 10.2.3).
+// retryAfter parses a Retry-After header, which has seconds or a date (RFC 9110, section 10.2.3).
 func retryAfter(value string, now time.Time) time.Duration {
 	if date, err := http.ParseTime(value); err == nil {
 		return max(0, date.Sub(now))

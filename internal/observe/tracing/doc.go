@@ -1,7 +1,7 @@
-// Package tracing sends a span for each request to an OpenTelemetry collector, as the OTEL_* variables say. A platform may
-// have set them for other programs, so whatever is wrong with them is a warning and never an error.
+// Package tracing exports a span for each sampled request to an OpenTelemetry collector, configured
+// by the OTEL_* environment variables. A platform may have set them for other programs, so an
+// invalid value causes a warning and never an error.
 //
-//   - tracing.go: start and stop of the SDK
-//   - span.go, quota.go: what a span says, and how many there are
-//   - variables.go, collector.go: OTLP over HTTP. The SDK's own client for that links all of gRPC
+// Requests never wait for the collector. The package has its own client for OTLP over HTTP, because
+// the SDK's client links all of gRPC.
 package tracing

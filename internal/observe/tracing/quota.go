@@ -8,18 +8,20 @@ import (
 	"galgo/internal/broker"
 )
 
-// tracesPerSecond is the quota. A span costs a notable share of a small send, and a server may answer a hundred thousand of
-// those a second: a collector's address that a platform has set must neither slow the server nor flood the collector.
+// tracesPerSecond is the default rate limit on new traces. A span costs a notable fraction of a
+// small send, and a server may handle 100,000 of those a second. A collector endpoint that a
+// platform has set must neither slow the server nor flood the collector.
 const tracesPerSecond = 200
 
-// quota bounds new traces. Each kind of request has its own, and another for its errors, so that rare requests are all traced.
-type quota [broker.Kinds]struct{ answered, refused window }
+// quota rate-limits new traces. Each kind of request has one limit for successes and one for
+// errors, so that rare requests are always traced.
+type quota [broker.Kinds]struct{ succeeded, failed window }
 
 func (q *quota) admits(r *broker.Served) bool {
 	if r.Code == galgo.CodeOK {
-		return q[r.Kind].answered.admits(r.Begun)
+		return q[r.Kind].succeeded.admits(r.Begun)
 	}
-	return q[r.Kind].refused.admits(r.Begun)
+	return q[r.Kind].failed.admits(r.Begun)
 }
 
 type window struct {

@@ -18,11 +18,11 @@ var transports = map[broker.Transport]string{
 	broker.TransportTCP: "tcp", broker.TransportQUIC: "quic", broker.TransportHTTP: "http", broker.TransportWebSocket: "websocket",
 }
 
-// tracer makes the span of a request when it is answered.
+// tracer creates the span of a request after the response is sent.
 type tracer struct {
 	spans trace.Tracer
-	joins bool   // the traces of callers
-	quota *quota // of new traces; nil if the operator has chosen a sampler
+	joins bool   // Whether spans join the trace of an HTTP caller.
+	quota *quota // Limits new traces. Nil if the operator has configured a sampler.
 }
 
 func (t *tracer) trace(c *broker.Conn, r broker.Served) {
@@ -48,7 +48,8 @@ func (t *tracer) trace(c *broker.Conn, r broker.Served) {
 	span.End()
 }
 
-// attributes have no path of a URL, as it has the names of users' things.
+// attributes returns the attributes of a span. They omit the URL path, which contains the names of
+// streams, topics and users.
 func attributes(c *broker.Conn, r *broker.Served) []attribute.KeyValue {
 	transport := transports[c.Transport]
 	if c.Protocol != "" {
@@ -73,7 +74,8 @@ func attributes(c *broker.Conn, r *broker.Served) []attribute.KeyValue {
 	return all
 }
 
-// isServerFault follows the conventions: a mistake of the client is no error of the server's span.
+// isServerFault reports whether the span gets the status Error. By OpenTelemetry's conventions, a
+// client error is not an error of the server span.
 func isServerFault(r *broker.Served) bool {
 	return r.Code == galgo.CodeError || r.Code.Retriable() || r.HTTP != nil && r.HTTP.Status >= http.StatusInternalServerError
 }

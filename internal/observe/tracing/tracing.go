@@ -17,13 +17,15 @@ import (
 )
 
 const (
-	// stopGrace is how long a stop waits for the collector to take the last spans.
+	// stopGrace is how long a shutdown waits for the last spans to be exported.
 	stopGrace = 200 * time.Millisecond
-	// queueMax bounds the spans that wait for the collector. The SDK allocates by the variable without a bound.
+	// queueMax limits the queue of spans to export. The SDK would allocate whatever size the
+	// environment variable specifies.
 	queueMax = 1 << 17
 )
 
-// Start returns a tracer, or nil if the variables of the process ask for none. It connects to nobody. stop sends the last spans.
+// Start returns a tracer, or nil if the environment does not enable tracing. It does not connect to
+// the collector. stop exports the remaining spans.
 func Start(version string, log *slog.Logger) (_ broker.Tracer, stop func()) {
 	v := variables{log}
 	if !v.enabled() {
@@ -35,7 +37,7 @@ func Start(version string, log *slog.Logger) (_ broker.Tracer, stop func()) {
 		return nil, func() {}
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		log.Warn("a setting of the traces is ignored; check the OTEL_* variables", "err", err)
+		log.Warn("a tracing setting is ignored; check the OTEL_* variables", "err", err)
 	}))
 	provider := sdk.NewTracerProvider(sdk.WithResource(describe(version)), sdk.WithBatcher(otlptrace.NewUnstarted(c), v.batching()...))
 	propagators := words("OTEL_PROPAGATORS")
@@ -43,19 +45,20 @@ func Start(version string, log *slog.Logger) (_ broker.Tracer, stop func()) {
 	if value("OTEL_TRACES_SAMPLER") == "" {
 		t.quota = new(quota)
 	}
-	log.Info("traces are sent", "collector", c.endpoint.Host)
+	log.Info("exporting traces", "collector", c.endpoint.Host)
 	return t.trace, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopGrace)
 		defer cancel()
-		_ = provider.Shutdown(ctx) // what is not sent by then is dropped
+		_ = provider.Shutdown(ctx) // Spans that are not exported in time are dropped.
 		c.close()
 	}
 }
 
-// describe says whose spans these are. The variables win.
+// describe returns the resource attributes of all spans. Environment variables override the
+// defaults.
 func describe(version string) *resource.Resource {
 	host, _ := os.Hostname()
-	r, _ := resource.New(context.Background(), // with an error it has what could be read, and the provider reports the rest
+	r, _ := resource.New(context.Background(), // On an error the resource is partial, and the provider reports the error.
 		resource.WithAttributes(attribute.String("service.name", "galgo"), attribute.String("service.version", version), attribute.String("host.name", host)),
 		resource.WithTelemetrySDK(), resource.WithFromEnv())
 	return r
@@ -66,7 +69,7 @@ func (v variables) batching() []sdk.BatchSpanProcessorOption {
 	return []sdk.BatchSpanProcessorOption{
 		sdk.WithMaxQueueSize(queue),
 		sdk.WithMaxExportBatchSize(min(queue, v.number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", sdk.DefaultMaxExportBatchSize, 1, queueMax))),
-		sdk.WithBatchTimeout(max(time.Millisecond, v.duration("OTEL_BSP_SCHEDULE_DELAY", sdk.DefaultScheduleDelay))), // the SDK would spin on 0
+		sdk.WithBatchTimeout(max(time.Millisecond, v.duration("OTEL_BSP_SCHEDULE_DELAY", sdk.DefaultScheduleDelay))), // The SDK would spin on 0.
 		sdk.WithExportTimeout(v.duration("OTEL_BSP_EXPORT_TIMEOUT", sdk.DefaultExportTimeout)),
 	}
 }

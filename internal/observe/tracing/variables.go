@@ -24,18 +24,20 @@ const (
 	pemMax          = 4 << 20
 )
 
-// variables reads those that the SDK leaves to its exporter, or takes unchecked. Warnings have no values, which may be secrets.
+// variables reads the OTEL_* environment variables that the SDK leaves to its exporter or does not
+// validate. Warnings omit the values, which may be secrets.
 type variables struct{ log *slog.Logger }
 
-// value is empty for a variable that is not set; the specification makes no difference.
+// value returns the value of a variable. The specification treats an empty variable as unset.
 func value(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
-// words reads a list of choices.
+// words returns the elements of a comma-separated variable in lower case.
 func words(name string) []string {
 	return strings.Fields(strings.ReplaceAll(strings.ToLower(value(name)), ",", " "))
 }
 
-// otlp names the variable that has an option of the exporter: the one for traces wins over the one for all signals.
+// otlp returns the name of the variable for an exporter option. The variable for traces overrides
+// the one for all signals.
 func otlp(option string) string {
 	if name := "OTEL_EXPORTER_OTLP_TRACES_" + option; value(name) != "" {
 		return name
@@ -44,10 +46,11 @@ func otlp(option string) string {
 }
 
 func (v variables) ignore(name, want string) {
-	v.log.Warn("a variable of the traces is ignored", "variable", name, "want", want)
+	v.log.Warn("an invalid tracing variable is ignored", "variable", name, "want", want)
 }
 
-// choice returns one of the choices; by default the first.
+// choice returns the value of a variable if it is one of the choices, and otherwise the first
+// choice.
 func (v variables) choice(name string, choices ...string) string {
 	chosen := strings.ToLower(value(name))
 	if slices.Contains(choices, chosen) {
@@ -73,7 +76,8 @@ func (v variables) duration(name string, defaultMilliseconds int) time.Duration 
 	return time.Duration(v.number(name, defaultMilliseconds, 0, math.MaxInt32)) * time.Millisecond
 }
 
-// enabled reports whether traces are asked for: by the name of the exporter, or else by an endpoint.
+// enabled reports whether tracing is on. OTEL_TRACES_EXPORTER decides; if it is unset, an endpoint
+// enables tracing.
 func (v variables) enabled() bool {
 	switch exporters := words("OTEL_TRACES_EXPORTER"); {
 	case v.choice("OTEL_SDK_DISABLED", "false", "true") == "true", slices.Contains(exporters, "none"):
@@ -90,7 +94,7 @@ func (v variables) enabled() bool {
 func (v variables) collector() (*collector, error) {
 	protocol := otlp("PROTOCOL")
 	if strings.EqualFold(value(protocol), "grpc") {
-		return nil, fmt.Errorf("%s: galgo has no gRPC; set OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf, and OTEL_EXPORTER_OTLP_TRACES_ENDPOINT to a URL such as http://collector:4318/v1/traces", protocol)
+		return nil, fmt.Errorf("%s: galgo does not support gRPC; set OTEL_EXPORTER_OTLP_TRACES_PROTOCOL=http/protobuf, and OTEL_EXPORTER_OTLP_TRACES_ENDPOINT to a URL such as http://collector:4318/v1/traces", protocol)
 	}
 	v.choice(protocol, "http/protobuf")
 	to, err := endpoint()
@@ -122,7 +126,8 @@ func endpoint() (*url.URL, error) {
 	return u, nil
 }
 
-// headerName is checked here because net/http would quote a wrong one in its error, as in "Authorization: Basic secret==".
+// headerName matches valid header names. They are checked here because net/http would quote an
+// invalid name in its error, and that may be a secret, as in "Authorization: Basic secret==".
 var headerName = regexp.MustCompile("^\\s*[\\w!#$%&'*+.^`|~-]+\\s*$")
 
 func (v variables) headers(name string) http.Header {
@@ -148,7 +153,8 @@ func security() (*tls.Config, error) {
 	}
 	c := new(tls.Config)
 	if roots != nil {
-		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(roots) {
+		c.RootCAs = x509.NewCertPool()
+		if !c.RootCAs.AppendCertsFromPEM(roots) {
 			return nil, fmt.Errorf("%s: the file has no certificate in PEM", otlp("CERTIFICATE"))
 		}
 	}
@@ -162,13 +168,14 @@ func security() (*tls.Config, error) {
 	return c, nil
 }
 
-// readPEM reads the file that a variable names; nil if it is not set. A pipe or a device could hold up the start.
+// readPEM reads the file that a variable names, or returns nil if the variable is unset. It rejects
+// pipes and devices, which could block the start.
 func readPEM(name string) ([]byte, error) {
 	if value(name) == "" {
 		return nil, nil
 	}
 	if info, err := os.Stat(value(name)); err != nil || !info.Mode().IsRegular() || info.Size() > pemMax {
-		return nil, fmt.Errorf("%s: want the path of a PEM file that exists", name) // err has the value, which may be the key itself
+		return nil, fmt.Errorf("%s: want the path of a PEM file that exists", name) // err quotes the value, which may be the key itself.
 	}
 	text, err := os.ReadFile(value(name))
 	if err != nil {
