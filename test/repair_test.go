@@ -51,13 +51,13 @@ func TestCorruptSegmentOnEachNode(t *testing.T) {
 	flipByte(t, filepath.Join(f[1].dir, "LIFE"), 17)
 	for i, want := range []uint64{1, 2, 1} {
 		at := f[i].dial()
-		until(t, "the node has mended its files", func() bool {
+		until(t, "the node has repaired its files", func() bool {
 			d, err := at.Damage(t.Context())
 			return err == nil && d.Mended >= want && len(d.Waiting) == 0 && (i != 1 || !d.Scrubbed.IsZero())
 		})
 	}
 	corrupt(35_000)
-	if out, status := run(t, nil, "verify", "--repair", f[0].dir, f[1].dir, f[2].dir); status != 0 || strings.Count(out, "Mended:") != 3 {
+	if out, status := run(t, nil, "verify", "--repair", f[0].dir, f[1].dir, f[2].dir); status != 0 || strings.Count(out, "Repaired:") != 3 {
 		t.Errorf("status %d:\n%s", status, out)
 	}
 }

@@ -56,7 +56,7 @@ func TestJudgeSent(t *testing.T) {
 		{"without headers", facts{"partitions": byKey}, ""},
 		{"some headers are lost", facts{"partitions": byKey, "headers": float64(7)}, "7 messages have their user headers"},
 		{"a partition is lost", facts{"partitions": byKey[1:]}, "messages are there"},
-		{"out of order", facts{"partitions": swapped}, "behind message"},
+		{"out of order", facts{"partitions": swapped}, "after message"},
 		{"a key in two partitions", facts{"partitions": []any{[]any{0.0}, []any{1.0}}}, "are in partitions 0 and 1"},
 	} {
 		if err := judgeSent(tt.got); (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
