@@ -81,7 +81,7 @@ func (c *Client) logout(ctx context.Context) {
 	if c.calls.pending.terminalErr() != nil || c.calls.pending.connErr() != nil {
 		return
 	}
-	k := c.calls.newCall("log out", wire.CommandLogout, nil)
+	k := c.calls.newCall("sign out", wire.CommandLogout, nil)
 	k.rule = retryNever
 	_, _ = c.do(ctx, k)
 }
