@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // defaultPorts has the port of each transport.
@@ -60,7 +61,7 @@ func (e *env) printAddress() {
 			}
 		}
 		if others != "" {
-			e.say("Connecting to %s, set by %s%s.", printable(sources[0].address), sources[0].name, printable(others))
+			e.say("Connecting to %s, set by %s%s.", escape.Text(sources[0].address), sources[0].name, escape.Text(others))
 		}
 	})
 }

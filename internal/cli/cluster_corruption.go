@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 var errCorrupt = errors.New("a node has unrepaired corruption")
@@ -29,7 +30,7 @@ func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error
 // an error if any corruption is not repaired.
 func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 	for i := range statuses {
-		name, d := printable(statuses[i].Name), statuses[i].Damage
+		name, d := escape.Text(statuses[i].Name), statuses[i].Damage
 		if d == nil {
 			continue
 		}
@@ -50,5 +51,5 @@ func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 }
 
 func findingText(f client.Finding) string {
-	return printable(fmt.Sprintf("%s, group %d, %s: %s", f.Kind, f.Group, f.File, f.Detail))
+	return escape.Text(fmt.Sprintf("%s, group %d, %s: %s", f.Kind, f.Group, f.File, f.Detail))
 }

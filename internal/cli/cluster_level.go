@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // queryLevel fetches a node's feature level. Releases below level 3 report none.
@@ -36,12 +37,12 @@ func levelLines(statuses []nodeStatus) (lines []string) {
 	}
 	first := fmt.Sprintf("level %d of %d", cluster.Level, cluster.Known)
 	if cluster.ClusterID != "" {
-		first += ", cluster id " + printable(cluster.ClusterID)
+		first += ", cluster id " + escape.Text(cluster.ClusterID)
 	}
 	lines = []string{first}
 	for i := range statuses {
 		if reason := statuses[i].blocksLevel(cluster.Level); reason != "" && cluster.Level < cluster.Known {
-			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", printable(statuses[i].Name), reason))
+			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", escape.Text(statuses[i].Name), reason))
 		}
 	}
 	return lines

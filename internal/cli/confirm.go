@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // destructive adds the --yes flag to a command that deletes data, and passes its value to run.
@@ -44,7 +45,7 @@ const replyMax = 1024
 
 // confirm prompts the user, and returns an error unless the reply is yes.
 func (e *env) confirm(ctx context.Context, what string) error {
-	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escapeLines(what))
+	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escape.Lines(what))
 	reply := make(chan string, 1)
 	go func() { // an interrupt does not unblock a read
 		b := make([]byte, replyMax)
@@ -73,7 +74,7 @@ func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done s
 	return e.inStream(ctx, arg, func(limited context.Context, c *client.Client, stream galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.Stream(ctx, stream)
-			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, printable(d.Name),
+			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, escape.Text(d.Name),
 				count(uint64(d.TopicsCount), "topic"), count(d.MessagesCount, "message"), sizeOf(d.Size)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
@@ -109,7 +110,7 @@ func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, befor
 func topicIn(ctx context.Context, c *client.Client, stream galgo.Identifier, d client.TopicDetails) string {
 	name := argumentFor(stream)
 	if s, err := c.Stream(ctx, stream); err == nil {
-		name = printable(s.Name)
+		name = escape.Text(s.Name)
 	}
-	return fmt.Sprintf("topic %s of stream %s", printable(d.Name), name)
+	return fmt.Sprintf("topic %s of stream %s", escape.Text(d.Name), name)
 }

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // A server's error is a code without a reason, and a port that speaks another protocol just closes
@@ -57,7 +58,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled)
 	case s.FreeDiskSpace < diskFullBelow:
 		return withHint(err, fmt.Sprintf("The disk of the server %s is full: %s of %s are free. Free some disk space; the server then resumes by itself.",
-			printable(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))
+			escape.Text(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))
 	}
 	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
 }
@@ -65,7 +66,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 func unreachableNodes(m client.ClusterMetadata) (names []string) {
 	for _, n := range m.Nodes {
 		if n.Status != client.NodeHealthy {
-			names = append(names, printable(n.Name))
+			names = append(names, escape.Text(n.Name))
 		}
 	}
 	return names

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // Exit is the exit status of galgo.
@@ -105,9 +106,9 @@ func isCertificate(err error) bool {
 
 // reportError prints the error, and what to do next if that is known.
 func (e *env) reportError(err error) {
-	fmt.Fprintf(e.program.Stderr, "galgo: %s\n", escapeLines(err.Error()))
+	fmt.Fprintf(e.program.Stderr, "galgo: %s\n", escape.Lines(err.Error()))
 	for _, hint := range hintsFor(err) {
-		fmt.Fprintln(e.program.Stderr, escapeLines(hint))
+		fmt.Fprintln(e.program.Stderr, escape.Lines(hint))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/when"
 )
 
@@ -60,7 +61,7 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 		}
 		switch {
 		case file == "" && isTerminal(e.program.Stdout):
-			err = x.write(ctx, &jsonEscaper{to: e.program.Stdout})
+			err = x.write(ctx, escape.JSON(e.program.Stdout))
 		case file == "":
 			err = x.write(ctx, e.program.Stdout)
 		default:
@@ -161,7 +162,7 @@ func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, e
 	}
 	if r.plan != nil {
 		if r.plan.CreatedAt != x.plan.CreatedAt {
-			return false, fmt.Errorf("%s is the export of another topic, %q, created at %s: give another FILE", f.Name(), r.plan.Topic, printable(r.plan.CreatedAt))
+			return false, fmt.Errorf("%s is the export of another topic, %q, created at %s: give another FILE", f.Name(), r.plan.Topic, escape.Text(r.plan.CreatedAt))
 		}
 		x.plan, x.begun, x.progress.done = r.plan, true, r.messages
 	}

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 func userPermissionsCommand() *command {
@@ -120,13 +121,13 @@ func (n scopeNames) of(s scope) string {
 	}
 	stream := fmt.Sprint("stream ", idPrefix, s[0])
 	if d, err := n.client.Stream(n.ctx, galgo.NumericID(s[0])); err == nil {
-		stream = "stream " + printable(d.Name)
+		stream = "stream " + escape.Text(d.Name)
 	}
 	if len(s) == 1 {
 		return stream
 	}
 	if d, err := n.client.Topic(n.ctx, galgo.NumericID(s[0]), galgo.NumericID(s[1])); err == nil {
-		return "topic " + printable(d.Name) + " of " + stream
+		return "topic " + escape.Text(d.Name) + " of " + stream
 	}
 	return fmt.Sprint("topic ", idPrefix, s[1], " of ", stream)
 }

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/position"
 	"galgo/internal/when"
 )
@@ -61,7 +62,7 @@ func groupLag(ctx context.Context, e *env, over int64, args []string) error {
 			lags, total, err := g.lag(ctx, c, time.Now())
 			if over >= 0 && total > uint64(over) {
 				slow = append(slow, fmt.Errorf("group %s of topic %s of stream %s is %s behind, more than %s",
-					printable(g.group.Name), printable(g.topic.Name), printable(g.stream.Name), count(total, "message"), withCommas(uint64(over))))
+					escape.Text(g.group.Name), escape.Text(g.topic.Name), escape.Text(g.stream.Name), count(total, "message"), withCommas(uint64(over))))
 			}
 			views = append(views, lags...)
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/when"
 )
 
@@ -63,7 +64,7 @@ func (e *env) seekArguments(ctx context.Context, c *client.Client, f *seekFlags,
 	case err != nil:
 		return nil, err
 	}
-	return nil, usagef("%s names one group as STREAM TOPIC GROUP and another as GROUP STREAM TOPIC: write name:STREAM TOPIC GROUP", printable(strings.Join(args, " ")))
+	return nil, usagef("%s names one group as STREAM TOPIC GROUP and another as GROUP STREAM TOPIC: write name:STREAM TOPIC GROUP", escape.Text(strings.Join(args, " ")))
 }
 
 // onlyGroupNamed finds the one group of this name among those of all topics.
@@ -72,18 +73,18 @@ func (e *env) onlyGroupNamed(ctx context.Context, c *client.Client, name string)
 	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
 		if g.group.Name == name {
 			args = []string{namePrefix + g.stream.Name, namePrefix + g.topic.Name, namePrefix + name}
-			topics = append(topics, printable(fmt.Sprintf("topic %s of stream %s", g.topic.Name, g.stream.Name)))
+			topics = append(topics, escape.Text(fmt.Sprintf("topic %s of stream %s", g.topic.Name, g.stream.Name)))
 		}
 		return nil
 	})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", printable(name), err)
+		return nil, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", escape.Text(name), err)
 	case len(topics) == 0:
 		return nil, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
 	case len(topics) > 1:
-		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP", printable(name), strings.Join(topics, " and in "))
+		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP", escape.Text(name), strings.Join(topics, " and in "))
 	}
-	e.say("Group %s of %s:", printable(name), topics[0])
+	e.say("Group %s of %s:", escape.Text(name), topics[0])
 	return args, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // Streams, topics, groups and users have a number and a name, and a name may be digits. These prefixes
@@ -60,7 +61,7 @@ func argumentFor(id galgo.Identifier) string {
 	if read, err := parseID("", s); err == nil && read != id {
 		s = namePrefix + s
 	}
-	return printable(s)
+	return escape.Text(s)
 }
 
 // lookUp fetches the id and the name of the object that an identifier refers to.
@@ -101,10 +102,10 @@ func resolvePrefixed(what, arg string, id galgo.Identifier, look lookUp) (galgo.
 	}
 	otherWay := idPrefix + strconv.FormatUint(uint64(second), 10)
 	if id.Kind == galgo.IdentifierNumeric {
-		otherWay = namePrefix + printable(name)
+		otherWay = namePrefix + escape.Text(name)
 	}
 	return id, usagef("%s %s is ambiguous, as it is both a literal name and a prefixed identifier: write %s%s for the first, or %s for the second",
-		what, printable(arg), namePrefix, printable(arg), otherWay)
+		what, escape.Text(arg), namePrefix, escape.Text(arg), otherWay)
 }
 
 // resolveDigits returns the object that has the digits as its id or its name. It fails if those are

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 type importFlags struct {
@@ -155,7 +156,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 
 func (m *importer) read(ctx context.Context, name string, from io.Reader) error {
 	if m.append && !m.resume { // even with --quiet: after a kill, these offsets are recorded nowhere else
-		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", escapeLines(m.resumeWith))
+		fmt.Fprintf(m.e.program.Stderr, "If this import is interrupted, complete it with %s\n", escape.Lines(m.resumeWith))
 	}
 	in := interruptible(ctx, from)
 	defer in.Close()

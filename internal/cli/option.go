@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/cli/escape"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 )
@@ -68,7 +69,7 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	for _, o := range options {
 		if wrong := checkOptions([]galgo.Header{o}, check); wrong != nil && errors.Is(together, wrong) {
 			code, _ := galgo.CodeOf(wrong)
-			return fmt.Errorf("%w: %s=%s: %s", err, printable(o.Key.String()), printable(shownOption(o)), whyRefused(o.Key.String(), code))
+			return fmt.Errorf("%w: %s=%s: %s", err, escape.Text(o.Key.String()), escape.Text(shownOption(o)), whyRefused(o.Key.String(), code))
 		}
 	}
 	if wrong, ok := errors.AsType[*galgo.Error](together); ok {

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/cli/escape"
 )
 
 const (
@@ -34,7 +35,7 @@ func (e *env) print(v any, t table) error {
 	for _, row := range t {
 		cells := make([]string, len(row))
 		for i, cell := range row {
-			cells[i] = printable(cellText(cell, humanized))
+			cells[i] = escape.Text(cellText(cell, humanized))
 		}
 		fmt.Fprintln(w, strings.Join(cells, "\t"))
 	}
@@ -42,7 +43,7 @@ func (e *env) print(v any, t table) error {
 }
 
 func (e *env) printJSON(v any) error {
-	enc := json.NewEncoder(&jsonEscaper{to: e.program.Stdout})
+	enc := json.NewEncoder(escape.JSON(e.program.Stdout))
 	enc.SetEscapeHTML(false)
 	if isTerminal(e.program.Stdout) {
 		enc.SetIndent("", "  ")
@@ -59,19 +60,11 @@ func (e *env) sayInline(format string, args ...any) {
 	}
 	const clearLine = "\r\x1b[K"
 	rest := strings.TrimPrefix(format, clearLine)
-	fmt.Fprint(e.program.Stderr, format[:len(format)-len(rest)], escapeLines(fmt.Sprintf(rest, args...)))
+	fmt.Fprint(e.program.Stderr, format[:len(format)-len(rest)], escape.Lines(fmt.Sprintf(rest, args...)))
 }
 
 func (e *env) humanized() bool {
 	return e.globals.output == outputWords || isTerminal(e.program.Stdout)
-}
-
-// printable quotes text with control characters, which could change the terminal or break a table.
-func printable(s string) string {
-	if !utf8.ValidString(s) || strings.ContainsFunc(s, needsEscape) {
-		return strings.Trim(strconv.QuoteToGraphic(s), `"`)
-	}
-	return s
 }
 
 // durationOf formats a duration, given in µs, for JSON output.

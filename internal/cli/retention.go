@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
 // ignoreUnsupported turns the error of a server that does not support a command into an empty
@@ -126,7 +127,7 @@ func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
 		}
 	}
 	if last.Lag > 0 {
-		e.say("Segments with unread messages stay: %s %s is at offset %d. See galgo offset list and galgo offset delete.", last.Kind, printable(last.Name), last.Stored)
+		e.say("Segments with unread messages stay: %s %s is at offset %d. See galgo offset list and galgo offset delete.", last.Kind, escape.Text(last.Name), last.Stored)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/when"
 )
 
@@ -100,10 +101,10 @@ func (p *tailPrinter) print(m tailed) error {
 		return nil
 	}
 	if !p.json {
-		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, printable(string(m.Payload)))
+		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(string(m.Payload)))
 		return err
 	}
-	enc := json.NewEncoder(&jsonEscaper{to: p.out})
+	enc := json.NewEncoder(escape.JSON(p.out))
 	enc.SetEscapeHTML(false)
 	return enc.Encode(struct {
 		Partition uint32 `json:"partition_id"`

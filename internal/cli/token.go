@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/config"
 	"galgo/internal/when"
 )
@@ -97,13 +98,13 @@ func tokenList(ctx context.Context, e *env, _ []string) error {
 func tokenDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		loss := func(context.Context) (string, error) {
-			return "the access tokens " + printable(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
+			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			for _, name := range args {
 				err := c.DeleteToken(ctx, name)
 				if code, _ := galgo.CodeOf(err); code == galgo.CodeResourceNotFound {
-					return missing(code, "token "+printable(name))
+					return missing(code, "token "+escape.Text(name))
 				}
 				if err != nil {
 					return err

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/cli/escape"
 )
 
 func runtimeVersion() string { return runtime.Version() }
@@ -37,9 +38,9 @@ func TestDurations(t *testing.T) {
 func FuzzPrintable(f *testing.F) {
 	f.Add("a\x1b[31m\n\xff")
 	f.Fuzz(func(t *testing.T, s string) {
-		for _, r := range printable(s) {
+		for _, r := range escape.Text(s) {
 			if r < ' ' || r == 0x7f || r == 0x9b {
-				t.Fatalf("%q prints as %q", s, printable(s))
+				t.Fatalf("%q prints as %q", s, escape.Text(s))
 			}
 		}
 	})

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/when"
 )
 
@@ -141,7 +142,7 @@ func userDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.onUser(ctx, args[0], func(limited context.Context, c *client.Client, user galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			u, err := c.User(ctx, user)
-			return fmt.Sprintf("user %s with its access tokens, and ends its sessions", printable(u.Name)), err
+			return fmt.Sprintf("user %s with its access tokens, and ends its sessions", escape.Text(u.Name)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeleteUser(ctx, user); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"galgo/internal/cli/escape"
 	"galgo/internal/cli/inspect"
 	"galgo/internal/verify"
 )
@@ -63,14 +64,14 @@ func (e *env) printReport(r *verify.Report) error {
 		return err
 	}
 	for _, m := range r.Repaired {
-		e.say("Repaired: %s", printable(m.String()))
+		e.say("Repaired: %s", escape.Text(m.String()))
 	}
 	if r.Sound {
 		e.say("Nothing is wrong.")
 		return nil
 	}
 	for _, p := range r.Problems {
-		e.say("%s", printable(p.String()))
+		e.say("%s", escape.Text(p.String()))
 	}
-	return fmt.Errorf("%d problems; the first: %s", len(r.Problems), printable(r.Problems[0].String()))
+	return fmt.Errorf("%d problems; the first: %s", len(r.Problems), escape.Text(r.Problems[0].String()))
 }

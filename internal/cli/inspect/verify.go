@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"galgo/internal/cli/escape"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
@@ -75,5 +76,5 @@ func (d *readOnly) lock() (release func(), err error) {
 func holderOf(f *os.File) string {
 	var buf [32]byte
 	n, _ := f.ReadAt(buf[:], 0)
-	return "process " + strings.TrimSpace(string(buf[:n]))
+	return "process " + escape.Text(strings.TrimSpace(string(buf[:n])))
 }

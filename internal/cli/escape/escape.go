@@ -1,4 +1,5 @@
-package cli
+// Package escape makes user-supplied text safe to print on a terminal.
+package escape
 
 import (
 	"fmt"
@@ -15,8 +16,8 @@ func needsEscape(r rune) bool {
 	return unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune("\u200b\u2028\u2029\ufeff", r)
 }
 
-// escapeLines escapes a message that may contain user-supplied text. It keeps newlines and tabs.
-func escapeLines(message string) string {
+// Lines escapes a message that may contain user-supplied text. It keeps newlines and tabs.
+func Lines(message string) string {
 	var b strings.Builder
 	for len(message) > 0 {
 		r, size := utf8.DecodeRuneInString(message)
@@ -30,8 +31,10 @@ func escapeLines(message string) string {
 	return b.String()
 }
 
-// jsonEscaper escapes the characters that JSON allows in strings but a terminal interprets. The
+// JSON returns a writer that escapes the characters that JSON allows in strings but a terminal interprets. The
 // JSON values do not change.
+func JSON(to io.Writer) io.Writer { return &jsonEscaper{to: to} }
+
 type jsonEscaper struct {
 	to      io.Writer
 	pending []byte // an incomplete UTF-8 sequence from the previous write
@@ -54,4 +57,12 @@ func (j *jsonEscaper) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// Text quotes text with control characters, which could change the terminal or break a table.
+func Text(s string) string {
+	if !utf8.ValidString(s) || strings.ContainsFunc(s, needsEscape) {
+		return strings.Trim(strconv.QuoteToGraphic(s), `"`)
+	}
+	return s
 }
