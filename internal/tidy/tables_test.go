@@ -47,7 +47,8 @@ func layout(name string) func(*tree) (string, error) {
 }
 
 // commentOf returns the comment at a declaration, given as package.name. Of a
-// group of constants or variables any member will do.
+// group of constants or variables any member will do. Only a comment with an indented
+// table counts, because a method may have the name of a type.
 func (t *tree) commentOf(name string) (string, error) {
 	p, ident, err := t.named(name)
 	if err != nil {
@@ -55,12 +56,12 @@ func (t *tree) commentOf(name string) (string, error) {
 	}
 	for _, s := range p.sources {
 		for _, d := range s.ast.Decls {
-			if text := commentIn(d, ident); text != "" && !s.test {
+			if text := commentIn(d, ident); strings.Contains(text, "\n\t") && !s.test {
 				return text, nil
 			}
 		}
 	}
-	return "", fmt.Errorf("%s: package %s declares no such thing, or it has no comment", name, p.importPath())
+	return "", fmt.Errorf("%s: package %s declares no such thing, or its comment has no table", name, p.importPath())
 }
 
 func commentIn(d ast.Decl, ident string) string {
@@ -242,14 +243,16 @@ func (t *tree) errorTexts(dir string) map[string]string {
 
 // refusing are the packages whose errors an operator may meet. Those of config
 // need no entry: each says itself what would be right.
-var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/node", "internal/partition", "internal/shard",
+var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/node", "internal/partition", "internal/replica",
+	"internal/shard", "internal/shard/data", "internal/shard/datadir", "internal/shard/meta", "internal/storage/segment",
 	"internal/storage/snapshot", "internal/storage/superblock", "internal/storage/wal"}
 
 // inside are errors of these packages that a caller deals with.
 var inside = map[string]string{
 	"disk.ErrName":                 "names are made by galgo",
-	"partition.ErrStale":           "the poll is planned again",
-	"shard.ErrNoGroup":             "who asked to step down is told",
+	"replica.ErrStaged":            "another checkpoint is requested",
+	"segment.ErrStale":             "the poll is planned again",
+	"data.ErrNoGroup":              "it is returned to the caller of a step-down",
 	"superblock.ErrDegraded":       "an unreadable superblock is refused before anything is written",
 	"superblock.ErrIdentityAbsent": "the directory is formatted",
 	"superblock.ErrIdentityExists": "an owner is looked for first",
