@@ -260,9 +260,10 @@ func TestCertificateIsExchangedWithoutARestart(t *testing.T) {
 	if err := os.WriteFile(cert, []byte("nothing"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for !strings.Contains(s.log(), "the new certificate cannot be used") {
+	until(t, "the server logs the unusable certificate", func() bool {
 		seesNew(at.TCP, client.TCP)
-	}
+		return strings.Contains(s.log(), "the new certificate is unusable")
+	})
 	seesNew(at.TCP, client.TCP)
 }
 
