@@ -22,9 +22,9 @@ type Backend interface {
 	Fresh(done func(ok bool))
 	// Stats returns the statistics of a partition, or false if this node has no replica of it yet.
 	Stats(group uint64) (partition.Snapshot, bool)
-	// Shown calls done once Stats of a partition include every write that this node has
+	// AwaitStats calls done once Stats of a partition include every write that this node has
 	// acknowledged. ok is false after a timeout.
-	Shown(group uint64, done func(ok bool))
+	AwaitStats(group uint64, done func(ok bool))
 
 	// Metadata runs an operation of the metadata group. Its body is what the client sent, except
 	// that the broker has replaced passwords and tokens with their hashes (metadata.NewUser,
@@ -61,13 +61,13 @@ type Backend interface {
 	Leader(group uint64, done func(replica uint8, known bool))
 	// Groups reports the state of this node's replica of each consensus group.
 	Groups(done func(replica uint8, groups []GroupStatus))
-	// Damage reports the corruption that this node has found and repaired.
-	Damage(done func(Damage))
+	// Corruption reports the corruption that this node has found and repaired.
+	Corruption(done func(Corruption))
 	// StepDown makes this node give up the primary role in consensus groups.
 	StepDown(req StepDown, done func([]SteppedDown))
 
 	// Cluster returns the nodes, with the addresses that are advertised to a client at this address.
-	Cluster(client netip.Addr) Roster
+	Cluster(client netip.Addr) Membership
 	// CommitOp returns the commit point of the metadata group, for response headers.
 	CommitOp() uint64
 	// Host describes the process and the machine.
@@ -76,16 +76,16 @@ type Backend interface {
 
 // PollRequest requests messages from a partition.
 type PollRequest struct {
-	Group    uint64
-	Kind     galgo.ConsumerKind
-	Key      uint32
-	Member   galgo.ClientID // The member that polls, for a consumer group.
-	Tenure   uint64         // The generation of the group since which the member owns the partition.
-	Strategy galgo.PollingStrategy
-	Count    uint32
-	Bytes    int             // The limit on the size of the batches. 0 means the size of a frame.
-	Plan     *partition.Plan // The node fills it in, and owns it until done is called.
-	Ticket   any             // Copied from the reply, for Polled.
+	Group      uint64
+	Kind       galgo.ConsumerKind
+	Key        uint32
+	Member     galgo.ClientID // The member that polls, for a consumer group.
+	OwnerEpoch uint64         // The generation of the group since which the member owns the partition.
+	Strategy   galgo.PollingStrategy
+	Count      uint32
+	Bytes      int             // The limit on the size of the batches. 0 means the size of a frame.
+	Plan       *partition.Plan // The node fills it in, and owns it until done is called.
+	Handle     any             // Copied from the reply, for Polled.
 	// Suspect is the batch at which the previous plan could not be read. The node repairs it from
 	// its peers before it plans again. If the repair fails, the new plan ends before the batch.
 	Suspect *partition.Position
@@ -94,5 +94,5 @@ type PollRequest struct {
 // PollReply is the response to a PollRequest.
 type PollReply struct {
 	Code   galgo.Code
-	Ticket any // Identifies the poll of a member until Polled ends it.
+	Handle any // Identifies the poll of a member until Polled ends it.
 }

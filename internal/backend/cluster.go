@@ -41,8 +41,8 @@ type Node struct {
 	Level schema.Level
 }
 
-// Roster lists the nodes of the cluster. Self is the index of this node.
-type Roster struct {
+// Membership lists the nodes of the cluster. Self is the index of this node.
+type Membership struct {
 	Name   string
 	ID     metadata.ClusterID // zero below schema.Level3
 	Nodes  []Node
@@ -51,7 +51,7 @@ type Roster struct {
 }
 
 // Lacking names the nodes whose release keeps the cluster from supporting a level.
-func (r Roster) Lacking(level schema.Level) (names []string) {
+func (r Membership) Lacking(level schema.Level) (names []string) {
 	if r.Levels.Supports(level) {
 		return nil
 	}

@@ -35,7 +35,7 @@ func (q *Query) Stats() (backend.Stats, galgo.Code) {
 
 // Cluster returns the members of the cluster, with the addresses that are advertised to this
 // client.
-func (c *Conn) Cluster() backend.Roster {
+func (c *Conn) Cluster() backend.Membership {
 	client, _ := netip.ParseAddrPort(c.Address) // The zero address matches no network.
 	return c.broker.backend.Cluster(client.Addr())
 }
@@ -148,15 +148,15 @@ func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
 	}, galgo.CodeOK
 }
 
-// Damage returns the corruption that this node has found and repaired. It works on a node that
+// Corruption returns the corruption that this node has found and repaired. It works on a node that
 // reaches no other.
-func (q *Query) Damage() (backend.Damage, galgo.Code) {
+func (q *Query) Corruption() (backend.Corruption, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
-		return backend.Damage{}, galgo.CodeUnauthorized
+		return backend.Corruption{}, galgo.CodeUnauthorized
 	}
-	damage, ok := Await(q.ctx, q.conn, func(done func(backend.Damage)) { q.conn.broker.backend.Damage(done) }, nil)
+	damage, ok := Await(q.ctx, q.conn, func(done func(backend.Corruption)) { q.conn.broker.backend.Corruption(done) }, nil)
 	if !ok {
-		return backend.Damage{}, galgo.CodeTransientNotAccepted
+		return backend.Corruption{}, galgo.CodeTransientNotAccepted
 	}
 	return damage, galgo.CodeOK
 }

@@ -60,7 +60,7 @@ func (c *cluster) startsMended(t *testing.T, i int, d *memdisk.Disk, want ...str
 		t.Fatalf("node %d: %v", i, err)
 	}
 	var got []string
-	for _, f := range c.nodes[i].engine.Figures(0).Findings.Recent {
+	for _, f := range c.nodes[i].engine.ShardStats(0).Findings.Recent {
 		got = append(got, f.File)
 	}
 	if !slices.Equal(got, want) {

@@ -64,7 +64,7 @@ type Engine struct {
 	leader         atomic.Int32  // The primary of the metadata, or -1 while it is unknown.
 	current        atomic.Bool   // The local metadata may be read. See Current.
 	acknowledgedOp atomic.Uint64 // The highest metadata op that this node has acknowledged to a client.
-	cluster        func(client netip.Addr) backend.Roster
+	cluster        func(client netip.Addr) backend.Membership
 	host           func() backend.Stats
 }
 
@@ -80,7 +80,7 @@ func (e *Engine) Drivers() []Driver {
 
 // Announce sets the functions that describe the cluster and this process to clients. It must be
 // called before the broker serves.
-func (e *Engine) Announce(cluster func(client netip.Addr) backend.Roster, host func() backend.Stats) {
+func (e *Engine) Announce(cluster func(client netip.Addr) backend.Membership, host func() backend.Stats) {
 	e.cluster, e.host = cluster, host
 }
 
@@ -208,7 +208,7 @@ func (e *Engine) View() *metadata.View { return e.view.Load() }
 func (e *Engine) CommitOp() uint64 { return e.commit.Load() }
 
 // Cluster implements backend.Backend.
-func (e *Engine) Cluster(client netip.Addr) backend.Roster {
+func (e *Engine) Cluster(client netip.Addr) backend.Membership {
 	return e.cluster(client)
 }
 
@@ -227,8 +227,8 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	return f, true
 }
 
-// Shown implements backend.Backend.
-func (e *Engine) Shown(group uint64, done func(ok bool)) {
+// AwaitStats implements backend.Backend.
+func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
 	e.read(group, func(*data.Shard) { done(true) }, func() { done(false) })
 }
 

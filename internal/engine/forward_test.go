@@ -13,12 +13,12 @@ func TestMetadataWithoutWhatWasToldAreNotCurrent(t *testing.T) {
 	e := &Engine{meta: new(meta.Shard)}
 	e.current.Store(true)
 	e.commit.Store(5)
-	e.Told(uint64(vsr.MetadataGroup), 5)
+	e.Acknowledged(uint64(vsr.MetadataGroup), 5)
 	if !e.Current() {
 		t.Error("what was told is here")
 	}
-	e.Told(uint64(vsr.MetadataGroup), 7)
-	e.Told(uint64(vsr.MetadataGroup), 6)
+	e.Acknowledged(uint64(vsr.MetadataGroup), 7)
+	e.Acknowledged(uint64(vsr.MetadataGroup), 6)
 	e.commit.Store(6)
 	if e.Current() {
 		t.Error("current without op 7")

@@ -53,9 +53,9 @@ func (e *Engine) Reached(op uint64, done func(there bool)) {
 	}
 }
 
-// Told records that this node is about to acknowledge an op of a group to a client. Later reads on
+// Acknowledged records that this node is about to acknowledge an op of a group to a client. Later reads on
 // this node wait until that op is applied.
-func (e *Engine) Told(group, op uint64) {
+func (e *Engine) Acknowledged(group, op uint64) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
 		raise(&e.acknowledgedOp, op)
 		return
@@ -72,5 +72,5 @@ func raise(to *atomic.Uint64, n uint64) {
 	}
 }
 
-// TellCommit implements router.Local.
-func (e *Engine) TellCommit() { e.metaLoop.Post(e.meta.AnnounceCommit) }
+// AnnounceCommit implements router.Local.
+func (e *Engine) AnnounceCommit() { e.metaLoop.Post(e.meta.AnnounceCommit) }

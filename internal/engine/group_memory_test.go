@@ -126,7 +126,7 @@ func goesOnAsGroup(t *testing.T, w *world, k, sent int) (kept bool) {
 	req := backend.PollRequest{Group: group, Kind: galgo.ConsumerGroup, Member: c.admin.id, Strategy: galgo.FromNext(), Count: 100, Plan: &plan}
 	code := galgo.CodeError
 	w.run(func(done func()) {
-		w.engine.Poll(req, func(r backend.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
+		w.engine.Poll(req, func(r backend.PollReply) { code, req.Handle = r.Code, r.Handle; done() })
 	})
 	got, err := payloadsOf(&plan, next)
 	if code != galgo.CodeOK || err != nil || uint64(len(got)) != f.Messages+1-next {

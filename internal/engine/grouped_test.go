@@ -108,7 +108,7 @@ func (g *grouped) pollAs(member int, p uint32) (got []string, code galgo.Code) {
 	if err := plan.Read(&into); err != nil {
 		g.t.Fatal(err)
 	}
-	req.Ticket = reply.Ticket
+	req.Handle = reply.Handle
 	if !g.engine.Polled(req, into.Last, into.Count > 0) {
 		return nil, galgo.CodeConsumerGroupPartitionNotOwned
 	}
@@ -123,7 +123,7 @@ func (g *grouped) begin(req *backend.PollRequest) {
 	g.t.Helper()
 	code := galgo.CodeError
 	g.run(func(done func()) {
-		g.engine.Poll(*req, func(r backend.PollReply) { code, req.Ticket = r.Code, r.Ticket; done() })
+		g.engine.Poll(*req, func(r backend.PollReply) { code, req.Handle = r.Code, r.Handle; done() })
 	})
 	if code != galgo.CodeOK {
 		g.t.Fatalf("poll: %v", code)

@@ -190,7 +190,7 @@ func TestHandOversBetweenNodes(t *testing.T) {
 	req := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: first.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 	c.until("the message can be polled", func() (polled bool) {
 		c.nodes[away].engine.Poll(req, func(r backend.PollReply) {
-			req.Ticket, polled = r.Ticket, r.Code == galgo.CodeOK
+			req.Handle, polled = r.Handle, r.Code == galgo.CodeOK
 		})
 		c.round()
 		return polled && c.nodes[away].engine.Polled(req, 0, true)

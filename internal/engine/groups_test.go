@@ -69,7 +69,7 @@ func TestJoinAndPollsAtOnce(t *testing.T) {
 	g.join(0)
 	var before, meanwhile partition.Plan
 	req := g.request(0, 1, &before)
-	g.engine.Poll(req, func(r backend.PollReply) { req.Ticket = r.Ticket })
+	g.engine.Poll(req, func(r backend.PollReply) { req.Handle = r.Handle })
 	g.settle()
 	g.members[1].request++
 	joined := false

@@ -112,7 +112,7 @@ func (s *shelf) wantRead(node, from, to int) {
 
 func (s *shelf) stats(node int) shard.Stats {
 	e := s.nodes[node].engine
-	return e.Figures(1 + e.shardOf(s.group))
+	return e.ShardStats(1 + e.shardOf(s.group))
 }
 
 func (s *shelf) scrubUntil(what string, period time.Duration, cond func() bool) {
@@ -357,12 +357,12 @@ func TestScrubWritesOtherFilesAnew(t *testing.T) {
 						s.disks[0].Put(name, b)
 					}
 				}
-				var got backend.Damage
+				var got backend.Corruption
 				rounds := 0
 				s.scrubUntil("all is mended", 10*time.Second, func() bool {
-					s.nodes[0].engine.Damage(func(d backend.Damage) { got = d })
+					s.nodes[0].engine.Corruption(func(d backend.Corruption) { got = d })
 					rounds++
-					return rounds > 20 && got.Mended > 0 && len(got.Waiting) == 0
+					return rounds > 20 && got.RepairedTotal > 0 && len(got.Waiting) == 0
 				})
 				s.nodes[0], s.disks[0] = nil, s.disks[0].PowerLoss(nil)
 				s.start(0, false)

@@ -108,7 +108,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
 	o.Replicas = max(o.Replicas, 1)
-	if err := Mend(d, &o); err != nil {
+	if err := RepairFromCopies(d, &o); err != nil {
 		return nil, err
 	}
 	if err := Format(d, o); err != nil {

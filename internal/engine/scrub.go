@@ -38,26 +38,28 @@ func (e *Engine) pollAfterRepair(req backend.PollRequest, r partition.PollReques
 	}, func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// Mended records a file that the node has repaired outside the shards.
-func (e *Engine) Mended(f corruption.Finding) { e.metaLoop.Post(func() { e.meta.NoteRepaired(f) }) }
+// NoteRepaired records a file that the node has repaired outside the shards.
+func (e *Engine) NoteRepaired(f corruption.Finding) {
+	e.metaLoop.Post(func() { e.meta.NoteRepaired(f) })
+}
 
-// Damage implements backend.Backend.
-func (e *Engine) Damage(done func(backend.Damage)) {
+// Corruption implements backend.Backend.
+func (e *Engine) Corruption(done func(backend.Corruption)) {
 	stats := make([]shard.Stats, 1+len(e.data))
-	finish := countdown(len(stats), func() { done(damageOf(stats)) })
+	finish := countdown(len(stats), func() { done(corruptionOf(stats)) })
 	e.onEachLoop(func(i int) {
-		stats[i] = e.Figures(i)
+		stats[i] = e.ShardStats(i)
 		finish()
 	}, finish)
 }
 
-func damageOf(stats []shard.Stats) backend.Damage {
-	d, scrubbed := backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
+func corruptionOf(stats []shard.Stats) backend.Corruption {
+	d, scrubbed := backend.Corruption{RecentlyRepaired: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
 	for i := range stats {
 		f := &stats[i].Findings
-		d.Lately, d.Waiting = appendFindings(d.Lately, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
+		d.RecentlyRepaired, d.Waiting = appendFindings(d.RecentlyRepaired, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
 		for _, n := range f.Repaired {
-			d.Mended += n
+			d.RepairedTotal += n
 		}
 		if s := stats[i].Scrub; s.Begun {
 			scrubbed = min(scrubbed, s.Ended)

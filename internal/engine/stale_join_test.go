@@ -49,7 +49,7 @@ func TestJoinBehindAChangeOfTheGroup(t *testing.T) {
 		var plan partition.Plan
 		req := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: s.id, Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 		code := galgo.CodeTransientNotAccepted
-		c.nodes[node].engine.Poll(req, func(r backend.PollReply) { req.Ticket, code = r.Ticket, r.Code })
+		c.nodes[node].engine.Poll(req, func(r backend.PollReply) { req.Handle, code = r.Handle, r.Code })
 		c.round()
 		if code != galgo.CodeOK {
 			return 0

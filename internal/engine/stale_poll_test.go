@@ -42,7 +42,7 @@ func TestPollAsOfAnEarlierTenure(t *testing.T) {
 	c.until("it has the partition", func() bool { return tenure(away, slow) != 0 })
 	var plan partition.Plan
 	// The request as the broker sends it: claimed, and then delayed before the node handles it.
-	late := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: slow.id, Tenure: tenure(away, slow), Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
+	late := backend.PollRequest{Group: g, Kind: galgo.ConsumerGroup, Member: slow.id, OwnerEpoch: tenure(away, slow), Strategy: galgo.FromNext(), Count: 9, Plan: &plan}
 	c.call(other, schema.OperationJoinConsumerGroup, namedGroup())
 	done := c.nodes[away].groups().NewScanner()
 	c.until("another has it", func() bool {
@@ -58,7 +58,7 @@ func TestPollAsOfAnEarlierTenure(t *testing.T) {
 	c.call(other, schema.OperationLeaveConsumerGroup, namedGroup())
 	c.until("it has it again", func() bool { return tenure(away, slow) != 0 })
 	code, over := galgo.CodeOK, false
-	c.nodes[away].engine.Poll(late, func(r backend.PollReply) { late.Ticket, code, over = r.Ticket, r.Code, true })
+	c.nodes[away].engine.Poll(late, func(r backend.PollReply) { late.Handle, code, over = r.Handle, r.Code, true })
 	c.until("the poll is over", func() bool { return over })
 	if code == galgo.CodeOK {
 		got, err := payloadsOf(&plan, 0)

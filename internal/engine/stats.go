@@ -2,9 +2,9 @@ package engine
 
 import "galgo/internal/shard"
 
-// Figures returns the statistics of the shard of one loop, numbered as in Drivers. It must be
+// ShardStats returns the statistics of the shard of one loop, numbered as in Drivers. It must be
 // called on that loop.
-func (e *Engine) Figures(loop int) shard.Stats {
+func (e *Engine) ShardStats(loop int) shard.Stats {
 	if loop == 0 {
 		return e.meta.Stats()
 	}

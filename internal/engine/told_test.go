@@ -21,7 +21,7 @@ func TestFiguresAreBehindOverATransfer(t *testing.T) {
 	b.sent = append(b.sent, "told")
 	b.start(2, false)
 	e := b.nodes[2].engine
-	e.Told(b.group, op) // as the router does for a client of this node
+	e.Acknowledged(b.group, op) // as the router does for a client of this node
 	stats := func() *partition.Stats {
 		s, _ := e.stats.Load(b.group)
 		return s.(*partition.Stats)

@@ -28,9 +28,9 @@ func (u *undecided) Metadata(req metadata.Request, done func(metadata.Response))
 func TestRootUserIsTheSameAtEachAttempt(t *testing.T) {
 	c := runConfig()
 	c.Root.Username, c.Root.Password, c.TCP.Address = "", "", "0.0.0.0:8090"
-	var told bytes.Buffer
+	var logged bytes.Buffer
 	asked := &undecided{}
-	n := &Node{cfg: c, log: slog.New(slog.NewTextHandler(&told, nil)), backend: asked}
+	n := &Node{cfg: c, log: slog.New(slog.NewTextHandler(&logged, nil)), backend: asked}
 	for range 3 {
 		if err := n.makeRoot(context.Background(), metadata.Settings{ClientsMax: 64, TokensMax: 10}); !retriable(err) {
 			t.Fatal(err)
@@ -39,7 +39,7 @@ func TestRootUserIsTheSameAtEachAttempt(t *testing.T) {
 	if len(asked.bodies) != 3 || !bytes.Equal(asked.bodies[0], asked.bodies[1]) || !bytes.Equal(asked.bodies[0], asked.bodies[2]) {
 		t.Errorf("%d attempts, not all of them the same", len(asked.bodies))
 	}
-	if got := strings.Count(told.String(), generatedMark); got != 1 {
-		t.Errorf("a password is told %d times:\n%s", got, told.String())
+	if got := strings.Count(logged.String(), generatedMark); got != 1 {
+		t.Errorf("a password is told %d times:\n%s", got, logged.String())
 	}
 }

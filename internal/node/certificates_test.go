@@ -36,7 +36,7 @@ func issue(t *testing.T, file string, boot time.Duration) {
 // Nodes that make no new connection warn before their certificates end. After certificate and authority
 // are renewed, a node that restarts joins those that kept running. The time is virtual.
 func TestCertificatesAreRenewed(t *testing.T) {
-	configs, file := roster(t, 3), filepath.Join(t.TempDir(), "all.pem")
+	configs, file := members(t, 3), filepath.Join(t.TempDir(), "all.pem")
 	for i := range configs {
 		c := &configs[i]
 		c.Cluster.Nodes[i].IP = c.Cluster.Nodes[i].Name + ".nodes.test"

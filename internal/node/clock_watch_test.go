@@ -11,9 +11,9 @@ import (
 // settable is a clockWatch in virtual time, whose wall clock is off by what the test says.
 type settable struct {
 	*clockWatch
-	t    *testing.T
-	off  time.Duration
-	told strings.Builder
+	t      *testing.T
+	off    time.Duration
+	logged strings.Builder
 }
 
 func fromNow(d time.Duration) uint64 { return uint64(time.Now().Add(d).UnixMicro()) }
@@ -21,7 +21,7 @@ func fromNow(d time.Duration) uint64 { return uint64(time.Now().Add(d).UnixMicro
 func watching(t *testing.T, off time.Duration, test func(*settable)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &settable{t: t, off: off}
-		c.clockWatch = newClockWatch(slog.New(slog.NewTextHandler(&c.told, nil)), func() uint64 { return fromNow(c.off) })
+		c.clockWatch = newClockWatch(slog.New(slog.NewTextHandler(&c.logged, nil)), func() uint64 { return fromNow(c.off) })
 		test(c)
 	})
 }
@@ -36,8 +36,8 @@ func (c *settable) want(now uint64, swept bool) {
 
 func (c *settable) wantTold(text string) {
 	c.t.Helper()
-	if strings.Count(c.told.String(), text) != 1 {
-		c.t.Errorf("want %q once in the log:\n%s", text, &c.told)
+	if strings.Count(c.logged.String(), text) != 1 {
+		c.t.Errorf("want %q once in the log:\n%s", text, &c.logged)
 	}
 }
 

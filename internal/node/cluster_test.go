@@ -18,8 +18,8 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// roster returns the configurations of the nodes of a cluster on this machine.
-func roster(t *testing.T, size int) []config.Config {
+// members returns the configurations of the nodes of a cluster on this machine.
+func members(t *testing.T, size int) []config.Config {
 	t.Helper()
 	c := runConfig()
 	c.Cluster.Enabled, c.HTTP.Enabled, c.QUIC.Enabled, c.WebSocket.Enabled = true, false, false, false
@@ -115,7 +115,7 @@ func together(t *testing.T, c []config.Config) (disks []*memdisk.Disk) {
 
 // A new cluster begins when all its nodes are there.
 func TestClusterBeginsWithAllItsNodes(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	a, b := begin(t, c[0], empty()), begin(t, c[1], empty())
 	late := begin(t, c[2], empty())
 	for _, p := range []*running{a, b, late} {
@@ -132,7 +132,7 @@ func TestClusterBeginsWithAllItsNodes(t *testing.T) {
 //
 // It fails if a cluster begins before all its nodes are there.
 func TestStopWhileTheOthersAreAwaited(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	p := begin(t, c[0], empty())
 	p.stop()
 	d, err := p.ends(t)
@@ -148,7 +148,7 @@ func TestStopWhileTheOthersAreAwaited(t *testing.T) {
 //   - a formatted node begins only when all others have formatted their disks
 //   - a disk with data and without its file of lives is refused
 func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	disks := together(t, c)
 	formed := disks[0]
 	if err := formed.Remove(superblock.BootName); err != nil {
@@ -189,7 +189,7 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 //   - a formatted disk is an old copy if a peer knows a life of its replica
 //   - a node begins a cluster only after all others have said which life of it they know
 func TestFormedDiskOfThePast(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	n := &Node{cfg: c[2], log: slog.New(slog.DiscardHandler)}
 	d := empty()
 	if err := n.joinCluster(d); err != nil {
@@ -224,7 +224,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 // An empty disk is refused where the cluster has begun, until an operator says with --replace that
 // the old disk is lost.
 func TestEmptyDiskAmongMembers(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	disks := together(t, c)
 	a, b := begin(t, c[0], disks[0]), begin(t, c[1], disks[1])
 	a.serves(t)
@@ -241,7 +241,7 @@ func TestEmptyDiskAmongMembers(t *testing.T) {
 // Every node is started with --replace in a cluster that has not begun. That is refused: there is
 // nothing to replace, and all would wait for one another.
 func TestNothingToReplace(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	for i := range c {
 		c[i].Replace = true
 	}
@@ -267,7 +267,7 @@ func TestNothingToReplace(t *testing.T) {
 // peers notice that it does not know its latest life. The node ends, and its next start is refused
 // as well.
 func TestDiskOfThePast(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	disks := together(t, c)
 	copied := disks[2].Clone()
 	a, b, p := begin(t, c[0], disks[0]), begin(t, c[1], disks[1]), begin(t, c[2], disks[2])
@@ -296,7 +296,7 @@ func TestDiskOfThePast(t *testing.T) {
 
 // Each life of a replica has a higher number than the one before, even if the clock goes back.
 func TestLivesGrow(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	disks := together(t, c)
 	const future = 1 << 61
 	if err := superblock.WriteBoot(disks[0], superblock.Boot{Number: future}); err != nil {

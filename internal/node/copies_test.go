@@ -10,7 +10,7 @@ import (
 // FORMAT and LIFE are read before the engine opens. With both rotten on all nodes, no life goes
 // back, and a disk of the past stays one.
 func TestRottenLivesAreMended(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	const future = 1 << 61
 	var all []*running
 	for i, d := range together(t, c) {

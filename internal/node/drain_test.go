@@ -113,10 +113,10 @@ func TestLastCheckpointEndsOnceAndAtTheFirstError(t *testing.T) {
 		checkpoints int
 	}{{nil, 2}, {io.ErrShortWrite, 1}} {
 		d := &countingDriver{err: c.err}
-		var told []error
-		lastCheckpoint(d, func(err error) { told = append(told, err) })
-		if len(told) != 1 || !errors.Is(told[0], c.err) || d.checkpoints != c.checkpoints {
-			t.Errorf("told %v after %d checkpoints; want %v and %d", told, d.checkpoints, c.err, c.checkpoints)
+		var logged []error
+		lastCheckpoint(d, func(err error) { logged = append(logged, err) })
+		if len(logged) != 1 || !errors.Is(logged[0], c.err) || d.checkpoints != c.checkpoints {
+			t.Errorf("told %v after %d checkpoints; want %v and %d", logged, d.checkpoints, c.err, c.checkpoints)
 		}
 	}
 }

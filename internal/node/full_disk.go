@@ -23,7 +23,7 @@ const (
 // as a new process would, and relies on no earlier sync.
 func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) error {
 	defer n.health.waitsFor("")
-	var told time.Time
+	var logged time.Time
 	for {
 		began := time.Now()
 		err := step()
@@ -31,8 +31,8 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 			return err
 		}
 		n.health.waitsFor("disk space: " + n.fullDisk())
-		if time.Since(told) >= spaceLogInterval {
-			told = time.Now()
+		if time.Since(logged) >= spaceLogInterval {
+			logged = time.Now()
 			n.log.Warn("waiting for free disk space to start", "err", err)
 		}
 		select {

@@ -44,7 +44,7 @@ func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
 }
 
 func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	for _, p := range []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, c[2], empty())} {
 		if p.serves(t); p.level() != schema.LevelMax {
 			t.Errorf("level %d", p.level())
@@ -53,7 +53,7 @@ func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
 }
 
 func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
-	c := roster(t, 3)
+	c := members(t, 3)
 	held := c[2]
 	held.Cluster.LevelMax = 2
 	all := []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, held, empty())}

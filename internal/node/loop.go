@@ -12,14 +12,14 @@ import (
 // loop is the goroutine that owns a shard. Other goroutines post functions to it. The loop runs
 // all functions that wait and then one Turn of the driver, so that work is done in batches.
 type loop struct {
-	inbox *queue
-	lanes [sched.Queues]*queue
+	inbox  *queue
+	queues [sched.Queues]*queue
 }
 
 func newLoop() *loop {
 	l := &loop{inbox: newQueue()}
-	for i := range l.lanes {
-		l.lanes[i] = newQueue()
+	for i := range l.queues {
+		l.queues[i] = newQueue()
 	}
 	return l
 }
@@ -27,9 +27,9 @@ func newLoop() *loop {
 // Post implements engine.Loop.
 func (l *loop) Post(f func()) bool { return l.inbox.put(f) }
 
-// Go implements sched.Executor. The job runs on the goroutine of its lane, done on the loop.
-func (l *loop) Go(lane sched.Queue, job func() error, done func(error)) {
-	l.lanes[lane].put(func() {
+// Go implements sched.Executor. The job runs on the goroutine of its I/O queue, done on the loop.
+func (l *loop) Go(index sched.Queue, job func() error, done func(error)) {
+	l.queues[index].put(func() {
 		err := job()
 		l.inbox.put(func() { done(err) })
 	})
@@ -69,9 +69,9 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 	}
 }
 
-// runLane runs the jobs of one lane until ctx ends. A job that has begun is finished.
-func (l *loop) runLane(ctx context.Context, lane int) error {
-	q := l.lanes[lane]
+// runQueue runs the jobs of one I/O queue until ctx ends. A job that has begun is finished.
+func (l *loop) runQueue(ctx context.Context, index int) error {
+	q := l.queues[index]
 	var spare []func()
 	for {
 		select {
@@ -80,7 +80,7 @@ func (l *loop) runLane(ctx context.Context, lane int) error {
 			return nil
 		case <-q.wake:
 		}
-		if sched.Queue(lane) == sched.QueueSegments {
+		if sched.Queue(index) == sched.QueueSegments {
 			// Responses seldom wait for segment writes. The loop wakes this goroutine last, so Go
 			// would run it first, and its system calls would keep the connections' writers off the
 			// CPU.

@@ -9,30 +9,30 @@ import (
 )
 
 // membership describes the cluster to a client with this address. self is the index of this node.
-func (n *Node) membership(bound config.Bound, client netip.Addr) (roster backend.Roster) {
-	roster.Name, roster.ID, roster.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
+func (n *Node) membership(bound config.Bound, client netip.Addr) (members backend.Membership) {
+	members.Name, members.ID, members.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
 	for i, m := range n.cfg.Roster(bound, client) {
 		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {
-				roster.Self = i
+				members.Self = i
 			} else {
 				level = n.cluster.levelOf(m.ReplicaID)
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
-		roster.Nodes = append(roster.Nodes, backend.Node{
+		members.Nodes = append(members.Nodes, backend.Node{
 			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status, Level: level,
 		})
 	}
 	if n.http == nil || n.http.awaited.Load() {
-		roster.Nodes[roster.Self].HTTP = 0 // clients would take their credentials to whoever has the port
+		members.Nodes[members.Self].HTTP = 0 // Clients would send their credentials to the program that has the port.
 	}
-	return roster
+	return members
 }
 
-// memberState is the role and the state of a node of the roster, as far as this node knows.
+// memberState is the role and the state of a node of the cluster, as far as this node knows.
 func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus) {
 	role := backend.RoleFollower
 	if leader, known := c.node.engine.MetadataLeader(); known && int(leader) == replica {

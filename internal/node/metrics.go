@@ -54,7 +54,7 @@ func (n *Node) watchEngine(work context.Context) {
 		}
 		n.metrics.WatchShard(name, func() (shard.Stats, bool) {
 			answer := make(chan shard.Stats, 1)
-			l.Post(func() { answer <- n.engine.Figures(i) })
+			l.Post(func() { answer <- n.engine.ShardStats(i) })
 			select {
 			case f := <-answer:
 				return f, true

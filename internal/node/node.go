@@ -153,19 +153,19 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 		n.log.Error("the node failed to start", "err", err)
 		return err
 	}
-	lanes, loops := n.start(work)
+	queues, loops := n.start(work)
 	n.watchEngine(work)
 	err = n.serve(ctx, work, o.Ready)
-	return errors.Join(err, n.stop(work, grace, lanes, loops))
+	return errors.Join(err, n.stop(work, grace, queues, loops))
 }
 
 // start runs the loops of the shards, their I/O queues and the periodic jobs. When the node stops,
 // a disk job that has begun is finished. The next start recovers the rest.
-func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
-	lanes, loops = new(errgroup.Group), new(errgroup.Group)
+func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
+	queues, loops = new(errgroup.Group), new(errgroup.Group)
 	run := func(l *loop, d engine.Driver) {
-		for lane := range l.lanes {
-			lanes.Go(func() error { return l.runLane(work, lane) })
+		for index := range l.queues {
+			queues.Go(func() error { return l.runQueue(work, index) })
 		}
 		loops.Go(func() error { return l.run(work, d) })
 	}
@@ -178,7 +178,7 @@ func (n *Node) start(work context.Context) (lanes, loops *errgroup.Group) {
 	loops.Go(func() error { n.scrub(work); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
-	return lanes, loops
+	return queues, loops
 }
 
 // applyRetention applies message_expiry and max_topic_size at the configured interval.
@@ -252,7 +252,7 @@ func (n *Node) note(msg string, args ...any) { n.log.Warn(msg, args...) }
 // stop shuts down the shards after serve has returned. They finish their work, take a checkpoint so
 // that the next start is fast, and close their logs. The next start recovers whatever the timeout
 // interrupts.
-func (n *Node) stop(work, grace context.Context, lanes, loops *errgroup.Group) error {
+func (n *Node) stop(work, grace context.Context, queues, loops *errgroup.Group) error {
 	failed := context.Cause(work)
 	if failed == nil {
 		ctx, cancel := context.WithTimeout(grace, n.cfg.ShutdownTimeout) // The timeout also applies if a listener has failed.
@@ -260,7 +260,7 @@ func (n *Node) stop(work, grace context.Context, lanes, loops *errgroup.Group) e
 		cancel()
 	}
 	n.fatal(nil)
-	err := errors.Join(loops.Wait(), lanes.Wait())
+	err := errors.Join(loops.Wait(), queues.Wait())
 	n.cluster.wait()
 	if failed == nil {
 		failed = notCanceled(context.Cause(work))

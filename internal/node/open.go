@@ -101,7 +101,7 @@ func (c *cluster) repair(o *engine.Options) error {
 		return nil
 	}
 	o.Replica, o.Replicas = c.self, c.replicas
-	return engine.Mend(c.disk, o)
+	return engine.RepairFromCopies(c.disk, o)
 }
 
 // inDirectory adds the name of the data directory to an error.
@@ -142,7 +142,7 @@ func heartbeat(c config.Heartbeat) time.Duration {
 // announce publishes the addresses of the node: to clients, in the current configuration file and
 // in the log.
 func (n *Node) announce() {
-	n.engine.Announce(func(client netip.Addr) backend.Roster { return n.membership(n.bound, client) }, host.NewMeter(n.version, n.owned).Stats)
+	n.engine.Announce(func(client netip.Addr) backend.Membership { return n.membership(n.bound, client) }, host.NewMeter(n.version, n.owned).Stats)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
 		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),

@@ -38,7 +38,7 @@ func TestSurveyWantsAllNodes(t *testing.T) {
 }
 
 func TestSurveyIsAnswered(t *testing.T) {
-	c := roster(t, 2)
+	c := members(t, 2)
 	a, b := begin(t, c[0], empty()), begin(t, c[1], empty())
 	a.serves(t)
 	b.serves(t)

@@ -23,7 +23,7 @@ func (n *Node) scrub(work context.Context) {
 		if idle += step.Elapsed; n.cluster != nil && step.Period > 0 && idle >= step.Period/2 {
 			idle = 0
 			for _, f := range n.cluster.scrubBootRecord() {
-				n.engine.Mended(f)
+				n.engine.NoteRepaired(f)
 			}
 		}
 	})

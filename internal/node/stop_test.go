@@ -23,7 +23,7 @@ func TestStopWithAHangingDisk(t *testing.T) {
 	for _, when := range []string{"recovery", "request", "checkpoint", "failure"} {
 		t.Run(when, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				var hangs, told atomic.Bool
+				var hangs, logged atomic.Bool
 				hangs.Store(when == "recovery")
 				d := memdisk.New(memdisk.Options{OnCall: func(memdisk.Call) {
 					if hangs.Load() {
@@ -32,7 +32,7 @@ func TestStopWithAHangingDisk(t *testing.T) {
 				}})
 				log := slog.New(onMessage{slog.DiscardHandler, func(msg string) {
 					if strings.Contains(msg, "shutdown timed out") {
-						told.Store(true)
+						logged.Store(true)
 						<-t.Context().Done() // the log is on that disk, too
 					}
 				}})
@@ -61,8 +61,8 @@ func TestStopWithAHangingDisk(t *testing.T) {
 				select {
 				case err := <-p.ended:
 					p.ended <- err
-					if !errors.Is(err, want) || !told.Load() {
-						t.Errorf("got %v, want %v; the log tells of it: %t", err, want, told.Load())
+					if !errors.Is(err, want) || !logged.Load() {
+						t.Errorf("got %v, want %v; the log tells of it: %t", err, want, logged.Load())
 					}
 				case <-time.After(grace):
 					t.Error("the node still runs")

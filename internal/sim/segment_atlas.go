@@ -199,7 +199,7 @@ func (a *segmentAtlas) waitsFor() string {
 	waiting := map[string]bool{}
 	for _, n := range a.w.nodes {
 		for i := 1; i < len(n.loops); i++ {
-			for _, f := range n.engine.Figures(i).Findings.Unrepaired {
+			for _, f := range n.engine.ShardStats(i).Findings.Unrepaired {
 				waiting[f.File] = true
 			}
 		}

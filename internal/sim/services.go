@@ -32,7 +32,7 @@ func (n *node) startServices() {
 	n.tasks = &scheduler{w: w, after: n.after, latency: func() int64 { return between(rng, 1, w.plan.nodes.turnMax) }}
 	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
 	e := n.engine
-	e.Announce(func(netip.Addr) backend.Roster { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
+	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
 	var b backend.Backend = e
 	if w.plan.replicas > 1 {
 		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64})
@@ -63,8 +63,8 @@ func (n *node) stopServices() {
 }
 
 // membership describes the cluster as an engine of this node knows it. All nodes run this release.
-func (n *node) membership(e *engine.Engine) backend.Roster {
-	r := backend.Roster{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelMax}}
+func (n *node) membership(e *engine.Engine) backend.Membership {
+	r := backend.Membership{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelMax}}
 	leader, known := e.MetadataLeader()
 	for _, other := range n.w.nodes {
 		role := backend.RoleFollower

@@ -155,7 +155,7 @@ func (r *changeRecord) attempt() {
 		}, func(reply metadata.Response) {
 			c.w.checks.usable(n, reply)
 			if c.w.plan.work.forwarded {
-				e.TellCommit()
+				e.AnnounceCommit()
 			}
 			done(reply)
 		})

@@ -528,5 +528,5 @@ func (c *Core) CommitMax() Op { return c.commitMax }
 // a voter's op because a nack quorum never had it.
 func (c *Core) Nacked() int { return c.nacked }
 
-// Room returns how many more ops Propose accepts before the pipeline is full.
-func (c *Core) Room() int { return c.cfg.Pipeline - int(c.log.head-c.log.base) }
+// Capacity returns how many more ops Propose accepts before the pipeline is full.
+func (c *Core) Capacity() int { return c.cfg.Pipeline - int(c.log.head-c.log.base) }

@@ -64,8 +64,8 @@ func TestSoloCommitsWhenItsAppendIsDurable(t *testing.T) {
 		t.Fatalf("a solo replica sends %v", r.Send)
 	}
 	c.Applied(op)
-	if c.CommitMin() != op || c.Room() != 8 {
-		t.Fatalf("commit_min %d, room %d", c.CommitMin(), c.Room())
+	if c.CommitMin() != op || c.Capacity() != 8 {
+		t.Fatalf("commit_min %d, room %d", c.CommitMin(), c.Capacity())
 	}
 }
 

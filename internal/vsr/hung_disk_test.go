@@ -27,7 +27,7 @@ func TestPrimaryWhoseDiskHangs(t *testing.T) {
 	if primary.Current() {
 		t.Errorf("the primary is current at op %d; its backups have applied op %d for four election timeouts", primary.CommitMin(), g.cores[1].CommitMin())
 	}
-	if primary.IsPrimary() && primary.Room() == 0 {
+	if primary.IsPrimary() && primary.Capacity() == 0 {
 		t.Error("the primary leads and takes nothing, and nobody else may")
 	}
 }

@@ -112,7 +112,7 @@ func TestTicksPassedAtOnce(t *testing.T) {
 			lost := rng.Uint64()
 			for _, g := range []*group{leaping, walking} {
 				c := g.cores[i]
-				if lost%5 == 0 && c.IsPrimary() && c.Room() > 0 {
+				if lost%5 == 0 && c.IsPrimary() && c.Capacity() > 0 {
 					propose(t, c, "x")
 				}
 				if lost%41 == 0 {

@@ -33,7 +33,7 @@ func (c *Core) Propose(r Request) (Op, Identity, error) {
 	if !c.IsPrimary() {
 		return 0, Identity{}, ErrNotPrimary
 	}
-	if c.Room() <= 0 {
+	if c.Capacity() <= 0 {
 		return 0, Identity{}, ErrPipelineFull
 	}
 	if r.Timestamp <= c.log.timestamp {
@@ -93,7 +93,7 @@ func (c *Core) onPrepare(m *Message) {
 			c.ack()
 		}
 	case c.mayExtend() && p.Op == c.log.head+1:
-		if p.Parent == c.log.headIdentity && c.backupRoom() {
+		if p.Parent == c.log.headIdentity && c.backupHasCapacity() {
 			c.append(p)
 			c.verified = p.Op
 			c.meetTarget() // the prepare may close a gap
@@ -112,7 +112,7 @@ func (c *Core) mayExtend() bool {
 	return c.settled() && !c.needsPersist() && !c.transferring()
 }
 
-func (c *Core) backupRoom() bool { return c.log.head-c.log.base < windowMax }
+func (c *Core) backupHasCapacity() bool { return c.log.head-c.log.base < windowMax }
 
 // AppendDone reports that a prepare is durable. The host calls it once for each prepare of
 // Ready.Append. Only then does a primary count itself towards the quorum, or a backup acknowledge.

@@ -147,7 +147,7 @@ func (c *Core) appendFetched() {
 	for c.target != nil && c.target.joined {
 		t := c.target
 		it := t.at(c.log.head + 1)
-		if it == nil || it.prepare == nil || !c.backupRoom() || c.transferring() {
+		if it == nil || it.prepare == nil || !c.backupHasCapacity() || c.transferring() {
 			break
 		}
 		if it.header.Op > t.installOp && !c.mayExtend() {

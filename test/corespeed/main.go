@@ -99,7 +99,7 @@ func (r *replica) take() error {
 	for len(r.queue) < *maxBatch && len(r.bodies) > 0 {
 		r.queue = append(r.queue, <-r.bodies)
 	}
-	for len(r.queue) > 0 && r.core.Room() > 0 {
+	for len(r.queue) > 0 && r.core.Capacity() > 0 {
 		n := min(*pack, len(r.queue))
 		body := packed(r.queue[:n])
 		if _, _, err := r.core.Propose(vsr.Request{Operation: 160, Timestamp: r.core.NextTimestamp(0), Body: body}); err != nil {
@@ -355,19 +355,19 @@ func measure(t *tally, pass func(time.Duration) error) error {
 		return err
 	}
 	t.measuring.Store(true)
-	cpu, done, start := processorTime(), t.done.Load(), time.Now()
+	cpu, done, start := cpuTime(), t.done.Load(), time.Now()
 	if err := pass(*dur); err != nil {
 		return err
 	}
 	n, took := t.done.Load()-done, time.Since(start)
-	cpu = processorTime() - cpu
+	cpu = cpuTime() - cpu
 	t.measuring.Store(false)
 	time.Sleep(20 * time.Millisecond) // for ops that are being timed
 	report(n, took, cpu, t.latencies)
 	return nil
 }
 
-func processorTime() time.Duration {
+func cpuTime() time.Duration {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {
 		return 0

@@ -46,9 +46,9 @@ type Node struct {
 	OnOffset   func(func(partition.OffsetReply)) bool
 	OnStats    func(group uint64) (f partition.Snapshot, ok, taken bool)
 
-	OnPolled func(backend.PollRequest, bool) bool
-	OnFresh  func()
-	OnShown  func() bool
+	OnPolled     func(backend.PollRequest, bool) bool
+	OnFresh      func()
+	OnAwaitStats func() bool
 
 	Proposed []metadata.Request // all, in order
 	Polls    int                // calls of Polled
@@ -209,8 +209,8 @@ func (n *Node) Stats(group uint64) (partition.Snapshot, bool) {
 	return p.Stats().Snapshot(), true
 }
 
-func (n *Node) Shown(_ uint64, done func(bool)) {
-	n.Post(func() { done(n.OnShown == nil || n.OnShown()) })
+func (n *Node) AwaitStats(_ uint64, done func(bool)) {
+	n.Post(func() { done(n.OnAwaitStats == nil || n.OnAwaitStats()) })
 }
 
 func (n *Node) Current() bool { return !n.Stale.Load() }
@@ -223,9 +223,9 @@ func (n *Node) Fresh(done func(bool)) {
 }
 
 // Cluster implements backend.Backend.
-func (n *Node) Cluster(netip.Addr) backend.Roster {
+func (n *Node) Cluster(netip.Addr) backend.Membership {
 	view := n.View()
-	return backend.Roster{
+	return backend.Membership{
 		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelMax, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
 		Nodes: append([]backend.Node{{
 			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelMax,
@@ -569,7 +569,7 @@ func (n *Node) Advance(µs uint64) {
 	n.time += µs
 }
 
-// Damage implements backend.Backend.
-func (n *Node) Damage(done func(backend.Damage)) {
-	n.Post(func() { done(backend.Damage{Lately: []backend.Finding{}, Waiting: []backend.Finding{}}) })
+// Corruption implements backend.Backend.
+func (n *Node) Corruption(done func(backend.Corruption)) {
+	n.Post(func() { done(backend.Corruption{RecentlyRepaired: []backend.Finding{}, Waiting: []backend.Finding{}}) })
 }

@@ -140,7 +140,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 	abandoned := *request
 	endAbandoned := func(late backend.PollReply) {
 		if late.Code == galgo.CodeOK {
-			abandoned.Ticket = late.Ticket
+			abandoned.Handle = late.Handle
 			f.endPoll(&abandoned, 0, false)
 		}
 	}
@@ -157,7 +157,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 		if reply.Code != galgo.CodeOK {
 			return reply.Code, nil
 		}
-		request.Ticket = reply.Ticket
+		request.Handle = reply.Handle
 		if f.ahead.serve(into) {
 			return galgo.CodeOK, nil
 		}

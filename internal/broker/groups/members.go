@@ -142,7 +142,7 @@ func (m *Members) mayPoll(req *backend.PollRequest) (ID, bool) {
 		return ID{}, false
 	}
 	epoch, _ := g.OwnerEpoch(req.Member, p.ID)
-	return idOf(g), req.Tenure == 0 || req.Tenure == epoch
+	return idOf(g), req.OwnerEpoch == 0 || req.OwnerEpoch == epoch
 }
 
 // Poll implements backend.Members.
@@ -168,7 +168,7 @@ func (m *Members) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 		if r.Code != galgo.CodeOK {
 			m.deliveries.end(k, begun, 0, false)
 		} else {
-			r.Ticket = begun
+			r.Handle = begun
 		}
 		done(r)
 	})
@@ -177,7 +177,7 @@ func (m *Members) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 // Polled implements backend.Members.
 func (m *Members) Polled(req backend.PollRequest, last uint64, delivered bool) bool {
 	_, owns := m.mayPoll(&req)
-	if begun, ok := req.Ticket.(*delivery); ok {
+	if begun, ok := req.Handle.(*delivery); ok {
 		m.deliveries.end(partitionKey{req.Group, req.Key}, begun, last, delivered && owns)
 	}
 	return owns

@@ -72,7 +72,7 @@ func (c *Consumer) pollOnce(ctx context.Context, who *Caller, p *Poll, longPoll 
 	request := backend.PollRequest{Group: from.partition.Group, Kind: p.Consumer.Kind, Key: from.key, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}
 	if from.group != nil {
 		request.Member = who.Member
-		request.Tenure, code = c.fence(ctx, who, view, from.group, from.partition)
+		request.OwnerEpoch, code = c.fence(ctx, who, view, from.group, from.partition)
 	}
 	if code == galgo.CodeOK {
 		r := fetch.Request{PollRequest: request, Resolver: c.offsets, Copied: p.Copied, LongPoll: longPoll, MinBytes: p.Wait.Bytes}
@@ -160,7 +160,7 @@ func (c *Consumer) autoCommit(ctx context.Context, who *Caller, poll *backend.Po
 	}
 	request := who.offsetRequest(poll.Group, poll.Kind, poll.Key)
 	request.Offset, request.Monotone = m.Last, true
-	request.Member, request.OwnerEpoch = poll.Member, poll.Tenure
+	request.Member, request.OwnerEpoch = poll.Member, poll.OwnerEpoch
 	fetch.GuardAgainstPurge(&request, view, m.Generation())
 	code := c.write(ctx, backend.StoreOffset, request)
 	switch {

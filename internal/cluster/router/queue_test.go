@@ -23,14 +23,14 @@ type heldPeers struct {
 
 type held struct {
 	to      uint8
-	lane    peer.Channel
+	channel peer.Channel
 	request uint64
 	attempt uint64
 	answer  func([]byte, error)
 }
 
-func (p *heldPeers) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
-	h := held{to: to, lane: lane, answer: done}
+func (p *heldPeers) Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
+	h := held{to: to, channel: channel, answer: done}
 	_, attempt, rest, _ := cutAttempt(slices.Concat(head, body))
 	h.attempt = attempt
 	if subject == subjectSend {
@@ -69,7 +69,7 @@ func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 		r.Write(backend.StoreOffset, partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { onResponse <- 3 })
 		first, second, third := <-p.asked, <-p.asked, <-p.asked
 		for i, h := range []held{first, second, third} {
-			if h.request != uint64(i+1) || h.attempt != first.attempt || h.lane != peer.Bulk {
+			if h.request != uint64(i+1) || h.attempt != first.attempt || h.channel != peer.Bulk {
 				t.Fatalf("asked %+v, want %d in the attempt of the first, %d", h, i+1, first.attempt)
 			}
 		}

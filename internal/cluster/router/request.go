@@ -18,7 +18,7 @@ type request[T any] struct {
 	client galgo.ClientID // Writes of one client keep their order. Zero if no order is needed.
 
 	execute        func(gate partition.Gate, done func(T)) // Executes the request on this node.
-	lane           peer.Channel
+	channel        peer.Channel
 	subject        uint8
 	encode         func(attempt uint64) (head, body []byte) // Encodes the request for another node.
 	decode         func([]byte) (T, error)
@@ -94,7 +94,7 @@ func (req *request[T]) forward(to uint8, attempt uint64) {
 		req.failUnknown()
 	})
 	head, body := req.encode(attempt)
-	forget := req.router.peers.Call(to, req.lane, req.subject, head, body, func(response []byte, err error) {
+	forget := req.router.peers.Call(to, req.channel, req.subject, head, body, func(response []byte, err error) {
 		if over.CompareAndSwap(false, true) {
 			timer.Stop()
 			req.onResponse(response, err)

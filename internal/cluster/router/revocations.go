@@ -44,7 +44,7 @@ func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Respons
 			done(v)
 			return
 		}
-		r.TellCommit()
+		r.AnnounceCommit()
 		respond := sync.OnceFunc(func() { done(v) })
 		timeout := r.clock.AfterFunc(revocationWait, respond)
 		var responses atomic.Int32
@@ -68,7 +68,7 @@ func (r *Router) serveApplied(body []byte, respond func([]byte)) {
 	op := binary.LittleEndian.Uint64(body)
 	r.Reached(op, func(there bool) {
 		if !there {
-			r.Told(0, op) // This node serves no client until it has applied the op.
+			r.Acknowledged(0, op) // This node serves no client until it has applied the op.
 		}
 		respond(nil)
 	})

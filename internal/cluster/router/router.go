@@ -49,19 +49,19 @@ type Local interface {
 	backend.Backend
 	// Reached calls done when this node has applied an op of the metadata, or after a timeout.
 	Reached(op uint64, done func(there bool))
-	// Told records that a client has got the response to an op. Reads of the group then wait until
+	// Acknowledged records that a client has received the response to an op. Reads of the group then wait until
 	// this node has applied the op. For group 0, the metadata, Current is false until then.
-	Told(group, op uint64)
-	// TellCommit makes the primary of the metadata send its commit point to the backups at once. A
+	Acknowledged(group, op uint64)
+	// AnnounceCommit makes the primary of the metadata send its commit point to the backups at once. A
 	// node that forwarded a request delays its response until it has applied the op.
-	TellCommit()
+	AnnounceCommit()
 	// Stored records an offset that another node has stored for a client of this one.
 	Stored(partition.OffsetRequest)
 }
 
 // Peers sends requests to other nodes. See peer.Links.
 type Peers interface {
-	Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 }
 
 // Router is the backend of the broker on a node of a cluster.
@@ -99,7 +99,7 @@ func (r *Router) Stop() { r.stopped.Store(true) }
 // Metadata implements backend.Backend.
 func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 	fwd := &request[metadata.Response]{
-		router: r, lane: channelOf(len(req.Body)), subject: subjectMetadata,
+		router: r, channel: channelOf(len(req.Body)), subject: subjectMetadata,
 		encode:  func(uint64) (head, body []byte) { return appendMetadata(nil, &req), req.Body },
 		execute: func(_ partition.Gate, done func(metadata.Response)) { r.Local.Metadata(req, done) },
 		decode:  decodeMetadataReply,
@@ -123,7 +123,7 @@ func (r *Router) awaitMetadata(v metadata.Response, respond func(metadata.Respon
 	}
 	r.Reached(v.Op, func(there bool) {
 		if !there {
-			r.Told(0, v.Op)
+			r.Acknowledged(0, v.Op)
 		}
 		respond(v)
 	})
@@ -145,7 +145,7 @@ func refusedMetadata(v *metadata.Response) bool {
 func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.SendReply]{
-		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,
+		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendSend(appendAttempt(nil, r.process, attempt), &req, seen), req.Batch
 		},
@@ -171,7 +171,7 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	seen := r.View().Op()
 	fwd := &request[partition.OffsetReply]{
-		router: r, group: req.Group, client: req.Client, lane: peer.Bulk, subject: writeSubjects[op], idempotent: op.Idempotent(),
+		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: writeSubjects[op], idempotent: op.Idempotent(),
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendOffset(appendAttempt(nil, r.process, attempt), &req, seen), nil
 		},
@@ -199,6 +199,6 @@ func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(par
 // recordAcknowledged makes later reads on this node wait for a write that another node has executed.
 func (r *Router) recordAcknowledged(group uint64, code galgo.Code, op uint64) {
 	if code == galgo.CodeOK {
-		r.Told(group, op)
+		r.Acknowledged(group, op)
 	}
 }

@@ -96,7 +96,7 @@ func (n *fakeNode) Reached(op uint64, done func(bool)) {
 	done(!n.slow)
 }
 
-func (n *fakeNode) Told(group, op uint64) { n.told[group] = op }
+func (n *fakeNode) Acknowledged(group, op uint64) { n.told[group] = op }
 
 func (n *fakeNode) Stored(req partition.OffsetRequest) { n.stored = append(n.stored, req.Offset) }
 
@@ -365,7 +365,7 @@ func TestKindsOfSendsTravel(t *testing.T) {
 	}
 }
 
-func (*fakeNode) TellCommit() {}
+func (*fakeNode) AnnounceCommit() {}
 
 func newRouter(local Local, self uint8, peers Peers) *Router {
 	return New(local, Options{Self: self, Peers: peers, Clock: clock.System{}, Random: rand.Uint64})

@@ -21,7 +21,7 @@ func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byt
 				if refusedMetadata(&v) {
 					r.refuse(0, respond)
 				} else {
-					r.TellCommit()
+					r.AnnounceCommit()
 					respond(appendMetadataReply(nil, &v))
 				}
 			})
@@ -33,7 +33,7 @@ func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byt
 	case subjectFresh:
 		if len(body) == 0 {
 			r.localFreshness(func(v freshness) {
-				r.TellCommit()
+				r.AnnounceCommit()
 				respond(appendFreshness(nil, &v))
 			})
 			return

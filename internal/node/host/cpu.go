@@ -65,7 +65,7 @@ func readCPUTimes() cpuTimes {
 	return t
 }
 
-// machineTicks reads the first line of /proc/stat, which sums up all processors: user, nice,
+// machineTicks reads the first line of /proc/stat, which sums up all CPUs: user, nice,
 // system, idle, iowait, irq, softirq, steal. The guest times behind them are included in user. Any
 // other text gives zeros.
 func machineTicks(stat []byte) (busy, idle uint64) {

@@ -18,7 +18,7 @@ func FilesAllowed() int {
 	return int(limit.Cur)
 }
 
-// processTime is the processor time that this process has used.
+// processTime is the CPU time that this process has used.
 func processTime() time.Duration {
 	var used unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &used) != nil {

@@ -143,7 +143,7 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 
 // getDamage responds with the corruption that this node has found and repaired.
 func (c *conn) getDamage(ctx context.Context, r *request) {
-	damage, code := c.QueryNode(ctx, r.session).Damage()
+	damage, code := c.QueryNode(ctx, r.session).Corruption()
 	c.respondJSON(ctx, r, damage, code)
 }
 

@@ -43,14 +43,14 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var roster []config.Node
+	var members []config.Node
 	for i := range 3 {
 		p := ports[3*i:]
-		roster = append(roster, config.Node{Name: fmt.Sprint("node-", i), IP: "127.0.0.1", ReplicaID: i, Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2]}})
+		members = append(members, config.Node{Name: fmt.Sprint("node-", i), IP: "127.0.0.1", ReplicaID: i, Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2]}})
 	}
 	var starting []func() *Node
-	for i := range roster {
-		member := func(c *config.Config) { c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, roster, i }
+	for i := range members {
+		member := func(c *config.Config) { c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, members, i }
 		starting = append(starting, launch(t, append([]func(*config.Config){member}, change...)))
 	}
 	nodes := []*Node{starting[0]().SignIn(auth.WellKnown, auth.WellKnown)}

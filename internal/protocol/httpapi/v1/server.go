@@ -27,14 +27,14 @@ func getMe(r *request) error {
 }
 
 type cluster struct {
-	Name       string         `json:"name"`
-	Version    string         `json:"version"`
-	Quorum     bool           `json:"quorum"`
-	Nodes      []node         `json:"nodes"`
-	Leaderless int            `json:"partitions_leaderless"`
-	Behind     int            `json:"partitions_behind"`
-	Lag        uint64         `json:"replication_lag"`
-	Damage     backend.Damage `json:"damage"`
+	Name       string             `json:"name"`
+	Version    string             `json:"version"`
+	Quorum     bool               `json:"quorum"`
+	Nodes      []node             `json:"nodes"`
+	Leaderless int                `json:"partitions_leaderless"`
+	Behind     int                `json:"partitions_behind"`
+	Lag        uint64             `json:"replication_lag"`
+	Damage     backend.Corruption `json:"damage"`
 }
 
 type node struct {
@@ -81,7 +81,7 @@ func (r *request) cluster() (cluster, error) {
 		}
 	}
 	if code == galgo.CodeOK {
-		c.Damage, code = r.Conn.QueryNode(r.Context(), r.Session).Damage()
+		c.Damage, code = r.Conn.QueryNode(r.Context(), r.Session).Corruption()
 	}
 	return c, r.Refusal(code)
 }
@@ -118,7 +118,7 @@ func stepDown(r *request) error {
 	return r.JSON(http.StatusOK, map[string]any{"node": in.Node, "handed_over": outcomes[backend.StepDownBegun], "kept": outcomes[backend.StepDownNoSuccessor]})
 }
 
-func checkIsSelf(membership backend.Roster, name string) error {
+func checkIsSelf(membership backend.Membership, name string) error {
 	self := membership.Nodes[membership.Self].Name
 	switch at := slices.IndexFunc(membership.Nodes, func(n backend.Node) bool { return n.Name == name }); {
 	case at < 0:

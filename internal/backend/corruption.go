@@ -2,14 +2,14 @@ package backend
 
 import "time"
 
-// Damage lists the corruption that this node has found in its files and its state since its
+// Corruption lists the corruption that this node has found in its files and its state since its
 // start. All protocols report it as JSON.
-type Damage struct {
+type Corruption struct {
 	// Scrubbed is when the slowest shard last completed a scrub, or zero if one has not yet.
-	Scrubbed time.Time `json:"scrubbed_at,omitzero"`
-	Mended   uint64    `json:"mended"`
-	Lately   []Finding `json:"mended_lately"`
-	Waiting  []Finding `json:"waiting"`
+	Scrubbed         time.Time `json:"scrubbed_at,omitzero"`
+	RepairedTotal    uint64    `json:"mended"`
+	RecentlyRepaired []Finding `json:"mended_lately"`
+	Waiting          []Finding `json:"waiting"`
 }
 
 // Finding is one corrupt file, range or state.
