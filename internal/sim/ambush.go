@@ -6,9 +6,9 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// ambushes are disk calls after which a node may crash within the next few calls: one step of an operation
+// crashPoints are disk calls after which a node may crash within the next few calls: one step of an operation
 // is done, and the next step, which records it, is not.
-var ambushes = []struct {
+var crashPoints = []struct {
 	name   string
 	op     memdisk.Op
 	part   string // of the file name
@@ -23,42 +23,42 @@ var ambushes = []struct {
 	{"birth", memdisk.OpMkdirAll, "groups/", "", 10},
 }
 
-// ambushAfter is told of each disk call that was done, and may have the node crash soon after it.
-func (s *nemesis) ambushAfter(t *tap, op memdisk.Op, name string) {
-	if !s.mayAmbush(t) {
+// crashAfter is told of each disk call that was done, and may have the node crash soon after it.
+func (s *nemesis) crashAfter(t *tap, op memdisk.Op, name string) {
+	if !s.mayUseCrashPoint(t) {
 		return
 	}
-	for i := range ambushes {
-		a := &ambushes[i]
+	for i := range crashPoints {
+		a := &crashPoints[i]
 		if a.op&op == 0 || !strings.Contains(name, a.part) || !strings.HasSuffix(name, a.suffix) {
 			continue
 		}
-		if oneIn(s.ambushRand, 4) {
+		if oneIn(s.crashPointRand, 4) {
 			n := s.w.nodes[t.node]
-			t.doom = &doom{ops: ^memdisk.Op(0), left: 1 + s.ambushRand.IntN(a.most), rng: s.ambushRand, ambush: a.name}
-			n.doomed = pick(s.ambushRand, endKill, endPower, endPower)
+			t.crash = &plannedCrash{ops: ^memdisk.Op(0), left: 1 + s.crashPointRand.IntN(a.most), rng: s.crashPointRand, point: a.name}
+			n.plannedEnding = pick(s.crashPointRand, endKill, endPower, endPower)
 		}
 		return
 	}
 }
 
-func (s *nemesis) mayAmbush(t *tap) bool {
-	return !s.w.calm && !s.mustNotDisturb() && t.doom == nil && !t.dead && s.w.plan.faults[faultAmbush]
+func (s *nemesis) mayUseCrashPoint(t *tap) bool {
+	return !s.w.faultsEnded && !s.mustNotDisturb() && t.crash == nil && !t.dead && s.w.plan.faults[faultAmbush]
 }
 
-// overwrite is the name of the ambush of ambushOverwrite.
+// overwrite is the name of the ambush of crashAfterOverwrite.
 const overwrite = "overwrite"
 
-// ambushOverwrite is told of each write that was done. If it went over a batch of a segment, the node may
+// crashAfterOverwrite is told of each write that was done. If it went over a batch of a segment, the node may
 // crash at its next call: the log must not need the old batch any more.
-func (s *nemesis) ambushOverwrite(t *tap, name string, off int64) {
+func (s *nemesis) crashAfterOverwrite(t *tap, name string, off int64) {
 	if !isSegment(name) {
 		return
 	}
 	at := extent{name: name, off: off}
-	if t.begun[at] && s.mayAmbush(t) && oneIn(s.ambushRand, 2) {
-		t.doom = &doom{ops: ^memdisk.Op(0), left: 1, rng: s.ambushRand, ambush: overwrite}
-		s.w.nodes[t.node].doomed = pick(s.ambushRand, endKill, endPower, endPower)
+	if t.begun[at] && s.mayUseCrashPoint(t) && oneIn(s.crashPointRand, 2) {
+		t.crash = &plannedCrash{ops: ^memdisk.Op(0), left: 1, rng: s.crashPointRand, point: overwrite}
+		s.w.nodes[t.node].plannedEnding = pick(s.crashPointRand, endKill, endPower, endPower)
 	}
 	t.begun[at] = true
 }
@@ -66,15 +66,15 @@ func (s *nemesis) ambushOverwrite(t *tap, name string, off int64) {
 // delayTruncation is told that a group of a loop has dropped ops. The log of a data shard may then be slow to
 // write that, so that the ops which replace them come first.
 func (s *nemesis) delayTruncation(l *loop) {
-	if l.index > 0 && s.mayAmbush(l.node.tap) && oneIn(s.ambushRand, 2) {
+	if l.index > 0 && s.mayUseCrashPoint(l.node.tap) && oneIn(s.crashPointRand, 2) {
 		l.stall = lagging
 	}
 }
 
-// keysOfAmbushes returns the names of all ambushes, for the coverage.
-func keysOfAmbushes() (keys []string) {
-	for i := range ambushes {
-		keys = append(keys, ambushes[i].name)
+// crashPointNames returns the names of all ambushes, for the coverage.
+func crashPointNames() (keys []string) {
+	for i := range crashPoints {
+		keys = append(keys, crashPoints[i].name)
 	}
 	return append(keys, overwrite)
 }

@@ -8,12 +8,12 @@ import (
 // sector is the size in bytes of what a disk writes atomically.
 const sector = 512
 
-// misplaceWrite damages the disk of a node that has ended: it undoes a write that was synced, or replaces
+// misdirectWrite damages the disk of a node that has ended: it undoes a write that was synced, or replaces
 // it by bytes that were meant for another place. In a log it takes a record that a later record says was
 // synced, as the last write before a crash cannot be told from a torn one. If the node refuses the disk,
 // it gets an empty one.
-func (s *nemesis) misplaceWrite(n *node) {
-	if s.w.calm || !s.w.plan.faults[faultAstray] || !oneIn(s.damageRand, 6) || s.w.plan.replicas < 3 || n.rotten || n.replaced || !s.w.mayLose(n) {
+func (s *nemesis) misdirectWrite(n *node) {
+	if s.w.faultsEnded || !s.w.plan.faults[faultAstray] || !oneIn(s.damageRand, 6) || s.w.plan.replicas < 3 || n.corrupt || n.replaced || !s.w.mayLose(n) {
 		return
 	}
 	held := s.w.heldBy(n)
@@ -34,9 +34,9 @@ func (s *nemesis) misplaceWrite(n *node) {
 	}
 	copy(was, put)
 	n.disk.Put(to.name, content)
-	n.rotten, n.had = true, held
-	s.w.cover.deed(faultAstray)
-	s.w.say("n%d: the write of %d bytes at %d of %s %s", n.id, to.size, to.off, to.name, what)
+	n.corrupt, n.had = true, held
+	s.w.cover.countFault(faultAstray)
+	s.w.logf("n%d: the write of %d bytes at %d of %s %s", n.id, to.size, to.off, to.name, what)
 }
 
 // extent is a part of a file.
@@ -50,7 +50,7 @@ type extent struct {
 func (s *nemesis) written(n *node) (extent, bool) {
 	if oneIn(s.damageRand, 2) {
 		dirs := logDirs(s.w.plan.config.System.Shards)
-		if records := vouchedRecords(n, dirs[s.damageRand.IntN(len(dirs))]); len(records) > 0 {
+		if records := syncedRecords(n, dirs[s.damageRand.IntN(len(dirs))]); len(records) > 0 {
 			r := records[s.damageRand.IntN(len(records))]
 			s.w.cover.LogsRotten++
 			return extent{r.File, r.At.Offset, r.Size}, true

@@ -17,17 +17,17 @@ import (
 // exact.
 type checkedBackend struct {
 	backend.Backend
-	n    *node
-	life int
-	rng  *rand.Rand
+	n       *node
+	process int
+	rng     *rand.Rand
 }
 
 // Poll implements backend.Backend.
 func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	b.Backend.Poll(req, func(r backend.PollReply) {
-		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.life == b.life {
+		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
 			q := pollCheck{
-				n: b.n, life: b.life, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
+				n: b.n, process: b.process, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan,
 			}
 			q.op = b.n.commitMin(q.group)
@@ -63,7 +63,7 @@ func (b *checkedBackend) checkWrite(op backend.Op, req partition.OffsetRequest, 
 	case r.Code != galgo.CodeOK:
 		w.fail("offsets", "write %d of group %d at node %d fails with %v", op, g.id, b.n.id, r.Code)
 	case op == backend.StoreOffset:
-		g.offsetAnswered(w, consumerKey{req.Kind, req.Key}, req, false, r)
+		g.checkOffsetResponse(w, consumerKey{req.Kind, req.Key}, req, false, r)
 	case !g.hasApplied(vsr.Op(r.Op)):
 		w.fail("acknowledged", "write %d of group %d at node %d is acknowledged at op %d, which no replica has applied", op, g.id, b.n.id, r.Op)
 	case op == backend.Fence:
@@ -92,7 +92,7 @@ func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Respo
 			done(r)
 		})
 	}
-	if req.Operation == schema.OperationGroupWrite && !w.calm && oneIn(b.rng, 6) {
+	if req.Operation == schema.OperationGroupWrite && !w.faultsEnded && oneIn(b.rng, 6) {
 		b.n.after(between(b.rng, millisecond, 3*w.plan.work.replyTimeout), send)
 		return
 	}

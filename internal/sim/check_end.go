@@ -17,7 +17,7 @@ import (
 // waitsFor says what is still open: a request without an answer, or a node that lacks something. It returns
 // "" when all is done.
 func (w *world) waitsFor() string {
-	for _, c := range slices.Concat(w.crowd.clients, w.crowd.producers, w.crowd.apps) {
+	for _, c := range slices.Concat(w.clientSet.clients, w.clientSet.producers, w.clientSet.apps) {
 		if c.open > 0 {
 			return fmt.Sprintf("%v waits for %d answers", c, c.open)
 		}
@@ -30,8 +30,8 @@ func (w *world) waitsFor() string {
 			return fmt.Sprintf("%v was replaced and is not whole: %s", n, n.missing())
 		}
 	}
-	w.spoiler.whenIdle()
-	if left := w.spoiler.waitsFor(); left != "" {
+	w.memoryFaults.whenIdle()
+	if left := w.memoryFaults.waitsFor(); left != "" {
 		return left
 	}
 	first := w.statuses(w.nodes[0])
@@ -84,8 +84,8 @@ func (w *world) finish() {
 		continue // so that files which are not needed any more are removed, spare ones too
 	}
 	w.atlas.forge()
-	w.atlas.rotRunningLog()
-	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.scars) == 0 && !w.nodes[0].rotten) { // a single node has no copy to mend from
+	w.atlas.corruptRunningLog()
+	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // a single node has no copy to mend from
 		w.compareFiles()
 	}
 	if w.failure == nil {
@@ -103,7 +103,7 @@ func (w *world) checkpointAll() {
 			w.checkpoint(l, func() { delete(left, name) })
 		}
 	}
-	for until := w.now + calmMax; len(left) > 0 && w.now < until && w.step(); {
+	for until := w.now + convergeTimeout; len(left) > 0 && w.now < until && w.step(); {
 	}
 	if len(left) > 0 && w.failure == nil {
 		w.fail("checkpoint", "these do not end: %v", slices.Sorted(maps.Keys(left)))
@@ -156,7 +156,7 @@ type segmentFile struct {
 func (w *world) segments(n *node) (files []segmentFile) {
 	for _, name := range n.disk.Names() {
 		var group uint64
-		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err != nil || !strings.HasSuffix(name, ".log") || !w.model.lives(vsr.GroupID(group)) {
+		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err != nil || !strings.HasSuffix(name, ".log") || !w.model.exists(vsr.GroupID(group)) {
 			continue
 		}
 		content, err := segment.DecryptLog(n.disk.Bytes(name), group, name, n.vault())
@@ -189,7 +189,7 @@ func differenceAt(a, b []byte) int {
 func (w *world) readAll() {
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {
-			q := &pollCheck{plan: new(partition.Plan), n: n, life: n.life, group: vsr.GroupID(p.Group), count: 1 << 30}
+			q := &pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: vsr.GroupID(p.Group), count: 1 << 30}
 			q.readNow(p.Group)
 		}
 	}

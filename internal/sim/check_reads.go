@@ -17,20 +17,20 @@ func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 	}
 	n.served[group] = op
 	k.w.cover.Reads++
-	k.ofItsView(n, group, op)
+	k.includesEarlierViews(n, group, op)
 	k.afterSilence(n, group, op)
-	if patience := k.staleness(); patience > 0 {
-		if due := k.w.model.group(group).answeredBefore(k.w.now - patience); op < due {
-			k.w.fail("reads", "node %d answers from op %d of group %d; op %d was answered to a client more than %s s ago", n.id, op, group, due, seconds(patience))
+	if timeout := k.staleness(); timeout > 0 {
+		if due := k.w.model.group(group).ackedBefore(k.w.now - timeout); op < due {
+			k.w.fail("reads", "node %d answers from op %d of group %d; op %d was answered to a client more than %s s ago", n.id, op, group, due, seconds(timeout))
 		}
 		k.w.cover.ReadsTimed++
 	}
 }
 
-// ofItsView checks that a read includes everything that was answered before the view of the node began. It
+// includesEarlierViews checks that a read includes everything that was answered before the view of the node began. It
 // also fails if the node answers before it has heard anything of the group in this life: a group that seems
 // new to it may be old.
-func (k *checks) ofItsView(n *node, group vsr.GroupID, op vsr.Op) {
+func (k *checks) includesEarlierViews(n *node, group vsr.GroupID, op vsr.Op) {
 	if k.w.plan.replicas == 1 {
 		return
 	}
@@ -38,9 +38,9 @@ func (k *checks) ofItsView(n *node, group vsr.GroupID, op vsr.Op) {
 		k.w.fail("reads", "node %d answers from op %d of group %d, and nobody has told it anything of the group in this life", n.id, op, group)
 	}
 	s, _ := n.status(group)
-	for _, b := range k.w.model.group(group).beginnings {
-		if b.view <= s.State.View && op < b.answered {
-			k.w.fail("reads", "node %d answers from op %d of group %d in view %d; op %d was answered before view %d began", n.id, op, group, s.State.View, b.answered, b.view)
+	for _, b := range k.w.model.group(group).viewStarts {
+		if b.view <= s.State.View && op < b.acked {
+			k.w.fail("reads", "node %d answers from op %d of group %d in view %d; op %d was answered before view %d began", n.id, op, group, s.State.View, b.acked, b.view)
 		}
 	}
 }
@@ -62,11 +62,11 @@ func (k *checks) silent(n *node, group vsr.GroupID) bool {
 	return ticks > k.w.plan.timing.ElectionTicks+silenceSlack
 }
 
-// hears notes what a node is told. Only a new heartbeat or a start_view of its primary ends a silence. The
+// receives notes what a node is told. Only a new heartbeat or a start_view of its primary ends a silence. The
 // first heartbeat names what was committed meanwhile.
-func (k *checks) hears(n *node, m *vsr.Message) {
+func (k *checks) receives(n *node, m *vsr.Message) {
 	n.hears[m.Group] = true
-	k.w.spoiler.hears(n, m)
+	k.w.memoryFaults.receives(n, m)
 	s, ok := n.status(m.Group)
 	q := n.silences[m.Group]
 	switch {
@@ -106,25 +106,25 @@ func (k *checks) afterSilence(n *node, group vsr.GroupID, op vsr.Op) {
 	}
 }
 
-// beginning is the highest op of a group that was answered when one of its views began.
-type beginning struct {
-	view     vsr.View
-	answered vsr.Op
+// viewStart is the highest op of a group that was answered when one of its views began.
+type viewStart struct {
+	view  vsr.View
+	acked vsr.Op
 }
 
 // begins notes that a view of the group is announced, and up to which op clients were answered
 // before. Late votes may let a view begin after a later one has begun. What was answered since then
 // need not be in its log, so only what was answered before the later view began counts.
 func (g *groupModel) begins(view vsr.View) {
-	i, known := slices.BinarySearchFunc(g.beginnings, view, func(b beginning, v vsr.View) int { return cmp.Compare(b.view, v) })
+	i, known := slices.BinarySearchFunc(g.viewStarts, view, func(b viewStart, v vsr.View) int { return cmp.Compare(b.view, v) })
 	if known {
 		return
 	}
 	answered := g.acked
-	for _, later := range g.beginnings[i:] {
-		answered = min(answered, later.answered)
+	for _, later := range g.viewStarts[i:] {
+		answered = min(answered, later.acked)
 	}
-	g.beginnings = slices.Insert(g.beginnings, i, beginning{view, answered})
+	g.viewStarts = slices.Insert(g.viewStarts, i, viewStart{view, answered})
 }
 
 // staleness returns how old, in µs, the state behind a read may be in a run without faults that delay nodes
@@ -147,19 +147,19 @@ type timedOp struct {
 	at int64
 }
 
-// answered notes that a client was told that op is done.
-func (g *groupModel) answered(op vsr.Op, now int64) {
+// acknowledge notes that a client was told that op is done.
+func (g *groupModel) acknowledge(op vsr.Op, now int64) {
 	if op > g.acked {
 		g.acked = op
-		g.answers = append(g.answers, timedOp{op, now})
+		g.acks = append(g.acks, timedOp{op, now})
 	}
 }
 
-// answeredBefore returns the highest op that was answered up to a time.
-func (g *groupModel) answeredBefore(then int64) (op vsr.Op) {
-	for len(g.answers) > 0 && g.answers[0].at <= then {
-		g.due = g.answers[0].op
-		g.answers = g.answers[1:]
+// ackedBefore returns the highest op that was answered up to a time.
+func (g *groupModel) ackedBefore(then int64) (op vsr.Op) {
+	for len(g.acks) > 0 && g.acks[0].at <= then {
+		g.due = g.acks[0].op
+		g.acks = g.acks[1:]
 	}
 	return g.due
 }

@@ -8,11 +8,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// lifeOfGroup is a group in one life of one node.
-type lifeOfGroup struct {
-	node  uint8
-	life  int
-	group vsr.GroupID
+// groupInProcess is a group in one life of one node.
+type groupInProcess struct {
+	node    uint8
+	process int
+	group   vsr.GroupID
 }
 
 // hashesHeard says whose hashes have arrived there: bit i for node i.
@@ -21,11 +21,11 @@ type hashesHeard struct {
 	copied        bool // it has taken a checkpoint
 }
 
-func (s *spoiler) hears(n *node, m *vsr.Message) {
+func (s *memoryFaults) receives(n *node, m *vsr.Message) {
 	if m.Kind != vsr.MessageHash {
 		return
 	}
-	key := lifeOfGroup{n.id, n.life, m.Group}
+	key := groupInProcess{n.id, n.process, m.Group}
 	h := s.heard[key]
 	if h.all |= 1 << m.From; replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
 		h.original |= 1 << m.From
@@ -34,13 +34,13 @@ func (s *spoiler) hears(n *node, m *vsr.Message) {
 }
 
 // confirmable reports whether a node has heard enough others to count its copy as a witness.
-func (s *spoiler) confirmable(n *node, group vsr.GroupID) bool {
-	h, nodes := s.heard[lifeOfGroup{n.id, n.life, group}], len(s.w.nodes)
+func (s *memoryFaults) confirmable(n *node, group vsr.GroupID) bool {
+	h, nodes := s.heard[groupInProcess{n.id, n.process, group}], len(s.w.nodes)
 	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
 }
 
 // started checks that a restart ends no doubt about a state.
-func (s *spoiler) started(n *node, is *replica.Status) {
+func (s *memoryFaults) started(n *node, is *replica.Status) {
 	g := s.group(is.Group)
 	if g == nil {
 		return
@@ -52,7 +52,7 @@ func (s *spoiler) started(n *node, is *replica.Status) {
 }
 
 // changed checks a new status of a group.
-func (s *spoiler) changed(n *node, was, is *replica.Status) {
+func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 	g, news := s.group(is.Group), is.Verdict&^was.Verdict
 	switch {
 	case is.Readable && !is.Verdict.Sound():
@@ -62,10 +62,10 @@ func (s *spoiler) changed(n *node, was, is *replica.Status) {
 	case g == nil && news&(replica.Disputed|replica.Outvoted) != 0:
 		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Verdict, is.Group)
 	case g == nil:
-	case news&replica.Outvoted != 0 && !g.lost && n.spoiled(g.id) == 0:
+	case news&replica.Outvoted != 0 && !g.lost && n.corruptionMark(g.id) == 0:
 		s.w.fail("alarm", "%v has the right state of group %d, and is outvoted", n, g.id)
 	default:
-		g.unconfirmed = g.unconfirmed || is.UnconfirmedOffers > was.UnconfirmedOffers && n.spoiled(g.id) != 0
+		g.unconfirmed = g.unconfirmed || is.UnconfirmedOffers > was.UnconfirmedOffers && n.corruptionMark(g.id) != 0
 		s.copied(n, g)
 	}
 	if news&replica.Outvoted != 0 {
@@ -74,8 +74,8 @@ func (s *spoiler) changed(n *node, was, is *replica.Status) {
 }
 
 // copied checks a node that may have got the wrong state of another one.
-func (s *spoiler) copied(n *node, g *spoiledGroup) {
-	mark := n.spoiled(g.id)
+func (s *memoryFaults) copied(n *node, g *corruptGroup) {
+	mark := n.corruptionMark(g.id)
 	if mark == 0 || g.lost || g.holders[mark]>>n.id&1 != 0 {
 		return
 	}
@@ -87,8 +87,8 @@ func (s *spoiler) copied(n *node, g *spoiledGroup) {
 }
 
 // installed checks that a node which has taken a checkpoint has written down that it is a copy.
-func (s *spoiler) installed(n *node, group vsr.GroupID) {
-	key := lifeOfGroup{n.id, n.life, group}
+func (s *memoryFaults) installed(n *node, group vsr.GroupID) {
+	key := groupInProcess{n.id, n.process, group}
 	h := s.heard[key]
 	h.copied = true
 	s.heard[key] = h
@@ -101,12 +101,12 @@ func (s *spoiler) installed(n *node, group vsr.GroupID) {
 }
 
 // waitsFor says which state is not mended yet; "" if all are. All nodes are up.
-func (s *spoiler) waitsFor() string {
+func (s *memoryFaults) waitsFor() string {
 	for _, g := range s.groups {
 		for _, n := range s.w.nodes {
 			is, ok := n.status(g.id)
-			mark := n.spoiled(g.id)
-			if ok && (!is.Verdict.Sound() || is.Transferring || mark != s.w.nodes[0].spoiled(g.id) || mark != 0 && !g.lost) {
+			mark := n.corruptionMark(g.id)
+			if ok && (!is.Verdict.Sound() || is.Transferring || mark != s.w.nodes[0].corruptionMark(g.id) || mark != 0 && !g.lost) {
 				return fmt.Sprintf("%v has the mark %d and the standing %b in group %d", n, mark, is.Verdict, g.id)
 			}
 		}
@@ -116,7 +116,7 @@ func (s *spoiler) waitsFor() string {
 
 // operate does what an operator does, when all faults have ended, about groups that have no
 // majority. All other groups have to mend themselves.
-func (s *spoiler) operate() {
+func (s *memoryFaults) operate() {
 	s.w.after(3*second, func() {
 		for _, g := range s.groups {
 			n := s.toTrust(g)
@@ -130,39 +130,39 @@ func (s *spoiler) operate() {
 }
 
 // toTrust returns the node with the best state of a group that cannot mend itself; else nil.
-func (s *spoiler) toTrust(g *spoiledGroup) (best *node) {
-	witnesses, furthest := 0, vsr.Op(0)
+func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
+	votes, furthest := 0, vsr.Op(0)
 	for _, n := range s.w.nodes {
-		if n.engine == nil || !s.w.calm {
+		if n.engine == nil || !s.w.faultsEnded {
 			return nil
 		}
 		furthest = max(furthest, n.commitMin(g.id))
 	}
 	for _, n := range s.w.nodes {
 		is, ok := n.status(g.id)
-		right := n.spoiled(g.id) == 0
+		right := n.corruptionMark(g.id) == 0
 		switch {
 		case is.Verdict&replica.Trusted != 0:
 			return nil
 		case !ok || is.CommitMin < furthest || is.Verdict&replica.Corrupt != 0:
 			continue
 		case right && is.Verdict&replica.Unconfirmed == 0:
-			witnesses++
+			votes++
 		}
 		if !is.Verdict.Sound() && (best == nil || right) {
 			best = n
 		}
 	}
-	if witnesses > len(s.w.nodes)/2 {
+	if votes > len(s.w.nodes)/2 {
 		return nil
 	}
 	return best
 }
 
-func (s *spoiler) trust(n *node, g *spoiledGroup) {
-	g.lost = g.lost || n.spoiled(g.id) != 0
+func (s *memoryFaults) trust(n *node, g *corruptGroup) {
+	g.lost = g.lost || n.corruptionMark(g.id) != 0
 	n.crash(endKill)
 	err := replica.Trust(n.disk, g.id) // it is refused if the mark was not written yet: the next look tries again
-	s.w.say("the operator trusts %v in group %d: %v", n, g.id, err)
+	s.w.logf("the operator trusts %v in group %d: %v", n, g.id, err)
 	n.start()
 }

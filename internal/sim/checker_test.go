@@ -112,37 +112,37 @@ func TestCheckerByHand(t *testing.T) {
 		}},
 		"a backup answers that has not heard its primary for long": {"reads", func(w *world) {
 			n, beat := aBackup(w)
-			w.checks.hears(n, beat(0))
+			w.checks.receives(n, beat(0))
 			n.loops[0].ticks += longSilence
 			w.checks.reads(n, vsr.MetadataGroup, 0)
 		}},
 		"a backup answers from before a silence": {"reads", func(w *world) {
 			n, beat := aBackup(w)
 			n.loops[0].ticks += longSilence
-			w.checks.hears(n, beat(7))
+			w.checks.receives(n, beat(7))
 			w.checks.reads(n, vsr.MetadataGroup, 6)
 		}},
 		"a backup answers after a silence from what it was told": {"", func(w *world) {
 			n, beat := aBackup(w)
 			n.loops[0].ticks += longSilence
-			w.checks.hears(n, beat(7))
-			w.checks.hears(n, beat(9))
+			w.checks.receives(n, beat(7))
+			w.checks.receives(n, beat(9))
 			w.checks.reads(n, vsr.MetadataGroup, 7)
 		}},
 		"an old heartbeat ends no silence": {"reads", func(w *world) {
 			n, beat := aBackup(w)
-			w.checks.hears(n, beat(7))
+			w.checks.receives(n, beat(7))
 			n.loops[0].ticks += longSilence
-			w.checks.hears(n, beat(7))
+			w.checks.receives(n, beat(7))
 			w.checks.reads(n, vsr.MetadataGroup, 7)
 		}},
 		"a backup that hears its primary is a little behind": {"", func(w *world) {
 			n, beat := aBackup(w)
-			w.checks.hears(n, beat(7))
+			w.checks.receives(n, beat(7))
 			w.checks.reads(n, vsr.MetadataGroup, 6)
 		}},
 		"what a client was answered for was applied nowhere": {"acknowledged", func(w *world) {
-			c := w.crowd.clients[0]
+			c := w.clientSet.clients[0]
 			s := &sendRecord{client: c, serial: 1, group: handGroup, number: 1, count: 1}
 			s.ack(partition.SendReply{Base: 0, Op: 1})
 		}},
@@ -158,13 +158,13 @@ func TestCheckerByHand(t *testing.T) {
 // A view that begins after a later one has begun need not have what was answered in the later one.
 func TestViewThatBeginsLate(t *testing.T) {
 	g := &groupModel{}
-	g.answered(5, 1)
+	g.acknowledge(5, 1)
 	g.begins(3)
-	g.answered(7, 2)
+	g.acknowledge(7, 2)
 	g.begins(2)
 	g.begins(4)
-	want := []beginning{{2, 5}, {3, 5}, {4, 7}}
-	if !slices.Equal(g.beginnings, want) {
-		t.Errorf("views began with %v, want %v", g.beginnings, want)
+	want := []viewStart{{2, 5}, {3, 5}, {4, 7}}
+	if !slices.Equal(g.viewStarts, want) {
+		t.Errorf("views began with %v, want %v", g.viewStarts, want)
 	}
 }

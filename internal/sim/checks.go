@@ -56,12 +56,12 @@ func (k *checks) started(n *node) {
 			}
 			k.keeps(n, s)
 			k.holeHasACause(n, s)
-			k.w.spoiler.started(n, &s)
+			k.w.memoryFaults.started(n, &s)
 			if applied := n.applied[s.Group]; applied != 0 && applied != s.CommitMin {
 				k.w.fail("order", "node %d comes back with op %d of group %d applied, but commit_min %d", n.id, applied, s.Group, s.CommitMin)
 			}
 			n.applied[s.Group] = s.CommitMin
-			k.wholeAlone(n, s)
+			k.singleNodeIsDurable(n, s)
 		}
 	}
 	k.compareState(n)
@@ -70,14 +70,14 @@ func (k *checks) started(n *node) {
 // keeps checks that a node still has what it acknowledged, if it comes back in the same view: within a
 // view the log of a replica only grows.
 func (k *checks) keeps(n *node, s replica.Status) {
-	if was := k.acked[n.id][s.Group]; !n.rotten && s.State.View == was.view && s.Head < was.op {
+	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.View == was.view && s.Head < was.op {
 		k.w.fail("held", "node %d comes back with op %d of group %d in view %d; it has acknowledged op %d there", n.id, s.Head, s.Group, was.view, was.op)
 	}
 }
 
-// wholeAlone checks that a single node comes back with all that was ever applied, as its disk alone is
+// singleNodeIsDurable checks that a single node comes back with all that was ever applied, as its disk alone is
 // the quorum.
-func (k *checks) wholeAlone(n *node, s replica.Status) {
+func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 	if k.w.plan.replicas > 1 {
 		return
 	}
@@ -85,7 +85,7 @@ func (k *checks) wholeAlone(n *node, s replica.Status) {
 	if s.CommitMin < g.head() && g.volatile && n.lossy {
 		k.w.model.forgetLost(g, s.CommitMin)
 	}
-	if n.rotten {
+	if n.corrupt {
 		return
 	}
 	if head := g.head(); s.CommitMin < head {
@@ -100,7 +100,7 @@ func (k *checks) turned(n *node, loop int) {
 	for _, s := range k.statuses {
 		was, ok := seen[s.Group]
 		seen[s.Group] = s
-		k.notOfThePast(n, &s)
+		k.notStaleAfterPause(n, &s)
 		k.holeIsNotHeld(n, s)
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
@@ -116,7 +116,7 @@ func (k *checks) turned(n *node, loop int) {
 		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.View == was.State.View {
 			k.w.fail("monotone", "node %d group %d goes back: %s, was %s", n.id, s.Group, statusString(s), statusString(was))
 		}
-		k.w.spoiler.changed(n, &was, &s)
+		k.w.memoryFaults.changed(n, &was, &s)
 		n.holesCut(&was, &s)
 		if s.State.View > was.State.View {
 			k.w.cover.ViewChanges++
@@ -128,7 +128,7 @@ func (k *checks) turned(n *node, loop int) {
 		k.w.cover.Truncations += s.Nacked - was.Nacked
 		if s.CommitMin > n.applied[s.Group] { // without having been told op by op
 			k.w.cover.Transfers++
-			k.w.spoiler.installed(n, s.Group)
+			k.w.memoryFaults.installed(n, s.Group)
 			n.applied[s.Group] = s.CommitMin
 		}
 		if s.CommitMin != was.CommitMin && loop == 0 {
@@ -143,7 +143,7 @@ func (k *checks) turned(n *node, loop int) {
 func (k *checks) compareState(n *node) {
 	v := n.engine.View()
 	op := v.Op()
-	if op == 0 || op > uint64(len(k.w.model.results)) || n.spoiled(vsr.MetadataGroup) != 0 {
+	if op == 0 || op > uint64(len(k.w.model.results)) || n.corruptionMark(vsr.MetadataGroup) != 0 {
 		return
 	}
 	k.w.cover.StatesCompared++
@@ -159,7 +159,7 @@ func (k *checks) heal(n *node) {
 	}
 	n.replaced, n.goals = false, nil
 	k.w.cover.Healed++
-	k.w.say("n%d is whole again", n.id)
+	k.w.logf("n%d is whole again", n.id)
 }
 
 // doubtful reports whether a power loss now would leave the node in doubt about a group again.
@@ -185,9 +185,9 @@ func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) boo
 	return err != nil || s.Doubt != 0
 }
 
-// leaves checks a frame that a node sends. The view that it shows must be on the disk of the sender, as a
+// sends checks a frame that a node sends. The view that it shows must be on the disk of the sender, as a
 // power loss at this moment would leave that disk.
-func (k *checks) leaves(n *node, m *vsr.Message) {
+func (k *checks) sends(n *node, m *vsr.Message) {
 	if m.Kind < vsr.MessageSuspect || m.Kind > vsr.MessagePresentView {
 		return
 	}

@@ -45,7 +45,7 @@ type work int
 
 const (
 	workSend work = iota
-	workSendNumbered
+	workSendIdempotent
 	workPoll
 	workStore
 	workDelete
@@ -78,7 +78,7 @@ func drawWork(rng *rand.Rand) workPlan {
 		streams: 1 + rng.IntN(3), topics: 1 + rng.IntN(3), partitions: 1 + rng.IntN(3), hangUp: 20 + rng.IntN(200),
 	}
 	p.weights = [works]int{
-		workSend: 20 + rng.IntN(40), workSendNumbered: 20 + rng.IntN(60), workPoll: 10 + rng.IntN(40), workStore: rng.IntN(20),
+		workSend: 20 + rng.IntN(40), workSendIdempotent: 20 + rng.IntN(60), workPoll: 10 + rng.IntN(40), workStore: rng.IntN(20),
 		workDelete: rng.IntN(4), workOffset: rng.IntN(15), workCreate: 6 + rng.IntN(8), workRemove: rng.IntN(4), workGrow: rng.IntN(4),
 		workShrink: rng.IntN(3), workPurge: rng.IntN(4), workRename: rng.IntN(3), workGroup: rng.IntN(5),
 		workLogin: rng.IntN(4), workLogout: rng.IntN(2), workUser: 3 + rng.IntN(3), workSweep: rng.IntN(2),
@@ -89,8 +89,8 @@ func drawWork(rng *rand.Rand) workPlan {
 	return p
 }
 
-// crowd is all clients and what they have sent.
-type crowd struct {
+// clientSet is all clients and what they have sent.
+type clientSet struct {
 	raising bool // the raise of the level has begun
 	w       *world
 	clients []*client
@@ -104,33 +104,33 @@ type crowd struct {
 // client is one program that talks to the cluster: to one node at a time, and to
 // another when that does not answer.
 type client struct {
-	w       *world
-	crowd   *crowd
-	index   int
-	id      galgo.ClientID
-	rng     *rand.Rand
-	node    *node
-	session session
-	changes int // metadata operations under way: at most one
-	sending []*sendRecord
-	open    int            // requests under way
-	guest   bool           // its user has no rights
-	actor   metadata.Actor // the user that it has signed in as
-	fences  *groups.Fences // at its present node
+	w         *world
+	clientSet *clientSet
+	index     int
+	id        galgo.ClientID
+	rng       *rand.Rand
+	node      *node
+	session   session
+	changes   int // metadata operations under way: at most one
+	sending   []*sendRecord
+	open      int            // requests under way
+	guest     bool           // its user has no rights
+	actor     metadata.Actor // the user that it has signed in as
+	fences    *groups.Fences // at its present node
 }
 
-func newCrowd(w *world) *crowd {
-	c := &crowd{w: w, twins: stream(w.seed, partTwins)}
+func newClientSet(w *world) *clientSet {
+	c := &clientSet{w: w, twins: stream(w.seed, partTwins)}
 	for i := range w.plan.clients {
 		rng := stream(w.seed, partClients<<32+part(i))
-		cl := &client{w: w, crowd: c, fences: new(groups.Fences), index: i, rng: rng, node: w.nodes[rng.IntN(len(w.nodes))], guest: i == 1 && w.seed%2 == 1}
+		cl := &client{w: w, clientSet: c, fences: new(groups.Fences), index: i, rng: rng, node: w.nodes[rng.IntN(len(w.nodes))], guest: i == 1 && w.seed%2 == 1}
 		cl.id[0], cl.id[1] = byte(i+1), 0xC1
 		c.clients = append(c.clients, cl)
 	}
 	return c
 }
 
-func (c *crowd) begin() {
+func (c *clientSet) begin() {
 	for _, cl := range c.clients {
 		cl.bootstrap()
 		cl.keepActing()
@@ -141,7 +141,7 @@ func (c *crowd) begin() {
 
 func (c *client) keepActing() {
 	c.w.after(between(c.rng, 1, 2*c.w.plan.work.think), func() {
-		if c.w.calm {
+		if c.w.faultsEnded {
 			return
 		}
 		if c.w.nemesis.allowsRequests() {
@@ -156,7 +156,7 @@ func (c *client) keepActing() {
 
 // allowsRequests is false while a fault scenario needs the clients to be quiet.
 func (n *nemesis) allowsRequests() bool {
-	return n.dance == nil || !n.dance.noRequests && !n.dance.onlyReads
+	return n.scenario == nil || !n.scenario.noRequests && !n.scenario.onlyReads
 }
 
 func (c *client) mayAct() bool {
@@ -181,8 +181,8 @@ func (c *client) act() {
 
 func (c *client) do(kind work) {
 	switch kind {
-	case workSend, workSendNumbered:
-		c.send(kind == workSendNumbered)
+	case workSend, workSendIdempotent:
+		c.send(kind == workSendIdempotent)
 	case workPoll:
 		c.poll()
 	case workStore, workDelete:
@@ -218,13 +218,13 @@ func (c *client) moveTo(n *node) { c.node, c.fences = n, new(groups.Fences) }
 // backoff is how long a client waits before it tries again.
 func (c *client) backoff() int64 { return between(c.rng, millisecond, 100*millisecond) }
 
-// fate is what a client knows of an attempt.
-type fate uint8
+// attemptResult is what a client knows of an attempt.
+type attemptResult uint8
 
 const (
-	answered fate = iota
-	unsent        // the node was down
-	open          // no answer: the request may have been done, or be done later
+	responded      attemptResult = iota
+	unsent                       // the node was down
+	unknownOutcome               // no answer: the request may have been done, or be done later
 )
 
 // attempts are the attempts that wait for an answer of one life of a node.
@@ -260,11 +260,11 @@ func (a *attempts) add(at *attempt) {
 
 // try sends one request to the client's node. It calls end once: with the answer, or after a
 // timeout or a lost connection. A second answer to the same request fails the run.
-func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end func(R, fate)) {
+func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end func(R, attemptResult)) {
 	w, n, p := c.w, c.node, &c.w.plan.work
 	var none R
 	at := &attempt{}
-	finish := func(r R, f fate) {
+	finish := func(r R, f attemptResult) {
 		if !at.over {
 			at.over = true
 			end(r, f)
@@ -273,7 +273,7 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 	at.lost = func() {
 		if !at.over {
 			w.cover.ConnectionsLost++
-			finish(none, open)
+			finish(none, unknownOutcome)
 		}
 	}
 	w.after(between(c.rng, 1, p.latency), func() {
@@ -287,19 +287,19 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 			if answers++; answers > 1 {
 				w.fail("answers", "node %d answers twice: %s of client %d", n.id, what, c.index)
 			}
-			w.mark(markAnswer, uint64(c.index), markText(what))
-			if w.plan.faults[faultClient] && !w.calm && oneIn(c.rng, p.hangUp) {
+			w.mark(markResponse, uint64(c.index), markText(what))
+			if w.plan.faults[faultClient] && !w.faultsEnded && oneIn(c.rng, p.hangUp) {
 				w.after(between(c.rng, 1, p.latency), at.lost)
 				return
 			}
-			w.after(between(c.rng, 1, p.latency), func() { finish(r, answered) })
+			w.after(between(c.rng, 1, p.latency), func() { finish(r, responded) })
 		})
 	})
 	w.after(p.timeout, func() {
 		if !at.over {
 			w.cover.TimeOuts++
-			w.say("client %d gives up on n%d: %s", c.index, n.id, what)
-			finish(none, open)
+			w.logf("client %d gives up on n%d: %s", c.index, n.id, what)
+			finish(none, unknownOutcome)
 		}
 	})
 }

@@ -30,8 +30,8 @@ func outdated(names []string, i int) bool {
 	return snapshot.IsName(path.Base(names[i])) && i+2 < len(names) && path.Dir(names[i+2]) == path.Dir(names[i])
 }
 
-// spoiled reports whether such a file, or its copy, is there and does not verify.
-func spoiled(d *memdisk.Disk, name string) bool {
+// failsVerification reports whether such a file, or its copy, is there and does not verify.
+func failsVerification(d *memdisk.Disk, name string) bool {
 	original, verify := strings.TrimSuffix(name, disk.CopySuffix), superblock.Verify
 	if snapshot.IsName(path.Base(original)) {
 		verify = snapshot.Verify
@@ -40,9 +40,9 @@ func spoiled(d *memdisk.Disk, name string) bool {
 	return err != nil && slices.Contains(d.Names(), name)
 }
 
-// rotOwn ends one, two or all nodes, and damages files that only they can know. Their disks do not
+// corruptCopies ends one, two or all nodes, and damages files that only they can know. Their disks do not
 // count as damaged: no start may refuse them, and none is replaced for it.
-func (s *nemesis) rotOwn() (done bool) {
+func (s *nemesis) corruptCopies() (done bool) {
 	nodes := s.w.nodes
 	for _, i := range s.rng.Perm(len(nodes))[:pick(s.rng, 1, 2, len(nodes))] {
 		n := nodes[i]
@@ -50,15 +50,15 @@ func (s *nemesis) rotOwn() (done bool) {
 			n.crash(s.ending())
 			s.revive(n)
 		}
-		done = s.rotOwnOf(n) || done
+		done = s.corruptCopiesOf(n) || done
 	}
 	return done
 }
 
-// rotOwnOf leaves one of each two sound, also after a power loss that undoes a mending.
-func (s *nemesis) rotOwnOf(n *node) (done bool) {
+// corruptCopiesOf leaves one of each two sound, also after a power loss that undoes a mending.
+func (s *nemesis) corruptCopiesOf(n *node) (done bool) {
 	durable := n.disk.Clone().PowerLoss(nil)
-	if n.rotten || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
+	if n.corrupt || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
 		return false // without the witness, its first start has not ended
 	}
 	names := copiedFiles(n.disk)
@@ -67,16 +67,16 @@ func (s *nemesis) rotOwnOf(n *node) (done bool) {
 		if oneIn(s.rng, 4) {
 			name, other = other, name
 		}
-		if outdated(names, i) || oneIn(s.rng, 2) || len(n.disk.Bytes(name)) == 0 || spoiled(n.disk, name) || spoiled(n.disk, other) || spoiled(durable, other) {
+		if outdated(names, i) || oneIn(s.rng, 2) || len(n.disk.Bytes(name)) == 0 || failsVerification(n.disk, name) || failsVerification(n.disk, other) || failsVerification(durable, other) {
 			continue
 		}
-		s.spoilOwn(n, name)
+		s.corruptFile(n, name)
 		done = true
 	}
 	return done
 }
 
-func (s *nemesis) spoilOwn(n *node, name string) {
+func (s *nemesis) corruptFile(n *node, name string) {
 	b := n.disk.Bytes(name)
 	at, how := s.rng.IntN(len(b)), pick(s.rng, "has a flipped bit", "is zeroed", "is cut")
 	if oneIn(s.rng, 3) {
@@ -91,7 +91,7 @@ func (s *nemesis) spoilOwn(n *node, name string) {
 		b[at] ^= 1 << s.rng.IntN(8)
 	}
 	n.disk.Put(name, b)
-	s.w.say("%s of n%d %s at byte %d", name, n.id, how, at)
+	s.w.logf("%s of n%d %s at byte %d", name, n.id, how, at)
 }
 
 // copiesBeforeStart checks that the life before has left no file without its copy, however it ended.
@@ -109,14 +109,14 @@ func (k *checks) copiesBeforeStart(n *node) {
 
 // copiesAfterStart checks that a start on a disk that works leaves each such file sound, twice.
 func (k *checks) copiesAfterStart(n *node) {
-	if k.w.plan.replicas == 1 || n.rotten || n.faulted {
+	if k.w.plan.replicas == 1 || n.corrupt || n.faulted {
 		return
 	}
 	if n.disk.Bytes(layout.CopiesValid) == nil {
 		k.w.fail("copies", "node %d has started without %s", n.id, layout.CopiesValid)
 	}
 	for _, name := range copiedFiles(n.disk) {
-		if spoiled(n.disk, name) || !bytes.Equal(n.disk.Bytes(name), n.disk.Bytes(name+disk.CopySuffix)) {
+		if failsVerification(n.disk, name) || !bytes.Equal(n.disk.Bytes(name), n.disk.Bytes(name+disk.CopySuffix)) {
 			k.w.fail("copies", "node %d has started, and %s is damaged or differs from its copy", n.id, name)
 		}
 	}

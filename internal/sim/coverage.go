@@ -63,8 +63,8 @@ type Coverage struct {
 	UsersChanged                                         int
 }
 
-// deed counts a fault.
-func (c *Coverage) deed(f fault) { count(&c.Deeds, string(f)) }
+// countFault counts a fault.
+func (c *Coverage) countFault(f fault) { count(&c.Deeds, string(f)) }
 
 // frame counts a frame by its kind.
 func (c *Coverage) frame(k vsr.MessageKind) {
@@ -82,11 +82,11 @@ func count(m *map[string]int, key string) {
 	(*m)[key]++
 }
 
-// doomed counts where a node died.
-func (c *Coverage) doomed(d *doom) {
+// countCrash counts where a node died.
+func (c *Coverage) countCrash(d *plannedCrash) {
 	at := d.hit
-	if d.ambush != "" {
-		count(&c.Ambushes, d.ambush)
+	if d.point != "" {
+		count(&c.Ambushes, d.point)
 	}
 	has := func(part string) bool { return strings.Contains(at.Name, part) }
 	freeing := at.Op&(memdisk.OpRemove|memdisk.OpRename) != 0
@@ -158,7 +158,7 @@ type Counter struct {
 func keysOf(field string) (keys []string) {
 	switch field {
 	case "Deeds":
-		for _, d := range newNemesis(&world{plan: plan{faults: everyFault()}}).deeds {
+		for _, d := range newNemesis(&world{plan: plan{faults: everyFault()}}).injectors {
 			keys = append(keys, string(d.fault))
 		}
 		keys = append(keys, string(faultHoles))
@@ -166,7 +166,7 @@ func keysOf(field string) (keys []string) {
 		keys = append(keys, string(faultSpoil), string(faultTail))
 		return append(keys, string(faultFork), string(faultStray), string(faultAstray), string(faultDecay), string(faultDoubt))
 	case "Ambushes":
-		return keysOfAmbushes()
+		return crashPointNames()
 	}
 	for k := vsr.MessageSuspect; k <= vsr.MessageHeaders; k++ {
 		if k.String() != "unknown" {

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A dance is a series of faults (steps) around one group. It makes states common that need several
+// A scenario is a series of faults (steps) around one group. It makes states common that need several
 // faults in a row and would otherwise occur once in a thousand runs: two ops for one position, a
 // log that only one replica has, a vote that comes too late.
 //
@@ -18,38 +18,38 @@ import (
 // the node that was cut off before. Clients send requests to the group all the time.
 //
 // Three dances of four are one of the figures below; the others are random steps.
-type dance struct {
+type scenario struct {
 	s           *nemesis
 	rng         *rand.Rand
 	group       vsr.GroupID
 	name        string
 	steps       []step
-	trap        *trap
+	trigger     *trigger
 	begun       bool              // the first step was taken; the next three fields are known
 	first       uint8             // its sender
 	other       uint8             // its receiver
 	op          vsr.Op            // the op of its message
 	cut         map[[2]uint8]bool // links that the dance has cut
 	readFrom    *node             // the node that clients read from most
-	said        map[vsr.GroupID]spoken
+	sent        map[vsr.GroupID]highestSent
 	noRequests  bool // clients send nothing
 	onlyReads   bool // clients only read, from readFrom
 	churns      bool // clients create and remove partitions
 	undisturbed bool // no other faults meanwhile
 }
 
-// spoken is the highest op of a group that a prepare was sent for, and the highest commit point
+// highestSent is the highest op of a group that a prepare was sent for, and the highest commit point
 // that a prepare named.
-type spoken struct{ op, commit vsr.Op }
+type highestSent struct{ op, commit vsr.Op }
 
 // step of a dance.
 type step struct {
 	// The message that the step waits for.
 	kind      vsr.MessageKind
-	birth     bool  // it has the first op of any partition that all nodes have
+	firstOp   bool  // it has the first op of any partition that all nodes have
 	fresh     bool  // it is a prepare that was not sent before
 	newCommit bool  // it tells a receiver a commit point that is new to it
-	by        role  // its sender: theFirst, theSecond, or nobody for any
+	by        role  // its sender: firstSender, firstReceiver, or nobody for any
 	reaches   bool  // it is of the op of the first step, or of a later one
 	until     bool  // another sender of such a message is cut off, until it is the turn of `by`
 	before    int64 // µs until the step begins
@@ -57,30 +57,30 @@ type step struct {
 	quiet   bool // nothing
 	reading bool // they only read, from readFrom
 	// What happens when the message is sent.
-	hears  int  // how many of its receivers get it
-	wait   bool // the rest happens when it has arrived
-	echo   bool // old answers come to its sender
-	cut    role // this node is cut off
-	hit    role // this node suffers harm
-	harm   harm
-	unseen bool // the others do not notice that its connections break
-	mute   bool // the same for the node that is cut off
-	lag    role // the disk of this node is slow at everything but the logs from then on
-	eye    role // this node is readFrom from then on
+	deliverTo int  // how many of its receivers get it
+	wait      bool // the rest happens when it has arrived
+	echo      bool // old answers come to its sender
+	cut       role // this node is cut off
+	hit       role // this node suffers harm
+	harm      harm
+	unseen    bool // the others do not notice that its connections break
+	silentCut bool // the same for the node that is cut off
+	lag       role // the disk of this node is slow at everything but the logs from then on
+	reader    role // this node is readFrom from then on
 }
 
 // role in a step.
 type role uint8
 
 const (
-	nobody    role = iota
-	speaker        // the sender of the message
-	hearer         // one that gets it or, if none does, one that it was for
-	bystander      // one of the others
-	between2       // the link between speaker and bystander
-	theFirst       // the speaker of the first step
-	theSecond      // the hearer of the first step
-	letIn          // no node, but the one that was cut off before is connected again
+	nobody        role = iota
+	sender             // the sender of the message
+	receiver           // one that gets it or, if none does, one that it was for
+	bystander          // one of the others
+	bystanderLink      // the link between speaker and bystander
+	firstSender        // the speaker of the first step
+	firstReceiver      // the hearer of the first step
+	reconnectOnly      // no node, but the one that was cut off before is connected again
 )
 
 type harm uint8
@@ -88,131 +88,131 @@ type harm uint8
 const (
 	unharmed harm = iota
 	killed
-	powerless // it loses power
+	powerLost // it loses power
 	blackout  // it loses power and all that was not synced
-	robbed    // it loses its disk
+	diskLost  // it loses its disk
 	anyHarm   // killed or powerless
 )
 
 // all receivers.
 const all = 99
 
-// figure is a dance with given steps.
-type figure struct {
+// namedScenario is a dance with given steps.
+type namedScenario struct {
 	name        string
-	around      floor
+	around      scenarioTarget
 	undisturbed bool // no other faults meanwhile: it has more steps than they would leave time for
 	steps       []step
 }
 
-// floor says around which groups a figure goes.
-type floor uint8
+// scenarioTarget says around which groups a figure goes.
+type scenarioTarget uint8
 
 const (
-	anyGroup      floor = iota
-	metadataGroup       // while clients create and remove partitions
+	anyGroup      scenarioTarget = iota
+	metadataGroup                // while clients create and remove partitions
 	partitions
 )
 
-// figures are series of faults that are known to be dangerous. The comment at each says why.
-var figures = []figure{
+// namedScenarios are series of faults that are known to be dangerous. The comment at each says why.
+var namedScenarios = []namedScenario{
 	{name: "three logs", steps: []step{ // the log of the latest view is not the longest one
-		{kind: vsr.MessagePrepare, cut: speaker},
-		{kind: vsr.MessageStartView, cut: speaker},
-		{kind: vsr.MessagePrepareOk, hears: all, cut: hearer},
-		{kind: vsr.MessageStartView, hears: all, before: 20 * millisecond},
+		{kind: vsr.MessagePrepare, cut: sender},
+		{kind: vsr.MessageStartView, cut: sender},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver},
+		{kind: vsr.MessageStartView, deliverTo: all, before: 20 * millisecond},
 	}},
 	{name: "an answer to another question", steps: []step{ // a repair brings the body of an op that has been replaced
-		{kind: vsr.MessagePrepare, cut: bystander, hit: speaker, harm: killed, wait: true},
-		{kind: vsr.MessageRepairPrepare, cut: speaker},
+		{kind: vsr.MessagePrepare, cut: bystander, hit: sender, harm: killed, wait: true},
+		{kind: vsr.MessageRepairPrepare, cut: sender},
 		{kind: vsr.MessagePrepare},
-		{kind: vsr.MessageRequestPrepares, hears: all, echo: true},
-		{kind: vsr.MessagePrepareOk, hears: all, cut: hearer},
+		{kind: vsr.MessageRequestPrepares, deliverTo: all, echo: true},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver},
 	}},
 	{name: "a part of a log", steps: []step{ // a replaced replica has fetched only a part of what it held before
-		{kind: vsr.MessagePrepare, hears: all, cut: bystander},
-		{kind: vsr.MessagePrepareOk, hears: all, cut: between2, hit: speaker, harm: robbed, wait: true, before: 60 * millisecond},
-		{kind: vsr.MessageRepairPrepare, hears: all, cut: speaker, hit: hearer, harm: anyHarm, wait: true},
-		{kind: vsr.MessageStartView, hears: all},
+		{kind: vsr.MessagePrepare, deliverTo: all, cut: bystander},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: bystanderLink, hit: sender, harm: diskLost, wait: true, before: 60 * millisecond},
+		{kind: vsr.MessageRepairPrepare, deliverTo: all, cut: sender, hit: receiver, harm: anyHarm, wait: true},
+		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
 	{name: "a part of a young log", undisturbed: true, steps: []step{ // the same in the first view, which writes no state record
-		{kind: vsr.MessagePrepare, birth: true, hears: 1, cut: between2},
-		{kind: vsr.MessagePrepareOk, by: theSecond, hears: all, hit: speaker, harm: robbed, wait: true, unseen: true, before: 60 * millisecond},
-		{kind: vsr.MessageRepairPrepare, by: theFirst, hears: 1, cut: speaker, hit: theSecond, harm: killed, wait: true, unseen: true},
-		{kind: vsr.MessageStartView, hears: all},
-		{kind: vsr.MessagePrepareOk, hears: all, wait: true},
+		{kind: vsr.MessagePrepare, firstOp: true, deliverTo: 1, cut: bystanderLink},
+		{kind: vsr.MessagePrepareOk, by: firstReceiver, deliverTo: all, hit: sender, harm: diskLost, wait: true, unseen: true, before: 60 * millisecond},
+		{kind: vsr.MessageRepairPrepare, by: firstSender, deliverTo: 1, cut: sender, hit: firstReceiver, harm: killed, wait: true, unseen: true},
+		{kind: vsr.MessageStartView, deliverTo: all},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, wait: true},
 	}},
 	{name: "a birth", steps: []step{ // the first primary of a group forgets the op that it sent
-		{kind: vsr.MessagePrepare, birth: true, hears: 1, hit: speaker, harm: blackout, unseen: true},
-		{kind: vsr.MessagePrepare, by: theFirst, hears: all, wait: true, before: 5 * millisecond},
-		{kind: vsr.MessageCommit, hears: all, wait: true},
+		{kind: vsr.MessagePrepare, firstOp: true, deliverTo: 1, hit: sender, harm: blackout, unseen: true},
+		{kind: vsr.MessagePrepare, by: firstSender, deliverTo: all, wait: true, before: 5 * millisecond},
+		{kind: vsr.MessageCommit, deliverTo: all, wait: true},
 	}},
 	{name: "what a start took for committed", around: metadataGroup, undisturbed: true, steps: []step{ // a prepare told a start the commit point, and a view then drops that prepare
-		{kind: vsr.MessagePrepare, fresh: true, newCommit: true, hears: 1, cut: hearer, lag: hearer, hit: speaker, harm: blackout},
-		{kind: vsr.MessagePrepareOk, by: theSecond, reaches: true, hit: speaker, harm: blackout, quiet: true},
-		{kind: vsr.MessageDoViewChange, hears: all, cut: letIn, quiet: true},
-		{kind: vsr.MessagePrepareOk, by: theSecond, hit: speaker, harm: anyHarm, quiet: true},
-		{kind: vsr.MessageStartView, hears: all},
+		{kind: vsr.MessagePrepare, fresh: true, newCommit: true, deliverTo: 1, cut: receiver, lag: receiver, hit: sender, harm: blackout},
+		{kind: vsr.MessagePrepareOk, by: firstReceiver, reaches: true, hit: sender, harm: blackout, quiet: true},
+		{kind: vsr.MessageDoViewChange, deliverTo: all, cut: reconnectOnly, quiet: true},
+		{kind: vsr.MessagePrepareOk, by: firstReceiver, hit: sender, harm: anyHarm, quiet: true},
+		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
 	{name: "a forgotten vote", steps: []step{ // a voter is replaced, and its vote comes late
-		{kind: vsr.MessagePrepare, cut: speaker},
-		{kind: vsr.MessageDoViewChange, cut: hearer, hit: speaker, harm: robbed},
-		{kind: vsr.MessagePrepareOk, hears: all, cut: hearer, wait: true, before: 20 * millisecond},
-		{kind: vsr.MessageStartViewChange, hears: all, echo: true},
+		{kind: vsr.MessagePrepare, cut: sender},
+		{kind: vsr.MessageDoViewChange, cut: receiver, hit: sender, harm: diskLost},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver, wait: true, before: 20 * millisecond},
+		{kind: vsr.MessageStartViewChange, deliverTo: all, echo: true},
 	}},
 	{name: "a forgotten view", steps: []step{ // a replica that acknowledged in a view is replaced, and hears of the view before
-		{kind: vsr.MessagePrepare, cut: speaker},
-		{kind: vsr.MessagePrepareOk, hears: all, cut: hearer, hit: speaker, harm: robbed, wait: true},
-		{kind: vsr.MessagePrepareOk, hears: all, before: 20 * millisecond},
+		{kind: vsr.MessagePrepare, cut: sender},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver, hit: sender, harm: diskLost, wait: true},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, before: 20 * millisecond},
 	}},
 	{name: "a reader goes back", steps: []step{ // only one replica has heard of a commit, and forgets it
-		{kind: vsr.MessageCommit, hears: 1, cut: speaker, hit: hearer, harm: anyHarm, wait: true, before: 10 * millisecond},
-		{kind: vsr.MessageStartView, hears: all},
+		{kind: vsr.MessageCommit, deliverTo: 1, cut: sender, hit: receiver, harm: anyHarm, wait: true, before: 10 * millisecond},
+		{kind: vsr.MessageStartView, deliverTo: all},
 		{kind: vsr.MessagePrepareOk, cut: bystander, wait: true},
 	}},
 	{name: "a silence", around: partitions, undisturbed: true, steps: []step{ // a backup was cut off, hears its primary again, and has missed ops that were answered
-		{kind: vsr.MessageCommit, hears: 1, cut: hearer, eye: hearer, mute: true},
-		{kind: vsr.MessageSuspect, by: theSecond},
-		{kind: vsr.MessagePrepare, by: theFirst, fresh: true, hears: all},
-		{kind: vsr.MessageCommit, by: theFirst, hears: all, cut: letIn, reading: true, before: 60 * millisecond},
-		{kind: vsr.MessageCommit, by: theFirst, hears: all, reading: true, before: 150 * millisecond},
+		{kind: vsr.MessageCommit, deliverTo: 1, cut: receiver, reader: receiver, silentCut: true},
+		{kind: vsr.MessageSuspect, by: firstReceiver},
+		{kind: vsr.MessagePrepare, by: firstSender, fresh: true, deliverTo: all},
+		{kind: vsr.MessageCommit, by: firstSender, deliverTo: all, cut: reconnectOnly, reading: true, before: 60 * millisecond},
+		{kind: vsr.MessageCommit, by: firstSender, deliverTo: all, reading: true, before: 150 * millisecond},
 	}},
 	{name: "an acknowledgement of another view", undisturbed: true, steps: []step{ // a replica that leads again gets an old acknowledgement, of an op that it has lost
-		{kind: vsr.MessagePrepare, fresh: true, hears: 1, cut: hearer, hit: speaker, harm: blackout},
-		{kind: vsr.MessageStartView, by: theFirst, until: true, hears: all, quiet: true},
-		{kind: vsr.MessagePrepare, by: theFirst, echo: true, cut: speaker, wait: true},
-		{kind: vsr.MessageStartView, hears: all, before: 20 * millisecond},
-		{kind: vsr.MessagePrepareOk, hears: all, wait: true},
+		{kind: vsr.MessagePrepare, fresh: true, deliverTo: 1, cut: receiver, hit: sender, harm: blackout},
+		{kind: vsr.MessageStartView, by: firstSender, until: true, deliverTo: all, quiet: true},
+		{kind: vsr.MessagePrepare, by: firstSender, echo: true, cut: sender, wait: true},
+		{kind: vsr.MessageStartView, deliverTo: all, before: 20 * millisecond},
+		{kind: vsr.MessagePrepareOk, deliverTo: all, wait: true},
 	}},
 	{name: "late acknowledgements", steps: []step{
-		{kind: vsr.MessagePrepareOk, cut: hearer},
-		{kind: vsr.MessageStartView, hears: all, echo: true},
-		{kind: vsr.MessagePrepare, echo: true, cut: speaker, wait: true},
-		{kind: vsr.MessageStartView, hears: all},
+		{kind: vsr.MessagePrepareOk, cut: receiver},
+		{kind: vsr.MessageStartView, deliverTo: all, echo: true},
+		{kind: vsr.MessagePrepare, echo: true, cut: sender, wait: true},
+		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
 	{name: "a gap", steps: []step{ // one replica is behind over several views
-		{kind: vsr.MessagePrepare, hears: 1, cut: bystander},
-		{kind: vsr.MessagePrepare, cut: speaker, before: 40 * millisecond},
-		{kind: vsr.MessageStartView, hears: all, before: 5 * millisecond},
+		{kind: vsr.MessagePrepare, deliverTo: 1, cut: bystander},
+		{kind: vsr.MessagePrepare, cut: sender, before: 40 * millisecond},
+		{kind: vsr.MessageStartView, deliverTo: all, before: 5 * millisecond},
 	}},
 }
 
-// longFigures are the undisturbed ones. They are drawn more often, as few of them reach their last step.
-var longFigures = slices.DeleteFunc(slices.Clone(figures), func(f figure) bool { return !f.undisturbed })
+// longScenarios are the undisturbed ones. They are drawn more often, as few of them reach their last step.
+var longScenarios = slices.DeleteFunc(slices.Clone(namedScenarios), func(f namedScenario) bool { return !f.undisturbed })
 
-// trap waits for the message of a step.
-type trap struct {
+// trigger waits for the message of a step.
+type trigger struct {
 	step
-	sprung bool
-	op     vsr.Op
-	at     int64
-	from   uint8
-	to     uint8
-	heard  int
+	fired     bool
+	op        vsr.Op
+	at        int64
+	from      uint8
+	to        uint8
+	delivered int
 }
 
-// trapKinds are the messages that random steps wait for; the more dangerous ones are there more often.
-var trapKinds = []vsr.MessageKind{
+// triggerKinds are the messages that random steps wait for; the more dangerous ones are there more often.
+var triggerKinds = []vsr.MessageKind{
 	vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare,
 	vsr.MessagePrepareOk, vsr.MessagePrepareOk, vsr.MessagePrepareOk, vsr.MessageStartView, vsr.MessageStartView, vsr.MessageStartView,
 	vsr.MessageDoViewChange, vsr.MessageDoViewChange, vsr.MessageStartViewChange, vsr.MessageCommit, vsr.MessageRequestPrepares,
@@ -221,41 +221,41 @@ var trapKinds = []vsr.MessageKind{
 
 func drawStep(rng *rand.Rand) step {
 	return step{
-		kind: pick(rng, trapKinds...), hears: pick(rng, 0, 0, 1, 1, all), cut: pick(rng, nobody, speaker, speaker, speaker, hearer, bystander, between2),
-		hit: pick(rng, nobody, nobody, speaker, hearer, bystander), harm: pick(rng, killed, powerless, powerless, anyHarm),
+		kind: pick(rng, triggerKinds...), deliverTo: pick(rng, 0, 0, 1, 1, all), cut: pick(rng, nobody, sender, sender, sender, receiver, bystander, bystanderLink),
+		hit: pick(rng, nobody, nobody, sender, receiver, bystander), harm: pick(rng, killed, powerLost, powerLost, anyHarm),
 		wait: oneIn(rng, 2), echo: oneIn(rng, 3), before: pick(rng, 0, 0, between(rng, 0, 100*millisecond)),
 	}
 }
 
-// beginDance starts a dance after a while. The end of a dance calls it again.
-func (s *nemesis) beginDance() {
-	s.w.after(between(s.danceRand, 10*millisecond, 250*millisecond), func() {
-		if s.w.calm {
+// beginScenario starts a dance after a while. The end of a dance calls it again.
+func (s *nemesis) beginScenario() {
+	s.w.after(between(s.scenarioRand, 10*millisecond, 250*millisecond), func() {
+		if s.w.faultsEnded {
 			return
 		}
-		d := &dance{s: s, rng: s.danceRand, group: s.danceFloor(), name: "of any steps", cut: map[[2]uint8]bool{}, said: map[vsr.GroupID]spoken{}}
+		d := &scenario{s: s, rng: s.scenarioRand, group: s.drawScenarioGroup(), name: "of any steps", cut: map[[2]uint8]bool{}, sent: map[vsr.GroupID]highestSent{}}
 		if oneIn(d.rng, 4) {
 			for range 3 + d.rng.IntN(8) {
 				d.steps = append(d.steps, drawStep(d.rng))
 			}
 		} else {
-			f := pick(d.rng, figures...)
+			f := pick(d.rng, namedScenarios...)
 			if oneIn(d.rng, 4) {
-				f = pick(d.rng, longFigures...)
+				f = pick(d.rng, longScenarios...)
 			}
 			d.follow(f)
 			if oneIn(d.rng, 4) {
 				d.steps[d.rng.IntN(len(d.steps))] = drawStep(d.rng)
 			}
 		}
-		s.dance = d
-		d.gather(100)
-		d.press()
+		s.scenario = d
+		d.startWhenReady(100)
+		d.driveClients()
 	})
 }
 
 // follow makes the dance a figure.
-func (d *dance) follow(f figure) {
+func (d *scenario) follow(f namedScenario) {
 	d.name, d.steps, d.undisturbed = f.name, slices.Clone(f.steps), f.undisturbed || oneIn(d.rng, 2)
 	switch f.around {
 	case metadataGroup:
@@ -263,7 +263,7 @@ func (d *dance) follow(f figure) {
 	case partitions:
 		for range 8 {
 			if d.group == vsr.MetadataGroup {
-				d.group = d.s.danceFloor()
+				d.group = d.s.drawScenarioGroup()
 			}
 		}
 	}
@@ -272,15 +272,15 @@ func (d *dance) follow(f figure) {
 	}
 }
 
-// gather starts the nodes that are down, waits until all follow one primary of the group, and
+// startWhenReady starts the nodes that are down, waits until all follow one primary of the group, and
 // begins with the first step. After some time it begins anyway.
-func (d *dance) gather(patience int) {
+func (d *scenario) startWhenReady(timeout int) {
 	w := d.s.w
 	ready := len(d.leaders()) == 1
-	robs := slices.ContainsFunc(d.steps, func(s step) bool { return s.harm == robbed })
+	robs := slices.ContainsFunc(d.steps, func(s step) bool { return s.harm == diskLost })
 	for _, n := range w.nodes {
-		ready = ready && (!robs || !n.rotten && !n.replaced && !n.holed) // else nobody may lose a disk
-		if n.engine == nil && !w.calm {
+		ready = ready && (!robs || !n.corrupt && !n.replaced && !n.holed) // else nobody may lose a disk
+		if n.engine == nil && !w.faultsEnded {
 			n.start()
 		}
 		s, ok := replica.Status{}, false
@@ -289,114 +289,114 @@ func (d *dance) gather(patience int) {
 		}
 		ready = ready && ok && s.Status == vsr.StatusNormal && s.State.View == s.State.LogView && !n.paused
 	}
-	if !ready && patience > 0 {
+	if !ready && timeout > 0 {
 		w.after(10*millisecond, func() {
-			if d.s.dance == d && w.failure == nil {
-				d.gather(patience - 1)
+			if d.s.scenario == d && w.failure == nil {
+				d.startWhenReady(timeout - 1)
 			}
 		})
 		return
 	}
-	w.cover.deed(faultFork)
-	w.say("a dance around group %d: %s", d.group, d.name)
+	w.cover.countFault(faultFork)
+	w.logf("a dance around group %d: %s", d.group, d.name)
 	d.next()
 }
 
-// danceFloor draws the group of a dance.
-func (s *nemesis) danceFloor() vsr.GroupID {
+// drawScenarioGroup draws the group of a dance.
+func (s *nemesis) drawScenarioGroup() vsr.GroupID {
 	var groups []vsr.GroupID
 	for p := range s.w.model.metadata.View().AllPartitions() {
 		groups = append(groups, vsr.GroupID(p.Group))
 	}
-	if len(groups) == 0 || oneIn(s.danceRand, 4) {
+	if len(groups) == 0 || oneIn(s.scenarioRand, 4) {
 		return vsr.MetadataGroup
 	}
-	return groups[s.danceRand.IntN(len(groups))]
+	return groups[s.scenarioRand.IntN(len(groups))]
 }
 
 // next sets the trap of the next step. If no message springs it in time, the dance is over.
-func (d *dance) next() {
+func (d *scenario) next() {
 	w := d.s.w
-	if w.calm || len(d.steps) == 0 || d.group != vsr.MetadataGroup && !w.model.lives(d.group) {
+	if w.faultsEnded || len(d.steps) == 0 || d.group != vsr.MetadataGroup && !w.model.exists(d.group) {
 		d.end()
 		return
 	}
-	t := &trap{step: d.steps[0]}
+	t := &trigger{step: d.steps[0]}
 	d.steps = d.steps[1:]
 	d.noRequests, d.onlyReads = t.quiet, t.reading
-	patience := int64(w.plan.timing.ElectionTicks+w.plan.timing.ViewChangeTicks) * 10 * millisecond
+	timeout := int64(w.plan.timing.ElectionTicks+w.plan.timing.ViewChangeTicks) * 10 * millisecond
 	if t.until {
-		patience *= int64(len(w.nodes)) // each of them may lead before
+		timeout *= int64(len(w.nodes)) // each of them may lead before
 	}
 	w.after(t.before, func() {
-		if d.s.dance == d {
-			d.trap = t
+		if d.s.scenario == d {
+			d.trigger = t
 		}
 	})
-	w.after(t.before+3*patience, func() {
-		if d.s.dance == d && !t.sprung {
-			w.say("nobody walks into the trap for %v", t.kind)
+	w.after(t.before+3*timeout, func() {
+		if d.s.scenario == d && !t.fired {
+			w.logf("nobody walks into the trap for %v", t.kind)
 			d.end()
 		}
 	})
 }
 
-// sees is told of each message that is sent, and reports whether the message is lost. Messages that
+// observe is told of each message that is sent, and reports whether the message is lost. Messages that
 // are sent at the same moment, as a broadcast is, count as one.
-func (d *dance) sees(m *vsr.Message) (lost bool) {
-	t := d.trap
-	again := m.Kind == vsr.MessagePrepare && m.Op <= d.said[m.Group].op
+func (d *scenario) observe(m *vsr.Message) (lost bool) {
+	t := d.trigger
+	again := m.Kind == vsr.MessagePrepare && m.Op <= d.sent[m.Group].op
 	if p := m.Prepare; m.Kind == vsr.MessagePrepare && !again {
 		d.s.w.after(0, func() { // after the whole broadcast
-			d.said[p.Group] = spoken{max(d.said[p.Group].op, p.Op), max(d.said[p.Group].commit, p.Commit)}
+			d.sent[p.Group] = highestSent{max(d.sent[p.Group].op, p.Op), max(d.sent[p.Group].commit, p.Commit)}
 		})
 	}
-	if again && t != nil && t.fresh && !t.sprung {
+	if again && t != nil && t.fresh && !t.fired {
 		return d.cut[[2]uint8{m.From, m.To}]
 	}
 	severed := d.cut[[2]uint8{m.From, m.To}]
 	if severed && (t == nil || t.by == nobody) { // a step that names its sender also waits for one that is cut off
 		return true
 	}
-	return d.hears(m) || severed
+	return d.matchTrigger(m) || severed
 }
 
-// hears compares a message with the trap and reports whether it is lost there.
-func (d *dance) hears(m *vsr.Message) (lost bool) {
-	w, t := d.s.w, d.trap
+// matchTrigger compares a message with the trap and reports whether it is lost there.
+func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
+	w, t := d.s.w, d.trigger
 	if t == nil || m.Kind != t.kind {
 		return false
 	}
-	if awaited := t.birth && !t.sprung; awaited && !d.newborn(m) || !awaited && m.Group != d.group {
+	if awaited := t.firstOp && !t.fired; awaited && !d.isFirstOp(m) || !awaited && m.Group != d.group {
 		return false
 	}
 	if who, named := d.fixedRole(t.by); named && m.From != who {
 		d.cutOffOther(t, m.From)
 		return false
 	}
-	if t.reaches && m.Op < d.op || t.newCommit && !t.sprung && !d.tellsNewCommit(m) {
+	if t.reaches && m.Op < d.op || t.newCommit && !t.fired && !d.hasNewCommit(m) {
 		return false
 	}
-	if !t.sprung {
-		if t.birth {
+	if !t.fired {
+		if t.firstOp {
 			d.group = m.Group
 		}
-		t.sprung, t.at, t.from, t.to, t.op = true, w.now, m.From, m.To, m.Op
-		w.after(0, func() { d.spring(t) })
+		t.fired, t.at, t.from, t.to, t.op = true, w.now, m.From, m.To, m.Op
+		w.after(0, func() { d.fire(t) })
 	}
 	if w.now != t.at || m.From != t.from {
-		return t.hears == 0 && m.Op == t.op && d.trap == t // a repetition is lost too
+		return t.deliverTo == 0 && m.Op == t.op && d.trigger == t // a repetition is lost too
 	}
-	if t.heard < t.hears && (t.hears == all || t.newCommit && d.isNewCommit(m, m.To) || !t.newCommit && !oneIn(d.rng, 3)) {
-		t.heard++
+	if t.delivered < t.deliverTo && (t.deliverTo == all || t.newCommit && d.isNewCommit(m, m.To) || !t.newCommit && !oneIn(d.rng, 3)) {
+		t.delivered++
 		t.to = m.To
 		return false
 	}
 	return true
 }
 
-// newborn reports whether a message carries the first op of a partition that all nodes have.
-func (d *dance) newborn(m *vsr.Message) bool {
+// isFirstOp reports whether a message carries the first op of a partition that all nodes have.
+func (d *scenario) isFirstOp(m *vsr.Message) bool {
 	if m.Group == vsr.MetadataGroup || m.Op != 1 {
 		return false
 	}
@@ -404,7 +404,7 @@ func (d *dance) newborn(m *vsr.Message) bool {
 }
 
 // knownToAll reports whether all nodes are up and have a group.
-func (d *dance) knownToAll(group vsr.GroupID) bool {
+func (d *scenario) knownToAll(group vsr.GroupID) bool {
 	for _, n := range d.s.w.nodes {
 		if n.engine == nil {
 			return false
@@ -416,8 +416,8 @@ func (d *dance) knownToAll(group vsr.GroupID) bool {
 	return true
 }
 
-// tellsNewCommit reports whether a prepare tells any node a commit point that is new to it.
-func (d *dance) tellsNewCommit(m *vsr.Message) bool {
+// hasNewCommit reports whether a prepare tells any node a commit point that is new to it.
+func (d *scenario) hasNewCommit(m *vsr.Message) bool {
 	for to := range uint8(len(d.s.w.nodes)) {
 		if to != m.From && d.isNewCommit(m, to) {
 			return true
@@ -430,7 +430,7 @@ func (d *dance) tellsNewCommit(m *vsr.Message) bool {
 // metadata group the newly committed ops must also create a partition of which the receiver is the
 // first primary, and no earlier prepare may have named them: such a receiver writes to its disk at
 // once.
-func (d *dance) isNewCommit(m *vsr.Message, receiver uint8) bool {
+func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
 	to := d.s.w.nodes[receiver]
 	if to.engine == nil {
 		return false
@@ -443,7 +443,7 @@ func (d *dance) isNewCommit(m *vsr.Message, receiver uint8) bool {
 	if m.Group != vsr.MetadataGroup || int(m.Prepare.Commit) > len(results) {
 		return m.Group != vsr.MetadataGroup
 	}
-	known := min(max(s.CommitMax, d.said[m.Group].commit), m.Prepare.Commit)
+	known := min(max(s.CommitMax, d.sent[m.Group].commit), m.Prepare.Commit)
 	for _, r := range results[known:m.Prepare.Commit] {
 		for _, c := range r.output.Changes {
 			if c.Kind == metadata.GroupCreated && uint8(c.Group%uint64(len(d.s.w.nodes))) == receiver {
@@ -455,20 +455,20 @@ func (d *dance) isNewCommit(m *vsr.Message, receiver uint8) bool {
 }
 
 // cutOffOther cuts off a sender that the step does not wait for.
-func (d *dance) cutOffOther(t *trap, who uint8) {
-	if !t.until || t.sprung || d.cut[[2]uint8{who, d.first}] {
+func (d *scenario) cutOffOther(t *trigger, who uint8) {
+	if !t.until || t.fired || d.cut[[2]uint8{who, d.first}] {
 		return
 	}
 	d.s.w.after(0, func() {
-		if d.s.dance == d && d.trap == t && !t.sprung {
+		if d.s.scenario == d && d.trigger == t && !t.fired {
 			clear(d.cut)
 			d.cutOff(who, false)
 		}
 	})
 }
 
-// spring has the step strike, at once or when the message has arrived.
-func (d *dance) spring(t *trap) {
+// fire has the step strike, at once or when the message has arrived.
+func (d *scenario) fire(t *trigger) {
 	w := d.s.w
 	w.cover.Traps++
 	wait := int64(0)
@@ -479,36 +479,36 @@ func (d *dance) spring(t *trap) {
 		w.echoes.all(t.from, d.group)
 	}
 	w.after(wait, func() {
-		if d.s.dance != d || w.calm {
+		if d.s.scenario != d || w.faultsEnded {
 			return
 		}
-		d.trap = nil
-		d.strike(t)
+		d.trigger = nil
+		d.injectFaults(t)
 		d.next()
 	})
 }
 
 // fixedRole returns the node of a role that the first step has fixed.
-func (d *dance) fixedRole(r role) (uint8, bool) {
+func (d *scenario) fixedRole(r role) (uint8, bool) {
 	switch r {
-	case theFirst:
+	case firstSender:
 		return d.first, true
-	case theSecond:
+	case firstReceiver:
 		return d.other, true
 	}
 	return 0, false
 }
 
 // inRole returns the node that has a role in the present step.
-func (d *dance) inRole(r role, t *trap) (uint8, bool) {
+func (d *scenario) inRole(r role, t *trigger) (uint8, bool) {
 	switch r {
-	case theFirst, theSecond:
+	case firstSender, firstReceiver:
 		return d.fixedRole(r)
-	case speaker:
+	case sender:
 		return t.from, true
-	case hearer:
+	case receiver:
 		return t.to, true
-	case bystander, between2:
+	case bystander, bystanderLink:
 		var others []uint8
 		for i := range uint8(len(d.s.w.nodes)) {
 			if i != t.from && i != t.to {
@@ -522,22 +522,22 @@ func (d *dance) inRole(r role, t *trap) (uint8, bool) {
 	return 0, false
 }
 
-// strike cuts off a node, connects the one that was cut off before, and does harm to another.
-func (d *dance) strike(t *trap) {
+// injectFaults cuts off a node, connects the one that was cut off before, and does harm to another.
+func (d *scenario) injectFaults(t *trigger) {
 	w := d.s.w
 	if !d.begun {
 		d.begun, d.first, d.other, d.op = true, t.from, t.to, t.op
 	}
-	w.say("%v of n%d springs the trap", t.kind, t.from)
+	w.logf("%v of n%d springs the trap", t.kind, t.from)
 	if t.cut != nobody {
 		clear(d.cut)
 	}
 	switch victim, ok := d.inRole(t.cut, t); {
 	case !ok:
-	case t.cut == between2:
-		d.sever(victim, t.from, t.mute)
+	case t.cut == bystanderLink:
+		d.sever(victim, t.from, t.silentCut)
 	default:
-		d.cutOff(victim, t.mute)
+		d.cutOff(victim, t.silentCut)
 	}
 	if who, ok := d.inRole(t.lag, t); ok {
 		w.nodes[who].lags = true
@@ -545,36 +545,36 @@ func (d *dance) strike(t *trap) {
 	if victim, ok := d.inRole(t.hit, t); ok {
 		d.harm(w.nodes[victim], t.harm, t.unseen)
 	}
-	if who, ok := d.inRole(t.eye, t); ok {
+	if who, ok := d.inRole(t.reader, t); ok {
 		d.readFrom = w.nodes[who]
 	}
 }
 
 // cutOff severs all links of a node.
-func (d *dance) cutOff(victim uint8, mute bool) {
-	d.s.w.say("n%d is cut off", victim)
+func (d *scenario) cutOff(victim uint8, silentCut bool) {
+	d.s.w.logf("n%d is cut off", victim)
 	for other := range uint8(len(d.s.w.nodes)) {
 		if other != victim {
-			d.sever(victim, other, mute)
+			d.sever(victim, other, silentCut)
 		}
 	}
 }
 
 // sever cuts a link, sometimes in one direction only. The nodes may notice that the connection breaks.
-func (d *dance) sever(a, b uint8, mute bool) {
+func (d *scenario) sever(a, b uint8, silentCut bool) {
 	w := d.s.w
 	d.cut[[2]uint8{a, b}] = true
 	if !oneIn(d.rng, 12) {
 		d.cut[[2]uint8{b, a}] = true
 	}
 	for _, pair := range [][2]uint8{{a, b}, {b, a}} {
-		if n := w.nodes[pair[0]]; n.engine != nil && !mute && oneIn(d.rng, 2) {
+		if n := w.nodes[pair[0]]; n.engine != nil && !silentCut && oneIn(d.rng, 2) {
 			n.engine.LinkDown(pair[1])
 		}
 	}
 }
 
-func (d *dance) harm(n *node, h harm, unseen bool) {
+func (d *scenario) harm(n *node, h harm, unseen bool) {
 	w := d.s.w
 	d.readFrom = n
 	if n.engine == nil || n.paused {
@@ -583,43 +583,43 @@ func (d *dance) harm(n *node, h harm, unseen bool) {
 	n.unseen = unseen
 	defer func() { n.unseen = false }()
 	if h == anyHarm {
-		h = pick(d.rng, killed, powerless)
+		h = pick(d.rng, killed, powerLost)
 	}
 	switch h {
 	case killed:
 		n.crash(endKill)
-	case powerless:
+	case powerLost:
 		n.crash(endPower)
 	case blackout:
 		n.blackout()
-	case robbed:
+	case diskLost:
 		if !w.mayLose(n) {
 			return
 		}
-		w.cover.deed(faultReplace)
+		w.cover.countFault(faultReplace)
 		n.crash(endKill)
 		n.replace()
 	default:
 		return
 	}
-	life := n.life
+	process := n.process
 	w.after(between(d.rng, millisecond, 40*millisecond), func() {
-		if n.engine == nil && n.life == life {
+		if n.engine == nil && n.process == process {
 			n.start()
 		}
 	})
 }
 
-// press has clients send requests to the nodes that lead the group, or believe to, and read from any node.
-func (d *dance) press() {
+// driveClients has clients send requests to the nodes that lead the group, or believe to, and read from any node.
+func (d *scenario) driveClients() {
 	w := d.s.w
 	w.after(between(d.rng, millisecond, 10*millisecond), func() {
-		if d.s.dance != d || w.calm {
+		if d.s.scenario != d || w.faultsEnded {
 			return
 		}
-		d.press()
-		c := w.crowd.clients[d.rng.IntN(len(w.crowd.clients))]
-		if d.noRequests || d.trap != nil && d.trap.birth && !d.trap.sprung && d.wantBirth(c) {
+		d.driveClients()
+		c := w.clientSet.clients[d.rng.IntN(len(w.clientSet.clients))]
+		if d.noRequests || d.trigger != nil && d.trigger.firstOp && !d.trigger.fired && d.requestFirstOp(c) {
 			return
 		}
 		if leads := d.leaders(); len(leads) > 0 && !d.onlyReads && !oneIn(d.rng, 4) {
@@ -627,7 +627,7 @@ func (d *dance) press() {
 			if d.churns {
 				c.change(pick(c.rng, workGrow, workGrow, workCreate, workRemove, workShrink))
 			} else {
-				c.press(d.group)
+				c.writeTo(d.group)
 			}
 			return
 		}
@@ -642,8 +642,8 @@ func (d *dance) press() {
 	})
 }
 
-// wantBirth has a client create a partition, or send the first message to one.
-func (d *dance) wantBirth(c *client) bool {
+// requestFirstOp has a client create a partition, or send the first message to one.
+func (d *scenario) requestFirstOp(c *client) bool {
 	w := d.s.w
 	if oneIn(d.rng, 3) {
 		c.change(pick(c.rng, workCreate, workCreate, workRemove, workGrow))
@@ -656,7 +656,7 @@ func (d *dance) wantBirth(c *client) bool {
 		}
 		if leads := leadersOf(w, g); len(leads) > 0 {
 			c.node = leads[d.rng.IntN(len(leads))]
-			c.press(g)
+			c.writeTo(g)
 			return true
 		}
 	}
@@ -664,7 +664,7 @@ func (d *dance) wantBirth(c *client) bool {
 }
 
 // leaders returns the nodes that lead the group, or believe to.
-func (d *dance) leaders() []*node { return leadersOf(d.s.w, d.group) }
+func (d *scenario) leaders() []*node { return leadersOf(d.s.w, d.group) }
 
 func leadersOf(w *world, group vsr.GroupID) (leads []*node) {
 	for _, n := range w.nodes {
@@ -678,8 +678,8 @@ func leadersOf(w *world, group vsr.GroupID) (leads []*node) {
 	return leads
 }
 
-// press sends a request that goes into the log of a group.
-func (c *client) press(group vsr.GroupID) {
+// writeTo sends a request that goes into the log of a group.
+func (c *client) writeTo(group vsr.GroupID) {
 	if group == vsr.MetadataGroup {
 		c.change(pick(c.rng, workCreate, workRename, workGroup, workGrow))
 		return
@@ -688,18 +688,18 @@ func (c *client) press(group vsr.GroupID) {
 }
 
 // end reconnects all nodes and schedules the next dance.
-func (d *dance) end() {
+func (d *scenario) end() {
 	s := d.s
-	if s.dance != d {
+	if s.scenario != d {
 		return
 	}
-	s.w.say("the dance is over, %d steps before its end", len(d.steps))
+	s.w.logf("the dance is over, %d steps before its end", len(d.steps))
 	if len(d.steps) == 0 {
 		s.w.cover.Dances++
 	}
-	s.dance = nil
+	s.scenario = nil
 	for _, n := range s.w.nodes {
 		n.lags = false
 	}
-	s.beginDance()
+	s.beginScenario()
 }

@@ -14,12 +14,12 @@ import (
 // unless the node renames it again.
 func (s *nemesis) doubtName(t *tap, name string) {
 	n := s.w.nodes[t.node]
-	if s.w.calm || s.mustNotDisturb() || !s.w.plan.faults[faultDoubt] || !strings.HasSuffix(name, ".wal") || !oneIn(s.doubtRand, 8) || s.doubted(n) {
+	if s.w.faultsEnded || s.mustNotDisturb() || !s.w.plan.faults[faultDoubt] || !strings.HasSuffix(name, ".wal") || !oneIn(s.doubtRand, 8) || s.doubted(n) {
 		return
 	}
 	n.doubted = name
-	s.w.cover.deed(faultDoubt)
-	s.w.say("the name %s of n%d will be in doubt", name, n.id)
+	s.w.cover.countFault(faultDoubt)
+	s.w.logf("the name %s of n%d will be in doubt", name, n.id)
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: memdisk.Named(path.Dir(name)), KeepCache: true})
 }
 
@@ -27,7 +27,7 @@ func (s *nemesis) doubtName(t *tap, name string) {
 // memory topic fail. The next life can read the batches that were placed there, and a power loss takes them
 // unless it writes them again.
 func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
-	if op != memdisk.OpSync || s.w.calm || s.w.plan.replicas > 1 || !s.w.plan.faults[faultDoubt] || !isSegment(name) {
+	if op != memdisk.OpSync || s.w.faultsEnded || s.w.plan.replicas > 1 || !s.w.plan.faults[faultDoubt] || !isSegment(name) {
 		return
 	}
 	var id vsr.GroupID
@@ -36,8 +36,8 @@ func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
 		return
 	}
 	n.doubted = name
-	s.w.cover.deed(faultDoubt)
-	s.w.say("the bytes of %s of n%d will be in doubt", name, n.id)
+	s.w.cover.countFault(faultDoubt)
+	s.w.logf("the bytes of %s of n%d will be in doubt", name, n.id)
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSync, Match: memdisk.Named(name), KeepCache: true})
 }
 
@@ -50,13 +50,13 @@ func (s *nemesis) doubted(n *node) bool {
 // that was not synced is lost.
 func (s *nemesis) losePowerAfterSync(t *tap, op memdisk.Op, name string) {
 	n := s.w.nodes[t.node]
-	if op != memdisk.OpSync || name != n.doubted || s.w.calm || s.mustNotDisturb() {
+	if op != memdisk.OpSync || name != n.doubted || s.w.faultsEnded || s.mustNotDisturb() {
 		return
 	}
 	n.doubted = ""
-	life := n.life
+	process := n.process
 	s.w.after(between(s.doubtRand, millisecond, 300*millisecond), func() {
-		if n.life == life && n.engine != nil && !s.w.calm {
+		if n.process == process && n.engine != nil && !s.w.faultsEnded {
 			n.blackout()
 			s.revive(n)
 		}

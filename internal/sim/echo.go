@@ -32,8 +32,8 @@ const (
 	echoBytesMax = 64 << 10
 )
 
-// questions lists, for a message, which kinds of old answers its sender may get again.
-var questions = map[vsr.MessageKind][]vsr.MessageKind{
+// staleResponses lists, for a message, which kinds of old answers its sender may get again.
+var staleResponses = map[vsr.MessageKind][]vsr.MessageKind{
 	vsr.MessageRequestPrepares:  {vsr.MessageRepairPrepare},
 	vsr.MessageRequestHeaders:   {vsr.MessageHeaders, vsr.MessageRepairPrepare},
 	vsr.MessageRequestStartView: {vsr.MessageStartView, vsr.MessagePresentView},
@@ -53,7 +53,7 @@ func newEchoes(w *world) *echoes {
 
 // passes keeps a message and, if it is a question, may deliver old answers to its sender.
 func (e *echoes) passes(m *vsr.Message, frame []byte) {
-	if e.w.calm || !e.w.plan.faults[faultEcho] && !e.w.plan.faults[faultFork] {
+	if e.w.faultsEnded || !e.w.plan.faults[faultEcho] && !e.w.plan.faults[faultFork] {
 		return
 	}
 	if len(frame) <= echoBytesMax {
@@ -64,7 +64,7 @@ func (e *echoes) passes(m *vsr.Message, frame []byte) {
 			list[e.rng.IntN(echoesMax)] = echo{m.From, frame}
 		}
 	}
-	asked := questions[m.Kind]
+	asked := staleResponses[m.Kind]
 	if len(asked) == 0 || !e.w.plan.faults[faultEcho] || !oneIn(e.rng, e.rate) {
 		return
 	}

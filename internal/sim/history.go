@@ -43,7 +43,7 @@ const (
 	deleteUser
 	createToken
 	deleteToken
-	unjudged // what the model of the history has no opinion of
+	unchecked // what the model of the history has no opinion of
 )
 
 var changeNames = [...]string{
@@ -67,7 +67,7 @@ type changeOutput struct{ ok bool }
 
 // add adds an operation with its answer.
 func (h *history) add(client int, in changeInput, began int64, out changeOutput, ended int64) {
-	if in.kind == unjudged {
+	if in.kind == unchecked {
 		return
 	}
 	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: in, Call: began, Output: out, Return: ended})

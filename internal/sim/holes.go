@@ -34,11 +34,11 @@ func (a atlas) allows(n *node, key opOfGroup) bool {
 func (s *nemesis) beginHoles(a atlas) {
 	rng := s.damageRand
 	s.w.after(between(rng, 100*millisecond, 4*second), func() {
-		if s.w.calm {
+		if s.w.faultsEnded {
 			return
 		}
 		s.beginHoles(a)
-		if s.dance != nil || !s.w.whole() {
+		if s.scenario != nil || !s.w.healthy() {
 			return
 		}
 		all := len(s.w.nodes)
@@ -48,21 +48,21 @@ func (s *nemesis) beginHoles(a atlas) {
 				n.crash(s.ending())
 				s.revive(n)
 			}
-			if n.rotten { // by the crash
+			if n.corrupt { // by the crash
 				return
 			}
 			n.goals = s.w.model.goals()
 			durable := n.disk.Clone().PowerLoss(nil)
 			for _, dir := range logDirs(s.w.plan.config.System.Shards) {
-				s.rotLog(a, n, durableRecords(n, durable, dir))
+				s.corruptLog(a, n, durableRecords(n, durable, dir))
 			}
 		}
 	})
 }
 
-// whole reports whether no node has damage that it needs the others for.
-func (w *world) whole() bool {
-	return !w.atlas.needs(nil) && !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.rotten || n.replaced || n.holed })
+// healthy reports whether no node has damage that it needs the others for.
+func (w *world) healthy() bool {
+	return !w.atlas.needs(nil) && !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.corrupt || n.replaced || n.holed })
 }
 
 // logged is a record of a log.
@@ -104,8 +104,8 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 	return slices.DeleteFunc(records, func(r logged) bool { return !r.At.Less(synced) })
 }
 
-// rotLog damages up to three places of a log: a byte, or a range that becomes zeros.
-func (s *nemesis) rotLog(a atlas, n *node, records []logged) {
+// corruptLog damages up to three places of a log: a byte, or a range that becomes zeros.
+func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
 	rng := s.damageRand
 	for range min(len(records), rng.IntN(4)) {
 		r := records[len(records)-1-rng.IntN(min(len(records), pick(rng, 2, 8, 30, len(records))))]
@@ -113,18 +113,18 @@ func (s *nemesis) rotLog(a atlas, n *node, records []logged) {
 		if r.batch.size > 0 && r.batch.off+r.batch.size <= int64(len(n.disk.Bytes(r.batch.name))) && a.allows(n, key) {
 			a[key] |= 1 << n.id
 			s.w.cover.PlacedRotten++
-			s.spoil(n, extent{r.batch.name, r.batch.off + rng.Int64N(r.batch.size), 1})
+			s.corruptExtent(n, extent{r.batch.name, r.batch.off + rng.Int64N(r.batch.size), 1})
 			continue
 		}
 		e := extent{r.File, r.At.Offset + rng.Int64N(r.Head+r.Body), pick(rng, int64(1), 1, 100, 2*sector)}
-		if e.size = s.mendable(a, n, records, e); e.size > 0 {
-			s.spoil(n, e)
+		if e.size = s.repairable(a, n, records, e); e.size > 0 {
+			s.corruptExtent(n, e)
 		}
 	}
 }
 
-// mendable returns how much of an extent of a log may rot, and notes that in the atlas.
-func (s *nemesis) mendable(a atlas, n *node, records []logged, e extent) (size int64) {
+// repairable returns how much of an extent of a log may rot, and notes that in the atlas.
+func (s *nemesis) repairable(a atlas, n *node, records []logged, e extent) (size int64) {
 	copies := strings.TrimSuffix(e.name, ".wal") + ".heads"
 	content, heads := n.disk.Bytes(e.name), n.disk.Bytes(copies)
 	hits := func(from, to int64) bool { return max(from, e.off) < min(to, e.off+e.size) }
@@ -152,10 +152,10 @@ func (s *nemesis) mendable(a atlas, n *node, records []logged, e extent) (size i
 	return size
 }
 
-// spoil flips a bit of a single byte, or clears a longer extent.
-func (s *nemesis) spoil(n *node, e extent) {
-	s.w.cover.deed(faultHoles)
-	s.w.say("n%d: %d bytes at %d of %s rot", n.id, e.size, e.off, e.name)
+// corruptExtent flips a bit of a single byte, or clears a longer extent.
+func (s *nemesis) corruptExtent(n *node, e extent) {
+	s.w.cover.countFault(faultHoles)
+	s.w.logf("n%d: %d bytes at %d of %s rot", n.id, e.size, e.off, e.name)
 	if e.size == 1 {
 		n.disk.FlipBit(e.name, e.off, uint(s.damageRand.IntN(8)))
 		return
@@ -188,19 +188,19 @@ type cut struct {
 
 // holesFilled counts a node as whole again when it has all that was applied before its logs rotted.
 func (k *checks) holesFilled(n *node) {
-	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.lives(c.group) })
+	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.exists(c.group) })
 	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s replica.Status) bool { return s.Holes > 0 }) {
 		return
 	}
 	n.holed = false
 	k.w.cover.HolesFilled++
-	k.w.say("n%d has mended its logs", n.id)
+	k.w.logf("n%d has mended its logs", n.id)
 }
 
 // holeHasACause checks that a start finds a hole only where something has rotted since the node was last whole.
 // A sync that failed may have left a mended body in the cache alone.
 func (k *checks) holeHasACause(n *node, s replica.Status) {
-	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.rotten && !p.faults[faultSync] && !p.faults[faultDecay] {
+	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.corrupt && !p.faults[faultSync] && !p.faults[faultDecay] {
 		k.w.fail("holes", "node %d starts with %d damaged ops of group %d, and nothing has rotted", n.id, s.Holes, s.Group)
 	}
 }

@@ -7,23 +7,23 @@ import (
 	"galgo/internal/vsr"
 )
 
-// partInsane draws the lies.
-const partInsane part = 1 << 29
+// partInvalid draws the lies.
+const partInvalid part = 1 << 29
 
-// lie makes of an honest frame one that no sane replica sends.
-type lie func(m *vsr.Message)
+// tamper makes of an honest frame one that no sane replica sends.
+type tamper func(m *vsr.Message)
 
-var liesOfAnyKind = []lie{
+var tampersOfAnyKind = []tamper{
 	func(m *vsr.Message) { m.Boot = math.MaxUint64 },
 	func(m *vsr.Message) { m.View = math.MaxUint32 },
 	func(m *vsr.Message) { m.Commit = math.MaxUint64 },
 }
 
-var liesByKind = map[vsr.MessageKind][]lie{
+var tampersByKind = map[vsr.MessageKind][]tamper{
 	vsr.MessagePrepare: {
 		func(m *vsr.Message) { m.Commit = m.Op },
-		resealed(func(h *vsr.Header) { h.Commit = h.Op }),
-		resealed(func(h *vsr.Header) { h.View += 1 << 20 }),
+		inHeader(func(h *vsr.Header) { h.Commit = h.Op }),
+		inHeader(func(h *vsr.Header) { h.View += 1 << 20 }),
 	},
 	vsr.MessagePrepareOk:        {ofTheNextView, func(m *vsr.Message) { m.Incarnation++ }},
 	vsr.MessageCommit:           {commitAboveHead, ofTheNextView, func(m *vsr.Message) { m.Beat = math.MaxUint64 }},
@@ -32,7 +32,7 @@ var liesByKind = map[vsr.MessageKind][]lie{
 	vsr.MessagePresentView:      {func(m *vsr.Message) { m.Echo += 1 << 20 }},
 	vsr.MessageRequestStartView: {func(m *vsr.Message) { m.Doubt = vsr.DoubtAll - 1 }},
 	vsr.MessageRequestPrepares:  {func(m *vsr.Message) { m.Refs[0].Op = 0 }},
-	vsr.MessageRepairPrepare:    {resealed(func(h *vsr.Header) { h.Group++ })},
+	vsr.MessageRepairPrepare:    {inHeader(func(h *vsr.Header) { h.Group++ })},
 	vsr.MessageRequestHeaders:   {func(m *vsr.Message) { m.Op, m.Low = 1, 0 }},
 	vsr.MessageHeaders:          {func(m *vsr.Message) { m.Op++ }},
 	vsr.MessageGone:             {func(m *vsr.Message) { m.Low = m.Commit + 1 }},
@@ -46,7 +46,7 @@ func commitAboveHead(m *vsr.Message) { m.Commit = m.Op + 1 }
 
 func ofTheNextView(m *vsr.Message) { m.View, m.LogView = m.View+1, m.View+1 }
 
-func resealed(change func(*vsr.Header)) lie {
+func inHeader(change func(*vsr.Header)) tamper {
 	return func(m *vsr.Message) {
 		change(&m.Prepare.Header)
 		m.Prepare.Finalize()
@@ -54,28 +54,28 @@ func resealed(change func(*vsr.Header)) lie {
 	}
 }
 
-// lieBefore now and then has a node get a lie before the honest frame, and checks that it is refused.
-func (t *network) lieBefore(to *node, frame []byte) {
+// deliverInvalidBefore now and then has a node get a lie before the honest frame, and checks that it is refused.
+func (t *network) deliverInvalidBefore(to *node, frame []byte) {
 	w := t.w
-	if w.calm || !w.plan.faults[faultInsane] || !oneIn(t.lies, 20) {
+	if w.faultsEnded || !w.plan.faults[faultInsane] || !oneIn(t.tamperRand, 20) {
 		return
 	}
 	m, _ := vsr.DecodeFrame(frame) // the caller has read it too
-	pick(t.lies, slices.Concat(liesOfAnyKind, liesByKind[m.Kind])...)(&m)
-	to.loops[to.loopOf(m.Group)].Post(func() { t.lying = true })
+	pick(t.tamperRand, slices.Concat(tampersOfAnyKind, tampersByKind[m.Kind])...)(&m)
+	to.loops[to.loopOf(m.Group)].Post(func() { t.tampered = true })
 	to.engine.DeliverThen(m, func() {
-		if _, here := to.status(m.Group); here && t.lying {
+		if _, here := to.status(m.Group); here && t.tampered {
 			w.fail("insane", "node %d takes %s", to.id, describe(&m))
 		}
-		t.lying = false
+		t.tampered = false
 	})
 }
 
 // refused checks that only lies are refused.
 func (t *network) refused(from uint8, err error) {
-	if !t.lying {
+	if !t.tampered {
 		t.w.fail("insane", "an honest frame of node %d is refused: %v", from, err)
 	}
-	t.lying = false
+	t.tampered = false
 	t.w.cover.LiesRefused++
 }

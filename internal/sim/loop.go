@@ -12,7 +12,7 @@ type loop struct {
 	index  int
 	driver engine.Driver // nil until the engine is open
 	posts  []func()
-	lanes  [sched.Queues]lane
+	queues [sched.Queues]ioQueue
 	woken  bool
 	armed  bool // a tick is on its way
 	ticks  int  // of this life
@@ -20,7 +20,7 @@ type loop struct {
 	stall  int64 // µs that the next write of the log takes longer
 }
 
-type lane struct {
+type ioQueue struct {
 	jobs []job
 	busy bool
 }
@@ -41,17 +41,17 @@ func (l *loop) Post(f func()) bool {
 }
 
 // Go implements sched.Executor.
-func (l *loop) Go(lane sched.Queue, run func() error, done func(error)) {
-	l.lanes[lane].jobs = append(l.lanes[lane].jobs, job{run, done})
-	l.serve(lane)
+func (l *loop) Go(queue sched.Queue, run func() error, done func(error)) {
+	l.queues[queue].jobs = append(l.queues[queue].jobs, job{run, done})
+	l.serve(queue)
 }
 
 // begin starts the loop once its engine is open.
 func (l *loop) begin(d engine.Driver) {
 	l.driver = d
 	l.wake()
-	for lane := range l.lanes {
-		l.serve(sched.Queue(lane))
+	for queue := range l.queues {
+		l.serve(sched.Queue(queue))
 	}
 }
 
@@ -102,38 +102,38 @@ func (l *loop) finish() {
 }
 
 // serve starts the next job of a lane, if it is idle.
-func (l *loop) serve(lane sched.Queue) {
-	q := &l.lanes[lane]
+func (l *loop) serve(queue sched.Queue) {
+	q := &l.queues[queue]
 	if q.busy || len(q.jobs) == 0 || l.driver == nil {
 		return
 	}
 	q.busy = true
-	delay := l.node.jobDelay(lane)
-	if (lane == sched.QueueSync || lane >= sched.QueueDirectSync) && oneIn(l.node.chance[nodeDisk], 2) {
-		l.node.after(0, func() { l.performEarly(lane, delay) })
+	delay := l.node.jobDelay(queue)
+	if (queue == sched.QueueSync || queue >= sched.QueueDirectSync) && oneIn(l.node.rngs[nodeDisk], 2) {
+		l.node.after(0, func() { l.performEarly(queue, delay) })
 		return
 	}
-	l.node.after(delay, func() { l.perform(lane) })
+	l.node.after(delay, func() { l.perform(queue) })
 }
 
 // performEarly runs a job at the beginning of its time. A sync then does not cover what is written while it
 // is under way.
-func (l *loop) performEarly(lane sched.Queue, delay int64) {
-	err := l.lanes[lane].jobs[0].run()
+func (l *loop) performEarly(queue sched.Queue, delay int64) {
+	err := l.queues[queue].jobs[0].run()
 	if l.node.diedOfDisk() {
 		return
 	}
-	l.lanes[lane].jobs[0].run = func() error { return err }
-	l.node.after(delay, func() { l.perform(lane) })
+	l.queues[queue].jobs[0].run = func() error { return err }
+	l.node.after(delay, func() { l.perform(queue) })
 }
 
-func (l *loop) perform(lane sched.Queue) {
-	if lane == sched.QueueLog && l.stall > 0 {
-		l.node.after(l.stall, func() { l.perform(lane) })
+func (l *loop) perform(queue sched.Queue) {
+	if queue == sched.QueueLog && l.stall > 0 {
+		l.node.after(l.stall, func() { l.perform(queue) })
 		l.stall = 0
 		return
 	}
-	q := &l.lanes[lane]
+	q := &l.queues[queue]
 	j := q.jobs[0]
 	q.jobs[0] = job{}
 	q.jobs = q.jobs[1:]
@@ -143,14 +143,14 @@ func (l *loop) perform(lane sched.Queue) {
 	}
 	q.busy = false
 	l.Post(func() { j.done(err) })
-	l.serve(lane)
+	l.serve(queue)
 }
 
 // begunJobs returns the jobs that a crash finds begun.
 func (l *loop) begunJobs() (begun []job) {
-	for i := range l.lanes {
-		if l.lanes[i].busy {
-			begun = append(begun, l.lanes[i].jobs[0])
+	for i := range l.queues {
+		if l.queues[i].busy {
+			begun = append(begun, l.queues[i].jobs[0])
 		}
 	}
 	return begun

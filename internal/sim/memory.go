@@ -24,7 +24,7 @@ func (m *model) groupMade(id uint64) {
 // forgetLost cuts the model of a group to what a power loss left of it.
 func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	m.w.cover.Forgotten += int(g.head() - op)
-	m.w.say("group %d has lost ops %d to %d, as it may", g.id, op+1, g.head())
+	m.w.logf("group %d has lost ops %d to %d, as it may", g.id, op+1, g.head())
 	g.chosen, g.forgot = g.chosen[:op], true
 	for len(g.sends) > 0 && g.sends[len(g.sends)-1].op > op {
 		lost := g.sends[len(g.sends)-1]
@@ -38,14 +38,14 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 		g.offsets[k] = slices.DeleteFunc(g.offsets[k], func(o storedOffset) bool { return o.op > op })
 	}
 	// order-free: each consumer group by itself.
-	for k := range g.claims {
-		g.claims[k] = slices.DeleteFunc(g.claims[k], func(c claimed) bool { return c.op > op })
+	for k := range g.fences {
+		g.fences[k] = slices.DeleteFunc(g.fences[k], func(c ownerFence) bool { return c.op > op })
 	}
 	_, g.next = g.at(op)
 	g.time = 0
 	g.acked, g.due = min(g.acked, op), min(g.due, op)
-	g.answers = slices.DeleteFunc(g.answers, func(a timedOp) bool { return a.op > op })
-	for _, s := range m.w.crowd.sends {
+	g.acks = slices.DeleteFunc(g.acks, func(a timedOp) bool { return a.op > op })
+	for _, s := range m.w.clientSet.sends {
 		if s.group == g.id {
 			s.floor = min(s.floor, op)
 		}

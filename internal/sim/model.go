@@ -34,39 +34,39 @@ type model struct {
 // groupModel is the log of one group, and what follows from it.
 type groupModel struct {
 	id     vsr.GroupID
-	chosen []imprint // by op - 1
+	chosen []fingerprint // by op - 1
 
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
-	asked       map[uint64]vsr.Op // by offset below which segments are to be deleted: the head when that was decided
+	deletions   map[uint64]vsr.Op // by offset below which segments are to be deleted: the head when that was decided
 	offsets     map[consumerKey][]storedOffset
-	claims      map[uint32][]claimed // by consumer group
-	next        uint64               // offset of the next message
+	fences      map[uint32][]ownerFence // by consumer group
+	next        uint64                  // offset of the next message
 	time        uint64
 	acked       vsr.Op // highest that a client was answered for
-	answers     []timedOp
+	acks        []timedOp
 	due         vsr.Op      // every read must include it: it was answered long enough ago
-	beginnings  []beginning // by view
+	viewStarts  []viewStart // by view
 
-	volatile bool // durability memory: a single node may lose the end of it with power
-	forgot   bool // it has lost something
-	trimmed  bool // its first offset may lie within a segment
+	volatile       bool // durability memory: a single node may lose the end of it with power
+	forgot         bool // it has lost something
+	recordsDeleted bool // its first offset may lie within a segment
 }
 
-// imprint tells one prepare from another without trusting the identities of the system.
-type imprint struct {
+// fingerprint tells one prepare from another without trusting the identities of the system.
+type fingerprint struct {
 	identity vsr.Identity
 	bytes    uint64
 }
 
-func (i imprint) String() string { return fmt.Sprintf("%v (%08x)", i.identity, i.bytes>>32) }
+func (i fingerprint) String() string { return fmt.Sprintf("%v (%08x)", i.identity, i.bytes>>32) }
 
-func imprintOf(p *vsr.Prepare) imprint {
+func fingerprintOf(p *vsr.Prepare) fingerprint {
 	var head [vsr.HeaderSize]byte
 	p.PutHeader(head[:])
 	sum := crc32.Update(crc32.Checksum(head[:], castagnoli), castagnoli, p.Body)
-	return imprint{p.Identity, uint64(sum)<<32 | uint64(len(p.Body))}
+	return fingerprint{p.Identity, uint64(sum)<<32 | uint64(len(p.Body))}
 }
 
 type storedSend struct {
@@ -96,8 +96,8 @@ type storedOffset struct {
 	by    galgo.ClientID
 }
 
-// claimed is a claim of a partition by a member of a consumer group: since when it has the partition.
-type claimed struct {
+// ownerFence is a claim of a partition by a member of a consumer group: since when it has the partition.
+type ownerFence struct {
 	op    vsr.Op
 	since uint64
 }
@@ -119,7 +119,7 @@ func newModel(w *world) *model {
 func (m *model) group(id vsr.GroupID) *groupModel {
 	g := m.groups[id]
 	if g == nil {
-		g = &groupModel{id: id, offsets: map[consumerKey][]storedOffset{}, claims: map[uint32][]claimed{}}
+		g = &groupModel{id: id, offsets: map[consumerKey][]storedOffset{}, fences: map[uint32][]ownerFence{}}
 		m.groups[id] = g
 		m.order = append(m.order, g)
 	}
@@ -141,11 +141,11 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 	case p.Op == 0 || p.Op > head+1:
 		m.w.fail("order", "node %d applies op %d of group %d, nobody has applied op %d", n.id, p.Op, p.Group, head+1)
 	case p.Op <= head:
-		if was, is := g.chosen[p.Op-1], imprintOf(p); was != is {
+		if was, is := g.chosen[p.Op-1], fingerprintOf(p); was != is {
 			m.w.fail("agreement", "node %d applies %v at op %d of group %d, where %v was applied before", n.id, is, p.Op, p.Group, was)
 		}
 	default:
-		g.chosen = append(g.chosen, imprintOf(p))
+		g.chosen = append(g.chosen, fingerprintOf(p))
 		m.learn(g, p)
 	}
 }
@@ -173,7 +173,7 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 	case partition.OpFence:
 		var c partition.Fence
 		if c, err = partition.DecodeFence(p.Body); err == nil {
-			g.claim(p.Op, galgo.ConsumerGroup, c.Key, c.OwnerEpoch)
+			g.fence(p.Op, galgo.ConsumerGroup, c.Key, c.OwnerEpoch)
 		}
 	case partition.OpPurge:
 		var generation uint64
@@ -181,7 +181,7 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 			g.purge(p.Op, generation)
 		}
 	case partition.OpDeleteRecords:
-		err = m.learnTrim(g, p)
+		err = m.learnDeleteRecords(g, p)
 	case partition.OpRaise:
 		m.learnRaise(g, p.Op)
 	case partition.OpSeal:
@@ -214,7 +214,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 			m.groupMade(change.Group)
 			m.partitionsMax = max(m.partitionsMax, change.Partition+1)
 		case metadata.GroupTruncated:
-			m.group(vsr.GroupID(change.Group)).ask(change.Below)
+			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below)
 		}
 	}
 	if p.Operation == uint8(schema.OperationCompleteGroupRevocation) {
@@ -249,7 +249,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 	if err != nil || len(rest) > 0 {
 		return fmt.Errorf("no batch (%d bytes after it): %w", len(rest), err)
 	}
-	s, count, err := m.w.crowd.sendOf(batch)
+	s, count, err := m.w.clientSet.sendOf(batch)
 	if err != nil {
 		return err
 	}
@@ -307,7 +307,7 @@ func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffse
 // one from a member that has lost the partition.
 func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by galgo.ClientID) (stored bool) {
 	was := g.offsetAt(k, op)
-	if !g.claim(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
+	if !g.fence(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
 		return false
 	}
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op, value: s.Offset, set: true, by: by})
@@ -316,26 +316,26 @@ func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by
 
 func (g *groupModel) delete(op vsr.Op, d partition.DeleteOffset) {
 	if d.OwnerEpoch == partition.GroupDeleted {
-		g.claims[d.Key] = append(g.claims[d.Key], claimed{op: op})
-	} else if !g.claim(op, d.Kind, d.Key, d.OwnerEpoch) {
+		g.fences[d.Key] = append(g.fences[d.Key], ownerFence{op: op})
+	} else if !g.fence(op, d.Kind, d.Key, d.OwnerEpoch) {
 		return
 	}
 	k := consumerKey{d.Kind, d.Key}
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op})
 }
 
-// claim follows which member of a consumer group has the partition. Once it has claimed the
+// fence follows which member of a consumer group has the partition. Once it has claimed the
 // partition or stored an offset, members that had it before may not write any more.
-func (g *groupModel) claim(op vsr.Op, kind galgo.ConsumerKind, key uint32, since uint64) (may bool) {
+func (g *groupModel) fence(op vsr.Op, kind galgo.ConsumerKind, key uint32, since uint64) (may bool) {
 	if kind != galgo.ConsumerGroup {
 		return true
 	}
 	var last uint64
-	if all := g.claims[key]; len(all) > 0 {
+	if all := g.fences[key]; len(all) > 0 {
 		last = all[len(all)-1].since
 	}
 	if since > last {
-		g.claims[key] = append(g.claims[key], claimed{op, since})
+		g.fences[key] = append(g.fences[key], ownerFence{op, since})
 	}
 	return since >= last
 }
@@ -377,8 +377,8 @@ func (m *model) goals() (all []goal) {
 	return all
 }
 
-// lives reports whether a group exists in the newest metadata.
-func (m *model) lives(id vsr.GroupID) bool {
+// exists reports whether a group exists in the newest metadata.
+func (m *model) exists(id vsr.GroupID) bool {
 	_, ok := m.metadata.View().PartitionOf(uint64(id))
 	return ok
 }

@@ -12,21 +12,21 @@ import (
 
 // nemesis causes the faults, one after the other.
 type nemesis struct {
-	w        *world
-	rng      *rand.Rand
-	recovery *rand.Rand
-	deeds    []deed
+	w         *world
+	rng       *rand.Rand
+	recovery  *rand.Rand
+	injectors []injector
 
-	danceRand  *rand.Rand
-	dance      *dance // nil while there is none
-	ambushRand *rand.Rand
-	strayRand  *rand.Rand
-	damageRand *rand.Rand
-	doubtRand  *rand.Rand
+	scenarioRand   *rand.Rand
+	scenario       *scenario // nil while there is none
+	crashPointRand *rand.Rand
+	strayRand      *rand.Rand
+	damageRand     *rand.Rand
+	doubtRand      *rand.Rand
 }
 
-// deed is a fault that the nemesis can cause. do reports whether it did.
-type deed struct {
+// injector is a fault that the nemesis can cause. do reports whether it did.
+type injector struct {
 	fault fault
 	do    func() bool
 }
@@ -34,14 +34,14 @@ type deed struct {
 func newNemesis(w *world) *nemesis {
 	s := &nemesis{
 		w: w, rng: stream(w.seed, partNemesis), recovery: stream(w.seed, partRecovery),
-		danceRand: stream(w.seed, partDance), ambushRand: stream(w.seed, partAmbush), strayRand: stream(w.seed, partStray),
+		scenarioRand: stream(w.seed, partScenario), crashPointRand: stream(w.seed, partCrashPoint), strayRand: stream(w.seed, partStray),
 		damageRand: stream(w.seed, partDecay), doubtRand: stream(w.seed, partDoubt),
 	}
-	all := []deed{
+	all := []injector{
 		{faultCrash, func() bool { return s.crash(endKill) }},
 		{faultPower, func() bool { return s.crash(endPower) }},
 		{faultPowerAll, s.powerAll},
-		{faultDoom, s.doom},
+		{faultDoom, s.crashAtCall},
 		{faultStop, s.stop},
 		{faultPause, s.pause},
 		{faultClock, s.stepClock},
@@ -49,8 +49,8 @@ func newNemesis(w *world) *nemesis {
 		{faultSync, func() bool { return s.failSync(memdisk.OpSync) }},
 		{faultSyncDir, func() bool { return s.failSync(memdisk.OpSyncDir) }},
 		{faultSpace, s.fill},
-		{faultRot, s.rot},
-		{faultOwn, s.rotOwn},
+		{faultRot, s.flipBit},
+		{faultOwn, s.corruptCopies},
 		{faultForeign, s.foreign},
 		{faultReplace, s.replace},
 		{faultCut, s.cut},
@@ -60,7 +60,7 @@ func newNemesis(w *world) *nemesis {
 	}
 	for _, d := range all {
 		if w.plan.faults[d.fault] {
-			s.deeds = append(s.deeds, d)
+			s.injectors = append(s.injectors, d)
 		}
 	}
 	return s
@@ -68,14 +68,14 @@ func newNemesis(w *world) *nemesis {
 
 // begin starts the faults.
 func (s *nemesis) begin() {
-	if len(s.deeds) > 0 {
+	if len(s.injectors) > 0 {
 		s.next()
 	}
 	if s.w.plan.faults[faultHoles] {
 		s.beginHoles(atlas{})
 	}
 	if s.w.plan.faults[faultFork] {
-		s.beginDance()
+		s.beginScenario()
 	}
 	if s.w.plan.faults[faultDecay] {
 		s.w.atlas.beginDecay()
@@ -84,19 +84,19 @@ func (s *nemesis) begin() {
 
 func (s *nemesis) next() {
 	s.w.after(between(s.rng, 1, 2*s.w.plan.every), func() {
-		if s.w.calm {
+		if s.w.faultsEnded {
 			return
 		}
-		d := s.deeds[s.rng.IntN(len(s.deeds))]
+		d := s.injectors[s.rng.IntN(len(s.injectors))]
 		if !s.mustNotDisturb() && d.do() {
-			s.w.cover.deed(d.fault)
+			s.w.cover.countFault(d.fault)
 		}
 		s.next()
 	})
 }
 
 // mustNotDisturb reports whether a dance is under way that no other fault may disturb.
-func (s *nemesis) mustNotDisturb() bool { return s.dance != nil && s.dance.undisturbed }
+func (s *nemesis) mustNotDisturb() bool { return s.scenario != nil && s.scenario.undisturbed }
 
 // clearFaults ends the faults that last: cut links, failing disks, paused nodes.
 func (s *nemesis) clearFaults() {
@@ -104,7 +104,7 @@ func (s *nemesis) clearFaults() {
 	for _, n := range s.w.nodes {
 		n.disk.ClearFaults()
 		if n.tap != nil && !n.tap.dead {
-			n.tap.doom = nil
+			n.tap.crash = nil
 		}
 		if n.paused {
 			n.resume()
@@ -159,19 +159,19 @@ func (s *nemesis) revive(n *node) {
 	if oneIn(s.recovery, 4) {
 		down = between(s.recovery, second, 8*second)
 	}
-	if s.w.calm {
+	if s.w.faultsEnded {
 		down = 10 * millisecond
 	}
-	life := n.life
+	process := n.process
 	s.w.after(down, func() {
-		if n.engine == nil && n.life == life {
+		if n.engine == nil && n.process == process {
 			n.start()
 		}
 	})
 }
 
-// dooms are the disk calls at which nodes crash: any call, and more often those that matter most.
-var dooms = []struct {
+// crashCalls are the disk calls at which nodes crash: any call, and more often those that matter most.
+var crashCalls = []struct {
 	ops  memdisk.Op
 	part string
 	most int
@@ -193,31 +193,31 @@ var dooms = []struct {
 	{memdisk.OpRename | memdisk.OpCreate | memdisk.OpRemove, "/wal", 6},
 }
 
-// doom makes a running node crash at a call of its disk.
-func (s *nemesis) doom() bool {
+// crashAtCall makes a running node crash at a call of its disk.
+func (s *nemesis) crashAtCall() bool {
 	n := s.any(true)
-	if n == nil || n.tap.doom != nil {
+	if n == nil || n.tap.crash != nil {
 		return false
 	}
-	s.condemn(n)
+	s.planCrash(n)
 	return true
 }
 
-func (s *nemesis) condemn(n *node) {
-	at := dooms[s.rng.IntN(len(dooms))]
-	n.tap.doom = &doom{ops: at.ops, part: at.part, left: 1 + s.rng.IntN(at.most), rng: s.rng}
-	n.doomed = s.ending()
-	s.w.say("n%d will die: call %d with %q", n.id, n.tap.doom.left, at.part)
+func (s *nemesis) planCrash(n *node) {
+	at := crashCalls[s.rng.IntN(len(crashCalls))]
+	n.tap.crash = &plannedCrash{ops: at.ops, part: at.part, left: 1 + s.rng.IntN(at.most), rng: s.rng}
+	n.plannedEnding = s.ending()
+	s.w.logf("n%d will die: call %d with %q", n.id, n.tap.crash.left, at.part)
 }
 
 // faultsAtStart prepares faults that happen while a node starts.
 func (s *nemesis) faultsAtStart(n *node) {
-	if s.w.calm || s.mustNotDisturb() {
+	if s.w.faultsEnded || s.mustNotDisturb() {
 		return
 	}
 	if s.w.plan.faults[faultDoom] && oneIn(s.rng, 8) {
-		s.condemn(n)
-		n.tap.doom.left = 1 + s.rng.IntN(40)
+		s.planCrash(n)
+		n.tap.crash.left = 1 + s.rng.IntN(40)
 	}
 	if s.w.plan.faults[faultIO] && oneIn(s.rng, 8) {
 		s.inject(n, memdisk.Fault{Class: memdisk.Fail, Ops: ^memdisk.OpSyncDir, At: 1 + s.rng.IntN(60)})
@@ -227,7 +227,7 @@ func (s *nemesis) faultsAtStart(n *node) {
 func (s *nemesis) stepClock() bool {
 	n := s.w.nodes[s.rng.IntN(len(s.w.nodes))]
 	n.skew += between(s.rng, -5*second, 5*second)
-	s.w.say("the clock of n%d is off by %d µs", n.id, n.skew)
+	s.w.logf("the clock of n%d is off by %d µs", n.id, n.skew)
 	return true
 }
 
@@ -262,7 +262,7 @@ func (s *nemesis) failSync(op memdisk.Op) bool {
 func (s *nemesis) inject(n *node, f memdisk.Fault) {
 	n.faulted, n.lossy = true, true
 	n.disk.Inject(f)
-	s.w.say("the disk of n%d will fail: class %d, %v, call %d", n.id, f.Class, f.Ops, f.At)
+	s.w.logf("the disk of n%d will fail: class %d, %v, call %d", n.id, f.Class, f.Ops, f.At)
 }
 
 // fill makes a disk full for a while. Every other time even space that was allocated before cannot be written.
@@ -283,7 +283,7 @@ func (s *nemesis) fill() bool {
 	d := n.disk
 	s.w.after(between(s.rng, 100*millisecond, 10*second), func() {
 		d.ClearFaults()
-		s.w.say("the disk of n%d has room again", n.id)
+		s.w.logf("the disk of n%d has room again", n.id)
 	})
 	return true
 }
@@ -309,7 +309,7 @@ func (w *world) mayLose(n *node) bool {
 		return false
 	}
 	for _, other := range w.nodes {
-		if other != n && (other.rotten || other.replaced || other.holed) {
+		if other != n && (other.corrupt || other.replaced || other.holed) {
 			return false
 		}
 	}
@@ -320,7 +320,7 @@ func (w *world) mayLose(n *node) bool {
 // cluster. It must be refused, and nothing on it changed.
 func (s *nemesis) foreign() bool {
 	n := s.any(false)
-	if n == nil || n.rotten || n.disk.Bytes("FORMAT") == nil {
+	if n == nil || n.corrupt || n.disk.Bytes("FORMAT") == nil {
 		return false
 	}
 	p := &s.w.plan
@@ -360,7 +360,7 @@ func (s *nemesis) cut() bool {
 	if both {
 		s.w.net.sever(b, a)
 	}
-	s.w.say("cut: n%d to n%d, both ways %v", a, b, both)
+	s.w.logf("cut: n%d to n%d, both ways %v", a, b, both)
 	s.healLater()
 	return true
 }
@@ -374,7 +374,7 @@ func (s *nemesis) two() (a, b uint8) {
 
 func (s *nemesis) partition() bool {
 	side := s.rng.IntN(1 << len(s.w.nodes))
-	s.w.say("partition %b", side)
+	s.w.logf("partition %b", side)
 	for i := range s.w.nodes {
 		for j := range s.w.nodes {
 			if side>>i&1 != side>>j&1 {
@@ -388,7 +388,7 @@ func (s *nemesis) partition() bool {
 
 func (s *nemesis) healLater() {
 	s.w.after(between(s.rng, 50*millisecond, 6*second), func() {
-		s.w.say("the network is whole")
+		s.w.logf("the network is whole")
 		s.w.net.heal()
 	})
 }
@@ -399,7 +399,7 @@ func (s *nemesis) slow() bool {
 		return false
 	}
 	n.slow = pick(s.rng, int64(1), 3, 10, 40)
-	s.w.say("n%d is slow by %d", n.id, n.slow)
+	s.w.logf("n%d is slow by %d", n.id, n.slow)
 	return true
 }
 
@@ -422,42 +422,42 @@ func (s *nemesis) stop() bool {
 	for _, l := range n.loops {
 		l.Post(func() { l.driver.Checkpoint(func(error) {}) })
 	}
-	s.waitToStop(n, n.life, 400)
+	s.waitToStop(n, n.process, 400)
 	return true
 }
 
-func (s *nemesis) waitToStop(n *node, life, patience int) {
+func (s *nemesis) waitToStop(n *node, process, timeout int) {
 	s.w.after(millisecond, func() {
 		switch {
-		case n.life != life || n.engine == nil || s.w.calm:
+		case n.process != process || n.engine == nil || s.w.faultsEnded:
 		case n.idle() && !n.paused:
 			n.stop()
 			s.revive(n)
-		case patience == 0:
+		case timeout == 0:
 			n.crash(endKill)
 			s.revive(n)
 		default:
-			s.waitToStop(n, life, patience-1)
+			s.waitToStop(n, process, timeout-1)
 		}
 	})
 }
 
 // end stops all faults: the network is whole, the disks work, all nodes run.
 func (s *nemesis) end() {
-	s.w.calm = true
-	s.w.say("all faults end")
+	s.w.faultsEnded = true
+	s.w.logf("all faults end")
 	s.w.net.heal()
-	s.dance = nil
+	s.scenario = nil
 	for _, n := range s.w.nodes {
 		n.slow, n.lags = 1, false
 		n.disk.ClearFaults()
 		if n.tap != nil {
-			n.tap.doom = nil
+			n.tap.crash = nil
 		}
 		if n.paused {
 			n.resume()
 		}
-		if n.rotten && s.w.plan.replicas >= 3 {
+		if n.corrupt && s.w.plan.replicas >= 3 {
 			if n.engine != nil {
 				n.crash(endKill)
 			}

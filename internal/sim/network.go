@@ -38,13 +38,13 @@ type network struct {
 	cut  map[[2]uint8]bool // from, to; looked up, never ranged over
 	head []byte            // room to encode a frame
 
-	calls *rand.Rand // For the requests of routers.
-	lies  *rand.Rand
-	lying bool // the frame that a node is handling is a lie
+	calls      *rand.Rand // For the requests of routers.
+	tamperRand *rand.Rand
+	tampered   bool // the frame that a node is handling is a lie
 }
 
 func newNetwork(w *world) *network {
-	return &network{w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), lies: stream(w.seed, partInsane), cut: map[[2]uint8]bool{}}
+	return &network{w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]uint8]bool{}}
 }
 
 // port is the network as one node sees it.
@@ -53,7 +53,7 @@ type port struct{ n *node }
 // Send implements shard.Network.
 func (p port) Send(m vsr.Message) {
 	w := p.n.w
-	w.checks.leaves(p.n, &m)
+	w.checks.sends(p.n, &m)
 	w.cover.frame(m.Kind)
 	head, body := vsr.AppendFrame(w.net.head[:0], &m)
 	w.net.head = head
@@ -65,22 +65,22 @@ func (t *network) send(from *node, m *vsr.Message, frame []byte) {
 	w.markBytes(markFrame, uint64(from.id)<<8|uint64(to), frame[:min(len(frame), vsr.EnvelopeSize)])
 	p := &w.plan.network
 	w.echoes.passes(m, frame)
-	if t.cut[[2]uint8{from.id, to}] || w.nemesis.dance != nil && w.nemesis.dance.sees(m) || w.atlas.apart != nil && w.atlas.apart(m) {
+	if t.cut[[2]uint8{from.id, to}] || w.nemesis.scenario != nil && w.nemesis.scenario.observe(m) || w.atlas.apart != nil && w.atlas.apart(m) {
 		w.cover.FramesCut++
 		return
 	}
-	if !w.calm && oneIn(t.rng, p.loss) {
+	if !w.faultsEnded && oneIn(t.rng, p.loss) {
 		w.cover.FramesLost++
 		return
 	}
 	copies := 1
-	if !w.calm && oneIn(t.rng, p.repeat) {
+	if !w.faultsEnded && oneIn(t.rng, p.repeat) {
 		w.cover.FramesRepeated++
 		copies = 2
 	}
 	for range copies {
 		delay := between(t.rng, p.delayMin, p.delayMax) * from.slow
-		if !w.calm && oneIn(t.rng, p.late) {
+		if !w.faultsEnded && oneIn(t.rng, p.late) {
 			w.cover.FramesLate++
 			delay += between(t.rng, 0, p.lateMax)
 		}
@@ -97,7 +97,7 @@ func (t *network) deliver(from uint8, to *node, frame []byte) {
 
 func (t *network) arrive(from uint8, to *node, frame []byte) {
 	w := t.w
-	if to.engine == nil || to.paused && to.still.deaf {
+	if to.engine == nil || to.paused && to.pause.deaf {
 		return
 	}
 	m, err := vsr.DecodeFrame(frame)
@@ -106,11 +106,11 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 		return
 	}
 	if w.trace.on {
-		w.say("n%d -> n%d %s", from, to.id, describe(&m))
+		w.logf("n%d -> n%d %s", from, to.id, describe(&m))
 	}
 	w.mark(markDeliver, uint64(from)<<8|uint64(to.id), uint64(m.Kind), uint64(m.Group), uint64(m.Op))
-	w.checks.hears(to, &m)
-	t.lieBefore(to, frame)
+	w.checks.receives(to, &m)
+	t.deliverInvalidBefore(to, frame)
 	to.engine.Deliver(m)
 }
 

@@ -53,10 +53,10 @@ func (e ending) String() string {
 
 // node is a replica over all its lives.
 type node struct {
-	w     *world
-	id    uint8
-	life  int
-	boots uint64
+	w       *world
+	id      uint8
+	process int
+	boots   uint64
 
 	keys     *cipher.Ring // nil: its disk is in the clear
 	disk     *memdisk.Disk
@@ -66,19 +66,19 @@ type node struct {
 	loops    []*loop
 	held     []func() // to run after the pause
 	paused   bool
-	still    standstill
+	pause    pauseState
 
 	unseen  bool  // while it ends: the others do not notice that its connections break
 	lags    bool  // its disk is slow at everything but the logs
 	failing error // why the node itself decided to stop
 	faulted bool  // its disk failed calls in this life
 	// lossy: what was not synced may have been lost, with power, by a failed sync or by rot.
-	lossy   bool
-	doomed  ending
-	doubted string // a file whose name or bytes no sync has made durable; see doubt.go
+	lossy         bool
+	plannedEnding ending
+	doubted       string // a file whose name or bytes no sync has made durable; see doubt.go
 
 	// What its disk may have lost: see world.mayLose.
-	rotten   bool                   // a bit of it has flipped
+	corrupt  bool                   // a bit of it has flipped
 	holed    bool                   // its logs have damage that it has to mend
 	cuts     []cut                  // of such damage, that may not be durable
 	replaced bool                   // it is empty
@@ -89,10 +89,10 @@ type node struct {
 	// be in doubt about groups that were made up to there.
 	trusted vsr.Op
 
-	slow   int64 // factor on the time of all that it does
-	skew   int64 // µs that its clock is off
-	drift  int64 // µs by which its ticks differ from 10 ms
-	chance [nodeStreams]*rand.Rand
+	slow  int64 // factor on the time of all that it does
+	skew  int64 // µs that its clock is off
+	drift int64 // µs by which its ticks differ from 10 ms
+	rngs  [nodeStreams]*rand.Rand
 
 	served   map[vsr.GroupID]vsr.Op // the highest op that a read was answered from
 	hears    map[vsr.GroupID]bool   // others have spoken of the group in this life
@@ -103,13 +103,13 @@ type node struct {
 
 func (w *world) newNode(id uint8) *node {
 	n := &node{w: w, id: id, slow: 1, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
-	for i := range n.chance {
-		n.chance[i] = stream(w.seed, ofNode(id, i))
+	for i := range n.rngs {
+		n.rngs[i] = stream(w.seed, ofNode(id, i))
 	}
-	if int(id) < w.plan.sealed {
+	if int(id) < w.plan.encrypted {
 		n.keys = ringOf(w.seed, id)
 	}
-	r, p := n.chance[nodeClock], &w.plan.nodes
+	r, p := n.rngs[nodeClock], &w.plan.nodes
 	n.skew = between(r, -p.skewMax, p.skewMax)
 	n.drift = between(r, -p.drift, p.drift)
 	return n
@@ -146,11 +146,11 @@ func (n *node) Now() uint64 { return uint64(epoch + n.w.now + n.skew) }
 
 // after runs f after a delay, unless this life has ended by then. If the node is paused f waits.
 func (n *node) after(delay int64, f func()) {
-	life := n.life
+	process := n.process
 	var due func()
 	due = func() {
 		switch {
-		case n.life != life:
+		case n.process != process:
 		case n.paused:
 			n.held = append(n.held, due)
 		default:
@@ -160,20 +160,20 @@ func (n *node) after(delay int64, f func()) {
 	n.w.after(delay*n.slow, due)
 }
 
-func (n *node) turnDelay() int64 { return between(n.chance[nodeLoops], 1, n.w.plan.nodes.turnMax) }
+func (n *node) turnDelay() int64 { return between(n.rngs[nodeLoops], 1, n.w.plan.nodes.turnMax) }
 
 func (n *node) tickDelay() int64 { return 10*millisecond + n.drift }
 
-func (n *node) jobDelay(lane sched.Queue) int64 {
-	r, p := n.chance[nodeDisk], &n.w.plan.nodes
+func (n *node) jobDelay(queue sched.Queue) int64 {
+	r, p := n.rngs[nodeDisk], &n.w.plan.nodes
 	d := between(r, 1, p.jobMax)
 	if oneIn(r, p.stall) {
 		d *= 100
 	}
-	if n.lags && lane != sched.QueueLog && lane != sched.QueueSync && lane < sched.QueueDirectWrite {
+	if n.lags && queue != sched.QueueLog && queue != sched.QueueSync && queue < sched.QueueDirectWrite {
 		d += lagging
 	}
-	if lane >= sched.QueueDirectWrite && !n.w.calm && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
+	if queue >= sched.QueueDirectWrite && !n.w.faultsEnded && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
 		d += between(r, 0, second) // the view may change while a batch is being placed
 	}
 	return d
@@ -185,9 +185,9 @@ const lagging = 300 * millisecond
 // start begins a life from what is on the disk.
 func (n *node) start() {
 	w := n.w
-	n.life++
+	n.process++
 	n.boots++
-	w.atlas.excused(n)
+	w.atlas.mayBeCorrupt(n)
 	n.failing, n.faulted, n.paused, n.held = nil, false, false, nil
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
@@ -195,12 +195,12 @@ func (n *node) start() {
 	w.checks.copiesBeforeStart(n)
 	n.tap = &tap{w: w, node: n.id, d: n.disk, begun: map[extent]bool{}}
 	w.nemesis.faultsAtStart(n)
-	w.mark(markNode, uint64(n.id), uint64(n.life))
+	w.mark(markNode, uint64(n.id), uint64(n.process))
 	p := &w.plan
 	e, err := engine.Open(n.tap, engine.Options{
 		Members: groups.NewMembers(metadata.Home{}, p.config.ConsumerGroup.RebalancingTimeout),
 		Keys:    n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
-		Clock: n, Clocks: n.clocks, Random: n.chance[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced, SyncApart: p.apart, SegmentSize: p.segments, Producers: p.work.producers,
+		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedGroups: p.unsynced, SyncApart: p.apart, SegmentSize: p.segments, Producers: p.work.producers,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
 			n.loops = append(n.loops, l)
@@ -210,7 +210,7 @@ func (n *node) start() {
 		Observe: func(p *vsr.Prepare) { w.model.applies(n, p) },
 		Fail:    func(err error) { n.failing = errors.Join(n.failing, err) },
 		Note: func(msg string, args ...any) {
-			w.say("n%d notes: %s %v", n.id, msg, args)
+			w.logf("n%d notes: %s %v", n.id, msg, args)
 			w.atlas.noted(n, msg, args)
 		},
 	})
@@ -221,11 +221,11 @@ func (n *node) start() {
 	w.cover.Starts++
 	n.engine = e
 	n.startServices()
-	w.say("n%d starts, life %d", n.id, n.life)
+	w.logf("n%d starts, life %d", n.id, n.process)
 	w.checks.started(n)
 	w.checks.copiesAfterStart(n)
-	if n.rotten {
-		w.checks.rottenStart(n)
+	if n.corrupt {
+		w.checks.startedCorrupt(n)
 	}
 	for i, d := range e.Drivers() {
 		n.loops[i].begin(d)
@@ -271,17 +271,17 @@ func (n *node) networkSeam() replica.Network {
 // refused handles a start that failed. A node may refuse only a disk that was damaged or that fails.
 func (n *node) refused(err error) {
 	w := n.w
-	w.say("n%d does not start: %v", n.id, err)
+	w.logf("n%d does not start: %v", n.id, err)
 	switch {
 	case n.tap.dead:
 		w.cover.DiedAtStart++
-		n.die(n.doomed)
+		n.die(n.plannedEnding)
 		w.nemesis.revive(n)
 	case n.faulted && n.disk.Fired() > 0:
 		w.cover.StartsFailed++
 		n.disk = n.disk.Kill()
 		w.nemesis.revive(n)
-	case n.rotten:
+	case n.corrupt:
 		w.cover.Refused++
 		if w.plan.replicas < 3 {
 			w.over = true // there is no other copy, and the node has reported the damage
@@ -296,8 +296,8 @@ func (n *node) refused(err error) {
 
 // giveUp ends a life because the node itself decided to stop.
 func (n *node) giveUp() {
-	n.w.say("n%d gives up: %v", n.id, n.failing)
-	if !n.faulted && !n.rotten {
+	n.w.logf("n%d gives up: %v", n.id, n.failing)
+	if !n.faulted && !n.corrupt {
 		n.w.fail("give up", "node %d stops, but its disk did nothing wrong: %v", n.id, n.failing)
 		return
 	}
@@ -311,34 +311,34 @@ func (n *node) diedOfDisk() bool {
 	if !n.tap.dead {
 		return false
 	}
-	n.w.say("n%d %v in %v", n.id, n.doomed, n.tap.doom.hit)
-	n.w.cover.doomed(n.tap.doom)
-	n.die(n.doomed)
+	n.w.logf("n%d %v in %v", n.id, n.plannedEnding, n.tap.crash.hit)
+	n.w.cover.countCrash(n.tap.crash)
+	n.die(n.plannedEnding)
 	n.w.nemesis.revive(n)
 	return true
 }
 
 // crash ends the life of a node at any moment. Jobs that have begun may still be done, in part or whole.
 func (n *node) crash(how ending) {
-	rng := n.chance[nodeCrash]
+	rng := n.rngs[nodeCrash]
 	for _, l := range n.loops {
 		for _, j := range l.begunJobs() {
 			if oneIn(rng, 2) {
-				n.tap.dead, n.tap.doom = false, &doom{ops: ^memdisk.Op(0), left: 1 + rng.IntN(16), rng: rng}
+				n.tap.dead, n.tap.crash = false, &plannedCrash{ops: ^memdisk.Op(0), left: 1 + rng.IntN(16), rng: rng}
 				_ = j.run()
 				if n.tap.dead {
-					n.w.cover.doomed(n.tap.doom)
+					n.w.cover.countCrash(n.tap.crash)
 				}
 			}
 		}
 	}
-	n.w.say("n%d %v", n.id, how)
+	n.w.logf("n%d %v", n.id, how)
 	n.die(how)
 }
 
 // blackout is a power loss that takes everything that was not synced, with no job under way.
 func (n *node) blackout() {
-	n.w.say("n%d loses power, and all that was not synced", n.id)
+	n.w.logf("n%d loses power, and all that was not synced", n.id)
 	n.tap.dead, n.lossy = true, true
 	n.w.cover.PowerLosses++
 	n.disk = n.disk.PowerLoss(nil)
@@ -351,25 +351,25 @@ func (n *node) die(how ending) {
 	if how == endPower {
 		n.w.cover.PowerLosses++
 		n.lossy = true
-		n.disk = n.disk.PowerLoss(n.chance[nodeCrash])
+		n.disk = n.disk.PowerLoss(n.rngs[nodeCrash])
 	} else {
 		n.w.cover.Kills++
 		n.disk = n.disk.Kill()
 	}
 	n.ended()
-	n.w.nemesis.misplaceWrite(n)
+	n.w.nemesis.misdirectWrite(n)
 }
 
 // ended forgets the process.
 func (n *node) ended() {
 	w := n.w
-	n.life++
+	n.process++
 	for _, l := range n.loops {
 		l.dead = true
 	}
 	n.stopServices()
 	n.engine, n.loops, n.held, n.paused, n.failing, n.lags = nil, nil, nil, false, nil, false
-	w.mark(markNode, uint64(n.id), uint64(n.life))
+	w.mark(markNode, uint64(n.id), uint64(n.process))
 	w.checks.ended(n)
 	n.attempts.lose(w)
 	w.net.down(n)
@@ -377,7 +377,7 @@ func (n *node) ended() {
 
 // stop ends a life as an operator does.
 func (n *node) stop() {
-	n.w.say("n%d is stopped", n.id)
+	n.w.logf("n%d is stopped", n.id)
 	n.w.cover.Stops++
 	err := n.engine.Close()
 	if n.diedOfDisk() {
@@ -397,8 +397,8 @@ func (n *node) idle() bool {
 		if len(l.posts) > 0 {
 			return false
 		}
-		for i := range l.lanes {
-			if l.lanes[i].busy || len(l.lanes[i].jobs) > 0 {
+		for i := range l.queues {
+			if l.queues[i].busy || len(l.queues[i].jobs) > 0 {
 				return false
 			}
 		}
@@ -410,8 +410,8 @@ func (n *node) idle() bool {
 func (n *node) resume() {
 	held := n.held
 	n.paused, n.held = false, nil
-	n.w.say("n%d goes on", n.id)
-	n.wakes()
+	n.w.logf("n%d goes on", n.id)
+	n.resumed()
 	for _, f := range held {
 		n.w.after(0, f)
 	}
@@ -433,7 +433,7 @@ func (n *node) missing() string {
 	}
 	// A group that this node has not made yet may begin in doubt here, even if it is newer than the disk.
 	for id := vsr.GroupID(1); id <= vsr.GroupID(n.w.model.metadata.View().GroupsIssued()); id++ {
-		if _, ok := n.status(id); !ok && n.w.model.lives(id) {
+		if _, ok := n.status(id); !ok && n.w.model.exists(id) {
 			return fmt.Sprintf("group %d is not there", id)
 		}
 	}
@@ -449,10 +449,10 @@ func (n *node) missing() string {
 
 // replace gives the node an empty disk.
 func (n *node) replace() {
-	n.w.say("n%d gets an empty disk", n.id)
+	n.w.logf("n%d gets an empty disk", n.id)
 	n.w.cover.Replacements++
 	n.disk = memdisk.New(memdisk.Options{})
-	n.rotten, n.replaced, n.doubted = false, true, ""
+	n.corrupt, n.replaced, n.doubted = false, true, ""
 	n.goals, n.trusted = n.w.model.goals(), 0
 	clear(n.served)
 	clear(n.doubting)

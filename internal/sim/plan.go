@@ -17,17 +17,17 @@ import (
 // settings that make different events common (swarm testing): with all faults at once, frequent ones
 // would hide the rare ones.
 type plan struct {
-	replicas int
-	clients  int
-	steps    int // events until all faults end
-	config   config.Config
-	timing   vsr.Timing
-	tails    int64
-	files    int    // segment files held open
-	unsynced int    // Options.UnsyncedGroups of the engine
-	apart    int    // log writes of at least so many bytes are synced by a separate call
-	segments uint64 // their size in bytes; 0: that of the topics
-	sealed   int    // number of nodes, from the first on, whose disks are encrypted
+	replicas  int
+	clients   int
+	steps     int // events until all faults end
+	config    config.Config
+	timing    vsr.Timing
+	tails     int64
+	files     int    // segment files held open
+	unsynced  int    // Options.UnsyncedGroups of the engine
+	apart     int    // log writes of at least so many bytes are synced by a separate call
+	segments  uint64 // their size in bytes; 0: that of the topics
+	encrypted int    // number of nodes, from the first on, whose disks are encrypted
 
 	faults map[fault]bool
 	// every is the mean time between two things that go wrong, in µs.
@@ -126,10 +126,10 @@ func draw(o Options) (plan, error) {
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
 	}
-	share := pick(rng, 0, 2, 5, 5, 8) // of the faults, in tenths
+	tenths := pick(rng, 0, 2, 5, 5, 8) // of the faults, in tenths
 	for _, f := range allFaults {
 		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail {
-			p.faults[f] = rng.IntN(10) < share
+			p.faults[f] = rng.IntN(10) < tenths
 		}
 	}
 	aim := stream(o.Seed, partTargets)
@@ -160,13 +160,13 @@ func draw(o Options) (plan, error) {
 	}
 	settings := stream(o.Seed, partSettings)
 	p.config = drawConfig(settings)
-	p.drawSpoiling(o)
+	p.drawMemoryFaults(o)
 	p.apart = pick(settings, 0, 1, 300)
 	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
 	p.segments = pick[uint64](settings, 0, 0, 4<<10, 32<<10)
 	p.timing = drawTiming(rng)
 	if keys := stream(o.Seed, partKeys); oneIn(keys, 3) {
-		p.sealed = 1 + keys.IntN(p.replicas)
+		p.encrypted = 1 + keys.IntN(p.replicas)
 	}
 	steps := p.steps
 	p.network = drawNetwork(rng, p.faults)
@@ -287,6 +287,6 @@ func (p *plan) String() string {
 	}
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them sealed, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; written once from %v; faults every %s s: %s",
-		p.replicas, p.sealed, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
+		p.replicas, p.encrypted, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
 		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, seconds(p.every), strings.Join(on, " "))
 }

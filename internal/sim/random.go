@@ -14,8 +14,8 @@ const (
 	partClients
 	partSettings
 	partTargets // which of the targeted faults a run has
-	partDance
-	partAmbush
+	partScenario
+	partCrashPoint
 	partEcho
 	partStray
 	partNode                       // and above: several for each node

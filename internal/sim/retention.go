@@ -33,7 +33,7 @@ func (m *model) takenAt(p *vsr.Prepare) int64 {
 // checkExpired fails if a truncation that no client has asked for drops a message before its time, unless the
 // partition stays large enough without it.
 func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
-	for below := range g.asked { // order-free: any of them will do
+	for below := range g.deletions { // order-free: any of them will do
 		if upTo < below {
 			return
 		}
@@ -41,7 +41,7 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	if upTo < g.lowAt(op) { // it was trimmed
 		return
 	}
-	if m.keepsItsShare(g, op, upTo) {
+	if m.keepsItsQuota(g, op, upTo) {
 		m.w.cover.Oversized++
 		return
 	}
@@ -58,9 +58,9 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	}
 }
 
-// keepsItsShare reports whether a truncation leaves three quarters of the smallest share of max_topic_size that a
+// keepsItsQuota reports whether a truncation leaves three quarters of the smallest share of max_topic_size that a
 // partition can have had.
-func (m *model) keepsItsShare(g *groupModel, op vsr.Op, upTo uint64) bool {
+func (m *model) keepsItsQuota(g *groupModel, op vsr.Op, upTo uint64) bool {
 	sends, _ := g.at(op)
 	left := uint64(0)
 	for _, s := range sends {

@@ -10,9 +10,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// rot flips a bit in a file of a node that is down. From then on its disk counts as damaged, and is
+// flipBit flips a bit in a file of a node that is down. From then on its disk counts as damaged, and is
 // replaced sooner or later.
-func (s *nemesis) rot() bool {
+func (s *nemesis) flipBit() bool {
 	n := s.any(false)
 	if n == nil || n.replaced || !s.w.mayLose(n) || s.w.plan.replicas == 1 && oneIn(s.rng, 2) {
 		return false
@@ -24,9 +24,9 @@ func (s *nemesis) rot() bool {
 	}
 	bit := uint(s.rng.IntN(8))
 	n.disk.FlipBit(name, off, bit)
-	n.rotten, n.had = true, held
+	n.corrupt, n.had = true, held
 	n.lossy = n.lossy || isSegment(name) // it may look like a torn write: see heads
-	s.w.say("bit %d of byte %d of %s of n%d flips", bit, off, name, n.id)
+	s.w.logf("bit %d of byte %d of %s of n%d flips", bit, off, name, n.id)
 	return true
 }
 
@@ -35,7 +35,7 @@ func (s *nemesis) rot() bool {
 func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	if oneIn(s.rng, 2) {
 		dirs := logDirs(s.w.plan.config.System.Shards)
-		if name, off, ok = s.vouched(n, dirs[s.rng.IntN(len(dirs))]); ok {
+		if name, off, ok = s.syncedByte(n, dirs[s.rng.IntN(len(dirs))]); ok {
 			s.w.cover.LogsRotten++
 			return name, off, true
 		}
@@ -53,9 +53,9 @@ func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	return name, s.rng.Int64N(int64(len(n.disk.Bytes(name)))), true
 }
 
-// vouched draws a byte of a record of a log that a later record says was synced.
-func (s *nemesis) vouched(n *node, dir string) (name string, off int64, ok bool) {
-	records := vouchedRecords(n, dir)
+// syncedByte draws a byte of a record of a log that a later record says was synced.
+func (s *nemesis) syncedByte(n *node, dir string) (name string, off int64, ok bool) {
+	records := syncedRecords(n, dir)
 	if len(records) == 0 {
 		return "", 0, false
 	}
@@ -66,8 +66,8 @@ func (s *nemesis) vouched(n *node, dir string) (name string, off int64, ok bool)
 	return r.File, r.At.Offset + s.rng.Int64N(r.Size), true
 }
 
-// vouchedRecords are the records of a log that a later one says were synced.
-func vouchedRecords(n *node, dir string) []wal.Item {
+// syncedRecords are the records of a log that a later one says were synced.
+func syncedRecords(n *node, dir string) []wal.Item {
 	var records []wal.Item
 	var synced wal.Position
 	_ = wal.Inspect(n.disk, dir, nil, func(i wal.Item) error {
@@ -101,7 +101,7 @@ func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 // heads reads the last op of each group from the logs of a disk. A memory topic counts only up to its first
 // placed batch that nothing vouches for: damage there cannot be told from a torn write, and a start cuts it.
 func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
-	held, doubtful := map[vsr.GroupID]vsr.Op{}, unvouched{}
+	held, doubtful := map[vsr.GroupID]vsr.Op{}, unsyncedDirectOps{}
 	for _, dir := range logDirs(w.plan.config.System.Shards) {
 		damage := wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
 			if !i.Record || i.Problem != nil {
@@ -128,11 +128,11 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	return held
 }
 
-// unvouched has, in order, the ops of each group whose placed batches the log does not know to be durable.
-type unvouched map[vsr.GroupID][]vsr.Op
+// unsyncedDirectOps has, in order, the ops of each group whose placed batches the log does not know to be durable.
+type unsyncedDirectOps map[vsr.GroupID][]vsr.Op
 
 // follow takes the next record of a log.
-func (u unvouched) follow(i *wal.Item) {
+func (u unsyncedDirectOps) follow(i *wal.Item) {
 	switch i.Kind {
 	case wal.KindDirect:
 		if !i.BodyRef.Synced {
@@ -147,8 +147,8 @@ func (u unvouched) follow(i *wal.Item) {
 	}
 }
 
-// rottenStart checks a node that starts from a damaged disk: it must have all ops that it had before.
-func (k *checks) rottenStart(n *node) {
+// startedCorrupt checks a node that starts from a damaged disk: it must have all ops that it had before.
+func (k *checks) startedCorrupt(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if had := n.had[s.Group]; s.Head < had {
@@ -159,10 +159,10 @@ func (k *checks) rottenStart(n *node) {
 	n.had = nil // what comes now may drop some of it
 }
 
-// rotStaged flips a bit in a piece of a checkpoint that was just received from a peer. The peer still has
+// corruptStaged flips a bit in a piece of a checkpoint that was just received from a peer. The peer still has
 // the sound copy.
-func (s *nemesis) rotStaged(t *tap, name string, off int64, size int) {
-	if s.w.calm || size == 0 || !s.w.plan.faults[faultStray] || !strings.HasSuffix(name, ".part") || !oneIn(s.strayRand, 6) {
+func (s *nemesis) corruptStaged(t *tap, name string, off int64, size int) {
+	if s.w.faultsEnded || size == 0 || !s.w.plan.faults[faultStray] || !strings.HasSuffix(name, ".part") || !oneIn(s.strayRand, 6) {
 		return
 	}
 	at := off + s.strayRand.Int64N(int64(size))
@@ -170,6 +170,6 @@ func (s *nemesis) rotStaged(t *tap, name string, off int64, size int) {
 		return
 	}
 	t.d.FlipBit(name, at, uint(s.strayRand.IntN(8)))
-	s.w.cover.deed(faultStray)
-	s.w.say("a bit of byte %d of %s of n%d flips", at, name, t.node)
+	s.w.cover.countFault(faultStray)
+	s.w.logf("a bit of byte %d of %s of n%d flips", at, name, t.node)
 }

@@ -18,7 +18,7 @@ type rpc struct {
 // rpcConn is a connection to one process of another node.
 type rpcConn struct {
 	to      *node
-	life    int
+	process int
 	broken  bool
 	pending []*rpcCall
 	queues  map[peer.Channel][]func() // Requests in transit. Only looked up.
@@ -36,7 +36,7 @@ func (c *rpcCall) finish(response []byte, err error) {
 }
 
 // Call implements router.Peers.
-func (r *rpc) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
+func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
 	w, call := r.from.w, &rpcCall{done}
 	c := r.connect(to)
 	if c == nil {
@@ -47,7 +47,7 @@ func (r *rpc) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte
 	request := slices.Concat(head, body)
 	w.markBytes(markFrame, uint64(r.from.id)<<8|uint64(to), request)
 	c.pending = append(slices.DeleteFunc(c.pending, func(c *rpcCall) bool { return c.done == nil }), call)
-	c.queues[lane] = append(c.queues[lane], func() {
+	c.queues[channel] = append(c.queues[channel], func() {
 		if !r.carries(c, r.from, c.to) {
 			return
 		}
@@ -62,8 +62,8 @@ func (r *rpc) Call(to uint8, lane peer.Channel, subject uint8, head, body []byte
 	})
 	// Each event delivers the oldest request, so the order holds whatever the delays are.
 	c.to.after(r.delay(), func() {
-		deliver := c.queues[lane][0]
-		c.queues[lane] = c.queues[lane][1:]
+		deliver := c.queues[channel][0]
+		c.queues[channel] = c.queues[channel][1:]
 		deliver()
 	})
 	return func() { call.done = nil }
@@ -82,14 +82,14 @@ func (r *rpc) connect(id uint8) *rpcConn {
 	if to.engine == nil || w.net.isCut(r.from, to) || w.net.isCut(to, r.from) {
 		return nil
 	}
-	r.conns[id] = &rpcConn{to: to, life: to.life, queues: map[peer.Channel][]func(){}}
+	r.conns[id] = &rpcConn{to: to, process: to.process, queues: map[peer.Channel][]func(){}}
 	return r.conns[id]
 }
 
 // carries reports whether a connection delivers the next message. If not, the connection breaks.
 func (r *rpc) carries(c *rpcConn, from, to *node) bool {
 	w := r.from.w
-	if c.to.life != c.life || w.net.isCut(from, to) || !w.calm && oneIn(w.net.calls, 4*w.plan.network.loss) {
+	if c.to.process != c.process || w.net.isCut(from, to) || !w.faultsEnded && oneIn(w.net.calls, 4*w.plan.network.loss) {
 		r.disconnect(c.to.id, c)
 	}
 	return !c.broken

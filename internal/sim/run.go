@@ -63,21 +63,21 @@ func play(o Options, traced bool) (*world, error) {
 	}
 	w := &world{seed: o.Seed, plan: p}
 	w.trace.on, w.trace.out = traced, o.Trace
-	w.say("seed %d: %v", o.Seed, &w.plan)
+	w.logf("seed %d: %v", o.Seed, &w.plan)
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
-	w.spoiler = newSpoiler(w)
+	w.memoryFaults = newMemoryFaults(w)
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
 	defer w.release()
-	w.crowd, w.atlas = newCrowd(w), newSegmentAtlas(w)
+	w.clientSet, w.atlas = newClientSet(w), newSegmentAtlas(w)
 	w.guard(func() {
 		for _, n := range w.nodes {
 			n.start()
 		}
-		w.crowd.begin()
+		w.clientSet.begin()
 		w.nemesis.begin()
-		w.spoiler.begin()
+		w.memoryFaults.begin()
 	})
 	for w.steps < p.steps && w.step() {
 	}
@@ -98,14 +98,14 @@ func (w *world) release() {
 	}
 }
 
-// calmMax bounds how long a cluster may need, after all faults have ended, until all replicas agree
+// convergeTimeout bounds how long a cluster may need, after all faults have ended, until all replicas agree
 // and all requests are answered.
-const calmMax = 120 * second
+const convergeTimeout = 120 * second
 
-// converge ends all faults. Within calmMax all replicas have to agree and all requests to end.
+// converge ends all faults. Within convergeTimeout all replicas have to agree and all requests to end.
 func (w *world) converge() {
 	w.guard(w.nemesis.end)
-	until := w.now + calmMax
+	until := w.now + convergeTimeout
 	for w.step() && w.now < until {
 		if w.steps%64 == 0 && w.waitsFor() == "" {
 			break
@@ -115,9 +115,9 @@ func (w *world) converge() {
 		return
 	}
 	if left := w.waitsFor(); left != "" {
-		w.fail("liveness", "%d s after all faults have ended: %s", calmMax/second, left)
+		w.fail("liveness", "%d s after all faults have ended: %s", convergeTimeout/second, left)
 		return
 	}
-	w.say("all agree")
+	w.logf("all agree")
 	w.guard(w.finish)
 }

@@ -27,8 +27,8 @@ type segmentAtlas struct {
 	rng     *rand.Rand
 	period  time.Duration           // of the scrub; 0: only polls find damage, until all faults end
 	apart   func(*vsr.Message) bool // frames that are lost, if set: see forge
-	scars   []scar
-	indexes []indexScar
+	ranges  []corruptRange
+	indexes []corruptIndex
 	saved   [vsr.ReplicasMax]map[vsr.GroupID]vsr.Op // checkpoints that the disks have at least
 	touched [vsr.ReplicasMax]bool                   // the disk was damaged at some time
 }
@@ -41,17 +41,17 @@ type storedBatch struct {
 	first, end uint64 // offsets
 }
 
-// scar is a batch that is not durably right at a node.
-type scar struct {
+// corruptRange is a batch that is not durably right at a node.
+type corruptRange struct {
 	storedBatch
-	n     *node
-	life  int
-	right []byte
+	n       *node
+	process int
+	right   []byte
 }
 
-// indexScar is a byte of the index beside a batch that was changed.
-type indexScar struct {
-	scar
+// corruptIndex is a byte of the index beside a batch that was changed.
+type corruptIndex struct {
+	corruptRange
 	at int
 }
 
@@ -70,7 +70,7 @@ func newSegmentAtlas(w *world) *segmentAtlas {
 func (a *segmentAtlas) scrub() {
 	for _, n := range a.w.nodes {
 		step := shard.ScrubStep{Elapsed: scrubStep, Period: a.period}
-		if a.w.calm && a.excused(n) {
+		if a.w.faultsEnded && a.mayBeCorrupt(n) {
 			step.Period = 3 * time.Second
 		}
 		if n.engine != nil && !n.paused {
@@ -80,9 +80,9 @@ func (a *segmentAtlas) scrub() {
 	a.w.after(scrubStep.Microseconds(), a.scrub)
 }
 
-// excused reports whether a node may find damage in its segments.
-func (a *segmentAtlas) excused(n *node) bool {
-	a.touched[n.id] = a.touched[n.id] || n.rotten || n.holed
+// mayBeCorrupt reports whether a node may find damage in its segments.
+func (a *segmentAtlas) mayBeCorrupt(n *node) bool {
+	a.touched[n.id] = a.touched[n.id] || n.corrupt || n.holed
 	return a.touched[n.id]
 }
 
@@ -94,9 +94,9 @@ func (a *segmentAtlas) survey() {
 				a.saved[n.id][s.Group] = max(a.saved[n.id][s.Group], s.Saved)
 			}
 		}
-		if slices.ContainsFunc(a.scars, func(s scar) bool { return s.n == n }) {
+		if slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == n }) {
 			durable := n.disk.Clone().PowerLoss(nil)
-			a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n && (a.dropped(s) || s.healed(durable)) })
+			a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && (a.dropped(s) || s.repaired(durable)) })
 		}
 	}
 }
@@ -107,13 +107,13 @@ func (a *segmentAtlas) keeps(n *node, b storedBatch) bool {
 }
 
 // dropped reports whether the checkpoints of a node do without a batch. A trimmed one stays in them with its segment.
-func (a *segmentAtlas) dropped(s scar) bool {
-	return !a.keeps(s.n, s.storedBatch) && !(a.w.model.lives(s.group) && a.w.model.group(s.group).trimmed && s.n.disk.Bytes(s.file) != nil)
+func (a *segmentAtlas) dropped(s corruptRange) bool {
+	return !a.keeps(s.n, s.storedBatch) && !(a.w.model.exists(s.group) && a.w.model.group(s.group).recordsDeleted && s.n.disk.Bytes(s.file) != nil)
 }
 
 // retains reports whether a partition has a batch as of an op.
 func (w *world) retains(b storedBatch, op vsr.Op) bool {
-	if !w.model.lives(b.group) {
+	if !w.model.exists(b.group) {
 		return false
 	}
 	g := w.model.group(b.group)
@@ -129,47 +129,47 @@ func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
 	return got
 }
 
-func (s *scar) healed(d *memdisk.Disk) bool { return bytes.Equal(s.read(s.n, d), s.right) }
+func (s *corruptRange) repaired(d *memdisk.Disk) bool { return bytes.Equal(s.read(s.n, d), s.right) }
 
 // spare reports whether a batch may be damaged at a node: its checkpoint has it, and another node keeps a sound one.
 func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
 	sound := func(at *node) bool {
-		return a.keeps(at, b) && !slices.ContainsFunc(a.scars, func(s scar) bool { return s.n == at && s.storedBatch == b })
+		return a.keeps(at, b) && !slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == at && s.storedBatch == b })
 	}
 	return sound(n) && (len(a.w.nodes) == 1 || slices.ContainsFunc(a.w.nodes, func(o *node) bool { return o != n && sound(o) }))
 }
 
 // needs reports whether another node may need the segments of this one.
 func (a *segmentAtlas) needs(n *node) bool {
-	if len(a.scars) > 0 {
+	if len(a.ranges) > 0 {
 		a.survey()
 	}
-	return slices.ContainsFunc(a.scars, func(s scar) bool { return s.n != n })
+	return slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n != n })
 }
 
 func (a *segmentAtlas) replaced(n *node) {
 	clear(a.saved[n.id])
-	a.scars = slices.DeleteFunc(a.scars, func(s scar) bool { return s.n == n })
-	a.indexes = slices.DeleteFunc(a.indexes, func(s indexScar) bool { return s.n == n })
+	a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n })
+	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n })
 }
 
 // noted checks what a node writes to its log about segments.
 func (a *segmentAtlas) noted(n *node, msg string, args []any) {
-	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.excused(n) && !n.faulted {
+	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.mayBeCorrupt(n) && !n.faulted {
 		a.w.fail("mending", "node %d reports a log that nobody has damaged: %v", n.id, args)
 	}
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return
 	}
-	if a.touched[n.id] = a.excused(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
+	if a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
 		a.w.fail("mending", "node %d reports a segment that nobody has damaged: %v", n.id, args)
 	}
 	if msg != "corruption repaired" {
 		return
 	}
 	a.w.cover.SegmentsMended++
-	for _, s := range a.scars {
-		if s.n == n && s.life == n.life && !n.faulted && any(s.file) == args[5] && s.healed(n.disk.Clone()) && !s.healed(n.disk.Clone().PowerLoss(nil)) {
+	for _, s := range a.ranges {
+		if s.n == n && s.process == n.process && !n.faulted && any(s.file) == args[5] && s.repaired(n.disk.Clone()) && !s.repaired(n.disk.Clone().PowerLoss(nil)) {
 			a.w.fail("mending", "node %d calls %s mended, and a power loss would undo that", n.id, s.file)
 		}
 	}
@@ -178,14 +178,14 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 // writes checks that a write which begins at a scar ends at one. That is known only if nothing else has touched the
 // file: a crash tears patches, and a checkpoint of a peer is written whole.
 func (a *segmentAtlas) writes(t *tap, file string, off int64, size int) {
-	if len(a.scars) == 0 || off == 0 {
+	if len(a.ranges) == 0 || off == 0 {
 		return
 	}
 	n, begins, ends := a.w.nodes[t.node], false, false
-	for _, s := range a.scars {
+	for _, s := range a.ranges {
 		if s.n == n && s.file == file && n.keys == nil && n.engine != nil && !n.faulted {
 			status, _ := n.status(s.group)
-			begins = begins || int64(s.Pos) == off && !status.Transferring && !a.w.plan.faults[faultHoles] && !n.rotten
+			begins = begins || int64(s.Pos) == off && !status.Transferring && !a.w.plan.faults[faultHoles] && !n.corrupt
 			ends = ends || int64(s.Pos+s.Size) == off+int64(size) || !a.keeps(n, s.storedBatch) || a.w.model.group(s.group).lowAt(status.CommitMin) > s.Base
 		}
 	}
@@ -207,8 +207,8 @@ func (a *segmentAtlas) waitsFor() string {
 	if len(a.w.nodes) > 1 && len(waiting) > 0 {
 		return fmt.Sprintf("damage waits in %v", slices.Sorted(maps.Keys(waiting)))
 	}
-	for _, s := range a.scars {
-		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.healed(s.n.disk) {
+	for _, s := range a.ranges {
+		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.repaired(s.n.disk) {
 			return fmt.Sprintf("%v has damage in %s at byte %d", s.n, s.file, s.Pos)
 		}
 	}
@@ -223,7 +223,7 @@ func (a *segmentAtlas) waitsFor() string {
 
 // pollAgain does what the broker does when a read has met damage.
 func (q *pollCheck) pollAgain(suspect *segment.Position) {
-	again := &pollCheck{plan: new(partition.Plan), n: q.n, life: q.life, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
+	again := &pollCheck{plan: new(partition.Plan), n: q.n, process: q.process, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
 		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
@@ -244,12 +244,12 @@ func (q *pollCheck) first() uint64 {
 // mayFail reports whether damage explains the error of a poll. On a single node, where scars stay, a lenient poll may
 // fail only at one of them.
 func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
-	if _, damage := errors.AsType[*segment.CorruptionError](err); !damage || !a.excused(q.n) {
+	if _, damage := errors.AsType[*segment.CorruptionError](err); !damage || !a.mayBeCorrupt(q.n) {
 		return false
 	}
-	if len(a.w.nodes) > 1 || q.n.rotten || !q.plan.Lenient() {
+	if len(a.w.nodes) > 1 || q.n.corrupt || !q.plan.Lenient() {
 		return true
 	}
 	first := q.first()
-	return slices.ContainsFunc(a.scars, func(s scar) bool { return s.group == q.group && s.first <= first && first < s.end }) || !a.w.model.lives(q.group)
+	return slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.group == q.group && s.first <= first && first < s.end }) || !a.w.model.exists(q.group)
 }

@@ -22,7 +22,7 @@ import (
 // stopped. No disk is replaced for it.
 func (a *segmentAtlas) beginDecay() {
 	a.w.after(between(a.rng, 50*millisecond, second), func() {
-		if a.w.calm {
+		if a.w.faultsEnded {
 			return
 		}
 		if !a.w.nemesis.mustNotDisturb() {
@@ -34,7 +34,7 @@ func (a *segmentAtlas) beginDecay() {
 
 func (a *segmentAtlas) decay() {
 	nodes := a.w.nodes
-	if slices.ContainsFunc(nodes, func(n *node) bool { return n.rotten || n.replaced || n.holed }) {
+	if slices.ContainsFunc(nodes, func(n *node) bool { return n.corrupt || n.replaced || n.holed }) {
 		return
 	}
 	a.survey()
@@ -42,7 +42,7 @@ func (a *segmentAtlas) decay() {
 	for _, i := range a.rng.Perm(len(nodes))[:1+a.rng.IntN(len(nodes))] {
 		if a.damage(nodes[i], file) {
 			a.touched[i], hit = true, true
-			a.w.cover.deed(faultDecay)
+			a.w.cover.countFault(faultDecay)
 		}
 	}
 	for _, n := range nodes {
@@ -65,7 +65,7 @@ func (a *segmentAtlas) anySegment(n *node) string {
 func indexOf(file string) string { return strings.TrimSuffix(file, ".log") + ".index" }
 
 // batchesOf lists the batches of a segment up to the first damage, each as the scar that it would be.
-func batchesOf(n *node, file string) (all []scar) {
+func batchesOf(n *node, file string) (all []corruptRange) {
 	var group vsr.GroupID
 	if _, err := fmt.Sscanf(file, "groups/%d/", &group); err != nil {
 		return nil
@@ -75,7 +75,7 @@ func batchesOf(n *node, file string) (all []scar) {
 	_, _ = segment.Inspect(d, file, nil, func(r segment.RecordInfo) {
 		at := segment.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
 		b := storedBatch{group, file, at, r.Base, r.Base + uint64(r.Count)}
-		all = append(all, scar{b, n, n.life, b.read(n, d)})
+		all = append(all, corruptRange{b, n, n.process, b.read(n, d)})
 	})
 	return all
 }
@@ -83,7 +83,7 @@ func batchesOf(n *node, file string) (all []scar) {
 // damage flips a bit of a segment or its index, or zeroes a sector. At a stopped node it may cut or remove the file.
 func (a *segmentAtlas) damage(n *node, file string) bool {
 	all := batchesOf(n, file)
-	if len(all) == 0 || all[0].right == nil || len(a.w.nodes) == 1 && slices.ContainsFunc(a.scars, func(s scar) bool { return s.file == file }) {
+	if len(all) == 0 || all[0].right == nil || len(a.w.nodes) == 1 && slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.file == file }) {
 		return false
 	}
 	was, aim := n.disk.Bytes(file), pick(a.rng, all...)
@@ -99,18 +99,18 @@ func (a *segmentAtlas) damage(n *node, file string) bool {
 	default:
 		now[at] ^= 1 << a.rng.IntN(8)
 	}
-	hit := slices.DeleteFunc(all, func(s scar) bool {
+	hit := slices.DeleteFunc(all, func(s corruptRange) bool {
 		end := s.Pos + s.Size
 		return end <= uint64(len(now)) && bytes.Equal(was[s.Pos:end], now[s.Pos:end])
 	})
-	if len(hit) == 0 || slices.ContainsFunc(hit, func(s scar) bool { return !a.spare(n, s.storedBatch) }) {
+	if len(hit) == 0 || slices.ContainsFunc(hit, func(s corruptRange) bool { return !a.spare(n, s.storedBatch) }) {
 		return false
 	}
-	a.scars = append(a.scars, hit...)
-	a.w.say("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
+	a.ranges = append(a.ranges, hit...)
+	a.w.logf("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
 	rewrite(n, file, was, now)
 	if n.engine != nil && oneIn(a.rng, 2) { // clients meet it too rarely
-		q := pollCheck{plan: new(partition.Plan), n: n, life: n.life, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
+		q := pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
 		q.pollAgain(nil)
 	}
 	return true
@@ -135,16 +135,16 @@ func rewrite(n *node, file string, was, now []byte) {
 }
 
 // damageIndex flips a bit in the header or the first entry of the index of a segment, given its first batch.
-func (a *segmentAtlas) damageIndex(s scar) bool {
+func (a *segmentAtlas) damageIndex(s corruptRange) bool {
 	const size = 64 + 32
 	s.right = s.n.disk.Bytes(indexOf(s.file))
-	if len(s.right) < size || !a.keeps(s.n, s.storedBatch) || slices.ContainsFunc(a.indexes, func(o indexScar) bool { return o.file == s.file }) {
+	if len(s.right) < size || !a.keeps(s.n, s.storedBatch) || slices.ContainsFunc(a.indexes, func(o corruptIndex) bool { return o.file == s.file }) {
 		return false
 	}
 	at := a.rng.IntN(size)
 	s.n.disk.FlipBit(indexOf(s.file), int64(at), uint(a.rng.IntN(8)))
-	a.indexes = append(a.indexes, indexScar{s, at})
-	a.w.say("byte %d of the index of %s of %v is damaged", at, s.file, s.n)
+	a.indexes = append(a.indexes, corruptIndex{s, at})
+	a.w.logf("byte %d of the index of %s of %v is damaged", at, s.file, s.n)
 	return true
 }
 
@@ -152,12 +152,12 @@ func (a *segmentAtlas) damageIndex(s scar) bool {
 // give way; then the majority has to win. It comes when all else is done, as a wrong batch is served until it is found.
 func (a *segmentAtlas) forge() {
 	w := a.w
-	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || w.plan.sealed == len(w.nodes) || w.failure != nil {
+	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || w.plan.encrypted == len(w.nodes) || w.failure != nil {
 		return
 	}
 	a.survey()
-	n, witness := w.nodes[len(w.nodes)-1], w.nodes[0]
-	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s scar) bool { return !a.spare(n, s.storedBatch) })
+	n, other := w.nodes[len(w.nodes)-1], w.nodes[0]
+	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s corruptRange) bool { return !a.spare(n, s.storedBatch) })
 	if len(all) == 0 {
 		return
 	}
@@ -165,18 +165,18 @@ func (a *segmentAtlas) forge() {
 	was, now := n.disk.Bytes(s.file), n.disk.Bytes(s.file)
 	alter(now[s.Pos : s.Pos+s.Size])
 	rewrite(n, s.file, was, now)
-	w.say("the batch at byte %d of %s of %v is another now", s.Pos, s.file, n)
+	w.logf("the batch at byte %d of %s of %v is another now", s.Pos, s.file, n)
 	w.cover.Forged++
 	for _, o := range w.nodes {
 		a.touched[o.id] = true
 	}
-	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != witness.id) }
+	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != other.id) }
 	w.runUntil(3*second, func() bool { return false })
-	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.healed(n.disk) || !bytes.Equal(s.read(witness, witness.disk), s.right)) {
-		w.fail("mending", "%v and %v differ in %s at byte %d, and one gives way without a majority", n, witness, s.file, s.Pos)
+	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.repaired(n.disk) || !bytes.Equal(s.read(other, other.disk), s.right)) {
+		w.fail("mending", "%v and %v differ in %s at byte %d, and one gives way without a majority", n, other, s.file, s.Pos)
 	}
-	a.apart, a.scars = nil, append(a.scars, s)
-	if !w.runUntil(calmMax, func() bool { return a.waitsFor() == "" }) {
+	a.apart, a.ranges = nil, append(a.ranges, s)
+	if !w.runUntil(convergeTimeout, func() bool { return a.waitsFor() == "" }) {
 		w.fail("mending", "a batch that differs is not mended: %s", a.waitsFor())
 	}
 }
@@ -196,19 +196,19 @@ func (a *segmentAtlas) covers(name string) bool {
 	return len(a.w.nodes) > 1 && strings.HasPrefix(name, "groups/")
 }
 
-// rotRunningLog damages every record of a log of a single node, whose scrub has to get rid of the files.
-func (a *segmentAtlas) rotRunningLog() {
+// corruptRunningLog damages every record of a log of a single node, whose scrub has to get rid of the files.
+func (a *segmentAtlas) corruptRunningLog() {
 	w, n := a.w, a.w.nodes[0]
-	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.rotten || w.failure != nil {
+	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.corrupt || w.failure != nil {
 		return
 	}
 	dir := pick(a.rng, logDirs(w.plan.config.System.Shards)...)
-	for _, r := range vouchedRecords(n, dir) {
+	for _, r := range syncedRecords(n, dir) {
 		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in its frame
 	}
 	a.touched[n.id] = true
 	inspect := func() error { return wal.Inspect(n.disk, dir, n.vault(), func(wal.Item) error { return nil }) }
-	if !w.runUntil(calmMax, func() bool { return inspect() == nil }) {
+	if !w.runUntil(convergeTimeout, func() bool { return inspect() == nil }) {
 		w.fail("mending", "the scrub leaves a damaged log: %v", inspect())
 	}
 }

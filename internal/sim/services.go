@@ -28,7 +28,7 @@ type services struct {
 
 // startServices runs when the engine of the node has opened.
 func (n *node) startServices() {
-	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.life))
+	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
 	n.tasks = &scheduler{w: w, after: n.after, latency: func() int64 { return between(rng, 1, w.plan.nodes.turnMax) }}
 	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
 	e := n.engine
@@ -41,7 +41,7 @@ func (n *node) startServices() {
 	n.broker = broker.New(broker.Options{
 		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
-	}, &checkedBackend{Backend: b, n: n, life: n.life, rng: rng})
+	}, &checkedBackend{Backend: b, n: n, process: n.process, rng: rng})
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
 	n.coordinator.Start()
@@ -78,7 +78,7 @@ func (n *node) membership(e *engine.Engine) backend.Membership {
 
 // request has the broker of the client's node serve one request, on a connection of its own. It
 // calls end as try does.
-func request[R any](c *client, what string, serve func(context.Context, *broker.Conn) R, end func(R, fate)) {
+func request[R any](c *client, what string, serve func(context.Context, *broker.Conn) R, end func(R, attemptResult)) {
 	n := c.node
 	try(c, what, func(_ *engine.Engine, done func(R)) {
 		n.tasks.Go(func() {

@@ -21,33 +21,33 @@ const (
 
 // Their random streams, far from the others.
 const (
-	partSpoilPlan part = 1<<24 + iota
-	partSpoil
+	partMemoryPlan part = 1<<24 + iota
+	partMemory
 )
 
-// drawSpoiling adds these faults to a plan, and how often replicas compare.
-func (p *plan) drawSpoiling(o Options) {
-	rng := stream(o.Seed, partSpoilPlan)
+// drawMemoryFaults adds these faults to a plan, and how often replicas compare.
+func (p *plan) drawMemoryFaults(o Options) {
+	rng := stream(o.Seed, partMemoryPlan)
 	if spoil, tail := oneIn(rng, 4), oneIn(rng, 4); len(o.Faults) == 0 {
 		p.faults[faultSpoil], p.faults[faultTail] = spoil && p.replicas > 1, tail
 	}
 	p.config.Cluster.Timing.Compare = pick(rng, 300*time.Millisecond, 2*time.Second, 5*time.Second)
 }
 
-// spoiler damages memory, and checks what the replicas make of it. Each change of a state has a
+// memoryFaults damages memory, and checks what the replicas make of it. Each change of a state has a
 // mark of its own, which no op removes and no client reads. So the mark tells whose state a
 // replica has.
-type spoiler struct {
+type memoryFaults struct {
 	w      *world
 	rng    *rand.Rand
 	marks  uint64
 	last   bool // the damage of the idle cluster is done
-	groups []*spoiledGroup
-	heard  map[lifeOfGroup]hashesHeard
+	groups []*corruptGroup
+	heard  map[groupInProcess]hashesHeard
 }
 
-// spoiledGroup is a group of which some replica had a wrong state.
-type spoiledGroup struct {
+// corruptGroup is a group of which some replica had a wrong state.
+type corruptGroup struct {
 	id      vsr.GroupID
 	holders map[uint64]uint32 // by mark; bit i: node i has had it
 	// unconfirmed: a replica has offered a checkpoint while it could ask no majority.
@@ -57,42 +57,42 @@ type spoiledGroup struct {
 	stuck bool // at the operator's last look
 }
 
-func newSpoiler(w *world) *spoiler {
-	return &spoiler{w: w, rng: stream(w.seed, partSpoil), heard: map[lifeOfGroup]hashesHeard{}}
+func newMemoryFaults(w *world) *memoryFaults {
+	return &memoryFaults{w: w, rng: stream(w.seed, partMemory), heard: map[groupInProcess]hashesHeard{}}
 }
 
-func (s *spoiler) begin() {
+func (s *memoryFaults) begin() {
 	if s.w.plan.faults[faultSpoil] {
-		s.repeat(faultSpoil, 3*second, s.spoilState)
+		s.repeat(faultSpoil, 3*second, s.corruptState)
 		s.operate()
 	}
 	if s.w.plan.faults[faultTail] {
-		s.repeat(faultTail, 400*millisecond, s.spoilBatch)
+		s.repeat(faultTail, 400*millisecond, s.corruptBatch)
 	}
 }
 
-func (s *spoiler) repeat(f fault, within int64, do func(*node, vsr.GroupID) bool) {
+func (s *memoryFaults) repeat(f fault, within int64, do func(*node, vsr.GroupID) bool) {
 	s.w.after(between(s.rng, 1, within), func() {
-		if s.w.calm {
+		if s.w.faultsEnded {
 			return
 		}
 		if !s.w.nemesis.mustNotDisturb() {
-			s.strike(f, do)
+			s.injectFaults(f, do)
 		}
 		s.repeat(f, within, do)
 	})
 }
 
 // whenIdle damages a state once more when the clients are done: no op helps to find or mend it.
-func (s *spoiler) whenIdle() {
+func (s *memoryFaults) whenIdle() {
 	if !s.last && s.w.plan.faults[faultSpoil] {
 		s.last = true
-		s.strike(faultSpoil, s.spoilState)
+		s.injectFaults(faultSpoil, s.corruptState)
 	}
 }
 
-// strike damages one group on one, two or all nodes.
-func (s *spoiler) strike(f fault, do func(*node, vsr.GroupID) bool) {
+// injectFaults damages one group on one, two or all nodes.
+func (s *memoryFaults) injectFaults(f fault, do func(*node, vsr.GroupID) bool) {
 	groups := []vsr.GroupID{vsr.MetadataGroup}
 	for p := range s.w.model.metadata.View().AllPartitions() {
 		groups = append(groups, vsr.GroupID(p.Group))
@@ -100,18 +100,18 @@ func (s *spoiler) strike(f fault, do func(*node, vsr.GroupID) bool) {
 	group, all := pick(s.rng, groups...), len(s.w.nodes)
 	for _, i := range s.rng.Perm(all)[:min(all, pick(s.rng, 1, 1, 1, 1, 1, 1, 2, all))] {
 		if n := s.w.nodes[i]; n.engine != nil && do(n, group) {
-			s.w.cover.deed(f)
-			s.w.say("memory of group %d changes at %v: %s", group, n, f)
+			s.w.cover.countFault(f)
+			s.w.logf("memory of group %d changes at %v: %s", group, n, f)
 		}
 	}
 }
 
-func (s *spoiler) spoilBatch(n *node, group vsr.GroupID) bool {
+func (s *memoryFaults) corruptBatch(n *node, group vsr.GroupID) bool {
 	m := n.machine(group)
 	return m != nil && m.Store().CorruptBatch(s.rng.IntN(1<<20), s.rng.IntN(1<<30))
 }
 
-func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
+func (s *memoryFaults) corruptState(n *node, group vsr.GroupID) bool {
 	if is, _ := n.status(group); is.Verdict&replica.Trusted != 0 {
 		return false // it is the one good copy until the others have confirmed it
 	}
@@ -125,14 +125,14 @@ func (s *spoiler) spoilState(n *node, group vsr.GroupID) bool {
 		n.machine(group).CorruptState(s.marks)
 	}
 	if s.group(group) == nil {
-		s.groups = append(s.groups, &spoiledGroup{id: group, holders: map[uint64]uint32{}})
+		s.groups = append(s.groups, &corruptGroup{id: group, holders: map[uint64]uint32{}})
 	}
 	s.group(group).holders[s.marks] = 1 << n.id
 	return true
 }
 
-func (s *spoiler) group(id vsr.GroupID) *spoiledGroup {
-	if i := slices.IndexFunc(s.groups, func(g *spoiledGroup) bool { return g.id == id }); i >= 0 {
+func (s *memoryFaults) group(id vsr.GroupID) *corruptGroup {
+	if i := slices.IndexFunc(s.groups, func(g *corruptGroup) bool { return g.id == id }); i >= 0 {
 		return s.groups[i]
 	}
 	return nil
@@ -151,9 +151,9 @@ func (n *node) machine(group vsr.GroupID) *partition.Machine {
 	return nil
 }
 
-// spoiled returns the mark of a node's state; 0 if the state is right.
-func (n *node) spoiled(group vsr.GroupID) uint64 {
-	if n.w.spoiler.group(group) == nil {
+// corruptionMark returns the mark of a node's state; 0 if the state is right.
+func (n *node) corruptionMark(group vsr.GroupID) uint64 {
+	if n.w.memoryFaults.group(group) == nil {
 		return 0
 	}
 	if m := n.machine(group); m != nil {

@@ -12,25 +12,25 @@ import (
 // hash of the run. It may die at one of them: from then on every call fails and nothing reaches the
 // disk.
 type tap struct {
-	w    *world
-	node uint8
-	d    *memdisk.Disk
-	dead bool
-	doom *doom
-	last memdisk.Call // the last one that changed something
+	w     *world
+	node  uint8
+	d     *memdisk.Disk
+	dead  bool
+	crash *plannedCrash
+	last  memdisk.Call // the last one that changed something
 
 	begun map[extent]bool // where writes to segments have begun; without sizes
 }
 
-// doom is a call at which a node dies.
-type doom struct {
+// plannedCrash is a call at which a node dies.
+type plannedCrash struct {
 	ops  memdisk.Op
 	part string // of the file name; "" is any
 	left int    // matching calls until then
 	rng  *rand.Rand
 	hit  memdisk.Call
 
-	ambush string // name of the ambush that set it, or ""
+	point string // name of the ambush that set it, or ""
 }
 
 // call records a call and decides whether it happens.
@@ -40,12 +40,12 @@ func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 	}
 	t.w.mark(markDisk, uint64(t.node), uint64(op), markText(name), uint64(content))
 	if was := t.last; was.Op != 0 {
-		t.w.nemesis.ambushAfter(t, was.Op, was.Name)
+		t.w.nemesis.crashAfter(t, was.Op, was.Name)
 		t.w.nemesis.losePowerAfterSync(t, was.Op, was.Name)
 	}
 	t.w.nemesis.doubtBytes(t, op, name)
 	t.last = memdisk.Call{Op: op, Name: name}
-	if d := t.doom; d != nil && d.ops&op != 0 && strings.Contains(name, d.part) {
+	if d := t.crash; d != nil && d.ops&op != 0 && strings.Contains(name, d.part) {
 		if d.left--; d.left <= 0 {
 			t.dead = true
 			d.hit = t.last
@@ -57,16 +57,16 @@ func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 
 // part returns how many bytes are written by the call at which the node dies.
 func (t *tap) part(size int) int {
-	if t.doom == nil || size == 0 {
+	if t.crash == nil || size == 0 {
 		return 0
 	}
-	switch t.doom.rng.IntN(3) {
+	switch t.crash.rng.IntN(3) {
 	case 0:
 		return 0
 	case 1:
 		return size
 	}
-	return t.doom.rng.IntN(size)
+	return t.crash.rng.IntN(size)
 }
 
 func (t *tap) Create(name string, size int64) (disk.File, error) {
@@ -159,8 +159,8 @@ func (f tapFile) WritevAt(bufs [][]byte, off int64) error {
 	}
 	err := f.File.WritevAt(bufs, off)
 	if err == nil {
-		f.t.w.nemesis.rotStaged(f.t, f.Name(), off, sizeOf(bufs))
-		f.t.w.nemesis.ambushOverwrite(f.t, f.Name(), off)
+		f.t.w.nemesis.corruptStaged(f.t, f.Name(), off, sizeOf(bufs))
+		f.t.w.nemesis.crashAfterOverwrite(f.t, f.Name(), off)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ const (
 	markDisk
 	markFrame
 	markDeliver
-	markAnswer
+	markResponse
 	markNode
 	markTick
 )
@@ -49,8 +49,8 @@ func (w *world) markBytes(kind int, a uint64, b []byte) {
 
 func markText(s string) uint64 { return uint64(crc32.Checksum([]byte(s), castagnoli)) }
 
-// say writes an event for people.
-func (w *world) say(format string, args ...any) {
+// logf writes an event for people.
+func (w *world) logf(format string, args ...any) {
 	t := &w.trace
 	if !t.on {
 		return

@@ -33,9 +33,9 @@ func (a *appConn) Writing() bool                  { return false }
 func (a *appConn) SessionEnded(schema.SessionEnd) { a.w.cover.SessionsEnded++ }
 func (a *appConn) Close()                         { a.cancel() }
 
-func (c *crowd) beginApps() {
+func (c *clientSet) beginApps() {
 	for i := range c.w.plan.work.apps {
-		app := &client{w: c.w, crowd: c, index: len(c.clients) + len(c.producers) + i, rng: stream(c.w.seed, partApps+1+part(i))}
+		app := &client{w: c.w, clientSet: c, index: len(c.clients) + len(c.producers) + i, rng: stream(c.w.seed, partApps+1+part(i))}
 		app.id[0], app.id[1] = byte(i+1), 0xA1
 		c.apps = append(c.apps, app)
 		app.reconnect()
@@ -46,7 +46,7 @@ func (c *client) reconnect() {
 	c.w.after(c.backoff(), func() {
 		c.node = c.w.nodes[c.rng.IntN(len(c.w.nodes))]
 		switch {
-		case c.w.calm:
+		case c.w.faultsEnded:
 		case c.node.engine == nil || !c.mayAct():
 			c.reconnect()
 		default:
@@ -80,7 +80,7 @@ func (c *client) connect() {
 		return
 	}
 	for range c.rng.IntN(40) {
-		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.calm || !c.mayAct() {
+		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.faultsEnded || !c.mayAct() {
 			return
 		}
 		if !a.serve(pick(c.rng, a.produce, a.produce, a.join, a.consume, a.consume, a.consume)) {

@@ -83,7 +83,7 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		return in, schema.OperationPurgeTopic, schema.TopicRequest{Stream: stream, Topic: topic}.Append(nil)
 	case workRename:
 		if whole { // to the name that it has, so that clients go on finding its topics
-			in.kind = unjudged
+			in.kind = unchecked
 			return in, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: stream, Name: in.stream}.Append(nil)
 		}
 		in.kind = renameTopic
@@ -107,7 +107,7 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		if in.kind = joinGroup; kind == workJoin {
 			return in, schema.OperationJoinConsumerGroup, body
 		}
-		in.kind = unjudged // the answer depends on connections, which the history does not have
+		in.kind = unchecked // the answer depends on connections, which the history does not have
 		return in, schema.OperationLeaveConsumerGroup, body
 	default:
 		return c.drawGroup(in, stream, topic)
@@ -163,14 +163,14 @@ func (r *changeRecord) attempt() {
 }
 
 // ended takes the end of one attempt.
-func (r *changeRecord) ended(reply metadata.Response, f fate) {
+func (r *changeRecord) ended(reply metadata.Response, f attemptResult) {
 	c := r.client
-	if f != answered {
+	if f != responded {
 		c.move()
 		r.retryLater()
 		return
 	}
-	c.w.say("request %d of %v, session %d, at n%d: outcome %d, %v", r.request, c, c.session.epoch, c.node.id, reply.Outcome, reply.Code)
+	c.w.logf("request %d of %v, session %d, at n%d: outcome %d, %v", r.request, c, c.session.epoch, c.node.id, reply.Outcome, reply.Code)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
 		r.replied(reply)
@@ -222,7 +222,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 	case at.client != c.id || at.request != r.request || at.output.Verdict.Kind != metadata.VerdictNew:
 		w.fail("acknowledged", "%v: request %d is answered with op %d, which is request %d of %v (%v)", c, r.request, reply.Op, at.request, at.client, at.output.Verdict.Kind)
 		return
-	case r.op == schema.OperationCreateToken && r.tries > 1 && bytes.Equal(reply.Body, tokenTold):
+	case r.op == schema.OperationCreateToken && r.tries > 1 && bytes.Equal(reply.Body, tokenExistsResult):
 		// A repeated request gets no token: the server does not keep it in the clear.
 	case !bytes.Equal(at.output.Body, reply.Body):
 		w.fail("acknowledged", "%v: request %d, op %d is answered with %x, the log says %x", c, r.request, reply.Op, reply.Body, at.output.Body)
@@ -237,7 +237,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 		w.cover.AnsweredFromTable++
 	}
 	w.cover.ChangesAcked++
-	if r.op == schema.OperationJoinConsumerGroup && outcomes[0].code == galgo.CodeOK && !w.calm {
+	if r.op == schema.OperationJoinConsumerGroup && outcomes[0].code == galgo.CodeOK && !w.faultsEnded {
 		for range c.w.plan.work.partitions { // as consumers do
 			c.pollAsMember()
 		}
@@ -265,8 +265,8 @@ func (r *changeRecord) replied(reply metadata.Response) {
 	r.finish(outcomes)
 }
 
-// tokenTold is the answer to a repeated creation of a token.
-var tokenTold = schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
+// tokenExistsResult is the answer to a repeated creation of a token.
+var tokenExistsResult = schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
 
 func (r *changeRecord) finish(outcomes []outcome) {
 	r.client.w.history.note(r, outcomes, r.client.w.now)
@@ -284,7 +284,7 @@ func (k *checks) usable(n *node, reply metadata.Response) {
 		return
 	}
 	for _, change := range k.w.model.results[reply.Op-1].output.Changes {
-		if change.Kind != metadata.GroupCreated || !k.w.model.lives(vsr.GroupID(change.Group)) {
+		if change.Kind != metadata.GroupCreated || !k.w.model.exists(vsr.GroupID(change.Group)) {
 			continue
 		}
 		if _, ok := n.engine.Stats(change.Group); !ok {
@@ -296,7 +296,7 @@ func (k *checks) usable(n *node, reply metadata.Response) {
 // purged checks that a partition which an answer says was purged has been purged.
 func (k *checks) purged(change metadata.Change) {
 	id := vsr.GroupID(change.Group)
-	if g := k.w.model.group(id); g.generation() < change.Generation && k.w.model.lives(id) {
+	if g := k.w.model.group(id); g.generation() < change.Generation && k.w.model.exists(id) {
 		k.w.fail("purged", "purge %d of group %d is answered, and nobody has applied it", change.Generation, id)
 	}
 }

@@ -109,9 +109,9 @@ func (c *client) coordinate() {
 			c.w.model.kafka.acknowledged(c.w, name, acked)
 		}
 		return refusal
-	}, func(refusal groups.Refusal, f fate) {
+	}, func(refusal groups.Refusal, f attemptResult) {
 		c.done()
-		if f != answered || refusal == groups.NotCoordinator {
+		if f != responded || refusal == groups.NotCoordinator {
 			c.move()
 		}
 	})

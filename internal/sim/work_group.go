@@ -121,10 +121,10 @@ func (m member) consume() {
 	request(c, "poll as member", func(ctx context.Context, conn *broker.Conn) (got bool) {
 		last, got = m.poll(ctx, conn)
 		return got
-	}, func(got bool, f fate) {
+	}, func(got bool, f attemptResult) {
 		c.done()
 		switch {
-		case f != answered:
+		case f != responded:
 			c.move()
 		case !got, oneIn(c.rng, 4):
 		case oneIn(c.rng, 4):
@@ -145,12 +145,12 @@ func (m member) commitThen(offset uint64, next func()) {
 	c.begun()
 	request(c, "commit as member", func(ctx context.Context, conn *broker.Conn) galgo.Code {
 		return m.commit(ctx, conn, offset)
-	}, func(code galgo.Code, f fate) {
+	}, func(code galgo.Code, f attemptResult) {
 		c.done()
 		switch {
-		case f != answered, code == galgo.CodeTransientNotAccepted:
+		case f != responded, code == galgo.CodeTransientNotAccepted:
 			c.move()
-		case code == galgo.CodeOK && !c.w.calm && !oneIn(c.rng, 12):
+		case code == galgo.CodeOK && !c.w.faultsEnded && !oneIn(c.rng, 12):
 			next()
 		}
 	})
@@ -213,21 +213,21 @@ func (k *checks) delivered(req backend.PollRequest) {
 	k.w.fail("members", "%v is given messages of partition %d, which it does not have in consumer group %d", req.Member, p.ID, req.Key)
 }
 
-// ask notes that segments below an offset are to be deleted.
-func (g *groupModel) ask(below uint64) {
-	if _, known := g.asked[below]; known {
+// requestDeletion notes that segments below an offset are to be deleted.
+func (g *groupModel) requestDeletion(below uint64) {
+	if _, known := g.deletions[below]; known {
 		return
 	}
-	if g.asked == nil {
-		g.asked = map[uint64]vsr.Op{}
+	if g.deletions == nil {
+		g.deletions = map[uint64]vsr.Op{}
 	}
-	g.asked[below] = g.head()
+	g.deletions[below] = g.head()
 }
 
 // wentBack reports whether a consumer still had messages to read below an offset when, or after,
 // the deletion of those segments was decided.
 func (g *groupModel) wentBack(below uint64) bool {
-	from := g.asked[below]
+	from := g.deletions[below]
 	for k, all := range g.offsets { // order-free: any of them will do
 		if o := g.offsetAt(k, from); o.set && o.value+1 < below {
 			return true
@@ -243,7 +243,7 @@ func (g *groupModel) wentBack(below uint64) bool {
 // a consumer has gone back to.
 func (k *checks) truncated(change metadata.Change) {
 	id := vsr.GroupID(change.Group)
-	if g := k.w.model.group(id); g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.lives(id) {
+	if g := k.w.model.group(id); g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.exists(id) {
 		k.w.fail("truncated", "segments of group %d below offset %d are said to be deleted, and nobody has done it", id, change.Below)
 	}
 }

@@ -33,10 +33,10 @@ type sequence struct {
 	wrong bool // on purpose: it has to be refused
 }
 
-func (c *crowd) beginProducers() {
+func (c *clientSet) beginProducers() {
 	for i := range pick(stream(c.w.seed, partProducers), 0, 0, 1, 2) {
 		p := &producer{client: &client{
-			w: c.w, crowd: c, index: len(c.clients) + i, id: partition.NewSequencedProducer(uint64(i)).ID,
+			w: c.w, clientSet: c, index: len(c.clients) + i, id: partition.NewSequencedProducer(uint64(i)).ID,
 			rng: stream(c.w.seed, partProducers+1+part(i)), node: c.w.nodes[0],
 		}}
 		c.producers = append(c.producers, p.client)
@@ -48,21 +48,21 @@ func (c *crowd) beginProducers() {
 func (p *producer) later() { p.w.after(between(p.rng, millisecond, 4*p.w.plan.work.think), p.turn) }
 
 func (p *producer) turn() {
-	if !p.w.model.lives(p.group) {
+	if !p.w.model.exists(p.group) {
 		p.newEpoch()
 		if g := p.anyGroup(); g != nil {
 			p.group = vsr.GroupID(g.Group)
 		}
 	}
-	switch d := p.w.nemesis.dance; {
-	case p.w.calm && len(p.pending) == 0:
+	switch d := p.w.nemesis.scenario; {
+	case p.w.faultsEnded && len(p.pending) == 0:
 		p.done()
-	case p.w.calm:
+	case p.w.faultsEnded:
 		p.flush()
-	case !p.w.model.lives(p.group), d != nil && (d.noRequests || d.onlyReads):
+	case !p.w.model.exists(p.group), d != nil && (d.noRequests || d.onlyReads):
 		p.later()
 	case oneIn(p.rng, 25):
-		p.trim()
+		p.deleteRecords()
 	case oneIn(p.rng, 10):
 		p.confirm()
 	default:
@@ -85,7 +85,7 @@ func (p *producer) newEpoch() {
 func (p *producer) fill() {
 	switch idle := p.known && len(p.pending) == 0; {
 	case idle && oneIn(p.rng, 10):
-		p.add(sequence{max(0, p.next.epoch-pick[int16](p.rng, 0, 1)), 1<<30 + int32(len(p.crowd.sends))<<8, true})
+		p.add(sequence{max(0, p.next.epoch-pick[int16](p.rng, 0, 1)), 1<<30 + int32(len(p.clientSet.sends))<<8, true})
 		return
 	case idle && oneIn(p.rng, 10):
 		p.newEpoch()
@@ -114,7 +114,7 @@ func (p *producer) flush() {
 		for i, s := range sent {
 			s.attempts++
 			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Idempotent: true, Follows: i > 0}
-			req.Gate = gate(p.w.calm || !oneIn(p.rng, 12))
+			req.Gate = gate(p.w.faultsEnded || !oneIn(p.rng, 12))
 			e.Send(req, func(r partition.SendReply) {
 				if replies[i] = r; r.Code == partition.CodeGap && g.head() == before && !g.forgot {
 					p.w.fail("sequences", "send %d is called out of order, and no commit has shown that the node leads group %d", s.serial, g.id)
@@ -124,7 +124,7 @@ func (p *producer) flush() {
 				}
 			})
 		}
-	}, func(replies []partition.SendReply, _ fate) {
+	}, func(replies []partition.SendReply, _ attemptResult) {
 		for i := 0; i < len(replies) && p.take(sent[i], replies[i]); i++ {
 			p.pending = p.pending[1:]
 		}
@@ -142,7 +142,7 @@ func (g gate) Admit() bool { return bool(g) }
 
 // take handles the answer to the oldest batch, and reports whether that is settled.
 func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
-	p.w.say("send %d of producer %d, %+v, to group %d: %v", s.serial, p.index, *s.sequence, s.group, r.Code)
+	p.w.logf("send %d of producer %d, %+v, to group %d: %v", s.serial, p.index, *s.sequence, s.group, r.Code)
 	switch r.Code {
 	case galgo.CodeOK:
 		p.w.cover.Sequenced++
@@ -184,27 +184,27 @@ func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
 	}
 }
 
-func (p *producer) trim() {
+func (p *producer) deleteRecords() {
 	g := p.w.model.group(p.group)
 	below := min(g.lowAt(g.head())+p.rng.Uint64N(40), g.next+1)
 	try(p.client, "trim", func(e *engine.Engine, done func(partition.OffsetReply)) {
 		e.Write(backend.DeleteRecords, partition.OffsetRequest{Group: uint64(g.id), Offset: below}, done)
-	}, func(r partition.OffsetReply, f fate) {
-		if f == answered && r.Code == galgo.CodeOK && !g.forgot {
+	}, func(r partition.OffsetReply, f attemptResult) {
+		if f == responded && r.Code == galgo.CodeOK && !g.forgot {
 			if low := g.lowAt(vsr.Op(r.Op)); low < below {
 				p.w.fail("truncated", "group %d answers at op %d that it begins at %d; the log says %d", g.id, r.Op, below, low)
 			}
-			g.answered(vsr.Op(r.Op), p.w.now)
+			g.acknowledge(vsr.Op(r.Op), p.w.now)
 		}
 		p.later()
 	})
 }
 
-func (m *model) learnTrim(g *groupModel, p *vsr.Prepare) error {
+func (m *model) learnDeleteRecords(g *groupModel, p *vsr.Prepare) error {
 	below, err := partition.DecodeDeleteRecords(p.Body)
 	if below <= g.next {
 		m.w.cover.Trims++
-		g.trimmed = true
+		g.recordsDeleted = true
 		g.truncations = append(g.truncations, storedTruncation{p.Op, g.generation(), max(below, g.lowAt(p.Op))})
 	}
 	return err
@@ -221,5 +221,5 @@ func (p *producer) confirm() {
 			}
 			done(r)
 		})
-	}, func(partition.OffsetReply, fate) { p.later() })
+	}, func(partition.OffsetReply, attemptResult) { p.later() })
 }

@@ -8,8 +8,8 @@ import (
 
 // raiseLevelWhenDue begins the raise once, so that runs have ops of both levels in their logs.
 func (c *client) raiseLevelWhenDue() {
-	if c.w.steps >= c.w.plan.work.raiseAt && !c.crowd.raising {
-		c.crowd.raising = true
+	if c.w.steps >= c.w.plan.work.raiseAt && !c.clientSet.raising {
+		c.clientSet.raising = true
 		c.begun()
 		c.raiseLevel()
 	}
@@ -25,7 +25,7 @@ func (c *client) raiseLevel() {
 	raise := metadata.RaiseLevel{Level: schema.LevelMax, ID: metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())}}
 	try(c, "raise level", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}, done)
-	}, func(metadata.Response, fate) {
+	}, func(metadata.Response, attemptResult) {
 		c.move()
 		c.w.after(c.backoff(), c.raiseLevel)
 	})

@@ -31,7 +31,7 @@ func (c *client) pollOf(g *metadata.Partition) {
 		q.bytes = 1 + c.rng.IntN(20<<10)
 	}
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
-		q.life = n.life
+		q.process = n.process
 		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Plan: q.plan,
 		}, func(r backend.PollReply) {
@@ -41,10 +41,10 @@ func (c *client) pollOf(g *metadata.Partition) {
 			}
 			done(r)
 		})
-	}, func(r backend.PollReply, f fate) {
+	}, func(r backend.PollReply, f attemptResult) {
 		c.done()
 		switch {
-		case f != answered:
+		case f != responded:
 			c.move()
 		case r.Code == galgo.CodeTransientNotAccepted:
 			c.move()
@@ -73,7 +73,7 @@ func (c *client) strategy(group uint64) galgo.PollingStrategy {
 // pollCheck is a poll and what it must return.
 type pollCheck struct {
 	n        *node
-	life     int
+	process  int
 	group    vsr.GroupID
 	consumer consumerKey
 	strategy galgo.PollingStrategy
@@ -102,7 +102,7 @@ func (q *pollCheck) from(next uint64) uint64 {
 // read reads what the poll has planned, if the node has not restarted since.
 func (q *pollCheck) read() {
 	w := q.n.w
-	if q.n.life != q.life {
+	if q.n.process != q.process {
 		return
 	}
 	w.cover.Polls++
@@ -177,7 +177,7 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 // nemesis meet a poll too rarely.
 func (q *pollCheck) readWithFault(count uint32) {
 	w := q.n.w
-	if !q.plan.OnDisk() || w.calm || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.excused(q.n) || w.cover.PollsOfDisk%8 != 0 {
+	if !q.plan.OnDisk() || w.faultsEnded || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.mayBeCorrupt(q.n) || w.cover.PollsOfDisk%8 != 0 {
 		return
 	}
 	q.n.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
@@ -228,16 +228,16 @@ func (c *client) writeOffset(remove bool) {
 		} else {
 			e.Write(backend.StoreOffset, req, done)
 		}
-	}, func(r partition.OffsetReply, f fate) {
+	}, func(r partition.OffsetReply, f attemptResult) {
 		c.done()
-		if f != answered {
+		if f != responded {
 			c.move()
 			return
 		}
 		switch r.Code {
 		case galgo.CodeOK:
 			c.w.cover.Offsets++
-			m.offsetAnswered(c.w, k, req, remove, r)
+			m.checkOffsetResponse(c.w, k, req, remove, r)
 		case galgo.CodeTransientNotAccepted:
 			c.w.cover.NotAccepted++
 			c.move()
@@ -248,8 +248,8 @@ func (c *client) writeOffset(remove bool) {
 	})
 }
 
-// offsetAnswered compares the answer to a store or a deletion with the log.
-func (g *groupModel) offsetAnswered(w *world, k consumerKey, req partition.OffsetRequest, remove bool, r partition.OffsetReply) {
+// checkOffsetResponse compares the answer to a store or a deletion with the log.
+func (g *groupModel) checkOffsetResponse(w *world, k consumerKey, req partition.OffsetRequest, remove bool, r partition.OffsetReply) {
 	if g.forgot {
 		return
 	}
@@ -260,7 +260,7 @@ func (g *groupModel) offsetAnswered(w *world, k consumerKey, req partition.Offse
 	if remove && o.set || !remove && !o.set || !remove && !req.Monotone && (o.value != req.Offset || uint64(o.op) != r.Op) {
 		w.fail("offsets", "group %d answers at op %d that consumer %d is at %d (removed: %v); the log says %+v", g.id, r.Op, k.key, req.Offset, remove, o)
 	}
-	g.answered(vsr.Op(r.Op), w.now)
+	g.acknowledge(vsr.Op(r.Op), w.now)
 }
 
 // readOffset compares a stored offset with the model.
@@ -280,9 +280,9 @@ func (c *client) readOffset() {
 			}
 			done(r)
 		})
-	}, func(_ partition.OffsetReply, f fate) {
+	}, func(_ partition.OffsetReply, f attemptResult) {
 		c.done()
-		if f != answered {
+		if f != responded {
 			c.move()
 		}
 	})

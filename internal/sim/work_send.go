@@ -38,19 +38,19 @@ const payloadHead = 12
 const inFlightSpan = 32
 
 // send begins a send to any partition that the client's node knows.
-func (c *client) send(numbered bool) {
+func (c *client) send(idempotent bool) {
 	if g := c.anyGroup(); g != nil {
-		c.sendTo(vsr.GroupID(g.Group), numbered)
+		c.sendTo(vsr.GroupID(g.Group), idempotent)
 	}
 }
 
-func (c *client) sendTo(group vsr.GroupID, numbered bool) {
+func (c *client) sendTo(group vsr.GroupID, idempotent bool) {
 	p := &c.w.plan.work
 	if len(c.sending) >= p.window {
 		return
 	}
 	s := c.newSend(group)
-	if numbered {
+	if idempotent {
 		s.number = s.serial
 		for _, other := range c.sending {
 			if other.number > 0 && c.numbersAfter(other) >= inFlightSpan {
@@ -63,7 +63,7 @@ func (c *client) sendTo(group vsr.GroupID, numbered bool) {
 }
 
 func (c *client) newSend(group vsr.GroupID) *sendRecord {
-	return &sendRecord{serial: uint64(len(c.crowd.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(c.w.plan.work.batchMax))}
+	return &sendRecord{serial: uint64(len(c.clientSet.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(c.w.plan.work.batchMax))}
 }
 
 // enter records a send that the client retries until finish is called.
@@ -83,14 +83,14 @@ func (c *client) record(s *sendRecord) {
 		}
 		s.sizes = append(s.sizes, max(size, payloadHead))
 	}
-	c.crowd.sends = append(c.crowd.sends, s)
+	c.clientSet.sends = append(c.clientSet.sends, s)
 	c.w.cover.Sends++
 	s.floor = c.w.model.group(s.group).acked
 }
 
 // numbersAfter counts the numbered sends that the client has begun after s.
 func (c *client) numbersAfter(s *sendRecord) (n int) {
-	for _, other := range c.crowd.sends[s.serial:] {
+	for _, other := range c.clientSet.sends[s.serial:] {
 		if other.client == c && other.number > 0 {
 			n++
 		}
@@ -114,10 +114,10 @@ func (c *client) anyGroup() *metadata.Partition {
 // batch encodes the send as a producer does.
 func (s *sendRecord) batch() []byte {
 	messages := make([]galgo.Message, s.count)
-	room := 512 // for all heads too, so that the batch is not copied as it grows
+	capacity := 512 // for all heads too, so that the batch is not copied as it grows
 	for i := range messages {
 		payload := make([]byte, s.sizes[i])
-		room += len(payload) + 128
+		capacity += len(payload) + 128
 		binary.LittleEndian.PutUint64(payload, s.serial)
 		binary.LittleEndian.PutUint32(payload[8:], uint32(i))
 		for j := payloadHead; j < len(payload); j += 97 {
@@ -126,7 +126,7 @@ func (s *sendRecord) batch() []byte {
 		messages[i] = galgo.Message{Payload: payload, Timestamp: s.serial}
 		messages[i].ID[0], messages[i].ID[1] = byte(i+1), 1
 	}
-	b, err := batch.Append(make([]byte, 0, room), messages)
+	b, err := batch.Append(make([]byte, 0, capacity), messages)
 	if err != nil {
 		panic(fmt.Sprintf("sim: batch of send %d: %v", s.serial, err))
 	}
@@ -134,7 +134,7 @@ func (s *sendRecord) batch() []byte {
 }
 
 // sendOf finds the send that a batch came from.
-func (c *crowd) sendOf(b batch.Batch) (*sendRecord, uint32, error) {
+func (c *clientSet) sendOf(b batch.Batch) (*sendRecord, uint32, error) {
 	messages := batch.AppendMessages(nil, b)
 	if len(messages) == 0 || len(messages[0].Payload) < payloadHead {
 		return nil, 0, fmt.Errorf("a batch of %d messages that nobody sent", len(messages))
@@ -173,9 +173,9 @@ func (s *sendRecord) attempt() {
 }
 
 // ended takes the end of one attempt.
-func (s *sendRecord) ended(r partition.SendReply, f fate) {
+func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 	w, c := s.client.w, s.client
-	if f != answered {
+	if f != responded {
 		if f == unsent {
 			s.refuse()
 		}
@@ -183,7 +183,7 @@ func (s *sendRecord) ended(r partition.SendReply, f fate) {
 		s.retryLater()
 		return
 	}
-	w.say("send %d of client %d, number %d, to group %d at n%d: %v", s.serial, c.index, s.number, s.group, c.node.id, r.Code)
+	w.logf("send %d of client %d, number %d, to group %d at n%d: %v", s.serial, c.index, s.number, s.group, c.node.id, r.Code)
 	switch r.Code {
 	case galgo.CodeOK:
 		s.ack(r)
@@ -205,7 +205,7 @@ func (s *sendRecord) ended(r partition.SendReply, f fate) {
 		}
 		s.finish()
 	case galgo.CodeResourceNotFound:
-		if w.model.lives(s.group) {
+		if w.model.exists(s.group) {
 			w.fail("sends", "send %d: group %d is not found, but the metadata has it", s.serial, s.group)
 		}
 		s.finish()
@@ -223,7 +223,7 @@ func (s *sendRecord) refuse() {
 // retryLater repeats a numbered send, and some of the others.
 func (s *sendRecord) retryLater() {
 	c := s.client
-	gone := !c.w.model.lives(s.group)
+	gone := !c.w.model.exists(s.group)
 	if gone || s.number == 0 && oneIn(c.rng, 3) {
 		s.finish()
 		return
@@ -253,19 +253,19 @@ func (s *sendRecord) acknowledged(r partition.SendReply) (at storedSend, found b
 		return at, false
 	}
 	if i < 0 {
-		w.fail("acknowledged", "send %d to group %d is answered with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.places())
+		w.fail("acknowledged", "send %d to group %d is answered with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.locations())
 		return at, false
 	}
 	if uint64(s.stored[i].op) != r.Op || s.attempts > 1 {
 		w.cover.SendsAlreadyStored++
 	}
 	g := w.model.group(s.group)
-	g.answered(s.stored[i].op, w.now)
+	g.acknowledge(s.stored[i].op, w.now)
 	w.cover.SendsAcked++
 	return s.stored[i], true
 }
 
-func (s *sendRecord) places() string {
+func (s *sendRecord) locations() string {
 	var b []byte
 	for _, at := range s.stored {
 		b = fmt.Appendf(b, " op %d offset %d generation %d", at.op, at.base, at.generation)
@@ -285,7 +285,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 	case op <= s.floor:
 		k.w.fail("order", "send %d is op %d of group %d, but op %d was answered before it was sent", s.serial, op, g.id, s.floor)
 	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
-		k.w.fail("once", "send %d, number %d, is op %d of group %d; it is stored already: %s", s.serial, s.number, op, g.id, s.places())
+		k.w.fail("once", "send %d, number %d, is op %d of group %d; it is stored already: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
 		k.inSequence(g, op, s)
 	}
@@ -297,6 +297,6 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 func (k *checks) attempted(s *sendRecord) {
 	if len(s.stored) > s.attempts-s.refused {
 		k.w.fail("refused", "send %d to group %d was tried %d times and refused %d times, and is stored %d times: %s",
-			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.places())
+			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
 	}
 }

@@ -36,7 +36,7 @@ func (c *client) tryBootstrap() {
 	}
 	try(c, "bootstrap", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: body}, done)
-	}, func(metadata.Response, fate) {
+	}, func(metadata.Response, attemptResult) {
 		c.move()
 		c.w.after(c.backoff(), c.tryBootstrap)
 	})
@@ -73,9 +73,9 @@ func (c *client) register(then func()) {
 			rooted = e.View().Bootstrapped()
 			done(r)
 		})
-	}, func(r metadata.Response, f fate) {
-		c.w.say("%v signs in at n%d: fate %d, outcome %d, %v", c, n.id, f, r.Outcome, r.Code)
-		if f == answered && r.Outcome == metadata.OutcomeReply {
+	}, func(r metadata.Response, f attemptResult) {
+		c.w.logf("%v signs in at n%d: fate %d, outcome %d, %v", c, n.id, f, r.Outcome, r.Code)
+		if f == responded && r.Outcome == metadata.OutcomeReply {
 			c.actor = who
 			c.registered(r)
 			then()
@@ -84,7 +84,7 @@ func (c *client) register(then func()) {
 		// The login may be refused if its password is a former one or the guest's user is gone. A primary
 		// whose own disk is behind must not refuse because it has not applied the newest password yet.
 		holds := by.Op == c.w.model.users.password[who.User]
-		if f == answered && r.Outcome != metadata.OutcomeResult && rooted && holds && !c.guest {
+		if f == responded && r.Outcome != metadata.OutcomeResult && rooted && holds && !c.guest {
 			c.w.fail("sessions", "%v may not sign in at node %d: %+v", c, n.id, r)
 			return
 		}
@@ -97,15 +97,15 @@ func (c *client) register(then func()) {
 // while a request of this one is under way. That ends the session of this one.
 func (c *client) twin() {
 	w := c.w
-	if w.calm || c.guest || !oneIn(w.crowd.twins, w.plan.work.twins) {
+	if w.faultsEnded || c.guest || !oneIn(w.clientSet.twins, w.plan.work.twins) {
 		return
 	}
 	root, ok := w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
-	n := w.nodes[w.crowd.twins.IntN(len(w.nodes))]
+	n := w.nodes[w.clientSet.twins.IntN(len(w.nodes))]
 	if !ok || n.engine == nil {
 		return
 	}
-	w.say("a second %v signs in at n%d", c, n.id)
+	w.logf("a second %v signs in at n%d", c, n.id)
 	n.engine.Metadata(metadata.Request{
 		Operation: schema.OperationRegister, Client: c.id, User: root.ID, Body: metadata.PasswordOf(root).Append(nil),
 	}, func(metadata.Response) {})
@@ -142,7 +142,7 @@ func (c *client) detach() {
 	epoch := c.session.epoch
 	try(c, "detach", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationDetach, Client: c.id, Session: epoch}, done)
-	}, func(metadata.Response, fate) {})
+	}, func(metadata.Response, attemptResult) {})
 }
 
 // logout ends the session. Whatever the answer, the client has no session from then on.
@@ -157,10 +157,10 @@ func (c *client) logout() {
 	c.session.request++
 	try(c, "logout", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationLogout, Client: c.id, Session: epoch, Request: c.session.request}, done)
-	}, func(_ metadata.Response, f fate) {
+	}, func(_ metadata.Response, f attemptResult) {
 		c.changes--
 		c.done()
-		if f != answered {
+		if f != responded {
 			c.move()
 		}
 	})

@@ -32,7 +32,7 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		in.kind = createUser
 		return in, schema.OperationCreateUser, metadata.NewUser{Username: name, PasswordHash: "x", Active: true}.Append(nil)
 	case 4:
-		in.kind = unjudged
+		in.kind = unchecked
 		if oneIn(c.rng, 2) {
 			name = rootName
 		}
@@ -43,11 +43,11 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		}
 		return in, schema.OperationChangePassword, n.Append(nil)
 	case 5: // of a user that no client signs in as
-		in.kind = unjudged
+		in.kind = unchecked
 		status := galgo.UserStatus(1 + c.rng.IntN(2))
 		return in, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NamedID(fmt.Sprintf("user-%d", c.rng.IntN(2))), Status: &status}.Append(nil)
 	case 6:
-		in.kind = unjudged
+		in.kind = unchecked
 		n := metadata.NewPermissions{User: galgo.NamedID(fmt.Sprintf("user-%d", c.rng.IntN(2)))}
 		if oneIn(c.rng, 2) {
 			n.Permissions = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadStreams: oneIn(c.rng, 2), SendMessages: oneIn(c.rng, 2)}}
@@ -63,7 +63,7 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		in.kind = deleteToken
 		return in, schema.OperationDeleteToken, schema.DeleteTokenRequest{Name: token.Name}.Append(nil)
 	case 1:
-		in.kind = unjudged // it expires
+		in.kind = unchecked // it expires
 		token.Name, token.Expiry = "e"+token.Name, uint64(between(c.rng, 1, second))
 	default:
 		in.kind = createToken
@@ -86,9 +86,9 @@ func (c *client) sweep() {
 	c.begun()
 	try(c, "sweep", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationSweepTokens}, done)
-	}, func(_ metadata.Response, f fate) {
+	}, func(_ metadata.Response, f attemptResult) {
 		c.done()
-		if f != answered {
+		if f != responded {
 			c.move()
 		}
 	})

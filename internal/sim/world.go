@@ -33,22 +33,22 @@ type world struct {
 	seq   uint64
 	steps int
 
-	nodes   []*node
-	net     *network
-	nemesis *nemesis
-	atlas   *segmentAtlas
-	echoes  *echoes
-	spoiler *spoiler
-	crowd   *crowd
-	model   *model
-	checks  *checks
-	history history
+	nodes        []*node
+	net          *network
+	nemesis      *nemesis
+	atlas        *segmentAtlas
+	echoes       *echoes
+	memoryFaults *memoryFaults
+	clientSet    *clientSet
+	model        *model
+	checks       *checks
+	history      history
 
-	cover   Coverage
-	trace   trace
-	failure *Failure
-	calm    bool // all faults have ended
-	over    bool // the cluster cannot go on, and that is right: see node.refused
+	cover       Coverage
+	trace       trace
+	failure     *Failure
+	faultsEnded bool // all faults have ended
+	over        bool // the cluster cannot go on, and that is right: see node.refused
 }
 
 // after has f run after a delay.
@@ -114,7 +114,7 @@ func (w *world) fail(check, format string, args ...any) {
 		return
 	}
 	w.failure = &Failure{Check: check, Detail: fmt.Sprintf(format, args...), Step: w.steps, Time: w.now}
-	w.say("FAILED %s: %s", check, w.failure.Detail)
+	w.logf("FAILED %s: %s", check, w.failure.Detail)
 }
 
 // seconds writes a time in seconds.
