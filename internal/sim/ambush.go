@@ -6,14 +6,14 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// crashPoints are disk calls after which a node may crash within the next few calls: one step of an operation
-// is done, and the next step, which records it, is not.
+// crashPoints are disk calls that complete one step of an operation, before the next step records
+// it. A node may crash within a few calls after each.
 var crashPoints = []struct {
 	name   string
 	op     memdisk.Op
-	part   string // of the file name
+	part   string // A substring of the file name.
 	suffix string
-	most   int // calls until the crash, at most
+	most   int // The maximum number of calls until the crash.
 }{
 	{"gathered", memdisk.OpSync, "transfer/", ".part", 40},
 	{"snapshot", memdisk.OpRename, "metadata/snapshot", "", 12},
@@ -23,7 +23,7 @@ var crashPoints = []struct {
 	{"birth", memdisk.OpMkdirAll, "groups/", "", 10},
 }
 
-// crashAfter is told of each disk call that was done, and may have the node crash soon after it.
+// crashAfter is called after each disk call. If the call is a crash point, it may plan a crash.
 func (s *nemesis) crashAfter(t *tap, op memdisk.Op, name string) {
 	if !s.mayUseCrashPoint(t) {
 		return
@@ -46,11 +46,11 @@ func (s *nemesis) mayUseCrashPoint(t *tap) bool {
 	return !s.w.faultsEnded && !s.mustNotDisturb() && t.crash == nil && !t.dead && s.w.plan.faults[faultAmbush]
 }
 
-// overwrite is the name of the ambush of crashAfterOverwrite.
+// overwrite is the name of the crash point of crashAfterOverwrite.
 const overwrite = "overwrite"
 
-// crashAfterOverwrite is told of each write that was done. If it went over a batch of a segment, the node may
-// crash at its next call: the log must not need the old batch any more.
+// crashAfterOverwrite is called after each write. If the write overwrote a batch in a segment, the
+// node may crash at its next disk call. By then the WAL must no longer refer to the old batch.
 func (s *nemesis) crashAfterOverwrite(t *tap, name string, off int64) {
 	if !isSegment(name) {
 		return
@@ -63,15 +63,16 @@ func (s *nemesis) crashAfterOverwrite(t *tap, name string, off int64) {
 	t.begun[at] = true
 }
 
-// delayTruncation is told that a group of a loop has dropped ops. The log of a data shard may then be slow to
-// write that, so that the ops which replace them come first.
+// delayTruncation is called when a group has truncated its log. It may stall the next WAL write of
+// a data shard, so that the direct writes of the replacing ops reach the disk before the
+// truncation.
 func (s *nemesis) delayTruncation(l *loop) {
 	if l.index > 0 && s.mayUseCrashPoint(l.node.tap) && oneIn(s.crashPointRand, 2) {
 		l.stall = lagging
 	}
 }
 
-// crashPointNames returns the names of all ambushes, for the coverage.
+// crashPointNames returns the keys of Coverage.Ambushes.
 func crashPointNames() (keys []string) {
 	for i := range crashPoints {
 		keys = append(keys, crashPoints[i].name)

@@ -8,10 +8,10 @@ import (
 // sector is the size in bytes of what a disk writes atomically.
 const sector = 512
 
-// misdirectWrite damages the disk of a node that has ended: it undoes a write that was synced, or replaces
-// it by bytes that were meant for another place. In a log it takes a record that a later record says was
-// synced, as the last write before a crash cannot be told from a torn one. If the node refuses the disk,
-// it gets an empty one.
+// misdirectWrite corrupts the disk of a node that is down. It simulates a lost write by zeroing
+// synced bytes, or a misdirected write by copying bytes from another location. In a WAL it chooses
+// only records that a sync marker covers, because corruption of the last write before a crash looks
+// like a torn write. If the node then refuses to start, it gets an empty disk.
 func (s *nemesis) misdirectWrite(n *node) {
 	if s.w.faultsEnded || !s.w.plan.faults[faultAstray] || !oneIn(s.damageRand, 6) || s.w.plan.replicas < 3 || n.corrupt || n.replaced || !s.w.mayLose(n) {
 		return
@@ -23,10 +23,10 @@ func (s *nemesis) misdirectWrite(n *node) {
 	}
 	content := bytes.Clone(n.disk.Bytes(to.name))
 	was := content[to.off : to.off+to.size]
-	put := make([]byte, to.size) // the write was lost
+	put := make([]byte, to.size) // A lost write.
 	what := "was lost"
-	if from, ok := s.written(n); ok && oneIn(s.damageRand, 2) { // or bytes for another place came here
-		put, what = make([]byte, to.size), "has what was written to "+from.name
+	if from, ok := s.written(n); ok && oneIn(s.damageRand, 2) { // A misdirected write.
+		put, what = make([]byte, to.size), "was overwritten by a write meant for "+from.name
 		copy(put, n.disk.Bytes(from.name)[from.off:from.off+from.size])
 	}
 	if bytes.Equal(was, put) {
@@ -39,14 +39,14 @@ func (s *nemesis) misdirectWrite(n *node) {
 	s.w.logf("n%d: the write of %d bytes at %d of %s %s", n.id, to.size, to.off, to.name, what)
 }
 
-// extent is a part of a file.
+// extent is a byte range of a file.
 type extent struct {
 	name      string
 	off, size int64
 }
 
-// written draws something that may have been one write: a record of a log that a later record says was
-// synced, or some sectors of another file.
+// written picks an extent that could have been one write: a WAL record that a sync marker covers,
+// or a few sectors of another file.
 func (s *nemesis) written(n *node) (extent, bool) {
 	if oneIn(s.damageRand, 2) {
 		dirs := logDirs(s.w.plan.config.System.Shards)

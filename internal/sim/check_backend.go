@@ -12,8 +12,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// checkedBackend lies between a broker and its router, and compares each response with the model.
-// Only here is it known which op the node had applied when it planned a read, so the checks can be
+// checkedBackend wraps the backend of a broker, and compares each response with the model. Only at
+// this layer is it known which op the node had applied when it planned a read, so the checks can be
 // exact.
 type checkedBackend struct {
 	backend.Backend
@@ -71,7 +71,8 @@ func (b *checkedBackend) checkWrite(op backend.Op, req partition.OffsetRequest, 
 	}
 }
 
-// hasApplied reports whether a replica has applied an op, or may have before a power loss took it.
+// hasApplied reports whether a replica has applied an op, or may have applied it and lost it in a
+// power loss.
 func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head() || g.forgot) }
 
 // Metadata implements backend.Backend. It delays some writes of coordinators, as if their

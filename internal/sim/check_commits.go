@@ -21,7 +21,8 @@ func commitKeyIn(name string, p *metadata.Partition) commitKey {
 
 type commits map[commitKey]metadata.CommittedOffset
 
-// kafkaLedger follows the commits of Kafka groups with code of its own, from the operations and their answers.
+// kafkaLedger is an independent model of the committed offsets of coordinated groups. It derives
+// them from the metadata operations and their results.
 type kafkaLedger struct {
 	now    commits
 	at     []commits         // by op
@@ -45,14 +46,14 @@ func commitsIn(v *metadata.View) commits {
 	return all
 }
 
-// read checks what a node has, which may be from a snapshot.
+// read compares the offsets on a node, which may come from a snapshot, with the ledger.
 func (l *kafkaLedger) read(w *world, n *node, v *metadata.View) {
 	if has := commitsIn(v); !maps.Equal(has, l.at[v.Op()]) {
 		w.fail("kafka groups", "%v has the commits %v at op %d, want %v", n, has, v.Op(), l.at[v.Op()])
 	}
 }
 
-// learn follows an op of the metadata, which the model has just applied.
+// learn updates the ledger with a metadata op that the model has just applied.
 func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out *metadata.Output) {
 	after := m.metadata.View()
 	l.now = l.now.surviving(before, after, schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup)
@@ -78,11 +79,12 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	}
 }
 
-// surviving returns the commits without those of what is deleted, and at 0 where a partition is purged. From level 3
-// on those of a removed partition stay at 0.
+// surviving returns the commits that remain after an op. It drops those of deleted topics and
+// groups, and resets those of purged partitions to 0. Commits of a removed partition are dropped
+// below level 3, and reset to 0 from level 3 on.
 func (c commits) surviving(before, after *metadata.View, deletesGroup bool) commits {
 	left := commits{}
-	for key, o := range c { // order-free: each is looked at by itself
+	for key, o := range c { // order-free: the entries are independent.
 		stream, topic := galgo.NumericID(key.stream), galgo.NumericID(key.topic)
 		t, err := after.Topic(stream, topic)
 		if was, _ := before.Topic(stream, topic); err != nil || t.CreatedAt != was.CreatedAt {
@@ -171,7 +173,8 @@ func keepsOffsets(v *metadata.View, a *metadata.Adoption) bool {
 	return ok && g.KeepsOffsets()
 }
 
-// adopted checks that the offsets which have moved are the last ones that the partitions had.
+// adopted checks that the offsets which have moved to the metadata are the last ones that the
+// partitions had stored.
 func (l *kafkaLedger) adopted(m *model, name string, a *metadata.Adoption, v *metadata.View) {
 	m.w.cover.Adoptions++
 	first, _ := v.PartitionOf(a.Topic)

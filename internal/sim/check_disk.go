@@ -11,9 +11,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// The functions here read the files of a disk from outside, to check what its node says.
+// The functions in this file read a node's files directly, to verify what the node reports.
 
-// logDirs are the logs of a node: the metadata's and one of each shard.
+// logDirs returns the WAL directories of a node: one for the metadata and one for each shard.
 func logDirs(shards int) []string {
 	dirs := []string{"metadata/wal"}
 	for i := range shards {
@@ -31,19 +31,19 @@ func isSegment(name string) bool {
 // errNoState means that the log has no state record of the group.
 var errNoState = errors.New("no record of the group's state")
 
-// durableState reads the view and log_view of a group that a disk holds.
+// durableState reads the view and log_view of a group from a disk.
 func durableState(d *memdisk.Disk, shards, replicas int, group vsr.GroupID) (vsr.State, error) {
 	s, err := stateRecord(d, logDirOf(group, shards), group)
 	if errors.Is(err, errNoState) {
-		// The first view of a group needs no record: it follows from its number.
+		// The first view of a group needs no record, because it follows from the group ID.
 		first := firstView(group, replicas)
 		return vsr.State{View: first, LogView: first}, nil
 	}
 	return s, err
 }
 
-// logDirOf returns the directory of the log that has a group. The superblock has the state of the metadata
-// group too, but gets it later: a start takes it from the log.
+// logDirOf returns the directory of the WAL that holds a group. The superblock also has the state
+// of the metadata group, but is written later, so recovery takes the state from the WAL.
 func logDirOf(group vsr.GroupID, shards int) string {
 	if group == vsr.MetadataGroup {
 		return "metadata/wal"
@@ -63,7 +63,7 @@ func firstView(group vsr.GroupID, replicas int) vsr.View {
 func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.State, err error) {
 	found := false
 	_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {
-		if i.Record && i.Kind == wal.KindState && i.Group == group && !i.Torn { // also behind a hole
+		if i.Record && i.Kind == wal.KindState && i.Group == group && !i.Torn { // Records after a corrupt range count too.
 			found = true
 			state, err = decodeState(i.State)
 		}

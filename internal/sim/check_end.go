@@ -14,12 +14,12 @@ import (
 	"galgo/internal/vsr"
 )
 
-// waitsFor says what is still open: a request without an answer, or a node that lacks something. It returns
-// "" when all is done.
+// waitsFor describes why the cluster has not converged, such as a pending request or a lagging
+// node. It returns "" once it has converged.
 func (w *world) waitsFor() string {
 	for _, c := range slices.Concat(w.clientSet.clients, w.clientSet.producers, w.clientSet.apps) {
 		if c.open > 0 {
-			return fmt.Sprintf("%v waits for %d answers", c, c.open)
+			return fmt.Sprintf("%v waits for %d responses", c, c.open)
 		}
 	}
 	for _, n := range w.nodes {
@@ -27,7 +27,7 @@ func (w *world) waitsFor() string {
 		case n.engine == nil:
 			return fmt.Sprintf("%v is down", n)
 		case n.replaced:
-			return fmt.Sprintf("%v was replaced and is not whole: %s", n, n.missing())
+			return fmt.Sprintf("%v was replaced and has not recovered: %s", n, n.missing())
 		}
 	}
 	w.memoryFaults.whenIdle()
@@ -70,7 +70,7 @@ func (w *world) agrees(n *node, first []replica.Status) string {
 	return ""
 }
 
-// finish checks what must hold when nothing happens any more.
+// finish runs the final checks on the idle cluster.
 func (w *world) finish() {
 	w.history.close(w.model)
 	if err := w.history.check(); err != nil {
@@ -79,13 +79,13 @@ func (w *world) finish() {
 	}
 	w.cover.Linearized += len(w.history.ops)
 	w.checkpointAll()
-	w.checkpointAll() // the first call may have joined a checkpoint that had begun before
+	w.checkpointAll() // The first call may have joined a checkpoint that was already running.
 	for until := w.now + 3*second; w.now < until && w.step(); {
-		continue // so that files which are not needed any more are removed, spare ones too
+		continue // Let the nodes remove obsolete and spare files.
 	}
 	w.atlas.forge()
 	w.atlas.corruptRunningLog()
-	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // a single node has no copy to mend from
+	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // A single node has no copy to repair from.
 		w.compareFiles()
 	}
 	if w.failure == nil {
@@ -93,7 +93,7 @@ func (w *world) finish() {
 	}
 }
 
-// checkpointAll has every node make checkpoints of all its groups.
+// checkpointAll checkpoints all groups on all nodes.
 func (w *world) checkpointAll() {
 	left := map[string]bool{}
 	for _, n := range w.nodes {
@@ -106,11 +106,12 @@ func (w *world) checkpointAll() {
 	for until := w.now + convergeTimeout; len(left) > 0 && w.now < until && w.step(); {
 	}
 	if len(left) > 0 && w.failure == nil {
-		w.fail("checkpoint", "these do not end: %v", slices.Sorted(maps.Keys(left)))
+		w.fail("checkpoint", "checkpoints do not complete: %v", slices.Sorted(maps.Keys(left)))
 	}
 }
 
-// checkpoint has a loop make one. One that meets a damaged batch in memory is repeated.
+// checkpoint checkpoints the groups of a loop. It retries if the checkpoint finds a corrupt batch
+// in memory.
 func (w *world) checkpoint(l *loop, done func()) {
 	l.Post(func() {
 		l.driver.Checkpoint(func(err error) {
@@ -184,8 +185,8 @@ func differenceAt(a, b []byte) int {
 	return min(len(a), len(b))
 }
 
-// readAll polls every partition of every node from its beginning and compares it with the model, which has
-// everything that was ever acknowledged (see sendRecord.ack).
+// readAll reads every partition on every node from the start and compares it with the model, which
+// contains every acknowledged send (see sendRecord.ack).
 func (w *world) readAll() {
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {

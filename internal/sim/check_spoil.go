@@ -8,17 +8,18 @@ import (
 	"galgo/internal/vsr"
 )
 
-// groupInProcess is a group in one life of one node.
+// groupInProcess identifies the replica of a group in one process of one node.
 type groupInProcess struct {
 	node    uint8
 	process int
 	group   vsr.GroupID
 }
 
-// hashesHeard says whose hashes have arrived there: bit i for node i.
+// hashesHeard records from which nodes a replica has received state hashes: bit i for node i.
+// original has only the senders whose own state is not an unconfirmed copy.
 type hashesHeard struct {
 	all, original uint32
-	copied        bool // it has taken a checkpoint
+	copied        bool // The replica has installed a peer's checkpoint.
 }
 
 func (s *memoryFaults) receives(n *node, m *vsr.Message) {
@@ -27,19 +28,21 @@ func (s *memoryFaults) receives(n *node, m *vsr.Message) {
 	}
 	key := groupInProcess{n.id, n.process, m.Group}
 	h := s.heard[key]
-	if h.all |= 1 << m.From; replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
+	h.all |= 1 << m.From
+	if replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
 		h.original |= 1 << m.From
 	}
 	s.heard[key] = h
 }
 
-// confirmable reports whether a node has heard enough others to count its copy as a witness.
+// confirmable reports whether a replica has received enough hashes to treat its copied state as
+// confirmed.
 func (s *memoryFaults) confirmable(n *node, group vsr.GroupID) bool {
 	h, nodes := s.heard[groupInProcess{n.id, n.process, group}], len(s.w.nodes)
 	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
 }
 
-// started checks that a restart ends no doubt about a state.
+// started checks that a restart does not clear the verdict on a suspect state.
 func (s *memoryFaults) started(n *node, is *replica.Status) {
 	g := s.group(is.Group)
 	if g == nil {
@@ -47,7 +50,7 @@ func (s *memoryFaults) started(n *node, is *replica.Status) {
 	}
 	s.copied(n, g)
 	if found, err := replica.ReadVerdict(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Verdict.Sound() {
-		s.w.fail("spoiled", "%v starts as sound in group %d; its disk has the standing %b", n, g.id, found)
+		s.w.fail("spoiled", "%v starts as sound in group %d; its disk has the verdict %b", n, g.id, found)
 	}
 }
 
@@ -56,14 +59,14 @@ func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 	g, news := s.group(is.Group), is.Verdict&^was.Verdict
 	switch {
 	case is.Readable && !is.Verdict.Sound():
-		s.w.fail("spoiled", "%v serves group %d with the standing %b", n, is.Group, is.Verdict)
+		s.w.fail("spoiled", "%v serves group %d with the verdict %b", n, is.Group, is.Verdict)
 	case was.Verdict&^is.Verdict&replica.Unconfirmed != 0 && !s.confirmable(n, is.Group):
-		s.w.fail("spoiled", "%v takes its copy of group %d for confirmed, and has heard too few others", n, is.Group)
+		s.w.fail("spoiled", "%v treats its copy of group %d as confirmed, but has hashes of too few peers", n, is.Group)
 	case g == nil && news&(replica.Disputed|replica.Outvoted) != 0:
-		s.w.fail("alarm", "%v has the standing %b in group %d, of which no state was ever wrong", n, is.Verdict, is.Group)
+		s.w.fail("alarm", "%v has the verdict %b in group %d, in which no state was ever corrupt", n, is.Verdict, is.Group)
 	case g == nil:
 	case news&replica.Outvoted != 0 && !g.lost && n.corruptionMark(g.id) == 0:
-		s.w.fail("alarm", "%v has the right state of group %d, and is outvoted", n, g.id)
+		s.w.fail("alarm", "%v has the correct state of group %d, but is outvoted", n, g.id)
 	default:
 		g.unconfirmed = g.unconfirmed || is.UnconfirmedOffers > was.UnconfirmedOffers && n.corruptionMark(g.id) != 0
 		s.copied(n, g)
@@ -73,20 +76,22 @@ func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 	}
 }
 
-// copied checks a node that may have got the wrong state of another one.
+// copied checks that a replica copies the corrupt state of a peer only if no majority was available
+// to compare with.
 func (s *memoryFaults) copied(n *node, g *corruptGroup) {
 	mark := n.corruptionMark(g.id)
 	if mark == 0 || g.lost || g.holders[mark]>>n.id&1 != 0 {
 		return
 	}
 	if !g.unconfirmed {
-		s.w.fail("spoiled", "%v has copied a wrong state of group %d, and nobody lacked a majority to compare it with", n, g.id)
+		s.w.fail("spoiled", "%v has copied a corrupt state of group %d, although a majority was available for a comparison", n, g.id)
 	}
 	g.holders[mark] |= 1 << n.id
 	g.lost = g.holders[mark] == 1<<len(s.w.nodes)-1
 }
 
-// installed checks that a node which has taken a checkpoint has written down that it is a copy.
+// installed checks that a replica that has installed a peer's checkpoint has recorded on disk that
+// its state is unconfirmed.
 func (s *memoryFaults) installed(n *node, group vsr.GroupID) {
 	key := groupInProcess{n.id, n.process, group}
 	h := s.heard[key]
@@ -96,26 +101,26 @@ func (s *memoryFaults) installed(n *node, group vsr.GroupID) {
 		return
 	}
 	if found, err := replica.ReadVerdict(n.disk.Clone(), group); err == nil && found&replica.Unconfirmed == 0 {
-		s.w.fail("spoiled", "%v has taken a checkpoint of group %d; its disk has the standing %b", n, group, found)
+		s.w.fail("spoiled", "%v has installed a checkpoint of group %d; its disk has the verdict %b", n, group, found)
 	}
 }
 
-// waitsFor says which state is not mended yet; "" if all are. All nodes are up.
+// waitsFor describes a state that is not repaired yet, or returns "". All nodes must be up.
 func (s *memoryFaults) waitsFor() string {
 	for _, g := range s.groups {
 		for _, n := range s.w.nodes {
 			is, ok := n.status(g.id)
 			mark := n.corruptionMark(g.id)
 			if ok && (!is.Verdict.Sound() || is.Transferring || mark != s.w.nodes[0].corruptionMark(g.id) || mark != 0 && !g.lost) {
-				return fmt.Sprintf("%v has the mark %d and the standing %b in group %d", n, mark, is.Verdict, g.id)
+				return fmt.Sprintf("%v has the mark %d and the verdict %b in group %d", n, mark, is.Verdict, g.id)
 			}
 		}
 	}
 	return ""
 }
 
-// operate does what an operator does, when all faults have ended, about groups that have no
-// majority. All other groups have to mend themselves.
+// operate plays the operator after all faults have ended: in a group without a majority of equal
+// states, it marks one replica as trusted. All other groups must repair themselves.
 func (s *memoryFaults) operate() {
 	s.w.after(3*second, func() {
 		for _, g := range s.groups {
@@ -129,7 +134,7 @@ func (s *memoryFaults) operate() {
 	})
 }
 
-// toTrust returns the node with the best state of a group that cannot mend itself; else nil.
+// toTrust returns the node with the best state of a group that cannot repair itself, or nil.
 func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	votes, furthest := 0, vsr.Op(0)
 	for _, n := range s.w.nodes {
@@ -162,7 +167,7 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 func (s *memoryFaults) trust(n *node, g *corruptGroup) {
 	g.lost = g.lost || n.corruptionMark(g.id) != 0
 	n.crash(endKill)
-	err := replica.Trust(n.disk, g.id) // it is refused if the mark was not written yet: the next look tries again
+	err := replica.Trust(n.disk, g.id) // This fails if the verdict is not on disk yet. operate then retries.
 	s.w.logf("the operator trusts %v in group %d: %v", n, g.id, err)
 	n.start()
 }

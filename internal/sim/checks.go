@@ -10,20 +10,21 @@ import (
 	"galgo/internal/vsr"
 )
 
-// checks compares what each node says with what it said before. The slices are by node.
+// checks verifies invariants by comparing what each node reports and sends with its earlier
+// behavior. The slices are indexed by node.
 type checks struct {
 	w *world
-	// seen is the last status of each group, in this life.
+	// seen is the last status of each group in the current process.
 	seen []map[vsr.GroupID]replica.Status
-	// shown is the latest state that the node has shown to others, over all its lives. It must
-	// never come back with an earlier one.
+	// shown is the highest view and log_view that the node has sent to peers in any process. It
+	// must never restart with lower ones.
 	shown []map[vsr.GroupID]vsr.State
-	// durable is the state that its disk was last found to hold.
+	// durable is the state that was last read from the node's disk.
 	durable []map[vsr.GroupID]vsr.State
-	// acked is the last op of each group that it has acknowledged, and in which view.
+	// acked is the last op of each group that the node has acknowledged, with its view.
 	acked []map[vsr.GroupID]acknowledged
 
-	statuses []replica.Status // room for turned
+	statuses []replica.Status // Scratch space for turned.
 }
 
 func newChecks(w *world) *checks {
@@ -43,22 +44,22 @@ type acknowledged struct {
 	op   vsr.Op
 }
 
-// anything reports whether there is anything to lose yet.
+// anything reports whether the cluster has committed any op yet.
 func (k *checks) anything() bool { return k.w.model.group(vsr.MetadataGroup).head() > 0 }
 
-// started checks the state with which a node comes back.
+// started checks the state that a node has recovered.
 func (k *checks) started(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if was := k.shown[n.id][s.Group]; s.State.View < was.View || s.State.LogView < was.LogView {
-				k.w.fail("amnesia", "node %d comes back with view %d, log_view %d of group %d; it has shown view %d, log_view %d",
+				k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d; it has sent view %d, log_view %d",
 					n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
 			}
 			k.keeps(n, s)
 			k.holeHasACause(n, s)
 			k.w.memoryFaults.started(n, &s)
 			if applied := n.applied[s.Group]; applied != 0 && applied != s.CommitMin {
-				k.w.fail("order", "node %d comes back with op %d of group %d applied, but commit_min %d", n.id, applied, s.Group, s.CommitMin)
+				k.w.fail("order", "node %d restarts with op %d of group %d applied, but commit_min %d", n.id, applied, s.Group, s.CommitMin)
 			}
 			n.applied[s.Group] = s.CommitMin
 			k.singleNodeIsDurable(n, s)
@@ -67,16 +68,16 @@ func (k *checks) started(n *node) {
 	k.compareState(n)
 }
 
-// keeps checks that a node still has what it acknowledged, if it comes back in the same view: within a
-// view the log of a replica only grows.
+// keeps checks that a node that restarts in the same view still has the ops that it acknowledged.
+// Within a view, a replica's log only grows.
 func (k *checks) keeps(n *node, s replica.Status) {
 	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.View == was.view && s.Head < was.op {
-		k.w.fail("held", "node %d comes back with op %d of group %d in view %d; it has acknowledged op %d there", n.id, s.Head, s.Group, was.view, was.op)
+		k.w.fail("held", "node %d restarts with op %d of group %d in view %d; it has acknowledged op %d there", n.id, s.Head, s.Group, was.view, was.op)
 	}
 }
 
-// singleNodeIsDurable checks that a single node comes back with all that was ever applied, as its disk alone is
-// the quorum.
+// singleNodeIsDurable checks that a single node recovers every op that was ever applied, since its
+// disk alone is the quorum.
 func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 	if k.w.plan.replicas > 1 {
 		return
@@ -89,7 +90,7 @@ func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 		return
 	}
 	if head := g.head(); s.CommitMin < head {
-		k.w.fail("durability", "node %d comes back with op %d of group %d, op %d was applied", n.id, s.CommitMin, s.Group, head)
+		k.w.fail("durability", "node %d restarts with op %d of group %d, op %d was applied", n.id, s.CommitMin, s.Group, head)
 	}
 }
 
@@ -107,7 +108,7 @@ func (k *checks) turned(n *node, loop int) {
 		}
 		if !ok {
 			n.silences[s.Group] = silence{since: n.loops[loop].ticks}
-			n.applied[s.Group] = s.CommitMin // behind a hole in the metadata, a group is recovered after the start
+			n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
 			k.keeps(n, s)
 		}
 		if !ok || was == s {
@@ -126,7 +127,7 @@ func (k *checks) turned(n *node, loop int) {
 			k.w.nemesis.delayTruncation(n.loops[loop])
 		}
 		k.w.cover.Truncations += s.Nacked - was.Nacked
-		if s.CommitMin > n.applied[s.Group] { // without having been told op by op
+		if s.CommitMin > n.applied[s.Group] { // The replica skipped ops, so it has installed a checkpoint.
 			k.w.cover.Transfers++
 			k.w.memoryFaults.installed(n, s.Group)
 			n.applied[s.Group] = s.CommitMin
@@ -152,17 +153,19 @@ func (k *checks) compareState(n *node) {
 	}
 }
 
-// heal counts a replaced node as whole again when it has everything, also after a power loss.
+// heal marks a replaced node as recovered once it has caught up, and a power loss would not undo
+// that.
 func (k *checks) heal(n *node) {
 	if !n.replaced || n.missing() != "" || k.doubtful(n) {
 		return
 	}
 	n.replaced, n.goals = false, nil
 	k.w.cover.Healed++
-	k.w.logf("n%d is whole again", n.id)
+	k.w.logf("n%d has recovered", n.id)
 }
 
-// doubtful reports whether a power loss now would leave the node in doubt about a group again.
+// doubtful reports whether, after a power loss now, the node would again be in doubt about which
+// ops it has acknowledged.
 func (k *checks) doubtful(n *node) bool {
 	image := n.disk.Clone().PowerLoss(nil)
 	for i := range n.loops {
@@ -175,8 +178,8 @@ func (k *checks) doubtful(n *node) bool {
 	return false
 }
 
-// doubtfulOf reports whether a disk holds a doubt about a group. Without a state record the group is as
-// it was made, which may be in doubt.
+// doubtfulOf reports whether a disk image has a group in doubt (see vsr.State.Doubt). Without a
+// state record the group has its initial state, which may be in doubt.
 func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) bool {
 	s, err := stateRecord(image, logDirOf(group, k.w.plan.config.System.Shards), group)
 	if errors.Is(err, errNoState) {
@@ -185,22 +188,22 @@ func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) boo
 	return err != nil || s.Doubt != 0
 }
 
-// sends checks a frame that a node sends. The view that it shows must be on the disk of the sender, as a
-// power loss at this moment would leave that disk.
+// sends checks a message that a node sends. The view and log_view in it must be durable: they must
+// be on the sender's disk after a power loss at this moment.
 func (k *checks) sends(n *node, m *vsr.Message) {
 	if m.Kind < vsr.MessageSuspect || m.Kind > vsr.MessagePresentView {
 		return
 	}
 	if m.Kind == vsr.MessageDoViewChange && !m.Unknown {
-		if s, _ := n.status(m.Group); s.Transferring && k.seen[n.id][m.Group].Transferring { // not begun behind the vote, in this turn
-			k.w.fail("vote", "node %d takes a checkpoint and votes as if it could tell: %s", n.id, describe(m))
+		if s, _ := n.status(m.Group); s.Transferring && k.seen[n.id][m.Group].Transferring { // Ignore a transfer that began in this turn, after the vote.
+			k.w.fail("vote", "node %d is installing a checkpoint, but does not vote with an unknown log: %s", n.id, describe(m))
 		}
 	}
 	k.nacksNothingHeld(n, m)
 	if m.Kind == vsr.MessagePrepareOk {
 		k.acknowledges(n, m)
 	}
-	if m.Kind == vsr.MessageStartView && m.View != firstView(m.Group, k.w.plan.replicas) { // the first view begins without a start_view
+	if m.Kind == vsr.MessageStartView && m.View != firstView(m.Group, k.w.plan.replicas) { // The first view begins without a start_view.
 		k.w.model.group(m.Group).begins(m.View)
 	}
 	shown := k.shown[n.id][m.Group]
@@ -235,14 +238,14 @@ func (k *checks) ended(n *node) {
 	clear(n.silences)
 }
 
-// replaced forgets what a node has shown: its new disk is empty.
+// replaced forgets the history of a node whose disk was replaced by an empty one.
 func (k *checks) replaced(n *node) {
 	clear(k.shown[n.id])
 	clear(k.durable[n.id])
 	clear(k.acked[n.id])
 }
 
-// torn counts the torn tails that a start is about to find.
+// torn counts, for the coverage, the torn tails and direct writes that recovery is about to find.
 func (k *checks) torn(d disk.Disk) {
 	for _, dir := range logDirs(k.w.plan.config.System.Shards) {
 		_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {

@@ -11,36 +11,36 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// workPlan is what clients do, and how.
+// workPlan describes the workload of the clients.
 type workPlan struct {
 	think        int64 // µs between two requests of a client
-	timeout      int64 // µs until an answer is given up
+	timeout      int64 // µs until a request times out
 	latency      int64 // µs between client and node
-	window       int   // sends of a client under way at a time
-	batchMax     int   // messages of a send
-	payloadMax   int   // bytes of a message
-	big          int   // one message in so many has up to 300 KiB
+	window       int   // concurrent sends of a client
+	batchMax     int   // messages in a send
+	payloadMax   int   // bytes in a message
+	big          int   // one message in this many has up to 300 KiB
 	saved        uint32
-	seals        bool   // retention seals segments early; few of them get full then
+	seals        bool   // retention seals segments early, so few of them fill up
 	bundles      bool   // clients send several changes in one request
-	forwarded    bool   // the primary takes their changes for those of another node
-	raiseAt      int    // step from which the level of the cluster is raised
+	forwarded    bool   // the primary handles changes as if another node had forwarded them
+	raiseAt      int    // the step at which the cluster's level is raised
 	expiry       uint64 // µs, of all topics; 0: never
 	maxSize      uint64 // of all topics; 0: none
-	producers    int    // that a partition keeps before it retires one; 0: more than there are
+	producers    int    // producers that a partition tracks before it evicts one; 0: enough for all
 	streams      int
 	topics       int
 	partitions   int
 	weights      [works]int
-	memory       int   // one topic in so many has durability memory
-	twins        int   // during one request in so many a second program signs in with the same id; 0: none
+	memory       int   // one topic in this many has durability memory
+	twins        int   // during one request in this many, a second client logs in with the same ID; 0: never
 	apps         int   // applications that use only the broker
-	heartbeat    int64 // µs between the checks of a broker for silent members
+	heartbeat    int64 // µs between a broker's checks for members that have timed out
 	replyTimeout int64 // µs that a broker waits for its backend
-	hangUp       int   // one answer in so many is lost with the connection
+	hangUp       int   // one response in this many is lost with its connection
 }
 
-// work is a kind of request, or of another thing that a client does.
+// work is a kind of client action.
 type work int
 
 const (
@@ -89,20 +89,20 @@ func drawWork(rng *rand.Rand) workPlan {
 	return p
 }
 
-// clientSet is all clients and what they have sent.
+// clientSet holds all clients and the record of their sends.
 type clientSet struct {
-	raising bool // the raise of the level has begun
+	raising bool // a client has started to raise the cluster's level
 	w       *world
 	clients []*client
 	sends   []*sendRecord // by serial - 1
 	twins   *rand.Rand
 
-	producers []*client // of Kafka
+	producers []*client // idempotent Kafka producers
 	apps      []*client // See appConn.
 }
 
-// client is one program that talks to the cluster: to one node at a time, and to
-// another when that does not answer.
+// client simulates one client program. It uses one node at a time, and moves to another when a
+// request fails.
 type client struct {
 	w         *world
 	clientSet *clientSet
@@ -111,12 +111,12 @@ type client struct {
 	rng       *rand.Rand
 	node      *node
 	session   session
-	changes   int // metadata operations under way: at most one
+	changes   int // pending metadata operations: at most one
 	sending   []*sendRecord
-	open      int            // requests under way
-	guest     bool           // its user has no rights
-	actor     metadata.Actor // the user that it has signed in as
-	fences    *groups.Fences // at its present node
+	open      int            // pending requests
+	guest     bool           // its user has no permissions
+	actor     metadata.Actor // the user that it has logged in as
+	fences    *groups.Fences // for its current node
 }
 
 func newClientSet(w *world) *clientSet {
@@ -160,11 +160,12 @@ func (n *nemesis) allowsRequests() bool {
 }
 
 func (c *client) mayAct() bool {
-	// Below level 3 a full table of producers forgets them, and would store retries twice.
+	// Below level 3, a partition with a full producer table forgets producers, and would store
+	// retries twice.
 	return c.w.nemesis.allowsRequests() && (c.w.plan.work.producers == 0 || c.w.model.metadata.View().Level() >= schema.Level3)
 }
 
-// act begins a random kind of work.
+// act starts a random action.
 func (c *client) act() {
 	total := 0
 	for _, weight := range c.w.plan.work.weights {
@@ -172,7 +173,8 @@ func (c *client) act() {
 	}
 	n := c.rng.IntN(total)
 	for kind := range works {
-		if n -= c.w.plan.work.weights[kind]; n < 0 {
+		n -= c.w.plan.work.weights[kind]
+		if n < 0 {
 			c.do(kind)
 			return
 		}
@@ -206,7 +208,7 @@ func (c *client) do(kind work) {
 	}
 }
 
-// move goes to another node.
+// move switches to another node.
 func (c *client) move() {
 	if n := len(c.w.nodes); n > 1 {
 		c.moveTo(c.w.nodes[(int(c.node.id)+1+c.rng.IntN(n-1))%n])
@@ -215,19 +217,19 @@ func (c *client) move() {
 
 func (c *client) moveTo(n *node) { c.node, c.fences = n, new(groups.Fences) }
 
-// backoff is how long a client waits before it tries again.
+// backoff returns the delay before a retry.
 func (c *client) backoff() int64 { return between(c.rng, millisecond, 100*millisecond) }
 
-// attemptResult is what a client knows of an attempt.
+// attemptResult is how an attempt ended, as the client sees it.
 type attemptResult uint8
 
 const (
 	responded      attemptResult = iota
-	unsent                       // the node was down
-	unknownOutcome               // no answer: the request may have been done, or be done later
+	unsent                       // The node was down.
+	unknownOutcome               // No response: the request may have been executed, or may be later.
 )
 
-// attempts are the attempts that wait for an answer of one life of a node.
+// attempts are the requests that wait for a response from one process.
 type attempts struct{ waiting []*attempt }
 
 // attempt is one request to one node.
@@ -236,7 +238,7 @@ type attempt struct {
 	lost func()
 }
 
-// lose ends all attempts of a node: its connections broke.
+// lose fails all pending attempts, as when their connections break.
 func (a *attempts) lose(w *world) {
 	waiting := a.waiting
 	a.waiting = nil
@@ -258,8 +260,9 @@ func (a *attempts) add(at *attempt) {
 	a.waiting = append(kept, at)
 }
 
-// try sends one request to the client's node. It calls end once: with the answer, or after a
-// timeout or a lost connection. A second answer to the same request fails the run.
+// try sends one request to the client's node. It calls end once: with the response, or after a
+// timeout or a lost connection. A second response to the same request fails the run. what is part
+// of the trace hash.
 func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end func(R, attemptResult)) {
 	w, n, p := c.w, c.node, &c.w.plan.work
 	var none R
@@ -284,8 +287,9 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 		n.attempts.add(at)
 		answers := 0
 		call(n.engine, func(r R) {
-			if answers++; answers > 1 {
-				w.fail("answers", "node %d answers twice: %s of client %d", n.id, what, c.index)
+			answers++
+			if answers > 1 {
+				w.fail("answers", "node %d responds twice: %s of client %d", n.id, what, c.index)
 			}
 			w.mark(markResponse, uint64(c.index), markText(what))
 			if w.plan.faults[faultClient] && !w.faultsEnded && oneIn(c.rng, p.hangUp) {
@@ -298,13 +302,13 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 	w.after(p.timeout, func() {
 		if !at.over {
 			w.cover.TimeOuts++
-			w.logf("client %d gives up on n%d: %s", c.index, n.id, what)
+			w.logf("client %d times out on n%d: %s", c.index, n.id, what)
 			finish(none, unknownOutcome)
 		}
 	})
 }
 
-// begun and done count the requests under way.
+// begun and done count the pending requests.
 func (c *client) begun() { c.open++ }
 
 func (c *client) done() { c.open-- }

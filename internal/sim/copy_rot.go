@@ -13,7 +13,8 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// hasCopy reports whether a node of a cluster keeps a file twice, or whether it is such a copy.
+// hasCopy reports whether a file is one that a cluster node stores twice, or is the second copy of
+// one.
 func hasCopy(name string) bool {
 	name = strings.TrimSuffix(name, disk.CopySuffix)
 	return name == layout.Identity || snapshot.IsName(path.Base(name)) || slices.Contains(superblock.Names(layout.Metadata), name)
@@ -24,13 +25,13 @@ func copiedFiles(d *memdisk.Disk) []string {
 	return slices.DeleteFunc(d.Names(), func(name string) bool { return !hasCopy(name) || strings.HasSuffix(name, disk.CopySuffix) })
 }
 
-// outdated reports whether one of copiedFiles has two later generations. A removal that was cut short
-// may have left it without its copy.
+// outdated reports whether a snapshot in the list from copiedFiles has two later generations. An
+// interrupted removal may have left it without its copy.
 func outdated(names []string, i int) bool {
 	return snapshot.IsName(path.Base(names[i])) && i+2 < len(names) && path.Dir(names[i+2]) == path.Dir(names[i])
 }
 
-// failsVerification reports whether such a file, or its copy, is there and does not verify.
+// failsVerification reports whether a file of copiedFiles, or its copy, exists and is corrupt.
 func failsVerification(d *memdisk.Disk, name string) bool {
 	original, verify := strings.TrimSuffix(name, disk.CopySuffix), superblock.Verify
 	if snapshot.IsName(path.Base(original)) {
@@ -40,8 +41,9 @@ func failsVerification(d *memdisk.Disk, name string) bool {
 	return err != nil && slices.Contains(d.Names(), name)
 }
 
-// corruptCopies ends one, two or all nodes, and damages files that only they can know. Their disks do not
-// count as damaged: no start may refuse them, and none is replaced for it.
+// corruptCopies crashes one, two or all nodes, and corrupts files that peers cannot repair and that
+// are therefore stored twice. The disks do not count as corrupt: each node must start, and none is
+// replaced.
 func (s *nemesis) corruptCopies() (done bool) {
 	nodes := s.w.nodes
 	for _, i := range s.rng.Perm(len(nodes))[:pick(s.rng, 1, 2, len(nodes))] {
@@ -55,11 +57,12 @@ func (s *nemesis) corruptCopies() (done bool) {
 	return done
 }
 
-// corruptCopiesOf leaves one of each two sound, also after a power loss that undoes a mending.
+// corruptCopiesOf corrupts at most one copy of each file. The other stays valid, even after a power
+// loss that undoes a repair.
 func (s *nemesis) corruptCopiesOf(n *node) (done bool) {
 	durable := n.disk.Clone().PowerLoss(nil)
 	if n.corrupt || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
-		return false // without the witness, its first start has not ended
+		return false // Without the "copies valid" marker, the node's first start has not completed.
 	}
 	names := copiedFiles(n.disk)
 	for i, name := range names {
@@ -94,7 +97,8 @@ func (s *nemesis) corruptFile(n *node, name string) {
 	s.w.logf("%s of n%d %s at byte %d", name, n.id, how, at)
 }
 
-// copiesBeforeStart checks that the life before has left no file without its copy, however it ended.
+// copiesBeforeStart checks that the previous process has left no file without its copy, however it
+// ended.
 func (k *checks) copiesBeforeStart(n *node) {
 	if n.disk.Bytes(layout.CopiesValid) == nil {
 		return
@@ -107,7 +111,8 @@ func (k *checks) copiesBeforeStart(n *node) {
 	}
 }
 
-// copiesAfterStart checks that a start on a disk that works leaves each such file sound, twice.
+// copiesAfterStart checks that a start on a healthy disk leaves two valid and equal copies of each
+// file.
 func (k *checks) copiesAfterStart(n *node) {
 	if k.w.plan.replicas == 1 || n.corrupt || n.faulted {
 		return
@@ -117,7 +122,7 @@ func (k *checks) copiesAfterStart(n *node) {
 	}
 	for _, name := range copiedFiles(n.disk) {
 		if failsVerification(n.disk, name) || !bytes.Equal(n.disk.Bytes(name), n.disk.Bytes(name+disk.CopySuffix)) {
-			k.w.fail("copies", "node %d has started, and %s is damaged or differs from its copy", n.id, name)
+			k.w.fail("copies", "node %d has started, and %s is corrupt or differs from its copy", n.id, name)
 		}
 	}
 }

@@ -10,39 +10,39 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Coverage counts what runs have reached. A part that is never reached is never
-// tested.
+// Coverage counts the situations that runs have reached, and so shows what the simulator does not
+// test. The field names appear in its output. See [Coverage.Counters].
 type Coverage struct {
 	Starts, StartsFailed, Kills, PowerLosses, Stops, GaveUp int
 	Refused, Replacements, Healed, LogsRotten               int
 	HeadsRotten, BodiesRotten, PlacedRotten, HolesFilled    int
 	FramesCut, FramesLost, FramesRepeated, FramesLate       int
 
-	// Deeds of the nemesis.
+	// Injected faults by name.
 	Deeds map[string]int `json:",omitempty"`
 	// Frames by kind.
 	Frames map[string]int `json:",omitempty"`
-	// Crashes by ambushes, by name of the ambush.
+	// Crashes at crash points, by name of the crash point.
 	Ambushes map[string]int `json:",omitempty"`
 
-	// Crashes in the middle of a job, by what the job was doing.
+	// Crashes during a disk job, by what the job was writing.
 	DiedInLog, DiedInSegment, DiedAtStart                int
-	DiedInSnapshot, DiedInSuperblock, DiedInPrune        int // the metadata's checkpoint: its phases
-	DiedInTable, DiedInFreeing                           int // the partitions'
+	DiedInSnapshot, DiedInSuperblock, DiedInPrune        int // phases of the metadata's checkpoint
+	DiedInTable, DiedInFreeing                           int // phases of the partitions' checkpoint
 	SegmentsMended, PollsMended, Forged                  int
 	TornTails                                            int
-	Placed, Vouches                                      int // records of these kinds that starts have found
-	Reused                                               int // files of dropped segments that became new ones
-	Forgotten                                            int // ops of topics with durability memory
+	Placed, Vouches                                      int // WAL records of direct writes and of their syncs, found at starts
+	Reused                                               int // files of dropped segments that were recycled
+	Forgotten                                            int // lost ops of topics with durability memory
 	Traps, Dances, Echoes                                int
 	ViewChanges, Repairs, Transfers                      int
-	Cuts                                                 int // heads that went back
+	Cuts                                                 int // log truncations
 	Truncations                                          int // see vsr.Core.Nacked
 	Applied, MetadataApplied                             int
 	Sends, SendsAcked, SendsRepeated, SendsAlreadyStored int
 	Polls, PolledMessages, PollsOfDisk, PollsStale       int
 	PollsDamaged, PollsFailed, Reads, ReadsTimed         int
-	Silences                                             int // backups that heard their primary again
+	Silences                                             int // backups whose heartbeats resumed after an election timeout
 	LongPauses, LiesRefused                              int
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
@@ -50,20 +50,20 @@ type Coverage struct {
 	Forwarded, ForwardsLost                              int // requests of routers
 	Pipelined, ReadBack, SessionsEnded                   int // by applications
 	GroupsChecked, HandOvers, SegmentsDeleted            int
-	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; exact deletions
-	Seals, AllExpired                                    int // segments that ended early; partitions that retention emptied
-	Oversized, Raises                                    int // truncations by size; partitions that took the rules of level 3
+	Sequenced, OutOfSequence, Trims                      int // batches of Kafka producers that were stored, and refused; delete-records ops
+	Seals, AllExpired                                    int // segments that were sealed early; partitions that retention emptied
+	Oversized, Raises                                    int // truncations by size; partitions that switched to level 3
 	Changes, ChangesAcked, Recreated, Purges, Bundles    int
 	AnsweredFromTable, Evictions, Fenced, Logins         int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost int
 	GateReads, StatesCompared, FilesCompared             int
-	Outvoted                                             int // replicas that found their states wrong
+	Outvoted                                             int // replicas whose state a majority contradicted
 	Linearized                                           int
 	Denied, TokensMade, TokensSwept, UsersGone           int
 	UsersChanged                                         int
 }
 
-// countFault counts a fault.
+// countFault counts an injected fault.
 func (c *Coverage) countFault(f fault) { count(&c.Deeds, string(f)) }
 
 // frame counts a frame by its kind.
@@ -82,7 +82,7 @@ func count(m *map[string]int, key string) {
 	(*m)[key]++
 }
 
-// countCrash counts where a node died.
+// countCrash counts a crash by the disk call at which it happened.
 func (c *Coverage) countCrash(d *plannedCrash) {
 	at := d.hit
 	if d.point != "" {
@@ -108,7 +108,7 @@ func (c *Coverage) countCrash(d *plannedCrash) {
 	}
 }
 
-// Add sums two.
+// Add adds the counters of o to c.
 func (c *Coverage) Add(o *Coverage) {
 	into, from := reflect.ValueOf(c).Elem(), reflect.ValueOf(o).Elem()
 	for i := range into.NumField() {
@@ -148,13 +148,13 @@ func (c *Coverage) Counters() (all []Counter) {
 	return all
 }
 
-// Counter is one of a Coverage.
+// Counter is one counter of a Coverage.
 type Counter struct {
 	Name  string
 	Count int
 }
 
-// keysOf lists all keys that a map of the coverage can have, also those that were not counted.
+// keysOf lists all keys that a map of Coverage can have, including those with a count of 0.
 func keysOf(field string) (keys []string) {
 	switch field {
 	case "Deeds":

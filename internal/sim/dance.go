@@ -9,15 +9,16 @@ import (
 	"galgo/internal/vsr"
 )
 
-// A scenario is a series of faults (steps) around one group. It makes states common that need several
-// faults in a row and would otherwise occur once in a thousand runs: two ops for one position, a
-// log that only one replica has, a vote that comes too late.
+// A scenario is a sequence of faults (steps) aimed at one group. It produces states that need
+// several faults in a row, which random faults would reach once in a thousand runs: two different
+// ops with one number, a log that only one replica has, a vote that arrives late.
 //
-// A step sets a trap: it waits for a message of a certain kind. It lets only some of the receivers
-// get the message. Then it strikes: it cuts off a node, kills one or takes its disk, and reconnects
-// the node that was cut off before. Clients send requests to the group all the time.
+// Each step sets a trigger, which waits for a message of a certain kind and delivers it to only
+// some of its receivers. The step then injects its faults: it isolates a node, kills one or
+// replaces its disk, and reconnects the node that was isolated before. Clients send requests to the
+// group throughout.
 //
-// Three dances of four are one of the figures below; the others are random steps.
+// Three scenarios in four come from namedScenarios. The others consist of random steps.
 type scenario struct {
 	s           *nemesis
 	rng         *rand.Rand
@@ -25,62 +26,62 @@ type scenario struct {
 	name        string
 	steps       []step
 	trigger     *trigger
-	begun       bool              // the first step was taken; the next three fields are known
-	first       uint8             // its sender
-	other       uint8             // its receiver
+	begun       bool              // the first step has fired, and has set the next three fields
+	first       uint8             // the sender of its message
+	other       uint8             // the receiver of its message
 	op          vsr.Op            // the op of its message
-	cut         map[[2]uint8]bool // links that the dance has cut
+	cut         map[[2]uint8]bool // links that the scenario has cut
 	readFrom    *node             // the node that clients read from most
 	sent        map[vsr.GroupID]highestSent
 	noRequests  bool // clients send nothing
 	onlyReads   bool // clients only read, from readFrom
 	churns      bool // clients create and remove partitions
-	undisturbed bool // no other faults meanwhile
+	undisturbed bool // no other faults are injected meanwhile
 }
 
-// highestSent is the highest op of a group that a prepare was sent for, and the highest commit point
-// that a prepare named.
+// highestSent is the highest op of a group that a prepare was sent for, and the highest commit
+// point in any prepare.
 type highestSent struct{ op, commit vsr.Op }
 
-// step of a dance.
+// step is one step of a scenario.
 type step struct {
 	// The message that the step waits for.
 	kind      vsr.MessageKind
-	firstOp   bool  // it has the first op of any partition that all nodes have
+	firstOp   bool  // it carries the first op of any partition that all nodes have
 	fresh     bool  // it is a prepare that was not sent before
-	newCommit bool  // it tells a receiver a commit point that is new to it
+	newCommit bool  // it carries a commit point that is new to a receiver
 	by        role  // its sender: firstSender, firstReceiver, or nobody for any
-	reaches   bool  // it is of the op of the first step, or of a later one
-	until     bool  // another sender of such a message is cut off, until it is the turn of `by`
+	reaches   bool  // its op is at least that of the first step
+	until     bool  // any other sender of such a message is isolated, until by sends one
 	before    int64 // µs until the step begins
-	// What clients do while the step lasts.
+	// What clients do during the step.
 	quiet   bool // nothing
 	reading bool // they only read, from readFrom
 	// What happens when the message is sent.
 	deliverTo int  // how many of its receivers get it
-	wait      bool // the rest happens when it has arrived
-	echo      bool // old answers come to its sender
-	cut       role // this node is cut off
+	wait      bool // the faults below wait until it has arrived
+	echo      bool // old responses are replayed to its sender
+	cut       role // this node is isolated
 	hit       role // this node suffers harm
 	harm      harm
-	unseen    bool // the others do not notice that its connections break
-	silentCut bool // the same for the node that is cut off
-	lag       role // the disk of this node is slow at everything but the logs from then on
-	reader    role // this node is readFrom from then on
+	unseen    bool // its peers do not notice that its connections break
+	silentCut bool // like unseen, for the isolated node
+	lag       role // from now on this node's disk is slow, except for the WAL
+	reader    role // this node becomes readFrom
 }
 
-// role in a step.
+// role selects a node relative to the message of a step.
 type role uint8
 
 const (
 	nobody        role = iota
 	sender             // the sender of the message
-	receiver           // one that gets it or, if none does, one that it was for
-	bystander          // one of the others
-	bystanderLink      // the link between speaker and bystander
-	firstSender        // the speaker of the first step
-	firstReceiver      // the hearer of the first step
-	reconnectOnly      // no node, but the one that was cut off before is connected again
+	receiver           // a node that receives it or, if none does, one that it was addressed to
+	bystander          // any other node
+	bystanderLink      // the link between the sender and a bystander
+	firstSender        // the sender of the first step
+	firstReceiver      // the receiver of the first step
+	reconnectOnly      // no node; only reconnects the node that was isolated before
 )
 
 type harm uint8
@@ -89,23 +90,23 @@ const (
 	unharmed harm = iota
 	killed
 	powerLost // it loses power
-	blackout  // it loses power and all that was not synced
-	diskLost  // it loses its disk
-	anyHarm   // killed or powerless
+	blackout  // it loses power and all unsynced data
+	diskLost  // its disk is replaced by an empty one
+	anyHarm   // killed or powerLost
 )
 
-// all receivers.
+// all, as step.deliverTo, means all receivers.
 const all = 99
 
-// namedScenario is a dance with given steps.
+// namedScenario is a scenario with fixed steps.
 type namedScenario struct {
 	name        string
 	around      scenarioTarget
-	undisturbed bool // no other faults meanwhile: it has more steps than they would leave time for
+	undisturbed bool // no other faults meanwhile, since they would keep it from finishing
 	steps       []step
 }
 
-// scenarioTarget says around which groups a figure goes.
+// scenarioTarget is the kind of group that a named scenario targets.
 type scenarioTarget uint8
 
 const (
@@ -114,70 +115,71 @@ const (
 	partitions
 )
 
-// namedScenarios are series of faults that are known to be dangerous. The comment at each says why.
+// namedScenarios are sequences of faults that are known to be dangerous. The comment on each
+// describes the state that it produces.
 var namedScenarios = []namedScenario{
-	{name: "three logs", steps: []step{ // the log of the latest view is not the longest one
+	{name: "three logs", steps: []step{ // The log of the latest view is not the longest one.
 		{kind: vsr.MessagePrepare, cut: sender},
 		{kind: vsr.MessageStartView, cut: sender},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver},
 		{kind: vsr.MessageStartView, deliverTo: all, before: 20 * millisecond},
 	}},
-	{name: "an answer to another question", steps: []step{ // a repair brings the body of an op that has been replaced
+	{name: "stale repair response", steps: []step{ // A repair response carries the body of an op that has since been replaced.
 		{kind: vsr.MessagePrepare, cut: bystander, hit: sender, harm: killed, wait: true},
 		{kind: vsr.MessageRepairPrepare, cut: sender},
 		{kind: vsr.MessagePrepare},
 		{kind: vsr.MessageRequestPrepares, deliverTo: all, echo: true},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver},
 	}},
-	{name: "a part of a log", steps: []step{ // a replaced replica has fetched only a part of what it held before
+	{name: "partly repaired log", steps: []step{ // A replica with a replaced disk has fetched only a part of its former log.
 		{kind: vsr.MessagePrepare, deliverTo: all, cut: bystander},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: bystanderLink, hit: sender, harm: diskLost, wait: true, before: 60 * millisecond},
 		{kind: vsr.MessageRepairPrepare, deliverTo: all, cut: sender, hit: receiver, harm: anyHarm, wait: true},
 		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
-	{name: "a part of a young log", undisturbed: true, steps: []step{ // the same in the first view, which writes no state record
+	{name: "partly repaired log in the first view", undisturbed: true, steps: []step{ // The same in the first view, which writes no state record.
 		{kind: vsr.MessagePrepare, firstOp: true, deliverTo: 1, cut: bystanderLink},
 		{kind: vsr.MessagePrepareOk, by: firstReceiver, deliverTo: all, hit: sender, harm: diskLost, wait: true, unseen: true, before: 60 * millisecond},
 		{kind: vsr.MessageRepairPrepare, by: firstSender, deliverTo: 1, cut: sender, hit: firstReceiver, harm: killed, wait: true, unseen: true},
 		{kind: vsr.MessageStartView, deliverTo: all},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, wait: true},
 	}},
-	{name: "a birth", steps: []step{ // the first primary of a group forgets the op that it sent
+	{name: "lost first op", steps: []step{ // The first primary of a group loses an op that it has already sent.
 		{kind: vsr.MessagePrepare, firstOp: true, deliverTo: 1, hit: sender, harm: blackout, unseen: true},
 		{kind: vsr.MessagePrepare, by: firstSender, deliverTo: all, wait: true, before: 5 * millisecond},
 		{kind: vsr.MessageCommit, deliverTo: all, wait: true},
 	}},
-	{name: "what a start took for committed", around: metadataGroup, undisturbed: true, steps: []step{ // a prepare told a start the commit point, and a view then drops that prepare
+	{name: "commit point from a truncated prepare", around: metadataGroup, undisturbed: true, steps: []step{ // A replica recovers its commit point from a prepare, and a later view drops that prepare.
 		{kind: vsr.MessagePrepare, fresh: true, newCommit: true, deliverTo: 1, cut: receiver, lag: receiver, hit: sender, harm: blackout},
 		{kind: vsr.MessagePrepareOk, by: firstReceiver, reaches: true, hit: sender, harm: blackout, quiet: true},
 		{kind: vsr.MessageDoViewChange, deliverTo: all, cut: reconnectOnly, quiet: true},
 		{kind: vsr.MessagePrepareOk, by: firstReceiver, hit: sender, harm: anyHarm, quiet: true},
 		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
-	{name: "a forgotten vote", steps: []step{ // a voter is replaced, and its vote comes late
+	{name: "a forgotten vote", steps: []step{ // A voter's disk is replaced, and its old vote arrives late.
 		{kind: vsr.MessagePrepare, cut: sender},
 		{kind: vsr.MessageDoViewChange, cut: receiver, hit: sender, harm: diskLost},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver, wait: true, before: 20 * millisecond},
 		{kind: vsr.MessageStartViewChange, deliverTo: all, echo: true},
 	}},
-	{name: "a forgotten view", steps: []step{ // a replica that acknowledged in a view is replaced, and hears of the view before
+	{name: "a forgotten view", steps: []step{ // A replica acknowledges in a view, loses its disk, and then learns only of the previous view.
 		{kind: vsr.MessagePrepare, cut: sender},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, cut: receiver, hit: sender, harm: diskLost, wait: true},
 		{kind: vsr.MessagePrepareOk, deliverTo: all, before: 20 * millisecond},
 	}},
-	{name: "a reader goes back", steps: []step{ // only one replica has heard of a commit, and forgets it
+	{name: "lost commit point", steps: []step{ // Only one replica has learned of a commit, and it crashes.
 		{kind: vsr.MessageCommit, deliverTo: 1, cut: sender, hit: receiver, harm: anyHarm, wait: true, before: 10 * millisecond},
 		{kind: vsr.MessageStartView, deliverTo: all},
 		{kind: vsr.MessagePrepareOk, cut: bystander, wait: true},
 	}},
-	{name: "a silence", around: partitions, undisturbed: true, steps: []step{ // a backup was cut off, hears its primary again, and has missed ops that were answered
+	{name: "reconnected backup", around: partitions, undisturbed: true, steps: []step{ // An isolated backup gets heartbeats again, but has missed acknowledged ops.
 		{kind: vsr.MessageCommit, deliverTo: 1, cut: receiver, reader: receiver, silentCut: true},
 		{kind: vsr.MessageSuspect, by: firstReceiver},
 		{kind: vsr.MessagePrepare, by: firstSender, fresh: true, deliverTo: all},
 		{kind: vsr.MessageCommit, by: firstSender, deliverTo: all, cut: reconnectOnly, reading: true, before: 60 * millisecond},
 		{kind: vsr.MessageCommit, by: firstSender, deliverTo: all, reading: true, before: 150 * millisecond},
 	}},
-	{name: "an acknowledgement of another view", undisturbed: true, steps: []step{ // a replica that leads again gets an old acknowledgement, of an op that it has lost
+	{name: "an acknowledgement of another view", undisturbed: true, steps: []step{ // A replica is primary again, and gets an old acknowledgement of an op that it has lost.
 		{kind: vsr.MessagePrepare, fresh: true, deliverTo: 1, cut: receiver, hit: sender, harm: blackout},
 		{kind: vsr.MessageStartView, by: firstSender, until: true, deliverTo: all, quiet: true},
 		{kind: vsr.MessagePrepare, by: firstSender, echo: true, cut: sender, wait: true},
@@ -190,14 +192,15 @@ var namedScenarios = []namedScenario{
 		{kind: vsr.MessagePrepare, echo: true, cut: sender, wait: true},
 		{kind: vsr.MessageStartView, deliverTo: all},
 	}},
-	{name: "a gap", steps: []step{ // one replica is behind over several views
+	{name: "lagging replica", steps: []step{ // One replica lags across several views.
 		{kind: vsr.MessagePrepare, deliverTo: 1, cut: bystander},
 		{kind: vsr.MessagePrepare, cut: sender, before: 40 * millisecond},
 		{kind: vsr.MessageStartView, deliverTo: all, before: 5 * millisecond},
 	}},
 }
 
-// longScenarios are the undisturbed ones. They are drawn more often, as few of them reach their last step.
+// longScenarios are the undisturbed scenarios. They are picked more often, because they rarely
+// reach their last step.
 var longScenarios = slices.DeleteFunc(slices.Clone(namedScenarios), func(f namedScenario) bool { return !f.undisturbed })
 
 // trigger waits for the message of a step.
@@ -211,7 +214,8 @@ type trigger struct {
 	delivered int
 }
 
-// triggerKinds are the messages that random steps wait for; the more dangerous ones are there more often.
+// triggerKinds are the messages that random steps wait for. Dangerous kinds are repeated to give
+// them more weight.
 var triggerKinds = []vsr.MessageKind{
 	vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare, vsr.MessagePrepare,
 	vsr.MessagePrepareOk, vsr.MessagePrepareOk, vsr.MessagePrepareOk, vsr.MessageStartView, vsr.MessageStartView, vsr.MessageStartView,
@@ -227,13 +231,13 @@ func drawStep(rng *rand.Rand) step {
 	}
 }
 
-// beginScenario starts a dance after a while. The end of a dance calls it again.
+// beginScenario starts a scenario after a random delay. The end of each scenario calls it again.
 func (s *nemesis) beginScenario() {
 	s.w.after(between(s.scenarioRand, 10*millisecond, 250*millisecond), func() {
 		if s.w.faultsEnded {
 			return
 		}
-		d := &scenario{s: s, rng: s.scenarioRand, group: s.drawScenarioGroup(), name: "of any steps", cut: map[[2]uint8]bool{}, sent: map[vsr.GroupID]highestSent{}}
+		d := &scenario{s: s, rng: s.scenarioRand, group: s.drawScenarioGroup(), name: "random steps", cut: map[[2]uint8]bool{}, sent: map[vsr.GroupID]highestSent{}}
 		if oneIn(d.rng, 4) {
 			for range 3 + d.rng.IntN(8) {
 				d.steps = append(d.steps, drawStep(d.rng))
@@ -254,7 +258,7 @@ func (s *nemesis) beginScenario() {
 	})
 }
 
-// follow makes the dance a figure.
+// follow gives the scenario the steps of a named scenario.
 func (d *scenario) follow(f namedScenario) {
 	d.name, d.steps, d.undisturbed = f.name, slices.Clone(f.steps), f.undisturbed || oneIn(d.rng, 2)
 	switch f.around {
@@ -272,14 +276,14 @@ func (d *scenario) follow(f namedScenario) {
 	}
 }
 
-// startWhenReady starts the nodes that are down, waits until all follow one primary of the group, and
-// begins with the first step. After some time it begins anyway.
+// startWhenReady starts the nodes that are down, waits until all follow one primary of the group,
+// and begins the first step. After timeout retries, 10 ms apart, it begins anyway.
 func (d *scenario) startWhenReady(timeout int) {
 	w := d.s.w
 	ready := len(d.leaders()) == 1
 	robs := slices.ContainsFunc(d.steps, func(s step) bool { return s.harm == diskLost })
 	for _, n := range w.nodes {
-		ready = ready && (!robs || !n.corrupt && !n.replaced && !n.holed) // else nobody may lose a disk
+		ready = ready && (!robs || !n.corrupt && !n.replaced && !n.holed) // Otherwise no disk may be replaced.
 		if n.engine == nil && !w.faultsEnded {
 			n.start()
 		}
@@ -298,11 +302,11 @@ func (d *scenario) startWhenReady(timeout int) {
 		return
 	}
 	w.cover.countFault(faultFork)
-	w.logf("a dance around group %d: %s", d.group, d.name)
+	w.logf("scenario for group %d: %s", d.group, d.name)
 	d.next()
 }
 
-// drawScenarioGroup draws the group of a dance.
+// drawScenarioGroup picks the group that a scenario targets.
 func (s *nemesis) drawScenarioGroup() vsr.GroupID {
 	var groups []vsr.GroupID
 	for p := range s.w.model.metadata.View().AllPartitions() {
@@ -314,7 +318,7 @@ func (s *nemesis) drawScenarioGroup() vsr.GroupID {
 	return groups[s.scenarioRand.IntN(len(groups))]
 }
 
-// next sets the trap of the next step. If no message springs it in time, the dance is over.
+// next sets the trigger of the next step. If no message fires it in time, the scenario ends.
 func (d *scenario) next() {
 	w := d.s.w
 	if w.faultsEnded || len(d.steps) == 0 || d.group != vsr.MetadataGroup && !w.model.exists(d.group) {
@@ -326,7 +330,7 @@ func (d *scenario) next() {
 	d.noRequests, d.onlyReads = t.quiet, t.reading
 	timeout := int64(w.plan.timing.ElectionTicks+w.plan.timing.ViewChangeTicks) * 10 * millisecond
 	if t.until {
-		timeout *= int64(len(w.nodes)) // each of them may lead before
+		timeout *= int64(len(w.nodes)) // Every other node may become primary first.
 	}
 	w.after(t.before, func() {
 		if d.s.scenario == d {
@@ -335,19 +339,19 @@ func (d *scenario) next() {
 	})
 	w.after(t.before+3*timeout, func() {
 		if d.s.scenario == d && !t.fired {
-			w.logf("nobody walks into the trap for %v", t.kind)
+			w.logf("no %v fires the trigger", t.kind)
 			d.end()
 		}
 	})
 }
 
-// observe is told of each message that is sent, and reports whether the message is lost. Messages that
-// are sent at the same moment, as a broadcast is, count as one.
+// observe is called for each message that is sent, and reports whether to drop it. Messages that
+// are sent at the same moment, as in a broadcast, count as one.
 func (d *scenario) observe(m *vsr.Message) (lost bool) {
 	t := d.trigger
 	again := m.Kind == vsr.MessagePrepare && m.Op <= d.sent[m.Group].op
 	if p := m.Prepare; m.Kind == vsr.MessagePrepare && !again {
-		d.s.w.after(0, func() { // after the whole broadcast
+		d.s.w.after(0, func() { // Run after the whole broadcast.
 			d.sent[p.Group] = highestSent{max(d.sent[p.Group].op, p.Op), max(d.sent[p.Group].commit, p.Commit)}
 		})
 	}
@@ -355,13 +359,14 @@ func (d *scenario) observe(m *vsr.Message) (lost bool) {
 		return d.cut[[2]uint8{m.From, m.To}]
 	}
 	severed := d.cut[[2]uint8{m.From, m.To}]
-	if severed && (t == nil || t.by == nobody) { // a step that names its sender also waits for one that is cut off
+	if severed && (t == nil || t.by == nobody) { // A step that names its sender also matches the messages of an isolated node.
 		return true
 	}
 	return d.matchTrigger(m) || severed
 }
 
-// matchTrigger compares a message with the trap and reports whether it is lost there.
+// matchTrigger fires the trigger if the message matches, and reports whether the step drops the
+// message.
 func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
 	w, t := d.s.w, d.trigger
 	if t == nil || m.Kind != t.kind {
@@ -385,7 +390,7 @@ func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
 		w.after(0, func() { d.fire(t) })
 	}
 	if w.now != t.at || m.From != t.from {
-		return t.deliverTo == 0 && m.Op == t.op && d.trigger == t // a repetition is lost too
+		return t.deliverTo == 0 && m.Op == t.op && d.trigger == t // Retransmissions are dropped too.
 	}
 	if t.delivered < t.deliverTo && (t.deliverTo == all || t.newCommit && d.isNewCommit(m, m.To) || !t.newCommit && !oneIn(d.rng, 3)) {
 		t.delivered++
@@ -416,7 +421,7 @@ func (d *scenario) knownToAll(group vsr.GroupID) bool {
 	return true
 }
 
-// hasNewCommit reports whether a prepare tells any node a commit point that is new to it.
+// hasNewCommit reports whether a prepare carries a commit point that is new to any node.
 func (d *scenario) hasNewCommit(m *vsr.Message) bool {
 	for to := range uint8(len(d.s.w.nodes)) {
 		if to != m.From && d.isNewCommit(m, to) {
@@ -426,10 +431,10 @@ func (d *scenario) hasNewCommit(m *vsr.Message) bool {
 	return false
 }
 
-// isNewCommit reports whether a prepare tells its receiver a commit point that is new to it. In the
-// metadata group the newly committed ops must also create a partition of which the receiver is the
-// first primary, and no earlier prepare may have named them: such a receiver writes to its disk at
-// once.
+// isNewCommit reports whether a prepare carries a commit point that is new to a receiver. In the
+// metadata group there are two more conditions: no earlier prepare carried that commit point, and
+// the newly committed ops create a partition whose first primary is the receiver. Such a receiver
+// writes to its disk at once.
 func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
 	to := d.s.w.nodes[receiver]
 	if to.engine == nil {
@@ -454,7 +459,7 @@ func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
 	return false
 }
 
-// cutOffOther cuts off a sender that the step does not wait for.
+// cutOffOther isolates a sender that the step is not waiting for; see step.until.
 func (d *scenario) cutOffOther(t *trigger, who uint8) {
 	if !t.until || t.fired || d.cut[[2]uint8{who, d.first}] {
 		return
@@ -467,7 +472,7 @@ func (d *scenario) cutOffOther(t *trigger, who uint8) {
 	})
 }
 
-// fire has the step strike, at once or when the message has arrived.
+// fire injects the faults of a step, at once or after the message has arrived.
 func (d *scenario) fire(t *trigger) {
 	w := d.s.w
 	w.cover.Traps++
@@ -488,7 +493,7 @@ func (d *scenario) fire(t *trigger) {
 	})
 }
 
-// fixedRole returns the node of a role that the first step has fixed.
+// fixedRole returns the node of a role that the first step has determined.
 func (d *scenario) fixedRole(r role) (uint8, bool) {
 	switch r {
 	case firstSender:
@@ -499,7 +504,7 @@ func (d *scenario) fixedRole(r role) (uint8, bool) {
 	return 0, false
 }
 
-// inRole returns the node that has a role in the present step.
+// inRole returns the node that has a role in the current step.
 func (d *scenario) inRole(r role, t *trigger) (uint8, bool) {
 	switch r {
 	case firstSender, firstReceiver:
@@ -522,13 +527,13 @@ func (d *scenario) inRole(r role, t *trigger) (uint8, bool) {
 	return 0, false
 }
 
-// injectFaults cuts off a node, connects the one that was cut off before, and does harm to another.
+// injectFaults reconnects the node that was isolated before, and applies the faults of a step.
 func (d *scenario) injectFaults(t *trigger) {
 	w := d.s.w
 	if !d.begun {
 		d.begun, d.first, d.other, d.op = true, t.from, t.to, t.op
 	}
-	w.logf("%v of n%d springs the trap", t.kind, t.from)
+	w.logf("%v of n%d fires the trigger", t.kind, t.from)
 	if t.cut != nobody {
 		clear(d.cut)
 	}
@@ -610,7 +615,8 @@ func (d *scenario) harm(n *node, h harm, unseen bool) {
 	})
 }
 
-// driveClients has clients send requests to the nodes that lead the group, or believe to, and read from any node.
+// driveClients keeps clients writing to the nodes that consider themselves primary, and reading
+// from any node.
 func (d *scenario) driveClients() {
 	w := d.s.w
 	w.after(between(d.rng, millisecond, 10*millisecond), func() {
@@ -642,7 +648,7 @@ func (d *scenario) driveClients() {
 	})
 }
 
-// requestFirstOp has a client create a partition, or send the first message to one.
+// requestFirstOp makes a client create a partition, or send the first message to one.
 func (d *scenario) requestFirstOp(c *client) bool {
 	w := d.s.w
 	if oneIn(d.rng, 3) {
@@ -663,7 +669,7 @@ func (d *scenario) requestFirstOp(c *client) bool {
 	return false
 }
 
-// leaders returns the nodes that lead the group, or believe to.
+// leaders returns the nodes that consider themselves primary of the group.
 func (d *scenario) leaders() []*node { return leadersOf(d.s.w, d.group) }
 
 func leadersOf(w *world, group vsr.GroupID) (leads []*node) {
@@ -678,7 +684,7 @@ func leadersOf(w *world, group vsr.GroupID) (leads []*node) {
 	return leads
 }
 
-// writeTo sends a request that goes into the log of a group.
+// writeTo sends a request that appends to the log of a group.
 func (c *client) writeTo(group vsr.GroupID) {
 	if group == vsr.MetadataGroup {
 		c.change(pick(c.rng, workCreate, workRename, workGroup, workGrow))
@@ -687,13 +693,13 @@ func (c *client) writeTo(group vsr.GroupID) {
 	c.sendTo(group, oneIn(c.rng, 2))
 }
 
-// end reconnects all nodes and schedules the next dance.
+// end reconnects all nodes and schedules the next scenario.
 func (d *scenario) end() {
 	s := d.s
 	if s.scenario != d {
 		return
 	}
-	s.w.logf("the dance is over, %d steps before its end", len(d.steps))
+	s.w.logf("the scenario ends with %d steps left", len(d.steps))
 	if len(d.steps) == 0 {
 		s.w.cover.Dances++
 	}

@@ -1,52 +1,43 @@
-// Package sim runs whole clusters of galgo in one goroutine, in virtual time, from
-// one seed: the same seed gives the same run, and the same trace hash, on every
-// machine. docs/simulator.md says how to use it.
+// Package sim is a deterministic simulator. It runs whole clusters of galgo in virtual time,
+// injects faults, and checks invariants after each event. The same seed gives the same run, and the
+// same trace hash, on every machine. [Run] is the entry point, and docs/simulator.md explains how
+// to use it.
 //
-// The simulator replaces what production code gets from outside: the loops and lanes of
-// engine.Loop, the disk (memdisk), the network between replicas (shard.Network) and the
-// clock. Everything below backend.Backend is production code: engine, shards, cores, logs,
-// superblock, snapshots, segments, machines. The broker and the real client have goroutines
-// and are left out; a client of the simulator calls backend.Backend as the broker does, and waits,
-// retries and gives up as the real client does.
+// # What runs
 //
-// Start with run.go (a run from beginning to end) and plan.go (what a seed draws).
+// Everything below the protocols is production code: the broker with its sessions, fetches and
+// consumer groups, the router, the engine, the shards, consensus and storage. The simulator
+// replaces their environment: event loops and I/O queues (engine.Loop), the disk (memdisk), the
+// network (replica.Network and router.Peers), and time (clock.Clock). The goroutines of the broker
+// and the router run as coroutines, one at a time, in an order that follows from the seed.
 //
-// The cluster:
+// The simulator does not run the protocols, package peer, the Go client, password hashing or the
+// periodic jobs of package node. A protocol for groups of one member stands in for Kafka's
+// rebalance protocol.
 //
-//	world.go       virtual time and the queue of events
-//	node.go        a node over all its lives: start, crash, stop
-//	loop.go        loops and lanes without threads
-//	tap.go         the disk as a node sees it, which may die at any call
-//	network.go     frames between replicas
-//	random.go      random numbers, one stream for each part of a run
+// # A run
 //
-// Faults:
+// The seed determines a plan: the size of the cluster, its settings, the workload and a subset of
+// the faults. Three kinds of clients produce the workload:
 //
-//	nemesis.go     decides what fails, and when
-//	dance.go       series of faults around one group that are known to be dangerous
-//	ambush.go      crashes between two steps of one operation
-//	echo.go        old answers that arrive again
-//	spoil.go       states and batches that change in memory; check_spoil.go has their checks
-//	rot.go         bits that flip in the files of a stopped node, or in a checkpoint from a peer
-//	astray.go      writes that the disk lost or misplaced, bits that flip in segments in use
-//	doubt.go       names of log files that are not durable
+//   - Clients that call the engine directly, so that the checks know the exact op behind each
+//     response. They use the broker only for consumer groups.
+//   - Idempotent producers that follow Kafka's rules for sequence numbers.
+//   - Applications that use only the broker, on any node, as a protocol does.
 //
-// Clients:
+// Meanwhile the nemesis crashes and pauses nodes, fails and corrupts disks, and drops, delays and
+// duplicates messages. Some faults are targeted: scenarios chain faults around one group, and crash
+// points stop a node between two steps of one operation.
 //
-//	client.go      attempts, timeouts, retries, and which request comes next
-//	work_*.go      the requests
+// A model learns each op from the first replica that applies it, and all other replicas and all
+// responses must agree with it. After a number of steps all faults end. The cluster must then
+// converge: all requests complete, all replicas have equal logs and segments, and the history of
+// metadata operations is linearizable.
 //
-// Checks:
+// # Determinism
 //
-//	checks.go      at each step: what replicas say against what they said before
-//	check_*.go     reads, the disk, and the state at the end
-//	model.go       what each group must hold, from what replicas apply
-//	memory.go      what a topic with durability memory may lose
-//	history.go     linearizability of the metadata
-//
-// Output:
-//
-//	trace.go       the hash and the list of events
-//	text.go        messages and states in words
-//	coverage.go    what a run has reached
+// All randomness comes from streams derived from the seed, one for each part of the simulation.
+// Code that runs here must not read the real clock, start its own goroutines, or depend on the
+// iteration order of a map. A loop over a map has a comment that starts with "order-free" and says
+// why the order does not matter.
 package sim

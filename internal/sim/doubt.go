@@ -9,9 +9,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// doubtName makes the directory sync fail that follows the renaming of a log file, from time to time. No
-// later sync makes that name durable, so a power loss takes the file with all that was promised in it,
-// unless the node renames it again.
+// doubtName sometimes fails the directory sync that follows the rename of a WAL file. No later sync
+// makes that name durable, so unless the node renames the file again, a power loss removes it with
+// all the ops that were acknowledged from it.
 func (s *nemesis) doubtName(t *tap, name string) {
 	n := s.w.nodes[t.node]
 	if s.w.faultsEnded || s.mustNotDisturb() || !s.w.plan.faults[faultDoubt] || !strings.HasSuffix(name, ".wal") || !oneIn(s.doubtRand, 8) || s.doubted(n) {
@@ -19,13 +19,13 @@ func (s *nemesis) doubtName(t *tap, name string) {
 	}
 	n.doubted = name
 	s.w.cover.countFault(faultDoubt)
-	s.w.logf("the name %s of n%d will be in doubt", name, n.id)
+	s.w.logf("the name %s of n%d will not be made durable by the next sync", name, n.id)
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: memdisk.Named(path.Dir(name)), KeepCache: true})
 }
 
-// doubtBytes is told of a call that is about to happen. From time to time it makes the sync of a segment of a
-// memory topic fail. The next life can read the batches that were placed there, and a power loss takes them
-// unless it writes them again.
+// doubtBytes is called before each disk call. It sometimes fails the sync of a segment of a topic
+// with durability memory. The next process can still read the direct writes from the page cache,
+// but unless it rewrites them, a power loss removes them.
 func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
 	if op != memdisk.OpSync || s.w.faultsEnded || s.w.plan.replicas > 1 || !s.w.plan.faults[faultDoubt] || !isSegment(name) {
 		return
@@ -37,17 +37,18 @@ func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
 	}
 	n.doubted = name
 	s.w.cover.countFault(faultDoubt)
-	s.w.logf("the bytes of %s of n%d will be in doubt", name, n.id)
+	s.w.logf("the bytes of %s of n%d will not be made durable by the next sync", name, n.id)
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSync, Match: memdisk.Named(name), KeepCache: true})
 }
 
-// doubted reports whether the node has a file whose name or bytes are in doubt.
+// doubted reports whether the node has a file whose name or contents a failed sync has left not
+// durable.
 func (s *nemesis) doubted(n *node) bool {
 	return n.doubted != "" && n.disk.Bytes(n.doubted) != nil
 }
 
-// losePowerAfterSync cuts the power soon after a file that is in doubt was written and synced. All
-// that was not synced is lost.
+// losePowerAfterSync cuts the power soon after the node has synced the file in node.doubted again.
+// All unsynced data is lost.
 func (s *nemesis) losePowerAfterSync(t *tap, op memdisk.Op, name string) {
 	n := s.w.nodes[t.node]
 	if op != memdisk.OpSync || name != n.doubted || s.w.faultsEnded || s.mustNotDisturb() {

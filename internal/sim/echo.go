@@ -6,8 +6,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// echoes keeps old answers and delivers them again with the next question, as if the network had held them
-// back: answers to another question, of another view, or to an earlier life.
+// echoes records responses and replays them when their receiver sends its next request, as if the
+// network had delayed them. The node so gets responses to another request, from another view, or to
+// an earlier process.
 type echoes struct {
 	w    *world
 	rng  *rand.Rand
@@ -26,13 +27,15 @@ type echo struct {
 	frame []byte
 }
 
-// Bounds of what is kept: answers of a kind to one replica, and bytes of each.
+// Limits on the recorded messages: their number for each kind, receiver and group, and the size of
+// each.
 const (
 	echoesMax    = 24
 	echoBytesMax = 64 << 10
 )
 
-// staleResponses lists, for a message, which kinds of old answers its sender may get again.
+// staleResponses lists, for each kind of message, the kinds of old responses that may be replayed
+// to its sender.
 var staleResponses = map[vsr.MessageKind][]vsr.MessageKind{
 	vsr.MessageRequestPrepares:  {vsr.MessageRepairPrepare},
 	vsr.MessageRequestHeaders:   {vsr.MessageHeaders, vsr.MessageRepairPrepare},
@@ -51,7 +54,7 @@ func newEchoes(w *world) *echoes {
 	return e
 }
 
-// passes keeps a message and, if it is a question, may deliver old answers to its sender.
+// passes records a message and, if it is a request, may replay old responses to its sender.
 func (e *echoes) passes(m *vsr.Message, frame []byte) {
 	if e.w.faultsEnded || !e.w.plan.faults[faultEcho] && !e.w.plan.faults[faultFork] {
 		return
@@ -79,7 +82,7 @@ func (e *echoes) repeat(to uint8, old echo) {
 	e.w.after(between(e.rng, 0, e.w.plan.network.delayMin), func() { e.w.net.arrive(old.from, e.w.nodes[to], old.frame) })
 }
 
-// all delivers again every kept message to a replica about a group.
+// all replays every recorded message of a group to a replica.
 func (e *echoes) all(to uint8, group vsr.GroupID) {
 	for kind := vsr.MessageSuspect; kind <= vsr.MessageHeaders; kind++ {
 		for _, old := range e.kept[echoKey{to, kind, group}] {

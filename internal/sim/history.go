@@ -12,15 +12,15 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// history is what clients asked of the metadata and what they were answered. It must be
-// linearizable: there is an order of all operations, each between its begin and its end, that a
-// simple model agrees with.
+// history records the metadata requests of clients and their responses. It must be linearizable:
+// there must be an order of all operations, each between its call and its return, that a sequential
+// model accepts.
 //
-// If an operation got no answer, its outcome is taken from the log. To try both outcomes would be a
-// stricter check, but the search grows exponentially with such operations.
+// If an operation got no response, its outcome is taken from the log. Leaving the outcome open
+// would make the search grow exponentially with the number of such operations.
 type history struct {
 	ops  []porcupine.Operation
-	open []*changeRecord // whose clients were evicted before they got an answer
+	open []*changeRecord // Requests whose clients were evicted before they got a response.
 }
 
 type changeKind uint8
@@ -43,7 +43,7 @@ const (
 	deleteUser
 	createToken
 	deleteToken
-	unchecked // what the model of the history has no opinion of
+	unchecked // An operation that the sequential model does not cover.
 )
 
 var changeNames = [...]string{
@@ -54,18 +54,18 @@ var changeNames = [...]string{
 
 func (k changeKind) String() string { return changeNames[k] }
 
-// changeInput is what was asked for. Streams are independent, so each has a history of its own. A
-// user, or a token of root, is treated like a stream without topics.
+// changeInput is the request of an operation. Streams are independent, so each has its own history.
+// A user, or a token of root, is treated like a stream without topics.
 type changeInput struct {
 	kind                 changeKind
 	stream, topic, other string // other: the new name, or a consumer group
 	count                uint32
 }
 
-// changeOutput is what was answered: that it was done or refused.
+// changeOutput is the response of an operation: whether it succeeded.
 type changeOutput struct{ ok bool }
 
-// add adds an operation with its answer.
+// add adds an operation with its response.
 func (h *history) add(client int, in changeInput, began int64, out changeOutput, ended int64) {
 	if in.kind == unchecked {
 		return
@@ -73,14 +73,15 @@ func (h *history) add(client int, in changeInput, began int64, out changeOutput,
 	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: in, Call: began, Output: out, Return: ended})
 }
 
-// note adds the changes of a request that have run.
+// note adds the executed changes of a request.
 func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
 	for _, o := range outcomes {
 		h.add(r.client.index, o.input, r.began, changeOutput{ok: o.code == galgo.CodeOK}, ended)
 	}
 }
 
-// noteImplicitGroups adds the groups that a commit has created, where a client could have created them too.
+// noteImplicitGroups adds the consumer groups that an offset commit has created, if clients also
+// create groups of that name.
 func (h *history) noteImplicitGroups(name string, before, after *metadata.View, now int64) {
 	for _, g := range after.Subscriptions(name) {
 		if _, existed := before.ConsumerGroupAt(g.Stream, g.Topic, g.ID); !existed && isNative(name) {
@@ -90,7 +91,7 @@ func (h *history) noteImplicitGroups(name string, before, after *metadata.View, 
 	}
 }
 
-// close takes the outcome of operations without an answer from the log.
+// close takes the outcomes of operations without a response from the log.
 func (h *history) close(m *model) {
 	for _, o := range h.open {
 		for i := range m.results {
@@ -107,7 +108,7 @@ func (h *history) close(m *model) {
 	h.open = nil
 }
 
-// isRequest reports whether an operation of the log is that of a client's request.
+// isRequest reports whether a logged operation comes from a client's request.
 func isRequest(op schema.Operation) bool {
 	return op.IsChange() || op >= schema.OperationCreateTopicWithAssignments && op <= schema.OperationTruncatePartition
 }
@@ -134,7 +135,7 @@ func (h *history) check() error {
 	slices.Sort(names)
 	for _, name := range names {
 		if !porcupine.CheckOperations(model, streams[name]) {
-			return fmt.Errorf("no order explains what was answered of stream %s:\n%s", name, listing(streams[name]))
+			return fmt.Errorf("the history of stream %s is not linearizable:\n%s", name, listing(streams[name]))
 		}
 	}
 	return nil
@@ -149,8 +150,9 @@ func listing(ops []porcupine.Operation) string {
 	return b.String()
 }
 
-// streamState is a stream as a string, so that states can be compared. "" means that there is none;
-// else it is "|" and, for each topic in order, its name, partitions and consumer groups.
+// streamState encodes a stream as a string, so that states can be compared. "" means that the
+// stream does not exist. Otherwise it is "|" and, for each topic in order, its name, partitions and
+// consumer groups.
 type streamState string
 
 type topicState struct {

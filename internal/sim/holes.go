@@ -13,7 +13,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// atlas has, for each op, the nodes at which its body was ever damaged: bit i for node i.
+// atlas records, for each op, the nodes on which its body was ever corrupted: bit i for node i.
 type atlas map[opOfGroup]uint32
 
 type opOfGroup struct {
@@ -21,16 +21,17 @@ type opOfGroup struct {
 	op    vsr.Op
 }
 
-// allows reports whether the body of an op may rot at a node. Either fewer than a replication quorum have lost
-// it, so that it has a good copy or was never committed; or a node that has applied it keeps it.
+// allows reports whether the body of an op may be corrupted on a node. That is recoverable in two
+// cases. If fewer nodes than a replication quorum have lost the op, it has a valid copy or was
+// never committed. And a node that has applied the op and not lost it can supply it.
 func (a atlas) allows(n *node, key opOfGroup) bool {
 	lost := a[key] | 1<<n.id
 	return bits.OnesCount32(lost) < vsr.QuorumsOf(n.w.plan.replicas).Replication ||
 		slices.ContainsFunc(n.w.nodes, func(o *node) bool { return lost&(1<<o.id) == 0 && o.applied[key.group] >= key.op })
 }
 
-// beginHoles ends one, two or all nodes from time to time, and damages their logs. They must start, and mend
-// themselves.
+// beginHoles periodically crashes one, two or all nodes, and corrupts their WALs. The nodes must
+// start and repair the corrupt ops (holes).
 func (s *nemesis) beginHoles(a atlas) {
 	rng := s.damageRand
 	s.w.after(between(rng, 100*millisecond, 4*second), func() {
@@ -44,11 +45,12 @@ func (s *nemesis) beginHoles(a atlas) {
 		all := len(s.w.nodes)
 		for _, i := range rng.Perm(all)[:pick(rng, 1, 2, all, all)] {
 			n := s.w.nodes[i]
-			if n.holed = true; n.engine != nil {
+			n.holed = true
+			if n.engine != nil {
 				n.crash(s.ending())
 				s.revive(n)
 			}
-			if n.corrupt { // by the crash
+			if n.corrupt { // The crash has corrupted the disk.
 				return
 			}
 			n.goals = s.w.model.goals()
@@ -60,18 +62,19 @@ func (s *nemesis) beginHoles(a atlas) {
 	})
 }
 
-// healthy reports whether no node has damage that it needs the others for.
+// healthy reports whether no node depends on its peers for a repair.
 func (w *world) healthy() bool {
 	return !w.atlas.needs(nil) && !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.corrupt || n.replaced || n.holed })
 }
 
-// logged is a record of a log.
+// logged is a WAL record.
 type logged struct {
 	wal.Item
-	batch extent // of a placed op that the log still needs
+	batch extent // The batch of a direct write that the WAL still refers to.
 }
 
-// durableRecords returns the records of a sound log that a power loss would leave with a witness.
+// durableRecords returns the records of a valid WAL that a sync marker would still cover after a
+// power loss.
 func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logged) {
 	var synced wal.Position
 	var last wal.Item
@@ -84,7 +87,7 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 		case i.Kind == wal.KindDirect:
 			name := segment.Extent{Generation: i.BodyRef.Generation, Base: i.BodyRef.Base}.File(uint64(i.Group))
 			r.batch = extent{name, int64(i.BodyRef.Position), int64(i.Header.Size)}
-		case i.Kind == wal.KindTruncate || i.Kind == wal.KindReset || i.Group == ^vsr.GroupID(0): // the last names a checkpoint
+		case i.Kind == wal.KindTruncate || i.Kind == wal.KindReset || i.Group == ^vsr.GroupID(0): // The highest group ID marks the record of a checkpoint.
 			for k := range records {
 				records[k].batch = extent{}
 			}
@@ -104,7 +107,7 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 	return slices.DeleteFunc(records, func(r logged) bool { return !r.At.Less(synced) })
 }
 
-// corruptLog damages up to three places of a log: a byte, or a range that becomes zeros.
+// corruptLog corrupts up to three locations of a WAL, each by a bit flip or by zeroing a range.
 func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
 	rng := s.damageRand
 	for range min(len(records), rng.IntN(4)) {
@@ -117,13 +120,15 @@ func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
 			continue
 		}
 		e := extent{r.File, r.At.Offset + rng.Int64N(r.Head+r.Body), pick(rng, int64(1), 1, 100, 2*sector)}
-		if e.size = s.repairable(a, n, records, e); e.size > 0 {
+		e.size = s.repairable(a, n, records, e)
+		if e.size > 0 {
 			s.corruptExtent(n, e)
 		}
 	}
 }
 
-// repairable returns how much of an extent of a log may rot, and notes that in the atlas.
+// repairable returns how many bytes of a WAL extent may be corrupted so that a repair stays
+// possible, and records the affected ops in the atlas.
 func (s *nemesis) repairable(a atlas, n *node, records []logged, e extent) (size int64) {
 	copies := strings.TrimSuffix(e.name, ".wal") + ".heads"
 	content, heads := n.disk.Bytes(e.name), n.disk.Bytes(copies)
@@ -138,7 +143,8 @@ func (s *nemesis) repairable(a atlas, n *node, records []logged, e extent) (size
 			break
 		}
 		if head {
-			// Name and bytes become durable: rot takes longer than the system keeps them to itself.
+			// Make the file with the header copies durable. In reality the kernel writes it back
+			// long before bit rot sets in.
 			n.disk.Delete(copies)
 			n.disk.Put(copies, heads)
 			s.w.cover.HeadsRotten++
@@ -152,10 +158,10 @@ func (s *nemesis) repairable(a atlas, n *node, records []logged, e extent) (size
 	return size
 }
 
-// corruptExtent flips a bit of a single byte, or clears a longer extent.
+// corruptExtent flips a bit if the extent is one byte, and otherwise zeroes it.
 func (s *nemesis) corruptExtent(n *node, e extent) {
 	s.w.cover.countFault(faultHoles)
-	s.w.logf("n%d: %d bytes at %d of %s rot", n.id, e.size, e.off, e.name)
+	s.w.logf("n%d: %d bytes at %d of %s are corrupted", n.id, e.size, e.off, e.name)
 	if e.size == 1 {
 		n.disk.FlipBit(e.name, e.off, uint(s.damageRand.IntN(8)))
 		return
@@ -167,14 +173,15 @@ func (s *nemesis) corruptExtent(n *node, e extent) {
 	}
 }
 
-// holeIsNotHeld checks that a replica with a hole neither leads nor is read from.
+// holeIsNotHeld checks that a replica with corrupt ops is not primary and serves no reads.
 func (k *checks) holeIsNotHeld(n *node, s replica.Status) {
 	if s.Holes > 0 && (s.Primary || s.Readable) {
-		k.w.fail("holes", "node %d serves group %d with %d damaged ops: %s", n.id, s.Group, s.Holes, statusString(s))
+		k.w.fail("holes", "node %d serves group %d with %d corrupt ops: %s", n.id, s.Group, s.Holes, statusString(s))
 	}
 }
 
-// holesCut notes a view that has dropped damaged ops. A power loss brings them back until its log is durable.
+// holesCut records that a view change has truncated corrupt ops. A power loss restores them until
+// the new view's log is durable.
 func (n *node) holesCut(was, s *replica.Status) {
 	if s.Holes < was.Holes && s.Head < was.Head {
 		n.cuts = append(n.cuts, cut{s.Group, s.State.View})
@@ -186,7 +193,8 @@ type cut struct {
 	view  vsr.View
 }
 
-// holesFilled counts a node as whole again when it has all that was applied before its logs rotted.
+// holesFilled marks a node as repaired once it has every op that was applied before its WALs were
+// corrupted.
 func (k *checks) holesFilled(n *node) {
 	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.exists(c.group) })
 	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s replica.Status) bool { return s.Holes > 0 }) {
@@ -194,18 +202,19 @@ func (k *checks) holesFilled(n *node) {
 	}
 	n.holed = false
 	k.w.cover.HolesFilled++
-	k.w.logf("n%d has mended its logs", n.id)
+	k.w.logf("n%d has repaired its logs", n.id)
 }
 
-// holeHasACause checks that a start finds a hole only where something has rotted since the node was last whole.
-// A sync that failed may have left a mended body in the cache alone.
+// holeHasACause checks that recovery finds corrupt ops only if the node's disk was corrupted since
+// its last complete repair. A failed sync also explains them, since it may leave a repaired body
+// only in the page cache.
 func (k *checks) holeHasACause(n *node, s replica.Status) {
 	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.corrupt && !p.faults[faultSync] && !p.faults[faultDecay] {
-		k.w.fail("holes", "node %d starts with %d damaged ops of group %d, and nothing has rotted", n.id, s.Holes, s.Group)
+		k.w.fail("holes", "node %d starts with %d corrupt ops of group %d, but no fault has corrupted its disk", n.id, s.Holes, s.Group)
 	}
 }
 
-// nacksNothingHeld checks that a replica with holes does not say "never had it" of an op in its log.
+// nacksNothingHeld checks that a replica with corrupt ops does not nack an op of its log in a vote.
 func (k *checks) nacksNothingHeld(n *node, m *vsr.Message) {
 	if m.Kind != vsr.MessageDoViewChange || m.Unknown {
 		return

@@ -7,10 +7,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// partInvalid draws the lies.
+// partInvalid is the random stream for invalid messages.
 const partInvalid part = 1 << 29
 
-// tamper makes of an honest frame one that no sane replica sends.
+// tamper turns a valid message into one that no correct replica sends.
 type tamper func(m *vsr.Message)
 
 var tampersOfAnyKind = []tamper{
@@ -54,27 +54,28 @@ func inHeader(change func(*vsr.Header)) tamper {
 	}
 }
 
-// deliverInvalidBefore now and then has a node get a lie before the honest frame, and checks that it is refused.
+// deliverInvalidBefore sometimes delivers a tampered copy of a frame before the original, and
+// checks that the node rejects the copy.
 func (t *network) deliverInvalidBefore(to *node, frame []byte) {
 	w := t.w
 	if w.faultsEnded || !w.plan.faults[faultInsane] || !oneIn(t.tamperRand, 20) {
 		return
 	}
-	m, _ := vsr.DecodeFrame(frame) // the caller has read it too
+	m, _ := vsr.DecodeFrame(frame) // The caller has already decoded it.
 	pick(t.tamperRand, slices.Concat(tampersOfAnyKind, tampersByKind[m.Kind])...)(&m)
 	to.loops[to.loopOf(m.Group)].Post(func() { t.tampered = true })
 	to.engine.DeliverThen(m, func() {
 		if _, here := to.status(m.Group); here && t.tampered {
-			w.fail("insane", "node %d takes %s", to.id, describe(&m))
+			w.fail("insane", "node %d accepts the invalid message %s", to.id, describe(&m))
 		}
 		t.tampered = false
 	})
 }
 
-// refused checks that only lies are refused.
+// refused checks that a node rejects only tampered messages.
 func (t *network) refused(from uint8, err error) {
 	if !t.tampered {
-		t.w.fail("insane", "an honest frame of node %d is refused: %v", from, err)
+		t.w.fail("insane", "a valid message of node %d is refused: %v", from, err)
 	}
 	t.tampered = false
 	t.w.cover.LiesRefused++

@@ -5,8 +5,9 @@ import (
 	"galgo/internal/replica/sched"
 )
 
-// loop is an engine.Loop without a thread. Posted functions run together, some µs later, followed by
-// a Turn. A job runs at one moment some time after it was queued, and its completion is posted.
+// loop is an engine.Loop without a goroutine. Posted functions run together after a short delay,
+// followed by a Turn. An I/O job runs atomically some time after it was queued, and its completion
+// is posted.
 type loop struct {
 	node   *node
 	index  int
@@ -14,10 +15,10 @@ type loop struct {
 	posts  []func()
 	queues [sched.Queues]ioQueue
 	woken  bool
-	armed  bool // a tick is on its way
-	ticks  int  // of this life
+	armed  bool // a tick is scheduled
+	ticks  int  // since the process started
 	dead   bool
-	stall  int64 // µs that the next write of the log takes longer
+	stall  int64 // µs by which the next WAL write is delayed
 }
 
 type ioQueue struct {
@@ -63,7 +64,7 @@ func (l *loop) wake() {
 	l.node.after(l.node.turnDelay(), l.turn)
 }
 
-// turn is what the goroutine of a loop does between two waits.
+// turn runs the posted functions, like one iteration of a real event loop.
 func (l *loop) turn() {
 	l.woken = false
 	posts := l.posts
@@ -83,11 +84,11 @@ func (l *loop) tick() {
 	l.finish()
 }
 
-// finish ends a turn: it has the driver do what is due, and schedules the next tick if the driver
-// waits for one.
+// finish ends a turn. It runs the driver and the checks, and schedules the next tick if the driver
+// needs one.
 func (l *loop) finish() {
 	l.driver.Turn()
-	if l.node.diedOfDisk() { // in a late recovery
+	if l.node.diedOfDisk() { // A group that is recovered after the start uses the disk in Turn.
 		return
 	}
 	l.node.w.checks.turned(l.node, l.index)
@@ -101,7 +102,7 @@ func (l *loop) finish() {
 	}
 }
 
-// serve starts the next job of a lane, if it is idle.
+// serve starts the next job of an I/O queue, if the queue is idle.
 func (l *loop) serve(queue sched.Queue) {
 	q := &l.queues[queue]
 	if q.busy || len(q.jobs) == 0 || l.driver == nil {
@@ -116,8 +117,8 @@ func (l *loop) serve(queue sched.Queue) {
 	l.node.after(delay, func() { l.perform(queue) })
 }
 
-// performEarly runs a job at the beginning of its time. A sync then does not cover what is written while it
-// is under way.
+// performEarly runs a job at the start of its duration instead of at the end. A sync then does not
+// cover the writes that happen while it is in progress.
 func (l *loop) performEarly(queue sched.Queue, delay int64) {
 	err := l.queues[queue].jobs[0].run()
 	if l.node.diedOfDisk() {
@@ -146,7 +147,7 @@ func (l *loop) perform(queue sched.Queue) {
 	l.serve(queue)
 }
 
-// begunJobs returns the jobs that a crash finds begun.
+// begunJobs returns the jobs that are in progress, which a crash may leave partly done.
 func (l *loop) begunJobs() (begun []job) {
 	for i := range l.queues {
 		if l.queues[i].busy {

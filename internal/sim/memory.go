@@ -10,8 +10,8 @@ import (
 // On a single node, a topic with durability memory may lose its last messages when the node loses power
 // or a sync fails. The model then drops them as well.
 
-// groupMade notes for a new group whether its topic has durability memory. A later update of the topic may
-// change that, but a node does not learn of it before its next start.
+// groupMade records whether the topic of a new group has durability memory. A later update of the
+// topic may change that, but takes effect only at a node's next start.
 func (m *model) groupMade(id uint64) {
 	v := m.metadata.View()
 	if p, ok := v.PartitionOf(id); ok {
@@ -21,7 +21,7 @@ func (m *model) groupMade(id uint64) {
 	}
 }
 
-// forgetLost cuts the model of a group to what a power loss left of it.
+// forgetLost truncates the model of a group to the ops that survived a power loss.
 func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	m.w.cover.Forgotten += int(g.head() - op)
 	m.w.logf("group %d has lost ops %d to %d, as it may", g.id, op+1, g.head())
@@ -33,11 +33,11 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	}
 	g.purges = slices.DeleteFunc(g.purges, func(p storedPurge) bool { return p.op > op })
 	g.truncations = slices.DeleteFunc(g.truncations, func(t storedTruncation) bool { return t.op > op })
-	// order-free: each consumer by itself.
+	// order-free: the consumers are independent.
 	for k := range g.offsets {
 		g.offsets[k] = slices.DeleteFunc(g.offsets[k], func(o storedOffset) bool { return o.op > op })
 	}
-	// order-free: each consumer group by itself.
+	// order-free: the consumer groups are independent.
 	for k := range g.fences {
 		g.fences[k] = slices.DeleteFunc(g.fences[k], func(c ownerFence) bool { return c.op > op })
 	}

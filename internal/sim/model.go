@@ -14,9 +14,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// model is what every replica must hold. It learns an op from the first replica that applies it,
-// and all others have to apply the same. What a partition holds at each op it computes with code of
-// its own; for the metadata it runs the production machine once more.
+// model is the state that every replica must have. It learns each op from the first replica that
+// applies it, and all others must apply the same op. It computes the contents of partitions with
+// its own code. For the metadata it runs another instance of the production state machine.
 type model struct {
 	w      *world
 	groups map[vsr.GroupID]*groupModel
@@ -27,11 +27,11 @@ type model struct {
 	users    userLedger
 	kafka    kafkaLedger
 
-	partitionsMax uint32                     // that any topic has had
+	partitionsMax uint32                     // the most partitions that any topic has had
 	endedEpochs   map[partitionNumber]uint32 // see checkEpochs
 }
 
-// groupModel is the log of one group, and what follows from it.
+// groupModel is the log of one group, and the state that results from it.
 type groupModel struct {
 	id     vsr.GroupID
 	chosen []fingerprint // by op - 1
@@ -39,22 +39,22 @@ type groupModel struct {
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
-	deletions   map[uint64]vsr.Op // by offset below which segments are to be deleted: the head when that was decided
+	deletions   map[uint64]vsr.Op // the head when a deletion of segments was requested, by its offset
 	offsets     map[consumerKey][]storedOffset
 	fences      map[uint32][]ownerFence // by consumer group
 	next        uint64                  // offset of the next message
 	time        uint64
-	acked       vsr.Op // highest that a client was answered for
+	acked       vsr.Op // the highest op that was acknowledged to a client
 	acks        []timedOp
-	due         vsr.Op      // every read must include it: it was answered long enough ago
+	due         vsr.Op      // acknowledged so long ago that every read must include it
 	viewStarts  []viewStart // by view
 
-	volatile       bool // durability memory: a single node may lose the end of it with power
-	forgot         bool // it has lost something
-	recordsDeleted bool // its first offset may lie within a segment
+	volatile       bool // durability memory: a single node may lose the last ops in a power loss
+	forgot         bool // it has lost ops in that way
+	recordsDeleted bool // its first offset may be inside a segment
 }
 
-// fingerprint tells one prepare from another without trusting the identities of the system.
+// fingerprint identifies a prepare without relying on the production code's checksums.
 type fingerprint struct {
 	identity vsr.Identity
 	bytes    uint64
@@ -88,7 +88,7 @@ type consumerKey struct {
 	key  uint32
 }
 
-// storedOffset is what a consumer's offset is from an op on.
+// storedOffset is a consumer's offset from an op on.
 type storedOffset struct {
 	op    vsr.Op
 	value uint64
@@ -96,17 +96,18 @@ type storedOffset struct {
 	by    galgo.ClientID
 }
 
-// ownerFence is a claim of a partition by a member of a consumer group: since when it has the partition.
+// ownerFence records the op at which a member of a consumer group fenced earlier owners of the
+// partition. since is the member's owner epoch.
 type ownerFence struct {
 	op    vsr.Op
 	since uint64
 }
 
-// metadataResult is what an op of the metadata group did.
+// metadataResult is the result of a metadata op.
 type metadataResult struct {
 	client    galgo.ClientID
 	request   uint64
-	operation schema.Operation // as in the log: schema.Logged of a client's
+	operation schema.Operation // as logged; see schema.Logged
 	time      int64            // when it was first applied anywhere
 	output    metadata.Output
 	hash      uint64 // of the state after it
@@ -126,10 +127,11 @@ func (m *model) group(id vsr.GroupID) *groupModel {
 	return g
 }
 
-// head is the last op that anybody has applied.
+// head returns the last op that any replica has applied.
 func (g *groupModel) head() vsr.Op { return vsr.Op(len(g.chosen)) }
 
-// applies notes that a replica is about to apply an op, and compares it with what others applied there.
+// applies is called before a replica applies an op. It checks that all replicas apply the same ops
+// in order.
 func (m *model) applies(n *node, p *vsr.Prepare) {
 	g := m.group(p.Group)
 	m.w.cover.Applied++
@@ -224,7 +226,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 	m.results = append(m.results, metadataResult{p.Client, p.Request, schema.Operation(p.Operation), m.w.now, out, hashOf(m.metadata.View())})
 }
 
-// hashOf returns a hash of the metadata: of the bytes of its snapshot.
+// hashOf returns a hash of the metadata's snapshot encoding.
 func hashOf(v *metadata.View) uint64 { return sum64(v.EncodeState()) ^ sum64(v.EncodeClients())<<1 }
 
 func sum64(b []byte) uint64 {
@@ -240,7 +242,8 @@ func sum64(b []byte) uint64 {
 	return h
 }
 
-// learnSend checks that offsets are dense and times grow, and finds the send that the batch came from.
+// learnSend checks that offsets are dense and timestamps increase, and finds the send that the
+// batch came from.
 func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 	batch, rest, err := batch.Split(p.Body)
 	if err == nil {
@@ -289,8 +292,8 @@ func (g *groupModel) purge(op vsr.Op, generation uint64) {
 	}
 }
 
-// learnStore follows a stored offset. It fails if a member of a consumer group moves the offset
-// back behind what another member has committed.
+// learnStore applies a stored offset to the model. It fails the run if a member of a consumer group
+// moves the offset back behind another member's commit.
 func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffset) {
 	k := consumerKey{s.Kind, s.Key}
 	was := g.offsetAt(k, p.Op)
@@ -303,8 +306,8 @@ func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffse
 	}
 }
 
-// store follows a stored offset. Like the machine it refuses an offset above the last message, and
-// one from a member that has lost the partition.
+// store applies a stored offset. Like the state machine, it refuses an offset above the last
+// message, and a write from a fenced member.
 func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by galgo.ClientID) (stored bool) {
 	was := g.offsetAt(k, op)
 	if !g.fence(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
@@ -324,8 +327,8 @@ func (g *groupModel) delete(op vsr.Op, d partition.DeleteOffset) {
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op})
 }
 
-// fence follows which member of a consumer group has the partition. Once it has claimed the
-// partition or stored an offset, members that had it before may not write any more.
+// fence applies an owner epoch, and reports whether its member may write. Once a member has fenced
+// the partition or stored an offset, members with lower epochs may not.
 func (g *groupModel) fence(op vsr.Op, kind galgo.ConsumerKind, key uint32, since uint64) (may bool) {
 	if kind != galgo.ConsumerGroup {
 		return true
@@ -363,7 +366,7 @@ func (g *groupModel) at(op vsr.Op) (sends []storedSend, next uint64) {
 	return sends, next
 }
 
-// goal is an op that a replica has to reach before it counts as whole again.
+// goal is an op that a replica must reach before it counts as recovered.
 type goal struct {
 	group vsr.GroupID
 	op    vsr.Op

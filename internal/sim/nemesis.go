@@ -10,7 +10,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// nemesis causes the faults, one after the other.
+// nemesis injects the faults of a run, one at a time.
 type nemesis struct {
 	w         *world
 	rng       *rand.Rand
@@ -18,14 +18,14 @@ type nemesis struct {
 	injectors []injector
 
 	scenarioRand   *rand.Rand
-	scenario       *scenario // nil while there is none
+	scenario       *scenario // nil unless a scenario is running
 	crashPointRand *rand.Rand
 	strayRand      *rand.Rand
 	damageRand     *rand.Rand
 	doubtRand      *rand.Rand
 }
 
-// injector is a fault that the nemesis can cause. do reports whether it did.
+// injector injects one class of fault. do reports whether it could.
 type injector struct {
 	fault fault
 	do    func() bool
@@ -95,10 +95,10 @@ func (s *nemesis) next() {
 	})
 }
 
-// mustNotDisturb reports whether a dance is under way that no other fault may disturb.
+// mustNotDisturb reports whether a scenario is running that excludes other faults.
 func (s *nemesis) mustNotDisturb() bool { return s.scenario != nil && s.scenario.undisturbed }
 
-// clearFaults ends the faults that last: cut links, failing disks, paused nodes.
+// clearFaults ends the lasting faults: cut links, failing disks and paused nodes.
 func (s *nemesis) clearFaults() {
 	s.w.net.heal()
 	for _, n := range s.w.nodes {
@@ -112,7 +112,7 @@ func (s *nemesis) clearFaults() {
 	}
 }
 
-// any draws a node that is up or, with false, one that is down; nil if there is none.
+// any picks a random node that is up, or one that is down. It returns nil if there is none.
 func (s *nemesis) any(up bool) *node {
 	var of []*node
 	for _, n := range s.w.nodes {
@@ -153,7 +153,7 @@ func (s *nemesis) powerAll() bool {
 	return true
 }
 
-// revive has a node started again after a while.
+// revive restarts a node after a random delay.
 func (s *nemesis) revive(n *node) {
 	down := between(s.recovery, millisecond, 300*millisecond)
 	if oneIn(s.recovery, 4) {
@@ -170,7 +170,8 @@ func (s *nemesis) revive(n *node) {
 	})
 }
 
-// crashCalls are the disk calls at which nodes crash: any call, and more often those that matter most.
+// crashCalls are the disk calls at which nodes crash. Any call can be chosen, but critical ones
+// have more weight.
 var crashCalls = []struct {
 	ops  memdisk.Op
 	part string
@@ -193,7 +194,7 @@ var crashCalls = []struct {
 	{memdisk.OpRename | memdisk.OpCreate | memdisk.OpRemove, "/wal", 6},
 }
 
-// crashAtCall makes a running node crash at a call of its disk.
+// crashAtCall makes a running node crash at one of its next disk calls.
 func (s *nemesis) crashAtCall() bool {
 	n := s.any(true)
 	if n == nil || n.tap.crash != nil {
@@ -231,7 +232,7 @@ func (s *nemesis) stepClock() bool {
 	return true
 }
 
-// failCalls makes a call of a disk fail, without effect or after a part of the write.
+// failCalls makes one disk call fail, either without effect or after a partial write.
 func (s *nemesis) failCalls() bool {
 	n := s.any(true)
 	if n == nil {
@@ -265,7 +266,8 @@ func (s *nemesis) inject(n *node, f memdisk.Fault) {
 	s.w.logf("the disk of n%d will fail: class %d, %v, call %d", n.id, f.Class, f.Ops, f.At)
 }
 
-// fill makes a disk full for a while. Every other time even space that was allocated before cannot be written.
+// fill makes a disk full for a while. In half of the cases even preallocated space cannot be
+// written, as on a copy-on-write filesystem.
 func (s *nemesis) fill() bool {
 	n := s.any(true)
 	if n == nil {
@@ -283,7 +285,7 @@ func (s *nemesis) fill() bool {
 	d := n.disk
 	s.w.after(between(s.rng, 100*millisecond, 10*second), func() {
 		d.ClearFaults()
-		s.w.logf("the disk of n%d has room again", n.id)
+		s.w.logf("the disk of n%d has free space again", n.id)
 	})
 	return true
 }
@@ -302,8 +304,8 @@ func (s *nemesis) replace() bool {
 	return true
 }
 
-// mayLose reports whether the disk of a node may be lost or damaged. A cluster survives that for
-// one disk at a time, so no other node may still lack something.
+// mayLose reports whether the disk of a node may be lost or corrupted. A cluster survives that for
+// one disk at a time, so no other node may still be recovering.
 func (w *world) mayLose(n *node) bool {
 	if w.plan.replicas == 2 || w.plan.replicas == 1 && !w.checks.anything() {
 		return false
@@ -316,8 +318,8 @@ func (w *world) mayLose(n *node) bool {
 	return w.plan.replicas == 1 || !n.replaced && !w.atlas.needs(n)
 }
 
-// foreign starts the disk of a node that is down as that of another node, or of another
-// cluster. It must be refused, and nothing on it changed.
+// foreign opens the disk of a stopped node with the identity of another node or cluster. The engine
+// must refuse the disk and leave it unchanged.
 func (s *nemesis) foreign() bool {
 	n := s.any(false)
 	if n == nil || n.corrupt || n.disk.Bytes("FORMAT") == nil {
@@ -388,7 +390,7 @@ func (s *nemesis) partition() bool {
 
 func (s *nemesis) healLater() {
 	s.w.after(between(s.rng, 50*millisecond, 6*second), func() {
-		s.w.logf("the network is whole")
+		s.w.logf("the network is healed")
 		s.w.net.heal()
 	})
 }
@@ -413,7 +415,7 @@ func (s *nemesis) checkpoint() bool {
 	return true
 }
 
-// stop ends a node as an operator does: with a checkpoint, when nothing is under way.
+// stop shuts a node down gracefully: it takes checkpoints and waits until the node is idle.
 func (s *nemesis) stop() bool {
 	n := s.any(true)
 	if n == nil || n.paused {
@@ -442,7 +444,7 @@ func (s *nemesis) waitToStop(n *node, process, timeout int) {
 	})
 }
 
-// end stops all faults: the network is whole, the disks work, all nodes run.
+// end stops all faults: it heals the network, clears disk faults and restarts all nodes.
 func (s *nemesis) end() {
 	s.w.faultsEnded = true
 	s.w.logf("all faults end")

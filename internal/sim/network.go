@@ -7,12 +7,13 @@ import (
 	"galgo/internal/vsr"
 )
 
-// networkPlan is what happens to frames. A rate of n means one frame in n, 0 means none.
+// networkPlan describes the delays and faults of the network. A rate of n means one frame in n; 0
+// means none.
 type networkPlan struct {
 	delayMin, delayMax int64 // µs
 	loss, repeat       int
-	late               int   // frames that are late by
-	lateMax            int64 // up to so many µs
+	late               int   // the rate of late frames
+	lateMax            int64 // their maximum extra delay in µs
 }
 
 func drawNetwork(rng *rand.Rand, faults map[fault]bool) networkPlan {
@@ -36,11 +37,11 @@ type network struct {
 	w    *world
 	rng  *rand.Rand
 	cut  map[[2]uint8]bool // from, to; looked up, never ranged over
-	head []byte            // room to encode a frame
+	head []byte            // scratch space for encoding a frame
 
 	calls      *rand.Rand // For the requests of routers.
 	tamperRand *rand.Rand
-	tampered   bool // the frame that a node is handling is a lie
+	tampered   bool // a node is handling a tampered message
 }
 
 func newNetwork(w *world) *network {
@@ -50,7 +51,7 @@ func newNetwork(w *world) *network {
 // port is the network as one node sees it.
 type port struct{ n *node }
 
-// Send implements shard.Network.
+// Send implements replica.Network.
 func (p port) Send(m vsr.Message) {
 	w := p.n.w
 	w.checks.sends(p.n, &m)
@@ -88,7 +89,8 @@ func (t *network) send(from *node, m *vsr.Message, frame []byte) {
 	}
 }
 
-// deliver hands a frame to the present life of its receiver, unless the link is cut by now.
+// deliver passes a frame to the current process of its receiver, unless the link has been cut
+// meanwhile.
 func (t *network) deliver(from uint8, to *node, frame []byte) {
 	if !t.cut[[2]uint8{from, to.id}] {
 		t.arrive(from, to, frame)
@@ -114,7 +116,8 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 	to.engine.Deliver(m)
 }
 
-// down tells the other nodes that their connections to a node broke. Some do not notice.
+// down reports to the other nodes that their connections to a node broke. Some of them do not
+// notice.
 func (t *network) down(n *node) {
 	for _, other := range t.w.nodes {
 		if other == n || n.unseen || oneIn(t.rng, 3) {

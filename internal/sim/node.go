@@ -18,11 +18,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// nodePlan is how fast nodes are.
+// nodePlan describes the speed and the clocks of nodes.
 type nodePlan struct {
 	turnMax int64 // µs until a loop runs what was posted
-	jobMax  int64 // µs that a job takes
-	stall   int   // one job in so many takes a hundred times as long
+	jobMax  int64 // µs that an I/O job takes at most
+	stall   int   // one job in this many takes a hundred times as long
 	skewMax int64 // µs that a clock is off
 	drift   int64 // µs that a tick may differ from 10 ms
 }
@@ -36,12 +36,12 @@ func drawNodes(rng *rand.Rand, faults map[fault]bool) nodePlan {
 	return p
 }
 
-// ending is how a life of a node ends.
+// ending is the way in which a process ends.
 type ending uint8
 
 const (
-	endKill  ending = iota // the process: the operating system has all that was written
-	endPower               // the machine: what was not synced is lost, kept or torn
+	endKill  ending = iota // the process is killed; the page cache keeps all writes
+	endPower               // the machine loses power; unsynced writes are lost, kept or torn
 )
 
 func (e ending) String() string {
@@ -51,14 +51,15 @@ func (e ending) String() string {
 	return "is killed"
 }
 
-// node is a replica over all its lives.
+// node is one server across all its restarts. Its field process changes at each start and each end
+// of a process, so that events of an earlier process can be dropped.
 type node struct {
 	w       *world
 	id      uint8
 	process int
 	boots   uint64
 
-	keys     *cipher.Ring // nil: its disk is in the clear
+	keys     *cipher.Ring // nil if its disk is not encrypted
 	disk     *memdisk.Disk
 	tap      *tap
 	engine   *engine.Engine // nil while it is down
@@ -68,34 +69,35 @@ type node struct {
 	paused   bool
 	pause    pauseState
 
-	unseen  bool  // while it ends: the others do not notice that its connections break
-	lags    bool  // its disk is slow at everything but the logs
+	unseen  bool  // its peers do not notice the crash that is in progress
+	lags    bool  // its disk is slow, except for the WAL
 	failing error // why the node itself decided to stop
-	faulted bool  // its disk failed calls in this life
-	// lossy: what was not synced may have been lost, with power, by a failed sync or by rot.
+	faulted bool  // disk faults were injected in this process
+	// lossy is set if unsynced data may have been lost, by a power loss, a failed sync or
+	// corruption.
 	lossy         bool
 	plannedEnding ending
-	doubted       string // a file whose name or bytes no sync has made durable; see doubt.go
+	doubted       string // a file whose name or contents a failed sync has left not durable; see doubtName
 
-	// What its disk may have lost: see world.mayLose.
-	corrupt  bool                   // a bit of it has flipped
-	holed    bool                   // its logs have damage that it has to mend
-	cuts     []cut                  // of such damage, that may not be durable
-	replaced bool                   // it is empty
-	had      map[vsr.GroupID]vsr.Op // what its logs had before the bit flipped
+	// The data that its disk may have lost; see world.mayLose.
+	corrupt  bool                   // its disk was corrupted in a way that may need a replacement
+	holed    bool                   // its WALs have corrupt ops that it must repair
+	cuts     []cut                  // truncations of such ops that may not be durable yet
+	replaced bool                   // its disk was replaced, and it has not caught up yet
+	had      map[vsr.GroupID]vsr.Op // the last op of each group before the corruption
 	goals    []goal
-	doubting map[vsr.GroupID]bool // groups that it was in doubt of since its disk was replaced
-	// trusted is the head of the metadata log when the node's doubt about it ended. The node may
-	// be in doubt about groups that were made up to there.
+	doubting map[vsr.GroupID]bool // groups that were in doubt since its disk was replaced
+	// trusted is the head of the metadata log when the metadata group stopped being in doubt.
+	// Groups that were created up to that op may still be in doubt.
 	trusted vsr.Op
 
-	slow  int64 // factor on the time of all that it does
+	slow  int64 // factor on all its delays
 	skew  int64 // µs that its clock is off
 	drift int64 // µs by which its ticks differ from 10 ms
 	rngs  [nodeStreams]*rand.Rand
 
-	served   map[vsr.GroupID]vsr.Op // the highest op that a read was answered from
-	hears    map[vsr.GroupID]bool   // others have spoken of the group in this life
+	served   map[vsr.GroupID]vsr.Op // the highest op that a read was served from
+	hears    map[vsr.GroupID]bool   // groups of which this process has received a message
 	silences map[vsr.GroupID]silence
 	attempts attempts
 	applied  map[vsr.GroupID]vsr.Op
@@ -119,7 +121,7 @@ func (w *world) newNode(id uint8) *node {
 func ringOf(seed uint64, id uint8) *cipher.Ring {
 	key, err := cipher.NewKey(bytes.Repeat([]byte{id + 1}, cipher.KeySize))
 	if err != nil {
-		panic(err) // of a constant size
+		panic(err) // The key has a constant, valid size.
 	}
 	rng := stream(seed, partKeys+1+part(id))
 	return cipher.NewRing(key).WithNonces(func(b []byte) {
@@ -129,7 +131,8 @@ func ringOf(seed uint64, id uint8) *cipher.Ring {
 	})
 }
 
-// vault decrypts the disk of a node from outside; nil if the disk is not encrypted.
+// vault returns the keys that the checks need to read the node's disk, or nil if it is not
+// encrypted.
 func (n *node) vault() *cipher.Vault {
 	id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
 	if err != nil {
@@ -144,7 +147,8 @@ func (n *node) vault() *cipher.Vault {
 // Now implements sched.Clock.
 func (n *node) Now() uint64 { return uint64(epoch + n.w.now + n.skew) }
 
-// after runs f after a delay, unless this life has ended by then. If the node is paused f waits.
+// after runs f after a delay, unless the current process has ended by then. If the node is paused,
+// f runs when it resumes.
 func (n *node) after(delay int64, f func()) {
 	process := n.process
 	var due func()
@@ -174,7 +178,7 @@ func (n *node) jobDelay(queue sched.Queue) int64 {
 		d += lagging
 	}
 	if queue >= sched.QueueDirectWrite && !n.w.faultsEnded && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
-		d += between(r, 0, second) // the view may change while a batch is being placed
+		d += between(r, 0, second) // The view may change during a direct write.
 	}
 	return d
 }
@@ -182,7 +186,7 @@ func (n *node) jobDelay(queue sched.Queue) int64 {
 // lagging is how much longer a job takes on a disk that lags, in µs.
 const lagging = 300 * millisecond
 
-// start begins a life from what is on the disk.
+// start starts a new process, which recovers from the disk.
 func (n *node) start() {
 	w := n.w
 	n.process++
@@ -221,7 +225,7 @@ func (n *node) start() {
 	w.cover.Starts++
 	n.engine = e
 	n.startServices()
-	w.logf("n%d starts, life %d", n.id, n.process)
+	w.logf("n%d starts, process %d", n.id, n.process)
 	w.checks.started(n)
 	w.checks.copiesAfterStart(n)
 	if n.corrupt {
@@ -232,7 +236,7 @@ func (n *node) start() {
 	}
 }
 
-// status returns what the node reports of a group.
+// status returns the node's status of a group.
 func (n *node) status(group vsr.GroupID) (replica.Status, bool) {
 	return n.engine.Status(group)
 }
@@ -245,13 +249,14 @@ func (n *node) loopOf(group vsr.GroupID) int {
 	return 1 + int(uint64(group)%uint64(len(n.loops)-1))
 }
 
-// commitMin returns the last op of a group that the node has applied or got in a checkpoint.
+// commitMin returns the last op of a group that the node has applied or installed from a
+// checkpoint.
 func (n *node) commitMin(group vsr.GroupID) vsr.Op {
 	s, _ := n.status(group)
 	return s.CommitMin
 }
 
-// installed reports whether the node got everything before op in a checkpoint.
+// installed reports whether the node has installed a checkpoint that ends just before op.
 func (n *node) installed(group vsr.GroupID, op vsr.Op) bool {
 	if n.engine == nil || n.commitMin(group)+1 != op {
 		return false
@@ -268,7 +273,8 @@ func (n *node) networkSeam() replica.Network {
 	return port{n}
 }
 
-// refused handles a start that failed. A node may refuse only a disk that was damaged or that fails.
+// refused handles a failed start. A node may refuse to start only if its disk is corrupt or
+// failing.
 func (n *node) refused(err error) {
 	w := n.w
 	w.logf("n%d does not start: %v", n.id, err)
@@ -284,21 +290,21 @@ func (n *node) refused(err error) {
 	case n.corrupt:
 		w.cover.Refused++
 		if w.plan.replicas < 3 {
-			w.over = true // there is no other copy, and the node has reported the damage
+			w.over = true // There is no other copy, and the node has reported the corruption.
 			return
 		}
 		n.replace()
 		w.nemesis.revive(n)
 	default:
-		w.fail("start", "node %d refuses a disk that is not damaged: %v", n.id, err)
+		w.fail("start", "node %d refuses a disk that is not corrupt: %v", n.id, err)
 	}
 }
 
-// giveUp ends a life because the node itself decided to stop.
+// giveUp ends a process that has stopped itself with a fatal error.
 func (n *node) giveUp() {
 	n.w.logf("n%d gives up: %v", n.id, n.failing)
 	if !n.faulted && !n.corrupt {
-		n.w.fail("give up", "node %d stops, but its disk did nothing wrong: %v", n.id, n.failing)
+		n.w.fail("give up", "node %d stops, but its disk had no fault: %v", n.id, n.failing)
 		return
 	}
 	n.w.cover.GaveUp++
@@ -306,7 +312,8 @@ func (n *node) giveUp() {
 	n.w.nemesis.revive(n)
 }
 
-// diedOfDisk ends the life of a node whose tap died in the middle of a job, and reports whether it did.
+// diedOfDisk ends the process if it has reached its planned crash in a disk call, and reports
+// whether it has.
 func (n *node) diedOfDisk() bool {
 	if !n.tap.dead {
 		return false
@@ -318,7 +325,8 @@ func (n *node) diedOfDisk() bool {
 	return true
 }
 
-// crash ends the life of a node at any moment. Jobs that have begun may still be done, in part or whole.
+// crash ends the process at an arbitrary moment. I/O jobs that are in progress may complete in part
+// or in full.
 func (n *node) crash(how ending) {
 	rng := n.rngs[nodeCrash]
 	for _, l := range n.loops {
@@ -336,7 +344,7 @@ func (n *node) crash(how ending) {
 	n.die(how)
 }
 
-// blackout is a power loss that takes everything that was not synced, with no job under way.
+// blackout is a power loss that drops all unsynced data, and completes no I/O job.
 func (n *node) blackout() {
 	n.w.logf("n%d loses power, and all that was not synced", n.id)
 	n.tap.dead, n.lossy = true, true
@@ -345,7 +353,7 @@ func (n *node) blackout() {
 	n.ended()
 }
 
-// die ends the life and leaves on the disk what a kill or power loss leaves.
+// die ends the process, and leaves the disk in a state that a kill or a power loss can produce.
 func (n *node) die(how ending) {
 	n.tap.dead = true
 	if how == endPower {
@@ -360,7 +368,7 @@ func (n *node) die(how ending) {
 	n.w.nemesis.misdirectWrite(n)
 }
 
-// ended forgets the process.
+// ended discards the volatile state of the process.
 func (n *node) ended() {
 	w := n.w
 	n.process++
@@ -375,7 +383,7 @@ func (n *node) ended() {
 	w.net.down(n)
 }
 
-// stop ends a life as an operator does.
+// stop shuts the process down gracefully.
 func (n *node) stop() {
 	n.w.logf("n%d is stopped", n.id)
 	n.w.cover.Stops++
@@ -410,14 +418,14 @@ func (n *node) idle() bool {
 func (n *node) resume() {
 	held := n.held
 	n.paused, n.held = false, nil
-	n.w.logf("n%d goes on", n.id)
+	n.w.logf("n%d resumes", n.id)
 	n.resumed()
 	for _, f := range held {
 		n.w.after(0, f)
 	}
 }
 
-// missing says what a replaced node still lacks; "" if it has everything.
+// missing describes what a recovering node still lacks, or returns "" if it has caught up.
 func (n *node) missing() string {
 	meta, _ := n.status(vsr.MetadataGroup)
 	if n.trusted == 0 && meta.State.Doubt == 0 {
@@ -431,7 +439,8 @@ func (n *node) missing() string {
 			return fmt.Sprintf("group %d has applied op %d of %d", g.group, s.CommitMin, g.op)
 		}
 	}
-	// A group that this node has not made yet may begin in doubt here, even if it is newer than the disk.
+	// A group that this node has not created yet may start in doubt here, even if it is newer than
+	// the disk.
 	for id := vsr.GroupID(1); id <= vsr.GroupID(n.w.model.metadata.View().GroupsIssued()); id++ {
 		if _, ok := n.status(id); !ok && n.w.model.exists(id) {
 			return fmt.Sprintf("group %d is not there", id)

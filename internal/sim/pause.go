@@ -5,13 +5,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// pauseState is what the pauses of a node have left.
+// pauseState records the pauses of a node.
 type pauseState struct {
-	since     int64 // µs; when the last one began
-	suspended bool  // the monotonic clock stands still too
-	deaf      bool  // its links count as broken: frames are lost, and do not wait for it
-	slept     int64 // µs that it has missed
-	// owed is what was applied of each group, anywhere, when the node went on after a long pause, in this life.
+	since     int64 // the start of the last pause, in µs
+	suspended bool  // the machine is suspended, so the monotonic clock stops too
+	deaf      bool  // frames to the node are dropped instead of queued
+	slept     int64 // µs that the monotonic clock has missed
+	// owed is the last op of each group that any replica had applied when this process resumed from
+	// a long pause.
 	owed    map[vsr.GroupID]vsr.Op
 	had     map[vsr.GroupID]bool // the groups that it had then
 	process int
@@ -26,7 +27,7 @@ func (n *node) clocks() (wall, monotonic int64) {
 	return int64(n.Now()), now - n.pause.slept
 }
 
-// pause has one node stand still, or a majority.
+// pause pauses one node, or a majority.
 func (s *nemesis) pause() (did bool) {
 	nodes := s.w.nodes
 	count := pick(s.rng, 1, 1, len(nodes)/2+1)
@@ -39,13 +40,13 @@ func (s *nemesis) pause() (did bool) {
 	return did
 }
 
-// pauseNode stops a process or suspends its machine. Only the wall clock shows the second, so that is
-// left out if the wall clock may be set back meanwhile.
+// pauseNode stops a process or suspends its machine. A node can detect a suspension only by its
+// wall clock, so machines are not suspended in runs that step the wall clock.
 func (s *nemesis) pauseNode(n *node) {
 	n.paused, n.pause.since = true, s.w.now
 	n.pause.suspended = oneIn(s.rng, 2) && !s.w.plan.faults[faultClock]
 	n.pause.deaf = oneIn(s.rng, 2)
-	s.w.logf("n%d stands still, suspended %v", n.id, n.pause.suspended)
+	s.w.logf("n%d is paused, suspended %v", n.id, n.pause.suspended)
 	process := n.process
 	s.w.after(between(s.rng, 10*millisecond, 5*second), func() {
 		if n.process == process && n.paused {
@@ -54,8 +55,9 @@ func (s *nemesis) pauseNode(n *node) {
 	})
 }
 
-// resumed notes what a node has to know before it answers again, if it stood still for half an election
-// timeout or more. A loop that has never run has no clock reading to compare with.
+// resumed records the ops that a node must have before it serves reads again, if it was paused for
+// more than half an election timeout. A loop that has never ticked is exempt: it has no earlier
+// clock reading with which to detect the pause.
 func (n *node) resumed() {
 	w, took := n.w, n.w.now-n.pause.since
 	if n.pause.suspended {
@@ -74,7 +76,7 @@ func (n *node) resumed() {
 		n.pause.owed[g.id] = g.head()
 	}
 	n.pause.had = map[vsr.GroupID]bool{}
-	for i := range n.loops { // a question may come before any loop runs
+	for i := range n.loops { // A request may arrive before any loop runs.
 		for _, s := range n.engine.Statuses(i) {
 			n.pause.had[s.Group] = true
 			w.checks.notStaleAfterPause(n, &s)
@@ -82,17 +84,17 @@ func (n *node) resumed() {
 	}
 }
 
-// notStaleAfterPause checks that a node would answer no read of a group without what was applied anywhere
-// before its last long pause ended.
+// notStaleAfterPause checks that a node would not serve a read of a group before it has every op
+// that was applied anywhere when its last long pause ended.
 func (k *checks) notStaleAfterPause(n *node, s *replica.Status) {
 	if n.pause.process != n.process || s.CommitMin >= n.pause.owed[s.Group] {
 		return
 	}
 	answers := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
 	if f, ok := n.engine.Stats(uint64(s.Group)); ok && !f.Behind && n.pause.had[s.Group] {
-		answers = true // with counts and sizes
+		answers = true // It would report counts and sizes.
 	}
 	if owed := n.pause.owed[s.Group]; answers {
-		k.w.fail("past", "node %d would answer from op %d of group %d; op %d was applied before its pause ended", n.id, s.CommitMin, s.Group, owed)
+		k.w.fail("past", "node %d would serve a read from op %d of group %d; op %d was applied before its pause ended", n.id, s.CommitMin, s.Group, owed)
 	}
 }

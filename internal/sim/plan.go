@@ -13,9 +13,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// plan is what a seed draws before a run begins. Each seed has some of the faults, weak or strong, and
-// settings that make different events common (swarm testing): with all faults at once, frequent ones
-// would hide the rare ones.
+// plan holds the parameters that a seed determines before a run begins. Each seed enables a subset
+// of the faults, with its own rates and settings (swarm testing). With all faults at once, the
+// frequent ones would hide the rare ones.
 type plan struct {
 	replicas  int
 	clients   int
@@ -25,12 +25,12 @@ type plan struct {
 	tails     int64
 	files     int    // segment files held open
 	unsynced  int    // Options.UnsyncedGroups of the engine
-	apart     int    // log writes of at least so many bytes are synced by a separate call
-	segments  uint64 // their size in bytes; 0: that of the topics
+	apart     int    // WAL writes of at least this many bytes are synced by a separate call
+	segments  uint64 // the segment size in bytes; 0: the topic's
 	encrypted int    // number of nodes, from the first on, whose disks are encrypted
 
 	faults map[fault]bool
-	// every is the mean time between two things that go wrong, in µs.
+	// every is the mean time between two faults, in µs.
 	every int64
 
 	network networkPlan
@@ -38,46 +38,47 @@ type plan struct {
 	work    workPlan
 }
 
-// fault is a class of what may go wrong.
+// fault is a class of faults.
 type fault string
 
-// The classes. Those of the network apply to every frame; the others the nemesis causes one at a time.
+// The classes of faults. Network faults apply to each frame at random; the nemesis injects the
+// others one at a time.
 const (
 	faultCrash     fault = "crash"      // a process is killed
 	faultPower     fault = "power"      // a machine loses power
 	faultPowerAll  fault = "power-all"  // all machines lose power at once
-	faultDoom      fault = "doom"       // a kill or power loss at a chosen call of the disk
+	faultDoom      fault = "doom"       // a kill or power loss at a chosen disk call
 	faultStop      fault = "stop"       // a graceful stop
 	faultPause     fault = "pause"      // a process does not run for a while
 	faultClock     fault = "clock"      // skew, drift and steps
-	faultIO        fault = "io"         // a call of the disk fails once, a write is short
-	faultSync      fault = "sync"       // a sync fails and loses what it should have kept
+	faultIO        fault = "io"         // a disk call fails once, or a write is short
+	faultSync      fault = "sync"       // a sync fails, and the data is not durable
 	faultSyncDir   fault = "sync-dir"   // the same for a directory: names are lost
 	faultSpace     fault = "space"      // the disk is full for a while
 	faultRot       fault = "rot"        // a bit of a file of a stopped node flips
-	faultReplace   fault = "replace"    // a disk is lost, and the node comes back with an empty one
+	faultReplace   fault = "replace"    // a disk is lost, and the node restarts with an empty one
 	faultLoss      fault = "loss"       // frames are lost
-	faultRepeat    fault = "repeat"     // frames come twice
-	faultDelay     fault = "delay"      // frames come late, some by many seconds
-	faultInsane    fault = "insane"     // frames with valid checksums say what no sane replica says
-	faultCut       fault = "cut"        // links are cut, also one way
-	faultPartition fault = "partition"  // the nodes fall into two parts
-	faultSlow      fault = "slow"       // all that a node does takes long
-	faultClient    fault = "client"     // clients lose connections and answers
-	faultCheck     fault = "checkpoint" // checkpoints at any time: no fault, but more work
-	faultFork      fault = "fork"       // series of faults around one group: see dance
-	faultEcho      fault = "echo"       // old answers come again with the next question
+	faultRepeat    fault = "repeat"     // frames are duplicated
+	faultDelay     fault = "delay"      // frames are delayed, some by many seconds
+	faultInsane    fault = "insane"     // invalid messages with valid checksums
+	faultCut       fault = "cut"        // links are cut, in one or both directions
+	faultPartition fault = "partition"  // the network is partitioned in two
+	faultSlow      fault = "slow"       // a node runs slowly
+	faultClient    fault = "client"     // clients lose connections and responses
+	faultCheck     fault = "checkpoint" // checkpoints at random times; extra work rather than a fault
+	faultFork      fault = "fork"       // sequences of faults aimed at one group; see scenario
+	faultEcho      fault = "echo"       // old responses are replayed after a new request
 	faultAmbush    fault = "ambush"     // crashes between two steps of checkpoints and transfers
 	faultStray     fault = "stray"      // a bit flips in a checkpoint from a peer before it is installed
-	faultForeign   fault = "foreign"    // a disk is started as that of another node
-	faultAstray    fault = "astray"     // writes that never reached the disk, or reached another place of it
-	faultDecay     fault = "decay"      // segments are damaged at one node, at some or at all
-	faultHoles     fault = "holes"      // logs rot, on any number of nodes at once
-	faultOwn       fault = "own"        // files that only their node can know rot on one, two or all nodes
-	faultDoubt     fault = "doubt"      // names of log files, and bytes of segments, that no later sync makes durable
+	faultForeign   fault = "foreign"    // a disk is opened with another node's identity
+	faultAstray    fault = "astray"     // lost and misdirected writes
+	faultDecay     fault = "decay"      // segments are corrupted on one, some or all nodes
+	faultHoles     fault = "holes"      // WALs are corrupted on any number of nodes at once
+	faultOwn       fault = "own"        // files that are stored twice are corrupted on one, two or all nodes
+	faultDoubt     fault = "doubt"      // failed syncs leave names of WAL files, or bytes of segments, not durable
 )
 
-// allFaults in the order in which they are drawn and shown.
+// allFaults lists the faults in the order in which they are drawn and printed.
 var allFaults = []fault{
 	faultCrash, faultPower, faultPowerAll, faultDoom, faultStop, faultPause, faultClock, faultIO, faultSync, faultSpace, faultRot,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir, faultInsane,
@@ -87,11 +88,12 @@ var allFaults = []fault{
 	faultSpoil, faultTail,
 }
 
-// damages are drawn from a random stream of their own. One run of three has each of them.
+// damages are the faults that corrupt disks. They are drawn from their own random stream, and each
+// is enabled in one run of three.
 var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 
-// targeted are the faults that wait for a certain moment. They are drawn from a random stream of their
-// own. Two runs of three have each of them.
+// targeted are the faults that wait for a certain event. They are drawn from their own random
+// stream, and each is enabled in two runs of three.
 var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForeign}
 
 // betweenNodes are the faults that need more than one node.
@@ -103,7 +105,7 @@ var betweenNodes = []fault{
 	faultSpoil,
 }
 
-// FaultNames lists what Options.Faults takes.
+// FaultNames returns the names that Options.Faults accepts.
 func FaultNames() []string {
 	names := make([]string, len(allFaults))
 	for i, f := range allFaults {
@@ -112,8 +114,8 @@ func FaultNames() []string {
 	return names
 }
 
-// draw makes the plan of a seed. It also draws what the options fix, so that an option does not change
-// the rest of the plan.
+// draw derives the plan from a seed. It also draws the values that options override, so that an
+// option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	rng := stream(o.Seed, partPlan)
 	p := plan{
@@ -126,7 +128,7 @@ func draw(o Options) (plan, error) {
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
 	}
-	tenths := pick(rng, 0, 2, 5, 5, 8) // of the faults, in tenths
+	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
 		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail {
 			p.faults[f] = rng.IntN(10) < tenths
@@ -192,13 +194,13 @@ func draw(o Options) (plan, error) {
 	level := stream(o.Seed, partLevel)
 	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
 	p.work.maxSize = pick[uint64](level, 0, galgo.SegmentSizeMin)
-	if p.work.raiseAt == 0 && !p.faults[faultFork] { // the fork sends before the level is raised
+	if p.work.raiseAt == 0 && !p.faults[faultFork] { // Scenarios send before the level is raised.
 		p.work.producers = pick(level, 0, 1, 2)
 	}
 	return p, nil
 }
 
-// churn has retention drop segments, and checkpoints free their files, all the time.
+// churn configures retention to drop segments, and checkpoints to free their files, all the time.
 func (p *plan) churn() {
 	p.work.expiry, p.work.weights[workRetain] = uint64(100*millisecond), 20
 	p.config.DataMaintenance.Messages.Hold = false
@@ -206,8 +208,8 @@ func (p *plan) churn() {
 	p.work.payloadMax, p.work.big = min(p.work.payloadMax, 256), 0
 }
 
-// concentrate leaves few groups and short election timeouts, so that more of the run is about the group
-// of the dance.
+// concentrate reduces the number of groups and shortens the timeouts, so that scenarios get more of
+// the run.
 func (p *plan) concentrate(rng *rand.Rand) {
 	p.work.streams, p.work.topics, p.work.partitions = 1, 1+rng.IntN(2), 1+rng.IntN(2)
 	t := &p.timing
@@ -274,7 +276,7 @@ func drawTiming(rng *rand.Rand) vsr.Timing {
 	}
 }
 
-// String says in one line what the plan is.
+// String summarizes the plan in one line.
 func (p *plan) String() string {
 	var on []string
 	for _, f := range allFaults {
@@ -286,7 +288,7 @@ func (p *plan) String() string {
 		on = []string{"none"}
 	}
 	c := &p.config
-	return fmt.Sprintf("%d replicas, %d of them sealed, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; written once from %v; faults every %s s: %s",
+	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",
 		p.replicas, p.encrypted, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
 		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, seconds(p.every), strings.Join(on, " "))
 }

@@ -2,8 +2,8 @@ package sim
 
 import "math/rand/v2"
 
-// part is a part of the simulation with a random stream of its own, so that one more draw in one part
-// does not change the others.
+// part identifies a part of the simulation with its own random stream, so that an extra draw in one
+// part does not change the others.
 type part uint64
 
 const (
@@ -19,7 +19,7 @@ const (
 	partEcho
 	partStray
 	partNode                       // and above: several for each node
-	partDamage part = 1<<16 + iota // bytes of a disk that are not what was written
+	partDamage part = 1<<16 + iota // disk corruption
 	partDecay
 	partTwins
 	partDoubt
@@ -31,10 +31,10 @@ const (
 // those above partNode belong to nodes.
 const partKeys part = 1 << 32
 
-// partAtlas draws the damage of segments.
+// partAtlas is the random stream for the corruption of segments.
 const partAtlas part = 1 << 27
 
-// The streams of what runs above the engines. Each has others above it.
+// The streams of the layers above the engine. Each is the base of a range of streams.
 const (
 	partApps     part = 1 << 40
 	partCalls    part = 1 << 41
@@ -58,7 +58,7 @@ func stream(seed uint64, p part) *rand.Rand {
 	return rand.New(rand.NewPCG(mix(seed), mix(uint64(p)^0x9e3779b97f4a7c15)))
 }
 
-// mix spreads neighbouring numbers over all of them (splitmix64).
+// mix is the splitmix64 finalizer, which decorrelates neighbouring numbers.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

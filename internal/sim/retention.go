@@ -7,8 +7,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// retain has the client's node apply the retention of topics, as its maintenance job does. Clocks
-// that step every few seconds never settle, so a node does not believe them.
+// retain runs a retention pass on the client's node, as its maintenance job does. In runs with
+// clock faults the pass gets no wall time, because a real node does not trust a clock that steps
+// every few seconds.
 func (c *client) retain() {
 	n, w := c.node, c.w
 	if n.engine == nil {
@@ -21,8 +22,8 @@ func (c *client) retain() {
 	n.engine.Retain(pass)
 }
 
-// takenAt is the true time from which the age of a batch counts that is being applied for the first
-// time.
+// takenAt returns the virtual time from which the age of a batch counts. It is called when the
+// batch is first applied.
 func (m *model) takenAt(p *vsr.Prepare) int64 {
 	if m.w.plan.faults[faultClock] {
 		return m.w.now
@@ -30,15 +31,15 @@ func (m *model) takenAt(p *vsr.Prepare) int64 {
 	return int64(p.Timestamp) - epoch
 }
 
-// checkExpired fails if a truncation that no client has asked for drops a message before its time, unless the
-// partition stays large enough without it.
+// checkExpired fails the run if retention drops a message before it has expired, unless the size
+// limit explains that.
 func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
-	for below := range g.deletions { // order-free: any of them will do
+	for below := range g.deletions { // order-free: any match ends the check.
 		if upTo < below {
 			return
 		}
 	}
-	if upTo < g.lowAt(op) { // it was trimmed
+	if upTo < g.lowAt(op) { // The records were already deleted.
 		return
 	}
 	if m.keepsItsQuota(g, op, upTo) {
@@ -58,8 +59,8 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	}
 }
 
-// keepsItsQuota reports whether a truncation leaves three quarters of the smallest share of max_topic_size that a
-// partition can have had.
+// keepsItsQuota reports whether a truncation leaves at least three quarters of the smallest part of
+// max_topic_size that the partition can have been allotted.
 func (m *model) keepsItsQuota(g *groupModel, op vsr.Op, upTo uint64) bool {
 	sends, _ := g.at(op)
 	left := uint64(0)
@@ -71,7 +72,7 @@ func (m *model) keepsItsQuota(g *groupModel, op vsr.Op, upTo uint64) bool {
 	return m.w.plan.work.maxSize > 0 && left >= m.w.plan.work.maxSize/uint64(m.partitionsMax)/4*3
 }
 
-// learnRaise fails if a partition takes the rules of a level that the cluster does not have.
+// learnRaise fails the run if a partition switches to a level that the cluster has not reached.
 func (m *model) learnRaise(g *groupModel, op vsr.Op) {
 	m.w.cover.Raises++
 	if level := m.metadata.View().Level(); level < schema.Level3 {
@@ -79,13 +80,15 @@ func (m *model) learnRaise(g *groupModel, op vsr.Op) {
 	}
 }
 
-// partitionNumber is a partition as clients name it. Topics that have the same numbers differ in their time of creation.
+// partitionNumber identifies a partition by the IDs that clients use. Topic IDs are reused, so it
+// includes the topic's creation time.
 type partitionNumber struct {
 	topicCreated             uint64
 	stream, topic, partition uint32
 }
 
-// checkEpochs fails if the offsets of a partition begin again in an epoch that an earlier log has had.
+// checkEpochs fails the run if the offsets of a partition restart in an offset epoch that was
+// already used.
 func (m *model) checkEpochs(before *metadata.View, c metadata.Change) {
 	find := func(v *metadata.View) (partitionNumber, uint32, bool) {
 		p, ok := v.PartitionOf(c.Group)

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// flipBit flips a bit in a file of a node that is down. From then on its disk counts as damaged, and is
-// replaced sooner or later.
+// flipBit flips a bit in a file of a node that is down. The disk then counts as corrupt, and is
+// eventually replaced.
 func (s *nemesis) flipBit() bool {
 	n := s.any(false)
 	if n == nil || n.replaced || !s.w.mayLose(n) || s.w.plan.replicas == 1 && oneIn(s.rng, 2) {
@@ -25,13 +25,14 @@ func (s *nemesis) flipBit() bool {
 	bit := uint(s.rng.IntN(8))
 	n.disk.FlipBit(name, off, bit)
 	n.corrupt, n.had = true, held
-	n.lossy = n.lossy || isSegment(name) // it may look like a torn write: see heads
+	n.lossy = n.lossy || isSegment(name) // It may look like a torn write; see world.heads.
 	s.w.logf("bit %d of byte %d of %s of n%d flips", bit, off, name, n.id)
 	return true
 }
 
-// byteOf draws a byte of a disk; in half of the cases it is of a log. There it is in a record that a later
-// record says was synced: damage to the last write before a crash cannot be told from a torn write.
+// byteOf picks a random byte of a disk, in half of the cases from a WAL. There it chooses only
+// records that a sync marker covers, because corruption of the last write before a crash looks like
+// a torn write.
 func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	if oneIn(s.rng, 2) {
 		dirs := logDirs(s.w.plan.config.System.Shards)
@@ -53,20 +54,20 @@ func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	return name, s.rng.Int64N(int64(len(n.disk.Bytes(name)))), true
 }
 
-// syncedByte draws a byte of a record of a log that a later record says was synced.
+// syncedByte picks a random byte of syncedRecords.
 func (s *nemesis) syncedByte(n *node, dir string) (name string, off int64, ok bool) {
 	records := syncedRecords(n, dir)
 	if len(records) == 0 {
 		return "", 0, false
 	}
 	r := records[s.rng.IntN(len(records))]
-	if oneIn(s.rng, 2) { // one of the newest, which other replicas may not have
+	if oneIn(s.rng, 2) { // Prefer the newest records, which other replicas may not have.
 		r = records[len(records)-1-s.rng.IntN(min(len(records), 3))]
 	}
 	return r.File, r.At.Offset + s.rng.Int64N(r.Size), true
 }
 
-// syncedRecords are the records of a log that a later one says were synced.
+// syncedRecords returns the records of a WAL that a sync marker covers.
 func syncedRecords(n *node, dir string) []wal.Item {
 	var records []wal.Item
 	var synced wal.Position
@@ -92,14 +93,15 @@ func syncedRecords(n *node, dir string) []wal.Item {
 // heldBy returns the last op of each group that the logs on a node's disk hold durably.
 func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 	held, durable := w.heads(n, n.disk), w.heads(n, n.disk.Clone().PowerLoss(nil))
-	for id, op := range held { // order-free: each group by itself
+	for id, op := range held { // order-free: the groups are independent.
 		held[id] = min(op, durable[id])
 	}
 	return held
 }
 
-// heads reads the last op of each group from the logs of a disk. A memory topic counts only up to its first
-// placed batch that nothing vouches for: damage there cannot be told from a torn write, and a start cuts it.
+// heads reads the last op of each group from the WALs of a disk. For a topic with durability memory
+// it stops before the first direct write that is not recorded as synced: corruption there looks
+// like a torn write, and recovery truncates it.
 func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	held, doubtful := map[vsr.GroupID]vsr.Op{}, unsyncedDirectOps{}
 	for _, dir := range logDirs(w.plan.config.System.Shards) {
@@ -117,10 +119,10 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			return nil
 		})
 		if errors.Is(damage, wal.ErrDamaged) {
-			return nil // what lies behind it may have cut any group
+			return nil // The unreadable records may have truncated any group.
 		}
 	}
-	for id, ops := range doubtful { // order-free: each group by itself
+	for id, ops := range doubtful { // order-free: the groups are independent.
 		if len(ops) > 0 {
 			held[id] = ops[0] - 1
 		}
@@ -128,10 +130,11 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	return held
 }
 
-// unsyncedDirectOps has, in order, the ops of each group whose placed batches the log does not know to be durable.
+// unsyncedDirectOps lists, for each group in order, the ops whose direct writes the WAL has not
+// recorded as synced.
 type unsyncedDirectOps map[vsr.GroupID][]vsr.Op
 
-// follow takes the next record of a log.
+// follow applies the next WAL record.
 func (u unsyncedDirectOps) follow(i *wal.Item) {
 	switch i.Kind {
 	case wal.KindDirect:
@@ -147,20 +150,20 @@ func (u unsyncedDirectOps) follow(i *wal.Item) {
 	}
 }
 
-// startedCorrupt checks a node that starts from a damaged disk: it must have all ops that it had before.
+// startedCorrupt checks that a node that starts from a corrupt disk has not silently lost any op.
 func (k *checks) startedCorrupt(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if had := n.had[s.Group]; s.Head < had {
-				k.w.fail("rot", "node %d starts from a damaged disk with op %d of group %d; its log had op %d", n.id, s.Head, s.Group, had)
+				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d; its log had op %d", n.id, s.Head, s.Group, had)
 			}
 		}
 	}
-	n.had = nil // what comes now may drop some of it
+	n.had = nil // From now on a view change may truncate these ops.
 }
 
-// corruptStaged flips a bit in a piece of a checkpoint that was just received from a peer. The peer still has
-// the sound copy.
+// corruptStaged sometimes flips a bit in a chunk of a checkpoint that was just received from a
+// peer. The peer still has a valid copy.
 func (s *nemesis) corruptStaged(t *tap, name string, off int64, size int) {
 	if s.w.faultsEnded || size == 0 || !s.w.plan.faults[faultStray] || !strings.HasSuffix(name, ".part") || !oneIn(s.strayRand, 6) {
 		return

@@ -4,12 +4,12 @@ import (
 	"io"
 )
 
-// Options of a run.
+// Options configure a run.
 type Options struct {
 	Seed     uint64
-	Replicas int      // 0: drawn
-	Steps    int      // until all faults end; 0: drawn
-	Faults   []string // see FaultNames; none: drawn
+	Replicas int      // 0: chosen by the seed
+	Steps    int      // until all faults end; 0: chosen by the seed
+	Faults   []string // see FaultNames; empty: chosen by the seed
 	Trace    io.Writer
 }
 
@@ -23,11 +23,11 @@ type Result struct {
 	Hash     uint64   `json:"hash"`
 	Coverage Coverage `json:"coverage"`
 	Failure  *Failure `json:"failure,omitempty"`
-	Events   []string `json:"events,omitempty"` // the last before the failure
+	Events   []string `json:"events,omitempty"` // the last events before the failure
 }
 
-// Run plays a seed. If it fails, it is played again to record its last events. The error is about
-// the options; a failure of the run is in Result.
+// Run simulates one seed. If the run fails, it is repeated to record its last events. An error
+// means that the options are invalid; a failed check is reported in the Result.
 func Run(o Options) (Result, error) {
 	w, err := play(o, o.Trace != nil)
 	if err != nil {
@@ -43,7 +43,7 @@ func Run(o Options) (Result, error) {
 	}
 	r.Events = again.trace.events()
 	if again.trace.hash != w.trace.hash {
-		r.Events = append(r.Events, "this is another run: the same seed did not give the same events, which is a failure in itself")
+		r.Events = append(r.Events, "the repeated run differs: the same seed gave another trace hash, so the simulation is not deterministic")
 	}
 	return r, nil
 }
@@ -98,11 +98,11 @@ func (w *world) release() {
 	}
 }
 
-// convergeTimeout bounds how long a cluster may need, after all faults have ended, until all replicas agree
-// and all requests are answered.
+// convergeTimeout is how long a cluster may take, after all faults have ended, until all replicas
+// agree and all requests have completed.
 const convergeTimeout = 120 * second
 
-// converge ends all faults. Within convergeTimeout all replicas have to agree and all requests to end.
+// converge ends all faults, waits for the cluster to converge, and runs the final checks.
 func (w *world) converge() {
 	w.guard(w.nemesis.end)
 	until := w.now + convergeTimeout

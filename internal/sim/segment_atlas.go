@@ -20,17 +20,17 @@ import (
 	"galgo/internal/vsr"
 )
 
-// segmentAtlas knows which stored batches are damaged at which node, so that a sound copy of each stays. It also paces the
-// scrub, which has to find them.
+// segmentAtlas records which stored batches are corrupt on which node, so that faults always leave
+// a valid copy of each. It also drives the scrub, which must find the corruption.
 type segmentAtlas struct {
 	w       *world
 	rng     *rand.Rand
-	period  time.Duration           // of the scrub; 0: only polls find damage, until all faults end
-	apart   func(*vsr.Message) bool // frames that are lost, if set: see forge
+	period  time.Duration           // of the scrub; 0: no scrub until all faults end
+	apart   func(*vsr.Message) bool // if set, selects frames to drop; see forge
 	ranges  []corruptRange
 	indexes []corruptIndex
-	saved   [vsr.ReplicasMax]map[vsr.GroupID]vsr.Op // checkpoints that the disks have at least
-	touched [vsr.ReplicasMax]bool                   // the disk was damaged at some time
+	saved   [vsr.ReplicasMax]map[vsr.GroupID]vsr.Op // lower bounds of the checkpoints on each disk
+	touched [vsr.ReplicasMax]bool                   // the disk was corrupted at some time
 }
 
 // storedBatch is a batch in a segment.
@@ -41,7 +41,8 @@ type storedBatch struct {
 	first, end uint64 // offsets
 }
 
-// corruptRange is a batch that is not durably right at a node.
+// corruptRange is a batch that is corrupt on a node, or whose repair is not durable yet. right has
+// the correct bytes.
 type corruptRange struct {
 	storedBatch
 	n       *node
@@ -49,7 +50,7 @@ type corruptRange struct {
 	right   []byte
 }
 
-// corruptIndex is a byte of the index beside a batch that was changed.
+// corruptIndex is a corrupt byte in the index of a segment.
 type corruptIndex struct {
 	corruptRange
 	at int
@@ -80,13 +81,14 @@ func (a *segmentAtlas) scrub() {
 	a.w.after(scrubStep.Microseconds(), a.scrub)
 }
 
-// mayBeCorrupt reports whether a node may find damage in its segments.
+// mayBeCorrupt reports whether a fault explains corruption in a node's segments.
 func (a *segmentAtlas) mayBeCorrupt(n *node) bool {
 	a.touched[n.id] = a.touched[n.id] || n.corrupt || n.holed
 	return a.touched[n.id]
 }
 
-// survey learns the checkpoints of the running nodes, and forgets the scars that are healed or deleted.
+// survey updates the checkpoints of the running nodes, and forgets the corrupt ranges that are
+// repaired or deleted.
 func (a *segmentAtlas) survey() {
 	for _, n := range a.w.nodes {
 		if n.engine != nil {
@@ -101,12 +103,13 @@ func (a *segmentAtlas) survey() {
 	}
 }
 
-// keeps reports whether the last known checkpoint of a node has a batch.
+// keeps reports whether the last known checkpoint of a node includes a batch.
 func (a *segmentAtlas) keeps(n *node, b storedBatch) bool {
 	return a.w.retains(b, a.saved[n.id][b.group])
 }
 
-// dropped reports whether the checkpoints of a node do without a batch. A trimmed one stays in them with its segment.
+// dropped reports whether the checkpoints of a node no longer include a batch. After a
+// delete-records op, a batch stays as long as its segment does.
 func (a *segmentAtlas) dropped(s corruptRange) bool {
 	return !a.keeps(s.n, s.storedBatch) && !(a.w.model.exists(s.group) && a.w.model.group(s.group).recordsDeleted && s.n.disk.Bytes(s.file) != nil)
 }
@@ -131,7 +134,8 @@ func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
 
 func (s *corruptRange) repaired(d *memdisk.Disk) bool { return bytes.Equal(s.read(s.n, d), s.right) }
 
-// spare reports whether a batch may be damaged at a node: its checkpoint has it, and another node keeps a sound one.
+// spare reports whether a batch may be corrupted on a node: the node's checkpoint includes it, and
+// another node has a valid copy.
 func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
 	sound := func(at *node) bool {
 		return a.keeps(at, b) && !slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == at && s.storedBatch == b })
@@ -139,7 +143,7 @@ func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
 	return sound(n) && (len(a.w.nodes) == 1 || slices.ContainsFunc(a.w.nodes, func(o *node) bool { return o != n && sound(o) }))
 }
 
-// needs reports whether another node may need the segments of this one.
+// needs reports whether another node may need this node's segments for a repair.
 func (a *segmentAtlas) needs(n *node) bool {
 	if len(a.ranges) > 0 {
 		a.survey()
@@ -153,16 +157,18 @@ func (a *segmentAtlas) replaced(n *node) {
 	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n })
 }
 
-// noted checks what a node writes to its log about segments.
+// noted checks a node's log messages about corruption. It depends on the attributes that
+// corruption.Finding logs (kind, group, file, detail), and on two of the texts.
 func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.mayBeCorrupt(n) && !n.faulted {
-		a.w.fail("mending", "node %d reports a log that nobody has damaged: %v", n.id, args)
+		a.w.fail("mending", "node %d reports corruption in a log that no fault has corrupted: %v", n.id, args)
 	}
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return
 	}
-	if a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1; !a.touched[n.id] {
-		a.w.fail("mending", "node %d reports a segment that nobody has damaged: %v", n.id, args)
+	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1
+	if !a.touched[n.id] {
+		a.w.fail("mending", "node %d reports corruption in a segment that no fault has corrupted: %v", n.id, args)
 	}
 	if msg != "corruption repaired" {
 		return
@@ -170,13 +176,14 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	a.w.cover.SegmentsMended++
 	for _, s := range a.ranges {
 		if s.n == n && s.process == n.process && !n.faulted && any(s.file) == args[5] && s.repaired(n.disk.Clone()) && !s.repaired(n.disk.Clone().PowerLoss(nil)) {
-			a.w.fail("mending", "node %d calls %s mended, and a power loss would undo that", n.id, s.file)
+			a.w.fail("mending", "node %d reports %s as repaired, but a power loss would undo that", n.id, s.file)
 		}
 	}
 }
 
-// writes checks that a write which begins at a scar ends at one. That is known only if nothing else has touched the
-// file: a crash tears patches, and a checkpoint of a peer is written whole.
+// writes checks that a repair overwrites no valid batch: a write that starts at a corrupt range
+// must end at one. The check applies only if nothing else has changed the file, because a crash
+// tears repairs, and a peer's checkpoint rewrites whole files.
 func (a *segmentAtlas) writes(t *tap, file string, off int64, size int) {
 	if len(a.ranges) == 0 || off == 0 {
 		return
@@ -190,11 +197,12 @@ func (a *segmentAtlas) writes(t *tap, file string, off int64, size int) {
 		}
 	}
 	if begins && !ends {
-		a.w.fail("mending", "node %d writes %d bytes at %d of %s, over sound batches", n.id, size, off, file)
+		a.w.fail("mending", "node %d writes %d bytes at %d of %s, over valid batches", n.id, size, off, file)
 	}
 }
 
-// waitsFor says what is not mended yet or, on a single node, not named.
+// waitsFor describes corruption that is not repaired yet or, on a single node, not reported yet. It
+// returns "" if there is none.
 func (a *segmentAtlas) waitsFor() string {
 	waiting := map[string]bool{}
 	for _, n := range a.w.nodes {
@@ -205,44 +213,45 @@ func (a *segmentAtlas) waitsFor() string {
 		}
 	}
 	if len(a.w.nodes) > 1 && len(waiting) > 0 {
-		return fmt.Sprintf("damage waits in %v", slices.Sorted(maps.Keys(waiting)))
+		return fmt.Sprintf("unrepaired corruption in %v", slices.Sorted(maps.Keys(waiting)))
 	}
 	for _, s := range a.ranges {
 		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.repaired(s.n.disk) {
-			return fmt.Sprintf("%v has damage in %s at byte %d", s.n, s.file, s.Pos)
+			return fmt.Sprintf("%v has corruption in %s at byte %d", s.n, s.file, s.Pos)
 		}
 	}
 	for _, s := range a.indexes {
 		got := s.n.disk.Bytes(indexOf(s.file))
 		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && (len(got) <= s.at || got[s.at] != s.right[s.at]) {
-			return fmt.Sprintf("%v has damage in the index of %s at byte %d", s.n, s.file, s.at)
+			return fmt.Sprintf("%v has corruption in the index of %s at byte %d", s.n, s.file, s.at)
 		}
 	}
 	return ""
 }
 
-// pollAgain does what the broker does when a read has met damage.
+// pollAgain repeats a poll, as the broker does after a read has found corruption.
 func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	again := &pollCheck{plan: new(partition.Plan), n: q.n, process: q.process, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
 		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
 	}, func(r backend.PollReply) {
-		if again.op = q.n.commitMin(q.group); r.Code == galgo.CodeOK {
+		again.op = q.n.commitMin(q.group)
+		if r.Code == galgo.CodeOK {
 			q.n.w.after(millisecond, again.read)
 		}
 	})
 }
 
-// first is the offset at which the answer must begin.
+// first returns the offset at which the response must begin.
 func (q *pollCheck) first() uint64 {
 	g := q.n.w.model.group(q.group)
 	_, next := g.at(q.op)
 	return max(q.from(next), g.lowAt(q.op))
 }
 
-// mayFail reports whether damage explains the error of a poll. On a single node, where scars stay, a lenient poll may
-// fail only at one of them.
+// mayFail reports whether injected corruption explains the error of a poll. On a single node, which
+// cannot repair, a lenient poll may fail only if it starts in a corrupt range.
 func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 	if _, damage := errors.AsType[*segment.CorruptionError](err); !damage || !a.mayBeCorrupt(q.n) {
 		return false

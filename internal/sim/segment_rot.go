@@ -18,8 +18,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// beginDecay damages a segment below the checkpoint from time to time: at one node, at some or at all, running or
-// stopped. No disk is replaced for it.
+// beginDecay periodically corrupts a checkpointed segment on one, some or all nodes, running or
+// stopped. The nodes must repair it without a disk replacement.
 func (a *segmentAtlas) beginDecay() {
 	a.w.after(between(a.rng, 50*millisecond, second), func() {
 		if a.w.faultsEnded {
@@ -46,7 +46,7 @@ func (a *segmentAtlas) decay() {
 		}
 	}
 	for _, n := range nodes {
-		if !hit && n.engine != nil { // so that there is something next time
+		if !hit && n.engine != nil { // Take checkpoints, so that the next attempt finds a target.
 			for _, l := range n.loops[1:] {
 				l.Post(func() { l.driver.Checkpoint(func(error) {}) })
 			}
@@ -64,13 +64,14 @@ func (a *segmentAtlas) anySegment(n *node) string {
 
 func indexOf(file string) string { return strings.TrimSuffix(file, ".log") + ".index" }
 
-// batchesOf lists the batches of a segment up to the first damage, each as the scar that it would be.
+// batchesOf lists the batches of a segment up to the first corrupt one, each as a candidate
+// corruptRange.
 func batchesOf(n *node, file string) (all []corruptRange) {
 	var group vsr.GroupID
 	if _, err := fmt.Sscanf(file, "groups/%d/", &group); err != nil {
 		return nil
 	}
-	d := n.disk.Clone() // it has no faults
+	d := n.disk.Clone() // The clone has no injected faults.
 	name, _ := segment.ParseName(path.Base(file))
 	_, _ = segment.Inspect(d, file, nil, func(r segment.RecordInfo) {
 		at := segment.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
@@ -80,7 +81,8 @@ func batchesOf(n *node, file string) (all []corruptRange) {
 	return all
 }
 
-// damage flips a bit of a segment or its index, or zeroes a sector. At a stopped node it may cut or remove the file.
+// damage flips a bit in a segment or its index, or zeroes a sector. On a stopped node it may also
+// truncate or remove the file.
 func (a *segmentAtlas) damage(n *node, file string) bool {
 	all := batchesOf(n, file)
 	if len(all) == 0 || all[0].right == nil || len(a.w.nodes) == 1 && slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.file == file }) {
@@ -107,23 +109,23 @@ func (a *segmentAtlas) damage(n *node, file string) bool {
 		return false
 	}
 	a.ranges = append(a.ranges, hit...)
-	a.w.logf("%d batches from byte %d of %s of %v are damaged; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
+	a.w.logf("%d batches from byte %d of %s of %v are corrupted; it has %d bytes of %d", len(hit), hit[0].Pos, file, n, len(now), len(was))
 	rewrite(n, file, was, now)
-	if n.engine != nil && oneIn(a.rng, 2) { // clients meet it too rarely
+	if n.engine != nil && oneIn(a.rng, 2) { // Clients would read the corrupt batch too rarely.
 		q := pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: aim.group, count: 1000, strategy: galgo.FromFirst()}
 		q.pollAgain(nil)
 	}
 	return true
 }
 
-// rewrite changes a file behind the back of its node.
+// rewrite changes a file without its node noticing.
 func rewrite(n *node, file string, was, now []byte) {
 	switch {
 	case len(now) == 0:
 		n.disk.Delete(file)
 	case len(now) < len(was):
 		n.disk.Put(file, now)
-	default: // bit by bit, which syncs nothing
+	default: // Flipping single bits does not make unsynced data durable.
 		for i := range now {
 			for bit := uint(0); (was[i]^now[i])>>bit != 0; bit++ {
 				if (was[i]^now[i])>>bit&1 == 1 {
@@ -144,12 +146,14 @@ func (a *segmentAtlas) damageIndex(s corruptRange) bool {
 	at := a.rng.IntN(size)
 	s.n.disk.FlipBit(indexOf(s.file), int64(at), uint(a.rng.IntN(8)))
 	a.indexes = append(a.indexes, corruptIndex{s, at})
-	a.w.logf("byte %d of the index of %s of %v is damaged", at, s.file, s.n)
+	a.w.logf("byte %d of the index of %s of %v is corrupted", at, s.file, s.n)
 	return true
 }
 
-// forge gives one node another batch with right checksums. At first that node reaches only one other, and neither may
-// give way; then the majority has to win. It comes when all else is done, as a wrong batch is served until it is found.
+// forge replaces a batch on one node by a different one with valid checksums. At first only that
+// node and one other can compare their copies, and neither may adopt the other's. Then all nodes
+// can, and the majority must win. forge runs after the workload has ended, because a node serves
+// the forged batch until the scrub finds it.
 func (a *segmentAtlas) forge() {
 	w := a.w
 	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || w.plan.encrypted == len(w.nodes) || w.failure != nil {
@@ -165,7 +169,7 @@ func (a *segmentAtlas) forge() {
 	was, now := n.disk.Bytes(s.file), n.disk.Bytes(s.file)
 	alter(now[s.Pos : s.Pos+s.Size])
 	rewrite(n, s.file, was, now)
-	w.logf("the batch at byte %d of %s of %v is another now", s.Pos, s.file, n)
+	w.logf("the batch at byte %d of %s of %v is replaced by a forged one", s.Pos, s.file, n)
 	w.cover.Forged++
 	for _, o := range w.nodes {
 		a.touched[o.id] = true
@@ -173,15 +177,15 @@ func (a *segmentAtlas) forge() {
 	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != other.id) }
 	w.runUntil(3*second, func() bool { return false })
 	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.repaired(n.disk) || !bytes.Equal(s.read(other, other.disk), s.right)) {
-		w.fail("mending", "%v and %v differ in %s at byte %d, and one gives way without a majority", n, other, s.file, s.Pos)
+		w.fail("mending", "%v and %v differ in %s at byte %d, and one adopts the other's copy without a majority", n, other, s.file, s.Pos)
 	}
 	a.apart, a.ranges = nil, append(a.ranges, s)
 	if !w.runUntil(convergeTimeout, func() bool { return a.waitsFor() == "" }) {
-		w.fail("mending", "a batch that differs is not mended: %s", a.waitsFor())
+		w.fail("mending", "a batch that differs is not repaired: %s", a.waitsFor())
 	}
 }
 
-// alter changes the id of the first message of a batch, and the checksums with it.
+// alter changes the ID of the first message of a batch, and updates the checksums.
 func alter(b batch.Batch) {
 	frames := b.Frames()
 	frames.Next()
@@ -191,12 +195,14 @@ func alter(b batch.Batch) {
 	b.Stamp(b.PartitionID(), b.BaseOffset(), b.BaseTimestamp())
 }
 
-// covers reports whether only decay damages a file: other faults end with a replaced disk.
+// covers reports whether a file is reserved for faultDecay. Other corruption faults skip it,
+// because they end with a disk replacement.
 func (a *segmentAtlas) covers(name string) bool {
 	return len(a.w.nodes) > 1 && strings.HasPrefix(name, "groups/")
 }
 
-// corruptRunningLog damages every record of a log of a single node, whose scrub has to get rid of the files.
+// corruptRunningLog corrupts every synced record of one WAL on a running single node. The scrub
+// must detect that and have the files freed.
 func (a *segmentAtlas) corruptRunningLog() {
 	w, n := a.w, a.w.nodes[0]
 	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.corrupt || w.failure != nil {
@@ -204,16 +210,16 @@ func (a *segmentAtlas) corruptRunningLog() {
 	}
 	dir := pick(a.rng, logDirs(w.plan.config.System.Shards)...)
 	for _, r := range syncedRecords(n, dir) {
-		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in its frame
+		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in the record's header
 	}
 	a.touched[n.id] = true
 	inspect := func() error { return wal.Inspect(n.disk, dir, n.vault(), func(wal.Item) error { return nil }) }
 	if !w.runUntil(convergeTimeout, func() bool { return inspect() == nil }) {
-		w.fail("mending", "the scrub leaves a damaged log: %v", inspect())
+		w.fail("mending", "the scrub leaves a corrupt log: %v", inspect())
 	}
 }
 
-// runUntil goes on until a condition holds, for some µs at most.
+// runUntil runs events until a condition holds, for at most the given µs.
 func (w *world) runUntil(most int64, holds func() bool) bool {
 	for until := w.now + most; w.now < until && w.step(); {
 		if w.steps%64 == 0 && holds() {

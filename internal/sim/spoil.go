@@ -15,17 +15,18 @@ import (
 
 // Faults in the memory of running nodes.
 const (
-	faultSpoil fault = "spoil" // the state of a group changes, on one, two or all nodes
-	faultTail  fault = "tail"  // a bit flips in a batch
+	faultSpoil fault = "spoil" // the state of a group is corrupted on one, two or all nodes
+	faultTail  fault = "tail"  // a bit flips in a batch in memory
 )
 
-// Their random streams, far from the others.
+// The random streams of these faults. Their numbers are far from the others.
 const (
 	partMemoryPlan part = 1<<24 + iota
 	partMemory
 )
 
-// drawMemoryFaults adds these faults to a plan, and how often replicas compare.
+// drawMemoryFaults adds the memory faults to a plan, and the interval at which replicas compare
+// their states.
 func (p *plan) drawMemoryFaults(o Options) {
 	rng := stream(o.Seed, partMemoryPlan)
 	if spoil, tail := oneIn(rng, 4), oneIn(rng, 4); len(o.Faults) == 0 {
@@ -34,27 +35,29 @@ func (p *plan) drawMemoryFaults(o Options) {
 	p.config.Cluster.Timing.Compare = pick(rng, 300*time.Millisecond, 2*time.Second, 5*time.Second)
 }
 
-// memoryFaults damages memory, and checks what the replicas make of it. Each change of a state has a
-// mark of its own, which no op removes and no client reads. So the mark tells whose state a
-// replica has.
+// memoryFaults corrupts the memory of running nodes, and checks how the replicas react. Each
+// corruption of a state writes a unique mark, which no op removes and no client reads. So the mark
+// shows where a replica's state came from.
 type memoryFaults struct {
 	w      *world
 	rng    *rand.Rand
 	marks  uint64
-	last   bool // the damage of the idle cluster is done
+	last   bool // whenIdle has run
 	groups []*corruptGroup
 	heard  map[groupInProcess]hashesHeard
 }
 
-// corruptGroup is a group of which some replica had a wrong state.
+// corruptGroup is a group in which some replica has had a corrupt state.
 type corruptGroup struct {
 	id      vsr.GroupID
 	holders map[uint64]uint32 // by mark; bit i: node i has had it
-	// unconfirmed: a replica has offered a checkpoint while it could ask no majority.
+	// unconfirmed is set if a corrupt replica has offered a checkpoint while it could not reach a
+	// majority.
 	unconfirmed bool
-	// lost: all had the same wrong state, or the operator found no right one.
+	// lost is set if all replicas had the same corrupt state, or the operator had to trust a
+	// corrupt one.
 	lost  bool
-	stuck bool // at the operator's last look
+	stuck bool // it needed the operator at the last check
 }
 
 func newMemoryFaults(w *world) *memoryFaults {
@@ -83,7 +86,8 @@ func (s *memoryFaults) repeat(f fault, within int64, do func(*node, vsr.GroupID)
 	})
 }
 
-// whenIdle damages a state once more when the clients are done: no op helps to find or mend it.
+// whenIdle corrupts a state once more after the clients have finished, so that it must be detected
+// and repaired without new ops.
 func (s *memoryFaults) whenIdle() {
 	if !s.last && s.w.plan.faults[faultSpoil] {
 		s.last = true
@@ -91,7 +95,7 @@ func (s *memoryFaults) whenIdle() {
 	}
 }
 
-// injectFaults damages one group on one, two or all nodes.
+// injectFaults corrupts one group on one, two or all nodes.
 func (s *memoryFaults) injectFaults(f fault, do func(*node, vsr.GroupID) bool) {
 	groups := []vsr.GroupID{vsr.MetadataGroup}
 	for p := range s.w.model.metadata.View().AllPartitions() {
@@ -113,7 +117,7 @@ func (s *memoryFaults) corruptBatch(n *node, group vsr.GroupID) bool {
 
 func (s *memoryFaults) corruptState(n *node, group vsr.GroupID) bool {
 	if is, _ := n.status(group); is.Verdict&replica.Trusted != 0 {
-		return false // it is the one good copy until the others have confirmed it
+		return false // It is the only good copy until the others have confirmed it.
 	}
 	s.marks++
 	switch root := rootOf(n.engine.View()); {
@@ -143,7 +147,7 @@ func rootOf(v *metadata.View) *metadata.User {
 	return u
 }
 
-// machine returns that of a partition; nil if the node has none of this group.
+// machine returns the state machine of a partition, or nil if the node does not have the group.
 func (n *node) machine(group vsr.GroupID) *partition.Machine {
 	if d, ok := n.engine.Drivers()[n.loopOf(group)].(*data.Shard); ok {
 		return d.Machine(group)
@@ -151,7 +155,7 @@ func (n *node) machine(group vsr.GroupID) *partition.Machine {
 	return nil
 }
 
-// corruptionMark returns the mark of a node's state; 0 if the state is right.
+// corruptionMark returns the mark in a node's state, or 0 if the state is correct.
 func (n *node) corruptionMark(group vsr.GroupID) uint64 {
 	if n.w.memoryFaults.group(group) == nil {
 		return 0

@@ -8,32 +8,32 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// tap is the disk as one life of a node sees it. It adds each call that changes something to the
-// hash of the run. It may die at one of them: from then on every call fails and nothing reaches the
-// disk.
+// tap wraps the disk for one process. It adds each mutating call to the trace hash. The process may
+// crash at such a call, after which every call fails and nothing reaches the disk.
 type tap struct {
 	w     *world
 	node  uint8
 	d     *memdisk.Disk
 	dead  bool
 	crash *plannedCrash
-	last  memdisk.Call // the last one that changed something
+	last  memdisk.Call // the last mutating call
 
-	begun map[extent]bool // where writes to segments have begun; without sizes
+	begun map[extent]bool // the start offsets of writes to segments; the sizes are 0
 }
 
-// plannedCrash is a call at which a node dies.
+// plannedCrash selects the disk call at which a process crashes.
 type plannedCrash struct {
 	ops  memdisk.Op
-	part string // of the file name; "" is any
-	left int    // matching calls until then
+	part string // a substring of the file name; "" matches any
+	left int    // matching calls until the crash
 	rng  *rand.Rand
 	hit  memdisk.Call
 
-	point string // name of the ambush that set it, or ""
+	point string // the name of the crash point that planned it, or ""
 }
 
-// call records a call and decides whether it happens.
+// call records a mutating call. It returns an error if the process crashes at it or has already
+// crashed.
 func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 	if t.dead {
 		return memdisk.ErrCrashed
@@ -46,7 +46,8 @@ func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 	t.w.nemesis.doubtBytes(t, op, name)
 	t.last = memdisk.Call{Op: op, Name: name}
 	if d := t.crash; d != nil && d.ops&op != 0 && strings.Contains(name, d.part) {
-		if d.left--; d.left <= 0 {
+		d.left--
+		if d.left <= 0 {
 			t.dead = true
 			d.hit = t.last
 			return memdisk.ErrCrashed
@@ -55,7 +56,7 @@ func (t *tap) call(op memdisk.Op, name string, content uint32) error {
 	return nil
 }
 
-// part returns how many bytes are written by the call at which the node dies.
+// part returns how many bytes of a write reach the disk if the process crashes during it.
 func (t *tap) part(size int) int {
 	if t.crash == nil || size == 0 {
 		return 0
@@ -172,7 +173,7 @@ func sizeOf(bufs [][]byte) (n int) {
 	return n
 }
 
-// tear writes a part of the write at which the node dies.
+// tear writes a prefix of the write during which the process crashes.
 func (f tapFile) tear(bufs [][]byte, off int64) {
 	var all []byte
 	for _, b := range bufs {

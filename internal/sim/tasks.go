@@ -14,8 +14,8 @@ import (
 // their steps follows from the seed.
 type scheduler struct {
 	w *world
-	// after schedules an event. That of a node drops it if the node has restarted, and delays it
-	// while the node is paused.
+	// after schedules an event. A node's implementation drops the event if the node has restarted,
+	// and delays it while the node is paused.
 	after func(delay int64, f func())
 	// latency is the time until a task that is ready gets to run.
 	latency func() int64

@@ -6,8 +6,9 @@ import (
 	"io"
 )
 
-// trace is the hash of a run and its events in words. The hash covers every turn of a loop, disk call with
-// its bytes, frame and answer. Events are formatted only on request; a failed run is played again for them.
+// trace holds the hash of a run and its event log. The hash covers every turn of a loop, every
+// mutating disk call with its bytes, every frame and every response. Events are formatted only on
+// request; a failed run is repeated to get them.
 type trace struct {
 	hash uint64
 	on   bool
@@ -21,7 +22,7 @@ const traceKeep = 120
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Kinds of what goes into the hash.
+// The kinds of events in the hash.
 const (
 	markTurn = iota + 1
 	markDisk
@@ -49,7 +50,7 @@ func (w *world) markBytes(kind int, a uint64, b []byte) {
 
 func markText(s string) uint64 { return uint64(crc32.Checksum([]byte(s), castagnoli)) }
 
-// logf writes an event for people.
+// logf adds a line to the event log. The text is not part of the hash.
 func (w *world) logf(format string, args ...any) {
 	t := &w.trace
 	if !t.on {
@@ -67,7 +68,7 @@ func (w *world) logf(format string, args ...any) {
 	t.next = (t.next + 1) % traceKeep
 }
 
-// events returns the last ones, oldest first.
+// events returns the last events, oldest first.
 func (t *trace) events() []string {
 	return append(append([]string(nil), t.last[t.next:]...), t.last[:t.next]...)
 }

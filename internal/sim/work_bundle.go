@@ -6,7 +6,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// bundle makes a change the first of a bundle, now and then.
+// bundle sometimes turns a change into a bundle, by appending more random changes.
 func (r *changeRecord) bundle() {
 	c := r.client
 	if !c.w.plan.work.bundles || !r.op.Bundles() || oneIn(c.rng, 3) {
@@ -24,13 +24,13 @@ func (r *changeRecord) bundle() {
 	c.w.cover.Bundles++
 }
 
-// outcome is a change that has run, and its code.
+// outcome is an executed change with its result code.
 type outcome struct {
 	input changeInput
 	code  galgo.Code
 }
 
-// outcomes reads what the log has answered to a request.
+// outcomes decodes the results of a request from the output of its op.
 func (r *changeRecord) outcomes(out *metadata.Output) (all []outcome, err error) {
 	code, payload, err := schema.SplitResult(out.Body)
 	if r.op != schema.OperationBundle || err != nil {

@@ -52,7 +52,7 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		other: fmt.Sprintf("t%d", c.rng.IntN(p.topics)), count: uint32(1 + c.rng.IntN(p.partitions)),
 	}
 	stream, topic := galgo.NamedID(in.stream), galgo.NamedID(in.topic)
-	whole := oneIn(c.rng, 4) // the stream, not a topic of it
+	whole := oneIn(c.rng, 4) // Target the stream instead of a topic.
 	switch kind {
 	case workCreate:
 		if _, ok := c.w.model.metadata.View().Stream(stream); !ok || oneIn(c.rng, 10) {
@@ -82,7 +82,7 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		in.kind = purgeTopic
 		return in, schema.OperationPurgeTopic, schema.TopicRequest{Stream: stream, Topic: topic}.Append(nil)
 	case workRename:
-		if whole { // to the name that it has, so that clients go on finding its topics
+		if whole { // Keep the name, so that clients still find the stream's topics.
 			in.kind = unchecked
 			return in, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: stream, Name: in.stream}.Append(nil)
 		}
@@ -104,10 +104,11 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 			stream, topic = galgo.NamedID(in.stream), galgo.NamedID(in.topic)
 		}
 		body := schema.GroupRequest{Stream: stream, Topic: topic, Group: galgo.NamedID(in.other)}.Append(nil)
-		if in.kind = joinGroup; kind == workJoin {
+		in.kind = joinGroup
+		if kind == workJoin {
 			return in, schema.OperationJoinConsumerGroup, body
 		}
-		in.kind = unchecked // the answer depends on connections, which the history does not have
+		in.kind = unchecked // The response depends on connections, which the history does not model.
 		return in, schema.OperationLeaveConsumerGroup, body
 	default:
 		return c.drawGroup(in, stream, topic)
@@ -124,7 +125,7 @@ func (c *client) drawGroup(in changeInput, stream, topic galgo.Identifier) (chan
 	return in, schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: stream, Topic: topic, Name: in.other}.Append(nil)
 }
 
-// topicOptions has the smallest segments that are allowed.
+// topicOptions returns the options of a new topic, with the smallest allowed segments.
 func (c *client) topicOptions() codec.Options {
 	headers := []galgo.Header{
 		{Key: galgo.StringValue(galgo.OptionMessageExpiry), Value: galgo.Uint64Value(c.w.plan.work.expiry)},
@@ -162,7 +163,7 @@ func (r *changeRecord) attempt() {
 	}, r.ended)
 }
 
-// ended takes the end of one attempt.
+// ended handles the result of one attempt.
 func (r *changeRecord) ended(reply metadata.Response, f attemptResult) {
 	c := r.client
 	if f != responded {
@@ -178,7 +179,7 @@ func (r *changeRecord) ended(reply metadata.Response, f attemptResult) {
 		r.finish([]outcome{{r.input, reply.Code}})
 	case metadata.OutcomeResult:
 		if reply.Code == galgo.CodeRequestAlreadyApplied {
-			c.w.fail("once", "%v: the answer to its last request, %d, is forgotten", c, r.request)
+			c.w.fail("once", "%v: the response to its last request, %d, is no longer cached", c, r.request)
 			return
 		}
 		c.moveIfRefused(reply.Code)
@@ -188,12 +189,13 @@ func (r *changeRecord) ended(reply metadata.Response, f attemptResult) {
 		c.register(r.resume)
 	default:
 		entry, _ := c.w.model.metadata.View().Client(c.id)
-		c.w.fail("sessions", "%v gets no answer to request %d of session %d, made by op %d; the table has %+v", c, r.request, c.session.epoch, c.session.born, entry)
+		c.w.fail("sessions", "%v gets no response to request %d of session %d, made by op %d; the table has %+v", c, r.request, c.session.epoch, c.session.born, entry)
 	}
 }
 
 // resume continues after a new login. If the client table still has the entry under which the
-// request was first sent, the request is repeated. Else the client cannot learn its outcome.
+// request was first sent, the request is retried. Otherwise its outcome stays unknown to the
+// client.
 func (r *changeRecord) resume() {
 	if r.client.session.born != r.born {
 		c := r.client
@@ -210,22 +212,22 @@ func (r *changeRecord) resume() {
 
 func (r *changeRecord) retryLater() { r.client.w.after(r.client.backoff(), r.attempt) }
 
-// replied compares an answer with the log.
+// replied compares a response with the log.
 func (r *changeRecord) replied(reply metadata.Response) {
 	w, c := r.client.w, r.client
 	if reply.Op == 0 || reply.Op > uint64(len(w.model.results)) {
-		w.fail("acknowledged", "%v: request %d is answered with op %d, of %d", c, r.request, reply.Op, len(w.model.results))
+		w.fail("acknowledged", "%v: request %d gets a response with op %d, of %d", c, r.request, reply.Op, len(w.model.results))
 		return
 	}
 	at := &w.model.results[reply.Op-1]
 	switch {
 	case at.client != c.id || at.request != r.request || at.output.Verdict.Kind != metadata.VerdictNew:
-		w.fail("acknowledged", "%v: request %d is answered with op %d, which is request %d of %v (%v)", c, r.request, reply.Op, at.request, at.client, at.output.Verdict.Kind)
+		w.fail("acknowledged", "%v: request %d gets a response with op %d, which is request %d of %v (%v)", c, r.request, reply.Op, at.request, at.client, at.output.Verdict.Kind)
 		return
 	case r.op == schema.OperationCreateToken && r.tries > 1 && bytes.Equal(reply.Body, tokenExistsResult):
-		// A repeated request gets no token: the server does not keep it in the clear.
+		// A retry gets no token, because the server does not store it in plaintext.
 	case !bytes.Equal(at.output.Body, reply.Body):
-		w.fail("acknowledged", "%v: request %d, op %d is answered with %x, the log says %x", c, r.request, reply.Op, reply.Body, at.output.Body)
+		w.fail("acknowledged", "%v: request %d, op %d gets a response with %x, the log says %x", c, r.request, reply.Op, reply.Body, at.output.Body)
 		return
 	}
 	outcomes, err := r.outcomes(&at.output)
@@ -265,7 +267,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 	r.finish(outcomes)
 }
 
-// tokenExistsResult is the answer to a repeated creation of a token.
+// tokenExistsResult is the response to a retried creation of a token.
 var tokenExistsResult = schema.AppendResultError(nil, galgo.CodePersonalAccessTokenAlreadyExists)
 
 func (r *changeRecord) finish(outcomes []outcome) {
@@ -278,7 +280,7 @@ func (r *changeRecord) over() {
 	r.client.done()
 }
 
-// usable checks that a partition which an answer says was created can be used at once at that node.
+// usable checks that a node has a partition as soon as it acknowledges its creation.
 func (k *checks) usable(n *node, reply metadata.Response) {
 	if reply.Outcome != metadata.OutcomeReply || reply.Op == 0 || reply.Op > uint64(len(k.w.model.results)) {
 		return
@@ -288,15 +290,15 @@ func (k *checks) usable(n *node, reply metadata.Response) {
 			continue
 		}
 		if _, ok := n.engine.Stats(change.Group); !ok {
-			k.w.fail("created", "node %d answers op %d, which makes group %d, and does not have it", n.id, reply.Op, change.Group)
+			k.w.fail("created", "node %d acknowledges op %d, which creates group %d, but does not have the group", n.id, reply.Op, change.Group)
 		}
 	}
 }
 
-// purged checks that a partition which an answer says was purged has been purged.
+// purged checks that an acknowledged purge has been applied to the partition.
 func (k *checks) purged(change metadata.Change) {
 	id := vsr.GroupID(change.Group)
 	if g := k.w.model.group(id); g.generation() < change.Generation && k.w.model.exists(id) {
-		k.w.fail("purged", "purge %d of group %d is answered, and nobody has applied it", change.Generation, id)
+		k.w.fail("purged", "purge %d of group %d is acknowledged, but no replica has applied it", change.Generation, id)
 	}
 }

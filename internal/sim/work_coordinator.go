@@ -14,7 +14,7 @@ import (
 const memberTimeout = time.Second
 
 // membership is the smallest protocol that a coordinator can host: a group has at most one member,
-// and each change begins a generation. Kafka's protocol has its place in production.
+// and each change begins a generation. It stands in for Kafka's rebalance protocol.
 type membership struct {
 	host       *groups.Host[*membership]
 	generation uint32
@@ -83,8 +83,9 @@ func (c *client) coordinate() {
 	}
 	name, run := pick(c.rng, "k0", "k1"), c.changeGroup
 	for g := range view.AllConsumerGroups() {
-		// A commit moves the offsets of a native group to the metadata. That happens in one run of
-		// three, and mostly after the group had members, so that offsets in partitions get their runs too.
+		// A commit moves the offsets of a native group to the metadata. Only one run in three does
+		// that, and mostly after the group has had members, so that offsets stored in partitions
+		// are tested too.
 		if c.w.seed%3 == 0 && g.Subscription == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
 			name = g.Name
 			run = func(h *groups.Host[*membership], acked *[]metadata.Commit) {

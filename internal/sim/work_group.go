@@ -53,7 +53,8 @@ func (m member) current(view *metadata.View) bool {
 	return ok && p.Group == m.partition.Group
 }
 
-// poll returns the offset of the last message if there are any that the member has to commit.
+// poll polls the partition. It returns the offset of the last message, and whether the member must
+// commit it.
 func (m member) poll(ctx context.Context, conn *broker.Conn) (last uint64, uncommitted bool) {
 	w, rng := m.c.w, m.c.rng
 	p := groups.Poll{Strategy: galgo.FromNext(), Count: uint32(1 + rng.IntN(1<<rng.IntN(6))), Commit: oneIn(rng, 4)}
@@ -112,7 +113,7 @@ func (c *client) pollAsMember() {
 	}
 }
 
-// consume polls, and commits what it got: at once, after a while, or never.
+// consume polls, and commits the messages at once, after a delay, or never.
 func (m member) consume() {
 	c := m.c
 	m.caller.Fences = c.fences // The client may have moved to another node.
@@ -156,8 +157,8 @@ func (m member) commitThen(offset uint64, next func()) {
 	})
 }
 
-// groups checks all consumer groups after an operation of the metadata. Each partition has at most
-// one owner, which is connected, and shares are even once no partition is being handed over.
+// groups checks all consumer groups after a metadata op. Each partition has at most one owner,
+// which is connected, and the assignments are balanced once no partition is being revoked.
 func (k *checks) groups(v *metadata.View) {
 	for p := range v.Streams() {
 		for t := range v.Topics(p) {
@@ -191,7 +192,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 	case len(g.Members) > 0 && len(owners) != int(t.Partitions):
 		k.w.fail("members", "consumer group %d of topic %d: %d of %d partitions have an owner", g.ID, t.ID, len(owners), t.Partitions)
 	case moving == 0 && len(g.Members) > 1 && most-least > 1:
-		k.w.fail("members", "consumer group %d of topic %d is settled, and its shares are %d to %d", g.ID, t.ID, least, most)
+		k.w.fail("members", "consumer group %d of topic %d is settled, but its members have %d to %d partitions", g.ID, t.ID, least, most)
 	}
 	k.w.cover.GroupsChecked += min(1, len(g.Members))
 }
@@ -213,7 +214,7 @@ func (k *checks) delivered(req backend.PollRequest) {
 	k.w.fail("members", "%v is given messages of partition %d, which it does not have in consumer group %d", req.Member, p.ID, req.Key)
 }
 
-// requestDeletion notes that segments below an offset are to be deleted.
+// requestDeletion records that a client has requested the deletion of the segments below an offset.
 func (g *groupModel) requestDeletion(below uint64) {
 	if _, known := g.deletions[below]; known {
 		return
@@ -224,11 +225,11 @@ func (g *groupModel) requestDeletion(below uint64) {
 	g.deletions[below] = g.head()
 }
 
-// wentBack reports whether a consumer still had messages to read below an offset when, or after,
-// the deletion of those segments was decided.
+// wentBack reports whether a consumer still had unread messages below an offset when the deletion
+// of those segments was requested, or at any later time.
 func (g *groupModel) wentBack(below uint64) bool {
 	from := g.deletions[below]
-	for k, all := range g.offsets { // order-free: any of them will do
+	for k, all := range g.offsets { // order-free: any match ends the search.
 		if o := g.offsetAt(k, from); o.set && o.value+1 < below {
 			return true
 		}
@@ -239,12 +240,12 @@ func (g *groupModel) wentBack(below uint64) bool {
 	return false
 }
 
-// truncated checks that segments which an answer says were deleted are gone, except for those that
-// a consumer has gone back to.
+// truncated checks that an acknowledged deletion of segments has been applied, unless a consumer
+// still needs the segments.
 func (k *checks) truncated(change metadata.Change) {
 	id := vsr.GroupID(change.Group)
 	if g := k.w.model.group(id); g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.exists(id) {
-		k.w.fail("truncated", "segments of group %d below offset %d are said to be deleted, and nobody has done it", id, change.Below)
+		k.w.fail("truncated", "segments of group %d below offset %d are acknowledged as deleted, but no replica has deleted them", id, change.Below)
 	}
 }
 
@@ -255,7 +256,8 @@ type storedTruncation struct {
 	below      uint64
 }
 
-// truncate follows a truncation. It ends at the end of a segment, so nothing below it stays.
+// truncate applies a truncation to the model. upTo is the last offset of a segment, so no message
+// up to it remains.
 func (m *model) truncate(g *groupModel, op vsr.Op, upTo uint64) {
 	if upTo >= g.next {
 		m.w.fail("truncated", "op %d of group %d drops offsets up to %d, the next is %d", op, g.id, upTo, g.next)
@@ -288,7 +290,7 @@ func (m *model) groupNames() (names [][3]string) {
 	for s := range v.Streams() {
 		for t := range v.Topics(s) {
 			for g := range v.ConsumerGroups(t) {
-				if g.Subscription == nil || g.Subscription.Origin != metadata.OriginCoordinator { // the history does not know those
+				if g.Subscription == nil || g.Subscription.Origin != metadata.OriginCoordinator { // The history does not include groups that a coordinator has created.
 					names = append(names, [3]string{s.Name, t.Name, g.Name})
 				}
 			}

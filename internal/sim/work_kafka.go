@@ -10,14 +10,16 @@ import (
 	"galgo/internal/vsr"
 )
 
-// partProducers draws whether a run has Kafka producers; the parts above it are theirs.
+// partProducers is the random stream for the number of Kafka producers. The following streams
+// belong to the producers.
 const partProducers part = 1 << 40
 
 // producerWindow is how many batches Kafka's clients have in flight.
 const producerWindow = 5
 
-// producer is an idempotent Kafka producer of one partition. Its batches pass the checks of all sends, and those here.
-// Now and then it also trims the partition, or asks for its end.
+// producer is an idempotent Kafka producer for one partition. Its batches are subject to the checks
+// of all sends, and to checks of their sequence numbers. It sometimes also deletes records, or
+// sends a read barrier.
 type producer struct {
 	*client
 	group   vsr.GroupID
@@ -26,11 +28,11 @@ type producer struct {
 	known   bool          // a batch of this epoch was acknowledged
 }
 
-// sequence is where a batch stands among those of its producer.
+// sequence is the producer epoch and the first sequence number of a batch.
 type sequence struct {
 	epoch int16
 	first int32
-	wrong bool // on purpose: it has to be refused
+	wrong bool // deliberately out of order, so it must be refused
 }
 
 func (c *clientSet) beginProducers() {
@@ -71,7 +73,7 @@ func (p *producer) turn() {
 	}
 }
 
-// newEpoch gives up what is pending.
+// newEpoch abandons the pending batches and starts a new producer epoch.
 func (p *producer) newEpoch() {
 	for _, s := range p.pending {
 		s.finish()
@@ -105,7 +107,7 @@ func (p *producer) add(at sequence) *sendRecord {
 	return s
 }
 
-// flush sends all that is pending over one connection, without waiting in between.
+// flush pipelines all pending batches over one connection.
 func (p *producer) flush() {
 	sent, g := slices.Clone(p.pending), p.w.model.group(p.group)
 	try(p.client, "produce", func(e *engine.Engine, done func([]partition.SendReply)) {
@@ -116,10 +118,12 @@ func (p *producer) flush() {
 			req := partition.SendRequest{Group: uint64(s.group), Batch: s.batch(), Client: p.id, Request: s.number, Idempotent: true, Follows: i > 0}
 			req.Gate = gate(p.w.faultsEnded || !oneIn(p.rng, 12))
 			e.Send(req, func(r partition.SendReply) {
-				if replies[i] = r; r.Code == partition.CodeGap && g.head() == before && !g.forgot {
-					p.w.fail("sequences", "send %d is called out of order, and no commit has shown that the node leads group %d", s.serial, g.id)
+				replies[i] = r
+				if r.Code == partition.CodeGap && g.head() == before && !g.forgot {
+					p.w.fail("sequences", "send %d is refused as out of order, but no commit has shown that the node leads group %d", s.serial, g.id)
 				}
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					done(replies)
 				}
 			})
@@ -128,19 +132,20 @@ func (p *producer) flush() {
 		for i := 0; i < len(replies) && p.take(sent[i], replies[i]); i++ {
 			p.pending = p.pending[1:]
 		}
-		if len(p.pending) == len(sent) || oneIn(p.rng, 4) { // also by old metadata, to a primary that is none any more
+		if len(p.pending) == len(sent) || oneIn(p.rng, 4) { // Sometimes move without a reason, like a client with stale metadata that sends to a former primary.
 			p.move()
 		}
 		p.later()
 	})
 }
 
-// gate refuses a single batch, as a queue does that is full for a moment.
+// gate admits or refuses a single batch. A refusal simulates a queue that is briefly full.
 type gate bool
 
 func (g gate) Admit() bool { return bool(g) }
 
-// take handles the answer to the oldest batch, and reports whether that is settled.
+// take handles the response to the oldest pending batch, and reports whether the batch was
+// acknowledged.
 func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
 	p.w.logf("send %d of producer %d, %+v, to group %d: %v", s.serial, p.index, *s.sequence, s.group, r.Code)
 	switch r.Code {
@@ -160,12 +165,13 @@ func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
 		s.refuse()
 	case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound:
 	default:
-		p.w.fail("sends", "send %d to group %d: answered with %v", s.serial, s.group, r.Code)
+		p.w.fail("sends", "send %d to group %d: fails with %v", s.serial, s.group, r.Code)
 	}
 	return false
 }
 
-// remembers reports whether a partition has had no reason to forget a producer.
+// remembers reports whether a partition must still know all its producers: it was never purged and
+// has lost no ops.
 func (g *groupModel) remembers() bool { return len(g.purges) == 0 && !g.forgot }
 
 // inSequence checks that a batch which has just been stored continues the last one of its producer.
@@ -192,7 +198,7 @@ func (p *producer) deleteRecords() {
 	}, func(r partition.OffsetReply, f attemptResult) {
 		if f == responded && r.Code == galgo.CodeOK && !g.forgot {
 			if low := g.lowAt(vsr.Op(r.Op)); low < below {
-				p.w.fail("truncated", "group %d answers at op %d that it begins at %d; the log says %d", g.id, r.Op, below, low)
+				p.w.fail("truncated", "group %d responds at op %d that it begins at %d; the log says %d", g.id, r.Op, below, low)
 			}
 			g.acknowledge(vsr.Op(r.Op), p.w.now)
 		}
@@ -210,7 +216,8 @@ func (m *model) learnDeleteRecords(g *groupModel, p *vsr.Prepare) error {
 	return err
 }
 
-// confirm checks what a fetch relies on before it says that an offset is out of range.
+// confirm checks the read barrier, on which a fetch relies before it reports an offset as out of
+// range.
 func (p *producer) confirm() {
 	g, n := p.w.model.group(p.group), p.node
 	shown := g.head()

@@ -6,7 +6,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// raiseLevelWhenDue begins the raise once, so that runs have ops of both levels in their logs.
+// raiseLevelWhenDue raises the cluster's level once, at the planned step, so that logs contain ops
+// of both levels.
 func (c *client) raiseLevelWhenDue() {
 	if c.w.steps >= c.w.plan.work.raiseAt && !c.clientSet.raising {
 		c.clientSet.raising = true
@@ -16,7 +17,7 @@ func (c *client) raiseLevelWhenDue() {
 }
 
 // raiseLevel proposes the highest level until the cluster has it, as the primary of a real cluster
-// does. Each attempt has another cluster id, of which only one may count.
+// does. Each attempt proposes a different cluster ID, and only one may take effect.
 func (c *client) raiseLevel() {
 	if c.w.model.metadata.View().Level() == schema.LevelMax {
 		c.done()

@@ -49,8 +49,8 @@ func (c *client) pollOf(g *metadata.Partition) {
 		case r.Code == galgo.CodeTransientNotAccepted:
 			c.move()
 		case r.Code != galgo.CodeOK:
-			w.fail("polls", "poll of group %d at node %d is answered with %v", q.group, n.id, r.Code)
-		case oneIn(c.rng, 20): // late, when files may have been removed
+			w.fail("polls", "poll of group %d at node %d gets a response with %v", q.group, n.id, r.Code)
+		case oneIn(c.rng, 20): // Read late, when files may have been removed.
 			w.after(between(c.rng, 1, 3*second), q.read)
 		default:
 			q.read()
@@ -70,7 +70,7 @@ func (c *client) strategy(group uint64) galgo.PollingStrategy {
 	return galgo.FromOffset(uint64(c.rng.IntN(int(c.w.model.group(vsr.GroupID(group)).next) + 3)))
 }
 
-// pollCheck is a poll and what it must return.
+// pollCheck is a poll, with the data needed to check its response.
 type pollCheck struct {
 	n        *node
 	process  int
@@ -80,11 +80,12 @@ type pollCheck struct {
 	count    uint32
 	bytes    int
 	plan     *partition.Plan
-	op       vsr.Op // the last one that the node had applied
-	repeated bool   // after damage
+	op       vsr.Op // the last op that the node had applied
+	repeated bool   // it is a retry after corruption was found
 }
 
-// from returns the offset at which the answer must begin. next is the offset after the last message.
+// from returns the offset that the polling strategy selects. next is the offset after the last
+// message.
 func (q *pollCheck) from(next uint64) uint64 {
 	switch q.strategy.Kind {
 	case galgo.PollFromOffset:
@@ -99,7 +100,7 @@ func (q *pollCheck) from(next uint64) uint64 {
 	return 0
 }
 
-// read reads what the poll has planned, if the node has not restarted since.
+// read executes the poll's plan and checks the messages, unless the node has restarted.
 func (q *pollCheck) read() {
 	w := q.n.w
 	if q.n.process != q.process {
@@ -111,7 +112,8 @@ func (q *pollCheck) read() {
 	}
 	var reply partition.Reply
 	if suspect, err := q.plan.ReadOrSuspect(&reply); err != nil {
-		if q.failed(err); suspect != nil {
+		q.failed(err)
+		if suspect != nil {
 			q.pollAgain(suspect)
 		}
 		return
@@ -173,8 +175,8 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 	return w.failure == nil
 }
 
-// readWithFault now and then repeats a read from disk, and has the disk fail it. The faults of the
-// nemesis meet a poll too rarely.
+// readWithFault sometimes repeats a disk read with an injected read error. The nemesis's faults hit
+// a poll too rarely.
 func (q *pollCheck) readWithFault(count uint32) {
 	w := q.n.w
 	if !q.plan.OnDisk() || w.faultsEnded || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.mayBeCorrupt(q.n) || w.cover.PollsOfDisk%8 != 0 {
@@ -182,7 +184,7 @@ func (q *pollCheck) readWithFault(count uint32) {
 	}
 	q.n.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
 	var reply partition.Reply
-	err := q.plan.Read(&reply) // it succeeds if the fault meets the check of the index, which is repeated
+	err := q.plan.Read(&reply) // It succeeds if the fault hits the verification of the index, which is retried.
 	if err != nil {
 		w.cover.PollsFailed++
 		count = 0
@@ -192,8 +194,8 @@ func (q *pollCheck) readWithFault(count uint32) {
 	}
 }
 
-// failed checks why a planned read failed. It may if files were removed since, or if the disk fails
-// or is damaged.
+// failed checks the error of a planned read. A read may fail only if its files were removed
+// meanwhile, or if the disk is failing or corrupt.
 func (q *pollCheck) failed(err error) {
 	w := q.n.w
 	switch {
@@ -243,12 +245,12 @@ func (c *client) writeOffset(remove bool) {
 			c.move()
 		case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound, galgo.CodeInvalidOffset, galgo.CodeConsumerOffsetNotFound:
 		default:
-			c.w.fail("offsets", "group %d: answered with %v", group, r.Code)
+			c.w.fail("offsets", "group %d: fails with %v", group, r.Code)
 		}
 	})
 }
 
-// checkOffsetResponse compares the answer to a store or a deletion with the log.
+// checkOffsetResponse compares the response to a store or a deletion of an offset with the log.
 func (g *groupModel) checkOffsetResponse(w *world, k consumerKey, req partition.OffsetRequest, remove bool, r partition.OffsetReply) {
 	if g.forgot {
 		return
@@ -258,7 +260,7 @@ func (g *groupModel) checkOffsetResponse(w *world, k consumerKey, req partition.
 	}
 	o := g.offsetAt(k, vsr.Op(r.Op))
 	if remove && o.set || !remove && !o.set || !remove && !req.Monotone && (o.value != req.Offset || uint64(o.op) != r.Op) {
-		w.fail("offsets", "group %d answers at op %d that consumer %d is at %d (removed: %v); the log says %+v", g.id, r.Op, k.key, req.Offset, remove, o)
+		w.fail("offsets", "group %d responds at op %d that consumer %d is at %d (removed: %v); the log says %+v", g.id, r.Op, k.key, req.Offset, remove, o)
 	}
 	g.acknowledge(vsr.Op(r.Op), w.now)
 }
@@ -299,8 +301,8 @@ func (c *client) compareOffset(n *node, group vsr.GroupID, k consumerKey, r part
 	}
 }
 
-// readNow polls a partition from its first message on, without network delays. A node that has not
-// heard its primary lately may answer that the poll is to be repeated.
+// readNow polls a partition from its first message, without network delays. It retries, because a
+// node without a recent heartbeat from its primary may refuse the poll.
 func (q *pollCheck) readNow(group uint64) {
 	w := q.n.w
 	q.strategy = galgo.FromOffset(0)

@@ -13,15 +13,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// sendRecord is a batch that a client wants stored, over all its attempts.
+// sendRecord tracks one batch of a client across all its attempts.
 type sendRecord struct {
 	serial   uint64
 	client   *client
 	group    vsr.GroupID
-	number   uint64 // 0: not numbered, so a repetition is stored again
+	number   uint64 // 0: not idempotent, so a retry may be stored again
 	count    uint32
 	sizes    []int
-	floor    vsr.Op // it must be stored above this op, which was answered before it was sent
+	floor    vsr.Op // acknowledged before the send began, so the batch must get a higher op
 	attempts int
 	refused  int // attempts that certainly stored nothing
 	stored   []storedSend
@@ -29,12 +29,12 @@ type sendRecord struct {
 	sequence *sequence // of a Kafka producer; else nil
 }
 
-// payloadHead is the length of what each payload begins with: the serial of the send and the place
-// in the batch.
+// payloadHead is the length of the prefix of each payload: the serial of the send and the message's
+// index in the batch.
 const payloadHead = 12
 
-// inFlightSpan bounds the distance between the numbers of sends under way, as galgo's client does,
-// so that the server still knows each number when it is repeated.
+// inFlightSpan limits the distance between the numbers of pending idempotent sends, as galgo's
+// client does, so that the server can still deduplicate each retry.
 const inFlightSpan = 32
 
 // send begins a send to any partition that the client's node knows.
@@ -88,7 +88,7 @@ func (c *client) record(s *sendRecord) {
 	s.floor = c.w.model.group(s.group).acked
 }
 
-// numbersAfter counts the numbered sends that the client has begun after s.
+// numbersAfter counts the idempotent sends that the client has begun after s.
 func (c *client) numbersAfter(s *sendRecord) (n int) {
 	for _, other := range c.clientSet.sends[s.serial:] {
 		if other.client == c && other.number > 0 {
@@ -98,7 +98,7 @@ func (c *client) numbersAfter(s *sendRecord) (n int) {
 	return n
 }
 
-// anyGroup draws a partition of those that the client's node knows.
+// anyGroup picks a random partition that the client's node knows.
 func (c *client) anyGroup() *metadata.Partition {
 	if c.node.engine == nil {
 		c.move()
@@ -114,7 +114,7 @@ func (c *client) anyGroup() *metadata.Partition {
 // batch encodes the send as a producer does.
 func (s *sendRecord) batch() []byte {
 	messages := make([]galgo.Message, s.count)
-	capacity := 512 // for all heads too, so that the batch is not copied as it grows
+	capacity := 512 // Include the headers, so that the buffer does not grow.
 	for i := range messages {
 		payload := make([]byte, s.sizes[i])
 		capacity += len(payload) + 128
@@ -172,7 +172,7 @@ func (s *sendRecord) attempt() {
 	}, s.ended)
 }
 
-// ended takes the end of one attempt.
+// ended handles the result of one attempt.
 func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 	w, c := s.client.w, s.client
 	if f != responded {
@@ -201,7 +201,7 @@ func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 		s.retryLater()
 	case galgo.CodeRequestAlreadyApplied: // the outcome stays unknown
 		if w.plan.work.producers == 0 {
-			w.fail("sends", "send %d to group %d, number %d, is called too old", s.serial, s.group, s.number)
+			w.fail("sends", "send %d to group %d, number %d, is refused as too old", s.serial, s.group, s.number)
 		}
 		s.finish()
 	case galgo.CodeResourceNotFound:
@@ -210,7 +210,7 @@ func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 		}
 		s.finish()
 	default:
-		w.fail("sends", "send %d to group %d, number %d: answered with %v", s.serial, s.group, s.number, r.Code)
+		w.fail("sends", "send %d to group %d, number %d: fails with %v", s.serial, s.group, s.number, r.Code)
 	}
 }
 
@@ -220,7 +220,7 @@ func (s *sendRecord) refuse() {
 	s.client.w.checks.attempted(s)
 }
 
-// retryLater repeats a numbered send, and some of the others.
+// retryLater retries every idempotent send, and some of the others.
 func (s *sendRecord) retryLater() {
 	c := s.client
 	gone := !c.w.model.exists(s.group)
@@ -249,11 +249,11 @@ func (s *sendRecord) acknowledged(r partition.SendReply) (at storedSend, found b
 	i := slices.IndexFunc(s.stored, func(at storedSend) bool {
 		return at.base == r.Base && (uint64(at.op) == r.Op || s.number > 0 && uint64(at.op) < r.Op)
 	})
-	if i < 0 && w.model.group(s.group).forgot { // it was stored, and lost while the answer was on its way
+	if i < 0 && w.model.group(s.group).forgot { // It was stored, and then lost while the response was in transit.
 		return at, false
 	}
 	if i < 0 {
-		w.fail("acknowledged", "send %d to group %d is answered with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.locations())
+		w.fail("acknowledged", "send %d to group %d gets a response with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.locations())
 		return at, false
 	}
 	if uint64(s.stored[i].op) != r.Op || s.attempts > 1 {
@@ -283,7 +283,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 	case s.group != g.id:
 		k.w.fail("sends", "send %d is for group %d and is op %d of group %d", s.serial, s.group, op, g.id)
 	case op <= s.floor:
-		k.w.fail("order", "send %d is op %d of group %d, but op %d was answered before it was sent", s.serial, op, g.id, s.floor)
+		k.w.fail("order", "send %d is op %d of group %d, but op %d was acknowledged before it was sent", s.serial, op, g.id, s.floor)
 	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
 		k.w.fail("once", "send %d, number %d, is op %d of group %d; it is stored already: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:

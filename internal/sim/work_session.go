@@ -7,10 +7,10 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// session is what a client knows of its entry in the client table.
+// session is a client's view of its entry in the client table.
 type session struct {
 	epoch   uint64 // 0: it has none
-	born    uint64 // the op that made the entry; an entry of another op does not know its requests
+	born    uint64 // the op that created the entry; a newer entry does not know earlier requests
 	request uint64 // number of the newest metadata operation
 }
 
@@ -42,7 +42,7 @@ func (c *client) tryBootstrap() {
 	})
 }
 
-// login opens a session, or renews the present one.
+// login opens a session, or renews the current one.
 func (c *client) login() {
 	if c.changes > 0 || !c.w.model.metadata.View().Bootstrapped() {
 		return
@@ -55,7 +55,7 @@ func (c *client) login() {
 	})
 }
 
-// register tries to sign in until it succeeds.
+// register retries a login until it succeeds.
 func (c *client) register(then func()) {
 	c.w.cover.Logins++
 	if c.session.epoch > 0 && oneIn(c.rng, 2) {
@@ -74,15 +74,16 @@ func (c *client) register(then func()) {
 			done(r)
 		})
 	}, func(r metadata.Response, f attemptResult) {
-		c.w.logf("%v signs in at n%d: fate %d, outcome %d, %v", c, n.id, f, r.Outcome, r.Code)
+		c.w.logf("%v signs in at n%d: result %d, outcome %d, %v", c, n.id, f, r.Outcome, r.Code)
 		if f == responded && r.Outcome == metadata.OutcomeReply {
 			c.actor = who
 			c.registered(r)
 			then()
 			return
 		}
-		// The login may be refused if its password is a former one or the guest's user is gone. A primary
-		// whose own disk is behind must not refuse because it has not applied the newest password yet.
+		// The login may be refused if it uses an old password or the guest's user was deleted. But
+		// a primary must not refuse the current password just because it has not applied the change
+		// yet.
 		holds := by.Op == c.w.model.users.password[who.User]
 		if f == responded && r.Outcome != metadata.OutcomeResult && rooted && holds && !c.guest {
 			c.w.fail("sessions", "%v may not sign in at node %d: %+v", c, n.id, r)
@@ -93,8 +94,8 @@ func (c *client) register(then func()) {
 	})
 }
 
-// twin has a second program sign in with the same client id at a random node, from time to time
-// while a request of this one is under way. That ends the session of this one.
+// twin sometimes logs in a second client with the same ID on a random node, while this client has a
+// request pending. That ends this client's session.
 func (c *client) twin() {
 	w := c.w
 	if w.faultsEnded || c.guest || !oneIn(w.clientSet.twins, w.plan.work.twins) {
@@ -111,7 +112,7 @@ func (c *client) twin() {
 	}, func(metadata.Response) {})
 }
 
-// moveIfRefused counts a transient refusal and goes to another node if that may help.
+// moveIfRefused counts a transient refusal, and moves to another node if that may help.
 func (c *client) moveIfRefused(code galgo.Code) {
 	switch code {
 	case galgo.CodeTransientNotAccepted:
@@ -136,8 +137,8 @@ func (c *client) registered(r metadata.Response) {
 	c.session.epoch, c.session.born = r.Op, r.Born
 }
 
-// detach tells the node that the connection of the session was lost, as the broker does. The client
-// does not wait for the answer.
+// detach reports that the session's connection was lost, as the broker does. It does not wait for
+// the response.
 func (c *client) detach() {
 	epoch := c.session.epoch
 	try(c, "detach", func(e *engine.Engine, done func(metadata.Response)) {
@@ -145,7 +146,7 @@ func (c *client) detach() {
 	}, func(metadata.Response, attemptResult) {})
 }
 
-// logout ends the session. Whatever the answer, the client has no session from then on.
+// logout ends the session. The client drops the session whatever the response is.
 func (c *client) logout() {
 	if c.changes > 0 || c.session.epoch == 0 {
 		return
@@ -166,7 +167,8 @@ func (c *client) logout() {
 	})
 }
 
-// evicted checks an answer that the session is gone: by the log, the client table must have removed it.
+// evicted checks a response that says that the session has ended: the model's client table must
+// agree.
 func (c *client) evicted(reason schema.SessionEnd) {
 	entry, ok := c.w.model.metadata.View().Client(c.id)
 	switch {

@@ -11,15 +11,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// rootName is the user that all clients but the guest sign in as.
+// rootName is the user of all clients except the guest.
 const rootName = "root"
 
-// guestName is the user that a guest signs in as. It has no rights, so its requests have to be
+// guestName is the user of the guest client. It has no permissions, so its requests must be
 // refused. It is created and deleted like any other user.
 const guestName = "guest"
 
-// drawUser draws an operation on users or tokens. It needs hashes only, as the broker passes on no
-// passwords or tokens.
+// drawUser draws an operation on users or tokens. It needs only hashes, because the broker never
+// passes plaintext passwords or tokens to the backend.
 func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte) {
 	names := []string{guestName, guestName, "user-0", "user-1"}
 	name := names[c.rng.IntN(len(names))]
@@ -42,7 +42,7 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 			n.Verified = u.PasswordOp
 		}
 		return in, schema.OperationChangePassword, n.Append(nil)
-	case 5: // of a user that no client signs in as
+	case 5: // Update a user that no client logs in as.
 		in.kind = unchecked
 		status := galgo.UserStatus(1 + c.rng.IntN(2))
 		return in, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NamedID(fmt.Sprintf("user-%d", c.rng.IntN(2))), Status: &status}.Append(nil)
@@ -94,8 +94,8 @@ func (c *client) sweep() {
 	})
 }
 
-// identity returns the user that the client signs in as, and the credential; false if there is no
-// such user. Sometimes it is the former password, which must be refused.
+// identity returns the user and the credential for a login, or false if the user does not exist.
+// The credential is sometimes the previous password, which must be refused.
 func (c *client) identity() (who metadata.Actor, by metadata.Credential, ok bool) {
 	id := galgo.NumericID(metadata.RootUser)
 	if c.guest {
@@ -112,28 +112,29 @@ func (c *client) identity() (who metadata.Actor, by metadata.Credential, ok bool
 	return u.Actor(), by, true
 }
 
-// guestIn checks an answer to a guest. It may only change its own tokens and password, and nothing
-// at all once its user is deleted.
+// guestIn checks a response to the guest, which may change only its own tokens and password, and
+// nothing once its user is deleted.
 func (r *changeRecord) guestIn(op uint64, code galgo.Code) {
 	w := r.client.w
 	own := r.op == schema.OperationCreateToken || r.op == schema.OperationDeleteToken || r.op == schema.OperationChangePassword
 	if gone, ok := w.model.users.gone[r.client.actor.Born]; ok && gone < op {
-		w.fail("rights", "%v was answered request %d, op %d, although op %d deleted its user", r.client, r.request, op, gone)
+		w.fail("rights", "%v got a response to request %d, op %d, although op %d deleted its user", r.client, r.request, op, gone)
 	}
 	switch {
 	case code == galgo.CodeOK && !own:
-		w.fail("rights", "%v, a user without rights, was allowed request %d: %v of %s", r.client, r.request, r.input.kind, r.input.stream)
+		w.fail("rights", "%v, a user without permissions, was allowed request %d: %v of %s", r.client, r.request, r.input.kind, r.input.stream)
 	case code == galgo.CodeUnauthorized:
 		w.cover.Denied++
 	}
 }
 
-// userLedger follows the users in the log. Its code shares nothing with the machine but the answers.
+// userLedger is an independent model of the users. It takes only the results of ops from the
+// production state machine.
 type userLedger struct {
-	password map[uint32]uint64 // the op that set it, by user
-	former   map[uint32]uint64 // the one before
+	password map[uint32]uint64 // the op that set the password, by user
+	former   map[uint32]uint64 // the op that set the previous password
 	born     map[uint32]uint64
-	gone     map[uint64]uint64 // the op that deleted a user, by that which made it
+	gone     map[uint64]uint64 // the op that deleted a user, by the op that created it
 	tokens   uint32            // of root, after the last op
 }
 
@@ -141,7 +142,8 @@ func newUserLedger() userLedger {
 	return userLedger{password: map[uint32]uint64{}, former: map[uint32]uint64{}, born: map[uint32]uint64{}, gone: map[uint64]uint64{}}
 }
 
-// learnUsers follows an op that was just applied to the model. before is the metadata before it.
+// learnUsers updates the ledger with an op that the model has just applied. before is the metadata
+// before that op.
 func (m *model) learnUsers(p *vsr.Prepare, before *metadata.View, out *metadata.Output) {
 	l, cover, op := &m.users, &m.w.cover, uint64(p.Op)
 	code, payload, err := schema.SplitResult(out.Body)

@@ -13,7 +13,7 @@ const (
 	second      = 1000 * millisecond
 )
 
-// epoch is what the clocks say when a run begins, in µs since the Unix epoch.
+// epoch is the wall-clock time at which a run begins, in µs since the Unix epoch.
 const epoch = 1_750_000_000 * second
 
 // event is a function that runs at a time. Events of the same time run in the order in which they
@@ -24,7 +24,7 @@ type event struct {
 	run func()
 }
 
-// world is one run.
+// world is the state of one run.
 type world struct {
 	seed  uint64
 	plan  plan
@@ -48,10 +48,10 @@ type world struct {
 	trace       trace
 	failure     *Failure
 	faultsEnded bool // all faults have ended
-	over        bool // the cluster cannot go on, and that is right: see node.refused
+	over        bool // the run has ended early without a failure; see node.refused
 }
 
-// after has f run after a delay.
+// after schedules f to run after a delay.
 func (w *world) after(delay int64, f func()) {
 	w.seq++
 	w.queue.push(event{w.now + max(0, delay), w.seq, f})
@@ -74,7 +74,7 @@ func (w *world) step() bool {
 	return w.failure == nil
 }
 
-// guard turns a panic of the system into the failure of the run.
+// guard runs f, and turns a panic into a failure of the run.
 func (w *world) guard(f func()) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -96,7 +96,7 @@ func stack() string {
 	return strings.Join(lines[:min(len(lines), 24)], "\n")
 }
 
-// Failure is a broken check.
+// Failure describes a failed check.
 type Failure struct {
 	Check  string `json:"check"`
 	Detail string `json:"detail"`
@@ -108,7 +108,7 @@ func (f *Failure) Error() string {
 	return fmt.Sprintf("step %d at %s: %s: %s", f.Step, seconds(f.Time), f.Check, f.Detail)
 }
 
-// fail keeps the first failure.
+// fail records a failed check. Only the first failure of a run is kept.
 func (w *world) fail(check, format string, args ...any) {
 	if w.failure != nil {
 		return
@@ -117,5 +117,5 @@ func (w *world) fail(check, format string, args ...any) {
 	w.logf("FAILED %s: %s", check, w.failure.Detail)
 }
 
-// seconds writes a time in seconds.
+// seconds formats a time in seconds.
 func seconds(µs int64) string { return fmt.Sprintf("%d.%06d", µs/second, µs%second) }
