@@ -50,7 +50,7 @@ func (s *memoryFaults) started(n *node, is *replica.Status) {
 	}
 	s.copied(n, g)
 	if found, err := replica.ReadVerdict(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Verdict.Sound() {
-		s.w.fail("spoiled", "%v starts as sound in group %d; its disk has the verdict %b", n, g.id, found)
+		s.w.fail("spoiled", "%v starts without a verdict in group %d; its disk has the verdict %b", n, g.id, found)
 	}
 }
 

@@ -122,11 +122,11 @@ func (g *groupModel) begins(view vsr.View) {
 	if known {
 		return
 	}
-	answered := g.acked
+	acked := g.acked
 	for _, later := range g.viewStarts[i:] {
-		answered = min(answered, later.acked)
+		acked = min(acked, later.acked)
 	}
-	g.viewStarts = slices.Insert(g.viewStarts, i, viewStart{view, answered})
+	g.viewStarts = slices.Insert(g.viewStarts, i, viewStart{view, acked})
 }
 
 // staleness returns the maximum age in µs of the state that a read is served from, or 0 if the

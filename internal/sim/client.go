@@ -285,10 +285,10 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 			return
 		}
 		n.attempts.add(at)
-		answers := 0
+		responses := 0
 		call(n.engine, func(r R) {
-			answers++
-			if answers > 1 {
+			responses++
+			if responses > 1 {
 				w.fail("answers", "node %d responds twice: %s of client %d", n.id, what, c.index)
 			}
 			w.mark(markResponse, uint64(c.index), markText(what))

@@ -11,11 +11,11 @@ import (
 )
 
 // Coverage counts the situations that runs have reached, and so shows what the simulator does not
-// test. The field names appear in its output. See [Coverage.Counters].
+// test. The field names appear in its output.
 type Coverage struct {
 	Starts, StartsFailed, Kills, PowerLosses, Stops, GaveUp int
-	Refused, Replacements, Healed, LogsRotten               int
-	HeadsRotten, BodiesRotten, PlacedRotten, HolesFilled    int
+	Refused, Replacements, Healed, LogsRotten               int // refused disks; replaced disks; nodes recovered; WALs corrupted
+	HeadsRotten, BodiesRotten, PlacedRotten, HolesFilled    int // corrupted WAL headers, bodies and direct writes; WAL repairs
 	FramesCut, FramesLost, FramesRepeated, FramesLate       int
 
 	// Injected faults by name.
@@ -29,12 +29,12 @@ type Coverage struct {
 	DiedInLog, DiedInSegment, DiedAtStart                int
 	DiedInSnapshot, DiedInSuperblock, DiedInPrune        int // phases of the metadata's checkpoint
 	DiedInTable, DiedInFreeing                           int // phases of the partitions' checkpoint
-	SegmentsMended, PollsMended, Forged                  int
+	SegmentsMended, PollsMended, Forged                  int // segments repaired; polls that succeeded on a retry; forged batches
 	TornTails                                            int
 	Placed, Vouches                                      int // WAL records of direct writes and of their syncs, found at starts
 	Reused                                               int // files of dropped segments that were recycled
 	Forgotten                                            int // lost ops of topics with durability memory
-	Traps, Dances, Echoes                                int
+	Traps, Dances, Echoes                                int // triggers fired; scenarios completed; replayed responses
 	ViewChanges, Repairs, Transfers                      int
 	Cuts                                                 int // log truncations
 	Truncations                                          int // see vsr.Core.Nacked
@@ -43,7 +43,7 @@ type Coverage struct {
 	Polls, PolledMessages, PollsOfDisk, PollsStale       int
 	PollsDamaged, PollsFailed, Reads, ReadsTimed         int
 	Silences                                             int // backups whose heartbeats resumed after an election timeout
-	LongPauses, LiesRefused                              int
+	LongPauses, LiesRefused                              int // pauses that need a quorum check; invalid messages rejected
 	Offsets, OffsetReads                                 int
 	MemberPolls, MemberCommits, MembersFenced, Claims    int
 	KafkaCommits, CoordinatorsFenced, Adoptions          int

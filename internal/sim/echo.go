@@ -67,11 +67,11 @@ func (e *echoes) passes(m *vsr.Message, frame []byte) {
 			list[e.rng.IntN(echoesMax)] = echo{m.From, frame}
 		}
 	}
-	asked := staleResponses[m.Kind]
-	if len(asked) == 0 || !e.w.plan.faults[faultEcho] || !oneIn(e.rng, e.rate) {
+	kinds := staleResponses[m.Kind]
+	if len(kinds) == 0 || !e.w.plan.faults[faultEcho] || !oneIn(e.rng, e.rate) {
 		return
 	}
-	list := e.kept[echoKey{m.From, pick(e.rng, asked...), m.Group}]
+	list := e.kept[echoKey{m.From, pick(e.rng, kinds...), m.Group}]
 	for range min(len(list), 1+e.rng.IntN(4)) {
 		e.repeat(m.From, list[e.rng.IntN(len(list))])
 	}

@@ -359,7 +359,8 @@ func (g *groupModel) at(op vsr.Op) (sends []storedSend, next uint64) {
 	to := sort.Search(len(g.sends), func(i int) bool { return g.sends[i].op > op })
 	generation := g.generationAt(op)
 	from := sort.Search(to, func(i int) bool { return g.sends[i].generation >= generation })
-	if sends = g.sends[from:to]; len(sends) > 0 {
+	sends = g.sends[from:to]
+	if len(sends) > 0 {
 		last := sends[len(sends)-1]
 		next = last.base + uint64(last.send.count)
 	}

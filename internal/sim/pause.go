@@ -90,11 +90,11 @@ func (k *checks) notStaleAfterPause(n *node, s *replica.Status) {
 	if n.pause.process != n.process || s.CommitMin >= n.pause.owed[s.Group] {
 		return
 	}
-	answers := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
+	serves := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
 	if f, ok := n.engine.Stats(uint64(s.Group)); ok && !f.Behind && n.pause.had[s.Group] {
-		answers = true // It would report counts and sizes.
+		serves = true // It would report counts and sizes.
 	}
-	if owed := n.pause.owed[s.Group]; answers {
+	if owed := n.pause.owed[s.Group]; serves {
 		k.w.fail("past", "node %d would serve a read from op %d of group %d; op %d was applied before its pause ended", n.id, s.CommitMin, s.Group, owed)
 	}
 }

@@ -105,7 +105,9 @@ func records(t testing.TB, path string) (all []map[string]any) {
 }
 
 // complaints is how often standard error reported trouble with the file.
-func (b *testLogs) complaints() int { return strings.Count(b.stderr.String(), "cannot write or rotate the log file") }
+func (b *testLogs) complaints() int {
+	return strings.Count(b.stderr.String(), "cannot write or rotate the log file")
+}
 
 func upTo(from, to int) (all []int) {
 	for n := from; n <= to; n++ {
