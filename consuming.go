@@ -45,7 +45,8 @@ func (c Consumer) OffsetKey() (key uint32, ok bool) {
 // String returns the kind and the id.
 func (c Consumer) String() string { return c.Kind.String() + " " + c.ID.String() }
 
-// PollingKind says how the start of a poll is given.
+// PollingKind selects the starting position of a poll: an offset, a timestamp, or a relative
+// position.
 type PollingKind uint8
 
 // The kinds of polling. Only the first two use the Value of the PollingStrategy.

@@ -53,7 +53,7 @@ type Error struct {
 	Detail string // human-readable, without secrets; servers do not send it
 }
 
-// Errorf returns an Error with a formatted detail. It does not wrap.
+// Errorf returns an Error with a formatted detail. It does not wrap other errors.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Detail: fmt.Sprintf(format, args...)}
 }

@@ -73,7 +73,8 @@ func (p Permissions) Sort() {
 	}
 }
 
-// Stream returns the permissions for a stream. If there is no entry for it, none is set.
+// Stream returns the permissions for a stream. If the stream has no entry, all permissions in the
+// result are false.
 func (p Permissions) Stream(id uint32) StreamPermissions {
 	for i := range p.Streams {
 		if p.Streams[i].StreamID == id {
@@ -83,7 +84,8 @@ func (p Permissions) Stream(id uint32) StreamPermissions {
 	return StreamPermissions{StreamID: id}
 }
 
-// Topic returns the permissions for a topic. If there is no entry for it, none is set.
+// Topic returns the permissions for a topic. If the topic has no entry, all permissions in the
+// result are false.
 func (s StreamPermissions) Topic(id uint32) TopicPermissions {
 	for _, t := range s.Topics {
 		if t.TopicID == id {

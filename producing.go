@@ -47,7 +47,7 @@ type Message struct {
 	UserHeaders []byte // encoded by client.EncodeHeaders, or empty
 	Timestamp   uint64 // µs, by the producer's clock
 
-	// Only polled messages have these.
+	// The remaining fields are set only in polled messages.
 	Offset          uint64
 	ServerTimestamp uint64 // µs, the same for a whole batch
 	Checksum        uint64 // XXH3-64 of the message's frame after this checksum

@@ -53,7 +53,7 @@ func (k ValueKind) String() string {
 	return "kind " + strconv.Itoa(int(k))
 }
 
-// Known reports whether the protocol defines the kind. Messages may have others, too.
+// Known reports whether the protocol defines the kind. Messages may also carry unknown kinds.
 func (k ValueKind) Known() bool { return k >= KindRaw && int(k) < len(valueKinds) }
 
 // Width is the number of bytes of a value of this kind; 0 if it can be any.

@@ -86,8 +86,8 @@ func (b *bundler) do(ctx context.Context, k *call) (response, error) {
 	return response{payload: end.payload}, end.err
 }
 
-// enqueue queues an operation. It returns nil if the metadata turn was free: the caller then
-// holds it.
+// enqueue queues an operation. It returns nil if no metadata request was in flight: the caller then
+// holds the metadata turn, the right to send the next one.
 func (b *bundler) enqueue(k *call) *queuedOp {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -13,8 +13,8 @@ type retryRule uint8
 const (
 	// retryAlways is for reads and naturally idempotent writes.
 	retryAlways retryRule = iota
-	// retryIdempotent is for sends. The server deduplicates them by client id and request number,
-	// across sessions.
+	// retryIdempotent is for produce requests. The server deduplicates them by client id and
+	// request number, across sessions.
 	retryIdempotent
 	// retryInSession is for metadata operations. The server deduplicates them as long as it has the
 	// session.
@@ -23,8 +23,8 @@ const (
 	retryNever
 )
 
-// callKey matches a response to its call. The request number alone is not unique, because sends,
-// metadata operations and other requests are numbered separately.
+// callKey matches a response to its call. The request number alone is not unique, because produce
+// requests, metadata operations and other requests are numbered separately.
 type callKey struct {
 	operation wire.Operation
 	number    uint64
@@ -49,14 +49,15 @@ type call struct {
 	rule   retryRule
 	reply  []byte        // a buffer for the response, used if it is large enough
 	done   chan response // capacity 1: the result of the attempt
-	// detached marks a heartbeat. No caller waits for it, and it takes no slot.
+	// detached marks a heartbeat. No caller waits for it, and it does not count towards
+	// WithMaxInFlight.
 	detached bool
 	// hasTurn means that the bundler has already acquired the metadata turn for this call.
 	hasTurn bool
 
 	// -----
 
-	number       uint64 // 0 until submitted, except for a send, which gets its number from the window
+	number       uint64 // 0 until submitted, except for a produce request, which gets its number from the window
 	seq          uint64 // position in the order of first submission; kept across reconnects
 	sentAt       time.Time
 	sessionEpoch uint64 // of the session in which the call was last written

@@ -15,7 +15,8 @@ type ClusterMetadata struct {
 // Append appends the wire encoding of m to b.
 func (m ClusterMetadata) Append(b []byte) []byte { return clusterToWire(m).Append(b) }
 
-// ClusterNode is a node of a cluster. A port of 0 means that the transport is disabled.
+// ClusterNode is a cluster member and its client ports. A port of 0 means that the transport is
+// disabled.
 type ClusterNode struct {
 	Name      string
 	Address   string // IP address or host name that clients can dial
@@ -54,7 +55,7 @@ const (
 // String returns the name of the status.
 func (s NodeStatus) String() string { return wire.NodeStatus(s).String() }
 
-// NodeGroups are the consensus groups of a node.
+// NodeGroups holds the status of each consensus group on one node.
 type NodeGroups struct {
 	Replica uint8 // replica number of the node
 	Groups  []GroupStatus

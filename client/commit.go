@@ -18,8 +18,8 @@ const (
 	CommitOnNext CommitMode = iota
 	// CommitManually stores nothing; call Commit.
 	CommitManually
-	// CommitEach has Run store the offset of each message before it handles the next one.
-	// Without Run it is CommitOnNext.
+	// CommitEach has Run store the offset of each message before it handles the next one. With Next
+	// instead of Run it behaves like CommitOnNext.
 	CommitEach
 	// CommitAtIntervals stores the offset if CommitInterval has passed since the last commit. It
 	// checks after each message of Run and at each call of Next.

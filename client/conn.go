@@ -116,7 +116,7 @@ func (l *serverConn) acceptSession(frame, payload []byte) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if r.Session == 0 {
-		return &fatalLoginError{galgo.Errorf(galgo.CodeInvalidSession, "the server gave session 0")}
+		return &fatalLoginError{galgo.Errorf(galgo.CodeInvalidSession, "the login response has the invalid session number 0")}
 	}
 	l.session = r.Session
 	l.incarnation = binary.LittleEndian.Uint64(frame[offReplyContext:])

@@ -16,7 +16,7 @@ const (
 	pollDelayMin        = time.Millisecond
 )
 
-// ConsumerSpec says what a Consumer reads.
+// ConsumerSpec selects the partition that a Consumer reads, where it starts, and when it commits.
 type ConsumerSpec struct {
 	Consumer  galgo.Consumer
 	Stream    galgo.Identifier
@@ -26,12 +26,12 @@ type ConsumerSpec struct {
 	// or at the first message if none is stored.
 	Start  galgo.PollingStrategy
 	Commit CommitMode
-	// CommitInterval is the interval of CommitAtIntervals; 0 is 1 s.
+	// CommitInterval is the interval of CommitAtIntervals; 0 means 1 s.
 	CommitInterval time.Duration
-	// Count is the maximum number of messages per batch; 0 is 1000.
+	// Count is the maximum number of messages per batch; 0 means 1000.
 	Count uint32
-	// PollInterval is the longest pause between polls while there are no messages; 0 is
-	// 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
+	// PollInterval is the longest pause between polls while there are no messages; 0 means 100 ms.
+	// The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
@@ -122,8 +122,8 @@ func (k *Consumer) poll(ctx context.Context) error {
 	return k.failure(v, err)
 }
 
-// awaitStart polls. If the partition ends before Start, it assumes that the partition has not grown
-// that far yet.
+// awaitStart polls, but treats a partition that ends before Start as one that has not grown that
+// far yet, not as changed.
 func (k *Consumer) awaitStart(ctx context.Context) error {
 	if _, err := k.cursor.fetch(ctx, k.strategy, &k.batch); err != nil {
 		return err
@@ -193,7 +193,7 @@ func (k *Consumer) store(ctx context.Context, offset uint64, pollFollows bool) e
 // Run calls handle for each message, until handle returns an error or ctx is done, and returns that
 // error. The memory of a message is reused after handle returns. Before Run returns it stores the
 // offset of the last handled message, unless the mode is CommitManually or CommitOnPoll. If ctx is
-// done, this takes at most 2 s.
+// done, that commit takes at most 2 s.
 func (k *Consumer) Run(ctx context.Context, handle func(context.Context, galgo.Message) error) error {
 	for {
 		b, err := k.Next(ctx)

@@ -8,7 +8,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// NodeDamage is the corruption that a node has found in its files and its state since it started.
+// NodeDamage is the corruption that a node has found in its files and its replicated state since it
+// started.
 type NodeDamage struct {
 	Scrubbed time.Time `json:"scrubbed_at,omitzero"` // when the last scrub completed; zero if none has
 	Mended   uint64    `json:"mended"`

@@ -70,8 +70,8 @@ func (d *dispatcher) begin(ctx context.Context, k *call) error {
 	return nil
 }
 
-// acquire waits for a slot, and before that for the call's turn: the metadata turn, or a number
-// from the send window.
+// acquire waits for the call's turn: the right to send the one metadata request in flight, or a
+// request number from the produce window. It then waits for a slot under WithMaxInFlight.
 func (d *dispatcher) acquire(ctx context.Context, k *call) error {
 	if !k.hasTurn && !d.acquireTurn(ctx, k) {
 		return d.interrupted(ctx)
@@ -111,7 +111,8 @@ func (d *dispatcher) interrupted(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// passTurn releases the metadata turn or the send number of a call that will not be retried.
+// passTurn releases the metadata turn or the produce request number of a call that will not be
+// retried.
 func (d *dispatcher) passTurn(k *call) {
 	switch k.rule {
 	case retryIdempotent:
@@ -243,7 +244,7 @@ func (d *dispatcher) newCall(name string, command wire.Command, body schema.Body
 }
 
 // newFramedCall returns the call for a frame that has space for the header, followed by the body.
-// The plane of the command determines the retry rule.
+// The kind of command (its plane) determines the retry rule.
 func (d *dispatcher) newFramedCall(name string, command wire.Command, frame []byte) *call {
 	k := &call{
 		name:   name,
@@ -264,7 +265,7 @@ func (d *dispatcher) newFramedCall(name string, command wire.Command, frame []by
 		return k
 	}
 	// The checksum lets the server reject a frame that was corrupted in transit, and deduplicate a
-	// retried send.
+	// retried produce request.
 	k.header.RequestChecksum = wire.RequestChecksum(frame[wire.HeaderSize:])
 	return k
 }
@@ -272,7 +273,7 @@ func (d *dispatcher) newFramedCall(name string, command wire.Command, frame []by
 // checkSize refuses a call whose frame is larger than WithFrameMax.
 func (d *dispatcher) checkSize(k *call) error {
 	if uint64(len(k.frame)) > uint64(d.frameMax) {
-		return galgo.Errorf(galgo.CodeTooBigMessagePayload, "the request is %d bytes, a frame may have %d: send smaller batches", len(k.frame), d.frameMax)
+		return galgo.Errorf(galgo.CodeTooBigMessagePayload, "the request is %d bytes, a frame may have at most %d: send smaller batches", len(k.frame), d.frameMax)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ var (
 	ErrSessionLost = errors.New("client: the server no longer has the session")
 	// ErrRetryBudget means that the time set by [WithRetryBudget] has passed.
 	ErrRetryBudget = errors.New("client: retry budget exhausted")
-	// ErrAnswerTimeout means that a request got no response within the time set by
-	// [WithAnswerTimeout], so the client closed the connection.
+	// ErrAnswerTimeout means that a request exceeded the response timeout, which
+	// [WithAnswerTimeout] sets. The client then closes the connection and reconnects.
 	ErrAnswerTimeout = errors.New("client: response timeout")
 	// ErrProtocol means that the server violated the protocol.
 	ErrProtocol = errors.New("client: malformed response")
@@ -30,7 +30,7 @@ var (
 // Outcome says whether a call that returned an error took effect.
 type Outcome uint8
 
-// The outcomes.
+// The possible outcomes of a failed call.
 const (
 	// NotApplied: the call changed nothing and will not.
 	NotApplied Outcome = iota

@@ -15,24 +15,25 @@ const (
 	// assignmentTTL is how long a member caches its assignment. It refreshes sooner if a poll shows
 	// that the assignment has changed.
 	assignmentTTL = 5 * time.Second
-	// emptyAssignmentTTL is the same for an assignment without partitions.
+	// emptyAssignmentTTL is how long a member caches an assignment without partitions.
 	emptyAssignmentTTL = time.Second
 )
 
-// GroupConsumerSpec says what a GroupConsumer reads.
+// GroupConsumerSpec selects the topic and the consumer group of a GroupConsumer, and when it
+// commits.
 type GroupConsumerSpec struct {
 	Stream galgo.Identifier
 	Topic  galgo.Identifier
 	Group  galgo.Identifier
-	// Create has the consumer create the group if there is none of that name.
+	// Create makes the consumer create the group if it does not exist.
 	Create bool
 	Commit CommitMode
-	// CommitInterval is the interval of CommitAtIntervals; 0 is 1 s.
+	// CommitInterval is the interval of CommitAtIntervals; 0 means 1 s.
 	CommitInterval time.Duration
-	// Count is the maximum number of messages per batch; 0 is 1000.
+	// Count is the maximum number of messages per batch; 0 means 1000.
 	Count uint32
-	// PollInterval is the longest pause between polls while there are no messages; 0 is
-	// 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
+	// PollInterval is the longest pause between polls while there are no messages; 0 means 100 ms.
+	// The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
@@ -282,7 +283,7 @@ func (k *GroupConsumer) commit(ctx context.Context, p *partitionState, pollFollo
 // Run calls handle for each message, until handle returns an error or ctx is done, and returns that
 // error. The memory of a message is reused after handle returns. Before Run returns it stores the
 // offsets of the last handled messages, unless the mode is CommitManually or CommitOnPoll. If ctx
-// is done, this takes at most 2 s. The client stays a member until Close.
+// is done, that commit takes at most 2 s. The client stays a member until Close.
 func (k *GroupConsumer) Run(ctx context.Context, handle func(ctx context.Context, partition uint32, m galgo.Message) error) error {
 	for {
 		b, err := k.Next(ctx)

@@ -51,8 +51,8 @@ func (c *Client) ConsumerGroups(ctx context.Context, stream, topic galgo.Identif
 		decodeAs(schema.DecodeGroups, groupsOf))
 }
 
-// ConsumerGroup reads a consumer group and its members. If there is none the error has
-// CodeConsumerGroupIDNotFound.
+// ConsumerGroup returns a consumer group and its members. If the group does not exist, the error
+// has CodeConsumerGroupIDNotFound.
 func (c *Client) ConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) (GroupDetails, error) {
 	call := describe("get group", stream, "/", topic, "/", group)
 	if err := checkTarget(call, stream, topic, group); err != nil {

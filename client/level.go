@@ -17,8 +17,8 @@ type ClusterLevel struct {
 	ClusterID string `json:"cluster_id,omitempty"` // random; empty below level 3
 }
 
-// Level returns the feature level as the connected node sees it. Releases below level 3 return
-// CodeInvalidCommand.
+// Level returns the feature level as the connected node sees it. Releases that do not support
+// feature level 3 return CodeInvalidCommand.
 func (c *Client) Level(ctx context.Context) (ClusterLevel, error) {
 	return query(ctx, c, "level of the cluster", wire.CommandGetLevel, nil, func(body []byte) (l ClusterLevel, err error) {
 		err = json.Unmarshal(body, &l)

@@ -59,7 +59,8 @@ type options struct {
 type Option func(*options)
 
 // WithPassword logs in with a user name (3..50 bytes) and a password (3..100 bytes). It replaces
-// WithToken. Without either the client does not log in, and servers accept only Ping.
+// WithToken. Without WithPassword or WithToken the client does not log in, and servers accept only
+// Ping.
 func WithPassword(username, password string) Option {
 	return func(o *options) { o.username, o.password, o.token = username, password, "" }
 }
@@ -84,9 +85,9 @@ func WithTransport(t Transport) Option {
 	return func(o *options) { o.transport, o.dial = t, nil }
 }
 
-// WithTLS connects over TLS with this configuration; nil is the default one. QUIC uses
-// TLS without this option, too. Without a ServerName the certificate is checked for the
-// host of the address. It replaces WithDialer.
+// WithTLS connects over TLS with this configuration; nil means the default configuration. QUIC uses
+// TLS without this option, too. Without a ServerName the certificate is checked for the host of the
+// address. It replaces WithDialer.
 func WithTLS(config *tls.Config) Option {
 	return func(o *options) {
 		o.secure, o.dial = config.Clone(), nil
@@ -112,7 +113,8 @@ func WithRetryBudget(d time.Duration) Option { return func(o *options) { o.retry
 func WithHeartbeat(d time.Duration) Option { return func(o *options) { o.heartbeat = d } }
 
 // WithMaxInFlight sets the maximum number of calls in flight, 1..InFlightMax; the default is 64.
-// Further calls block until one completes. At most SendsInFlightMax of the calls are sends.
+// Further calls block until one completes. At most SendsInFlightMax of the calls are produce
+// requests.
 func WithMaxInFlight(n int) Option { return func(o *options) { o.inFlight = n } }
 
 // WithFrameMax sets the maximum size of a request or a response in bytes. The default is 64 MiB,

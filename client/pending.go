@@ -32,7 +32,8 @@ type pendingCalls struct {
 	connections  uint64 // number of connections so far
 	seq          uint64
 	// The last request numbers that were assigned. The server remembers those of metadata
-	// operations, so they have their own sequence. Sends get their numbers from the window.
+	// operations, so they have their own sequence. Produce requests get their numbers from the
+	// window.
 	metadata, others uint64
 	failed           error // terminal: no call can succeed any more
 	// connFailure is why there is no connection; nil while there is one.
@@ -51,7 +52,7 @@ func newPendingCalls(release func(*call)) *pendingCalls {
 }
 
 // submit starts an attempt of a call. On its first attempt a call gets its request number, unless
-// it is a send, which already has one.
+// it is a produce request, which already has one.
 func (p *pendingCalls) submit(k *call) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +67,7 @@ func (p *pendingCalls) submit(k *call) error {
 		}
 	}
 	if other, taken := p.calls[k.key()]; taken {
-		panic(fmt.Sprintf("client: number %d of %s is taken by %s", k.number, k.name, other.name))
+		panic(fmt.Sprintf("client: bug: request number %d of %s is already used by %s", k.number, k.name, other.name))
 	}
 	p.calls[k.key()] = k
 	p.enqueue(k)
@@ -311,7 +312,7 @@ func (p *pendingCalls) idle() bool {
 	return len(p.calls) == 0
 }
 
-// overdue returns the name of a call that was sent before then and has no response.
+// overdue returns the name of a call that was sent before the time then and has no response.
 func (p *pendingCalls) overdue(then time.Time) (name string, found bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

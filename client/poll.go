@@ -12,7 +12,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// PollRequest says what to poll.
+// PollRequest selects the partition to read, the consumer, the starting position and the number of
+// messages.
 type PollRequest struct {
 	Consumer  galgo.Consumer
 	Stream    galgo.Identifier
@@ -39,11 +40,11 @@ type Batch struct {
 // Len is the number of messages.
 func (b *Batch) Len() int { return int(b.count) }
 
-// LastOffset is the offset of the last message. It means nothing if there is no message.
+// LastOffset is the offset of the last message. It is undefined for an empty Batch.
 func (b *Batch) LastOffset() uint64 { return b.last.Offset }
 
-// Messages yields the messages in the order of their offsets. Their payloads and user
-// headers are parts of the Batch's buffer, and valid until the next PollInto with it.
+// Messages yields the messages in the order of their offsets. Their payloads and user headers are
+// parts of the Batch's buffer, and valid until the next PollInto with this Batch.
 func (b *Batch) Messages() iter.Seq[galgo.Message] {
 	return func(yield func(galgo.Message) bool) {
 		for rest := b.records; len(rest) > 0; {
@@ -78,8 +79,8 @@ func EncodeHeaders(headers ...galgo.Header) ([]byte, error) {
 	return codec.AppendUserHeaders(nil, headers)
 }
 
-// Poll reads messages of a partition. If there are none, it returns an empty Batch at once;
-// [Consumer] and [GroupConsumer] wait for messages.
+// Poll reads messages of a partition. If no messages are available, it returns an empty Batch at
+// once; [Consumer] and [GroupConsumer] wait for messages.
 func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
 	b := new(Batch)
 	return b, c.PollInto(ctx, r, b)
@@ -143,7 +144,7 @@ func (b *Batch) decode(a response) error {
 		last = record
 	}
 	if count != uint64(p.Count) {
-		return fmt.Errorf("%w: the poll announces %d messages and has %d", ErrProtocol, p.Count, count)
+		return fmt.Errorf("%w: the poll response announces %d messages but contains %d", ErrProtocol, p.Count, count)
 	}
 	*b = Batch{
 		PartitionID: p.PartitionID, CurrentOffset: p.CurrentOffset,
@@ -178,7 +179,7 @@ func (b *Batch) Verify() error {
 }
 
 // Flush asks the server to write the buffered messages of a partition, and with fsync to sync them.
-// A galgo server writes messages before it acknowledges a send, and refuses the call with
+// A galgo server writes messages before it acknowledges them, and refuses the call with
 // CodeFeatureUnavailable.
 func (c *Client) Flush(ctx context.Context, stream, topic galgo.Identifier, partition uint32, fsync bool) error {
 	call := describe("flush", stream, "/", topic, "/", partition)

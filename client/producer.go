@@ -105,7 +105,7 @@ type Receipt struct {
 // Done returns a channel that is closed when the message is stored or has failed permanently.
 func (r Receipt) Done() <-chan struct{} { return r.batch.done }
 
-// Wait waits until the message is stored, and returns where. BaseOffset is its offset.
+// Wait waits until the message is stored, and returns its partition and, in BaseOffset, its offset.
 func (r Receipt) Wait(ctx context.Context) (Placement, error) {
 	select {
 	case <-r.batch.done:
@@ -117,8 +117,9 @@ func (r Receipt) Wait(ctx context.Context) (Placement, error) {
 	return placement, r.batch.err
 }
 
-// Send adds a message to the next batch, and waits if that is full. Do not change the
-// payload and the headers of the message until its Receipt is done.
+// Send adds a message to the batch that is being filled. If that batch is full, Send blocks until
+// it is sent. Do not modify the message's payload or headers until the channel of [Receipt.Done] is
+// closed.
 func (p *Producer) Send(ctx context.Context, m galgo.Message) (Receipt, error) {
 	for {
 		r, drained, err := p.add(m)
@@ -133,8 +134,8 @@ func (p *Producer) Send(ctx context.Context, m galgo.Message) (Receipt, error) {
 	}
 }
 
-// add adds the message to the open batch. If that is full, it returns a channel that is closed when
-// the batch is sent.
+// add adds the message to the open batch. If the batch is full, it returns a channel that is closed
+// when the batch is sent.
 func (p *Producer) add(m galgo.Message) (Receipt, <-chan struct{}, error) {
 	size := batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
 	p.mu.Lock()

@@ -11,8 +11,8 @@ import (
 
 // Earlier releases refuse the calls of this file with CodeInvalidCommand.
 
-// TopicRetention describes what holds back the retention of a topic, and which of its settings have
-// an effect.
+// TopicRetention describes which consumers keep a topic's messages from being deleted by retention,
+// and which topic settings have an effect.
 type TopicRetention struct {
 	HeldBytes    uint64        `json:"held_bytes,omitempty"` // beyond the retention, and kept because they are unread
 	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten consumers that hold the most
@@ -21,7 +21,7 @@ type TopicRetention struct {
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
 }
 
-// Holder is a consumer or group that keeps messages of a topic beyond its retention.
+// Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.
 type Holder struct {
 	Kind      string `json:"kind"` // "consumer" or "group"
 	Name      string `json:"name"` // for a single consumer, its number
@@ -71,8 +71,9 @@ func (c *Client) TopicOffsets(ctx context.Context, stream, topic galgo.Identifie
 	return query(ctx, c, call, wire.CommandGetOffsets, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[TopicOffsets])
 }
 
-// UncommittedPartitions lists the partitions in which a group of Kafka clients has no commit. Unless it has a stored
-// offset there, only its clients know where they will begin. The list is empty for all other groups.
+// UncommittedPartitions lists the partitions in which a group of Kafka clients has committed no
+// offset. Unless the group has a stored offset in such a partition, only its clients know where
+// they will begin. The list is empty for all other groups.
 func (c *Client) UncommittedPartitions(ctx context.Context, stream, topic, group galgo.Identifier) ([]uint32, error) {
 	call := describe("get partitions without a commit", stream, "/", topic, "/", group)
 	if err := checkTarget(call, stream, topic, group); err != nil {

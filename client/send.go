@@ -94,8 +94,8 @@ func decodePlacement(key topicKey, partition uint32, a response, err error) (Pla
 	return Placement(confirmed[0]), nil
 }
 
-// sendError adds the target partition to the error of a send. The name is built only on failure, to
-// keep the allocation off the fast path.
+// sendError adds the target partition to the error of a produce request. The name is built only on
+// failure, to keep the allocation off the fast path.
 func sendError(key topicKey, partition uint32, err error) error {
 	if e, ok := err.(*Error); ok {
 		e.Call = describe("send to", key.stream, "/", key.topic, "/", partition)
@@ -103,8 +103,8 @@ func sendError(key topicKey, partition uint32, err error) error {
 	return err
 }
 
-// complete returns messages that all have ids and timestamps. If one of the caller's has
-// none, it returns a copy.
+// complete returns messages that all have ids and timestamps. If any message lacks one, it fills in
+// a copy of the slice.
 func complete(messages []galgo.Message) []galgo.Message {
 	for i := range messages {
 		if messages[i].ID == (galgo.MessageID{}) || messages[i].Timestamp == 0 {

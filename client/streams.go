@@ -8,7 +8,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Stream is a stream and its totals.
+// Stream describes a stream, with its topic count, size and message count.
 type Stream struct {
 	ID            uint32
 	Name          string
@@ -51,7 +51,7 @@ func (c *Client) Streams(ctx context.Context) ([]Stream, error) {
 	})
 }
 
-// Stream reads a stream and its topics. If there is none the error has
+// Stream reads a stream and its topics. If the stream does not exist, the error has
 // CodeStreamIDNotFound.
 func (c *Client) Stream(ctx context.Context, stream galgo.Identifier) (StreamDetails, error) {
 	name := describe("get stream", stream)

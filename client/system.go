@@ -95,7 +95,7 @@ type GroupMembership struct {
 	GroupID  uint32
 }
 
-// SnapshotSection is a part of a snapshot.
+// SnapshotSection selects a part of the diagnostic archive that [Client.Snapshot] returns.
 type SnapshotSection uint8
 
 // The sections of snapshots. SnapshotAll cannot be combined with others.
@@ -109,7 +109,7 @@ const (
 	SnapshotAll          SnapshotSection = 100
 )
 
-// SnapshotMethod is the compression of a snapshot.
+// SnapshotMethod is the ZIP compression method of a diagnostic snapshot.
 type SnapshotMethod uint8
 
 // The methods that a galgo server supports.
@@ -151,7 +151,7 @@ func (c *Client) DescribeOptions(ctx context.Context, scope galgo.OptionScope) (
 		decodeAs(wire.DecodeOptionDescriptions, optionsOf))
 }
 
-// Me reads how the server sees this client.
+// Me returns the server's description of this connection: its user, address and consumer groups.
 func (c *Client) Me(ctx context.Context) (ClientDetails, error) {
 	return query(ctx, c, "me", wire.CommandGetMe, nil, decodeAs(wire.DecodeClientDetails, clientDetailsOf))
 }
@@ -161,7 +161,7 @@ func (c *Client) Clients(ctx context.Context) ([]ClientInfo, error) {
 	return query(ctx, c, "list clients", wire.CommandGetClients, nil, decodeAs(wire.DecodeClients, clientsOf))
 }
 
-// ClientByID reads a connection by its ClientID. If there is none the error has
+// ClientByID reads a connection by its ClientID. If no connection has that id, the error has
 // CodeClientNotFound.
 func (c *Client) ClientByID(ctx context.Context, id uint32) (ClientDetails, error) {
 	return get(ctx, c, describe("get client", id), wire.CommandGetClient, wire.GetClientRequest{ClientID: id},

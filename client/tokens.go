@@ -9,15 +9,15 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Token describes a personal access token of the user of this client. It does not have the
-// secret, which only CreateToken returns.
+// Token describes a personal access token of the logged-in user. It does not contain the secret,
+// which only CreateToken returns.
 type Token struct {
 	Name      string
 	ExpiresAt uint64 // µs; 0: never
 }
 
-// Tokens lists the access tokens of the user of this client by name. Expired ones are in
-// the list until the server removes them.
+// Tokens lists the logged-in user's access tokens, sorted by name. Expired tokens are listed until
+// the server removes them.
 func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
 	return query(ctx, c, "list tokens", wire.CommandGetTokens, nil, func(payload []byte) ([]Token, error) {
 		infos, err := wire.DecodeTokens(payload)
@@ -63,7 +63,7 @@ func ceilMicros(d time.Duration) uint64 {
 	return uint64((d + time.Microsecond - 1) / time.Microsecond)
 }
 
-// DeleteToken removes an access token of the user of this client. If there is none the
+// DeleteToken removes one of the logged-in user's access tokens. If no token has that name, the
 // error has CodeResourceNotFound.
 func (c *Client) DeleteToken(ctx context.Context, name string) error {
 	call := describe("delete token", name)

@@ -73,8 +73,8 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 	return partition, true
 }
 
-// resolve picks the partition of a send. The server could pick it too, but then a retry might go to
-// another partition, which could not deduplicate it.
+// resolve picks the partition for a batch. The server could pick it too, but then a retry might go
+// to another partition, which could not deduplicate it.
 func (c *Client) resolve(ctx context.Context, key topicKey, p galgo.Partitioning) (uint32, error) {
 	if p.Kind == galgo.PartitioningPartition {
 		return p.PartitionID, nil

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Topic is a topic and its totals.
+// Topic describes a topic, with its settings, size and message count.
 type Topic struct {
 	ID              uint32
 	Name            string
@@ -20,12 +20,12 @@ type Topic struct {
 	MaxSize         uint64 // bytes, or galgo.Never
 	Size            uint64 // bytes
 	MessagesCount   uint64
-	// Options were set explicitly; DefaultOptions has all others.
+	// Options lists the options that were set explicitly. DefaultOptions lists all others.
 	Options        []galgo.Header
 	DefaultOptions []galgo.Header
 }
 
-// Partition is a partition of a topic.
+// Partition describes one partition of a topic, with its last offset, size and message count.
 type Partition struct {
 	ID            uint32
 	CreatedAt     uint64 // µs
@@ -85,7 +85,7 @@ func decodeTopic(payload []byte) (TopicDetails, error) {
 	return t, nil
 }
 
-// Topics lists the topics of a stream by id. It returns none if there is no such stream.
+// Topics lists the topics of a stream by id. It returns an empty list if there is no such stream.
 func (c *Client) Topics(ctx context.Context, stream galgo.Identifier) ([]Topic, error) {
 	call := describe("list topics of stream", stream)
 	if err := checkTarget(call, stream); err != nil {
@@ -193,7 +193,7 @@ func (c *Client) changePartitions(ctx context.Context, call string, command wire
 	return err
 }
 
-// DeleteSegments removes up to count of the oldest sealed segments of a partition.
+// DeleteSegments removes at most count of the oldest sealed segments of a partition.
 func (c *Client) DeleteSegments(ctx context.Context, stream, topic galgo.Identifier, partition, count uint32) error {
 	call := describe("delete segments of", stream, "/", topic, "/", partition)
 	if err := checkTarget(call, stream, topic); err != nil {

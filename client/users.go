@@ -8,7 +8,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// User is a user of the server.
+// User describes a user account, without its permissions; see [UserDetails].
 type User struct {
 	ID        uint32
 	Name      string
@@ -16,7 +16,7 @@ type User struct {
 	Status    galgo.UserStatus
 }
 
-// UserDetails is a user with its permissions. Without any, the user can only log in.
+// UserDetails is a user with its permissions. A user without permissions can only log in.
 type UserDetails struct {
 	User
 	Permissions *galgo.Permissions
@@ -114,8 +114,8 @@ func (c *Client) DeleteUser(ctx context.Context, user galgo.Identifier) error {
 	return c.change(ctx, call, wire.CommandDeleteUser, schema.UserRequest{User: user})
 }
 
-// ChangePassword replaces the password of a user. It needs the current password, even if
-// an administrator calls it. If that is wrong the error has CodeInvalidCredentials.
+// ChangePassword replaces the password of a user. It needs the current password, even if an
+// administrator calls it. If the current password is wrong, the error has CodeInvalidCredentials.
 func (c *Client) ChangePassword(ctx context.Context, user galgo.Identifier, current, replacement string) error {
 	call := describe("change password of user", user)
 	if err := checkTarget(call, user); err != nil {
@@ -129,8 +129,8 @@ func (c *Client) ChangePassword(ctx context.Context, user galgo.Identifier, curr
 	return c.change(ctx, call, wire.CommandChangePassword, wire.ChangePasswordRequest{User: user, Current: current, New: replacement})
 }
 
-// UpdatePermissions replaces the permissions of a user; nil removes all. Open sessions of
-// the user have the new ones from their next request on.
+// UpdatePermissions replaces the permissions of a user; nil removes all. Open sessions of the user
+// get the new permissions from their next request on.
 func (c *Client) UpdatePermissions(ctx context.Context, user galgo.Identifier, permissions *galgo.Permissions) error {
 	call := describe("update permissions of user", user)
 	if err := checkTarget(call, user); err != nil {

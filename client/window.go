@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// SendsInFlightMax is the maximum number of sends that a client has in flight, and the width of the
-// window of their request numbers.
+// SendsInFlightMax is the maximum number of produce requests that a client has in flight, and the
+// width of the window of their request numbers.
 //
-// A galgo server deduplicates the last 64 sends of a client in each partition. While one send is
-// unacknowledged, at most 31 sends with higher numbers and 31 with lower numbers can be stored
-// after it, so the server still remembers that send when it is retried.
+// A galgo server deduplicates a client's last 64 produce requests in each partition. While one
+// request is unacknowledged, at most 31 requests with higher numbers and 31 with lower numbers can
+// be stored after it, so the server still remembers that request when it is retried.
 const SendsInFlightMax = 32
 
-// window is a sliding window of send numbers, starting at 1. It only assigns numbers that are less
-// than SendsInFlightMax above the lowest one in use.
+// window is a sliding window of request numbers for produce requests, starting at 1. It only
+// assigns numbers that are less than SendsInFlightMax above the lowest one in use.
 type window struct {
 	mu       sync.Mutex
 	low      uint64 // lowest number in use; next if there is none
@@ -55,7 +55,7 @@ func (w *window) try() (number uint64, moved <-chan struct{}) {
 	return w.next - 1, nil
 }
 
-// release frees the number of a send that will not be retried.
+// release frees the number of a produce request that will not be retried.
 func (w *window) release(number uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

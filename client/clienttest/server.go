@@ -41,10 +41,10 @@ type Answer struct {
 // OK responds with a payload. The server adds the result section if the operation has one.
 func OK(payload []byte) Answer { return Answer{payload: payload} }
 
-// Deny responds with a code in the status field.
+// Deny responds with an error code in the status field of the response header.
 func Deny(code galgo.Code) Answer { return Answer{code: code} }
 
-// Reject responds with a code in a result section.
+// Reject responds with an error code in the result section of the response body.
 func Reject(code galgo.Code) Answer { return Answer{code: code, result: true} }
 
 // Evict ends the session.
@@ -56,7 +56,7 @@ func Silence() Answer { return Answer{silent: true} }
 // HangUp closes the connection instead of responding.
 func HangUp() Answer { return Answer{hangUp: true} }
 
-// Edit changes the payload.
+// Edit calls f to modify the response payload in place.
 func (a Answer) Edit(f func(payload []byte)) Answer { f(a.payload); return a }
 
 // At sets the op number at which the request was applied.
@@ -65,8 +65,8 @@ func (a Answer) At(op uint64) Answer { a.op = op; return a }
 // After delays the response until ready is closed. Later requests are served in the meantime.
 func (a Answer) After(ready <-chan struct{}) Answer { a.late = ready; return a }
 
-// Handler returns the answer to a request. It is called for one request at a time, and must
-// not call methods of the Server.
+// Handler returns the server's reaction to a request. It is called for one request at a time, and
+// must not call methods of the Server.
 type Handler func(r *Request) Answer
 
 // Server is the scripted server. Make it with [New], connect with [Server.Dial] or to the
@@ -105,8 +105,8 @@ func (s *Server) Handle(c wire.Command, h Handler) {
 	s.handlers[c] = h
 }
 
-// Script sets the answers to the first requests of a command. Later requests get the last
-// answer.
+// Script sets the reactions to the first requests of a command, in order. Later requests get the
+// last one.
 func (s *Server) Script(c wire.Command, answers ...Answer) {
 	n := -1
 	s.Handle(c, func(*Request) Answer {
@@ -115,7 +115,7 @@ func (s *Server) Script(c wire.Command, answers ...Answer) {
 	})
 }
 
-// Refuse makes Dial fail with err from now on; nil restores it.
+// Refuse makes Dial fail with err from now on; nil lets Dial succeed again.
 func (s *Server) Refuse(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// idleCheck is how often a reader without new messages checks. It must, because a new partition
-	// may end exactly where the old one did.
+	// idleCheck is how often a reader without new messages checks its partition. The check is
+	// needed because a recreated partition may end exactly where the old one did.
 	idleCheck = time.Second
 	// freshFor is how long after a check a commit need not wait for another check.
 	freshFor = 100 * time.Millisecond
@@ -87,7 +87,7 @@ func (b *Bookmark) seen(last mark) { b.last, b.checked, b.shortSince = last, tim
 func (b *Bookmark) Fresh() bool { return time.Since(b.checked) < freshFor }
 
 // Newer returns a poll by timestamp that can replace a poll by offset, if the reader is at the end.
-// It does not at offset 0, because a server also reports 0 as the end when it has no information.
+// ok is false at offset 0, because a server also reports 0 as the end when it has no information.
 func (b *Bookmark) Newer(from galgo.PollingStrategy) (_ galgo.PollingStrategy, ok bool) {
 	return b.newer(), b.atEnd() && b.last.offset > 0 && from == galgo.FromOffset(b.end)
 }
@@ -181,7 +181,7 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 	return Same, nil
 }
 
-// Covers reports whether the reader has reached offset.
+// Covers reports whether the reader has read the message at offset or a later one.
 func (b *Bookmark) Covers(offset uint64) bool { return b.last.present && offset <= b.last.offset }
 
 // Check verifies that the last message that was read is still at its offset.
@@ -200,7 +200,7 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	b.checked = time.Time{}
 	first, err := peek.at(galgo.FromFirst())
 	switch {
-	case err != nil || first.offset > b.last.offset: // retention and a send happened between the two polls
+	case err != nil || first.offset > b.last.offset: // retention and a produce request happened between the two polls
 		return Unsure, err
 	case !first.present:
 		b.seen(b.last)

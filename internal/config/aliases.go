@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// aliases has the names that Apache Iggy's server gives to keys since its release 0.9, which dropped the table system.
+// aliases has the names that Apache Iggy's server gives to keys since its release 0.9, which
+// dropped the TOML table named system.
 var aliases = func() map[string]*key {
 	m := map[string]*key{
 		"path":                        byName[dataPathKey],

@@ -153,14 +153,14 @@ func (l Logging) SlogLevel() slog.Level {
 // WAL has the settings of every write-ahead log of the node.
 type WAL struct {
 	FileSize ByteSize // size of one preallocated file
-	Limit    ByteSize // live bytes in one log that trigger a checkpoint
+	Limit    ByteSize // live bytes in one WAL that trigger a checkpoint
 }
 
 // Metadata has the settings of the consensus group that replicates streams, topics, users and
 // sessions.
 type Metadata struct {
 	PrepareQueueDepth int      // operations in flight
-	JournalSlots      int      // operations the log holds before it must be checkpointed
+	JournalSlots      int      // operations the WAL holds before it must be checkpointed
 	CheckpointMargin  int      // a checkpoint is due this many operations before the slots run out
 	CheckpointBytes   ByteSize // a checkpoint is due after this many bytes of operations, too
 	ClientsTableMax   int      // capacity of the client table, in sessions
@@ -172,7 +172,7 @@ type Partition struct {
 	PrepareQueueDepth int      // operations in flight in one partition
 	Durability        string   // DurabilityFsync or DurabilityMemory, for topics that do not set it
 	TailBytes         ByteSize // newest batches of a partition kept in memory for readers
-	WriteOnce         bool     // write large batches directly to their segments, bypassing the log
+	WriteOnce         bool     // write large batches directly to their segments, bypassing the WAL
 	WriteOnceFrom     ByteSize // minimum size of a direct write
 }
 
@@ -218,7 +218,7 @@ type MessageBus struct {
 // Limits has the limits of what clients may occupy.
 type Limits struct {
 	Connections           int      // open client connections
-	RequestsPerConnection int      // sends and offset writes of one connection in flight; at the limit its socket is not read
+	RequestsPerConnection int      // produce requests and offset writes in flight per connection; at the limit its socket is not read
 	BytesPerConnection    ByteSize // bytes of these requests
 	LoginConcurrency      int      // password hashes computed at a time
 	LoginSlowdown         bool     // throttle addresses with repeated failed logins

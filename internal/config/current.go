@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 )
 
-// CurrentName is the name of the file in which a running server writes its configuration. It
-// is in system.runtime.path below system.path.
+// CurrentName is the name of the file in which a running server writes its effective configuration.
+// It is in system.runtime.path below system.path.
 const CurrentName = "current_config.toml"
 
-// CurrentPath returns the path of the file with the current configuration.
+// CurrentPath returns the path of the file with the effective configuration.
 func (c Config) CurrentPath() string {
 	return filepath.Join(c.System.Path, c.System.Runtime.Path, CurrentName)
 }
@@ -20,14 +20,14 @@ func (c Config) CurrentPath() string {
 func WriteCurrent(path, text string) error {
 	const readableByOwner, directory = 0o600, 0o755
 	if err := os.MkdirAll(filepath.Dir(path), directory); err != nil {
-		return fmt.Errorf("directory of the current configuration: %w", err)
+		return fmt.Errorf("create the directory for the effective configuration: %w", err)
 	}
 	partial := path + ".partial"
 	if err := os.WriteFile(partial, []byte(text), readableByOwner); err != nil {
-		return fmt.Errorf("current configuration: %w", err)
+		return fmt.Errorf("write the effective configuration: %w", err)
 	}
 	if err := os.Rename(partial, path); err != nil {
-		return fmt.Errorf("current configuration: %w", err)
+		return fmt.Errorf("write the effective configuration: %w", err)
 	}
 	return nil
 }

@@ -280,7 +280,7 @@ func checkLogs(text string) error {
 	return nil
 }
 
-// walPage is the unit in which the log allocates files, in bytes.
+// walPage is the unit in which the WAL allocates files, in bytes.
 const walPage = 4096
 
 func checkPages(text string) error {

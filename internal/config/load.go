@@ -178,7 +178,7 @@ func (l *loader) finish() {
 	l.checkReplica()
 	l.checkReach()
 	if e := l.cfg.System.Encryption; !e.Enabled && e.Key+e.KeyFile != "" {
-		l.warn("a key for encryption is set, but the data are not encrypted: system.encryption.enabled is false")
+		l.warn("a key for encryption is set, but the data are not encrypted: system.encryption.enabled is false; remove the key if that is intended")
 	}
 	slices.SortStableFunc(l.problems, func(a, b *Problem) int {
 		return strings.Compare(a.Where, b.Where)
@@ -235,6 +235,6 @@ func (l *loader) checkReach() {
 		l.warn("tcp.address ", c.TCP.Address, " accepts local clients only, but the advertised address is ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090")
 	}
 	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled {
-		l.warn("cluster.auth.enabled is false: anyone who can reach ", self.PeerBind(), " can impersonate a node of the cluster")
+		l.warn("cluster.auth.enabled is false: anyone who can reach ", self.PeerBind(), " can impersonate a node of the cluster; enable it and set cluster.auth.shared_secret")
 	}
 }

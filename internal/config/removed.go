@@ -27,7 +27,8 @@ func removedKey(name string) (successor string, ok bool) {
 	return "", false
 }
 
-// removedEnv does the same for a variable, given without its prefix.
+// removedEnv returns the removed key that a variable sets, and what to use instead. suffix is the
+// variable's name without its prefix.
 func removedEnv(suffix string) (name, successor string, ok bool) {
 	for _, m := range removedKeys {
 		s := envSuffix(m.name)

@@ -206,11 +206,12 @@ func (v *validation) cluster(c *Cluster) {
 	}
 }
 
-// checkLevelMax refuses 1 and below, as every cluster is at level 2 at least.
+// checkLevelMax refuses a limit below 2, because every cluster has at least feature level 2. 0
+// means no limit.
 func checkLevelMax(text string) error {
 	level, err := strconv.Atoi(text)
 	if err != nil || level != 0 && level < 2 {
-		return errors.New("want 0 for no limit, or a level of at least 2")
+		return errors.New("want the highest feature level that the cluster may use, at least 2, or 0 for no limit")
 	}
 	return nil
 }

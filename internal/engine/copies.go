@@ -6,9 +6,9 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// RepairFromCopies replaces corrupt files that no peer has, such as the superblock, with their second copies,
-// and records the repairs in o. Open calls it too. A caller that reads FORMAT or LIFE before Open
-// must call it first.
+// RepairFromCopies restores corrupt files that no peer can supply, such as the superblock, from
+// their second copies on the same disk, and lists the repairs in o. Open calls it too. Code that
+// reads the files FORMAT or LIFE before Open must call RepairFromCopies first.
 func RepairFromCopies(d disk.Disk, o *Options) error {
 	owner := superblock.Identity{Cluster: ClusterID(o.Config.Cluster.Name), Replica: o.Replica, ReplicaCount: uint8(max(o.Replicas, 1))}
 	repaired, err := datadir.RepairFromCopies(d, datadir.Config{Identity: owner, Ring: o.Keys}, o.Note)

@@ -26,21 +26,22 @@ type Loop interface {
 	Post(f func()) bool
 }
 
-// Driver is what a loop drives. The loop calls Turn after each batch of posted functions, and Tick
-// every 10 ms or so while Ticking is true.
+// Driver is the shard that an event loop runs. The loop calls Turn after each batch of posted
+// functions, and Tick about every 10 ms while Ticking is true.
 type Driver interface {
 	Turn()
 	Tick()
 	Ticking() bool
-	// Checkpoint takes a checkpoint now, or joins the one under way. done runs on the loop.
+	// Checkpoint takes a checkpoint now, or waits for the checkpoint in progress. done runs on the
+	// event loop.
 	Checkpoint(done func(error))
-	// Checkpointed reports whether the last checkpoint covers every op of the log. A successful
-	// Checkpoint does not imply that: it omits ops that are not applied yet, and a state that
-	// differs from that of other replicas.
+	// Checkpointed reports whether the last checkpoint covers every op in the WAL. A successful
+	// Checkpoint does not imply this: it omits ops that are not applied yet, and state that has
+	// diverged from the other replicas.
 	Checkpointed() bool
 }
 
-// Engine is the shards of one node and what they share.
+// Engine holds the shards of one node and their shared state, and routes requests to them.
 type Engine struct {
 	meta      *meta.Shard
 	metaLoop  Loop
@@ -50,7 +51,7 @@ type Engine struct {
 	view   atomic.Pointer[metadata.View]
 	commit atomic.Uint64
 	stats  sync.Map // group id -> *partition.Stats
-	scrubs sync.Map // The loops at which a scrub step is queued.
+	scrubs sync.Map // The event loops that have a scrub step queued.
 	files  *segment.FileCache
 
 	members     backend.Members
@@ -61,15 +62,15 @@ type Engine struct {
 
 	replica        uint8
 	durable        bool          // partition.durability, for topics that do not set their own
-	leader         atomic.Int32  // The primary of the metadata, or -1 while it is unknown.
+	leader         atomic.Int32  // The metadata primary, or -1 while it is unknown.
 	current        atomic.Bool   // The local metadata may be read. See Current.
 	acknowledgedOp atomic.Uint64 // The highest metadata op that this node has acknowledged to a client.
 	cluster        func(client netip.Addr) backend.Membership
 	host           func() backend.Stats
 }
 
-// Drivers lists what the loops drive: the metadata, then each data shard. That is the order in
-// which the loops were made.
+// Drivers returns the shards in the order in which their event loops were created: the metadata
+// shard, then each data shard.
 func (e *Engine) Drivers() []Driver {
 	drivers := []Driver{e.meta}
 	for _, d := range e.data {
@@ -84,10 +85,11 @@ func (e *Engine) Announce(cluster func(client netip.Addr) backend.Membership, ho
 	e.cluster, e.host = cluster, host
 }
 
-// shardOf says which data shard owns a group.
+// shardOf returns the index of the data shard that owns a group.
 func (e *Engine) shardOf(group uint64) int { return int(group % uint64(len(e.data))) }
 
-// onData runs f on the loop of the shard that owns the group, or lost if that loop has ended.
+// onData runs f on the event loop of the shard that owns the group. If that loop has stopped, it
+// calls lost instead.
 func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 	i := e.shardOf(group)
 	if !e.dataLoops[i].Post(func() { f(e.data[i]) }) {
@@ -102,7 +104,7 @@ func (e *Engine) publish(v *metadata.View, op vsr.Op) {
 }
 
 // applyChanges creates, removes and purges partition groups as the metadata log has decided, on the
-// loops that own them. It calls done on the metadata loop when all have finished.
+// event loops that own them. It calls done on the metadata loop when all have finished.
 func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 	finish := countdown(len(changes), func() { e.metaLoop.Post(done) })
 	for _, c := range changes {
@@ -165,7 +167,7 @@ func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 }
 
 // reconcileGroups makes the partition groups match a snapshot of the metadata that came from a
-// peer. It calls done on the metadata loop when they do.
+// peer. It calls done on the metadata event loop when the groups match.
 func (e *Engine) reconcileGroups(done func()) {
 	view := e.View()
 	done = countdown(len(e.data), done)
@@ -190,8 +192,8 @@ func (e *Engine) reconcileGroups(done func()) {
 	}
 }
 
-// catchUpPurges proposes the purges and truncations that the metadata has recorded and the logs of
-// the partitions still lack. It calls settled on the metadata loop when they are applied.
+// catchUpPurges proposes the purges and truncations that are committed in the metadata log but not
+// yet in the partitions' logs. It calls settled on the metadata event loop when they are applied.
 func (e *Engine) catchUpPurges(d *data.Shard, specs []shard.GroupSpec, settled func()) {
 	done := countdown(2*len(specs)+1, func() { e.metaLoop.Post(settled) })
 	for _, s := range specs {
@@ -282,7 +284,7 @@ func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(par
 		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// writes has the method of a shard for each operation.
+// writes maps each offset operation to the shard method that runs it.
 var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(partition.OffsetReply)){
 	backend.StoreOffset:   (*data.Shard).StoreOffset,
 	backend.DeleteOffset:  (*data.Shard).DeleteOffset,
@@ -291,8 +293,9 @@ var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(
 	backend.ReadBarrier:   (*data.Shard).Confirm,
 }
 
-// Stored records that an offset was stored, on this node or on the primary of the partition. A
-// member that is connected to this node may now have committed all messages that it has received.
+// Stored reports that a consumer offset was committed, on this node or on the partition's primary.
+// A group member that is connected to this node may now have committed all messages that it has
+// received.
 func (e *Engine) Stored(req partition.OffsetRequest) { e.members.Stored(req) }
 
 // Poll implements backend.Backend.
@@ -316,7 +319,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 
 // Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
-	var end func() // Only the loop uses it.
+	var end func() // Only the event loop uses it.
 	e.onData(group, func(d *data.Shard) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
 	return func() { e.onData(group, func(*data.Shard) { end() }, func() {}) }
 }
@@ -329,8 +332,8 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 	}, func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// read runs f on the loop of a group, once the group has applied every op that this node has
-// acknowledged to a client. If that takes too long, it calls refuse.
+// read runs f on the event loop of a group, once the group has applied every op that this node has
+// acknowledged to a client. If the wait times out, it calls refuse.
 func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	if e.meta.Revalidating() { // The caller may have looked up the group and its permission in outdated metadata.
 		refuse()
@@ -347,8 +350,8 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	}, refuse)
 }
 
-// Deliver hands a message of another replica to its group. A message for another replica is
-// dropped.
+// Deliver passes a message from another replica to its consensus group. It drops a message that is
+// not addressed to this replica.
 func (e *Engine) Deliver(m vsr.Message) { e.DeliverThen(m, func() {}) }
 
 // DeliverThen is Deliver for a caller that limits the messages in flight. It calls done when the
@@ -365,8 +368,8 @@ func (e *Engine) DeliverThen(m vsr.Message, done func()) {
 	e.onData(uint64(m.Group), func(d *data.Shard) { d.Deliver(m); done() }, func() {})
 }
 
-// LinkDown notifies all groups that the connection to a replica broke, which suggests that it has
-// failed.
+// LinkDown notifies all groups that the connection to a replica broke, which suggests that the
+// replica has failed.
 func (e *Engine) LinkDown(replica uint8) {
 	e.metaLoop.Post(func() { e.meta.LinkDown(replica) })
 	for i, d := range e.data {

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Leader reports the primary of a group, as far as this node knows. done runs on the loop of the
-// group.
+// Leader reports the primary of a group, as far as this node knows. done runs on the event loop of
+// the group.
 func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
 		done(e.MetadataLeader())
@@ -30,12 +30,12 @@ func (e *Engine) Current() bool {
 	return !e.meta.Revalidating() && e.current.Load() && e.commit.Load() >= e.acknowledgedOp.Load()
 }
 
-// Fresh implements backend.Backend for a single node, which has everything that was acknowledged.
-// In a cluster the router queries the primary instead.
+// Fresh implements backend.Backend for a single node, which has every acknowledged write. In a
+// cluster the router queries the primary instead.
 func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }
 
-// setLeader is called by the metadata group with its primary, and with whether the local state may
-// be read.
+// setLeader is called by the metadata group to report its primary, and whether the local metadata
+// may be read.
 func (e *Engine) setLeader(primary uint8, known, readable bool) {
 	e.current.Store(readable)
 	l := int32(-1)
@@ -45,8 +45,8 @@ func (e *Engine) setLeader(primary uint8, known, readable bool) {
 	e.leader.Store(l)
 }
 
-// Reached calls done when this node has applied an op of the metadata that another node committed,
-// or with false if that takes too long.
+// Reached calls done with true when this node has applied a metadata op that another node
+// committed, or with false if the wait times out.
 func (e *Engine) Reached(op uint64, done func(there bool)) {
 	if !e.metaLoop.Post(func() { e.meta.When(vsr.Op(op), done) }) {
 		done(false)
@@ -66,7 +66,7 @@ func (e *Engine) Acknowledged(group, op uint64) {
 	e.onData(group, func(d *data.Shard) { d.NoteReported(vsr.GroupID(group), vsr.Op(op)) }, func() {})
 }
 
-// raise sets a number to n, unless it is higher already.
+// raise atomically sets *to to n, unless *to is already higher.
 func raise(to *atomic.Uint64, n uint64) {
 	for old := to.Load(); old < n && !to.CompareAndSwap(old, n); old = to.Load() {
 	}

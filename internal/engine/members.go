@@ -13,7 +13,7 @@ func (e *Engine) Polled(req backend.PollRequest, last uint64, delivered bool) bo
 }
 
 // removeOffsetsOf removes the offsets of a deleted consumer group from every partition of its
-// topic. finish is called when that is done.
+// topic. finish is called after the last partition.
 func (e *Engine) removeOffsetsOf(c metadata.Change, finish func()) {
 	view := e.View()
 	t, err := view.Topic(galgo.NumericID(c.Stream), galgo.NumericID(c.Topic))

@@ -26,18 +26,18 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Tick is the approximate unit of time of the loops.
+// Tick is the approximate interval between timer ticks of an event loop.
 const Tick = 10 * time.Millisecond
 
-// walSpares is how many files of the metadata log are kept for reuse.
+// walSpares is how many metadata WAL files are kept for reuse.
 const walSpares = 2
 
-// spares is how many log files of the partitions are kept for reuse. It is as many as one
-// checkpoint frees, so that no file is created in the steady state: the size at which a checkpoint
-// is due, plus half of it for the writes during the checkpoint.
+// spares is how many WAL files of a data shard are kept for reuse. It is as many as one checkpoint
+// frees, so that no file is created in the steady state: the size at which a checkpoint is due,
+// plus half of it for the writes during the checkpoint.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
-// directFrom is data.Config.DirectFrom.
+// directFrom returns the value for data.Config.DirectFrom.
 func directFrom(c config.Partition) int {
 	if !c.WriteOnce {
 		return 0
@@ -53,13 +53,14 @@ func ClusterID(name string) (id [16]byte) {
 	return id
 }
 
-// Options is everything that an engine depends on and that can differ between runs.
+// Options holds the configuration and the dependencies of an engine. The server and the simulator
+// supply different ones.
 type Options struct {
 	Config config.Config
 
 	Replica  uint8
 	Replicas int // 0 means 1
-	// Members implements the rules for members of consumer groups. Open requires it.
+	// Members tracks the members of consumer groups. Open requires it.
 	Members backend.Members
 	// Boot is the boot number of this replica (see vsr.Config). In a cluster it is not 0.
 	Boot uint64
@@ -71,39 +72,45 @@ type Options struct {
 	Network replica.Network
 	Timing  vsr.Timing
 	Clock   sched.Clock
-	Clocks  sched.Clocks  // A node of a cluster detects with them that its process was paused.
+	Clocks  sched.Clocks  // A cluster node uses the clocks to detect that its process was paused.
 	Random  func() uint64 // unguessable in production
 	// Keys encrypt the disk; nil for no encryption.
 	Keys  *cipher.Ring
 	vault *cipher.Vault // keys of this directory; set by Open
-	// Tails bounds the batches that all partitions together keep in memory, in bytes.
+	// Tails limits the total size in bytes of the recent batches that all partitions keep in
+	// memory.
 	Tails int64
-	// SegmentFiles is how many segment files stay open between uses, UnsyncedGroups
-	// how many partitions may hold theirs open until a checkpoint.
+	// SegmentFiles is how many idle segment files stay open. UnsyncedGroups is how many partitions
+	// may keep unsynced segment files open until a checkpoint.
 	SegmentFiles, UnsyncedGroups int
 	// SyncApart: see data.Config.
 	SyncApart int
-	// SegmentSize, unless 0, replaces that of every topic, so that a simulation fills many.
+	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
+	// many segments.
 	SegmentSize uint64
-	// Producers, unless 0, replaces the size of each partition's table of producers, so that a simulation fills it.
+	// Producers, unless 0, overrides the size of each partition's producer table, so that a
+	// simulation fills it.
 	Producers int
-	// Loop makes a loop. It is called for the metadata first, then for each data shard.
+	// Loop creates an event loop. It is called for the metadata shard first, then for each data
+	// shard.
 	Loop func() Loop
-	// Observe, if set, is called with each operation before a group applies it, also when a
-	// log is replayed. It runs on the loop of the group. The prepare is immutable.
+	// Observe, if set, is called with each operation before a group applies it, also during WAL
+	// replay. It runs on the event loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
-	// Refused, if set, is called on a loop for each invalid message from a peer.
+	// Refused, if set, is called on an event loop for each invalid message from a peer.
 	Refused func(from uint8, err error)
-	// Supports, if set, reports whether the operations of a level may be proposed. See backend.Levels.
+	// Supports, if set, reports whether the operations of a feature level may be proposed. See
+	// backend.Levels.
 	Supports func(schema.Level) bool
-	// Fail is called with the reason why the node must stop, Note with warnings for the log.
+	// Fail is called with the reason why the node must stop. Note is called with warnings to log.
 	Fail func(error)
 	Note func(string, ...any)
 
-	repaired []corruption.Finding // by Mend
+	repaired []corruption.Finding // set by RepairFromCopies
 }
 
-// Open formats an empty disk, or recovers what is on it. The caller starts the loops afterwards.
+// Open formats an empty disk, or recovers what is on it. The caller starts the event loops
+// afterwards.
 func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
@@ -141,7 +148,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 }
 
 // Format prepares an empty disk for this replica, or checks that the disk belongs to it. Open calls
-// it too. A disk that was formatted and never opened records no vote and no acknowledgement.
+// it too. A disk that was formatted and never opened holds no vote and no acknowledgement.
 func Format(d disk.Disk, o Options) error { return datadir.Format(d, o.format()) }
 
 // Untouched reports whether no replica has ever stored anything on a disk, formatted or not.
@@ -210,8 +217,8 @@ func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
 	return data.RemoveDeletedGroups(d, named, view.GroupsIssued(), o.Note)
 }
 
-// recovery returns a function that recovers the groups of a shard from the current metadata. Call
-// recovery on the loop of the metadata, and its result on the loop of the shard.
+// recovery returns a function that recovers the groups of a data shard from the current metadata.
+// Call recovery on the metadata event loop, and the returned function on the shard's event loop.
 func (e *Engine) recovery(i, shards int) func() error {
 	view, data := e.View(), e.data[i]
 	specs := e.specs(view, i, shards)
@@ -230,8 +237,8 @@ func (e *Engine) recovery(i, shards int) func() error {
 }
 
 // recoverLate recovers the partitions of a node that started with corrupt ops in its metadata log,
-// after those are repaired. Each loop does the I/O itself, so that all later changes and requests
-// queue behind the recovery.
+// after those ops are repaired. Each event loop does the I/O itself, so that all later changes and
+// requests queue behind the recovery.
 func (e *Engine) recoverLate(d disk.Disk, o Options) {
 	if err := e.sweepGroups(d, o); err != nil {
 		o.Fail(err)
@@ -247,7 +254,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 	}
 }
 
-// replication is the part of the options that the shards hand to their cores.
+// replication returns the options that the shards pass to each vsr.Core.
 func (o *Options) replication() replica.Replication {
 	return replica.Replication{
 		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
@@ -256,7 +263,7 @@ func (o *Options) replication() replica.Replication {
 	}
 }
 
-// specs lists the partition groups of one shard, as the metadata names them.
+// specs lists the partition groups that the metadata assigns to one shard.
 func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 	var specs []shard.GroupSpec
 	for p := range v.AllPartitions() {
@@ -271,7 +278,7 @@ func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 }
 
 // spec describes a partition group as the metadata knows it. It returns false if the metadata has
-// none of that id.
+// no group with that id.
 func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
 	s, o, ok := shard.SpecOf(v, group)
 	if ok {
@@ -293,7 +300,7 @@ func (e *Engine) syncs(o *schema.TopicOptions) bool {
 	return e.durable
 }
 
-// Close marks the logs as complete and closes them. No request or disk job may be in flight.
+// Close marks the WALs as complete and closes them. No request or disk job may be in flight.
 func (e *Engine) Close() error {
 	err := e.meta.Close()
 	for _, d := range e.data {

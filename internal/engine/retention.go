@@ -30,12 +30,12 @@ type retention struct {
 	passes atomic.Uint64
 }
 
-// Pass holds the clocks and the cluster's capabilities for one pass of retention.
+// Pass holds the clocks and the cluster's capabilities for one retention pass over all partitions.
 type Pass struct {
 	// Now is the time with which timestamps are compared, in µs. It is 0 until the wall clock is
 	// trusted.
 	Now uint64
-	// Uptime reads a monotonic clock, in µs. The loops call it themselves, because an earlier
+	// Uptime reads a monotonic clock, in µs. Each event loop calls it itself, because an earlier
 	// reading would make the messages that arrived since then look older than they are.
 	Uptime func() uint64
 	// Seal says that every node can apply partition.OpSeal.
@@ -43,7 +43,7 @@ type Pass struct {
 }
 
 // Retain applies retention to the partitions of which this node is the primary. The primary decides
-// which segments are deleted, and commits that decision to the log.
+// which segments are deleted, and commits that decision through the partition's replicated log.
 func (e *Engine) Retain(p Pass) {
 	e.retention.pass.Store(&p)
 	e.retention.passes.Add(1)
@@ -72,11 +72,12 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 	return view.FirstUnread(uint64(id), now), int(t.ConsumerGroups)
 }
 
-// retentionOf is the retention of a partition by the present options of its topic. The pass may be nil.
+// retentionOf returns the retention limits of a partition, from the current options of its topic.
+// pass may be nil.
 func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {
 	view := e.View()
-	// Raising the level deletes nothing, and a partition forgets producers until it is raised. So
-	// it proceeds even if the metadata may be corrupt.
+	// Raising a partition's feature level deletes nothing, and the partition forgets producers
+	// until its level is raised. So the raise proceeds even if the metadata may be corrupt.
 	raise := view.Level() >= schema.Level3
 	p, ok := view.PartitionOf(uint64(id))
 	if !ok || !e.meta.Sound() { // Options from metadata that may be corrupt must not delete anything.
@@ -140,7 +141,8 @@ func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consume
 	}, func() { done(nil, false) })
 }
 
-// committedConsumers lists the groups whose offsets in a partition are stored in the metadata.
+// committedConsumers lists the consumer groups whose offsets in a partition are stored in the
+// metadata.
 func committedConsumers(view *metadata.View, group, now uint64) (consumers []partition.Consumer) {
 	p, ok := view.PartitionOf(group)
 	if !ok {

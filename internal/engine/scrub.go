@@ -16,7 +16,7 @@ import (
 // Scrub advances the scrub of every shard. Call it about once a second, even if the scrub is off.
 func (e *Engine) Scrub(step shard.ScrubStep) {
 	post := func(loop int, l Loop, scrub func(shard.ScrubStep)) {
-		if _, waits := e.scrubs.LoadOrStore(loop, true); !waits { // Steps must not pile up at a loop that is stuck.
+		if _, waits := e.scrubs.LoadOrStore(loop, true); !waits { // Steps must not pile up at an event loop that is stuck.
 			l.Post(func() { e.scrubs.Delete(loop); scrub(step) })
 		}
 	}

@@ -2,8 +2,8 @@ package engine
 
 import "galgo/internal/shard"
 
-// ShardStats returns the statistics of the shard of one loop, numbered as in Drivers. It must be
-// called on that loop.
+// ShardStats returns the statistics of one shard. loop is its index in Drivers. Call it on that
+// shard's event loop.
 func (e *Engine) ShardStats(loop int) shard.Stats {
 	if loop == 0 {
 		return e.meta.Stats()

@@ -9,8 +9,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Statuses describes the groups of one loop, numbered as in Drivers. It must be called on that
-// loop.
+// Statuses returns the status of each consensus group of one shard. loop is its index in Drivers.
+// Call it on that shard's event loop.
 func (e *Engine) Statuses(loop int) []replica.Status {
 	if loop == 0 {
 		return []replica.Status{e.meta.Status()}
@@ -26,7 +26,7 @@ func (e *Engine) AppendStatuses(all []replica.Status, loop int) []replica.Status
 	return e.data[loop-1].AppendStatuses(all)
 }
 
-// Status describes one group. It must be called on the loop of that group.
+// Status describes one group. It must be called on the event loop of that group.
 func (e *Engine) Status(group vsr.GroupID) (replica.Status, bool) {
 	if group == vsr.MetadataGroup {
 		return e.meta.Status(), true
@@ -59,7 +59,8 @@ func groupStatus(v *metadata.View, s replica.Status) backend.GroupStatus {
 	return g
 }
 
-// onEachLoop runs f on each loop with the loop's number, and lost for each loop that has ended.
+// onEachLoop runs f on each event loop, with the loop's index. For a loop that has stopped it calls
+// lost instead.
 func (e *Engine) onEachLoop(f func(loop int), lost func()) {
 	if !e.metaLoop.Post(func() { f(0) }) {
 		lost()

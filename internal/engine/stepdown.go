@@ -20,7 +20,7 @@ func (e *Engine) StepDown(req backend.StepDown, done func([]backend.SteppedDown)
 	}, finish)
 }
 
-// stepDown gives up the primary role in the requested groups of one loop.
+// stepDown gives up the primary role in the requested groups of one shard.
 func (e *Engine) stepDown(loop int, req backend.StepDown) (found []backend.SteppedDown) {
 	if loop == 0 {
 		if req.All && e.meta.Status().Primary || !req.All && vsr.GroupID(req.Group) == vsr.MetadataGroup {
@@ -58,7 +58,7 @@ func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
 	return s
 }
 
-// Balance moves the primaries of up to most partitions to their preferred nodes. See
+// Balance moves partition primaries to their preferred nodes. most limits how many it moves. See
 // data.Shard.MoveToPreferred.
 func (e *Engine) Balance(settled uint64, most int) {
 	var taken atomic.Int64

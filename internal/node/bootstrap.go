@@ -12,7 +12,7 @@ import (
 
 // bootstrap creates the root user at the first start, and at every start updates the replicated
 // settings from the configuration. Both are operations of the metadata log. A new node or cluster
-// raises its level first, so that no client sees the lower one.
+// raises its feature level first, so that no client sees a lower level.
 func (n *Node) bootstrap(ctx context.Context) error {
 	settings := metadata.Settings{ClientsMax: uint32(n.cfg.Metadata.ClientsTableMax), TokensMax: uint32(n.cfg.Tokens.MaxPerUser)}
 	if err := n.checkLevel(); err != nil {
@@ -25,8 +25,8 @@ func (n *Node) bootstrap(ctx context.Context) error {
 		n.raiseLevel(ctx)
 	}
 	for {
-		// On a full disk the log queues the first operation and refuses later ones, so they are
-		// retried.
+		// On a full disk the metadata WAL queues the first operation and refuses later ones, so
+		// they are retried.
 		if err := n.bootstrapSingle(ctx, settings); !retriable(err) {
 			return err
 		}
@@ -48,9 +48,9 @@ func (n *Node) bootstrapSingle(ctx context.Context, settings metadata.Settings) 
 	return n.detachLostSessions(ctx)
 }
 
-// detachLostSessions records that the connections from before the restart are closed. Otherwise a
-// disconnected member of a consumer group would keep its partitions. Only a single node calls it:
-// in a cluster the primary of the metadata does this.
+// detachLostSessions marks the client connections from before the restart as closed in the metadata
+// log. Otherwise a disconnected member of a consumer group would keep its partitions. Only a single
+// node calls it: in a cluster the metadata primary detaches them.
 func (n *Node) detachLostSessions(ctx context.Context) error {
 	for {
 		d, any := n.engine.View().DepartureOf(0, 0)
@@ -108,7 +108,7 @@ func (n *Node) configureCluster(ctx context.Context, settings metadata.Settings)
 		case err == nil || ctx.Err() != nil:
 			return
 		case !retriable(err):
-			n.log.Error("cannot update the replicated settings from this configuration", "err", err)
+			n.log.Error("cannot update the replicated settings from this configuration; the cluster keeps its previous settings, and the node tries again at its next start", "err", err)
 			return
 		}
 		select {
@@ -144,7 +144,7 @@ func (n *Node) makeRoot(ctx context.Context, settings metadata.Settings) error {
 	return n.runOperation(ctx, schema.OperationBootstrap, body)
 }
 
-// runOperation runs an operation of the node itself through the metadata log.
+// runOperation commits a metadata operation that the node itself issues, without a client.
 func (n *Node) runOperation(ctx context.Context, op schema.Operation, body []byte) error {
 	return n.propose(ctx, metadata.Request{Operation: op, Body: body})
 }

@@ -13,12 +13,13 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// certificateInterval is how often certificate files are checked when no handshake does it.
+// certificateInterval is how often certificate files are checked for changes when no TLS handshake
+// triggers a check.
 const certificateInterval = time.Minute
 
 // certificateWatch checks the certificates and CA bundles of a node periodically. Connections can
-// last for months, so without it an expired certificate would go unnoticed until the next handshake
-// fails.
+// last for months, so without these checks an expired certificate would go unnoticed until the next
+// handshake fails.
 type certificateWatch struct {
 	log     *slog.Logger
 	metrics *metrics.Metrics
@@ -45,7 +46,8 @@ func (w *certificateWatch) check() {
 	}
 }
 
-// CheckCertificates reads the certificates and authorities whose files have changed, without waiting for the next check.
+// CheckCertificates reloads the certificates and CA bundles whose files have changed, without
+// waiting for the periodic check.
 func (n *Node) CheckCertificates() { n.certificates.check() }
 
 // open opens a certificate that is watched for as long as the node runs.

@@ -41,8 +41,8 @@ func newClockWatch(log *slog.Logger, wall func() uint64) *clockWatch {
 	}
 }
 
-// read reads both clocks and detects a jump. steady is true if neither a jump nor the start was
-// within clockSettle. The caller holds the lock.
+// read reads both clocks and detects a jump. steady is true if the last jump and the start of the
+// node are both at least clockSettle ago. The caller holds the lock.
 func (w *clockWatch) read() (uptime int64, steady bool) {
 	up := w.uptime()
 	origin := int64(w.wall()) - int64(up)
@@ -99,8 +99,9 @@ func (w *clockWatch) leastOrigin() int64 {
 	return origin
 }
 
-// reached reports whether a time has passed on all nodes. It returns false for clockSettle after a
-// jump, and also after the start if the time had passed before the start.
+// reached reports whether the time at has passed on all nodes. It returns false for clockSettle
+// after a clock jump. If at was already past when the node started, it also returns false for
+// clockSettle after the start.
 func (w *clockWatch) reached(at uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

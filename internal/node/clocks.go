@@ -7,8 +7,8 @@ import (
 )
 
 // newClocks returns the clocks of this machine. The monotonic clock stops while the machine is
-// suspended. The wall clock shows that time as CLOCK_BOOTTIME does, and Go reads it without a
-// system call.
+// suspended. The wall clock includes the suspended time, as CLOCK_BOOTTIME does, and Go reads it
+// without a system call.
 func newClocks() sched.Clocks {
 	start := time.Now()
 	return func() (wall, monotonic int64) {

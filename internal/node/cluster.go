@@ -22,14 +22,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// These errors keep a node of a cluster from starting.
+// Run returns these errors when a cluster node refuses to start.
 var (
 	// ErrEmpty means that the data directory is empty, although the cluster is already running.
 	ErrEmpty = errors.New("node: the data directory is empty, but the cluster is already running")
 	// ErrNothingToReplace means that a node was started with --replace before the cluster was
 	// formed.
 	ErrNothingToReplace = errors.New("node: nothing to replace, because the cluster has not been formed yet")
-	// ErrBootRecordLost means that the replica has run before, but FORMAT or LIFE is missing.
+	// ErrBootRecordLost means that the replica has run before, but the file FORMAT or the file
+	// LIFE, which stores its boot number, is missing.
 	ErrBootRecordLost = errors.New("node: the data directory holds data but not both of FORMAT and LIFE")
 	// ErrOutdatedDisk means that the data directory is an old copy. See peer.ErrOutdatedDisk.
 	ErrOutdatedDisk = errors.New("node: the data directory is an outdated copy")
@@ -54,7 +55,7 @@ type cluster struct {
 	mu       sync.Mutex
 	reported []bool        // Which peers were last logged as connected.
 	bootSeen uint64        // The highest boot number of this replica that a peer has seen.
-	boot     uint64        // The boot number of this process, or 0 before it has joined.
+	boot     uint64        // The boot number of this process, which rises with each start; 0 before it has joined.
 	wake     chan struct{} // Wakes awaitOthers when the state of a peer changes.
 
 	writing sync.Mutex // held while the file LIFE is written
@@ -93,7 +94,7 @@ func (c *cluster) makeLinks() (err error) {
 	return err
 }
 
-// setOptions sets the options of the engine that only a node of a cluster needs.
+// setOptions sets the engine options that only a cluster node needs.
 func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
@@ -104,7 +105,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 }
 
 // home identifies this node and its boot number, so it is valid only after the node has joined. The
-// metadata log records it as the node that a session is connected to.
+// metadata log stores it as the node that a session is connected to.
 func (c *cluster) home() metadata.Home {
 	if c == nil {
 		return metadata.Home{}
@@ -253,7 +254,7 @@ func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, err
 }
 
 // highestBootSeen is the highest boot number of this replica that a peer has seen, or 0. If a peer
-// has seen one and the disk records none, the disk is an old copy.
+// has seen one and the disk stores no boot number, the disk is an old copy.
 func (c *cluster) highestBootSeen() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -266,10 +267,10 @@ func (c *cluster) failOutdatedDisk(boot uint64, cause error) error {
 	return errors.Join(fmt.Errorf("%w: %w", ErrOutdatedDisk, cause), c.writeBoot(superblock.Boot{Number: boot, Outdated: true}))
 }
 
-// failNewerBoot records the higher boot number that a peer has seen, so that the next start chooses
-// one above it. It returns the error with which the node stops.
+// failNewerBoot persists the higher boot number that a peer has seen, so that the next start
+// chooses one above it. It returns the error with which the node stops.
 func (c *cluster) failNewerBoot(boot, own uint64) error {
-	err := fmt.Errorf("%w: %d, this one is %d; make sure that it does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
+	err := fmt.Errorf("%w: it has seen %d, and this process has %d; make sure that the replica does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
 	return errors.Join(err, c.writeBoot(superblock.Boot{Number: boot}))
 }
 
@@ -327,8 +328,8 @@ func (c *cluster) name(replica int) string {
 	return ""
 }
 
-// takePart makes the boot number durable, and then announces that this node is running. It fails if
-// a peer has reported a higher boot number meanwhile. NewerBootSeen handles later reports.
+// takePart persists the boot number, and then announces that this node is running. It fails if a
+// peer has reported a higher boot number meanwhile. NewerBootSeen handles later reports.
 func (c *cluster) takePart(number, last uint64) error {
 	if err := c.writeBoot(superblock.Boot{Number: number}); err != nil {
 		return err
@@ -401,7 +402,7 @@ func (c *cluster) StatusChanged(replica uint8) {
 // LinkDown implements peer.Handler.
 func (c *cluster) LinkDown(replica uint8) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected {
-		c.node.log.Warn("lost the connection to a peer", "node", c.name(int(replica)))
+		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.name(int(replica)))
 	}
 	if e := c.engine.Load(); e != nil {
 		e.LinkDown(replica)
@@ -409,7 +410,7 @@ func (c *cluster) LinkDown(replica uint8) {
 	c.wakeUp()
 }
 
-// setReported records whether the log last reported a node as connected, and returns whether that
+// setReported remembers whether a peer was last logged as connected, and reports whether that state
 // has changed.
 func (c *cluster) setReported(replica uint8, there bool) bool {
 	c.mu.Lock()

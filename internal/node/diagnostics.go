@@ -20,7 +20,7 @@ import (
 const (
 	// listedMax limits the lines of the file list.
 	listedMax = 20_000
-	// logTail is how many of the newest bytes of the log files a snapshot includes.
+	// logTail is how many of the newest bytes of the log files a diagnostic snapshot includes.
 	logTail = 8 << 20
 )
 

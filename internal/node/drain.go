@@ -14,17 +14,18 @@ func (n *Node) drain(ctx context.Context) {
 		select {
 		case err := <-done:
 			if err != nil {
-				n.log.Warn("the checkpoint at shutdown failed; the next start replays the log", "err", err)
+				n.log.Warn("the checkpoint at shutdown failed; no data is lost, the next start replays the WAL", "err", err)
 			}
 		case <-ctx.Done():
-			n.log.Warn("the checkpoint at shutdown timed out; the next start replays the log", "setting", "shutdown_timeout")
+			n.log.Warn("the checkpoint at shutdown timed out; no data is lost, the next start replays the WAL", "setting", "shutdown_timeout")
 			return
 		}
 	}
 }
 
-// lastCheckpoint requests a checkpoint twice, because the first request may join one that began
-// before the last ops. The second does nothing if nothing has changed.
+// lastCheckpoint requests a checkpoint twice, because the first request may only wait for a
+// checkpoint that began before the last ops. The second request does nothing if nothing has
+// changed.
 func lastCheckpoint(d engine.Driver, done func(error)) {
 	d.Checkpoint(func(err error) {
 		if err != nil {

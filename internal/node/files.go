@@ -4,7 +4,7 @@ package node
 const filesOpen = 512
 
 // fileBudget divides the limit of open files. Clients must not be able to exhaust it, because the
-// node stops if a log cannot open its next file.
+// node stops if a WAL cannot open its next file.
 type fileBudget struct {
 	connections int // client connections
 	segments    int // idle segment files that stay open
@@ -12,7 +12,8 @@ type fileBudget struct {
 }
 
 // divideFiles gives client connections at most half of the allowed files, unsynced segments a
-// quarter, and idle segments an eighth. The rest is for logs, segment reads and everything else.
+// quarter, and idle segments an eighth. The rest is for WAL files, segment reads and everything
+// else.
 func divideFiles(allowed, connections int) fileBudget {
 	return fileBudget{
 		connections: max(1, min(connections, allowed/2)),

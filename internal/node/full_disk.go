@@ -12,7 +12,7 @@ const (
 	// spaceBackoffMin is the shortest backoff between attempts to start on a full disk.
 	spaceBackoffMin = 250 * time.Millisecond
 	// spaceBackoffFactor is the ratio of the backoff to the duration of an attempt, which may read
-	// all logs.
+	// all WAL files.
 	spaceBackoffFactor = 3
 	// spaceLogInterval is how often the wait for disk space is logged.
 	spaceLogInterval = time.Minute

@@ -7,12 +7,12 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// handOverInterval is how often a node looks for partitions that its connected members are done
-// with and other members are waiting for.
+// handOverInterval is how often a node looks for revoked partitions that its connected group
+// members have finished with and that other members are waiting for.
 const handOverInterval = 50 * time.Millisecond
 
-// handOver reports such partitions to the node that leads the metadata, until work ends. Where
-// this node leads, the metadata group looks itself.
+// handOver reports those finished revocations to the metadata primary, until work ends. If this
+// node is the primary, the metadata group finds them itself.
 func (n *Node) handOver(work context.Context) {
 	if n.cluster == nil {
 		return

@@ -14,7 +14,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// turnMax is how long a shard's loop may take to respond before it counts as stuck.
+// turnMax is how long a shard's event loop may take to respond before it counts as stuck.
 const turnMax = 3 * time.Second
 
 // health is the state that the health endpoints report. Any goroutine may read it.
@@ -25,7 +25,7 @@ type health struct {
 	serves  atomic.Bool // clients can connect
 }
 
-// loopSet is the engine of a running node with its loops.
+// loopSet is the engine of a running node with its event loops.
 type loopSet struct {
 	engine *engine.Engine
 	loops  []*loop
@@ -46,13 +46,13 @@ func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	go func() {
 		defer close(ended)
 		if err := httpapi.Serve(work, l, n, n.adminMetrics(), httpapi.NewOriginGuard(&n.cfg), n.log); err != nil {
-			n.log.Error("the health listener failed; the node keeps serving", "err", err)
+			n.log.Error("the health listener failed; the node keeps serving clients, but admin.address is down until a restart", "err", err)
 		}
 	}()
 	return func() { <-ended }, nil
 }
 
-// waitsFor records what the start waits for; "" for nothing.
+// waitsFor sets what the startup is waiting for, as the health endpoints report it; "" for nothing.
 func (h *health) waitsFor(what string) { h.waits.Store(&what) }
 
 func (n *Node) phase() string {
@@ -115,8 +115,8 @@ func diskFull(groups []replica.Status) bool {
 	return slices.ContainsFunc(groups, func(g replica.Status) bool { return g.DiskFull })
 }
 
-// statuses collects the state of the groups from every loop. silent names the loops that do not
-// respond in time. A loop that has stopped has no groups.
+// statuses collects the state of the groups from every event loop. silent names the loops that do
+// not respond in time. A loop that has stopped has no groups.
 func (r *loopSet) statuses(ctx context.Context) (groups []replica.Status, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, turnMax)
 	defer cancel()
@@ -173,7 +173,7 @@ func whyBehind(g *replica.Status) string {
 	case g.Holes > 0 && g.Group == vsr.MetadataGroup:
 		return fmt.Sprintf("its log has %d corrupt ops", g.Holes)
 	case !g.Verdict.Sound() || g.Holes > 0:
-		return "" // No read is served from it, perhaps on any node. The other partitions must stay reachable.
+		return "" // The partition serves no reads, perhaps on any node. The other partitions must stay reachable.
 	case g.Transferring:
 		return "it is receiving a checkpoint from another node"
 	case !g.Led:

@@ -17,7 +17,7 @@ import (
 	"galgo/internal/protocol/httpapi/v1"
 )
 
-// httpRetry is the pause between attempts to bind an address for HTTP that was taken.
+// httpRetry is the delay between attempts to bind http.address while it is in use.
 const httpRetry = time.Second
 
 // issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
@@ -53,7 +53,7 @@ func (n *Node) listenHTTP() error {
 		return err
 	}
 	if secure == nil && !isLoopback(address) {
-		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit", "setting", "http.tls.enabled")
+		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; enable TLS", "setting", "http.tls.enabled")
 	}
 	switch h.listener, err = n.listenStream(address); {
 	case err == nil:

@@ -9,7 +9,8 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// listenKafka opens the listener for Kafka's protocol. It comes last, since another one may have been given its default port.
+// listenKafka opens the Kafka listener. It is opened last, because another listener may be
+// configured with Kafka's default port.
 func (n *Node) listenKafka() error {
 	address := n.cfg.Listen().Kafka
 	if address == "" {
@@ -38,7 +39,7 @@ func (n *Node) warnOfKafka(address string) {
 		n.log.Warn("the host of cluster.nodes is advertised to Kafka clients, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
 	}
 	if user := n.cfg.Kafka.AnonymousUser; user != "" && !isLoopback(address) {
-		n.log.Warn("Kafka clients on other machines need no password", "setting", "kafka.anonymous_user", "user", user)
+		n.log.Warn("Kafka clients on other machines need no password; unset kafka.anonymous_user to require one", "setting", "kafka.anonymous_user", "user", user)
 	}
 }
 

@@ -40,7 +40,7 @@ func Keys(c config.Encryption) (*cipher.Ring, error) {
 }
 
 // readKeyFile reads a file that only its owner may change, and only owner and group may read. In
-// Kubernetes a secret belongs to root, and a process gets at it by its group (fsGroup).
+// Kubernetes a secret belongs to root, and a process reads it through its group (fsGroup).
 func readKeyFile(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {

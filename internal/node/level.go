@@ -13,17 +13,18 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// ErrLevelAboveMax means that cluster.level_max is below the level that the cluster has reached.
+// ErrLevelAboveMax means that cluster.level_max is below the feature level that the cluster has
+// reached.
 var ErrLevelAboveMax = errors.New("node: the level of the cluster is above cluster.level_max")
 
 const (
-	// levelInterval is how often the primary of the metadata tries to raise the level.
+	// levelInterval is how often the metadata primary tries to raise the feature level.
 	levelInterval = time.Second
 	// levelTimeout bounds one attempt, so that a node on a full disk starts and serves reads.
 	levelTimeout = 5 * time.Second
 )
 
-// allowedLevel is the highest level to which this node lets the cluster be raised.
+// allowedLevel is the highest feature level to which this node lets the cluster be raised.
 func (n *Node) allowedLevel() schema.Level {
 	if limit := n.cfg.Cluster.LevelMax; limit != 0 && limit < int(schema.LevelMax) {
 		return schema.Level(limit)
@@ -31,8 +32,8 @@ func (n *Node) allowedLevel() schema.Level {
 	return schema.LevelMax
 }
 
-// checkLevel refuses a cluster.level_max that cannot have its effect. Its operator would otherwise
-// rely on a downgrade that is no longer possible.
+// checkLevel refuses a cluster.level_max below the cluster's feature level. The operator would
+// otherwise rely on a downgrade that is no longer possible.
 func (n *Node) checkLevel() error {
 	if level := n.engine.View().Level(); level > n.allowedLevel() {
 		return fmt.Errorf("%w: it is %d and is never lowered, but the setting is %d; remove the setting. Only a backup from before the raise opens in an earlier release",
@@ -41,14 +42,15 @@ func (n *Node) checkLevel() error {
 	return nil
 }
 
-// keepRaisingLevel returns when the cluster has reached the highest level of this release, or ctx ends.
+// keepRaisingLevel returns when the cluster has reached the highest feature level of this release,
+// or ctx ends.
 func (n *Node) keepRaisingLevel(ctx context.Context) {
 	ctx, reached := context.WithCancel(ctx)
 	defer reached()
 	every(ctx, levelInterval, func() {
 		n.raiseLevel(ctx)
 		if err := n.checkLevel(); err != nil {
-			n.log.Error("the other nodes have raised the level, and this node will refuse its next start", "err", err)
+			n.log.Error("the other nodes have raised the feature level above cluster.level_max; remove that setting, or this node will refuse its next start", "err", err)
 			reached()
 		} else if n.engine.View().Level() == schema.LevelMax {
 			reached()
@@ -56,8 +58,8 @@ func (n *Node) keepRaisingLevel(ctx context.Context) {
 	})
 }
 
-// raiseLevel makes one attempt to raise the level to the highest that all nodes allow. It queries
-// every node each time, because a node that is down may come back with an earlier release.
+// raiseLevel makes one attempt to raise the feature level to the highest that all nodes allow. It
+// queries every node each time, because a node that is down may come back with an earlier release.
 func (n *Node) raiseLevel(ctx context.Context) {
 	raise, before := metadata.RaiseLevel{Level: n.allowedLevel()}, n.engine.View()
 	if raise.Level <= before.Level() || !n.leads() {
@@ -73,7 +75,7 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	}
 	rand.Read(raise.ID[:])
 	if err := n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode()); err != nil {
-		n.log.Debug("cannot raise the level of the cluster yet", "level", raise.Level, "err", err)
+		n.log.Debug("cannot raise the cluster's feature level yet; retrying", "level", raise.Level, "err", err)
 		return
 	}
 	if before.Bootstrapped() {
@@ -85,7 +87,8 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	}
 }
 
-// levels combines the level of the metadata with the levels that the other nodes' handshakes imply.
+// levels combines the feature level stored in the metadata with the levels that the other nodes'
+// handshakes imply.
 func (n *Node) levels() backend.Levels {
 	l := backend.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
 	if c := n.cluster; c != nil {
@@ -102,7 +105,8 @@ func (n *Node) levels() backend.Levels {
 	return l
 }
 
-// levelOf is the level that the last handshake with a peer implies, or 0 if there was none.
+// levelOf is the feature level that the last handshake with a peer implies, or 0 before the first
+// handshake.
 func (c *cluster) levelOf(replica int) schema.Level {
 	return levelOfLinks(c.links.Status(uint8(replica)).Version)
 }

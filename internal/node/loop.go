@@ -9,8 +9,9 @@ import (
 	"galgo/internal/replica/sched"
 )
 
-// loop is the goroutine that owns a shard. Other goroutines post functions to it. The loop runs
-// all functions that wait and then one Turn of the driver, so that work is done in batches.
+// loop is the event loop of a shard: the one goroutine that may touch its state. Other goroutines
+// post functions to it. The loop runs all queued functions and then one Turn of the driver, so that
+// work is done in batches.
 type loop struct {
 	inbox  *queue
 	queues [sched.Queues]*queue
@@ -27,7 +28,8 @@ func newLoop() *loop {
 // Post implements engine.Loop.
 func (l *loop) Post(f func()) bool { return l.inbox.put(f) }
 
-// Go implements sched.Executor. The job runs on the goroutine of its I/O queue, done on the loop.
+// Go implements sched.Executor. job runs on the goroutine of its I/O queue, and done on the event
+// loop.
 func (l *loop) Go(index sched.Queue, job func() error, done func(error)) {
 	l.queues[index].put(func() {
 		err := job()
@@ -51,8 +53,9 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 			armed = false
 			d.Tick()
 		case <-l.inbox.wake:
-			// Go runs a woken goroutine before all others that are ready. Most of those are
-			// connections with more requests, so yielding lets them join this turn and its write.
+			// The Go scheduler runs a woken goroutine before all others that are ready. Most of
+			// those are connections with more requests, so yielding lets their requests join this
+			// turn and its WAL write.
 			runtime.Gosched()
 		}
 		batch := l.inbox.take(spare)

@@ -32,7 +32,7 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 	return members
 }
 
-// memberState is the role and the state of a node of the cluster, as far as this node knows.
+// memberState returns the role and the status of a cluster node, as far as this node knows.
 func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus) {
 	role := backend.RoleFollower
 	if leader, known := c.node.engine.MetadataLeader(); known && int(leader) == replica {

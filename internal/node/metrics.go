@@ -75,7 +75,8 @@ func (n *Node) adminMetrics() http.Handler {
 	return n.metrics.Handler(n.cfg.Admin.ShowNames)
 }
 
-// addMetricsRoute must come after all other routes, to see whether one of them has the path.
+// addMetricsRoute must be called after all other routes are added, so that it detects a conflicting
+// path.
 func (n *Node) addMetricsRoute(s *httpapi.Server) error {
 	c := n.cfg.HTTP.Metrics
 	if !c.Enabled {

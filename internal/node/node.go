@@ -65,7 +65,7 @@ type Node struct {
 	members *groups.Members
 	backend backend.Backend // The router in a cluster, otherwise the engine.
 	cluster *cluster        // nil for a single node
-	loops   []*loop         // The loop of the metadata, then one for each data shard.
+	loops   []*loop         // The event loop of the metadata, then one for each data shard.
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	http    *httpListener      // nil without HTTP
@@ -159,8 +159,9 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 	return errors.Join(err, n.stop(work, grace, queues, loops))
 }
 
-// start runs the loops of the shards, their I/O queues and the periodic jobs. When the node stops,
-// a disk job that has begun is finished. The next start recovers the rest.
+// start runs the event loops of the shards, their I/O queues and the periodic jobs. When the node
+// stops, a disk job that has begun is finished. The next start recovers from the jobs that did not
+// run.
 func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	queues, loops = new(errgroup.Group), new(errgroup.Group)
 	run := func(l *loop, d engine.Driver) {
@@ -215,7 +216,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	if err != nil {
 		return err
 	}
-	if n.cluster == nil { // The level is raised only now, so that a failed start still allows a downgrade.
+	if n.cluster == nil { // The feature level is raised only now, so that a failed start still allows a downgrade.
 		n.raiseLevel(ctx)
 	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
@@ -250,7 +251,7 @@ func (n *Node) fail(err error) {
 func (n *Node) note(msg string, args ...any) { n.log.Warn(msg, args...) }
 
 // stop shuts down the shards after serve has returned. They finish their work, take a checkpoint so
-// that the next start is fast, and close their logs. The next start recovers whatever the timeout
+// that the next start is fast, and close their WALs. The next start recovers whatever the timeout
 // interrupts.
 func (n *Node) stop(work, grace context.Context, queues, loops *errgroup.Group) error {
 	failed := context.Cause(work)

@@ -20,7 +20,7 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// TailsBytes bounds the batches that all partitions together keep in memory.
+// TailsBytes limits the total size of the recent batches that all partitions keep in memory.
 const TailsBytes = 256 << 20
 
 // openDirectory opens and locks the data directory. With --fresh it then removes the content, but
@@ -79,7 +79,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	n.cluster.setOptions(&o)
 	var e *engine.Engine
 	err = n.retryOnFullDisk(ctx, work, func() (err error) {
-		n.loops = nil // The loops of a failed attempt have never run, so they have sent nothing.
+		n.loops = nil // The event loops of a failed attempt have never run, so they have sent nothing.
 		n.members = groups.NewMembers(n.cluster.home(), n.cfg.ConsumerGroup.RebalancingTimeout)
 		o.Members = n.members
 		e, err = engine.Open(d, o)
@@ -112,7 +112,7 @@ func (n *Node) inDirectory(err error) error {
 func (n *Node) makeBroker() error {
 	l := n.cfg.Limits
 	if n.files.connections < l.Connections {
-		n.log.Warn("lowered limits.connections, because the limit of open files (ulimit -n) is too low", "limits.connections", l.Connections, "connections", n.files.connections, "open files allowed", host.FilesAllowed())
+		n.log.Warn("lowered limits.connections, because the limit of open files (ulimit -n) is too low; raise it to allow more connections", "limits.connections", l.Connections, "connections", n.files.connections, "open files allowed", host.FilesAllowed())
 	}
 	hasher, err := auth.NewHasher(auth.HasherOptions{Concurrency: l.LoginConcurrency})
 	if err != nil {
@@ -139,8 +139,8 @@ func heartbeat(c config.Heartbeat) time.Duration {
 	return c.Interval
 }
 
-// announce publishes the addresses of the node: to clients, in the current configuration file and
-// in the log.
+// announce publishes the node's addresses: to clients, in the effective configuration file and in
+// the server log.
 func (n *Node) announce() {
 	n.engine.Announce(func(client netip.Addr) backend.Membership { return n.membership(n.bound, client) }, host.NewMeter(n.version, n.owned).Stats)
 	n.writeCurrent(n.bound)
@@ -150,7 +150,8 @@ func (n *Node) announce() {
 		"version", n.version)
 }
 
-// writeCurrent writes the file from which programs read the ports that are bound.
+// writeCurrent writes the effective configuration to a file, from which other programs read the
+// bound ports.
 func (n *Node) writeCurrent(bound config.Bound) {
 	if n.owned == nil {
 		return
@@ -158,9 +159,9 @@ func (n *Node) writeCurrent(bound config.Bound) {
 	c := n.cfg
 	c.HTTP.Enabled, c.Kafka.Enabled = bound.HTTP != "", bound.Kafka != ""
 	if err := config.WriteCurrent(c.CurrentPath(), config.CurrentTOML(c, bound)); err != nil {
-		// A server on a full disk has to start, so that topics can be deleted. The
-		// file of an earlier run is outdated.
-		n.log.Warn("cannot write the current configuration file; the server continues without it", "err", err)
+		// A server on a full disk has to start, so that topics can be deleted. The file from an
+		// earlier run is removed, because it is outdated.
+		n.log.Warn("cannot write the effective configuration to its file; the server runs normally, but other programs cannot read its ports from that file", "err", err)
 		os.Remove(c.CurrentPath())
 	}
 }

@@ -20,8 +20,8 @@ func (n *Node) retain(work context.Context) {
 	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
 }
 
-// survey compares the clocks of the other nodes with that of this one. It returns the highest level
-// that all of them allow; 0 if one has not responded.
+// survey compares the clocks of the other nodes with that of this one. It returns the highest
+// feature level that all of them allow; 0 if a node has not responded.
 func (c *cluster) survey(work context.Context, links router.Peers) schema.Level {
 	level := schema.LevelMax
 	for replica := range c.replicas {

@@ -32,7 +32,7 @@ func newRootUser(ctx context.Context, cfg *config.Config, log *slog.Logger) (*ro
 	return &rootUser{name, hash, generated}, nil
 }
 
-// warnIfReplaced warns if another node created the root user, as the log of this one may show a
+// warnIfReplaced warns if another node created the root user, because this node may have logged a
 // password that does not work.
 func (r *rootUser) warnIfReplaced(view *metadata.View, log *slog.Logger) {
 	if r == nil || !r.generated {

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// scrub paces the scrub of the shards.
+// scrub paces the background verification of the shards' files.
 func (n *Node) scrub(work context.Context) {
 	step := shard.ScrubStep{Elapsed: time.Second}
 	if c := n.cfg.DataMaintenance.Scrub; c.Enabled {
@@ -29,8 +29,8 @@ func (n *Node) scrub(work context.Context) {
 	})
 }
 
-// scrubBootRecord verifies the file LIFE, which no shard covers, and returns the repairs that it
-// made.
+// scrubBootRecord verifies the boot number file, LIFE, which no shard covers, and returns the
+// repairs that it made.
 func (c *cluster) scrubBootRecord() []corruption.Finding {
 	c.writing.Lock()
 	defer c.writing.Unlock()

@@ -8,7 +8,7 @@ import (
 
 // sweepTokens removes expired access tokens at the configured interval until ctx ends. It uses an
 // operation of the metadata log, so that all replicas remove the same tokens. In a cluster only the
-// primary of the metadata proposes it.
+// metadata primary proposes it.
 func (n *Node) sweepTokens(ctx context.Context) {
 	cleaner := n.cfg.Tokens.Cleaner
 	if !cleaner.Enabled {
@@ -29,7 +29,7 @@ func (n *Node) tokenExpired() bool {
 	return ok && n.clock.reached(at) && n.leads()
 }
 
-// leads reports whether this node leads the metadata. A single node always does.
+// leads reports whether this node is the metadata primary. A single node always is.
 func (n *Node) leads() bool {
 	if n.cluster == nil {
 		return true

@@ -107,7 +107,7 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	err = in.read()
 	in.link.disconnected(in)
 	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-		l.log.Warn("connection of a peer ended", "node", in.link.node().Name, "lane", in.channel.String(), "err", err)
+		l.log.Warn("connection of a peer ended with an error; the peer reconnects automatically", "node", in.link.node().Name, "lane", in.channel.String(), "err", err)
 	}
 }
 
@@ -133,11 +133,11 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 	if errors.Is(err, io.EOF) || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
 		return
 	}
-	l.log.Warn("a connection between nodes is refused", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
+	l.log.Warn("a connection between nodes is refused; compare the cluster settings and releases of both nodes", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
 }
 
-// reason returns the text of the sentinel error in err. The full text is no good as a key, since it
-// may contain bytes from an unauthenticated client.
+// reason returns the text of the sentinel error in err. The full text cannot serve as a
+// deduplication key, since it may contain bytes from an unauthenticated client.
 func reason(err error) string {
 	for _, kind := range []error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrCluster, ErrMembership, ErrReplica, ErrOutdatedBoot, ErrOutdatedDisk, ErrTooManyHandshakes} {
 		if errors.Is(err, kind) {
@@ -250,7 +250,7 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		case err != nil:
 			return err
 		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
-			return fmt.Errorf("%w: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
+			return fmt.Errorf("%w: wrong sender, recipient or channel: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
 		case in.joined && m.Boot > in.boot: // The group would drop all later frames of the peer.
 			return fmt.Errorf("%w: %v with boot number %d on a connection with boot number %d", ErrRecord, m.Kind, m.Boot, in.boot)
 		}

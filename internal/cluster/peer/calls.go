@@ -53,7 +53,7 @@ func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, 
 	return c.next, true
 }
 
-// remove requires c.mu.
+// remove deletes a pending request. The caller holds c.mu.
 func (c *calls) remove(id uint64, q call) {
 	delete(c.pending, id)
 	c.bytes[q.to] -= q.size

@@ -195,7 +195,7 @@ func flags(proves bool) byte {
 // helloNames returns the number of bytes that follow the fixed part of a hello.
 func helloNames(b []byte) (int, error) {
 	if len(b) < helloSize || string(b[:8]) != handshakeMagic {
-		return 0, fmt.Errorf("%w: it begins with %q", ErrHandshake, b[:min(len(b), 8)])
+		return 0, fmt.Errorf("%w: its first message begins with %q", ErrHandshake, b[:min(len(b), 8)])
 	}
 	return int(b[57]) + int(b[58]), nil
 }
@@ -208,7 +208,7 @@ func decodeHello(b []byte) (hello, error) {
 		return hello{}, err
 	}
 	if len(b) != helloSize+names {
-		return hello{}, fmt.Errorf("%w: a hello of %d bytes, want %d", ErrHandshake, len(b), helloSize+names)
+		return hello{}, fmt.Errorf("%w: its hello message has %d bytes, want %d", ErrHandshake, len(b), helloSize+names)
 	}
 	le := binary.LittleEndian
 	h := hello{
@@ -217,7 +217,7 @@ func decodeHello(b []byte) (hello, error) {
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}
 	if h.versionMin == 0 || h.versionMin > h.versionMax || h.channel >= channels || h.phase >= phases || h.boot > bootMax {
-		return hello{}, fmt.Errorf("%w: versions %d..%d, channel %d, phase %d, boot number %d", ErrHandshake, h.versionMin, h.versionMax, h.channel, h.phase, h.boot)
+		return hello{}, fmt.Errorf("%w: its hello message has an invalid field: versions %d..%d, channel %d, phase %d, boot number %d", ErrHandshake, h.versionMin, h.versionMax, h.channel, h.phase, h.boot)
 	}
 	return h, nil
 }
@@ -251,11 +251,11 @@ func (v verdict) append(b []byte) []byte {
 
 func decodeVerdict(b []byte) (verdict, error) {
 	if len(b) != verdictSize {
-		return verdict{}, fmt.Errorf("%w: a verdict of %d bytes", ErrHandshake, len(b))
+		return verdict{}, fmt.Errorf("%w: its last handshake message has the wrong size, %d bytes", ErrHandshake, len(b))
 	}
 	v := verdict{status: status(b[0]), boot: binary.LittleEndian.Uint64(b[8:]), own: binary.LittleEndian.Uint64(b[16:])}
 	if v.own > bootMax {
-		return verdict{}, fmt.Errorf("%w: a verdict with boot number %d", ErrHandshake, v.own)
+		return verdict{}, fmt.Errorf("%w: its last handshake message has the invalid boot number %d", ErrHandshake, v.own)
 	}
 	return v, nil
 }

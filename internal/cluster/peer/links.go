@@ -48,8 +48,8 @@ type Handler interface {
 	// LinkDown reports that the connection to a peer broke.
 	LinkDown(replica uint8)
 	// NewerBootSeen reports that a peer has seen a higher boot number of this node, or any boot
-	// number while this node has not joined. err is ErrOutdatedDisk if this node's disk should have
-	// recorded that boot number and has not, which means that the disk is an old copy.
+	// number while this node has not joined. err is ErrOutdatedDisk if this node's disk should hold
+	// that boot number and does not, which means that the disk is an old copy.
 	NewerBootSeen(boot uint64, err error)
 }
 
@@ -86,7 +86,7 @@ func New(o Options, h Handler) (*Links, error) {
 	var names []string
 	for _, n := range o.Nodes {
 		if len(n.Name) > nameMax || len(o.ClusterName) > nameMax {
-			return nil, fmt.Errorf("peer: a name has more than %d bytes", nameMax)
+			return nil, fmt.Errorf("peer: cluster.name or a node name has more than %d bytes", nameMax)
 		}
 		names = append(names, n.Name)
 	}

@@ -12,7 +12,7 @@ const (
 	sourceMax         = 16 // From one address, even if a node has been seen there.
 )
 
-// handshakes limits the accepted connections that have not finished the handshake. It always
+// pendingHandshakes limits the accepted connections that have not finished the handshake. It always
 // admits a new connection, and at a limit closes the oldest one instead. A real node finishes the
 // handshake at once, so the oldest connection is most likely idle. Addresses at which nodes have
 // been seen have their own slots, which connections from other addresses cannot take.
@@ -109,7 +109,7 @@ func (b *pendingHandshakes) leave(s *pendingConn) bool {
 	return b.remove(s)
 }
 
-// remove requires b.mu.
+// remove is leave for a caller that holds b.mu.
 func (b *pendingHandshakes) remove(s *pendingConn) bool {
 	for i, w := range b.waiting {
 		if w == s {

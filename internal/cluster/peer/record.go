@@ -87,10 +87,10 @@ func decodeRecordHead(b []byte) (recordHead, error) {
 		least, most = responseHeadSize, responseHeadSize
 	case recordPing:
 	default:
-		return h, fmt.Errorf("%w: kind %d", ErrRecord, b[4])
+		return h, fmt.Errorf("%w: unknown kind %d", ErrRecord, b[4])
 	}
 	if h.size < least || h.size > most || b[5] != 0 || b[6] != 0 || b[7] != 0 {
-		return h, fmt.Errorf("%w: kind %d with %d bytes, want %d..%d", ErrRecord, h.kind, h.size, least, most)
+		return h, fmt.Errorf("%w: invalid size or reserved bytes: kind %d with %d bytes, want %d..%d", ErrRecord, h.kind, h.size, least, most)
 	}
 	return h, nil
 }

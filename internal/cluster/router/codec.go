@@ -136,9 +136,9 @@ func decodeMetadataReply(b []byte) (r metadata.Response, err error) {
 	}, nil
 }
 
-// appendSend encodes a send without its batch, which follows on the wire. The fields and their
-// bytes: 8 group, 16 client, 8 request, 4 user, 4 zero, 8 op that created the user, 8 last metadata
-// op applied by the forwarding node, 1 kind.
+// appendSend encodes a produce request without its batch, which follows on the wire. The fields and
+// their bytes: 8 group, 16 client, 8 request, 4 user, 4 zero, 8 op that created the user, 8 last
+// metadata op applied by the forwarding node, 1 kind.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
@@ -151,7 +151,8 @@ func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	return append(b, kindOf(r))
 }
 
-// The kinds of sends. A release that does not check sequence numbers refuses the last two.
+// The kinds of produce requests. A release that does not check sequence numbers refuses the last
+// two.
 const (
 	sendPlain = iota
 	sendIdempotent
@@ -203,10 +204,10 @@ func decodeSendReply(b []byte) (r partition.SendReply, err error) {
 	return partition.SendReply{Code: galgo.Code(le.Uint32(b)), Base: le.Uint64(b[4:]), Op: le.Uint64(b[12:])}, nil
 }
 
-// appendOffset encodes a write. The fields and their bytes: 8 group, 1 kind, 4 key, 8 offset, 1
-// flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last metadata op
-// applied by the forwarding node, 8 owner epoch. From level 3 on, 8 bytes of purge generation may
-// follow.
+// appendOffset encodes an offset write. The fields and their bytes: 8 group, 1 kind, 4 key, 8
+// offset, 1 flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last
+// metadata op applied by the forwarding node, 8 owner epoch. From feature level 3 on, 8 bytes of
+// purge generation may follow.
 func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))

@@ -9,14 +9,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// freshness is the last op that the primary of the metadata has applied.
+// freshness is the last op that the metadata primary has applied.
 type freshness struct {
 	op uint64
 	ok bool // The responding node is the primary, and its metadata is current.
 }
 
-// Fresh implements backend.Backend. It requests the last applied op from the primary of the
-// metadata, and waits until this node has applied that op too.
+// Fresh implements backend.Backend. It requests the last applied op from the metadata primary, and
+// waits until this node has applied that op too.
 func (r *Router) Fresh(done func(ok bool)) {
 	fwd := &request[freshness]{
 		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: subjectFresh,

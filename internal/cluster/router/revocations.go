@@ -13,8 +13,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// subjectApplied is a request to respond once an op of the metadata is applied. A node of an
-// earlier release responds at once, as to any unknown subject.
+// subjectApplied is a request to respond once a given metadata op is applied. A node of an earlier
+// release responds at once, as to any unknown subject.
 const subjectApplied uint8 = 32
 
 // revocationWait limits how long a connected but unresponsive node can delay a response.
@@ -33,7 +33,7 @@ func revokes(op schema.Operation) bool {
 
 // awaitRevocation delays the response to an operation that revokes access until the other nodes
 // have applied it. Each node checks requests against its own copy of the metadata, because a check
-// at the primary would slow down every send.
+// at the primary would slow down every produce request.
 func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Response)) func(metadata.Response) {
 	if !revokes(op) {
 		return done

@@ -47,15 +47,15 @@ const (
 // Local is what the router needs from the engine of this node.
 type Local interface {
 	backend.Backend
-	// Reached calls done when this node has applied an op of the metadata, or after a timeout.
+	// Reached calls done when this node has applied a metadata op, or after a timeout.
 	Reached(op uint64, done func(there bool))
 	// Acknowledged records that a client has received the response to an op. Reads of the group then wait until
 	// this node has applied the op. For group 0, the metadata, Current is false until then.
 	Acknowledged(group, op uint64)
-	// AnnounceCommit makes the primary of the metadata send its commit point to the backups at once. A
+	// AnnounceCommit makes the metadata primary send its commit point to the backups at once. A
 	// node that forwarded a request delays its response until it has applied the op.
 	AnnounceCommit()
-	// Stored records an offset that another node has stored for a client of this one.
+	// Stored reports an offset that another node has committed for a client of this node.
 	Stored(partition.OffsetRequest)
 }
 
@@ -64,7 +64,8 @@ type Peers interface {
 	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 }
 
-// Router is the backend of the broker on a node of a cluster.
+// Router is the broker's backend on a cluster node. It executes each write locally or forwards it
+// to the primary.
 type Router struct {
 	Local
 	self    uint8

@@ -107,7 +107,7 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
 }
 
-// ruleOf returns the right that a user needs for a write.
+// ruleOf returns the permission that a user needs for a write.
 func (r *Router) ruleOf(op backend.Op, req *partition.OffsetRequest) metadata.Rule {
 	switch op {
 	case backend.DeleteRecords:
@@ -145,9 +145,9 @@ const (
 )
 
 // authorize checks the permissions of a write again, because the forwarding node may not have
-// applied their revocation yet. This node must have applied the metadata up to seen, as the
-// forwarding node had, because those ops may have granted the permission. If the partition does not
-// exist, the engine refuses the write.
+// applied their revocation yet. This node must have applied the metadata ops up to and including
+// seen, as the forwarding node had, because those ops may have granted the permission. If the
+// partition does not exist, the engine refuses the write.
 func (r *Router) authorize(group uint64, who metadata.Actor, rule metadata.Rule, seen uint64) permission {
 	view := r.View()
 	if !r.Current() || view.Op() < seen {

@@ -8,8 +8,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// SubjectSurvey is the subject of the request that a node sends to the others before a pass of
-// retention, and before it raises the level of the cluster. The request is empty. Releases of
+// SubjectSurvey is the subject of the request that a node sends to the others before a retention
+// pass, and before it raises the cluster's feature level. The request is empty. Releases of
 // schema.Level1 do not know the subject, and respond with no bytes.
 const SubjectSurvey = subjectSurvey
 
@@ -28,8 +28,8 @@ func (s SurveyResponse) Append(b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64(b, s.Clock), uint8(s.Level))
 }
 
-// Survey requests the clock and the level of a node. ok is false if the node cannot be reached, is
-// of Level1, or has not responded when ctx ends.
+// Survey requests the wall clock and the highest allowed feature level of a node. ok is false if
+// the node is unreachable, runs a schema.Level1 release, or has not responded when ctx ends.
 func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
 	onResponse := make(chan []byte, 1)
 	cancel := links.Call(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })

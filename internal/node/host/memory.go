@@ -52,7 +52,7 @@ func machineMemory(root fs.FS) int64 {
 	return math.MaxInt64
 }
 
-// cgroupVersion has the names that a version of control groups uses.
+// cgroupVersion holds the names that differ between cgroup v1 and v2.
 type cgroupVersion struct {
 	filesystem string
 	limits     []string
@@ -94,7 +94,7 @@ func (g memoryGroup) used(root fs.FS) uint64 {
 	return usage - min(usage, field(stat, g.statPrefix+"active_file ")+field(stat, g.statPrefix+"inactive_file "))
 }
 
-// memoryGroups returns the control groups of the process and those above them, as far as they are mounted.
+// memoryGroups returns the cgroups of the process and those of their ancestors that are mounted.
 func memoryGroups(root fs.FS) (all []memoryGroup) {
 	mounts := lines(root, "proc/self/mountinfo")
 	for _, line := range lines(root, "proc/self/cgroup") {
@@ -131,8 +131,9 @@ func (v *cgroupVersion) appendGroups(all []memoryGroup, mounts []string, group s
 	return all
 }
 
-// groupMount reads a line of mountinfo: 36 35 98:0 /top /point options - cgroup source rw,memory. It
-// reports whether control groups for memory may be mounted there, and from which group on.
+// groupMount reads a line of mountinfo: 36 35 98:0 /top /point options - cgroup source rw,memory.
+// It reports whether the mount may hold memory cgroups, and returns its root cgroup and its mount
+// point.
 func groupMount(line, kind string) (top, point string, ok bool) {
 	mount, system, _ := strings.Cut(line, " - ")
 	m, s := strings.Fields(mount), strings.Fields(system)

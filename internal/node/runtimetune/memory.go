@@ -14,8 +14,8 @@ import (
 
 // GCPercent is the GOGC of a server. Most garbage is received batches of about 1 MB. While the heap
 // is small, collecting them costs more than it saves; once it is large, the memory limit applies.
-// At 100, durable sends are 20 % slower; at 200 the server uses 5 % more CPU; 400 uses 20 % more
-// memory and is no faster.
+// At 100, durable produce requests are 20 % slower; at 200 the server uses 5 % more CPU; 400 uses
+// 20 % more memory and is no faster.
 const GCPercent = 300
 
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
@@ -48,8 +48,8 @@ func memoryLimit(c config.Config, allowed int64) int64 {
 func heapLimit(allowed int64) int64 { return allowed - allowed/8 }
 
 // FitConfig sizes the request budget for the memory that the process may use. By default the budget
-// is half of what the partition tails leave, because completed requests remain as garbage for a
-// while.
+// is half of the memory that remains after the partitions' in-memory tails, because completed
+// requests remain as garbage for a while.
 func FitConfig(c *config.Config, s *config.Sources, allowed int64) {
 	if allowed == 0 {
 		return

@@ -33,7 +33,7 @@ func New(getenv func(string) string, log *slog.Logger) *Notifier {
 	// A name that begins with @ is in the abstract name space; package net knows that.
 	socket, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: name, Net: "unixgram"})
 	if err != nil {
-		log.Warn("cannot notify systemd", "NOTIFY_SOCKET", name, "err", err)
+		log.Warn("cannot notify systemd; the server keeps running, but systemd may time it out", "NOTIFY_SOCKET", name, "err", err)
 		return s
 	}
 	s.socket = socket
@@ -54,14 +54,15 @@ func (s *Notifier) notify(state string) {
 	}
 	_ = s.socket.SetWriteDeadline(time.Now().Add(notifyTimeout)) // Write reports the same error
 	if _, err := s.socket.Write([]byte(state)); err != nil {
-		s.log.Warn("cannot notify systemd", "state", state, "err", err)
+		s.log.Warn("cannot notify systemd; the server keeps running, but systemd may time it out", "state", state, "err", err)
 	}
 }
 
 // Ready reports that the service has started, with a status line for systemctl.
 func (s *Notifier) Ready(status string) { s.notify("READY=1\nSTATUS=" + status) }
 
-// SetLiveness makes each further watchdog ping depend on live.
+// SetLiveness sets a liveness check. From then on a watchdog ping is sent only if live returns
+// true.
 func (s *Notifier) SetLiveness(live func(context.Context) bool) { s.live.Store(live) }
 
 // Start sends watchdog pings, and reports the shutdown when ctx is done, until end is called.

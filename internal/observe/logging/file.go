@@ -36,8 +36,8 @@ const (
 )
 
 // file is an io.Writer for whole lines that rotates and limits its files. Records are buffered in
-// order until they are completely written. So up to waitingMax, no record is lost during a rotation
-// or while the disk is full or unavailable.
+// order until they are completely written. So as long as the buffer stays within waitingMax, no
+// record is lost during a rotation or while the disk is full or unavailable.
 type file struct {
 	path      string
 	limit     int64 // Bytes of one file. A larger record gets its own file.

@@ -9,8 +9,8 @@ import (
 )
 
 // tracesPerSecond is the default rate limit on new traces. A span costs a notable fraction of a
-// small send, and a server may handle 100,000 of those a second. A collector endpoint that a
-// platform has set must neither slow the server nor flood the collector.
+// small produce request, and a server may handle 100,000 of those a second. A collector endpoint
+// that a platform has set must neither slow the server nor flood the collector.
 const tracesPerSecond = 200
 
 // quota rate-limits new traces. Each kind of request has one limit for successes and one for

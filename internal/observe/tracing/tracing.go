@@ -33,7 +33,7 @@ func Start(version string, log *slog.Logger) (_ broker.Tracer, stop func()) {
 	}
 	c, err := v.collector()
 	if err != nil {
-		log.Warn("the server runs without traces", "err", err)
+		log.Warn("the server runs without traces, because an OTEL_* variable is invalid; correct it and restart", "err", err)
 		return nil, func() {}
 	}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
