@@ -24,9 +24,10 @@ import (
 	"galgo/internal/freeport"
 )
 
-// The bare program does the least that an acknowledged write needs: frames over TCP, a checksum at
-// every receiver, one write and one sync for all waiting frames, and a response when a majority has
-// them. It has no views, no recovery, no offsets and no index. Its rate is the limit of the machine.
+// The bare program is the baseline of the benchmark. It does the least that an acknowledged write
+// needs: frames over TCP, a checksum at every receiver, one write and one sync for all waiting
+// frames, and a response when a majority has stored them. It has no views, no recovery, no offsets
+// and no index. Its rate is the limit of the machine.
 
 // bareCommand is the first argument of a process that is a node of the bare program.
 const bareCommand = "bare"
@@ -55,7 +56,8 @@ type bareConn struct {
 	kick chan struct{} // holds a token when held has grown
 }
 
-// bareNode is a leader if it has peers, else a follower. To a follower the leader is a client.
+// bareNode is a leader if it has peers, and otherwise a follower. A follower treats the leader as a
+// client.
 type bareNode struct {
 	file   *os.File
 	at     int64
@@ -130,7 +132,7 @@ func (n *bareNode) add() (at int) {
 	return len(n.held) - 1
 }
 
-// must ends the node after an error. The benchmark notices that.
+// must ends the node's process after an error. The benchmark notices the exit.
 func must(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bare:", err)
@@ -200,7 +202,7 @@ func (n *bareNode) release(frames []*bareFrame) {
 	}
 }
 
-// keep writes frames to the log.
+// keep writes frames to the node's log file.
 func (n *bareNode) keep(q chan *bareFrame) {
 	var frames []*bareFrame
 	var vector [][]byte
@@ -235,7 +237,7 @@ func (n *bareNode) forward(q chan *bareFrame, to net.Conn) {
 	}
 }
 
-// listen reads how many frames a peer has.
+// listen reads a follower's acknowledgements: the number of frames that it has stored.
 func (n *bareNode) listen(at int, from net.Conn) {
 	var b [bareHead]byte
 	in := bufio.NewReader(from)
@@ -331,7 +333,7 @@ func (s *bareCluster) stop() {
 	}
 }
 
-// smallFrame is the size of an operation on metadata, with its head.
+// smallFrame is the size in bytes of a metadata operation, including its header.
 const smallFrame = 256
 
 func (s *bareCluster) run(ctx context.Context, j job) (load, error) {
@@ -400,7 +402,7 @@ func bareSend(c net.Conn, sent chan<- time.Time, size, frames int) error {
 	binary.LittleEndian.PutUint32(frame, uint32(size))
 	out := bufio.NewWriterSize(c, 64<<10)
 	for range frames {
-		// Clients of galgo hash each batch too.
+		// galgo's clients also compute a checksum of each batch.
 		binary.LittleEndian.PutUint32(frame[4:], crc32.Checksum(frame[bareHead:], castagnoli))
 		select {
 		case sent <- time.Now():

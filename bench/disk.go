@@ -30,7 +30,7 @@ func (d *bareDisk) stop() {
 	}
 }
 
-// roundBytes is the payload that a job has in flight.
+// roundBytes is the number of payload bytes that a job has in flight.
 func roundBytes(j job) int64 { return int64(j.clients * j.inFlight * j.batch * messageSize) }
 
 // prepare creates the file. It is empty or, for the steady state, already written and as large as galgo's topic.

@@ -95,7 +95,7 @@ func (s *etcdCluster) run(ctx context.Context, j job) (load, error) {
 	case failover:
 		return s.failover(ctx)
 	}
-	return load{}, fmt.Errorf("etcd has no job %s", j.kind)
+	return load{}, fmt.Errorf("the etcd driver does not support jobs of kind %s", j.kind)
 }
 
 func (s *etcdCluster) put(ctx context.Context, j job) (load, error) {
@@ -155,7 +155,7 @@ func (s *etcdCluster) failover(ctx context.Context) (load, error) {
 		}
 	}
 	if leader < 0 {
-		return load{}, fmt.Errorf("none of the members of etcd leads")
+		return load{}, fmt.Errorf("etcd has no leader to kill for the failover measurement")
 	}
 	return longestGap(ctx, putter(c), func() error { s.all[leader].kill(); return nil })
 }

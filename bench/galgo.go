@@ -17,7 +17,7 @@ import (
 	"galgo/internal/freeport"
 )
 
-// galgoCluster is one or several nodes of galgo.
+// galgoCluster is one or several galgo nodes.
 type galgoCluster struct {
 	binary    string
 	dir       string
@@ -145,7 +145,7 @@ func (g *galgoCluster) run(ctx context.Context, j job) (load, error) {
 	case recovery:
 		return g.recovery(ctx, j)
 	}
-	return load{}, fmt.Errorf("galgo has no job %s", j.kind)
+	return load{}, fmt.Errorf("the galgo driver does not support jobs of kind %s", j.kind)
 }
 
 // publish sends into a new topic of one partition, through the node that leads it.
@@ -175,8 +175,8 @@ func (g *galgoCluster) send(ctx context.Context, node int, topic string, j job) 
 	return g.bench(ctx, node, args...)
 }
 
-// steady sends into the topic that prepare has filled. It is an error if retention does not keep up, as
-// that would be the measurement of a growing topic.
+// steady sends into the topic that prepare has filled. It fails if retention does not keep up,
+// because the job would then measure a growing topic.
 func (g *galgoCluster) steady(ctx context.Context, j job) (load, error) {
 	c, err := g.dial(ctx, g.stored.node)
 	if err != nil {
@@ -201,15 +201,15 @@ func (g *galgoCluster) steady(ctx context.Context, j job) (load, error) {
 	return l, nil
 }
 
-// newGroups counts new partitions, and returns which node leads the first of them: the number of a group
-// decides its first primary.
+// newGroups counts n new partitions, and returns the node that leads the first of them. A
+// partition's consensus group number determines its first primary.
 func (g *galgoCluster) newGroups(n int) (node int) {
 	first := g.groups + 1
 	g.groups += n
 	return first % len(g.addresses)
 }
 
-// consume reads what the last publish job has stored. If that is not enough, it publishes first.
+// consume reads the messages of the last publish job. If they are too few, it publishes first.
 func (g *galgoCluster) consume(ctx context.Context, j job) (load, error) {
 	return g.bench(ctx, g.stored.node, "consumer", "--stream", stream, "--topic", g.stored.topic, "--clients", "1",
 		"--message-size", strconv.Itoa(messageSize), "--messages-per-batch", strconv.Itoa(j.batch), "--count", strconv.Itoa(j.count))
@@ -228,8 +228,8 @@ func (g *galgoCluster) prepare(ctx context.Context, j job) error {
 	return err
 }
 
-// offsets stores consumer offsets. Each connection has a partition of its own, and an equal share of the
-// clients in flight.
+// offsets stores consumer offsets. Each connection has its own partition, and an equal part of the
+// concurrent clients.
 func (g *galgoCluster) offsets(ctx context.Context, j job) (load, error) {
 	g.topics++
 	g.newGroups(j.connections)
@@ -239,7 +239,7 @@ func (g *galgoCluster) offsets(ctx context.Context, j job) (load, error) {
 	return l, err
 }
 
-// shared are the flags of a job whose clients share connections.
+// shared returns the galgo bench flags for a job whose clients share connections.
 func shared(j job) []string {
 	inFlight := (j.clients + j.connections - 1) / j.connections
 	return []string{"--clients", strconv.Itoa(j.connections), "--in-flight", strconv.Itoa(inFlight), "--count", strconv.Itoa(j.count)}
@@ -262,7 +262,7 @@ type galgoReport struct {
 func parseGalgo(out string) (load, error) {
 	var r galgoReport
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
-		return load{}, fmt.Errorf("what galgo bench printed: %w", err)
+		return load{}, fmt.Errorf("parse the output of galgo bench: %w", err)
 	}
 	if len(r.Results) == 0 {
 		return load{rate: r.PerSecond, p50: r.P50, p99: r.P99}, nil
@@ -411,10 +411,10 @@ func writeAll(ctx context.Context, all []write, count int) (load, error) {
 	return load{rate: float64(len(every)) / total.Seconds(), p50: p50, p99: p99, bytes: float64(len(every)) * messageSize}, errors.Join(errs...)
 }
 
-// removeAll empties a directory of a run.
+// removeAll removes the directory of a benchmark run, and refuses any other directory.
 func removeAll(dir string) error {
 	if !strings.Contains(filepath.Base(dir), "run-") {
-		return fmt.Errorf("%s is not the directory of a run", dir)
+		return fmt.Errorf("refusing to remove %s: it is not the directory of a benchmark run", dir)
 	}
 	return os.RemoveAll(dir)
 }

@@ -29,7 +29,7 @@ func longestGap(ctx context.Context, w write, kill func() error) (load, error) {
 	killed := time.Now()
 	for g.last.Before(killed) {
 		if time.Since(killed) > gapLimit {
-			return load{}, fmt.Errorf("no write worked within %v of the kill", gapLimit)
+			return load{}, fmt.Errorf("no write succeeded within %v after the leader was killed", gapLimit)
 		}
 		if err := g.attempt(ctx); err != nil {
 			return load{}, err
@@ -51,7 +51,7 @@ type gap struct {
 func (g *gap) writeFor(ctx context.Context, d, limit time.Duration) error {
 	for start := time.Now(); g.last.IsZero() || time.Since(start) < d; {
 		if time.Since(start) > limit {
-			return fmt.Errorf("no write worked within %v", limit)
+			return fmt.Errorf("no write succeeded within %v", limit)
 		}
 		if err := g.attempt(ctx); err != nil {
 			return err
@@ -79,7 +79,7 @@ func (g *gap) acknowledged(at time.Time) {
 	g.last = at
 }
 
-// quantiles returns quantiles of durations, in ms.
+// quantiles returns the median and the 99th percentile of durations, in ms.
 func quantiles(all []time.Duration) (p50, p99 float64) {
 	if len(all) == 0 {
 		return 0, 0

@@ -68,7 +68,8 @@ func (d *iggyDriven) servers() []*process { return []*process{d.server} }
 
 func (d *iggyDriven) stop() { d.server.kill() }
 
-// prepare publishes what a consume job reads, and finds the full load before a job at half of it.
+// prepare publishes the messages that a consume job reads. Before a job at half load, it measures
+// the maximum rate.
 func (d *iggyDriven) prepare(ctx context.Context, j job) error {
 	fill := j
 	fill.kind, fill.limit = publish, 0
@@ -95,7 +96,7 @@ func (d *iggyDriven) run(ctx context.Context, j job) (load, error) {
 		l.rate, l.limit = l.p99/1000, j.limit
 		return l, err
 	}
-	return load{}, fmt.Errorf("%s has no job %s", iggyBench, j.kind)
+	return load{}, fmt.Errorf("%s does not support jobs of kind %s", iggyBench, j.kind)
 }
 
 // iggyBatches is how many batches each client of a job sends or polls.
@@ -105,7 +106,8 @@ func iggyBatches(j job) int { return max(j.count/(j.clients*j.batch), 2) }
 func iggyArguments(j job, address, out string) []string {
 	args := []string{"--message-size", strconv.Itoa(iggyMessageSize), "--messages-per-batch", strconv.Itoa(j.batch), "--message-batches", strconv.Itoa(iggyBatches(j))}
 	if j.kind == halfLoad {
-		// The stream of the full load stays: its removal would show in the latency.
+		// Keep the stream of the full-load run, because deleting it would add to the measured
+		// latency.
 		args = append(args, "--reuse-streams", "--rate-limit", fmt.Sprint(j.limit, "B"))
 	}
 	clients := strconv.Itoa(j.clients)
@@ -162,7 +164,7 @@ type iggyReport struct {
 func parseIggy(text string) (load, error) {
 	var r iggyReport
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
-		return load{}, fmt.Errorf("the report of %s: %w", iggyBench, err)
+		return load{}, fmt.Errorf("parse the report of %s: %w", iggyBench, err)
 	}
 	if len(r.Groups) != 1 {
 		return load{}, fmt.Errorf("the report of %s has %d kinds of clients, want 1", iggyBench, len(r.Groups))
@@ -175,7 +177,7 @@ func parseIggy(text string) (load, error) {
 		longest = max(longest, c.Summary.Seconds)
 	}
 	if longest <= 0 {
-		return load{}, fmt.Errorf("the report of %s has no client that took any time", iggyBench)
+		return load{}, fmt.Errorf("the report of %s has no client with a run time above 0", iggyBench)
 	}
 	l.carried = l.bytes / iggyMessageSize / longest
 	return l, nil

@@ -27,8 +27,8 @@ type natsCluster struct {
 	stored      int // messages in the stream of its tool
 }
 
-// natsNodes have default settings, with an fsync every two minutes. If synced, they have an fsync before
-// each acknowledgement.
+// natsNodes starts n servers with default settings, which fsync every two minutes. If synced is
+// set, they fsync before each acknowledgement.
 func natsNodes(n int, synced bool) starter {
 	return func(ctx context.Context, o *options, dir string) (system, error) {
 		s := &natsCluster{server: filepath.Join(o.bin, "nats-server"), cli: filepath.Join(o.bin, "nats"), dir: dir}
@@ -146,7 +146,7 @@ func (s *natsCluster) run(ctx context.Context, j job) (load, error) {
 	case recovery:
 		return s.recovery(ctx, j)
 	}
-	return load{}, fmt.Errorf("NATS has no job %s", j.kind)
+	return load{}, fmt.Errorf("the NATS driver does not support jobs of kind %s", j.kind)
 }
 
 // toolStream is the stream of the nats tool.

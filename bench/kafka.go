@@ -19,13 +19,14 @@ import (
 // kafkaJars is the directory in -bin with the Maven packages of Apache Kafka 4.
 const kafkaJars = "kafka"
 
-// Kafka's own tool for loads, as a job names it, and its class.
+// Kafka's own load generator: its name in a job, and its Java class.
 const (
 	perfTest      = "kafka-producer-perf-test"
 	perfTestClass = "org.apache.kafka.tools.ProducerPerformance"
 )
 
-// Records of 1 KiB in a full batch, by the defaults of two clients. Both have 5 batches in flight.
+// The number of 1 KiB records in a full batch, with the defaults of franz-go and of the Java
+// client. Both clients have 5 batches in flight.
 const (
 	kgoBatch  = 966 // 1 MB
 	javaBatch = 15  // 16 KiB
@@ -92,7 +93,8 @@ socket.receive.buffer.bytes=-1
 socket.send.buffer.bytes=-1
 `
 
-// startKafka starts one node in KRaft mode that syncs each batch. Its sockets have the buffers of the system, as galgo's.
+// startKafka starts one node in KRaft mode that syncs each batch. Like galgo, it uses the operating
+// system's default socket buffer sizes.
 func startKafka(ctx context.Context, o *options, dir string) (system, error) {
 	ports, err := freeport.Take(2)
 	if err != nil {
@@ -188,7 +190,7 @@ func parsePerfTest(out string, want int) (rate float64, err error) {
 	out = strings.TrimSpace(out)
 	total, sent := out[strings.LastIndexByte(out, '\n')+1:], 0
 	if _, err := fmt.Sscanf(total, "%d records sent, %f records/sec", &sent, &rate); err != nil || sent != want {
-		return 0, fmt.Errorf("kafka-producer-perf-test was to send %d records, and ends with %q", want, total)
+		return 0, fmt.Errorf("kafka-producer-perf-test should have sent %d records, but its last line is %q", want, total)
 	}
 	return rate, nil
 }

@@ -30,7 +30,7 @@ func parseStat(line []byte) (s processStat, err error) {
 	end := bytes.LastIndexByte(line, ')')
 	f := strings.Fields(string(line[end+1:]))
 	if end < 0 || len(f) < 13 {
-		return s, fmt.Errorf("a line of stat with %d fields after the name", len(f))
+		return s, fmt.Errorf("/proc/PID/stat has only %d fields after the process name", len(f))
 	}
 	flags, err1 := strconv.ParseUint(f[6], 10, 64)
 	user, err2 := strconv.ParseFloat(f[11], 64)
@@ -64,7 +64,7 @@ func parseMachine(text string) (busy, total float64, err error) {
 	line, _, _ := strings.Cut(text, "\n")
 	f := strings.Fields(line)
 	if len(f) < 9 || f[0] != "cpu" {
-		return 0, 0, fmt.Errorf("/proc/stat begins with %q", line)
+		return 0, 0, fmt.Errorf("cannot parse the first line of /proc/stat: %q", line)
 	}
 	for i, v := range f[1:9] {
 		n, err := strconv.ParseFloat(v, 64)
@@ -121,7 +121,7 @@ func foreignShare(from, to clock, known float64) float64 {
 	return max(0, foreign/total)
 }
 
-// Waiting for a quiet machine.
+// Settings of awaitQuiet.
 const (
 	quietShare  = 0.12
 	quietWindow = 300 * time.Millisecond

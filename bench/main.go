@@ -49,10 +49,10 @@ func (o *options) register(fs *flag.FlagSet) {
 
 func (o *options) check() error {
 	if o.bin == "" || o.dir == "" {
-		return errors.New("-bin and -dir must be given; docs/benchmarks.md says how the peers get into -bin")
+		return errors.New("-bin and -dir must be given; docs/benchmarks.md says how to install the compared systems in -bin")
 	}
 	if o.pairs < 1 || o.scale <= 0 {
-		return fmt.Errorf("-pairs %d and -scale %v: want at least 1, and above 0", o.pairs, o.scale)
+		return fmt.Errorf("-pairs %d and -scale %v: want at least 1 pair and a scale above 0", o.pairs, o.scale)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func choose(all []stage, names string) ([]stage, error) {
 	}
 	for _, name := range wanted {
 		if !found[name] {
-			return nil, fmt.Errorf("-rows %s: no row begins with it; -list lists them", name)
+			return nil, fmt.Errorf("-rows %s: no row has this prefix; -list shows all rows", name)
 		}
 	}
 	return kept, nil

@@ -47,7 +47,7 @@ type preparer interface {
 	prepare(ctx context.Context, j job) error
 }
 
-// stageLimit bounds one turn of a system.
+// stageLimit is the timeout for running all jobs of a stage on one system.
 const stageLimit = 10 * time.Minute
 
 func (b *bench) all(ctx context.Context, stages []stage) error {
@@ -94,7 +94,7 @@ func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][
 	runTheirs := func() (err error) {
 		jobs := b.peerJobs(s, n, ours)
 		if theirs, err = b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return jobs[r.id] }); err != nil {
-			return fmt.Errorf("the peer: %w", err)
+			return fmt.Errorf("the compared system: %w", err)
 		}
 		return nil
 	}
@@ -108,7 +108,8 @@ func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][
 	return ours, theirs, err
 }
 
-// peerJobs returns the jobs of the peer by row. They have the limits that galgo had, if it has run.
+// peerJobs returns the compared system's jobs by row. If galgo has already run, they get the same
+// rate limits as galgo's jobs.
 func (b *bench) peerJobs(s stage, n int, ours [][]sample) map[string][]job {
 	jobs := map[string][]job{}
 	for i, r := range s.rows {
@@ -250,8 +251,8 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 	return out, nil
 }
 
-// keepWay is the fraction of the best mode's rate that a mode of the peer's tool must reach to be run again
-// after the first pair.
+// The compared system's tool can run a job in several modes. After the first pair, a mode runs
+// again only if it reached the fraction keepWay of the best mode's rate.
 const keepWay = 0.85
 
 // kept returns the jobs whose modes are still run.
@@ -264,7 +265,7 @@ func (r *result) kept(all []job) (jobs []job) {
 	return jobs
 }
 
-// add adds a pair. It drops the pair if other programs used too much of the machine.
+// add adds a pair of results, unless other programs used too much CPU while the pair ran.
 func (r *result) add(row row, ours sample, theirs []sample, bare, foreign float64) {
 	best := r.best(row, theirs)
 	if r.tools == nil {

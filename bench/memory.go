@@ -18,8 +18,8 @@ const (
 	supplyPause = 10 * time.Millisecond
 )
 
-// supplyFor returns how many bytes of new memory a job may need on the given number of servers. Small messages are in a log and
-// in a segment, and take more space than their payload.
+// supplyFor returns how many bytes of new memory a job may need on the given number of servers.
+// Small messages are stored in both the WAL and a segment, and take more space than their payload.
 func supplyFor(j job, servers int) int64 {
 	if j.kind == consume {
 		return supplyLeast
@@ -36,7 +36,7 @@ func supplyMemory(size int64) (stop func(), err error) {
 	size = max(min(size, freeMemory()/2)/supplyStep, 1) * supplyStep
 	memory, err := unix.Mmap(-1, 0, int(size), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return nil, fmt.Errorf("map %d bytes for a job, which -supply=false leaves out: %w", size, err)
+		return nil, fmt.Errorf("map %d bytes to warm up memory for a job (-supply=false skips this step): %w", size, err)
 	}
 	_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // only saves time
 	for at, page := 0, os.Getpagesize(); at < len(memory); at += page {
@@ -52,7 +52,7 @@ func supplyMemory(size int64) (stop func(), err error) {
 	}, nil
 }
 
-// keepFree releases parts of memory whenever the free memory drops below level.
+// keepFree releases parts of memory whenever the machine's free memory drops below level, in bytes.
 func keepFree(level int64, memory []byte, stopped <-chan struct{}) {
 	again := time.NewTicker(supplyPause)
 	defer again.Stop()

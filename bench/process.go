@@ -51,9 +51,9 @@ func (p *process) awaitPort(ctx context.Context, address string) error {
 		select {
 		case <-p.done:
 			text, _ := os.ReadFile(p.log)
-			return fmt.Errorf("%s ended at its start, see %s:\n%s", p.name, p.log, tail(text))
+			return fmt.Errorf("%s exited during startup, see %s:\n%s", p.name, p.log, tail(text))
 		case <-ctx.Done():
-			return fmt.Errorf("%s does not listen at %s: %w", p.name, address, context.Cause(ctx))
+			return fmt.Errorf("gave up waiting for %s to accept connections at %s: %w", p.name, address, context.Cause(ctx))
 		case <-time.After(2 * time.Millisecond):
 		}
 	}

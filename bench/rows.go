@@ -7,7 +7,6 @@ import (
 	"galgo"
 )
 
-// kind is the kind of a job.
 type kind string
 
 const (
@@ -74,7 +73,7 @@ type row struct {
 	bare     *job  // for the bare program; nil: it does not support this row
 }
 
-// stage is a pair of systems, with the rows that are measured on them.
+// stage is galgo and one compared system, with the table rows that are measured on them.
 type stage struct {
 	name   string
 	ours   starter
@@ -103,7 +102,7 @@ func single(clients, count int, memory bool) job { return sends(clients, 1, 1, c
 
 func reads(count int) job { return job{kind: consume, clients: 1, batch: 1000, count: count} }
 
-// operations returns a job of puts at a peer, or of metadata operations at galgo.
+// operations returns a job of puts for a compared system, or of metadata operations for galgo.
 func operations(k kind, clients, connections, count int) job {
 	return job{kind: k, clients: clients, connections: connections, count: count}
 }
@@ -162,7 +161,8 @@ func oneNodeSynced() stage {
 	}
 }
 
-// weaker marks a peer with weaker durability: a cluster of galgo always syncs before it acknowledges.
+// weaker labels a comparison in which NATS has weaker durability: a galgo cluster always syncs
+// before it acknowledges.
 const weaker = "NATS without a sync, galgo with"
 
 func threeNodes() stage {

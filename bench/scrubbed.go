@@ -1,6 +1,8 @@
 package main
 
-// With this interval the scrub reads the few gigabytes of a stage at the rate that terabytes need with the default of a week.
+// The benchmark stores only a few gigabytes. With a scrub interval of 20 minutes, the scrub reads
+// as many bytes per second as it does on a node with terabytes and the default interval of one
+// week.
 const (
 	scrubOn  = "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=20m"
 	scrubOff = "GALGO_DATA_MAINTENANCE_SCRUB_ENABLED=false"
@@ -19,7 +21,8 @@ func scrubStage() stage {
 	}
 }
 
-// comparisonStage measures the combined cost of the scrub and the state comparison. A single node compares nothing.
+// comparisonStage measures the combined cost of the scrub and of comparing state hashes between
+// replicas. It needs a cluster, because a single node compares nothing.
 func comparisonStage() stage {
 	const beside = "galgo without scrub and comparison"
 	warm, large, small := sends(1, 4, 1000, 300_000, false), sends(1, 4, 1000, 600_000, false), single(32, 60_000, false)

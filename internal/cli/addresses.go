@@ -50,7 +50,7 @@ func (e *env) addressSources(t client.Transport) []addressSource {
 	return slices.DeleteFunc(all, func(s addressSource) bool { return s.address == "" })
 }
 
-// printAddress prints, once, which address the command uses if two sources disagree.
+// printAddress prints, once, which address the command uses if two of addressSources disagree.
 func (e *env) printAddress() {
 	e.addressPrinted.Do(func() {
 		t, _ := e.transport()

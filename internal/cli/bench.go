@@ -9,7 +9,6 @@ import (
 	"galgo/internal/cli/bench"
 )
 
-// benchFlags has the flags of galgo bench.
 type benchFlags struct {
 	bench.Config
 	set      []string

@@ -191,7 +191,7 @@ func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Opt
 	all.Wait()
 }
 
-// responded records the node's response to a request that was sent at begun.
+// responded sets the node's response time, for a request that was sent at begun.
 func (a *nodeStatus) responded(begun time.Time) {
 	a.Responds, a.Millis = true, float64(time.Since(begun).Microseconds())/1000
 }

@@ -11,9 +11,9 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-var errCorrupt = errors.New("a node has unrepaired corruption")
+var errCorrupt = errors.New("a node has unrepaired corruption; its log has the details")
 
-// queryCorruption fetches a node's corruption report. Earlier releases have none.
+// queryCorruption fetches a node's corruption report. Earlier releases do not support the request.
 func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	damage, err := c.Damage(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
@@ -26,8 +26,8 @@ func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error
 	return nil
 }
 
-// printCorruption prints below the table, because scripts rely on the table's columns. It returns
-// an error if any corruption is not repaired.
+// printCorruption prints the corruption reports below the table instead of in it, because scripts
+// rely on the table's columns. It returns an error if any corruption is not repaired.
 func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 	for i := range statuses {
 		name, d := escape.Text(statuses[i].Name), statuses[i].Damage

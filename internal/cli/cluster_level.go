@@ -10,7 +10,7 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// queryLevel fetches a node's feature level. Releases below level 3 report none.
+// queryLevel fetches a node's feature level. Releases below feature level 3 do not report it.
 func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	level, err := c.Level(ctx)
 	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
@@ -23,7 +23,8 @@ func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	return nil
 }
 
-// levelLines describes the level of the cluster, and names the nodes that keep it from being raised.
+// levelLines describes the cluster's feature level, and names the nodes that keep it from being
+// raised.
 func levelLines(statuses []nodeStatus) (lines []string) {
 	var cluster client.ClusterLevel
 	for i := range statuses {

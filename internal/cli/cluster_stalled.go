@@ -11,7 +11,8 @@ import (
 )
 
 // loginStalledError is the error of connecting to nodes that respond, but cannot commit a login.
-// Membership and statistics need a login, so it only records which of the given addresses respond.
+// Membership and statistics need a login, so the error holds only which of the given addresses
+// respond.
 type loginStalledError struct {
 	error
 	statuses []nodeStatus

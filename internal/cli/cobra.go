@@ -48,8 +48,8 @@ func between(a, b int) argRange { return argRange{a, b} }
 func execute(ctx context.Context, e *env, args []string) error {
 	root := build(rootCommand(), e)
 	root.SilenceErrors, root.SilenceUsage = true, true
-	// Global flags may also come before the command. There each has its shorthand, even if the
-	// command uses that letter for another flag.
+	// Global flags may also come before the command's name. In that position each keeps its
+	// shorthand, even if the command uses that letter for another flag.
 	root.TraverseChildren = true
 	root.SetArgs(args)
 	root.SetIn(e.program.Stdin)

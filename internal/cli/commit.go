@@ -1,5 +1,5 @@
 package cli
 
-// Commit is the commit that the binary was built from, with "-dirty" if files differed from it. The
-// Makefile sets it, because Go records none with -buildvcs=false.
+// Commit is the Git commit that the binary was built from, with "-dirty" if there were uncommitted
+// changes. The Makefile sets it, because Go embeds no commit with -buildvcs=false.
 var Commit string

@@ -23,8 +23,8 @@ func destructive(c *command, run func(ctx context.Context, e *env, yes bool, arg
 }
 
 // confirmThen calls change. On a terminal and without yes, it first prints what will be lost and
-// asks for confirmation. limited has the timeout of the command. The wait for the user does not
-// count, so change then gets a new timeout.
+// asks for confirmation. limited is ctx with the command's timeout. The wait for the user must not
+// count against that timeout, so after a prompt change gets a new one.
 func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(context.Context) (string, error), change func(context.Context) error) error {
 	if yes || !isTerminal(e.program.Stdin) || !isTerminal(e.program.Stderr) {
 		return change(limited)

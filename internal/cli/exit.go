@@ -12,7 +12,7 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// Exit is the exit status of galgo.
+// Exit is the exit status of the galgo process.
 type Exit int
 
 // The exit statuses. Scripts use them, so a number keeps its meaning.
@@ -28,7 +28,7 @@ const (
 	ExitInterrupted Exit = 130
 )
 
-// errUsage marks errors of the command line.
+// errUsage marks errors in the command-line arguments.
 var errUsage = errors.New("usage")
 
 type usageError struct{ text string }

@@ -105,7 +105,7 @@ func (p partitionRef) extent(ctx context.Context, details client.Partition) (r o
 	case last.Unread() > 0 && first.Offset <= last.Offset:
 		return offsetRange{p.partition, first.Offset, last.Offset + 1, last.Time}, nil
 	case details.MessagesCount > 0:
-		return r, fmt.Errorf("partition %d has %s, but a poll gets none: try again, and see the server's log", p.partition, count(details.MessagesCount, "message"))
+		return r, fmt.Errorf("partition %d has %s, but a poll returns no messages: try again, and see the server's log", p.partition, count(details.MessagesCount, "message"))
 	}
 	return offsetRange{Partition: p.partition, First: last.End, End: last.End}, nil
 }
@@ -233,11 +233,12 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	return nil
 }
 
-// skip records that the messages of r before end were deleted.
+// skip handles messages of r below offset end that were deleted before they were exported. It fails
+// unless --skip-removed is set.
 func (x *exporter) skip(r *offsetRange, end uint64) error {
 	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
 	if !x.skipRemoved {
-		return errors.New(what + ": --skip-removed continues without them")
+		return errors.New(what + ": --skip-removed continues without these messages")
 	}
 	x.progress.e.say("warning: %s", what)
 	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}

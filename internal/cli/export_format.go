@@ -59,7 +59,7 @@ func (p *exportPlan) check() error {
 	}
 	for i, r := range p.Partitions {
 		if int(r.Partition) != i || r.First > r.End {
-			return errors.New("the list of partitions is corrupt")
+			return errors.New("the list of partitions in the export's first line is corrupt; copy or export the file again")
 		}
 	}
 	return nil
@@ -159,7 +159,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 	case r.ended:
 		return nil, errors.New("the export has ended before this line; import one export at a time")
 	case l.exportMarker != exportMarker{} && l.Payload != nil:
-		return nil, errors.New("a message and an export marker on one line")
+		return nil, errors.New("the line has both a message and an export marker; put each on its own line")
 	case l.exportMarker != exportMarker{}:
 		return nil, r.mark(l.exportMarker)
 	}
@@ -174,7 +174,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 func (r *exportReader) mark(m exportMarker) error {
 	switch {
 	case m.Begin != nil && (r.plan != nil || r.messages > 0):
-		return errors.New("another export begins here; import one export at a time")
+		return errors.New("this line begins another export in the same input; import one export at a time")
 	case m.Begin != nil:
 		r.plan = m.Begin
 		return r.plan.check()
@@ -183,7 +183,7 @@ func (r *exportReader) mark(m exportMarker) error {
 	case m.Removed != nil:
 		return r.plan.take(*m.Removed)
 	case r.plan.left() > 0:
-		return fmt.Errorf("the export ends, and lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
+		return fmt.Errorf("the export reaches its end marker, but lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
 	}
 	r.ended = true
 	return nil
@@ -191,7 +191,7 @@ func (r *exportReader) mark(m exportMarker) error {
 
 const lineForm = `want a JSON object on each line, such as {"payload":{"text":"hello"}}`
 
-var errHalfLine = errors.New("the line ends within an object; " + lineForm + ": jq -c makes that of indented JSON")
+var errHalfLine = errors.New("the line ends within an object; " + lineForm + ": jq -c converts indented JSON to this form")
 
 // decodeObject decodes a line, and refuses input that encoding/json would silently drop or replace.
 func decodeObject(line []byte, v any) error {
@@ -209,9 +209,9 @@ func decodeObject(line []byte, v any) error {
 	case err != nil:
 		return fmt.Errorf("%.200s; %s", strings.TrimPrefix(err.Error(), "json: "), lineForm)
 	case d.InputOffset() < int64(len(line)):
-		return errors.New("more follows the object, without a line feed; " + lineForm)
+		return errors.New("more follows the JSON object on the same line; " + lineForm)
 	case !utf8.Valid(line):
-		return errors.New("the text is not UTF-8: save it as that")
+		return errors.New("the text is not UTF-8: convert the input to UTF-8")
 	}
 	return nil
 }

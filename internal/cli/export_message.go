@@ -18,8 +18,9 @@ import (
 // exportTextMax is the longest payload that is exported as text, which JSON can make six times as long.
 const exportTextMax = 16 << 20
 
-// messageLine is a message in an export. It has the fields that tail prints, and two more for
-// values that those cannot represent. An import needs only the payload.
+// messageLine is a message in an export. It has the fields that galgo tail prints, plus
+// OriginMicros and RawHeaders for values that the printed fields cannot represent. An import needs
+// only the payload.
 type messageLine struct {
 	Partition uint32   `json:"partition_id"`
 	Offset    uint64   `json:"offset"`

@@ -49,8 +49,8 @@ func (g *globals) connectFlags(fs *flagSet) {
 	fs.DurationVar(&g.timeout, "timeout", max(g.timeout, 30*time.Second), "timeout, including retries")
 }
 
-// otherEnv has the variables that this package reads. The server must not take them for misspelt keys
-// of its configuration.
+// otherEnv lists the environment variables that this package reads. The server must not mistake
+// them for misspelt settings.
 var otherEnv = []string{"GALGO_HOME", "GALGO_ADDRESS", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN"}
 
 func orElse(s, otherwise string) string {

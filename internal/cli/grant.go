@@ -154,7 +154,7 @@ func lostPermissions(from, to *galgo.Permissions, names scopeNames) (lost []stri
 	return lost
 }
 
-// userGrantCommand is grant if to is true, and else revoke.
+// userGrantCommand returns the grant command if to is true, and otherwise the revoke command.
 func userGrantCommand(to bool) *command {
 	name, short := "revoke", "Revoke permissions from a user, keeping the others"
 	if to {
@@ -210,7 +210,7 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 	return nil
 }
 
-// resolveScope returns the ids of what [STREAM [TOPIC]] name.
+// resolveScope returns the ids of the stream and topic that the arguments [STREAM [TOPIC]] name.
 func resolveScope(ctx context.Context, c *client.Client, path []string) (scope, error) {
 	given, err := resolvePath(ctx, c, path)
 	if err != nil || len(path) == 0 {

@@ -224,8 +224,8 @@ func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
 	if offset, store := position.Before(s.To); store {
 		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, offset)
 	}
-	// Delete even if no offset is stored: for Kafka clients this commits 0, without which they may
-	// start at the end.
+	// Delete even if no offset is stored: for Kafka clients the deletion commits offset 0, and
+	// without a committed offset they may start at the end.
 	err := s.at.client.DeleteOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerOffsetNotFound {
 		return nil

@@ -31,7 +31,7 @@ func parseSeekTo(s string) (f seekFlags, err error) {
 			f.timestamp = strings.TrimPrefix(s, "-")
 		}
 		if _, err := parseWhen("--to", f.timestamp, time.Now()); err != nil {
-			return f, usagef(`--to %q: want start, end, an offset such as 17, messages from here such as -100 or +100, or a time such as yesterday, "1h ago" or "2026-01-31 12:00"`, s)
+			return f, usagef(`--to %q: want start, end, an offset such as 17, a distance from the current offset such as -100 or +100, or a time such as yesterday, "1h ago" or "2026-01-31 12:00"`, s)
 		}
 	case s[0] == '-' || s[0] == '+':
 		f.by = s

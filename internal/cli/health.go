@@ -69,7 +69,7 @@ func (f *healthFlags) run(ctx context.Context, e *env, args []string) error {
 	defer cancel()
 	s, err := getHealth(ctx, "http://"+address+path)
 	if err != nil {
-		return withHint(err, "Is a node running, and is "+escape.Text(address)+" its admin.address? That is not the address for clients.")
+		return withHint(err, "Is a node running, and is "+escape.Text(address)+" its admin.address? admin.address differs from the address for clients.")
 	}
 	if !s.OK {
 		verdict = "not " + verdict

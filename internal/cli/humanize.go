@@ -25,7 +25,7 @@ func withCommas(n uint64) string {
 
 var numberWithCommas = regexp.MustCompile(`^[-+]?[1-9][0-9]{0,2}(,[0-9]{3})+$`)
 
-// withoutCommas undoes grouped. Other text, such as "1,5", stays as it is.
+// withoutCommas undoes withCommas. Other text, such as "1,5", stays as it is.
 func withoutCommas(s string) string {
 	if numberWithCommas.MatchString(s) {
 		return strings.ReplaceAll(s, ",", "")

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// Streams, topics, groups and users have a number and a name, and a name may be digits. These prefixes
-// say which of the two an argument is.
+// Streams, topics, groups and users have a numeric id and a name, and a name may consist of digits.
+// These prefixes say whether an argument is an id or a name.
 const (
 	idPrefix   = "id:"
 	namePrefix = "name:"
@@ -190,8 +190,9 @@ func resolvePath(ctx context.Context, c *client.Client, args []string) (given [3
 	return given, nameMissing(ctx, c, err, ids[:]...)
 }
 
-// resolveConsumer returns the consumer or group that arg names; who is arg as it was parsed. A single consumer is
-// known only by its stored offset. Digits are its id, and are refused if a consumer of that name has an offset.
+// resolveConsumer returns the consumer or group that arg names; who is the parsed form of arg. A
+// consumer outside a group exists only through its stored offset. An argument of digits is taken as
+// its id, and is refused as ambiguous if a consumer with those digits as its name has an offset.
 func (p partitionRef) resolveConsumer(ctx context.Context, who galgo.Consumer, arg string) (_ galgo.Consumer, err error) {
 	if who.Kind == galgo.ConsumerGroup {
 		who.ID, err = resolveGroup(ctx, p.client, p.stream, p.topic, arg)

@@ -47,7 +47,7 @@ what the topic has, and sends the rest.`,
 func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 	switch {
 	case f.resume && f.append && f.from == nil:
-		return usagef("--resume with --append needs the --from-offsets that the first run has printed: where it began cannot be known without them")
+		return usagef("--resume with --append needs the --from-offsets that the first run has printed: they are the only record of where that run began")
 	case f.from != nil && !f.resume:
 		return usagef("--from-offsets needs --resume")
 	case f.partition < -1 || f.partition > 1<<32-1:
@@ -67,7 +67,7 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 	})
 }
 
-// importHeldMax bounds the bytes that wait to be sent, of all partitions together.
+// importHeldMax bounds the bytes that wait to be sent, summed over all partitions.
 const importHeldMax = 16 << 20
 
 // importer keeps no state outside the topic: a resumed import skips the messages that the topic
@@ -95,7 +95,7 @@ func (m *importer) open(ctx context.Context) error {
 		return err
 	}
 	if m.from != nil && len(m.from) != len(has.Partitions) {
-		return usagef("--from-offsets has %s, and the topic %s", count(uint64(len(m.from)), "offset"), count(uint64(len(has.Partitions)), "partition"))
+		return usagef("--from-offsets has %s, and the topic %s: give one offset per partition", count(uint64(len(m.from)), "offset"), count(uint64(len(has.Partitions)), "partition"))
 	}
 	var begins []string
 	for i, r := range has.Partitions {
@@ -177,7 +177,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	if _, final := errors.AsType[*hinted](err); final {
 		return fmt.Errorf("%w\nthis run has imported %s", err, count(sent, "message"))
 	} else if err != nil {
-		return fmt.Errorf("%w\nthis run has imported %s for certain; %s completes it", err, count(sent, "message"), m.resumeWith)
+		return fmt.Errorf("%w\nthis run has imported %s for certain; %s completes the import", err, count(sent, "message"), m.resumeWith)
 	}
 	return m.e.print(struct {
 		Imported uint64 `json:"messages_imported"`
@@ -191,7 +191,7 @@ func (m *importer) partitionOf(message inputMessage) (*importedPartition, error)
 		id = uint32(m.partition)
 	}
 	if n := uint32(len(m.partitions)); id >= n {
-		return nil, fmt.Errorf("line %d: %w; galgo partition create adds some, and --partition sends everything to one", message.line, m.topic.withPartition(id).noPartition(n))
+		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, and --partition sends all messages to one partition", message.line, m.topic.withPartition(id).noPartition(n))
 	}
 	return &m.partitions[id], nil
 }

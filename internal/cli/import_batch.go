@@ -23,7 +23,7 @@ type importedPartition struct {
 	earliest, latest uint64 // origin times
 }
 
-// complete gives a message the id and the origin time that its line lacks.
+// complete fills in the id and the origin timestamp of a message if its input line has none.
 func (m *inputMessage) complete() {
 	if !m.hasID {
 		rand.Read(m.ID[:]) // never fails
@@ -71,7 +71,8 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 }
 
 // checkBaseOffset checks the messages between the previous batch and this one, which was stored at
-// base. Other producers may have sent, but not the same messages.
+// offset base. Other producers may have written in between, but a copy of this batch means that
+// another import is running.
 func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) error {
 	if base < p.next {
 		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintNewTopic)

@@ -20,10 +20,11 @@ const (
 	hintNewTopic = "For an exact copy, import into a new topic."
 )
 
-// awaitEarlierSends is a read barrier: it returns when polls see every send that the partitions
+// awaitEarlierSends is a read barrier: it returns when polls see every batch that the partitions
 // have accepted. The last batch of a killed import may still be waiting for a disk, or may not have
-// reached this node. The first poll of a new group member goes through the partition's log, after
-// that batch, and it is the only such request that an empty partition accepts.
+// reached this node. The barrier is the first poll of a new consumer group member, which is
+// replicated through the partition's log after that batch. An empty partition accepts no other
+// replicated request that could serve as a barrier.
 func awaitEarlierSends(ctx context.Context, p partitionRef) (err error) {
 	c, group := p.client, galgo.NamedID(resumeGroup)
 	if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, group); err != nil && !isMissing(err) {
@@ -112,7 +113,7 @@ func (s *storedMessages) differs(m inputMessage) error {
 	if !m.identified() {
 		hint = "Without an id, a message cannot be distinguished from those of other producers. " + hintNewTopic
 	} else if s.shared {
-		hint = "They have the same id: the input has changed. " + hintNewTopic
+		hint = "The stored message and the line have the same id: the input has changed. " + hintNewTopic
 	}
 	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
 }

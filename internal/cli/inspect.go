@@ -31,8 +31,8 @@ are given: --key-file, or GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS.`,
 	}
 }
 
-// keys returns the keys of a file, or else those that a server would have with this environment. It
-// returns nil if there are none.
+// keys returns the encryption keys from file or, if file is empty, the keys that a server would
+// load in this environment. It returns nil if there are no keys.
 func (e *env) keys(file string) (*cipher.Ring, error) {
 	c := config.Encryption{
 		KeyFile: orElse(file, e.getenv("GALGO_SYSTEM_ENCRYPTION_KEY_FILE")),
@@ -45,7 +45,8 @@ func (e *env) keys(file string) (*cipher.Ring, error) {
 	return node.Keys(c)
 }
 
-// keyFileFlag is the flag for the keys of commands that read data directories.
+// keyFileFlag declares the flag for the encryption key file, for commands that read data
+// directories.
 func keyFileFlag(fs *flagSet, file *string) {
 	fs.StringVar(file, "key-file", "", "file with the encryption keys, one per line")
 }

@@ -77,7 +77,7 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 	case e.flagAddress() != "":
 		return usagef("--url and the address of the server exclude each other")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(f.url, "?#"):
-		return usagef("--url: want one such as http://127.0.0.1:3000, without a password or a query")
+		return usagef("--url: want a URL such as http://127.0.0.1:3000, without a password or a query")
 	case scheme == "https" && u.Scheme != scheme:
 		return usagef("--url %s has no TLS, which a flag or a variable asks for: write https://", f.url)
 	}
@@ -85,8 +85,9 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 	return nil
 }
 
-// assistantCredentials gives variables precedence over the profile. Variables are how an assistant
-// is given a restricted user, and it must not inherit the permissions of a saved galgo login.
+// assistantCredentials gives environment variables precedence over the profile. An AI assistant
+// gets its restricted user through those variables, and must not inherit the permissions of a saved
+// galgo login.
 func (e *env) assistantCredentials() (credentials, error) {
 	if g := &e.globals; g.username == "" && g.token == "" {
 		g.token = e.getenv("GALGO_TOKEN")

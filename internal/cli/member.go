@@ -33,8 +33,8 @@ func asMember(ctx context.Context, c *client.Client, stream, topic, group galgo.
 }
 
 // whileIdle calls do as the only member of a consumer group, because the server accepts a group's
-// offsets only from members. It refuses a group that has other members, which would keep their
-// positions.
+// offsets only from members. It refuses a group that has other members, because they would keep
+// consuming from their old positions.
 func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier, do func() error) error {
 	check := func(members int) error {
 		d, err := c.ConsumerGroup(ctx, stream, topic, group)

@@ -30,8 +30,9 @@ func nameMissing(ctx context.Context, c *client.Client, err error, path ...galgo
 	return err
 }
 
-// nameMissing does the same for a request to a partition, whose error code does not always identify
-// the missing object. who is the consumer, if there is one.
+// nameMissing replaces the not-found error of a request to a partition by one that names the
+// missing object, which the error code does not always identify. who is the request's consumer, if
+// it has one.
 func (p partitionRef) nameMissing(ctx context.Context, err error, who galgo.Consumer) error {
 	if !isMissing(err) {
 		return err

@@ -26,7 +26,7 @@ type occupiedError struct{ error }
 
 func (e *occupiedError) Unwrap() error { return e.error }
 
-// statusOf is exitOf, with the statuses that only a server has.
+// statusOf extends exitOf with the exit statuses that only a server has.
 func statusOf(err error) Exit {
 	if _, ok := errors.AsType[*occupiedError](err); ok {
 		return ExitOccupied
@@ -64,7 +64,7 @@ func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) err
 			return fmt.Errorf("%w (waited %v)", err, occupiedMax)
 		}
 		if first {
-			log.Warn("waiting for an address or the lock of the data directory", "err", err, "at most", occupiedMax)
+			log.Warn("waiting for an address or the lock of the data directory; the server starts as soon as both are free, or exits when the wait times out", "err", err, "at most", occupiedMax)
 		}
 		select {
 		case <-ctx.Done():

@@ -78,7 +78,6 @@ func granted[T any](p *T, rights []permission[T]) []string {
 	return list
 }
 
-// permissionFlags has the flags with the permissions of a user.
 type permissionFlags struct {
 	global  []string
 	streams []string

@@ -246,7 +246,7 @@ func polledOf(m galgo.Message) polled {
 	return p
 }
 
-// idText returns an id as the number that it is in the protocol, in hexadecimal.
+// idText formats a message id in hexadecimal, as the number that the protocol defines.
 func idText(id galgo.MessageID) string {
 	return fmt.Sprintf("%016x%016x", binary.LittleEndian.Uint64(id[8:]), binary.LittleEndian.Uint64(id[:8]))
 }

@@ -14,7 +14,7 @@ import (
 // sessions, which are the access tokens of `galgo login`. It is stored in a file in GALGO_HOME or
 // ~/.galgo that only its owner can read.
 type profile struct {
-	// Active is the context in use; empty: none.
+	// Active is the name of the context in use, or empty if no context is in use.
 	Active   string                    `json:"active,omitempty"`
 	Contexts map[string]profileContext `json:"contexts,omitempty"`
 	// Sessions has the session at each server, by address.

@@ -20,7 +20,8 @@ func ignoreUnsupported[T any](v T, err error) (T, error) {
 
 const noEffect = " (no effect)"
 
-// effectRemark marks an option that asks for something that the server does not do.
+// effectRemark returns a remark for a topic option that asks for behaviour that the server does not
+// provide.
 func effectRemark(r *client.TopicRetention, o galgo.Header) string {
 	if slices.Contains(r.WithoutEffect, o.Key.String()) {
 		return noEffect
@@ -90,7 +91,7 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 	if err != nil {
 		return err
 	}
-	// An empty partition counts as one segment. Sends may have added others meanwhile.
+	// An empty partition counts as one segment. Producers may have added segments meanwhile.
 	if after.MessagesCount == 0 && before.MessagesCount > 0 {
 		after.SegmentsCount = 0
 	}

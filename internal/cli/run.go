@@ -14,8 +14,8 @@ import (
 // Version is the version of galgo. The Makefile reads this line, and sets the version of its builds.
 var Version = "0.1.0-dev"
 
-// RunServer runs a server until ctx ends. Then the server stops gracefully, and there is no error. Its
-// log goes to stderr.
+// RunServer runs a server until ctx ends, then stops it gracefully and returns nil. The server logs
+// to stderr.
 type RunServer func(ctx context.Context, in config.LoadInput, stdout, stderr io.Writer) error
 
 // Program has the arguments, environment and streams of the process. The package uses only these, so
@@ -64,7 +64,8 @@ type env struct {
 	shorthandNotes []string  // see legacyShorthand
 }
 
-// getenv returns the value of a variable. Those of galgo are read as the server reads them.
+// getenv returns the value of an environment variable. It reads galgo's own variables by the same
+// rules as the server.
 func (e *env) getenv(name string) string {
 	value := e.rawVariable(name)
 	if strings.HasPrefix(name, "GALGO_") || strings.HasPrefix(name, "IGGY_") {

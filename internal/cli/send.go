@@ -172,8 +172,8 @@ func (p *payloads) line() ([]byte, error) {
 	return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
 }
 
-// more reports whether next would return without blocking. If not, the caller first sends what it
-// has.
+// more reports whether next would return without blocking. If not, the caller first sends its
+// partial batch.
 func (p *payloads) more() bool {
 	if p.lines == nil {
 		return len(p.fixed) > 0
@@ -249,7 +249,7 @@ func (s *sender) note(p sentRange) {
 	s.sent = append(s.sent, p)
 }
 
-// report prints where the messages were stored, even if some were not.
+// report prints where the messages were stored, even if only some of them were.
 func (s *sender) report() error {
 	t := table{{"Stream", "Topic", "Partition", "Base Offset", "Messages"}}
 	for _, p := range s.sent {

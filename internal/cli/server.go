@@ -12,7 +12,6 @@ import (
 	"galgo/internal/node/runtimetune"
 )
 
-// serverInput has the flags of galgo server.
 type serverInput struct {
 	fs  *flagSet
 	set []string

@@ -14,7 +14,6 @@ import (
 	"galgo/internal/sim"
 )
 
-// simFlags has the flags of galgo sim.
 type simFlags struct {
 	seed         uint64
 	seeds        string
@@ -70,7 +69,7 @@ func (f *simFlags) register(fs *flagSet) {
 	_ = fs.MarkHidden("worker")
 }
 
-// simReplicasMax is how many nodes a seed may draw.
+// simReplicasMax is the largest cluster size that a seed can choose.
 const simReplicasMax = 6
 
 func (f *simFlags) check() (from, to uint64, err error) {

@@ -169,7 +169,6 @@ func (f *simFlags) workerArgs(from, to uint64) []string {
 	return args
 }
 
-// add adds the result of a seed.
 func (b *simBatch) add(r *sim.Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"galgo/client"
 )
 
-// The sections and the methods of snapshots, by their names on the command line.
+// The sections and compression methods of galgo snapshot, by their names on the command line.
 var (
 	snapshotSections = map[string]client.SnapshotSection{
 		"all": client.SnapshotAll, "filesystem_overview": client.SnapshotFilesystem, "process_list": client.SnapshotProcesses,

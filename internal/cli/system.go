@@ -55,7 +55,7 @@ func ping(ctx context.Context, e *env, count int) error {
 	return e.print(r, t)
 }
 
-// add records one round trip. Until all are recorded, MeanMillis is their sum.
+// add counts one round trip. Until the last one is added, MeanMillis holds the sum of their times.
 func (r *pingReport) add(took time.Duration) {
 	ms := float64(took.Microseconds()) / 1000
 	if len(r.Millis) == 0 {

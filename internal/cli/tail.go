@@ -147,7 +147,8 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 	}
 }
 
-// openLast positions each partition at its current end, and prints the last messages before that.
+// openLast positions each partition at its current end, and prints the last messages before that
+// end.
 func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) error {
 	left := uint64(0) // existing messages that are still to be read
 	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {

@@ -43,7 +43,8 @@ func (c *transportFlags) flags(fs *flagSet) {
 	}
 }
 
-// transport returns the transport that the flag gives, or the variable, or TCP.
+// transport returns the transport from the flag, or else from the environment variable. The default
+// is TCP.
 func (e *env) transport() (client.Transport, error) {
 	switch name := orElse(e.globals.transportFlags.transport, orElse(e.getenv("GALGO_TRANSPORT"), transportTCP)); name {
 	case transportTCP:

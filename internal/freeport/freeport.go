@@ -34,8 +34,8 @@ var owned struct {
 	next, end int            // the unused ports of the last block
 }
 
-// Take returns n distinct unused ports of the loopback interface. No caller of
-// Take in any process gets the same ports before this process has ended.
+// Take returns n distinct unused loopback ports. No caller of Take in any process gets the same
+// ports before this process has ended.
 func Take(n int) (ports []int, err error) {
 	owned.Lock()
 	defer owned.Unlock()
@@ -69,5 +69,5 @@ func takeBlock() error {
 	return ErrNone
 }
 
-// Loopback is the address of a port of the loopback interface.
+// Loopback returns the address 127.0.0.1:port.
 func Loopback(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }

@@ -16,7 +16,7 @@ var (
 	ErrInUse   = errors.New("memnet: address in use")
 )
 
-// bufferMax is how many bytes a direction of a connection holds before writers wait.
+// bufferMax is how many bytes a connection buffers in each direction before writers block.
 const bufferMax = 256 << 10
 
 // Network connects hosts.
@@ -52,8 +52,8 @@ func (n *Network) setCut(from, to string, cut bool) {
 	n.changed = make(chan struct{})
 }
 
-// flows reports whether bytes get from one host to another now. If not, the channel is closed at
-// the next change of the network.
+// flows reports whether the link from one host to another is up. If it is cut, the returned channel
+// is closed at the next change of the network.
 func (n *Network) flows(from, to string) (bool, <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,7 +66,7 @@ type Host struct {
 	name string
 }
 
-// Host returns the host of a name. Its addresses are name:port.
+// Host returns the host with the given name. Its addresses are name:port.
 func (n *Network) Host(name string) *Host { return &Host{n, name} }
 
 // Listen accepts connections to a port. The host part of the address is ignored, as it is always
@@ -146,8 +146,8 @@ func (n *Network) connect(from, address string) (net.Conn, error) {
 	return client, nil
 }
 
-// Down closes all connections and listeners of a host, as if its process was killed. The other
-// ends see this unless the link to them is cut.
+// Down closes all connections and listeners of a host, as if its process was killed. The other ends
+// see their connections break, unless the link to them is cut.
 func (h *Host) Down() {
 	n := h.net
 	n.mu.Lock()

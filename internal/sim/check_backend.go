@@ -88,7 +88,7 @@ func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Respo
 			m := w.model
 			logged := r.Outcome == metadata.OutcomeReply && bytes.Equal(m.kafka.bodies[r.Op], req.Body) && bytes.Equal(m.results[r.Op-1].output.Body, r.Body)
 			if !logged && !r.Code.Retriable() {
-				w.fail("kafka groups", "%v at node %d gets the response %+v, which the log does not have", req.Operation, b.n.id, r)
+				w.fail("kafka groups", "%v at node %d gets the response %+v, which matches no committed op", req.Operation, b.n.id, r)
 			}
 			done(r)
 		})

@@ -79,9 +79,9 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	}
 }
 
-// surviving returns the commits that remain after an op. It drops those of deleted topics and
-// groups, and resets those of purged partitions to 0. Commits of a removed partition are dropped
-// below level 3, and reset to 0 from level 3 on.
+// surviving returns the offset commits that remain after an op. It drops those of deleted topics
+// and groups, and resets those of purged partitions to 0. Commits of a removed partition are
+// dropped below feature level 3, and reset to 0 from level 3 on.
 func (c commits) surviving(before, after *metadata.View, deletesGroup bool) commits {
 	left := commits{}
 	for key, o := range c { // order-free: the entries are independent.
@@ -131,7 +131,7 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 		switch there := ok && p.PurgeGeneration == c.Purges; {
 		case there && isNative(w.Name) && (result == metadata.CommitGroupOccupied || result == metadata.CommitNotAdopted):
 		case there != (result == metadata.CommitDone):
-			m.w.fail("kafka groups", "commit %+v has outcome %d, and its partition is %+v", c, outcomes[i], p)
+			m.w.fail("kafka groups", "commit %+v has outcome %d, which does not fit its partition %+v", c, outcomes[i], p)
 		case !there:
 		case c.Forget:
 			delete(l.now, key)
@@ -144,17 +144,18 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 	}
 }
 
-// loggedCommit is a commit that the log has accepted.
+// loggedCommit is an offset commit that the metadata log has accepted.
 type loggedCommit struct {
 	name   string
 	commit metadata.Commit
 }
 
-// acknowledged checks that a coordinator has acknowledged only commits that are in the log.
+// acknowledged checks that a coordinator has acknowledged only offset commits that are in the
+// metadata log.
 func (l *kafkaLedger) acknowledged(w *world, name string, commits []metadata.Commit) {
 	for _, c := range commits {
 		if !l.logged[loggedCommit{name, c}] {
-			w.fail("kafka groups", "group %s acknowledges the commit %+v, which the log does not have", name, c)
+			w.fail("kafka groups", "group %s acknowledges the commit %+v, which is not in the metadata log", name, c)
 		}
 	}
 }
@@ -163,7 +164,8 @@ func (l *kafkaLedger) acknowledged(w *world, name string, commits []metadata.Com
 // Their members commit too, so a coordinator may not know the highest offset.
 func isNative(name string) bool { return name[0] == 'g' }
 
-// keepsOffsets reports whether the offsets of the group that an adoption names are in the metadata.
+// keepsOffsets reports whether the metadata holds the offsets of the consumer group in a. An
+// adoption moves a group's offsets from its partitions to the metadata.
 func keepsOffsets(v *metadata.View, a *metadata.Adoption) bool {
 	p, ok := v.PartitionOf(a.Topic)
 	if !ok {
@@ -186,7 +188,7 @@ func (l *kafkaLedger) adopted(m *model, name string, a *metadata.Adoption, v *me
 		}
 		g := m.group(vsr.GroupID(p.Group))
 		if o := g.offsetAt(consumerKey{galgo.ConsumerGroup, a.Group}, g.head()); !g.forgot && (o.set != found || found && int64(o.value)+1 != moved.Next) {
-			m.w.fail("kafka groups", "group %s is adopted with %+v in group %d, which has %+v", name, moved, p.Group, o)
+			m.w.fail("kafka groups", "consumer group %s moves to the metadata with offset %+v, but consensus group %d has stored %+v", name, moved, p.Group, o)
 		}
 	}
 }
@@ -195,7 +197,7 @@ func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.
 	p, _ := v.PartitionOf(c.Partition)
 	g, _ := v.ConsumerGroupAt(p.Stream, p.Topic, c.Group)
 	if !g.Owns(c.Member, p.ID) {
-		m.w.fail("kafka groups", "%v commits in partition %d of group %s, which is another member's", c.Member, p.ID, g.Name)
+		m.w.fail("kafka groups", "%v commits in partition %d of group %s, but another member owns that partition", c.Member, p.ID, g.Name)
 	}
 	key := commitKeyIn(g.Name, p)
 	if o, ok := l.now[key]; !ok || !c.Monotone || c.Next > o.Next {

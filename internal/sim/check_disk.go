@@ -28,8 +28,8 @@ func isSegment(name string) bool {
 	return strings.HasPrefix(name, "groups/") && strings.HasSuffix(name, ".log")
 }
 
-// errNoState means that the log has no state record of the group.
-var errNoState = errors.New("no record of the group's state")
+// errNoState means that the WAL has no state record of the group.
+var errNoState = errors.New("the WAL has no state record of the group")
 
 // durableState reads the view and log_view of a group from a disk.
 func durableState(d *memdisk.Disk, shards, replicas int, group vsr.GroupID) (vsr.State, error) {
@@ -59,7 +59,7 @@ func firstView(group vsr.GroupID, replicas int) vsr.View {
 	return vsr.View(uint64(group) % uint64(replicas))
 }
 
-// stateRecord reads the newest state record of a group in a log.
+// stateRecord reads the newest state record of a group in a WAL.
 func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.State, err error) {
 	found := false
 	_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {
@@ -75,11 +75,11 @@ func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.Stat
 	return state, err
 }
 
-// decodeState reads the state of a group from its record: view, log_view and doubt,
+// decodeState reads the state of a group from its WAL record: view, log_view and vsr.State.Doubt,
 // little-endian (docs/formats.md).
 func decodeState(b []byte) (vsr.State, error) {
 	if len(b) < 16 {
-		return vsr.State{}, fmt.Errorf("a state record of %d bytes", len(b))
+		return vsr.State{}, fmt.Errorf("a state record in the WAL is too short: %d bytes", len(b))
 	}
 	le := binary.LittleEndian
 	return vsr.State{View: vsr.View(le.Uint32(b)), LogView: vsr.View(le.Uint32(b[4:])), Doubt: vsr.Op(le.Uint64(b[8:]))}, nil

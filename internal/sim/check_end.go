@@ -110,8 +110,8 @@ func (w *world) checkpointAll() {
 	}
 }
 
-// checkpoint checkpoints the groups of a loop. It retries if the checkpoint finds a corrupt batch
-// in memory.
+// checkpoint checkpoints the groups of an event loop. It retries if the checkpoint finds a corrupt
+// batch in memory.
 func (w *world) checkpoint(l *loop, done func()) {
 	l.Post(func() {
 		l.driver.Checkpoint(func(err error) {
@@ -137,10 +137,10 @@ func (w *world) compareFiles() {
 			w.cover.FilesCompared++
 			switch {
 			case i >= len(first) || i >= len(files) || first[i].name != files[i].name:
-				w.fail("segments", "node 0 has %v, node %d has %v", namesOf(first), n.id, namesOf(files))
+				w.fail("segments", "the segment files differ: node 0 has %v, node %d has %v", namesOf(first), n.id, namesOf(files))
 				return
 			case !bytes.Equal(first[i].content, files[i].content):
-				w.fail("segments", "%s of %d bytes at node 0, of %d bytes at node %d, differs at %d", first[i].name, len(first[i].content),
+				w.fail("segments", "%s has %d bytes at node 0 and %d bytes at node %d; the copies differ at position %d", first[i].name, len(first[i].content),
 					len(files[i].content), n.id, differenceAt(first[i].content, files[i].content))
 				return
 			}
@@ -186,7 +186,7 @@ func differenceAt(a, b []byte) int {
 }
 
 // readAll reads every partition on every node from the start and compares it with the model, which
-// contains every acknowledged send (see sendRecord.ack).
+// contains every acknowledged batch (see sendRecord.acknowledged).
 func (w *world) readAll() {
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {

@@ -42,7 +42,8 @@ func (s *memoryFaults) confirmable(n *node, group vsr.GroupID) bool {
 	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
 }
 
-// started checks that a restart does not clear the verdict on a suspect state.
+// started checks that a state which was marked as suspect on disk (see replica.Verdict) is still
+// suspect after a restart.
 func (s *memoryFaults) started(n *node, is *replica.Status) {
 	g := s.group(is.Group)
 	if g == nil {
@@ -50,7 +51,7 @@ func (s *memoryFaults) started(n *node, is *replica.Status) {
 	}
 	s.copied(n, g)
 	if found, err := replica.ReadVerdict(n.disk.Clone(), g.id); err == nil && !found.Sound() && is.Verdict.Sound() {
-		s.w.fail("spoiled", "%v starts without a verdict in group %d; its disk has the verdict %b", n, g.id, found)
+		s.w.fail("spoiled", "%v starts with a sound state of group %d, but its disk marks that state as suspect (verdict %b)", n, g.id, found)
 	}
 }
 
@@ -59,11 +60,11 @@ func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 	g, news := s.group(is.Group), is.Verdict&^was.Verdict
 	switch {
 	case is.Readable && !is.Verdict.Sound():
-		s.w.fail("spoiled", "%v serves group %d with the verdict %b", n, is.Group, is.Verdict)
+		s.w.fail("spoiled", "%v serves reads of group %d from a suspect state (verdict %b)", n, is.Group, is.Verdict)
 	case was.Verdict&^is.Verdict&replica.Unconfirmed != 0 && !s.confirmable(n, is.Group):
 		s.w.fail("spoiled", "%v treats its copy of group %d as confirmed, but has hashes of too few peers", n, is.Group)
 	case g == nil && news&(replica.Disputed|replica.Outvoted) != 0:
-		s.w.fail("alarm", "%v has the verdict %b in group %d, in which no state was ever corrupt", n, is.Verdict, is.Group)
+		s.w.fail("alarm", "%v raises a false alarm (verdict %b) in group %d, in which no state was ever corrupt", n, is.Verdict, is.Group)
 	case g == nil:
 	case news&replica.Outvoted != 0 && !g.lost && n.corruptionMark(g.id) == 0:
 		s.w.fail("alarm", "%v has the correct state of group %d, but is outvoted", n, g.id)
@@ -101,7 +102,7 @@ func (s *memoryFaults) installed(n *node, group vsr.GroupID) {
 		return
 	}
 	if found, err := replica.ReadVerdict(n.disk.Clone(), group); err == nil && found&replica.Unconfirmed == 0 {
-		s.w.fail("spoiled", "%v has installed a checkpoint of group %d; its disk has the verdict %b", n, group, found)
+		s.w.fail("spoiled", "%v has installed a checkpoint of group %d, but its disk does not mark the state as unconfirmed (verdict %b)", n, group, found)
 	}
 }
 

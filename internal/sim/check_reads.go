@@ -12,7 +12,7 @@ import (
 // monotonic, even across restarts, and must not be stale for longer than an election may take.
 func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 	if was := n.served[group]; op < was {
-		k.w.fail("reads", "node %d serves a read from op %d of group %d; it has served one from op %d before", n.id, op, group, was)
+		k.w.fail("reads", "node %d serves a read from op %d of group %d, but served an earlier read from the later op %d", n.id, op, group, was)
 	}
 	n.served[group] = op
 	k.w.cover.Reads++
@@ -53,7 +53,8 @@ type silence struct {
 	owed  vsr.Op // The commit point in the heartbeat that ended the silence.
 }
 
-// silenceSlack allows for ticks between the arrival of a message and the turn that handles it.
+// silenceSlack allows for ticks between the arrival of a message and the event loop iteration that
+// handles it.
 const silenceSlack = 2
 
 func (k *checks) silent(n *node, group vsr.GroupID) bool {

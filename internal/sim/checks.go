@@ -52,7 +52,7 @@ func (k *checks) started(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if was := k.shown[n.id][s.Group]; s.State.View < was.View || s.State.LogView < was.LogView {
-				k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d; it has sent view %d, log_view %d",
+				k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d, but before the restart it sent view %d, log_view %d",
 					n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
 			}
 			k.keeps(n, s)
@@ -72,7 +72,7 @@ func (k *checks) started(n *node) {
 // Within a view, a replica's log only grows.
 func (k *checks) keeps(n *node, s replica.Status) {
 	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.View == was.view && s.Head < was.op {
-		k.w.fail("held", "node %d restarts with op %d of group %d in view %d; it has acknowledged op %d there", n.id, s.Head, s.Group, was.view, was.op)
+		k.w.fail("held", "node %d restarts with op %d of group %d in view %d, but had acknowledged op %d in that view", n.id, s.Head, s.Group, was.view, was.op)
 	}
 }
 
@@ -90,11 +90,11 @@ func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 		return
 	}
 	if head := g.head(); s.CommitMin < head {
-		k.w.fail("durability", "node %d restarts with op %d of group %d, op %d was applied", n.id, s.CommitMin, s.Group, head)
+		k.w.fail("durability", "node %d restarts with op %d of group %d, but op %d was applied before the restart", n.id, s.CommitMin, s.Group, head)
 	}
 }
 
-// turned checks the groups of a loop after each turn.
+// turned checks the groups of an event loop after each of its iterations.
 func (k *checks) turned(n *node, loop int) {
 	seen := k.seen[n.id]
 	k.statuses = n.engine.AppendStatuses(k.statuses[:0], loop)
@@ -115,7 +115,7 @@ func (k *checks) turned(n *node, loop int) {
 			continue
 		}
 		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.View == was.State.View {
-			k.w.fail("monotone", "node %d group %d goes back: %s, was %s", n.id, s.Group, statusString(s), statusString(was))
+			k.w.fail("monotone", "node %d: the status of group %d moves backwards to %s from %s", n.id, s.Group, statusString(s), statusString(was))
 		}
 		k.w.memoryFaults.changed(n, &was, &s)
 		n.holesCut(&was, &s)
@@ -153,8 +153,8 @@ func (k *checks) compareState(n *node) {
 	}
 }
 
-// heal marks a replaced node as recovered once it has caught up, and a power loss would not undo
-// that.
+// heal marks a node with a replaced disk as recovered once it has caught up and a power loss would
+// not undo its progress.
 func (k *checks) heal(n *node) {
 	if !n.replaced || n.missing() != "" || k.doubtful(n) {
 		return
@@ -196,7 +196,7 @@ func (k *checks) sends(n *node, m *vsr.Message) {
 	}
 	if m.Kind == vsr.MessageDoViewChange && !m.Unknown {
 		if s, _ := n.status(m.Group); s.Transferring && k.seen[n.id][m.Group].Transferring { // Ignore a transfer that began in this turn, after the vote.
-			k.w.fail("vote", "node %d is installing a checkpoint, but does not vote with an unknown log: %s", n.id, describe(m))
+			k.w.fail("vote", "node %d is installing a checkpoint, but its vote does not mark its log as unknown: %s", n.id, describe(m))
 		}
 	}
 	k.nacksNothingHeld(n, m)
@@ -215,12 +215,12 @@ func (k *checks) sends(n *node, m *vsr.Message) {
 	image := n.disk.Clone().PowerLoss(nil)
 	d, err := durableState(image, k.w.plan.config.System.Shards, k.w.plan.replicas, m.Group)
 	if err != nil {
-		k.w.fail("gate", "node %d sends %s, and a power cut now leaves no state of the group: %v", n.id, describe(m), err)
+		k.w.fail("gate", "node %d sends %s, but a power loss now would leave no state record of the group: %v", n.id, describe(m), err)
 		return
 	}
 	k.durable[n.id][m.Group] = d
 	if m.View > d.View || m.LogView > d.LogView {
-		k.w.fail("gate", "node %d sends %s, and a power cut now leaves it with view %d, log_view %d", n.id, describe(m), d.View, d.LogView)
+		k.w.fail("gate", "node %d sends %s, but a power loss now would take the node back to view %d, log_view %d", n.id, describe(m), d.View, d.LogView)
 	}
 }
 

@@ -89,7 +89,7 @@ func drawWork(rng *rand.Rand) workPlan {
 	return p
 }
 
-// clientSet holds all clients and the record of their sends.
+// clientSet holds all clients and a record of every batch that they have sent.
 type clientSet struct {
 	raising bool // a client has started to raise the cluster's level
 	w       *world
@@ -160,8 +160,8 @@ func (n *nemesis) allowsRequests() bool {
 }
 
 func (c *client) mayAct() bool {
-	// Below level 3, a partition with a full producer table forgets producers, and would store
-	// retries twice.
+	// Below feature level 3, a partition with a full producer table forgets producers, and would
+	// store retries twice.
 	return c.w.nemesis.allowsRequests() && (c.w.plan.work.producers == 0 || c.w.model.metadata.View().Level() >= schema.Level3)
 }
 

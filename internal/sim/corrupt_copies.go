@@ -57,8 +57,8 @@ func (s *nemesis) corruptCopies() (done bool) {
 	return done
 }
 
-// corruptCopiesOf corrupts at most one copy of each file. The other stays valid, even after a power
-// loss that undoes a repair.
+// corruptCopiesOf corrupts at most one of the two copies of each file. The other copy stays valid,
+// even after a power loss that undoes a repair.
 func (s *nemesis) corruptCopiesOf(n *node) (done bool) {
 	durable := n.disk.Clone().PowerLoss(nil)
 	if n.corrupt || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
@@ -106,7 +106,7 @@ func (k *checks) copiesBeforeStart(n *node) {
 	all, names := n.disk.Names(), copiedFiles(n.disk)
 	for i, name := range names {
 		if !outdated(names, i) && !slices.Contains(all, name+disk.CopySuffix) {
-			k.w.fail("copies", "node %d has left %s without a copy", n.id, name)
+			k.w.fail("copies", "node %d has left %s without its second copy", n.id, name)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (s *nemesis) flipBit() bool {
 	return true
 }
 
-// byteOf picks a random byte of a disk, in half of the cases from a WAL. There it chooses only
+// byteOf picks a random byte of a disk, in half of the cases from a WAL. In a WAL it chooses only
 // records that a sync marker covers, because corruption of the last write before a crash looks like
 // a torn write.
 func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
@@ -90,7 +90,7 @@ func syncedRecords(n *node, dir string) []wal.Item {
 	return records
 }
 
-// heldBy returns the last op of each group that the logs on a node's disk hold durably.
+// heldBy returns the last op of each group that the WALs on a node's disk hold durably.
 func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 	held, durable := w.heads(n, n.disk), w.heads(n, n.disk.Clone().PowerLoss(nil))
 	for id, op := range held { // order-free: the groups are independent.
@@ -155,7 +155,7 @@ func (k *checks) startedCorrupt(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if had := n.had[s.Group]; s.Head < had {
-				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d; its log had op %d", n.id, s.Head, s.Group, had)
+				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d, but its WAL had op %d before the corruption", n.id, s.Head, s.Group, had)
 			}
 		}
 	}

@@ -181,7 +181,7 @@ func (a *segmentAtlas) forge() {
 	}
 	a.apart, a.ranges = nil, append(a.ranges, s)
 	if !w.runUntil(convergeTimeout, func() bool { return a.waitsFor() == "" }) {
-		w.fail("mending", "a batch that differs is not repaired: %s", a.waitsFor())
+		w.fail("mending", "a batch that differs between replicas is not repaired: %s", a.waitsFor())
 	}
 }
 
@@ -202,7 +202,7 @@ func (a *segmentAtlas) covers(name string) bool {
 }
 
 // corruptRunningLog corrupts every synced record of one WAL on a running single node. The scrub
-// must detect that and have the files freed.
+// must detect the corruption and cause the corrupt WAL files to be freed.
 func (a *segmentAtlas) corruptRunningLog() {
 	w, n := a.w, a.w.nodes[0]
 	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.corrupt || w.failure != nil {
@@ -215,7 +215,7 @@ func (a *segmentAtlas) corruptRunningLog() {
 	a.touched[n.id] = true
 	inspect := func() error { return wal.Inspect(n.disk, dir, n.vault(), func(wal.Item) error { return nil }) }
 	if !w.runUntil(convergeTimeout, func() bool { return inspect() == nil }) {
-		w.fail("mending", "the scrub leaves a corrupt log: %v", inspect())
+		w.fail("mending", "the WAL is still corrupt after the scrub: %v", inspect())
 	}
 }
 

@@ -41,8 +41,8 @@ func (s *nemesis) doubtBytes(t *tap, op memdisk.Op, name string) {
 	s.inject(n, memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSync, Match: memdisk.Named(name), KeepCache: true})
 }
 
-// doubted reports whether the node has a file whose name or contents a failed sync has left not
-// durable.
+// doubted reports whether the node has a file whose name or contents are not durable because a sync
+// failed.
 func (s *nemesis) doubted(n *node) bool {
 	return n.doubted != "" && n.disk.Bytes(n.doubted) != nil
 }

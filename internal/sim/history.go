@@ -16,8 +16,8 @@ import (
 // there must be an order of all operations, each between its call and its return, that a sequential
 // model accepts.
 //
-// If an operation got no response, its outcome is taken from the log. Leaving the outcome open
-// would make the search grow exponentially with the number of such operations.
+// If an operation got no response, its outcome is taken from the metadata log. Leaving the outcome
+// open would make the search grow exponentially with the number of such operations.
 type history struct {
 	ops  []porcupine.Operation
 	open []*changeRecord // Requests whose clients were evicted before they got a response.
@@ -91,7 +91,7 @@ func (h *history) noteImplicitGroups(name string, before, after *metadata.View, 
 	}
 }
 
-// close takes the outcomes of operations without a response from the log.
+// close looks up in the metadata log the outcomes of operations that got no response.
 func (h *history) close(m *model) {
 	for _, o := range h.open {
 		for i := range m.results {

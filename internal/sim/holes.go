@@ -21,9 +21,10 @@ type opOfGroup struct {
 	op    vsr.Op
 }
 
-// allows reports whether the body of an op may be corrupted on a node. That is recoverable in two
-// cases. If fewer nodes than a replication quorum have lost the op, it has a valid copy or was
-// never committed. And a node that has applied the op and not lost it can supply it.
+// allows reports whether the body of an op may be corrupted on a node. The cluster can recover in
+// two cases. If fewer nodes than a replication quorum have lost the op, the op still has a valid
+// copy or was never committed. And if a node has applied the op and not lost it, that node can
+// supply it.
 func (a atlas) allows(n *node, key opOfGroup) bool {
 	lost := a[key] | 1<<n.id
 	return bits.OnesCount32(lost) < vsr.QuorumsOf(n.w.plan.replicas).Replication ||
@@ -180,8 +181,8 @@ func (k *checks) holeIsNotHeld(n *node, s replica.Status) {
 	}
 }
 
-// holesCut records that a view change has truncated corrupt ops. A power loss restores them until
-// the new view's log is durable.
+// holesCut records that a view change has truncated corrupt ops. Until the new view's log is
+// durable, a power loss brings the corrupt ops back.
 func (n *node) holesCut(was, s *replica.Status) {
 	if s.Holes < was.Holes && s.Head < was.Head {
 		n.cuts = append(n.cuts, cut{s.Group, s.State.View})
@@ -220,6 +221,6 @@ func (k *checks) nacksNothingHeld(n *node, m *vsr.Message) {
 		return
 	}
 	if s, _ := n.status(m.Group); s.Holes > 0 && max(m.Op, m.Doubt) < min(s.Head, k.seen[n.id][m.Group].Head) {
-		k.w.fail("vote", "node %d has op %d, and votes %s", n.id, s.Head, describe(m))
+		k.w.fail("vote", "node %d has op %d, but its vote nacks an op of its own log: %s", n.id, s.Head, describe(m))
 	}
 }

@@ -5,9 +5,9 @@ import (
 	"galgo/internal/replica/sched"
 )
 
-// loop is an engine.Loop without a goroutine. Posted functions run together after a short delay,
-// followed by a Turn. An I/O job runs atomically some time after it was queued, and its completion
-// is posted.
+// loop is a simulated event loop: an engine.Loop without a goroutine. Posted functions run together
+// after a short delay, followed by a call of the driver's Turn. An I/O job runs atomically some
+// time after it was queued, and its completion is posted.
 type loop struct {
 	node   *node
 	index  int
@@ -84,8 +84,8 @@ func (l *loop) tick() {
 	l.finish()
 }
 
-// finish ends a turn. It runs the driver and the checks, and schedules the next tick if the driver
-// needs one.
+// finish ends an iteration of the event loop. It runs the driver and the checks, and schedules the
+// next tick if the driver needs one.
 func (l *loop) finish() {
 	l.driver.Turn()
 	if l.node.diedOfDisk() { // A group that is recovered after the start uses the disk in Turn.

@@ -19,7 +19,8 @@ const (
 	faultTail  fault = "tail"  // a bit flips in a batch in memory
 )
 
-// The random streams of these faults. Their numbers are far from the others.
+// The random streams of the memory faults. Their numbers are far from those of other streams, to
+// avoid collisions.
 const (
 	partMemoryPlan part = 1<<24 + iota
 	partMemory

@@ -11,7 +11,7 @@ import (
 // or a sync fails. The model then drops them as well.
 
 // groupMade records whether the topic of a new group has durability memory. A later update of the
-// topic may change that, but takes effect only at a node's next start.
+// topic may change its durability, but takes effect only at a node's next start.
 func (m *model) groupMade(id uint64) {
 	v := m.metadata.View()
 	if p, ok := v.PartitionOf(id); ok {

@@ -88,7 +88,7 @@ type consumerKey struct {
 	key  uint32
 }
 
-// storedOffset is a consumer's offset from an op on.
+// storedOffset is a consumer's offset, and the op that stored it.
 type storedOffset struct {
 	op    vsr.Op
 	value uint64
@@ -141,7 +141,7 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 	n.applied[p.Group] = p.Op
 	switch head := g.head(); {
 	case p.Op == 0 || p.Op > head+1:
-		m.w.fail("order", "node %d applies op %d of group %d, nobody has applied op %d", n.id, p.Op, p.Group, head+1)
+		m.w.fail("order", "node %d applies op %d of group %d, but no replica has applied op %d", n.id, p.Op, p.Group, head+1)
 	case p.Op <= head:
 		if was, is := g.chosen[p.Op-1], fingerprintOf(p); was != is {
 			m.w.fail("agreement", "node %d applies %v at op %d of group %d, where %v was applied before", n.id, is, p.Op, p.Group, was)
@@ -242,25 +242,25 @@ func sum64(b []byte) uint64 {
 	return h
 }
 
-// learnSend checks that offsets are dense and timestamps increase, and finds the send that the
-// batch came from.
+// learnSend checks that offsets have no gaps and timestamps increase, and finds the client's record
+// of the batch.
 func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 	batch, rest, err := batch.Split(p.Body)
 	if err == nil {
 		err = batch.Validate()
 	}
 	if err != nil || len(rest) > 0 {
-		return fmt.Errorf("no batch (%d bytes after it): %w", len(rest), err)
+		return fmt.Errorf("the body is not exactly one batch (%d trailing bytes): %w", len(rest), err)
 	}
 	s, count, err := m.w.clientSet.sendOf(batch)
 	if err != nil {
 		return err
 	}
 	if base := batch.BaseOffset(); base != g.next || p.Offset != g.next {
-		m.w.fail("offsets", "op %d of group %d: batch at offset %d, prepare at %d, the partition ends at %d", p.Op, g.id, base, p.Offset, g.next)
+		m.w.fail("offsets", "op %d of group %d: the offsets disagree: the batch has %d, the prepare has %d, and the partition ends at %d", p.Op, g.id, base, p.Offset, g.next)
 	}
 	if batch.BaseTimestamp() <= g.time {
-		m.w.fail("offsets", "op %d of group %d is stamped %d, the batch before %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
+		m.w.fail("offsets", "op %d of group %d has timestamp %d, out of order after the previous batch's %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
 	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), size: uint64(len(p.Body)), send: s})
@@ -271,7 +271,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 
 func (g *groupModel) generation() uint64 { return g.generationAt(g.head()) }
 
-// generationAt returns the generation of the last purge up to an op.
+// generationAt returns the generation of the last purge as of an op.
 func (g *groupModel) generationAt(op vsr.Op) uint64 {
 	i := sort.Search(len(g.purges), func(i int) bool { return g.purges[i].op > op })
 	if i == 0 {
@@ -301,7 +301,7 @@ func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffse
 		return
 	}
 	if was.set && s.Offset < was.value && was.by != p.Client {
-		m.w.fail("members", "op %d of group %d: %v commits offset %d in consumer group %d, where %v has committed %d",
+		m.w.fail("members", "op %d of group %d: %v commits offset %d in consumer group %d, behind the commit of %v at %d",
 			p.Op, g.id, p.Client, s.Offset, s.Key, was.by, was.value)
 	}
 }

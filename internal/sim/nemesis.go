@@ -25,7 +25,7 @@ type nemesis struct {
 	doubtRand      *rand.Rand
 }
 
-// injector injects one class of fault. do reports whether it could.
+// injector injects one class of fault. do reports whether it injected a fault.
 type injector struct {
 	fault fault
 	do    func() bool
@@ -304,8 +304,8 @@ func (s *nemesis) replace() bool {
 	return true
 }
 
-// mayLose reports whether the disk of a node may be lost or corrupted. A cluster survives that for
-// one disk at a time, so no other node may still be recovering.
+// mayLose reports whether the disk of a node may be lost or corrupted. A cluster survives the loss
+// of one disk at a time, so no other node may still be recovering.
 func (w *world) mayLose(n *node) bool {
 	if w.plan.replicas == 2 || w.plan.replicas == 1 && !w.checks.anything() {
 		return false
@@ -348,9 +348,9 @@ func (s *nemesis) foreign() bool {
 	switch {
 	case err == nil:
 		_ = e.Close()
-		s.w.fail("foreign", "the disk of n%d of %d starts as that of n%d of %d, cluster %s", n.id, p.replicas, replica, replicas, c.Cluster.Name)
+		s.w.fail("foreign", "the disk of n%d (of %d nodes) is accepted under the wrong identity: n%d of %d nodes, cluster %s", n.id, p.replicas, replica, replicas, c.Cluster.Name)
 	case memdisk.Diff(before, image) != "":
-		s.w.fail("foreign", "the disk of n%d is refused as that of n%d of %d, and changed: %s", n.id, replica, replicas, memdisk.Diff(before, image))
+		s.w.fail("foreign", "the disk of n%d is refused under the wrong identity (n%d of %d nodes), but the attempt changed the disk: %s", n.id, replica, replicas, memdisk.Diff(before, image))
 	}
 	return true
 }

@@ -104,7 +104,7 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 	}
 	m, err := vsr.DecodeFrame(frame)
 	if err != nil {
-		w.fail("frame", "what node %d sent cannot be read: %v", from, err)
+		w.fail("frame", "a frame from node %d cannot be decoded: %v", from, err)
 		return
 	}
 	if w.trace.on {

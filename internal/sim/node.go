@@ -79,7 +79,7 @@ type node struct {
 	plannedEnding ending
 	doubted       string // a file whose name or contents a failed sync has left not durable; see doubtName
 
-	// The data that its disk may have lost; see world.mayLose.
+	// These fields track the data that the node's disk may have lost; see world.mayLose.
 	corrupt  bool                   // its disk was corrupted in a way that may need a replacement
 	holed    bool                   // its WALs have corrupt ops that it must repair
 	cuts     []cut                  // truncations of such ops that may not be durable yet
@@ -87,8 +87,8 @@ type node struct {
 	had      map[vsr.GroupID]vsr.Op // the last op of each group before the corruption
 	goals    []goal
 	doubting map[vsr.GroupID]bool // groups that were in doubt since its disk was replaced
-	// trusted is the head of the metadata log when the metadata group stopped being in doubt.
-	// Groups that were created up to that op may still be in doubt.
+	// trusted is the head of the metadata log when the metadata group stopped being in doubt (see
+	// vsr.State.Doubt). Groups that were created by then may still be in doubt.
 	trusted vsr.Op
 
 	slow  int64 // factor on all its delays
@@ -241,7 +241,7 @@ func (n *node) status(group vsr.GroupID) (replica.Status, bool) {
 	return n.engine.Status(group)
 }
 
-// loopOf is the number of the loop that serves a group.
+// loopOf returns the index of the event loop that serves a group.
 func (n *node) loopOf(group vsr.GroupID) int {
 	if group == vsr.MetadataGroup {
 		return 0
@@ -265,7 +265,8 @@ func (n *node) installed(group vsr.GroupID, op vsr.Op) bool {
 	return true
 }
 
-// networkSeam is nil for a single node, as in production.
+// networkSeam returns the network for the node's replicas. It is nil for a single node, as in
+// production.
 func (n *node) networkSeam() replica.Network {
 	if n.w.plan.replicas == 1 {
 		return nil
@@ -399,7 +400,7 @@ func (n *node) stop() {
 	n.ended()
 }
 
-// idle reports whether no loop has work. A graceful stop waits for that.
+// idle reports whether no event loop has work. A graceful stop waits until the node is idle.
 func (n *node) idle() bool {
 	for _, l := range n.loops {
 		if len(l.posts) > 0 {
@@ -439,8 +440,8 @@ func (n *node) missing() string {
 			return fmt.Sprintf("group %d has applied op %d of %d", g.group, s.CommitMin, g.op)
 		}
 	}
-	// A group that this node has not created yet may start in doubt here, even if it is newer than
-	// the disk.
+	// A group that this node has not created yet may start in doubt on this node, even if the group
+	// is newer than the disk.
 	for id := vsr.GroupID(1); id <= vsr.GroupID(n.w.model.metadata.View().GroupsIssued()); id++ {
 		if _, ok := n.status(id); !ok && n.w.model.exists(id) {
 			return fmt.Sprintf("group %d is not there", id)

@@ -56,8 +56,8 @@ func (s *nemesis) pauseNode(n *node) {
 }
 
 // resumed records the ops that a node must have before it serves reads again, if it was paused for
-// more than half an election timeout. A loop that has never ticked is exempt: it has no earlier
-// clock reading with which to detect the pause.
+// more than half an election timeout. An event loop that has never ticked is exempt: it has no
+// earlier clock reading with which to detect the pause.
 func (n *node) resumed() {
 	w, took := n.w, n.w.now-n.pause.since
 	if n.pause.suspended {

@@ -27,8 +27,8 @@ const (
 	partLevel
 )
 
-// partKeys draws which nodes encrypt their disks, and their nonces. Its number is far from the others, as
-// those above partNode belong to nodes.
+// partKeys is the random stream that decides which nodes encrypt their disks, and their nonces. Its
+// number is far from the other streams', because the numbers just above partNode belong to nodes.
 const partKeys part = 1 << 32
 
 // partAtlas is the random stream for the corruption of segments.
@@ -66,7 +66,7 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// between draws from low..high.
+// between returns a random number from low to high, inclusive.
 func between(r *rand.Rand, low, high int64) int64 {
 	if high <= low {
 		return low
@@ -74,8 +74,8 @@ func between(r *rand.Rand, low, high int64) int64 {
 	return low + r.Int64N(high-low+1)
 }
 
-// oneIn is true once in n times; never for 0.
+// oneIn returns true with probability 1/n, and false if n is 0.
 func oneIn(r *rand.Rand, n int) bool { return n > 0 && r.IntN(n) == 0 }
 
-// pick draws an element.
+// pick returns a random element.
 func pick[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }

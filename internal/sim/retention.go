@@ -53,7 +53,7 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	sends, _ := g.at(op)
 	for _, s := range sends {
 		if age := m.w.now - s.taken; s.base <= upTo && s.base+uint64(s.send.count) > g.lowAt(op) && (expiry == 0 || age < expiry) {
-			m.w.fail("expiry", "op %d of group %d drops offset %d after %d µs, the expiry is %d", op, g.id, s.base, age, expiry)
+			m.w.fail("expiry", "op %d of group %d drops offset %d after %d µs, before the expiry of %d µs", op, g.id, s.base, age, expiry)
 			return
 		}
 	}
@@ -72,11 +72,12 @@ func (m *model) keepsItsQuota(g *groupModel, op vsr.Op, upTo uint64) bool {
 	return m.w.plan.work.maxSize > 0 && left >= m.w.plan.work.maxSize/uint64(m.partitionsMax)/4*3
 }
 
-// learnRaise fails the run if a partition switches to a level that the cluster has not reached.
+// learnRaise fails the run if a partition switches to a feature level that the cluster has not
+// reached.
 func (m *model) learnRaise(g *groupModel, op vsr.Op) {
 	m.w.cover.Raises++
 	if level := m.metadata.View().Level(); level < schema.Level3 {
-		m.w.fail("level", "op %d raises group %d, and the cluster is at level %d", op, g.id, level)
+		m.w.fail("level", "op %d raises the feature level of group %d, but the cluster is still at level %d", op, g.id, level)
 	}
 }
 
@@ -106,6 +107,6 @@ func (m *model) checkEpochs(before *metadata.View, c metadata.Change) {
 		m.endedEpochs[was] = epoch
 	}
 	if ended, known := m.endedEpochs[number]; exists && known && epoch <= ended {
-		m.w.fail("epochs", "group %d begins in offset epoch %d, and epoch %d of its partition has ended", c.Group, epoch, ended)
+		m.w.fail("epochs", "group %d begins in offset epoch %d, but its partition has already used epoch %d", c.Group, epoch, ended)
 	}
 }

@@ -95,8 +95,8 @@ func (r *rpc) carries(c *rpcConn, from, to *node) bool {
 	return !c.broken
 }
 
-// disconnect breaks a connection. The sender notices that only after a while, and keeps sending
-// until then.
+// disconnect breaks a connection. The sender notices the break only after a delay, and keeps
+// sending until then.
 func (r *rpc) disconnect(id uint8, c *rpcConn) {
 	if c == nil || c.broken {
 		return

@@ -115,7 +115,7 @@ func (w *world) converge() {
 		return
 	}
 	if left := w.waitsFor(); left != "" {
-		w.fail("liveness", "%d s after all faults have ended: %s", convergeTimeout/second, left)
+		w.fail("liveness", "the cluster has not converged %d s after all faults have ended: %s", convergeTimeout/second, left)
 		return
 	}
 	w.logf("all agree")

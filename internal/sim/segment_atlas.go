@@ -134,8 +134,8 @@ func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
 
 func (s *corruptRange) repaired(d *memdisk.Disk) bool { return bytes.Equal(s.read(s.n, d), s.right) }
 
-// spare reports whether a batch may be corrupted on a node: the node's checkpoint includes it, and
-// another node has a valid copy.
+// spare reports whether a batch may be corrupted on a node: the node's checkpoint must include it,
+// and another node must have a valid copy.
 func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
 	sound := func(at *node) bool {
 		return a.keeps(at, b) && !slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == at && s.storedBatch == b })
@@ -161,7 +161,7 @@ func (a *segmentAtlas) replaced(n *node) {
 // corruption.Finding logs (kind, group, file, detail), and on two of the texts.
 func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.mayBeCorrupt(n) && !n.faulted {
-		a.w.fail("mending", "node %d reports corruption in a log that no fault has corrupted: %v", n.id, args)
+		a.w.fail("mending", "node %d reports corruption in a WAL that no fault has corrupted: %v", n.id, args)
 	}
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return

@@ -76,8 +76,8 @@ func (n *node) membership(e *engine.Engine) backend.Membership {
 	return r
 }
 
-// request has the broker of the client's node serve one request, on a connection of its own. It
-// calls end as try does.
+// request sends one request to the broker of the client's node, on a new connection. Like try, it
+// calls end once: with the response, or after a timeout or a lost connection.
 func request[R any](c *client, what string, serve func(context.Context, *broker.Conn) R, end func(R, attemptResult)) {
 	n := c.node
 	try(c, what, func(_ *engine.Engine, done func(R)) {

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// describe writes a message in one line.
+// describe formats a consensus message as one line.
 func describe(m *vsr.Message) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v g%d view %d log_view %d commit %d", m.Kind, m.Group, m.View, m.LogView, m.Commit)

@@ -6,9 +6,9 @@ import (
 	"io"
 )
 
-// trace holds the hash of a run and its event log. The hash covers every turn of a loop, every
-// mutating disk call with its bytes, every frame and every response. Events are formatted only on
-// request; a failed run is repeated to get them.
+// trace holds the hash of a run and its event log. The hash covers every event loop iteration,
+// every mutating disk call with its bytes, every frame and every response. Events are formatted
+// only on request; a failed run is repeated to get them.
 type trace struct {
 	hash uint64
 	on   bool

@@ -50,7 +50,7 @@ func (c *client) reconnect() {
 		case c.node.engine == nil || !c.mayAct():
 			c.reconnect()
 		default:
-			// The node may end before the task has begun, and then none of it runs.
+			// The node's process may end before the task starts, and then the task never runs.
 			at := &attempt{}
 			at.lost = func() {
 				if !at.over {
@@ -148,7 +148,7 @@ func (a *appConn) consume() bool {
 }
 
 // produce pipelines batches to one partition. They must be stored in the order in which they were
-// sent, whichever nodes lead meanwhile, and this node must then return them.
+// sent, whichever nodes lead meanwhile, and a fetch from this node must then return them.
 func (a *appConn) produce() bool {
 	p := a.anyGroup()
 	if p == nil {
@@ -177,7 +177,8 @@ func (a *appConn) produce() bool {
 	return replies[0].Code != galgo.CodeTransientNotCommitted
 }
 
-// checkPipeline checks the responses to pipelined sends, and returns the last batch that was acknowledged.
+// checkPipeline checks the responses to pipelined batches, and returns the last batch that was
+// acknowledged.
 func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendReply) (last storedSend, ok bool) {
 	for i, s := range sends {
 		switch r := replies[i]; r.Code {
@@ -187,7 +188,7 @@ func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendRep
 				continue
 			}
 			if ok && at.op < last.op && !a.w.model.group(s.group).forgot {
-				a.w.fail("order", "send %d is op %d of group %d; it has overtaken send %d of the same connection, which is op %d", s.serial, at.op, s.group, last.send.serial, last.op)
+				a.w.fail("order", "batch %d is op %d of group %d; it has overtaken batch %d of the same connection, which is op %d", s.serial, at.op, s.group, last.send.serial, last.op)
 			}
 			a.w.cover.Pipelined++
 			last, ok = at, true
@@ -195,7 +196,7 @@ func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendRep
 			s.refuse()
 		case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound, galgo.CodeRequestAlreadyApplied:
 		default:
-			a.w.fail("sends", "send %d to group %d fails with %v", s.serial, s.group, r.Code)
+			a.w.fail("sends", "batch %d to group %d fails with %v", s.serial, s.group, r.Code)
 		}
 	}
 	return last, ok
@@ -219,6 +220,6 @@ func (a *appConn) readBack(p *metadata.Partition, sent storedSend) {
 	}
 	a.w.cover.ReadBack++
 	if span.Generation < sent.generation || span.End <= offset {
-		a.w.fail("reads", "node %d has acknowledged send %d at offset %d of group %d, and then reads %+v", a.node.id, sent.send.serial, offset, p.Group, span)
+		a.w.fail("reads", "node %d has acknowledged batch %d at offset %d of group %d, but a later read misses the batch: %+v", a.node.id, sent.send.serial, offset, p.Group, span)
 	}
 }

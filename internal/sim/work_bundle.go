@@ -6,7 +6,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// bundle sometimes turns a change into a bundle, by appending more random changes.
+// bundle sometimes appends more random metadata changes to a change, so that one request carries
+// them all.
 func (r *changeRecord) bundle() {
 	c := r.client
 	if !c.w.plan.work.bundles || !r.op.Bundles() || oneIn(c.rng, 3) {

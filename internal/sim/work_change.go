@@ -189,7 +189,7 @@ func (r *changeRecord) ended(reply metadata.Response, f attemptResult) {
 		c.register(r.resume)
 	default:
 		entry, _ := c.w.model.metadata.View().Client(c.id)
-		c.w.fail("sessions", "%v gets no response to request %d of session %d, made by op %d; the table has %+v", c, r.request, c.session.epoch, c.session.born, entry)
+		c.w.fail("sessions", "%v gets no response to request %d of session %d (entry created by op %d); the client table has %+v", c, r.request, c.session.epoch, c.session.born, entry)
 	}
 }
 
@@ -212,11 +212,11 @@ func (r *changeRecord) resume() {
 
 func (r *changeRecord) retryLater() { r.client.w.after(r.client.backoff(), r.attempt) }
 
-// replied compares a response with the log.
+// replied compares a response with the result of its op in the metadata log.
 func (r *changeRecord) replied(reply metadata.Response) {
 	w, c := r.client.w, r.client
 	if reply.Op == 0 || reply.Op > uint64(len(w.model.results)) {
-		w.fail("acknowledged", "%v: request %d gets a response with op %d, of %d", c, r.request, reply.Op, len(w.model.results))
+		w.fail("acknowledged", "%v: request %d gets a response with op %d, but the metadata log has ops 1 to %d", c, r.request, reply.Op, len(w.model.results))
 		return
 	}
 	at := &w.model.results[reply.Op-1]
@@ -227,7 +227,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 	case r.op == schema.OperationCreateToken && r.tries > 1 && bytes.Equal(reply.Body, tokenExistsResult):
 		// A retry gets no token, because the server does not store it in plaintext.
 	case !bytes.Equal(at.output.Body, reply.Body):
-		w.fail("acknowledged", "%v: request %d, op %d gets a response with %x, the log says %x", c, r.request, reply.Op, reply.Body, at.output.Body)
+		w.fail("acknowledged", "%v: request %d, op %d gets a response with %x, but the logged result is %x", c, r.request, reply.Op, reply.Body, at.output.Body)
 		return
 	}
 	outcomes, err := r.outcomes(&at.output)

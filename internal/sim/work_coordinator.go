@@ -23,8 +23,9 @@ type membership struct {
 	topic      uint64
 	joined     time.Time
 	changed    bool
-	// committed has the commits of this host by partition, since those of the current batch are not
-	// in its view yet. It is only looked up.
+	// committed has this host's offset commits by partition, because the commits of the current
+	// batch are not in its metadata view yet. The map is never iterated, so its order does not
+	// affect determinism.
 	committed map[uint64]int64
 }
 
@@ -118,7 +119,7 @@ func (c *client) coordinate() {
 	})
 }
 
-// changeGroup runs on the host of a group.
+// changeGroup runs on the group's coordinator (groups.Host).
 func (c *client) changeGroup(h *groups.Host[*membership], acked *[]metadata.Commit) {
 	partitions, m := slices.Collect(h.View().AllPartitions()), h.Group()
 	switch {
@@ -139,7 +140,7 @@ func (c *client) changeGroup(h *groups.Host[*membership], acked *[]metadata.Comm
 	}
 }
 
-// commit commits an offset that is not below any that the host knows of.
+// commit commits an offset that is at least as high as every offset that the coordinator knows of.
 func (c *client) commit(h *groups.Host[*membership], p *metadata.Partition, acked *[]metadata.Commit) {
 	known := h.Group().committed
 	known[p.Group] = max(known[p.Group], commitsIn(h.View())[commitKeyIn(h.Name(), p)].Next) + c.rng.Int64N(100)

@@ -46,8 +46,8 @@ func (m member) names() (consumer galgo.Consumer, stream, topic galgo.Identifier
 	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.ID)}, galgo.NumericID(g.Stream), galgo.NumericID(g.Topic), codec.Partition(m.partition.ID)
 }
 
-// current reports whether the numbers of the topic still name the same partition. They are reused
-// after a deletion.
+// current reports whether the member's numeric IDs still refer to the same partition. IDs are
+// reused after a deletion.
 func (m member) current(view *metadata.View) bool {
 	p, ok := view.PartitionAt(m.group.Stream, m.group.Topic, m.partition.ID)
 	return ok && p.Group == m.partition.Group
@@ -175,7 +175,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 	for i := range g.Members {
 		m := &g.Members[i]
 		if c, ok := v.Client(m.Client); !ok || c.Detached {
-			k.w.fail("members", "client %v is a member of consumer group %d of topic %d, and has no connection", m.Client, g.ID, t.ID)
+			k.w.fail("members", "client %v is a member of consumer group %d of topic %d, but has no connection", m.Client, g.ID, t.ID)
 		}
 		for _, p := range m.Partitions {
 			if other, taken := owners[p]; taken {
@@ -192,7 +192,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 	case len(g.Members) > 0 && len(owners) != int(t.Partitions):
 		k.w.fail("members", "consumer group %d of topic %d: %d of %d partitions have an owner", g.ID, t.ID, len(owners), t.Partitions)
 	case moving == 0 && len(g.Members) > 1 && most-least > 1:
-		k.w.fail("members", "consumer group %d of topic %d is settled, but its members have %d to %d partitions", g.ID, t.ID, least, most)
+		k.w.fail("members", "consumer group %d of topic %d is settled, but unbalanced: its members have %d to %d partitions", g.ID, t.ID, least, most)
 	}
 	k.w.cover.GroupsChecked += min(1, len(g.Members))
 }
@@ -211,7 +211,7 @@ func (k *checks) delivered(req backend.PollRequest) {
 	if g, ok := view.ConsumerGroupAt(p.Stream, p.Topic, req.Key); ok && g.MayPoll(req.Member, p.ID) {
 		return
 	}
-	k.w.fail("members", "%v is given messages of partition %d, which it does not have in consumer group %d", req.Member, p.ID, req.Key)
+	k.w.fail("members", "%v is given messages of partition %d, which is not assigned to it in consumer group %d", req.Member, p.ID, req.Key)
 }
 
 // requestDeletion records that a client has requested the deletion of the segments below an offset.
@@ -249,7 +249,8 @@ func (k *checks) truncated(change metadata.Change) {
 	}
 }
 
-// storedTruncation is the first offset that a partition has from an op on.
+// storedTruncation is the first offset of a partition after a truncation, and the op of that
+// truncation.
 type storedTruncation struct {
 	op         vsr.Op
 	generation uint64
@@ -257,10 +258,10 @@ type storedTruncation struct {
 }
 
 // truncate applies a truncation to the model. upTo is the last offset of a segment, so no message
-// up to it remains.
+// at or below upTo remains.
 func (m *model) truncate(g *groupModel, op vsr.Op, upTo uint64) {
 	if upTo >= g.next {
-		m.w.fail("truncated", "op %d of group %d drops offsets up to %d, the next is %d", op, g.id, upTo, g.next)
+		m.w.fail("truncated", "op %d of group %d drops offsets up to and including %d, but the partition's next offset is only %d", op, g.id, upTo, g.next)
 		return
 	}
 	m.checkExpired(g, op, upTo)

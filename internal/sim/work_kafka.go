@@ -17,8 +17,8 @@ const partProducers part = 1 << 40
 // producerWindow is how many batches Kafka's clients have in flight.
 const producerWindow = 5
 
-// producer is an idempotent Kafka producer for one partition. Its batches are subject to the checks
-// of all sends, and to checks of their sequence numbers. It sometimes also deletes records, or
+// producer is an idempotent Kafka producer for one partition. Its batches get the same checks as
+// all other batches, plus checks of their sequence numbers. It sometimes also deletes records, or
 // sends a read barrier.
 type producer struct {
 	*client
@@ -120,7 +120,7 @@ func (p *producer) flush() {
 			e.Send(req, func(r partition.SendReply) {
 				replies[i] = r
 				if r.Code == partition.CodeGap && g.head() == before && !g.forgot {
-					p.w.fail("sequences", "send %d is refused as out of order, but no commit has shown that the node leads group %d", s.serial, g.id)
+					p.w.fail("sequences", "batch %d is refused as out of order, but no commit has shown that the node leads group %d", s.serial, g.id)
 				}
 				left--
 				if left == 0 {
@@ -156,7 +156,7 @@ func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
 		return true
 	case partition.CodeGap, partition.CodeFenced:
 		if !s.sequence.wrong && p.w.model.group(s.group).remembers() {
-			p.w.fail("sequences", "send %d to group %d continues what was acknowledged, and is refused with %v", s.serial, s.group, r.Code)
+			p.w.fail("sequences", "batch %d to group %d continues the acknowledged sequence, but is refused with %v", s.serial, s.group, r.Code)
 		}
 		p.w.cover.OutOfSequence++
 		s.refuse()
@@ -165,7 +165,7 @@ func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
 		s.refuse()
 	case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound:
 	default:
-		p.w.fail("sends", "send %d to group %d: fails with %v", s.serial, s.group, r.Code)
+		p.w.fail("sends", "batch %d to group %d fails with %v", s.serial, s.group, r.Code)
 	}
 	return false
 }
@@ -186,7 +186,7 @@ func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
 		}
 	}
 	if !ok {
-		k.w.fail("sequences", "op %d of group %d stores send %d, %+v, out of order", op, g.id, s.serial, *is)
+		k.w.fail("sequences", "op %d of group %d stores batch %d, %+v, out of order", op, g.id, s.serial, *is)
 	}
 }
 
@@ -198,7 +198,7 @@ func (p *producer) deleteRecords() {
 	}, func(r partition.OffsetReply, f attemptResult) {
 		if f == responded && r.Code == galgo.CodeOK && !g.forgot {
 			if low := g.lowAt(vsr.Op(r.Op)); low < below {
-				p.w.fail("truncated", "group %d responds at op %d that it begins at %d; the log says %d", g.id, r.Op, below, low)
+				p.w.fail("truncated", "group %d responds at op %d that its first offset is %d; the model has %d", g.id, r.Op, below, low)
 			}
 			g.acknowledge(vsr.Op(r.Op), p.w.now)
 		}
@@ -224,7 +224,7 @@ func (p *producer) confirm() {
 	try(p.client, "confirm", func(e *engine.Engine, done func(partition.OffsetReply)) {
 		e.Write(backend.ReadBarrier, partition.OffsetRequest{Group: uint64(g.id)}, func(r partition.OffsetReply) {
 			if r.Code == galgo.CodeOK && p.w.plan.replicas > 1 && vsr.Op(r.Op) < shown {
-				p.w.fail("reads", "node %d confirms group %d at op %d; op %d was applied before", n.id, g.id, r.Op, shown)
+				p.w.fail("reads", "node %d completes a read barrier of group %d at op %d, but op %d was applied before the request", n.id, g.id, r.Op, shown)
 			}
 			done(r)
 		})

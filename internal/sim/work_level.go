@@ -6,8 +6,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// raiseLevelWhenDue raises the cluster's level once, at the planned step, so that logs contain ops
-// of both levels.
+// raiseLevelWhenDue raises the cluster's feature level once, at the planned step, so that logs
+// contain ops of both levels.
 func (c *client) raiseLevelWhenDue() {
 	if c.w.steps >= c.w.plan.work.raiseAt && !c.clientSet.raising {
 		c.clientSet.raising = true
@@ -16,8 +16,8 @@ func (c *client) raiseLevelWhenDue() {
 	}
 }
 
-// raiseLevel proposes the highest level until the cluster has it, as the primary of a real cluster
-// does. Each attempt proposes a different cluster ID, and only one may take effect.
+// raiseLevel proposes the highest feature level until the cluster has it, as the primary of a real
+// cluster does. Each attempt proposes a different cluster ID, and only one may take effect.
 func (c *client) raiseLevel() {
 	if c.w.model.metadata.View().Level() == schema.LevelMax {
 		c.done()

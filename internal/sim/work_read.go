@@ -166,11 +166,11 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 	})
 	switch {
 	case m.Offset != offset:
-		w.fail("polls", "group %d at node %d returns offset %d where %d was due", q.group, q.n.id, m.Offset, offset)
+		w.fail("polls", "group %d at node %d returns offset %d instead of offset %d", q.group, q.n.id, m.Offset, offset)
 	case !found:
 		w.fail("polls", "group %d at node %d returns offset %d, which is not committed as of op %d", q.group, q.n.id, offset, q.op)
 	case !sends[i].send.is(uint32(offset-sends[i].base), m.Payload):
-		w.fail("polls", "group %d at node %d returns another message at offset %d than send %d", q.group, q.n.id, offset, sends[i].send.serial)
+		w.fail("polls", "group %d at node %d returns a message at offset %d that is not the one from batch %d", q.group, q.n.id, offset, sends[i].send.serial)
 	}
 	return w.failure == nil
 }
@@ -245,7 +245,7 @@ func (c *client) writeOffset(remove bool) {
 			c.move()
 		case galgo.CodeTransientNotCommitted, galgo.CodeResourceNotFound, galgo.CodeInvalidOffset, galgo.CodeConsumerOffsetNotFound:
 		default:
-			c.w.fail("offsets", "group %d: fails with %v", group, r.Code)
+			c.w.fail("offsets", "an offset write to group %d fails with %v", group, r.Code)
 		}
 	})
 }
@@ -260,7 +260,7 @@ func (g *groupModel) checkOffsetResponse(w *world, k consumerKey, req partition.
 	}
 	o := g.offsetAt(k, vsr.Op(r.Op))
 	if remove && o.set || !remove && !o.set || !remove && !req.Monotone && (o.value != req.Offset || uint64(o.op) != r.Op) {
-		w.fail("offsets", "group %d responds at op %d that consumer %d is at %d (removed: %v); the log says %+v", g.id, r.Op, k.key, req.Offset, remove, o)
+		w.fail("offsets", "group %d responds at op %d that consumer %d is at %d (removed: %v); the model has %+v", g.id, r.Op, k.key, req.Offset, remove, o)
 	}
 	g.acknowledge(vsr.Op(r.Op), w.now)
 }

@@ -29,15 +29,15 @@ type sendRecord struct {
 	sequence *sequence // of a Kafka producer; else nil
 }
 
-// payloadHead is the length of the prefix of each payload: the serial of the send and the message's
-// index in the batch.
+// payloadHead is the length of the prefix of each payload: the batch's serial number and the
+// message's index in the batch.
 const payloadHead = 12
 
-// inFlightSpan limits the distance between the numbers of pending idempotent sends, as galgo's
-// client does, so that the server can still deduplicate each retry.
+// inFlightSpan limits the distance between the request numbers of pending idempotent batches, as
+// galgo's client does, so that the server can still deduplicate each retry.
 const inFlightSpan = 32
 
-// send begins a send to any partition that the client's node knows.
+// send starts producing a batch to a random partition that the client's node knows.
 func (c *client) send(idempotent bool) {
 	if g := c.anyGroup(); g != nil {
 		c.sendTo(vsr.GroupID(g.Group), idempotent)
@@ -66,14 +66,14 @@ func (c *client) newSend(group vsr.GroupID) *sendRecord {
 	return &sendRecord{serial: uint64(len(c.clientSet.sends) + 1), client: c, group: group, count: uint32(1 + c.rng.IntN(c.w.plan.work.batchMax))}
 }
 
-// enter records a send that the client retries until finish is called.
+// enter registers a batch that the client retries until finish is called.
 func (c *client) enter(s *sendRecord) {
 	c.record(s)
 	c.sending = append(c.sending, s)
 	c.begun()
 }
 
-// record gives a send its messages, and makes it known to the checks.
+// record assigns messages to a batch, and makes the batch known to the checks.
 func (c *client) record(s *sendRecord) {
 	p := &c.w.plan.work
 	for range s.count {
@@ -88,7 +88,7 @@ func (c *client) record(s *sendRecord) {
 	s.floor = c.w.model.group(s.group).acked
 }
 
-// numbersAfter counts the idempotent sends that the client has begun after s.
+// numbersAfter counts the idempotent batches that the client has started after s.
 func (c *client) numbersAfter(s *sendRecord) (n int) {
 	for _, other := range c.clientSet.sends[s.serial:] {
 		if other.client == c && other.number > 0 {
@@ -111,7 +111,7 @@ func (c *client) anyGroup() *metadata.Partition {
 	return all[c.rng.IntN(len(all))]
 }
 
-// batch encodes the send as a producer does.
+// batch encodes the messages of s as a producer does.
 func (s *sendRecord) batch() []byte {
 	messages := make([]galgo.Message, s.count)
 	capacity := 512 // Include the headers, so that the buffer does not grow.
@@ -128,34 +128,34 @@ func (s *sendRecord) batch() []byte {
 	}
 	b, err := batch.Append(make([]byte, 0, capacity), messages)
 	if err != nil {
-		panic(fmt.Sprintf("sim: batch of send %d: %v", s.serial, err))
+		panic(fmt.Sprintf("sim: bug: cannot encode batch %d: %v", s.serial, err))
 	}
 	return b
 }
 
-// sendOf finds the send that a batch came from.
+// sendOf returns the client's record of a stored batch.
 func (c *clientSet) sendOf(b batch.Batch) (*sendRecord, uint32, error) {
 	messages := batch.AppendMessages(nil, b)
 	if len(messages) == 0 || len(messages[0].Payload) < payloadHead {
-		return nil, 0, fmt.Errorf("a batch of %d messages that nobody sent", len(messages))
+		return nil, 0, fmt.Errorf("the stored batch of %d messages was not sent by any client", len(messages))
 	}
 	serial := binary.LittleEndian.Uint64(messages[0].Payload)
 	if serial == 0 || serial > uint64(len(c.sends)) {
-		return nil, 0, fmt.Errorf("a batch of send %d, which was never made", serial)
+		return nil, 0, fmt.Errorf("the stored batch has serial %d, which no client has sent", serial)
 	}
 	s := c.sends[serial-1]
 	if len(messages) != int(s.count) {
-		return nil, 0, fmt.Errorf("send %d is stored with %d messages, it had %d", serial, len(messages), s.count)
+		return nil, 0, fmt.Errorf("batch %d is stored with %d messages, but the client sent %d", serial, len(messages), s.count)
 	}
 	for i, m := range messages {
 		if !s.is(uint32(i), m.Payload) {
-			return nil, 0, fmt.Errorf("message %d of send %d is another one", i, serial)
+			return nil, 0, fmt.Errorf("stored message %d of batch %d differs from the one that the client sent", i, serial)
 		}
 	}
 	return s, s.count, nil
 }
 
-// is reports whether a payload belongs to message i of the send.
+// is reports whether a payload belongs to message i of the batch.
 func (s *sendRecord) is(i uint32, payload []byte) bool {
 	return i < s.count && len(payload) == s.sizes[i] && binary.LittleEndian.Uint64(payload) == s.serial && binary.LittleEndian.Uint32(payload[8:]) == i
 }
@@ -201,16 +201,16 @@ func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 		s.retryLater()
 	case galgo.CodeRequestAlreadyApplied: // the outcome stays unknown
 		if w.plan.work.producers == 0 {
-			w.fail("sends", "send %d to group %d, number %d, is refused as too old", s.serial, s.group, s.number)
+			w.fail("sends", "batch %d to group %d, request number %d, is refused as too old to be checked for a duplicate", s.serial, s.group, s.number)
 		}
 		s.finish()
 	case galgo.CodeResourceNotFound:
 		if w.model.exists(s.group) {
-			w.fail("sends", "send %d: group %d is not found, but the metadata has it", s.serial, s.group)
+			w.fail("sends", "batch %d: group %d is not found, but the metadata has it", s.serial, s.group)
 		}
 		s.finish()
 	default:
-		w.fail("sends", "send %d to group %d, number %d: fails with %v", s.serial, s.group, s.number, r.Code)
+		w.fail("sends", "batch %d to group %d, request number %d, fails with %v", s.serial, s.group, s.number, r.Code)
 	}
 }
 
@@ -220,7 +220,7 @@ func (s *sendRecord) refuse() {
 	s.client.w.checks.attempted(s)
 }
 
-// retryLater retries every idempotent send, and some of the others.
+// retryLater retries every idempotent batch, and some non-idempotent ones.
 func (s *sendRecord) retryLater() {
 	c := s.client
 	gone := !c.w.model.exists(s.group)
@@ -253,7 +253,7 @@ func (s *sendRecord) acknowledged(r partition.SendReply) (at storedSend, found b
 		return at, false
 	}
 	if i < 0 {
-		w.fail("acknowledged", "send %d to group %d gets a response with offset %d, op %d; it is stored at %v", s.serial, s.group, r.Base, r.Op, s.locations())
+		w.fail("acknowledged", "batch %d to group %d is acknowledged at offset %d, op %d, but is stored at %v", s.serial, s.group, r.Base, r.Op, s.locations())
 		return at, false
 	}
 	if uint64(s.stored[i].op) != r.Op || s.attempts > 1 {
@@ -276,16 +276,16 @@ func (s *sendRecord) locations() string {
 	return string(b[1:])
 }
 
-// stored checks a send that has just become part of the log of a group.
+// stored checks a batch that has just become part of a group's log.
 func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 	generation := g.generation()
 	switch {
 	case s.group != g.id:
-		k.w.fail("sends", "send %d is for group %d and is op %d of group %d", s.serial, s.group, op, g.id)
+		k.w.fail("sends", "batch %d was sent to group %d, but is stored as op %d of group %d", s.serial, s.group, op, g.id)
 	case op <= s.floor:
-		k.w.fail("order", "send %d is op %d of group %d, but op %d was acknowledged before it was sent", s.serial, op, g.id, s.floor)
+		k.w.fail("order", "batch %d is op %d of group %d, but op %d was acknowledged before the batch was sent", s.serial, op, g.id, s.floor)
 	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
-		k.w.fail("once", "send %d, number %d, is op %d of group %d; it is stored already: %s", s.serial, s.number, op, g.id, s.locations())
+		k.w.fail("once", "batch %d, request number %d, is stored again as op %d of group %d; the earlier copy: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
 		k.inSequence(g, op, s)
 	}
@@ -293,10 +293,10 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 	k.attempted(s)
 }
 
-// attempted checks that a send is stored at most once for each attempt that was not refused.
+// attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
 	if len(s.stored) > s.attempts-s.refused {
-		k.w.fail("refused", "send %d to group %d was tried %d times and refused %d times, and is stored %d times: %s",
+		k.w.fail("refused", "batch %d to group %d was tried %d times and refused %d times, but is stored %d times: %s",
 			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
 	}
 }

@@ -127,11 +127,11 @@ func (c *client) moveIfRefused(code galgo.Code) {
 func (c *client) registered(r metadata.Response) {
 	w := c.w
 	if r.Op == 0 || r.Op > uint64(len(w.model.results)) {
-		w.fail("acknowledged", "%v signs in at op %d, of %d", c, r.Op, len(w.model.results))
+		w.fail("acknowledged", "%v signs in at op %d, but the metadata log has ops 1 to %d", c, r.Op, len(w.model.results))
 		return
 	}
 	if at := &w.model.results[r.Op-1]; at.client != c.id || at.output.Session != r.Op || at.output.Born != r.Born {
-		w.fail("acknowledged", "%v signs in at op %d, entry of op %d; the log has client %v, %+v", c, r.Op, r.Born, at.client, at.output)
+		w.fail("acknowledged", "%v signs in at op %d (entry created by op %d), but the metadata log has client %v, %+v", c, r.Op, r.Born, at.client, at.output)
 		return
 	}
 	c.session.epoch, c.session.born = r.Op, r.Born
@@ -175,14 +175,14 @@ func (c *client) evicted(reason schema.SessionEnd) {
 	case reason == schema.EndReplaced:
 		c.w.cover.Fenced++
 		if ok && entry.Epoch == c.session.epoch {
-			c.w.fail("sessions", "%v is told that it has signed in again since op %d; the table has that session", c, c.session.epoch)
+			c.w.fail("sessions", "%v is told that it has signed in again since op %d, but that session is still current in the client table", c, c.session.epoch)
 		}
 	case reason == schema.EndUnknown:
 		c.w.cover.Evictions++
 		if ok && entry.Born == c.session.born {
-			c.w.fail("sessions", "%v is told that its session of op %d, made by op %d, is gone; the table has it", c, c.session.epoch, c.session.born)
+			c.w.fail("sessions", "%v is told that its session of op %d (entry created by op %d) is gone, but the client table still has the entry", c, c.session.epoch, c.session.born)
 		}
 	default:
-		c.w.fail("sessions", "%v is evicted for reason %v", c, reason)
+		c.w.fail("sessions", "%v is evicted for the unexpected reason %v", c, reason)
 	}
 }

@@ -71,14 +71,14 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 	return in, schema.OperationCreateToken, token.Append(nil)
 }
 
-// putRequest makes the hash unique by the number of the request.
+// putRequest writes the session epoch and the request number into a token hash, to make it unique.
 func putRequest(h *metadata.TokenHash, epoch, request uint64) {
 	for i := range 8 {
 		h[8+i], h[16+i] = byte(epoch>>(8*i)), byte(request>>(8*i))
 	}
 }
 
-// sweep removes expired tokens, as the job of a node does.
+// sweep removes expired tokens, as a node's periodic job does.
 func (c *client) sweep() {
 	if !c.w.model.metadata.View().Bootstrapped() {
 		return
@@ -153,7 +153,7 @@ func (m *model) learnUsers(p *vsr.Prepare, before *metadata.View, out *metadata.
 	case operation == schema.OperationRegister && out.Login == metadata.LoginAccepted:
 		by, err := metadata.DecodeCredential(p.Body)
 		if err != nil || by.Op != l.password[p.User] {
-			m.w.fail("rights", "op %d signs user %d in by the password of op %d, %v; that of op %d holds", op, p.User, by.Op, err, l.password[p.User])
+			m.w.fail("rights", "op %d signs user %d in with the password set by op %d (decode error: %v), but the current password was set by op %d", op, p.User, by.Op, err, l.password[p.User])
 		}
 	case !done:
 	case operation == schema.OperationBootstrap:

@@ -52,8 +52,8 @@ func (s *scene) readAllKinds(ctx context.Context) (_ []remark, err error) {
 	return alone("kinds", exactly(facts{"headers": []int{len(headers), 0}}))(s, ctx)
 }
 
-// loseResponse cuts the connection of a send and kills the partition's primary. The client retries the send, which must
-// be stored once.
+// loseResponse cuts the connection of a produce request and kills the partition's primary. The
+// client retries the request, and its messages must be stored once.
 func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 	nodes := s.cluster.nodes
 	if len(nodes) == 1 || s.client.language == "Java" { // the Java client does not retry
@@ -74,7 +74,7 @@ func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 	asked := nodes[(slices.Index(nodes, primary)+1)%len(nodes)]
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: asked.address("http")})
 	var sends atomic.Int64
-	cut := errors.New("no send was cut off")
+	cut := errors.New("the test did not get to cut the connection of a produce request")
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/messages") && sends.Add(1) == 4 {
 			cut = s.cluster.abandon(r, asked)
@@ -94,7 +94,8 @@ func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 	return alone("feed", exactly(facts{"sent": 3 * feed}))(s, ctx) // the count includes the messages already in the topic
 }
 
-// abandon sends a request to a node and disconnects. The other nodes are paused, so the request cannot commit before that.
+// abandon sends a request to a node and disconnects. The other nodes are paused, so the request
+// cannot commit before the disconnect.
 func (c *cluster) abandon(r *http.Request, at *node) error {
 	for _, n := range c.nodes {
 		if n != at {
@@ -114,7 +115,8 @@ func (c *cluster) abandon(r *http.Request, at *node) error {
 	return err
 }
 
-// awaitMessages waits until a topic has count messages. A timeout is no failure, because an abandoned send may be lost.
+// awaitMessages waits until a topic has count messages. A timeout is no failure, because an
+// abandoned request may be lost.
 func (c *cluster) awaitMessages(ctx context.Context, topic string, count uint64) {
 	ctx, cancel := context.WithTimeout(ctx, failoverMax)
 	defer cancel()

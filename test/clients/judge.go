@@ -75,10 +75,10 @@ func judgeSent(got facts) error {
 		}
 	}
 	if count != sentMessages {
-		return fmt.Errorf("%d messages are there, %d were sent", count, sentMessages)
+		return fmt.Errorf("%d messages are there, but %d were sent", count, sentMessages)
 	}
 	if headers, ok := got["headers"].(float64); ok && headers != sentMessages {
-		return fmt.Errorf("%v messages have their user headers, of %d", headers, sentMessages)
+		return fmt.Errorf("only %v messages have their user headers, want %d", headers, sentMessages)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func judgeRead(acked int, read []int) (again int, err error) {
 		}
 	}
 	if next < acked {
-		return again, fmt.Errorf("%d messages were acknowledged, and the last one that is there is %d", acked, next-1)
+		return again, fmt.Errorf("%d messages were acknowledged, but the last message read is number %d", acked, next-1)
 	}
 	return again, nil
 }

@@ -90,7 +90,7 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 		}
 	}
 	if len(r.failures) > 0 {
-		return fmt.Errorf("these failed; -clients, -transports and -nodes run one again, and -keep keeps its logs:\n%w", errors.Join(r.failures...))
+		return fmt.Errorf("these runs failed; select one with -clients, -transports and -nodes to repeat it, and add -keep to keep its logs:\n%w", errors.Join(r.failures...))
 	}
 	return nil
 }

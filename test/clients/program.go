@@ -143,7 +143,7 @@ func (p *program) wait(ctx context.Context, what string, holds func(seen) bool) 
 }
 
 // errImpossible marks a step that the client's API does not support.
-var errImpossible = errors.New("the client has no call for it")
+var errImpossible = errors.New("the client's API does not support this step")
 
 // ask runs one step of the client program and returns its observations.
 func (s *scene) ask(ctx context.Context, step string) (facts, error) {

@@ -33,7 +33,8 @@ func sample(clients []*published, key string) (chosen []*published) {
 
 func pick[T any](rng *rand.Rand, values []T) T { return values[rng.IntN(len(values))] }
 
-// protocol returns "iggy" for a client of Iggy's protocol 0.11, "classic" for one of the protocol before it, or "kafka".
+// protocol returns "iggy" for a client of Iggy's protocol 0.11, "classic" for a client of Iggy's
+// earlier protocol, or "kafka".
 func (p *published) protocol() string {
 	switch {
 	case p.kafka != "":

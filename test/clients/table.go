@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// table is what all clients did.
+// table holds the results of all clients.
 type table struct {
 	steps   []step
 	rows    []row
 	remarks []footnote
 }
 
-// row is what a client did over some transports on some numbers of nodes.
+// row holds one client's results for a set of transports and cluster sizes.
 type row struct {
 	client            string
 	transports, nodes []string

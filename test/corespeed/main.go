@@ -94,7 +94,7 @@ func newReplica(i int) (*replica, error) {
 	return r, r.log.EnsureSpare(2)
 }
 
-// take proposes waiting bodies while the pipeline has free slots.
+// take proposes waiting operations while the pipeline has free slots.
 func (r *replica) take() error {
 	for len(r.queue) < *maxBatch && len(r.bodies) > 0 {
 		r.queue = append(r.queue, <-r.bodies)
@@ -130,8 +130,8 @@ func (t *tally) apply(body []byte) {
 	}
 }
 
-// ready performs the work of the core, and reports whether there was any. Messages are sent
-// before this replica writes to its own disk.
+// ready performs the consensus core's pending work, and reports whether there was any. Messages are
+// sent before this replica writes to its own disk.
 func (r *replica) ready(send func(to int, m []vsr.Message)) (bool, error) {
 	ready := r.core.Ready()
 	if ready.Empty() {
@@ -180,7 +180,7 @@ func (r *replica) write(prepares []*vsr.Prepare) error {
 	return r.log.Write(r.recs, true)
 }
 
-// free releases the log from time to time, as checkpoints do.
+// free releases old WAL entries from time to time, as checkpoints do.
 func (r *replica) free(op vsr.Op) error {
 	const every = 200_000
 	if r.log == nil || op < r.freed+every {
@@ -329,7 +329,8 @@ func runLoop(rs []*replica, t *tally) error {
 	})
 }
 
-// bodies makes bodies with a sequence number.
+// bodies generates the payloads of the proposed operations. Each starts with a sequence number, by
+// which the sampled operations are timed.
 type bodies struct {
 	chunk    []byte
 	sequence uint64

@@ -9,7 +9,8 @@ import (
 )
 
 // makeArchive makes an archive with the layout of /usr/local. It lists no directories, so that
-// unpacking it there changes neither their modes nor links to them.
+// unpacking it in /usr/local neither changes the modes of existing directories nor replaces links
+// to them.
 func makeArchive(t target, c contents) ([]byte, error) {
 	archive, err := tarOf(t.time, c.below(t.name(),
 		regular(noticesPath, c.notices), regular(zshPath, c.zsh), regular("share/galgo/galgo.service", c.unit)))

@@ -31,7 +31,7 @@ func makeImage(t target, c contents) ([]byte, error) {
 		regular("etc/group", fmt.Appendf(nil, "root:x:0:\ngalgo:x:%d:\n", imageUser)),
 		regular("etc/ssl/certs/ca-certificates.crt", rootCertificates()),
 		file{path: "tmp", mode: fs.ModeDir | fs.ModeSticky | 0o777},
-		// A new volume takes its owner and mode from here.
+		// A new volume takes its owner and mode from this directory.
 		file{path: imageData[1:], mode: fs.ModeDir | 0o700, owner: imageUser},
 	)
 	layer, err := tarOf(t.time, append(directories(root), root...))
@@ -45,7 +45,7 @@ func containerConfig(t target) v1.Config {
 	return v1.Config{
 		Entrypoint: []string{imageBinary},
 		Cmd:        []string{"server"},
-		// Numbers, because Kubernetes cannot check runAsNonRoot against a name.
+		// The user is numeric, because Kubernetes cannot check runAsNonRoot against a name.
 		User: fmt.Sprintf("%[1]d:%[1]d", imageUser),
 		// The token of galgo login stays out of the volume, and can be written with a read-only root.
 		Env:     []string{"PATH=/usr/bin", "GALGO_CONFIG_PATH=" + imageConfig, "GALGO_HOME=/dev/shm/galgo"},

@@ -31,7 +31,7 @@ func makeDeb(t target, c contents) ([]byte, error) {
 func makeRPM(t target, c contents) ([]byte, error) {
 	info := packageInfo(t)
 	info.License, info.RPM.BuildHost = license, "localhost"
-	// The package with useradd has another name on SUSE.
+	// On SUSE the package that provides useradd has another name, so require the file instead.
 	info.RPM.Requires.Post = []string{"/usr/sbin/useradd", "coreutils", "grep"}
 	return systemPackage(rpm.DefaultRPM, info, c.below("usr", packagedUnit(c.unit),
 		regular("share/licenses/galgo/copyright", c.notices), regular(zshPath, c.zsh)))

@@ -66,7 +66,8 @@ func (b *Bench) Config() Config { return b.cfg }
 // Completed returns the number of messages or operations so far. It may be called during Run.
 func (b *Bench) Completed() uint64 { return b.completed.Load() }
 
-// Prepare creates the stream, and the topic with these options. made reports whether the stream is new.
+// Prepare creates the stream, and the topic with the given options. made reports whether the stream
+// is new.
 func (b *Bench) Prepare(ctx context.Context, options []galgo.Header) (made bool, err error) {
 	_, err = b.admin.CreateStream(ctx, b.cfg.Stream)
 	made = err == nil

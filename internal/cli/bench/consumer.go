@@ -160,8 +160,9 @@ func (r *reader) pollUntil(ctx context.Context, due time.Time) error {
 	return awaitTime(ctx, due)
 }
 
-// round polls each partition once, and drops those that are fully read and can get no more. It
-// reports whether any partition had messages, and whether any of those has more.
+// round polls each partition once, and drops the partitions that are fully read and can get no more
+// messages. found reports whether any poll returned messages, and behind whether such a partition
+// has further unread messages.
 func (r *reader) round(ctx context.Context) (found, behind bool, err error) {
 	final := r.all.sending.Load() == 0 // read before the polls, so that they see every message that was sent
 	for i := 0; i < len(r.next) && !r.finished(); i++ {
@@ -186,7 +187,7 @@ func (r *reader) poll(ctx context.Context, request *client.PollRequest) error {
 	}
 	member := request.Consumer.Kind == galgo.ConsumerGroup
 	if member && r.batch.PartitionID != request.Partition {
-		return fmt.Errorf("consumer %d has lost partition %d, as its group changed during the run: run it again", r.number, request.Partition)
+		return fmt.Errorf("consumer %d has lost partition %d, as its group rebalanced during the run: run the benchmark again", r.number, request.Partition)
 	}
 	n := uint64(r.batch.Len())
 	if n == 0 {

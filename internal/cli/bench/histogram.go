@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The buckets of a histogram have the exact duration up to 127 ns. Above, there are 64 for each power of
-// two, so a quantile is at most 1/64 too high.
+// A histogram has one bucket per nanosecond from 0 to 127 ns. Above that it has 64 buckets for each
+// power of two, so a quantile is at most 1/64 too high.
 const (
 	exactBits   = 7
 	perPower    = 1 << (exactBits - 1)

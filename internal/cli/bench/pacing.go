@@ -36,7 +36,8 @@ func (b *Bench) newPacer() *pacer {
 	return &pacer{start: time.Now(), interval: float64(b.cfg.MessageSize) / float64(b.cfg.Rate) * 1e9}
 }
 
-// due counts n more messages, and returns when the rate allows for them: the zero time without a limit.
+// due counts n more messages, and returns the time at which the rate limit allows sending them.
+// Without a limit it returns the zero time.
 func (p *pacer) due(n int) time.Time {
 	if p == nil {
 		return time.Time{}

@@ -35,7 +35,6 @@ func (b *Bench) senders(connections []*client.Client, stamp bool) (all []*sender
 	return all
 }
 
-// send sends a batch of n messages.
 func (s *sender) send(ctx context.Context, w *worker, n int) error {
 	to := galgo.Balanced()
 	if !s.b.cfg.Balanced {

@@ -114,7 +114,7 @@ func (n *node) waitReady(ctx context.Context) error {
 	}
 }
 
-// kill kills the process, to simulate a crash.
+// kill simulates a crash of the server.
 func (n *node) kill() {
 	if n.cmd != nil {
 		n.cmd.Process.Kill()

@@ -253,7 +253,7 @@ func (d *demo) verify(ctx context.Context) error {
 		return err
 	}
 	if !r.Sound {
-		return fmt.Errorf("the files of the nodes failed verification: %s; see galgo verify", escape.Text(r.Problems[0].String()))
+		return fmt.Errorf("the nodes' files failed verification: %s; see galgo verify", escape.Text(r.Problems[0].String()))
 	}
 	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.cluster[0].name)
 	return nil

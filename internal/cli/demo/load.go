@@ -91,7 +91,7 @@ func (p *partitionLoad) readAll(ctx context.Context, c *client.Client, stream, t
 		if n == 0 {
 			select {
 			case <-ctx.Done():
-				return fmt.Errorf("partition %d has %d messages of %d that were acknowledged", p.id, next, p.acked.Load())
+				return fmt.Errorf("partition %d has %d messages, but %d were acknowledged", p.id, next, p.acked.Load())
 			case <-time.After(5 * time.Millisecond):
 			}
 		}

@@ -36,7 +36,6 @@ func Open(dir string) (*Inspector, error) {
 	return &Inspector{disk: d}, nil
 }
 
-// Close closes the directory.
 func (in *Inspector) Close() error { return in.disk.Close() }
 
 // UseKeys makes later checks decrypt the data, if the directory is encrypted. keys may be nil.
@@ -47,14 +46,15 @@ func (in *Inspector) UseKeys(keys *cipher.Ring) {
 	}
 }
 
-// Decrypts reports whether the checks decrypt encrypted data, in addition to verifying its checksums.
+// Decrypts reports whether the checks decrypt encrypted data, in addition to verifying its
+// checksums.
 func (in *Inspector) Decrypts() bool { return in.vault != nil }
 
 // Problems returns the corruption that the checks have found so far.
 func (in *Inspector) Problems() []error { return in.problems }
 
-// KeysInUse yields each key that the checks have seen, in order, and the number of items that are
-// encrypted with it.
+// KeysInUse yields each encryption key that the checks have seen, in order, and the number of items
+// that are encrypted with it.
 func (in *Inspector) KeysInUse() iter.Seq2[cipher.ID, uint64] {
 	return func(yield func(cipher.ID, uint64) bool) {
 		for _, id := range slices.SortedFunc(maps.Keys(in.encrypted), func(a, b cipher.ID) int { return slices.Compare(a[:], b[:]) }) {

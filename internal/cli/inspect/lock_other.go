@@ -4,5 +4,5 @@ package inspect
 
 import "os"
 
-// lockShared does nothing, because no server runs on this system.
+// lockShared does nothing, because the server does not run on this operating system.
 func lockShared(*os.File) (held bool, err error) { return false, nil }

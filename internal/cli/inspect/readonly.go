@@ -29,7 +29,6 @@ func openReadOnly(dir string) (*readOnly, error) {
 
 func (d *readOnly) Close() error { return d.root.Close() }
 
-// Open opens a file for reading.
 func (d *readOnly) Open(name string) (disk.File, error) {
 	if err := disk.CheckName(name); err != nil {
 		return nil, err

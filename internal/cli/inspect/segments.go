@@ -26,9 +26,9 @@ type SegmentReport struct {
 	Problem      string `json:"problem,omitempty"`
 }
 
-// Segments checks the segments of a consensus group, or of all if group is nil. A crash may have torn the last write to the newest
-// segment, which recovery repairs. Only a checkpoint can distinguish a torn write from corruption,
-// so it counts as a problem here.
+// Segments checks the segments of a consensus group, or of all groups if group is nil. A crash may
+// have torn the last write to the newest segment, which recovery repairs. Telling a torn write from
+// corruption needs a checkpoint, so Segments reports both as problems.
 func (in *Inspector) Segments(ctx context.Context, group *uint64) ([]SegmentReport, error) {
 	dirs, err := in.dirs(layout.Groups)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"galgo/internal/verify"
 )
 
-// Verify verifies data directories. It locks them, so that no server starts on one.
+// Verify checks the data directories of stopped nodes. It locks the directories, so that no server
+// starts on them meanwhile.
 func Verify(ctx context.Context, dirs []string, keys *cipher.Ring) (*verify.Report, error) {
 	var sources []verify.Source
 	for _, dir := range dirs {

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// A mutation removes one rule from galgo.
+// A mutation is a deliberate bug: it removes one correctness rule from galgo's source.
 type mutation struct {
 	name   string
 	rule   string // the invariant that the mutation breaks
@@ -83,7 +83,7 @@ func parseList(text string) (list []mutation, err error) {
 			m := &list[len(list)-1]
 			m.edits = append(m.edits, e)
 		default:
-			return nil, fmt.Errorf("line %d: %q", n+1, line)
+			return nil, fmt.Errorf("line %d: unknown keyword in %q", n+1, line)
 		}
 	}
 	return list, checkList(list)
@@ -91,7 +91,7 @@ func parseList(text string) (list []mutation, err error) {
 
 func parseEdit(lines []string, n int) (find, put string, end int, err error) {
 	if n >= len(lines) || lines[n] != "find" {
-		return "", "", 0, fmt.Errorf("line %d: want find", n+1)
+		return "", "", 0, fmt.Errorf("line %d: want the keyword find after the file line", n+1)
 	}
 	to := &find
 	for n++; n < len(lines); n++ {
@@ -104,7 +104,7 @@ func parseEdit(lines []string, n int) (find, put string, end int, err error) {
 			*to += lines[n] + "\n"
 		}
 	}
-	return "", "", 0, fmt.Errorf("line %d: no end", n)
+	return "", "", 0, fmt.Errorf("line %d: the last edit lacks the keyword end", n)
 }
 
 func checkList(list []mutation) error {

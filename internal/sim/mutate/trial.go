@@ -49,7 +49,8 @@ func (t *trial) run() result {
 	return result{t.mutation, d, time.Since(start), err}
 }
 
-// detect runs the simulator and then the schedules of the core, or the reverse if the hint says so.
+// detect runs the simulator and then the random schedules of the consensus core (see runSchedules),
+// or the reverse if the hint says so.
 func (t *trial) detect() (d detection, err error) {
 	t.dir, err = os.MkdirTemp("", "mutate")
 	if err != nil {
@@ -89,7 +90,8 @@ func (t *trial) simulate() (detection, error) {
 	return search(binary, t.faults, t.seeds, t.jobs)
 }
 
-// coreFactor is how many schedules of the core run for each seed of the simulator. A schedule is much shorter.
+// coreFactor is how many random schedules of the consensus core run for each simulator seed. A
+// schedule is much shorter than a simulator run.
 const coreFactor = 20
 
 var (

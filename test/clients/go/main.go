@@ -1,5 +1,5 @@
-// Client plays the scenario for the Go client: the package doc of test/clients has what is given
-// and printed.
+// Client runs the scenario with Apache Iggy's Go client. The package comment of test/clients
+// describes its arguments and output.
 package main
 
 import (
@@ -251,7 +251,8 @@ func member() facts {
 	}
 }
 
-// write sends for ever. What was not acknowledged is sent again, at another node if there is one.
+// write sends until it is killed. It resends unacknowledged batches, to another node if there is
+// one.
 func write() facts {
 	c := connect(addresses[0])
 	create(c, "written", 1)
