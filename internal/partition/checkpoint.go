@@ -211,7 +211,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 func checkFrame(b []byte) error {
 	le := binary.LittleEndian
 	if len(b) < checkpointHeader+checkpointTrailer {
-		return fmt.Errorf("%w: %d bytes", ErrCheckpoint, len(b))
+		return fmt.Errorf("%w: its %d bytes are too few for a header and a checksum", ErrCheckpoint, len(b))
 	}
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
@@ -220,7 +220,7 @@ func checkFrame(b []byte) error {
 		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointRaised)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
-		return fmt.Errorf("%w: %d bytes, want %d", ErrCheckpoint, len(b), got)
+		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
 	}
 	end := len(b) - checkpointTrailer
 	if got, want := xxh3.Hash(b[:end]), le.Uint64(b[end:]); got != want {
@@ -341,7 +341,7 @@ func (c *Checkpoint) Validate() error {
 		return err
 	}
 	if c.deleted > c.Next-c.Low {
-		return fmt.Errorf("%d of %d messages are deleted", c.deleted, c.Next-c.Low)
+		return fmt.Errorf("%d of %d messages are deleted, which is more than the partition holds", c.deleted, c.Next-c.Low)
 	}
 	return c.validateTables()
 }

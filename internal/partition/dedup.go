@@ -131,7 +131,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
 		t.unlink(p)
 	}
 	if t.newest != nil && t.newest.lastOp >= op {
-		panic(fmt.Sprintf("partition: producer table goes from op %d to op %d", t.newest.lastOp, op))
+		panic(fmt.Sprintf("partition: producer table goes from op %d to op %d, but ops must ascend; this is a bug in galgo", t.newest.lastOp, op))
 	}
 	p.lastOp = op
 	t.link(p)

@@ -77,10 +77,10 @@ func (f *Frontier) applied(e *Entry, store *segment.Store) {
 // timestamp of the prepare in µs, and must be greater than that of the previous batch.
 func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 	if len(b) < batch.HeaderSize {
-		panic(fmt.Sprintf("partition: group %d: cannot stamp %d bytes: not a batch", f.group, len(b)))
+		panic(fmt.Sprintf("partition: group %d: cannot stamp %d bytes: not a batch; this is a bug in galgo", f.group, len(b)))
 	}
 	if ts <= f.time {
-		panic(fmt.Sprintf("partition: group %d: batch stamped %d after one stamped %d", f.group, ts, f.time))
+		panic(fmt.Sprintf("partition: group %d: batch stamped %d after one stamped %d, but timestamps must ascend; this is a bug in galgo", f.group, ts, f.time))
 	}
 	base = f.next
 	b.Stamp(uint64(f.partition), base, ts)
@@ -134,10 +134,10 @@ func (f *Frontier) Inherit(e Entry) {
 	case OpSend:
 		b := batch.Batch(e.Body)
 		if len(b) < batch.HeaderSize {
-			panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch", f.group, e.Op))
+			panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch, although an earlier primary proposed it as one; this is a bug in galgo", f.group, e.Op))
 		}
 		if b.BaseOffset() != f.next || b.BaseTimestamp() <= f.time {
-			panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d",
+			panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d; this is a bug in galgo",
 				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.next, f.time))
 		}
 		f.advance(b)

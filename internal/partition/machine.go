@@ -65,7 +65,7 @@ type Result struct {
 // body does not decode, because either means a bug in the caller or a corrupt log.
 func (m *Machine) Apply(e Entry) Result {
 	if e.Op != m.op+1 {
-		panic(fmt.Sprintf("partition: group %d: op %d applied after op %d", m.group, e.Op, m.op))
+		panic(fmt.Sprintf("partition: group %d: op %d applied after op %d, but ops must be applied without gaps or repeats; this is a bug in galgo", m.group, e.Op, m.op))
 	}
 	m.op = e.Op
 	result := m.dispatch(&e)
@@ -122,11 +122,11 @@ func (m *Machine) checkSend(e *Entry) {
 	case len(b) < batch.HeaderSize:
 		panic(fmt.Sprintf("partition: group %d: op %d: a body of %d bytes is not a batch", m.group, e.Op, len(b)))
 	case b.Length() != uint64(len(b)) || b.MessageCount() == 0:
-		panic(fmt.Sprintf("partition: group %d: op %d: batch of %d messages and %d bytes in a body of %d", m.group, e.Op, b.MessageCount(), b.Length(), len(b)))
+		panic(fmt.Sprintf("partition: group %d: op %d: batch of %d messages and %d bytes in a body of %d: the batch is empty or does not fill the body", m.group, e.Op, b.MessageCount(), b.Length(), len(b)))
 	case b.BaseOffset() != next || e.Offset != next:
-		panic(fmt.Sprintf("partition: group %d: op %d: batch at offset %d, prepare at %d, partition at %d", m.group, e.Op, b.BaseOffset(), e.Offset, next))
+		panic(fmt.Sprintf("partition: group %d: op %d: batch at offset %d, prepare at %d, partition at %d: the three offsets must be equal", m.group, e.Op, b.BaseOffset(), e.Offset, next))
 	case b.BaseTimestamp() != e.Timestamp || e.Timestamp <= last:
-		panic(fmt.Sprintf("partition: group %d: op %d: batch stamped %d, prepare %d, previous batch %d", m.group, e.Op, b.BaseTimestamp(), e.Timestamp, last))
+		panic(fmt.Sprintf("partition: group %d: op %d: batch stamped %d, prepare %d, previous batch %d: the timestamp must equal that of the prepare and follow that of the previous batch", m.group, e.Op, b.BaseTimestamp(), e.Timestamp, last))
 	case b.PartitionID() != uint64(m.partition):
 		panic(fmt.Sprintf("partition: group %d: op %d: batch of partition %d in partition %d", m.group, e.Op, b.PartitionID(), m.partition))
 	}

@@ -109,7 +109,7 @@ func (m *Machine) SyncDone(j *CheckpointJob, err error) { m.log.store.SyncDone(j
 // CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will be opened again.
 func (m *Machine) CheckpointDurable(op uint64) {
 	if op > m.op {
-		panic(fmt.Sprintf("partition: group %d: checkpoint at op %d is durable, but only op %d is applied", m.group, op, m.op))
+		panic(fmt.Sprintf("partition: group %d: checkpoint at op %d is durable, but only op %d is applied; this is a bug in galgo", m.group, op, m.op))
 	}
 	m.log.store.CheckpointDurable(op)
 }

@@ -75,7 +75,7 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 		return StoreOffset{}, fmt.Errorf("partition: store offset body has %d bytes, want %d", len(b), StoreOffsetSize)
 	}
 	if b[1] > flagMonotone {
-		return StoreOffset{}, fmt.Errorf("partition: store offset body has flags %#x", b[1])
+		return StoreOffset{}, fmt.Errorf("partition: store offset body has flags %#x, which this version does not know", b[1])
 	}
 	s := StoreOffset{
 		Kind:       galgo.ConsumerKind(b[0]),

@@ -135,7 +135,7 @@ func (c *Checkpoint) validateRetired(seen map[galgo.ClientID]struct{}) error {
 		}
 		for _, p := range table {
 			if ProducerOf(p.client).Sessionless() != (i == 1) || len(p.ring) > retiredRing {
-				return fmt.Errorf("retired producer %v is in the wrong table, or has %d numbers", p.client, len(p.ring))
+				return fmt.Errorf("retired producer %v is in the wrong table, or its %d request numbers are too many", p.client, len(p.ring))
 			}
 		}
 	}

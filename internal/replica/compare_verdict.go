@@ -46,7 +46,7 @@ func (c *comparer) resume(found Verdict) {
 	if c.interval == 0 {
 		found &= Corrupt | Unconfirmed // without comparisons, nothing would ever clear the other flags
 	}
-	c.setVerdict(found, "the state was in question before the restart; this replica does not serve until a majority confirms or replaces it")
+	c.setVerdict(found, "this replica's state was disputed, outvoted or corrupt before the restart; this replica does not serve until a majority confirms or replaces it")
 }
 
 func (c *comparer) tickVerdicts() {
@@ -89,7 +89,7 @@ func (c *comparer) evaluate(r *round) {
 // not count.
 func (c *comparer) noteAgreement(r *round, own stateHash) {
 	if c.verdict&Disputed != 0 && r.isMajority(r.count(func(w vote) bool { return w.hash == own })) {
-		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the responding replicas agree now, but some have only unconfirmed copies of the state; " +
+		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the responding replicas agree now, but some have only copied their state from a peer, so their votes do not count; " +
 			"start the nodes that are down, or run galgo trust on a responding node"})
 	}
 }
@@ -114,7 +114,7 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	c.evaluated, c.contested = r.op, nil
 	if r.votes[c.members.Self].hash != right {
-		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.String()+"; it does not serve until it has the state of the others")
+		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.String()+"; it does not serve until it has installed a checkpoint from a peer, which it does by itself")
 		return
 	}
 	if c.of.Core().Transferring() {
@@ -135,7 +135,7 @@ func (c *comparer) logDissenters(r *round, right stateHash) {
 			c.logged &^= bit
 		case !w.hash.IsZero() && uint8(i) != c.members.Self && c.logged&bit == 0:
 			c.logged |= bit
-			c.note("the state of another replica differs from that of the majority", "group", c.id, "replica", i, "detail", r.String())
+			c.note("the state of another replica differs from that of the majority; that replica stops serving the group and installs a checkpoint from a peer by itself", "group", c.id, "replica", i, "detail", r.String())
 		}
 	}
 }
@@ -204,7 +204,7 @@ func (c *comparer) written(s Verdict, err error) {
 	}
 	c.failures++
 	if sched.ShouldLog(c.failures) {
-		c.note("cannot store the result of the state comparison; retrying", "group", c.id, "attempt", c.failures, "err", err)
+		c.note("cannot write the result of the replicas' state comparison to disk; retrying", "group", c.id, "attempt", c.failures, "err", err)
 	}
 	c.retries.Add(again)
 }

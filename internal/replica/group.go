@@ -356,7 +356,7 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 		p = g.recovered[0]
 	}
 	if p == nil || p.Op != c.Op || p.Identity != c.Identity {
-		panic(fmt.Sprintf("replica: group %d: op %d is committed as %v, but that prepare is not in memory", g.id, c.Op, c.Identity))
+		panic(fmt.Sprintf("replica: group %d: op %d is committed as %v, but that prepare is not in memory; this is a bug in galgo", g.id, c.Op, c.Identity))
 	}
 	if len(g.recovered) > 0 && g.recovered[0].Op == c.Op {
 		g.recovered = g.recovered[1:]
@@ -376,7 +376,7 @@ func (g *Group[R]) waiterOf(p *vsr.Prepare) func(*vsr.Prepare, R) {
 	}
 	w := g.waiting[0]
 	if w.op != p.Op || w.identity != p.Identity {
-		panic(fmt.Sprintf("replica: group %d: op %d is applied as %v, but the oldest proposal is op %d, %v", g.id, p.Op, p.Identity, w.op, w.identity))
+		panic(fmt.Sprintf("replica: group %d: op %d is applied as %v, but the oldest proposal is op %d, %v; this is a bug in galgo", g.id, p.Op, p.Identity, w.op, w.identity))
 	}
 	g.waiting[0] = waiter[R]{}
 	g.waiting = g.waiting[1:]

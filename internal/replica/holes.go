@@ -33,7 +33,7 @@ func (g *Group[R]) fillHole(p *vsr.Prepare) {
 		default:
 			h.failures++
 			if sched.ShouldLog(h.failures) {
-				g.host.cfg.Note("cannot write the repair of a corrupt op; fetching it again", "group", g.id, "op", p.Op, "err", err)
+				g.host.cfg.Note("cannot write the repair of a corrupt op to disk; fetching the op from a peer again", "group", g.id, "op", p.Op, "err", err)
 			}
 		}
 		if !g.gone {

@@ -17,7 +17,7 @@ func (g *Group[R]) read(r vsr.Read) {
 		return err
 	}, func(err error) {
 		if err != nil {
-			g.host.cfg.Note("cannot read an op that a peer has requested", "group", g.id, "op", r.Op, "err", err)
+			g.host.cfg.Note("cannot read an op that a peer has requested; the peer must get the op from another replica: check this node's disk", "group", g.id, "op", r.Op, "err", err)
 		}
 		if g.gone {
 			return

@@ -81,7 +81,7 @@ func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 		}
 		// This should be impossible: wal.Open has checked each parent, and Read each identity.
 		if p.Parent != r.Head.Identity {
-			return r, fmt.Errorf("%w: %s: group %d op %d follows %v, but op %d is %v", ErrLogForks, dir, group, op, p.Parent, r.Head.Op, r.Head.Identity)
+			return r, fmt.Errorf("%w: %s: group %d op %d follows %v, but op %d is %v; restore the write-ahead log, or rebuild this replica from its peers", ErrLogForks, dir, group, op, p.Parent, r.Head.Op, r.Head.Identity)
 		}
 		r.Head = p.Header
 		if op > known || len(r.holes) > 0 {
@@ -105,12 +105,12 @@ func checkReach(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header) (v
 	case last == 0:
 		return 0, nil
 	case last < base.Op:
-		return 0, fmt.Errorf("%w: %s: group %d ends at op %d, its checkpoint is at op %d; restore the log, or rebuild this replica from its peers", ErrLogShort, dir, group, last, base.Op)
+		return 0, fmt.Errorf("%w: %s: group %d ends at op %d, its checkpoint is at op %d; restore the write-ahead log, or rebuild this replica from its peers", ErrLogShort, dir, group, last, base.Op)
 	case first > base.Op+1:
 		return 0, fmt.Errorf("%w: %s: group %d begins at op %d, its checkpoint ends at op %d; restore the checkpoint, or rebuild this replica from its peers", ErrLogGap, dir, group, first, base.Op)
 	}
 	if id, ok := log.Identity(group, base.Op); ok && base.Op > 0 && id != base.Identity {
-		return 0, fmt.Errorf("%w: %s: group %d op %d is %v in the log and %v in the checkpoint; one of them is from another node or time", ErrLogForks, dir, group, base.Op, id, base.Identity)
+		return 0, fmt.Errorf("%w: %s: group %d op %d is %v in the log and %v in the checkpoint; one of them is from another node or time: restore both from one backup, or rebuild this replica from its peers", ErrLogForks, dir, group, base.Op, id, base.Identity)
 	}
 	return last, nil
 }
@@ -121,7 +121,7 @@ func checkReach(log *wal.Log, dir string, group vsr.GroupID, base vsr.Header) (v
 func redo(p *vsr.Prepare, apply func(*vsr.Prepare)) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%v; start the version of galgo that wrote it", r)
+			err = fmt.Errorf("%v; start the version of galgo that wrote this op", r)
 		}
 	}()
 	apply(p)

@@ -180,7 +180,7 @@ func (c *Transfer) read(t vsr.Transfer) {
 
 func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
 	if !errors.Is(err, disk.ErrNotExist) { // a missing file usually means a purge since the offer
-		c.host.cfg.Note("cannot read a checkpoint that a peer has requested", "group", c.staging.name, "op", o.Op, "err", err)
+		c.host.cfg.Note("cannot read a checkpoint that a peer has requested; the peer repeats its request: check this node's disk if the error persists", "group", c.staging.name, "op", o.Op, "err", err)
 	}
 	if c.hooks.Unreadable != nil {
 		c.hooks.Unreadable(p)
@@ -283,7 +283,7 @@ func (c *Transfer) DiscardStaged() {
 	}
 	c.host.cfg.Executor.Go(sched.QueueTransfer, c.staging.Discard, func(err error) {
 		if err != nil {
-			c.host.cfg.Note("cannot remove a staged checkpoint; the next start removes it", "group", c.staging.name, "err", err)
+			c.host.cfg.Note("cannot remove the temporary files of a checkpoint from a peer; no data is affected, and the next start removes them", "group", c.staging.name, "err", err)
 		}
 	})
 }
@@ -291,7 +291,7 @@ func (c *Transfer) DiscardStaged() {
 // Reject discards a staged checkpoint that failed verification, so that the core requests another.
 // The caller must not have changed the log or the state yet.
 func (c *Transfer) Reject(o vsr.Offer, why error) {
-	c.host.cfg.Note("a checkpoint from a peer is unusable; requesting another", "group", c.staging.name, "op", o.Op, "err", why)
+	c.host.cfg.Note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", c.staging.name, "op", o.Op, "err", why)
 	c.peerOnly = !c.resumed
 	if c.hooks.Rejected != nil {
 		c.hooks.Rejected()

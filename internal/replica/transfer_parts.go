@@ -76,7 +76,7 @@ func (r *PartsReader) readPart(i int, b []byte, off int64) error {
 	if p.Reader != nil {
 		n, err := p.Reader.ReadAt(b, off)
 		if n < len(b) {
-			return fmt.Errorf("%s: %d bytes at %d of %d: %w", p.Name, n, off, len(b), cmp.Or(err, io.ErrUnexpectedEOF))
+			return fmt.Errorf("%s: read only %d bytes at position %d, want %d: %w", p.Name, n, off, len(b), cmp.Or(err, io.ErrUnexpectedEOF))
 		}
 		return nil
 	}
@@ -90,7 +90,7 @@ func (r *PartsReader) readPart(i int, b []byte, off int64) error {
 	}
 	n, err := r.file.ReadAt(b, off)
 	if n < len(b) {
-		return errors.Join(err, fmt.Errorf("%s: %d bytes at %d of %d: %w", p.Name, n, off, len(b), io.ErrUnexpectedEOF))
+		return errors.Join(err, fmt.Errorf("%s: read only %d bytes at position %d, want %d: %w", p.Name, n, off, len(b), io.ErrUnexpectedEOF))
 	}
 	return nil
 }

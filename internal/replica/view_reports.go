@@ -84,7 +84,7 @@ func (r *viewReporter) reportRepair(id vsr.GroupID, c *vsr.Core) {
 		r.transferring = now
 		if now {
 			r.events.Transfers++
-			r.write("checkpoint transfer started: the other replicas have freed the ops that this replica lacks", "group", id, "head", c.Head(), "known to be committed", c.CommitMax())
+			r.write("checkpoint transfer started: the ops that this replica lacks are no longer in the write-ahead logs of its peers", "group", id, "head", c.Head(), "known to be committed", c.CommitMax())
 		} else {
 			r.write("checkpoint transfer ended", "group", id, "head", c.Head(), "applied", c.CommitMin())
 		}

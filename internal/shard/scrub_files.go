@@ -120,7 +120,7 @@ func (s *FileScrubber) renewSpares() {
 		return err
 	}, func(error) {
 		for _, name := range renewed {
-			s.cfg.Findings.Repaired(corruption.Finding{Kind: corruption.InLog, File: name, Detail: "a spare file was recreated"})
+			s.cfg.Findings.Repaired(corruption.Finding{Kind: corruption.InLog, File: name, Detail: "a spare file of the write-ahead log was recreated"})
 		}
 	})
 }

@@ -136,7 +136,7 @@ func (p *directory) checkBoot() {
 	case !found && p.id.ReplicaCount > 1:
 		p.problem("%s is missing from the directory of one of %d replicas: the node has never joined the cluster, or the file is lost", superblock.BootName, p.id.ReplicaCount)
 	case boot.Outdated:
-		p.problem("%s marks the data directory as an outdated copy, which lacks data that the replica has acknowledged; replace it", superblock.BootName)
+		p.problem("%s marks the data directory as an outdated copy, which lacks data that the replica has acknowledged; replace it with an empty directory and start the node with --replace", superblock.BootName)
 	}
 }
 

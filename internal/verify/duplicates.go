@@ -45,6 +45,6 @@ func (m *groupCopy) checkDuplicates() {
 // an invalid checkpoint is rejected when it is read.
 func (m *groupCopy) checkState() {
 	if err := m.Machine.State().Validate(); err != nil {
-		m.problem("group %d: the state at op %d: %v", m.Group, m.Applied.Op, err)
+		m.problem("group %d: the state at op %d: %v; such an invalid state is a bug in galgo", m.Group, m.Applied.Op, err)
 	}
 }

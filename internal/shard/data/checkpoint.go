@@ -275,7 +275,7 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	}
 	k.writer.Reclaim(func(err error) {
 		if err != nil {
-			k.finish(fmt.Errorf("checkpoint %d of the partitions: log: %w", number, err))
+			k.finish(fmt.Errorf("checkpoint %d of the partitions: free the write-ahead log: %w", number, err))
 			return
 		}
 		k.exec.Go(sched.QueueCheckpoint, func() error { return k.tables.Prune(tablesKept) }, k.finish)
@@ -288,7 +288,7 @@ func (k *checkpointer) finish(err error) {
 		k.segments.noteFailure(err)
 		giveUp := k.backoff.Failed(err)
 		if sched.ShouldLog(k.backoff.Failures()) {
-			k.note("checkpoint failed; the log grows until one succeeds", "shard", k.shard, "attempt", k.backoff.Failures(), "err", err)
+			k.note("checkpoint failed; no data is lost, and the write-ahead log grows until a retry succeeds: check the disk", "shard", k.shard, "attempt", k.backoff.Failures(), "err", err)
 		}
 		for _, g := range k.groups.sorted {
 			k.noteDropped(g)

@@ -129,7 +129,7 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 	for _, f := range c.Files(segment.Dir(uint64(g.spec.ID))) {
 		opened, err := c.Decrypted(cfg.Config, f)
 		if err != nil {
-			panic(fmt.Sprintf("shard: group %d: cannot open its checkpoint with its own configuration: %v", g.spec.ID, err))
+			panic(fmt.Sprintf("shard: group %d: cannot open its checkpoint with its own configuration: %v; this is a bug in galgo", g.spec.ID, err))
 		}
 		p = append(p, replica.Part{Name: f.Name, Size: f.Size, Reader: opened})
 	}
@@ -167,7 +167,7 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 	case len(rows) != 1 || rows[0].id != s.ID || rows[0].incarnation != s.Incarnation:
 		return bad("it belongs to another group")
 	case !replica.Covers(&rows[0].head, o):
-		return bad("it covers op %d, %v", rows[0].head.Op, rows[0].head.Identity)
+		return bad("it covers op %d, %v, which is not the offered op", rows[0].head.Op, rows[0].head.Identity)
 	}
 	if c, err = partition.DecodeCheckpoint(rows[0].blob); err != nil {
 		return bad("%v", err)
@@ -177,7 +177,7 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 		total += f.Size
 	}
 	if uint64(total) != o.Size || c.Op != uint64(o.Op) {
-		return bad("op %d and %d bytes, its checkpoint says op %d and %d", o.Op, o.Size, c.Op, total)
+		return bad("the offer has op %d and %d bytes, its checkpoint says op %d and %d", o.Op, o.Size, c.Op, total)
 	}
 	return rows[0], c, 4 + n, nil
 }
@@ -280,7 +280,7 @@ func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	g.install.unsaved = 0
 	g.transfer.Run(g.transfer.Staging().Discard, func(err error) {
 		if err != nil {
-			note("cannot remove a staged checkpoint; the next transfer or start removes it", "group", g.spec.ID, "err", err)
+			note("cannot remove the temporary files of a checkpoint from a peer; no data is affected, and the next transfer or start removes them", "group", g.spec.ID, "err", err)
 		}
 	})
 }

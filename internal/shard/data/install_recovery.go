@@ -41,7 +41,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 		if rc.log.First(s.ID) > o.Op { // the log starts after the checkpoint
 			return false, fmt.Errorf("group %d: %w", s.ID, err)
 		}
-		rc.note("a checkpoint from a peer is unusable; requesting another", "group", s.ID, "op", o.Op, "err", err)
+		rc.note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", s.ID, "op", o.Op, "err", err)
 		return false, place.Discard()
 	case err != nil:
 		return false, fmt.Errorf("group %d: %w", s.ID, err)

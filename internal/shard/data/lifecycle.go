@@ -21,7 +21,7 @@ func (d *Shard) Create(s shard.GroupSpec) {
 	}
 	machine, err := partition.New(d.cfg.machineConfig(s))
 	if err != nil {
-		panic(fmt.Sprintf("shard: the metadata has accepted an invalid partition: group %d: %v", s.ID, err))
+		panic(fmt.Sprintf("shard: the metadata has accepted an invalid partition: group %d: %v; this is a bug in galgo", s.ID, err))
 	}
 	g := d.addGroup(s, machine, groupCheckpoint{})
 	d.startCore(g, &replica.Replay{}, nil)

@@ -46,7 +46,7 @@ func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 		}
 		if c := g.replica.Core(); c.StepDown(to) == nil {
 			moved++
-			d.note("moving the primary to its preferred node", "group", g.spec.ID, "to replica", to, "view", c.View().View)
+			d.note("moving the primary of a partition back to its preferred node", "group", g.spec.ID, "to replica", to, "view", c.View().View)
 			g.replica.Touch()
 		}
 	}

@@ -85,7 +85,7 @@ func (s *surplusProducers) admits(g *dataGroup, client galgo.ClientID, now uint6
 	}
 	s.refusals++
 	if sched.ShouldLog(s.refusals) {
-		s.note("new producers are throttled: too many were created in the last two minutes; use one producer for many sends",
+		s.note("new producers are throttled: too many were created in the last two minutes, so their batches are refused for now; reuse one producer for many batches",
 			"limit", "recent_producers", "group", g.spec.ID, "refusals", s.refusals)
 	}
 	return false

@@ -124,7 +124,7 @@ func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.Grou
 	case known[id] || id == pairingGroup:
 		return nil
 	case id > issued:
-		return fmt.Errorf("%w: %s holds group %d, the metadata has assigned group ids up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, dir, id, issued)
+		return fmt.Errorf("%w: %s holds group %d, but the highest group id that the metadata has assigned is %d; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, dir, id, issued)
 	}
 	rc.log.Forget(id)
 	return nil
@@ -207,17 +207,17 @@ func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint6
 	for _, e := range entries {
 		id, err := strconv.ParseUint(e.Name, 10, 64)
 		if err != nil || !e.Dir || segment.Dir(id) != layout.Groups+"/"+e.Name {
-			note("ignoring a file that belongs to no partition", "name", layout.Groups+"/"+e.Name)
+			note("ignoring a file that belongs to no partition; the node neither reads nor removes it", "name", layout.Groups+"/"+e.Name)
 			continue
 		}
 		if named(vsr.GroupID(id)) {
 			continue
 		}
 		if id > issued {
-			return fmt.Errorf("%w: %s/%s exists, the metadata has assigned group ids up to %d; restore the metadata directory that belongs to it", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
+			return fmt.Errorf("%w: %s/%s exists, but the highest group id that the metadata has assigned is %d; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
 		}
 		if err := segment.RemoveDir(d, segment.Dir(id)); err != nil {
-			note("cannot remove the files of a deleted partition", "group", id, "err", err)
+			note("cannot remove the files of a deleted partition; they only use disk space, and the next start tries again", "group", id, "err", err)
 		}
 	}
 	return nil

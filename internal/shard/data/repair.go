@@ -261,7 +261,7 @@ func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
 func (m *repairer) notifyDissenters(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
 	for _, replica := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
-			m.note("another replica has different messages in a segment", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
+			m.note("another replica has different messages in a segment; if a majority has outvoted that replica, it repairs its segment by itself; otherwise the replicas keep comparing until one version has a majority", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
 		}
 		m.peers.sendRange(w.g, replica, vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
 	}
@@ -274,11 +274,11 @@ func (m *repairer) applyVote(w *corruptRange, x *segment.Scanner, j *segment.Vot
 	switch {
 	case j.Disputed:
 		w.dispute()
-		m.report(w, x, j.Fault, "; this node refuses polls of the partition: start all nodes, or remove this file on the node that is wrong")
+		m.report(w, x, j.Fault, "; this node refuses polls of the partition: start all nodes, or remove this file on the node that has the wrong messages")
 	case j.Undecided != nil && j.KeyUnknown:
 		m.report(w, x, j.Fault, "; add that key to system.encryption.older_keys")
 	case j.Undecided != nil && w.open == nil:
-		m.report(w, x, j.Fault, "; no intact copy was found: start all nodes, or stop this one and restore the file from a backup, or delete the segment")
+		m.report(w, x, j.Fault, "; no intact copy was found: start all nodes, or stop this node and restore the file from a backup, or delete the segment")
 	case len(j.Patches) > 0:
 		m.report(w, x, j.Fault, "")
 	}

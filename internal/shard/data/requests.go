@@ -219,7 +219,7 @@ func (d *Shard) propose(g *dataGroup) {
 
 func (g *dataGroup) mustPropose(req vsr.Request, done func(*vsr.Prepare, partition.Result), lost func(galgo.Code)) {
 	if err := g.replica.Propose(req, done, lost); err != nil {
-		panic(fmt.Sprintf("shard: group %d refuses a proposal although its pipeline has capacity: %v", g.spec.ID, err))
+		panic(fmt.Sprintf("shard: group %d refuses a proposal although its pipeline has capacity: %v; this is a bug in galgo", g.spec.ID, err))
 	}
 }
 

@@ -118,7 +118,7 @@ func (sw *segmentWriter) jobFailed(g *dataGroup, err error) {
 		if errors.Is(err, disk.ErrNotExist) {
 			sw.onMissing(g)
 		}
-		sw.note("cannot write a segment; the log keeps the messages until a retry succeeds", "group", g.spec.ID, "full", sw.diskFull, "err", err)
+		sw.note("cannot write a segment; the messages are safe in the write-ahead log, and the node retries: check the disk and its free space", "group", g.spec.ID, "full", sw.diskFull, "err", err)
 	}
 }
 

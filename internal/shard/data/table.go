@@ -107,7 +107,7 @@ func (p pairing) append(b []byte) []byte {
 
 func decodePairing(b []byte) (pairing, error) {
 	if len(b) != pairingSize {
-		return pairing{}, fmt.Errorf("the log record that names the checkpoint has %d bytes, want %d", len(b), pairingSize)
+		return pairing{}, fmt.Errorf("the write-ahead log record that names the checkpoint has %d bytes, want %d", len(b), pairingSize)
 	}
 	p := pairing{number: binary.LittleEndian.Uint64(b)}
 	copy(p.sum[:], b[8:])
@@ -142,7 +142,7 @@ func (t tableStore) read(p pairing) ([]tableRow, error) {
 	name := t.Name(p.number)
 	s, err := t.Read(p.number)
 	if errors.Is(err, disk.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s does not exist; restore it, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name)
+		return nil, fmt.Errorf("%w: %s does not exist; restore it from a backup, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name)
 	}
 	if err != nil {
 		return nil, err
@@ -151,7 +151,7 @@ func (t tableStore) read(p pairing) ([]tableRow, error) {
 		return nil, err
 	}
 	if s.Sum != p.sum {
-		return nil, fmt.Errorf("%w: %s has checksum %v, the log names %v; restore it, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name, s.Sum, p.sum)
+		return nil, fmt.Errorf("%w: %s has checksum %v, but the write-ahead log names %v; restore the file from a backup, or rebuild this replica from its peers", datadir.ErrCheckpointLost, name, s.Sum, p.sum)
 	}
 	b, err := s.Section(sectionTable, sectionVersion)
 	if err != nil {

@@ -50,12 +50,12 @@ func (tc *tailCache) reread(g *dataGroup, op vsr.Op) {
 		case err != nil:
 			g.rereading.failures++
 			if g.rereading.failures >= rereadFailuresMax {
-				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d is corrupt in memory and cannot be read from the log: %v", op, err))
+				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d is corrupt in memory and cannot be read from the write-ahead log: %v", op, err))
 			}
 		default:
 			g.machine.Store().Refresh(entryOf(&p).Batch())
 			g.rereading.failures = 0
-			tc.repaired(g, fmt.Sprintf("the batch of op %d was corrupt in memory and was read from the log again", op))
+			tc.repaired(g, fmt.Sprintf("the batch of op %d was corrupt in memory and was read from the write-ahead log again", op))
 		}
 	})
 }

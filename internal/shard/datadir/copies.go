@@ -158,7 +158,7 @@ func repairFile(d disk.Disk, name string) ([]corruption.Finding, error) {
 	case file.isSlot() && len(file.bytes) == 0 && !second.missing():
 		// The empty file would look like a slot that was never written, and the node would use the
 		// older slot.
-		return nil, fmt.Errorf("%w: neither has a record (%w); check the device, and rebuild this replica from its peers", superblock.ErrUnreadable, second.err)
+		return nil, fmt.Errorf("%w: neither the file nor its second copy has a record (%w); check the device, and rebuild this replica from its peers", superblock.ErrUnreadable, second.err)
 	}
 	return nil, nil
 }
@@ -188,7 +188,7 @@ var errNotCopied = errors.New("a file cannot be copied")
 func RenewCopies(d disk.Disk, findings *corruption.Tracker, note func(string, ...any)) error {
 	err := renewCopies(d, findings)
 	if errors.Is(err, disk.ErrNoSpace) || errors.Is(err, errNotCopied) {
-		note("cannot write all second copies of this node's files; the next start retries", "err", err)
+		note("cannot write all second copies (*.copy) of this node's files; the originals are intact, and the next start retries", "err", err)
 		return nil
 	}
 	return err

@@ -234,7 +234,7 @@ func checkUnusedSuperblock(d disk.Disk, id superblock.Identity, lost func(string
 	if outcome.Kind == superblock.Present {
 		first := superblock.State{Cluster: id.Cluster, Replica: id.Replica, ReplicaCount: id.ReplicaCount}
 		if string(outcome.Payload) != string(first.Append(nil)) {
-			return lost("the superblock is not that of a new node")
+			return lost("the superblock shows that a node has already run on this directory")
 		}
 	}
 	return outcome.Err(layout.Metadata)
@@ -293,7 +293,7 @@ func checkFormatted(d disk.Disk, cfg Config) error {
 		}
 	}
 	if found != cfg.Shards {
-		return fmt.Errorf("%w: the data directory has %d, the configuration says %d; set system.shards to %d", ErrShardsChanged, found, cfg.Shards, found)
+		return fmt.Errorf("%w: the data directory has %d shards, the configuration says %d; set system.shards to %d", ErrShardsChanged, found, cfg.Shards, found)
 	}
 	dirs := []string{layout.MetadataLog}
 	for i := range cfg.Shards {

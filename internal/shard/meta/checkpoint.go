@@ -126,7 +126,7 @@ func (m *Shard) release(op vsr.Op, done func(error)) {
 	m.log.Release(vsr.MetadataGroup, op)
 	m.writer.Reclaim(func(err error) {
 		if err != nil {
-			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: log: %w", op, err), done)
+			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: free the write-ahead log: %w", op, err), done)
 			return
 		}
 		m.cfg.Executor.Go(sched.QueueCheckpoint, func() error { return pruneSnapshots(m.cfg) }, func(err error) {
@@ -153,7 +153,7 @@ func (m *Shard) checkpointFailed(err error) {
 	k := &m.ckpt
 	giveUp := k.backoff.Failed(err)
 	if sched.ShouldLog(k.backoff.Failures()) {
-		m.cfg.Note("checkpoint failed; the log grows until one succeeds", "attempt", k.backoff.Failures(), "err", err)
+		m.cfg.Note("checkpoint failed; no data is lost, and the write-ahead log grows until a retry succeeds: check the disk", "attempt", k.backoff.Failures(), "err", err)
 	}
 	if giveUp {
 		m.cfg.Fail(fmt.Errorf("%w: %w", shard.ErrCheckpointsFailing, err))

@@ -63,7 +63,7 @@ func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts
 			return err
 		}, func(err error) {
 			if err != nil {
-				m.cfg.Note("cannot read the metadata snapshot that a peer has requested", "err", err)
+				m.cfg.Note("cannot read the metadata snapshot that a peer has requested; this node verifies the file and rewrites it if it is corrupt, and the peer repeats its request", "err", err)
 				m.checkSnapshot()
 			}
 			done(head, found)
@@ -97,7 +97,7 @@ func (m *Shard) verifyStaged() {
 	former, outvoted := m.machine.View(), m.group.Verdict()&replica.Outvoted != 0
 	m.transfer.Run(func() error {
 		if k.offer.Size > snapshot.SizeMax {
-			return fmt.Errorf("%w: %d bytes", replica.ErrStaged, k.offer.Size)
+			return fmt.Errorf("%w: its size of %d bytes exceeds the limit of a snapshot", replica.ErrStaged, k.offer.Size)
 		}
 		s, err := stagedSnapshot(m.transfer.Staging(), k.offer)
 		if err != nil {
@@ -109,7 +109,7 @@ func (m *Shard) verifyStaged() {
 		k.sum = s.Sum
 		k.machine, k.head, err = decodeSnapshot(s)
 		if err == nil && !replica.Covers(&k.head, k.offer) {
-			err = fmt.Errorf("%w: it covers op %d, %v", replica.ErrStaged, k.head.Op, k.head.Identity)
+			err = fmt.Errorf("%w: it covers op %d, %v, which is not the offered op", replica.ErrStaged, k.head.Op, k.head.Identity)
 		}
 		if err == nil && outvoted {
 			err = checkPartitions(former, k.machine.View())
@@ -142,7 +142,7 @@ func (m *Shard) nameSnapshot() {
 		case errors.Is(err, errNameUnsynced):
 			m.cfg.Fail(err)
 		case err != nil:
-			m.transfer.Retry("cannot rename a snapshot from a peer", err, m.nameSnapshot)
+			m.transfer.Retry("cannot rename a metadata snapshot received from a peer", err, m.nameSnapshot)
 		default:
 			m.pairSnapshot()
 		}
@@ -151,7 +151,7 @@ func (m *Shard) nameSnapshot() {
 
 // errNameUnsynced means that a directory sync failed after a rename, so a power loss may undo the
 // rename. A second sync would prove nothing. The node stops, and the next start finds out.
-var errNameUnsynced = errors.New("cannot sync the directory of a snapshot from a peer; restart the node")
+var errNameUnsynced = errors.New("cannot sync the directory of a snapshot from a peer; check the disk and restart the node, which then resumes the installation")
 
 // nameStaged durably turns the staged data, whose checksum is sum, into a regular snapshot. It
 // returns the checksum of the snapshot file.

@@ -100,7 +100,7 @@ func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (repli
 		}
 	}
 	if state.View > uint32(p.View) || state.LogView > uint32(p.LogView) {
-		return p, fmt.Errorf("%w: %s knows view %d and log_view %d, the superblock knows view %d and log_view %d; restore the log, or rebuild this replica from its peers",
+		return p, fmt.Errorf("%w: %s knows view %d and log_view %d, the superblock knows view %d and log_view %d; restore the write-ahead log, or rebuild this replica from its peers",
 			replica.ErrLogShort, layout.MetadataLog, p.View, p.LogView, state.View, state.LogView)
 	}
 	return p, nil
@@ -166,7 +166,7 @@ func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay,
 		return r, err
 	}
 	if known > r.Head.Op {
-		return r, fmt.Errorf("%w: %s ends at op %d, the superblock knows op %d as committed; restore the log, or rebuild this replica from its peers", replica.ErrLogShort, layout.MetadataLog, r.Head.Op, state.CommitMax)
+		return r, fmt.Errorf("%w: %s ends at op %d, the superblock knows op %d as committed; restore the write-ahead log, or rebuild this replica from its peers", replica.ErrLogShort, layout.MetadataLog, r.Head.Op, state.CommitMax)
 	}
 	return r, nil
 }

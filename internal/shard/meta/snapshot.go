@@ -54,7 +54,7 @@ func snapshotHead(s *snapshot.Snapshot) (vsr.Header, error) {
 		return vsr.Header{}, err
 	}
 	if uint64(head.Op) != s.Header.Op {
-		return vsr.Header{}, fmt.Errorf("%w: head section is of op %d, the file of op %d", snapshot.ErrMalformed, head.Op, s.Header.Op)
+		return vsr.Header{}, fmt.Errorf("%w: its head section is for op %d, but its file header for op %d", snapshot.ErrMalformed, head.Op, s.Header.Op)
 	}
 	return head, nil
 }

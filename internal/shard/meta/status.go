@@ -16,7 +16,7 @@ func (m *Shard) Stats() shard.Stats {
 func (m *Shard) StepDown() (uint8, error) {
 	to, err := m.group.StepDown()
 	if err == nil {
-		m.cfg.Note("stepping down as the primary of the metadata, as requested", "to replica", to, "view", m.group.Core().View().View)
+		m.cfg.Note("stepping down as the primary of the metadata group, as requested", "to replica", to, "view", m.group.Core().View().View)
 	}
 	return to, err
 }

@@ -66,7 +66,7 @@ func (w *superblockWriter) noteResult(err error) bool {
 	}
 	giveUp := w.backoff.Failed(err)
 	if sched.ShouldLog(w.backoff.Failures()) {
-		w.note("cannot write the superblock; this replica cannot vote until a retry succeeds", "attempt", w.backoff.Failures(), "err", err)
+		w.note("cannot write the superblock; this node cannot vote in the metadata group until a retry succeeds: check the disk", "attempt", w.backoff.Failures(), "err", err)
 	}
 	if giveUp {
 		w.fail(fmt.Errorf("%w: superblock: %w", shard.ErrCheckpointsFailing, err))

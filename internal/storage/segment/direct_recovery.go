@@ -107,7 +107,7 @@ func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	case n == len(b):
 		return b, nil
 	case errors.Is(err, io.EOF):
-		return nil, p.corruption(cfg, ErrMissing, fmt.Sprintf("the file has only %d of those bytes", n))
+		return nil, p.corruption(cfg, ErrMissing, fmt.Sprintf("the file has only %d bytes of the batch", n))
 	default:
 		return nil, err
 	}

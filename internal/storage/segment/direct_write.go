@@ -136,7 +136,7 @@ func SyncDirectWrites(jobs []*DirectWriteJob) error {
 // it.
 func (s *segment) checkExtent(b *Batch, pos uint64) {
 	if want := (Extent{s.generation, s.base, pos, uint64(len(b.Body))}); b.Direct != want {
-		panic(fmt.Sprintf("segment: group %d: op %d was written directly to %+v, but belongs at %+v", s.group, b.Op, b.Direct, want))
+		panic(fmt.Sprintf("segment: group %d: op %d was written directly to %+v, but belongs at %+v; this is a bug in galgo", s.group, b.Op, b.Direct, want))
 	}
 }
 

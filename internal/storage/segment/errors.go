@@ -47,7 +47,7 @@ func (e *CorruptionError) Unwrap() error { return e.Kind }
 func (e *CorruptionError) nextStep() string {
 	switch {
 	case errors.Is(e.Kind, ErrUnexplained):
-		return "no file was changed: restore the shard's checkpoint and log, or move the file away if it does not belong to this group"
+		return "no file was changed: restore the shard's checkpoint and write-ahead log, or move the file away if it does not belong to this group"
 	case errors.Is(e.Kind, cipher.ErrKeyUnknown):
 		return "add that key to system.encryption.older_keys"
 	case errors.Is(e.Kind, cipher.ErrKeyMissing):

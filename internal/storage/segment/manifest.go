@@ -44,9 +44,9 @@ func (m *Manifest) Validate() error {
 		case !continues(next, s.Base):
 			return fmt.Errorf("segment %d starts at offset %d, want %d", i, s.Base, next)
 		case s.Last < s.Base || s.Entries == 0 || s.Indexed >= s.Size:
-			return fmt.Errorf("segment %d at offset %d: last %d, %d bytes, %d index entries up to byte %d", i, s.Base, s.Last, s.Size, s.Entries, s.Indexed)
+			return fmt.Errorf("segment %d at offset %d is inconsistent: last offset %d, %d bytes, %d index entries up to byte %d", i, s.Base, s.Last, s.Size, s.Entries, s.Indexed)
 		case s.Size >= SizeMax+RecordMax:
-			return fmt.Errorf("segment %d at offset %d has %d bytes", i, s.Base, s.Size)
+			return fmt.Errorf("segment %d at offset %d has %d bytes, which exceeds the largest segment size", i, s.Base, s.Size)
 		case !s.Sealed && i < len(m.Segments)-1:
 			return fmt.Errorf("segment %d at offset %d is not sealed and not the last", i, s.Base)
 		case s.Time > m.Time || i > 0 && s.Time <= m.Segments[i-1].Time:

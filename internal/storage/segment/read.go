@@ -124,7 +124,7 @@ func (r *Reply) add(p *Plan, b []byte, h *recordHead) (full bool) {
 	case r.Count == 0:
 		r.First = first
 	case !continues(r.Last+1, first):
-		panic(fmt.Sprintf("segment: reply goes from offset %d to offset %d", r.Last, first))
+		panic(fmt.Sprintf("segment: reply goes from offset %d to offset %d, but its offsets must be consecutive; this is a bug in galgo", r.Last, first))
 	}
 	r.Count += to - from
 	r.Last = h.base + uint64(to) - 1

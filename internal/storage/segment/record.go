@@ -20,7 +20,7 @@ func (r *recordHead) end() uint64 { return r.base + uint64(r.count) }
 // peekRecord decodes the header of a record. It checks only that b is long enough.
 func peekRecord(b []byte) (recordHead, error) {
 	if len(b) < batch.HeaderSize {
-		return recordHead{}, fmt.Errorf("segment: record of %d bytes, a header has %d", len(b), batch.HeaderSize)
+		return recordHead{}, fmt.Errorf("segment: a record of %d bytes is shorter than a batch header of %d", len(b), batch.HeaderSize)
 	}
 	batch := batch.Batch(b)
 	return recordHead{

@@ -123,7 +123,7 @@ func (j *RemoveJob) Run() error {
 // RemoveDone reports the result of a RemoveJob's Run. After an error, the removal is due again.
 func (st *Store) RemoveDone(j *RemoveJob, err error) {
 	if st.removing != j {
-		panic(fmt.Sprintf("segment: group %d: a removal was reported done, but is not in flight", st.cfg.Group))
+		panic(fmt.Sprintf("segment: group %d: a removal was reported done, but is not in flight; this is a bug in galgo", st.cfg.Group))
 	}
 	st.removing = nil
 	if err == nil && !j.whole {

@@ -63,7 +63,7 @@ func (j *SyncJob) fail(name string, err error) error {
 // jobs.
 func (st *Store) SyncDone(j *SyncJob, err error) {
 	if st.job != job(j) {
-		panic(fmt.Sprintf("segment: group %d: a sync was reported done, but is not in flight", st.cfg.Group))
+		panic(fmt.Sprintf("segment: group %d: a sync was reported done, but is not in flight; this is a bug in galgo", st.cfg.Group))
 	}
 	st.job = nil
 	st.written(j.write, err == nil)

@@ -77,7 +77,7 @@ func (t *tail) unwritten() []tailBatch { return t.live()[t.written-t.first:] }
 // markWritten records that all batches with a number below end are in their files.
 func (t *tail) markWritten(end uint64) {
 	if end > t.end() {
-		panic(fmt.Sprintf("segment: batch %d written, newest is %d", end, t.end()))
+		panic(fmt.Sprintf("segment: batch %d is reported as written, but the newest batch is %d; this is a bug in galgo", end, t.end()))
 	}
 	for ; t.written < end; t.written++ {
 		r := &t.live()[t.written-t.first]

@@ -300,7 +300,7 @@ func appendEntries(b []byte, seed, number uint32, entries []indexEntry) []byte {
 // the caller decides how often to retry.
 func (st *Store) WriteDone(j *WriteJob, err error) {
 	if st.job != job(j) {
-		panic(fmt.Sprintf("segment: group %d: a write was reported done, but is not in flight", st.cfg.Group))
+		panic(fmt.Sprintf("segment: group %d: a write was reported done, but is not in flight; this is a bug in galgo", st.cfg.Group))
 	}
 	st.job = nil
 	st.written(j, err == nil)
