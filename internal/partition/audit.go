@@ -30,7 +30,7 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 	return ""
 }
 
-// DuplicateChecker checks that a partition has stored no idempotent send twice. It keeps the same
+// DuplicateChecker checks that a partition has stored no idempotent batch twice. It keeps the same
 // producer table as the machine.
 type DuplicateChecker struct{ table producers }
 
@@ -44,8 +44,8 @@ func (m *Machine) DuplicateChecker(c *Checkpoint) *DuplicateChecker {
 	return s
 }
 
-// Sent adds the next idempotent send. It returns an error if the partition should have rejected the
-// send as a duplicate.
+// Sent adds the next idempotent batch of the partition. It returns an error if the primary should
+// have refused the batch, as a duplicate or as too old to be checked.
 func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base uint64) error {
 	verdict, first := s.table.check(client, number)
 	s.table.record(op, client, number, base)
@@ -58,5 +58,5 @@ func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base u
 	return nil
 }
 
-// Purged forgets all sends, as a purge does.
+// Purged forgets all batches, as a purge does.
 func (s *DuplicateChecker) Purged() { s.table.clear() }

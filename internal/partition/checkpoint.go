@@ -106,7 +106,6 @@ func (c *Checkpoint) Size() int {
 	return n
 }
 
-// Append appends the encoded checkpoint.
 func (c *Checkpoint) Append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = slices.Grow(b, c.Size())

@@ -7,19 +7,19 @@ import (
 	"galgo"
 )
 
-// sent is an idempotent send that has been stored.
+// sent is the request number and the offset of an idempotent batch that the partition has stored.
 type sent struct {
 	number uint64
 	base   uint64 // offset of its first message
 }
 
-// producerEntry holds the recent idempotent sends of one client, in the order in which they were stored.
+// producerEntry holds the recent idempotent batches of one client, in the order in which they were stored.
 type producerEntry struct {
 	client galgo.ClientID
-	lastOp uint64 // last op that stored a send of this client
+	lastOp uint64 // last op that stored a batch of this client
 	// floor is the highest number that has been dropped from the ring; it is valid if anyForgotten
 	// is set. For a number at or below floor that is not in the ring, it is unknown whether the
-	// send was stored.
+	// batch was stored.
 	floor        uint64
 	anyForgotten bool
 	ring         []sent // once it is full, ring[start] is the oldest
@@ -29,7 +29,7 @@ type producerEntry struct {
 	newer, older *producerEntry // by lastOp
 }
 
-// producers is the deduplication table: it recognises retries of recent idempotent sends. Its
+// producers is the deduplication table: it recognises retries of recent idempotent batches. Its
 // entries form a list in the order of lastOp. When the table is full, the entry with the lowest
 // lastOp is evicted, which is the same entry on every replica. After OpRaise, an evicted entry
 // moves to the retired producers.
@@ -45,22 +45,22 @@ type producers struct {
 	retired        *retiredProducers         // nil before OpRaise
 }
 
-// Verdict is the result of checking an idempotent send against the earlier ones.
+// Verdict is the result of checking an idempotent batch against the earlier ones.
 type Verdict uint8
 
 // The verdicts of CheckIdempotent and CheckSequenced.
 const (
-	// Fresh means that the send is not known to be stored. The primary accepts it.
+	// Fresh means that the batch is not known to be stored. The primary accepts it.
 	Fresh Verdict = iota
-	// Duplicate means that the send is already stored, at the returned offset.
+	// Duplicate means that the batch is already stored, at the returned offset.
 	Duplicate
-	// InFlight means that the send is in the log but not committed yet. The primary responds after
-	// the commit.
+	// InFlight means that the batch is in the replicated log but not committed yet. The primary
+	// responds after the commit.
 	InFlight
 	// TooOld means that the table has only newer numbers of this client, so it is unknown whether
-	// the send was stored. It must not be stored now.
+	// the batch was stored. It must not be stored now.
 	TooOld
-	// Gap means that a sequenced send does not continue the last send of its producer.
+	// Gap means that a sequenced batch does not continue the last batch of its producer.
 	Gap
 	// Fenced means that the producer has already sent in a later epoch.
 	Fenced
@@ -100,8 +100,8 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 	return Fresh, 0
 }
 
-// record adds a send that op has stored. If its number is already in the table, the entry keeps its
-// first offset.
+// record adds a batch that op has stored. If its number is already in the table, the entry keeps
+// its first offset.
 func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64) {
 	p := t.touch(op, client)
 	for i := range p.ring {

@@ -3,7 +3,7 @@
 //
 //   - the offsets and timestamps of the messages, and which of them retention has dropped;
 //   - the stored offsets of consumers, and the owner epochs that fence former members of consumer groups;
-//   - the recent sends of producers, by which retries are deduplicated.
+//   - the recent batches of producers, by which retries are deduplicated.
 //
 // Replicas that have applied the same operations have the same State, Hash and checkpoint bytes. The package reads no
 // clock and touches no file: the messages themselves are in a segment.Store, which the machine changes and whose
@@ -16,7 +16,7 @@
 //  1. creates it with New if the group has never been on this disk, and otherwise with Open, and then applies the
 //     operations that the write-ahead log holds above the checkpoint;
 //  2. as the primary, calls a Check method before it accepts a request, Frontier.Stamp just before it finalises the
-//     prepare of a send, and a Note method of Frontier for the other operations that it appends to the log. When it
+//     prepare of a batch, and a Note method of Frontier for the other operations that it appends to the log. When it
 //     becomes the primary, it calls ResetFrontier, and Frontier.Inherit for each uncommitted operation;
 //  3. on every replica, calls Apply once for each committed operation, in order. The machine keeps the bodies and
 //     shares them with readers, so they must not be modified afterwards;

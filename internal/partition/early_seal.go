@@ -10,7 +10,7 @@ package partition
 // size has at least 1/rollFraction of the partition's bytes.
 const rollFraction = 1024
 
-// rollSegmentsMax is the number of segments from which a partition no longer seals by
+// rollSegmentsMax limits seals by age: a partition with at least this many segments ignores
 // Retention.RollAge.
 const rollSegmentsMax = 1 << 14
 
@@ -35,7 +35,7 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 
 // Roll returns the base offset of the segment that would take the next batch, and whether to seal
 // that segment first. It counts the batches in flight, so that segments keep their size however
-// fast producers send. The caller appends the OpSeal to the log.
+// fast producers send. The caller appends the OpSeal to the replicated log.
 func (m *Machine) Roll(r *Retention) (base uint64, due bool) {
 	open := m.frontier.open
 	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, m.log.store.Bytes()/rollFraction)

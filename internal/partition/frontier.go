@@ -10,8 +10,8 @@ import (
 )
 
 // Frontier is the state that the next proposed operation has to continue: the applied state, plus the effects of the
-// operations that the primary has appended to the log but that are not applied yet. It is not replicated. A new primary
-// rebuilds it with Machine.ResetFrontier and Inherit.
+// operations that the primary has appended to the replicated log but that are not applied yet. It is not replicated. A
+// new primary rebuilds it with Machine.ResetFrontier and Inherit.
 type Frontier struct {
 	group       uint64
 	partition   uint32
@@ -19,16 +19,16 @@ type Frontier struct {
 
 	next       uint64              // base offset of the next batch
 	time       uint64              // timestamp of the last stamped batch, in µs
-	generation uint64              // of the last purge in the log
-	inFlight   map[sendID]struct{} // idempotent sends that are in the log but not applied
-	stores     []uint64            // consumer offsets that are in the log but not applied, in log order
+	generation uint64              // of the last purge in the replicated log
+	inFlight   map[sendID]struct{} // idempotent batches that are in the replicated log but not applied
+	stores     []uint64            // consumer offsets that are in the replicated log but not applied, in log order
 	open       openSegment         // the segment that takes the next batch
-	raised     bool                // OpRaise is applied or in the log
+	raised     bool                // OpRaise is applied or in the replicated log
 
-	sequences map[galgo.ClientID]Sequence // the newest send in inFlight of each sequenced producer
+	sequences map[galgo.ClientID]Sequence // the newest batch in inFlight of each sequenced producer
 }
 
-// Frontier returns the frontier, to which the primary reports the operations that it appends to the log.
+// Frontier returns the frontier, to which the primary reports the operations that it appends to the replicated log.
 func (m *Machine) Frontier() *Frontier { return &m.frontier }
 
 // openSegment is the active segment, including the batches in flight. Its size is 0 if there is
@@ -46,7 +46,7 @@ func (s *openSegment) add(base, size, segmentSize uint64) {
 	}
 }
 
-// sendID identifies an idempotent send.
+// sendID identifies an idempotent batch.
 type sendID struct {
 	client galgo.ClientID
 	number uint64
@@ -94,7 +94,7 @@ func (f *Frontier) advance(b batch.Batch) {
 	f.open.add(b.BaseOffset(), b.Length(), f.segmentSize)
 }
 
-// NoteInFlight records that an idempotent send was appended to the log.
+// NoteInFlight records that an idempotent batch was appended to the replicated log.
 func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
 	f.inFlight[sendOf(client, number)] = struct{}{}
 	if ProducerOf(client).Sequenced() {
@@ -102,33 +102,33 @@ func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
 	}
 }
 
-// NoteStore records that an OpStoreOffset was appended to the log.
+// NoteStore records that an OpStoreOffset was appended to the replicated log.
 func (f *Frontier) NoteStore(offset uint64) { f.stores = append(f.stores, offset) }
 
-// NotePurge records that an OpPurge was appended to the log. Batches that are stamped after it
-// start at offset 0.
+// NotePurge records that an OpPurge was appended to the replicated log. Batches that are stamped
+// after it start at offset 0.
 func (f *Frontier) NotePurge(generation uint64) {
 	if generation > f.generation {
 		f.generation, f.next, f.open = generation, 0, openSegment{}
 	}
 }
 
-// NoteSeal records that an OpSeal for the segment at offset base was appended to the log.
+// NoteSeal records that an OpSeal for the segment at offset base was appended to the replicated log.
 func (f *Frontier) NoteSeal(base uint64) {
 	if f.open.base == base {
 		f.open = openSegment{}
 	}
 }
 
-// NoteRaise records that an OpRaise was appended to the log.
+// NoteRaise records that an OpRaise was appended to the replicated log.
 func (f *Frontier) NoteRaise() { f.raised = true }
 
-// Generation returns the generation of the last purge that was applied or appended to the log.
+// Generation returns the generation of the last purge that was applied or appended to the replicated log.
 func (f *Frontier) Generation() uint64 { return f.generation }
 
 // Inherit advances the frontier past an uncommitted operation that an earlier primary appended to
-// the log. A new primary calls it for each such operation, in log order, before it stamps any
-// batch. Inherit does not modify the operation.
+// the replicated log. A new primary calls it for each such operation, in log order, before it
+// stamps any batch. Inherit does not modify the operation.
 func (f *Frontier) Inherit(e Entry) {
 	switch e.Operation {
 	case OpSend:
@@ -176,8 +176,8 @@ func (m *Machine) ResetFrontier() {
 	}
 }
 
-// CheckIdempotent reports whether an idempotent send is new or a retry. With the verdict Duplicate,
-// base is the offset of its first message.
+// CheckIdempotent reports whether an idempotent batch is new or a retry. With the verdict
+// Duplicate, base is the offset of its first message.
 func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
 	if _, ok := m.frontier.inFlight[sendOf(client, number)]; ok {
 		return InFlight, 0

@@ -11,8 +11,8 @@ import "galgo"
 //	bits 0..10  the number of the part of the request, from 1
 //
 // A retry is recognised by the part number alone, so it also matches a first attempt that had no
-// hash. The hash does not affect how an operation is applied. It needs level 3, because older
-// primaries compare whole numbers.
+// hash. The hash does not affect how an operation is applied. It needs feature level 3, because
+// older primaries compare whole numbers.
 const (
 	keyedMark = 1 << 63
 	partBits  = 11
@@ -20,7 +20,7 @@ const (
 	KeyedPartsMax = 1<<partBits - 1
 )
 
-// KeyReused is the error code of a send whose idempotency key was already used for other messages.
+// KeyReused is the error code of a batch whose idempotency key was already used for other messages.
 // Nothing was stored.
 const KeyReused = galgo.CodeInvalidBatchChecksum
 
@@ -59,7 +59,7 @@ func (p *producerEntry) key() uint64 {
 	return key
 }
 
-// isReused reports whether another producer has stored a send under the same idempotency key.
+// isReused reports whether another producer has stored a batch under the same idempotency key.
 func (t *producers) isReused(client galgo.ClientID, number uint64) bool {
 	key, _ := splitNumber(client, number)
 	p := t.byKey[key]

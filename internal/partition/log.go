@@ -79,8 +79,9 @@ func (l *messageLog) oversized(r Retention) (n int) {
 	return n
 }
 
-// endOf returns the offset after the n oldest segments, or 0 for none. It stops before the active segment, and before
-// a segment with a message above the barrier.
+// endOf returns the offset after the n oldest segments, or 0 if that covers no segment. It stops
+// before the active segment, and before a segment with a message above barrier, the highest offset
+// that all consumers have processed.
 func (l *messageLog) endOf(n int, barrier uint64) (below uint64) {
 	for i := range min(n, l.store.Len()) {
 		s := l.store.At(i)
@@ -92,8 +93,8 @@ func (l *messageLog) endOf(n int, barrier uint64) (below uint64) {
 	return below
 }
 
-// within returns the offset after the sealed segments that b selects, or 0 for none. It stops before a segment with a
-// message above the barrier.
+// within returns the offset after the sealed segments that b selects, or 0 if b selects no segment.
+// Like endOf, it stops before a segment with a message above barrier.
 func (l *messageLog) within(b Bound, barrier uint64) (below uint64) {
 	for i := range l.store.Len() {
 		s := l.store.At(i)

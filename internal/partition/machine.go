@@ -37,7 +37,7 @@ type Entry struct {
 	Client     galgo.ClientID
 	Request    uint64         // the client's request number
 	Idempotent bool           // the number is unique, so retries are deduplicated
-	Offset     uint64         // base offset of a send; otherwise 0
+	Offset     uint64         // base offset of a batch; otherwise 0
 	Body       []byte         // the machine keeps it, so it must never change
 	BodySum    [16]byte       // see segment.Batch.Sum
 	Direct     segment.Extent // see segment.Batch.Direct
@@ -115,7 +115,7 @@ func (m *Machine) applySend(e *Entry) Result {
 	return Result{Base: e.Offset}
 }
 
-// checkSend panics unless the body of a send is a batch that continues the partition.
+// checkSend panics unless the body of an OpSend is a batch that continues the partition.
 func (m *Machine) checkSend(e *Entry) {
 	b, next, last := batch.Batch(e.Body), m.NextOffset(), m.log.store.Time()
 	switch {
@@ -133,7 +133,7 @@ func (m *Machine) checkSend(e *Entry) {
 }
 
 // decoded decodes the body of an operation. It panics on an error, because bodies are validated
-// before they enter the log.
+// before they enter the replicated log.
 func decoded[T any](m *Machine, e *Entry, decode func([]byte) (T, error)) T {
 	body, err := decode(e.Body)
 	if err != nil {
@@ -200,7 +200,8 @@ func (m *Machine) Op() uint64 { return m.op }
 // NextOffset returns the offset that the next committed batch will start with.
 func (m *Machine) NextOffset() uint64 { return m.log.store.Next() }
 
-// Arrived returns Snapshot.Arrived.
+// Arrived returns the bytes of all batches appended since the node started. The value never
+// decreases.
 func (m *Machine) Arrived() uint64 { return m.arrived }
 
 // Generation returns the generation of the last purge that was applied.

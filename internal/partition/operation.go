@@ -8,8 +8,8 @@ import (
 	"galgo"
 )
 
-// Operations in the log of a partition. OpNone changes nothing; its commit proves that the proposer
-// is still the primary.
+// Operations in the replicated log of a partition. OpNone changes nothing; its commit proves that
+// the proposer is still the primary.
 const (
 	OpNone          uint8 = 0
 	OpTruncate      uint8 = 68  // body: AppendTruncate
@@ -24,7 +24,7 @@ const (
 	OpForget        uint8 = 167 // body: Forget
 )
 
-// Lengths in bytes of the bodies below.
+// Lengths in bytes of the encoded operations.
 const (
 	TruncateSize     = 8
 	PurgeSize        = 8
@@ -38,7 +38,7 @@ const (
 // deleted.
 const GroupDeleted = math.MaxUint64
 
-// flagMonotone marks a store that never moves an offset backwards.
+// flagMonotone marks an offset commit that never moves the offset backwards.
 const flagMonotone = 1
 
 // StoreOffset is the body of OpStoreOffset.

@@ -7,14 +7,14 @@ import (
 	"galgo"
 )
 
-// ProducerKind selects the rules by which a partition deduplicates the sends of a producer.
+// ProducerKind selects the rules by which a partition deduplicates the batches of a producer.
 type ProducerKind uint8
 
 const (
 	// SessionProducer is a client that has logged in. Its request numbers are unique, but may arrive in any order.
 	SessionProducer ProducerKind = iota
-	// SessionlessProducer is a single request without a session, such as an HTTP send. Its id is random, or derived
-	// from the idempotency key and the content of the request.
+	// SessionlessProducer is a single request without a session, such as an HTTP produce request. Its id is random, or
+	// derived from the idempotency key and the content of the request.
 	SessionlessProducer
 	// SequencedProducer follows the rules of Kafka's idempotent producers. Its request numbers are of type Sequence.
 	SequencedProducer

@@ -8,10 +8,10 @@ import (
 	"galgo"
 )
 
-// A partition cannot read the cluster's level, which is in the metadata. OpRaise records in the
-// partition's own log that every replica implements level 3. From that op on, stored offsets have a
-// timestamp, evicted producers are retired instead of forgotten, and checkpoints have version 3.
-// The primary proposes it only when one of these makes a difference.
+// A partition cannot read the cluster's feature level, which is in the metadata. OpRaise records in
+// the partition's own log that every replica implements feature level 3. From that op on, stored
+// offsets have a timestamp, evicted producers are retired instead of forgotten, and checkpoints
+// have version 3. The primary proposes OpRaise only when one of these changes makes a difference.
 
 func (m *Machine) raised() bool { return m.producers.retired != nil }
 
@@ -34,7 +34,7 @@ func (m *Machine) storeTime(e *Entry) uint64 {
 	return e.Timestamp
 }
 
-// ProducersNeedRaise reports whether OpRaise must precede the next send, because that send might
+// ProducersNeedRaise reports whether OpRaise must precede the next batch, because that batch might
 // evict a producer.
 func (m *Machine) ProducersNeedRaise() bool {
 	return !m.frontier.raised && len(m.producers.byClient)+len(m.frontier.inFlight) >= max(m.producers.limit/4, 1)
@@ -94,7 +94,7 @@ func (c *Checkpoint) appendRaised(b []byte) []byte {
 	return b
 }
 
-// raised decodes the sections of appendRaised.
+// raised decodes the sections that appendRaised has written.
 func (d *decoder) raised(c *Checkpoint) {
 	c.deleted, c.retired = d.uint64(), new(retiredState)
 	for i := range c.consumers {

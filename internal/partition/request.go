@@ -12,8 +12,8 @@ type SendRequest struct {
 	User       uint32
 	Born       uint64 // of the user, see metadata.Actor
 	Gate       Gate   // nil admits the write at once
-	// Follows is set on a sequenced send if an earlier send of its producer is in flight, or has
-	// failed and will be retried. This send must not overtake the earlier one.
+	// Follows is set on a sequenced batch if an earlier batch of its producer is in flight, or has
+	// failed and will be retried. This batch must not overtake the earlier one.
 	Follows bool
 }
 
@@ -24,8 +24,8 @@ const (
 )
 
 // Gate keeps the writes of a client in order. The shard calls Admit on its event loop, just before
-// it appends a write to the log. False means that an earlier write of the client is not in the log
-// yet; the shard then rejects this write as not accepted. Admit must not block.
+// it appends a write to the replicated log. False means that an earlier write of the client is not
+// in the log yet; the shard then rejects this write as not accepted. Admit must not block.
 type Gate interface{ Admit() bool }
 
 // SendReply is the response to a SendRequest. With CodeOK, the batch is stored at offset Base and
@@ -36,7 +36,7 @@ type SendReply struct {
 	Op   uint64
 }
 
-// OffsetRequest holds the arguments of the writes other than a send: storing or deleting a
+// OffsetRequest holds the arguments of the writes other than SendRequest: storing or deleting a
 // consumer's offset, fencing, and deleting records.
 type OffsetRequest struct {
 	Group      uint64

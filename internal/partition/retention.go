@@ -14,8 +14,8 @@ import (
 const offsetExpiry = 7 * 24 * 60 * 60 * 1e6
 
 // Retention holds the rules by which the oldest segments of a partition are dropped. Only the
-// primary evaluates them. It appends the result to the log as OpTruncate, so that all replicas drop
-// the same segments regardless of their clocks.
+// primary evaluates them. It appends the result to the replicated log as OpTruncate, so that all
+// replicas drop the same segments regardless of their clocks.
 type Retention struct {
 	Now    uint64 // wall clock in µs; 0 if the time is unknown
 	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
@@ -178,10 +178,10 @@ func (m *Machine) Before(b Bound) bool {
 	return m.NextOffset() < b.Below && m.log.store.Time() <= b.Until
 }
 
-// Droppable rechecks a truncation at the moment when it is appended to the log, and returns the
-// offset below which segments may still be dropped. From forced on, it keeps messages that a
-// consumer has not processed. That includes a consumer that rewinds with an offset commit which is
-// in the log but not yet applied. now is the same as Retention.Now.
+// Droppable rechecks a truncation at the moment when it is appended to the replicated log, and
+// returns the offset below which segments may still be dropped. At offsets of forced or higher, it
+// keeps messages that a consumer has not processed. That includes a consumer that rewinds with an
+// offset commit which is in the log but not yet applied. now is the same as Retention.Now.
 func (m *Machine) Droppable(below, forced, now uint64) uint64 {
 	barrier := m.barrier(Retention{Now: now})
 	for _, offset := range m.frontier.stores {

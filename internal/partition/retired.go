@@ -12,8 +12,9 @@ import (
 // it.
 const SurplusMax = 1 << 17
 
-// RetiredKeptLeast is how long Kafka's producers retry a send by default, in µs. A retired
-// producer is not evicted for a new one within that time; see Machine.AdmitsProducer.
+// RetiredKeptLeast is how long Kafka's producers retry a batch by default, in µs. Within that
+// time, a retired producer is not evicted to make room for a new producer; see
+// Machine.AdmitsProducer.
 const RetiredKeptLeast = 2 * 60 * 1e6
 
 // Limits of the retired producers. They affect the replicated state, so they must never change.
@@ -21,7 +22,8 @@ const RetiredKeptLeast = 2 * 60 * 1e6
 const (
 	// RetiredMax bounds the retired producers that are not sessionless.
 	RetiredMax = 1 << 16
-	// retiredKept is how long they are kept. Kafka keeps producer ids for the same time.
+	// retiredKept is how long those retired producers are kept. Kafka keeps producer ids for the
+	// same time.
 	retiredKept = 24 * 60 * 60 * 1e6
 	// retiredSpared is the number of newest entries that OpForget never removes.
 	retiredSpared = 1024
@@ -29,20 +31,20 @@ const (
 	retiredSessionlessMax  = 1 << 14
 	retiredSessionlessKept = 10 * 60 * 1e6
 
-	// retiredRing is the number of sends kept for each retired producer. Kafka's producers have up
-	// to five in flight.
+	// retiredRing is the number of batches kept for each retired producer. Kafka's producers have
+	// up to five in flight.
 	retiredRing = 8
 )
 
-// retiredProducers keeps the last few sends of the producers that were evicted from the
-// deduplication table. Without it, a burst of other clients could make the partition forget a send
+// retiredProducers keeps the last few batches of the producers that were evicted from the
+// deduplication table. Without it, a burst of other clients could make the partition forget a batch
 // that is still being retried, and store it twice. Sessionless producers have their own table,
 // because there are far more of them and they retry only for a short time.
 //
 // A nil *retiredProducers keeps nothing.
 type retiredProducers struct {
 	clients, sessionless producers // each in the order of retirement, which is also the order of lastOp
-	now                  uint64    // timestamp of the send that is being applied, in µs
+	now                  uint64    // timestamp of the batch that is being applied, in µs
 }
 
 func newRetiredProducers() *retiredProducers {
@@ -56,7 +58,7 @@ func (r *retiredProducers) tableOf(client galgo.ClientID) *producers {
 	return &r.clients
 }
 
-// expire removes the producers whose retention has passed at now, the timestamp of a send.
+// expire removes the producers whose retention has passed at now, the timestamp of a batch.
 func (r *retiredProducers) expire(now uint64) {
 	if r == nil {
 		return
@@ -72,7 +74,7 @@ func (t *producers) forgetRetired(now, kept uint64) {
 	}
 }
 
-// put retires a producer, and keeps only its newest sends. A retry of an older send gets the
+// put retires a producer, and keeps only its newest batches. A retry of an older batch gets the
 // verdict TooOld.
 func (r *retiredProducers) put(p *producerEntry) {
 	if r == nil {
@@ -106,7 +108,7 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 	return &producerEntry{client: client}
 }
 
-// AdmitsProducer reports whether an idempotent send of a client may be stored at time now. A new
+// AdmitsProducer reports whether an idempotent batch of a client may be stored at time now. A new
 // client must wait while the table of retired producers is full and its oldest entry is younger
 // than RetiredKeptLeast. crowded means that the shard has reached SurplusMax; the table then counts
 // as full above retiredSpared entries.

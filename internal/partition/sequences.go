@@ -2,11 +2,11 @@ package partition
 
 import "galgo"
 
-// A sequenced send is an idempotent send that must continue the previous send of its producer, by
-// the rules of Kafka's idempotent producers. Only the primary checks this. The log, the
-// deduplication table and the checkpoint treat it like any other idempotent send.
+// A sequenced batch is an idempotent batch that must continue the previous batch of its producer,
+// by the rules of Kafka's idempotent producers. Only the primary checks this. The replicated log,
+// the deduplication table and the checkpoint treat it like any other idempotent batch.
 
-// Sequence is the request number of a sequenced send. From the highest bit down, it holds 15 bits
+// Sequence is the request number of a sequenced batch. From the highest bit down, it holds 15 bits
 // of producer epoch, 31 bits for the sequence number of the first message, and 18 bits of message
 // count.
 type Sequence uint64
@@ -16,7 +16,7 @@ const (
 	firstBits = 31
 	firstMask = 1<<firstBits - 1
 
-	// SequenceCountMax bounds the messages of a sequenced send.
+	// SequenceCountMax bounds the messages of a sequenced batch.
 	SequenceCountMax = 1<<countBits - 1
 )
 
@@ -41,7 +41,7 @@ func (s Sequence) continues(last Sequence) bool {
 	return s.epoch() == last.epoch() && s.first() == (last.first()+uint64(last&SequenceCountMax))&firstMask
 }
 
-// verdictAfter returns the verdict on a send that is not a retry, given the last send of its
+// verdictAfter returns the verdict on a batch that is not a retry, given the last batch of its
 // producer.
 func (s Sequence) verdictAfter(last Sequence) Verdict {
 	switch {
@@ -53,8 +53,8 @@ func (s Sequence) verdictAfter(last Sequence) Verdict {
 	return Gap
 }
 
-// CheckSequenced is CheckIdempotent for a sequenced send. An unknown producer may have been
-// evicted, so it may start at any sequence number, unless the send is known to follow another; see
+// CheckSequenced is CheckIdempotent for a sequenced batch. An unknown producer may have been
+// evicted, so it may start at any sequence number, unless the batch is known to follow another; see
 // SendRequest.Follows.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
 	v, base = m.CheckIdempotent(client, uint64(s))
@@ -73,7 +73,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 	return Fresh, 0
 }
 
-// last returns the newest send of a producer.
+// last returns the newest batch of a producer.
 func (p *producerEntry) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
 
 func (f *Frontier) noteSequence(client galgo.ClientID, s Sequence) {

@@ -79,7 +79,7 @@ func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members Members, of
 	c.resume(c.found[id])
 }
 
-// active reports whether this replica hashes its state.
+// active reports whether this replica takes part in state comparisons.
 func (c *comparer) active() bool {
 	return c.compareEnv != nil && c.interval > 0 && c.verdict&Corrupt == 0 && !c.ended
 }

@@ -11,7 +11,8 @@ import (
 // and they can only find that out by comparing at a common op.
 const frozenTimeouts = 4
 
-// verdictState holds the conclusions of a comparer.
+// verdictState holds what the state comparison has concluded about this replica, and whether that
+// is on disk yet.
 type verdictState struct {
 	verdict   Verdict
 	evaluated vsr.Op // rounds for earlier ops are obsolete
@@ -109,8 +110,8 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 	}
 }
 
-// decide sets the verdict once the correct hash is known. If this replica has that hash, it clears
-// all flags except those in keep.
+// decide sets the verdict once the correct hash is known. If this replica has that hash, decide
+// clears all verdict flags except those in keep.
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	c.evaluated, c.contested = r.op, nil
 	if r.votes[c.members.Self].hash != right {

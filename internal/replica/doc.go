@@ -12,6 +12,6 @@
 //   - The state machine gets committed ops only, in order, each exactly once.
 //   - A state that other replicas contradict is neither served nor offered as a checkpoint.
 //
-// A driver recovers a group with [ReplayLog], [NewGroup] and [Group.Start]. It then passes in proposals, messages and
-// ticks, calls [Group.Turn] whenever the group has asked for it, and flushes the log writer.
+// The shard that drives a group recovers it with [ReplayLog], [NewGroup] and [Group.Start]. It then passes in
+// proposals, messages and ticks, calls [Group.Turn] whenever the group has asked for it, and flushes the log writer.
 package replica

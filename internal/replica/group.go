@@ -12,7 +12,7 @@ import (
 type StateMachine[R any] interface {
 	// Apply applies a committed op. Ops arrive in order, each exactly once.
 	Apply(p *vsr.Prepare) R
-	// Hash hashes the current state. It calls done on the loop, immediately or later.
+	// Hash hashes the current state. It calls done on the event loop, immediately or later.
 	Hash(done func(vsr.Identity))
 	// ProposeNoop proposes an op that changes nothing, so that the log advances.
 	ProposeNoop()
@@ -24,14 +24,14 @@ type StateMachine[R any] interface {
 	Install(o vsr.Offer, reset bool)
 }
 
-// Storage writes the records of one group to the log, in the order of the calls. Each done runs on the loop once the
-// record is written or, with sync, durable.
+// Storage writes the records of one group to the log, in the order of the calls. Each done runs on the event loop once
+// the record is written or, with sync, durable.
 type Storage interface {
 	AppendPrepare(p *vsr.Prepare, sync bool, done func())
 	Append(rec wal.Record, sync bool, done func())
 	// Persist makes the view state durable.
 	Persist(s vsr.State, done func())
-	// Rewrite overwrites the corrupt body of an op. It runs off the loop.
+	// Rewrite overwrites the corrupt body of an op. It runs off the event loop.
 	Rewrite(p *vsr.Prepare) error
 }
 
@@ -48,7 +48,7 @@ type GroupConfig struct {
 	// Fatal reports whether an error of Storage.Rewrite must stop the node. It may be nil.
 	Fatal func(error) bool
 
-	// Wake asks the driver to call Turn soon.
+	// Wake asks the shard to call Turn soon.
 	Wake     func()
 	Transfer TransferHooks
 }
@@ -69,12 +69,12 @@ type Group[R any] struct {
 
 	rawCore  *vsr.Core // has not seen the ticks after coreTick, so use Core
 	coreTick uint64
-	dirty    bool // the core has had input since the last turn
+	dirty    bool // the VSR core has had input since the last turn
 
 	waiting []waiter[R]  // proposers of ops that are not applied yet, by ascending op
 	applied []Applied[R] // result of the current turn; the array is reused
-	// recovered holds the prepares that were in the log at startup and are not applied yet, in order. The core has only
-	// their headers.
+	// recovered holds the prepares that were in the log at startup and are not applied yet, in order. The VSR core has
+	// only their headers.
 	recovered []*vsr.Prepare
 	holes     *logHoles // nil unless a recovered prepare lacks its body
 	writing   int       // records given to the log and not yet completed
@@ -97,8 +97,8 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 	return g
 }
 
-// Start creates the core. log is the result of ReplayLog, or empty for a new group. The caller sets State, Fresh and
-// Checkpoint of from.
+// Start creates the VSR core. log is the result of ReplayLog, or empty for a new group. The caller sets State, Fresh
+// and Checkpoint of from.
 func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 	cfg := &g.host.cfg
 	g.recovered = log.rest
@@ -146,9 +146,9 @@ func (a Applied[R]) Respond() {
 	}
 }
 
-// Propose appends a request to the log. done runs on the loop once the op is committed and applied.
-// If this replica will not see that happen, lost runs instead, with the error code for the client.
-// Propose returns the errors of vsr.Core.Propose.
+// Propose appends a request to the log. done runs on the event loop once the op is committed and
+// applied. If this replica will not see that happen, lost runs instead, with the error code for the
+// client. Propose returns the errors of vsr.Core.Propose.
 func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(galgo.Code)) error {
 	op, identity, err := g.Core().Propose(r)
 	if err != nil {
@@ -169,9 +169,10 @@ func (g *Group[R]) Lagging() bool {
 // begin starts a group of which this disk has no record. The primary of the first view persists its
 // view state before it sends anything.
 //
-// A primary sends a prepare before the prepare is on its own disk. Without the record, it could
-// send op 1, crash, start the group afresh, and send a different op 1 in the same view. A backup
-// needs no such record, because the first op in its log shows that it took part.
+// A primary sends a prepare before the prepare is on its own disk. Without the persisted view
+// state, it could send op 1, crash, start the group afresh, and send a different op 1 in the same
+// view. A backup need not persist its view state, because the first op in its log shows that it
+// took part.
 func (g *Group[R]) begin() {
 	if g.host.cfg.Network == nil || g.Core().Primary() != g.members.Self {
 		return
@@ -223,7 +224,7 @@ func (g *Group[R]) Core() *vsr.Core {
 	return g.rawCore
 }
 
-// Tick requests a turn if a timeout of the core has expired. The driver may skip ticks; see
+// Tick requests a turn if a timeout of the VSR core has expired. The shard may skip ticks; see
 // SleepUntil.
 func (g *Group[R]) Tick() {
 	g.comparer.tick()
@@ -242,15 +243,15 @@ func (g *Group[R]) SleepUntil() uint64 {
 	return g.coreTick + uint64(idle) + 1
 }
 
-// Touch records that the core has had input, and requests a turn from the driver.
+// Touch notes that the VSR core has had input, and asks the shard to call Turn.
 func (g *Group[R]) Touch() {
 	g.dirty = true
 	g.wake()
 }
 
-// Turn carries out the work that the core has produced, and returns the ops that it applied. The
-// caller publishes the new state, calls Respond on each op, and repeats Turn until it returns none.
-// The next Turn reuses the slice.
+// Turn carries out the work that the VSR core has produced, and returns the ops that it applied.
+// The caller publishes the new state, calls Respond on each op, and repeats Turn until it returns
+// none. The next Turn reuses the slice.
 func (g *Group[R]) Turn() []Applied[R] {
 	clear(g.applied) // an idle group must not keep batches in memory
 	g.applied = g.applied[:0]
@@ -277,7 +278,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 	return g.applied
 }
 
-// store passes the core's repairs, truncation, prepares and view state to the log, in that order.
+// store passes the VSR core's repairs, truncation, prepares and view state to the log, in that order.
 func (g *Group[R]) store(r *vsr.Ready) {
 	for _, p := range r.Repair {
 		g.fillHole(p)
@@ -311,8 +312,8 @@ func (g *Group[R]) store(r *vsr.Ready) {
 	}
 }
 
-// Append writes a record of the group that the core has not requested, in order with the core's records. done runs
-// on the loop when the record is written or, with sync, durable.
+// Append writes a record of the group that the VSR core has not requested, in order with the core's records. done runs
+// on the event loop when the record is written or, with sync, durable.
 func (g *Group[R]) Append(rec wal.Record, sync bool, done func()) {
 	g.writing++
 	g.storage.Append(rec, sync, func() {
@@ -363,7 +364,7 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 	}
 	result := g.machine.Apply(p)
 	g.Core().Applied(c.Op)
-	g.dirty = g.dirty || g.host.cfg.Network != nil // applying frees a slot, which lets the core repair more ops
+	g.dirty = g.dirty || g.host.cfg.Network != nil // applying frees a slot, which lets the VSR core repair more ops
 	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
 	g.comparer.applied(c.Op)
 }
@@ -417,8 +418,8 @@ func (g *Group[R]) Remove(code galgo.Code) {
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 
-// notePauses passes new process pauses to the core. That includes pauses from before the group was
-// created, because the messages that it receives may be as old as the op that created it.
+// notePauses passes new process pauses to the VSR core. That includes pauses from before the group
+// was created, because the messages that it receives may be as old as the op that created it.
 func (g *Group[R]) notePauses() {
 	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) {
 		g.Touch()

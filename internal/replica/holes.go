@@ -10,8 +10,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// logHoles tracks the repair of a group's holes: ops whose bodies were corrupt at startup. The core
-// fetches the bodies from peers, and the group writes them.
+// logHoles tracks the repair of a group's holes: ops whose bodies were corrupt at startup. The VSR
+// core fetches the bodies from peers, and the group writes them.
 type logHoles struct {
 	files    map[vsr.Op]string  // the file that holds each hole
 	reported corruption.Finding // the finding that was reported last
@@ -43,7 +43,7 @@ func (g *Group[R]) fillHole(p *vsr.Prepare) {
 	})
 }
 
-// reportHoles updates the corruption findings from the holes that the core still has.
+// reportHoles updates the corruption findings from the holes that the VSR core still has.
 func (g *Group[R]) reportHoles() {
 	h := g.holes
 	if h == nil {

@@ -16,7 +16,7 @@ type Network interface{ Send(m vsr.Message) }
 type Replication struct {
 	Replica  uint8
 	Replicas int
-	// Boot is the boot number of this node; see vsr.Config.
+	// Boot is the boot number of this node, which increases with every start; see vsr.Config.
 	Boot    uint64
 	Network Network // nil for a single replica
 	Rand    vsr.Random
@@ -99,13 +99,13 @@ func (h *Host) Tick() {
 // Now returns the number of ticks since the start.
 func (h *Host) Now() uint64 { return h.now }
 
-// Pauses returns the pause detector of the loop. The driver calls its Observe before each turn and tick.
+// Pauses returns the pause detector of the event loop. The shard calls its Observe before each turn and tick.
 func (h *Host) Pauses() *sched.PauseDetector { return h.pauses }
 
-// Retries returns the retry queue of the loop. The driver ticks it.
+// Retries returns the retry queue of the event loop. The shard ticks it.
 func (h *Host) Retries() *sched.RetryQueue { return &h.retries }
 
-// Findings returns the corruption findings of the loop.
+// Findings returns the corruption findings of the event loop.
 func (h *Host) Findings() *corruption.Tracker { return h.findings }
 
 // Events returns the replication events of all groups since the start.

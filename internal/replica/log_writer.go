@@ -17,13 +17,13 @@ const batchBytesMax = 16 << 20
 // RetryTicksMax is the longest wait between attempts to write to a full disk.
 const RetryTicksMax = 100
 
-// failuresMax is the number of consecutive failures to create the next log file after which the
-// node stops. They take about a minute. A full disk never stops the node.
+// failuresMax is the number of consecutive failures to create the next WAL file after which the
+// node stops. That many attempts take about a minute. A full disk never stops the node.
 const failuresMax = 60
 
-// syncApartFrom is the number of body bytes from which a write is synced by a separate job, so that
-// the next write overlaps the sync. For smaller writes, the switch to another goroutine costs more
-// than the overlap saves.
+// syncApartFrom is the smallest write, in bytes of op bodies, that is synced by a separate job, so
+// that the next write overlaps the sync. For smaller writes, the switch to another goroutine costs
+// more than the overlap saves.
 const syncApartFrom = 256 << 10
 
 // LogWriter implements group commit for the groups of a shard. Records that arrive during a write
@@ -32,7 +32,7 @@ const syncApartFrom = 256 << 10
 type LogWriter struct {
 	log  *wal.Log
 	exec sched.Executor
-	fail func(error) // stops the node, because the log is unusable
+	fail func(error) // stops the node, because the WAL is unusable
 	note func(msg string, args ...any)
 
 	waiting          []appendJob
@@ -42,7 +42,7 @@ type LogWriter struct {
 	syncing          bool         // a background sync is running
 	syncTicks        int          // age of that sync
 	apart            int          // overrides syncApartFrom unless 0
-	fileSize         int64        // size of a log file in bytes
+	fileSize         int64        // size of a WAL file in bytes
 	sinceSpare       int64        // body bytes, including direct writes, since the last check for a spare file
 	writesSinceSpare int64        // writes since that check
 	makingSpare      bool
@@ -50,7 +50,7 @@ type LogWriter struct {
 	unsynced         bool      // a write is not covered by any sync
 	unsyncedTicks    int       // age of that write
 	unsyncedBytes    int64     // body bytes that were written without a request for a sync
-	asyncSyncTicks   int       // while positive, all syncs run in the background, so that they do not delay memory topics
+	asyncSyncTicks   int       // while positive, all syncs run in the background, so that they do not delay memory-durability topics
 	unmarked         bool      // no sync marker or later record follows the last write
 	idleTicks        int       // ticks since the last write
 	failures         int       // consecutive failed writes
@@ -62,14 +62,14 @@ type LogWriter struct {
 // LogWriterConfig configures a LogWriter.
 type LogWriterConfig struct {
 	Executor sched.Executor
-	FileSize int64 // of the log's files, in bytes
+	FileSize int64 // of the WAL's files, in bytes
 	// SyncApart is the size of a write, in bytes, from which its sync overlaps the next write. 0 means 256 KiB.
 	SyncApart int
 	Note      func(msg string, args ...any)
 	Fail      func(error)
 }
 
-// NewLogWriter returns the writer of a log.
+// NewLogWriter returns the writer of a WAL.
 func NewLogWriter(log *wal.Log, cfg LogWriterConfig) *LogWriter {
 	return &LogWriter{log: log, exec: cfg.Executor, fileSize: cfg.FileSize, apart: cfg.SyncApart, note: cfg.Note, fail: cfg.Fail}
 }
@@ -98,13 +98,13 @@ func (w *LogWriter) AppendPrepare(p *vsr.Prepare, sync bool, done func()) {
 	w.Append(PrepareRecord(p), sync, done)
 }
 
-// PrepareRecord returns the log record of a prepare. It shares the prepare's memory.
+// PrepareRecord returns the WAL record of a prepare. It shares the prepare's memory.
 func PrepareRecord(p *vsr.Prepare) wal.Record {
 	return wal.Record{Kind: wal.KindPrepare, Group: p.Group, Header: &p.Header, Body: p.Body}
 }
 
-// Append queues a record for the next Flush. done, if not nil, runs on the loop once the record is
-// written or, with sync, durable.
+// Append queues a record for the next Flush. done, if not nil, runs on the event loop once the
+// record is written or, with sync, durable.
 func (w *LogWriter) Append(rec wal.Record, sync bool, done func()) {
 	w.waiting = append(w.waiting, appendJob{rec: rec, sync: sync, done: done})
 }
@@ -119,18 +119,18 @@ func (w *LogWriter) AppendUrgent(rec wal.Record, done func()) {
 // needs no disk space, and the work that frees disk space may depend on it.
 func (w *LogWriter) WhenSynced(done func()) { w.AppendUrgent(wal.Record{}, done) }
 
-// Full reports whether writes to the log are failing, usually because the disk is full. The driver
+// Full reports whether writes to the WAL are failing, usually because the disk is full. The shard
 // should propose no ops meanwhile.
 func (w *LogWriter) Full() bool { return w.failures > 0 }
 
 // DiskFull reports whether the last write failed for lack of disk space.
 func (w *LogWriter) DiskFull() bool { return w.diskFull }
 
-// LacksSpare reports whether there was no disk space for a spare log file. A checkpoint would free some.
+// LacksSpare reports whether there was no disk space for a spare WAL file. A checkpoint would free some.
 func (w *LogWriter) LacksSpare() bool { return w.lacksSpare }
 
-// SyncOverdue reports whether the running sync has taken longer than SyncAfterTicks. Memory topics
-// must then stop acknowledging writes.
+// SyncOverdue reports whether the running sync has taken longer than SyncAfterTicks.
+// Memory-durability topics must then stop acknowledging writes.
 func (w *LogWriter) SyncOverdue() bool { return w.syncing && w.syncTicks > SyncAfterTicks }
 
 // isIdle reports whether no job is queued or running.
@@ -138,8 +138,8 @@ func (w *LogWriter) isIdle() bool {
 	return !w.busy && !w.syncing && len(w.pending) == 0 && len(w.waiting) == 0 && len(w.urgentJobs) == 0
 }
 
-// Flush starts a write if records are queued and no write is running. The driver calls it at the
-// end of each turn.
+// Flush starts a write if records are queued and no write is running. The shard calls it at the end
+// of each turn.
 func (w *LogWriter) Flush() {
 	if w.busy || w.pause > 0 || len(w.waiting) == 0 && len(w.urgentJobs) == 0 {
 		return
@@ -254,7 +254,7 @@ func (w *LogWriter) complete() {
 	}
 }
 
-// syncsPerFile is the minimum number of syncs while a log file fills up. Writes block during the
+// syncsPerFile is the minimum number of syncs while a WAL file fills up. Writes block during the
 // last sync of a file, so that sync should have little left to do.
 const syncsPerFile = 16
 
@@ -319,7 +319,7 @@ func (w *LogWriter) syncAhead() {
 	w.completeOrSync()
 }
 
-// makeSpare prepares the next log file in the background after a write of n records. Once
+// makeSpare prepares the next WAL file in the background after a write of n records. Once
 // checkpoints have freed files, it finds one to reuse.
 //
 // If the writes are large, the file is reserved but not filled with zeros: they would fill the
@@ -350,10 +350,10 @@ func (w *LogWriter) makeSpare(n int) {
 	})
 }
 
-// SyncAfterTicks is the longest time for which a write of a memory topic stays unsynced.
+// SyncAfterTicks is the longest time for which a write of a memory-durability topic stays unsynced.
 const SyncAfterTicks = 100
 
-// markAfterTicks is the idle time after which the log gets a sync marker. Until a marker or a later
+// markAfterTicks is the idle time after which the WAL gets a sync marker. Until a marker or a later
 // record follows the last write, recovery cannot distinguish corruption of that write from a torn
 // tail.
 const markAfterTicks = 2
@@ -408,7 +408,7 @@ func (w *LogWriter) writeSyncMarker() {
 	})
 }
 
-// CheckPoisoned stops the node if background work on the log failed with wal.ErrPoisoned. Other
+// CheckPoisoned stops the node if background work on the WAL failed with wal.ErrPoisoned. Other
 // failures of such work are harmless, and the next write meets them again if they last.
 func (w *LogWriter) CheckPoisoned(err error) {
 	if errors.Is(err, wal.ErrPoisoned) {
@@ -416,7 +416,7 @@ func (w *LogWriter) CheckPoisoned(err error) {
 	}
 }
 
-// Reclaim frees the log files that checkpoints have made obsolete. If a sync fails on the way, it
+// Reclaim frees the WAL files that checkpoints have made obsolete. If a sync fails on the way, it
 // stops the node immediately.
 func (w *LogWriter) Reclaim(done func(error)) {
 	end := func(err error) {

@@ -29,7 +29,7 @@ func (g *Group[R]) read(r vsr.Read) {
 
 // readFor returns the requested prepare or, if r.Low is set, the headers from r.Low to r.Op.
 func readFor(log *wal.Log, group vsr.GroupID, r vsr.Read) ([]*vsr.Prepare, error) {
-	first := log.First(group) // read this before the identities, because the loop may free ops meanwhile
+	first := log.First(group) // read this before the identities, because the event loop may free ops meanwhile
 	if id, ok := log.Identity(group, r.Op); !ok || id != r.Identity {
 		return nil, nil
 	}

@@ -26,8 +26,8 @@ type Promise struct {
 
 const promiseSize = 32
 
-// Doubts reports whether the node's previous disk may have voted in a group that was created at
-// this metadata revision.
+// Doubts reports whether the node's previous disk may have voted in a group. created is the
+// metadata revision that created the group.
 func (p *Promise) Doubts(created uint64) bool {
 	switch {
 	case p.Doubt == vsr.DoubtAll:

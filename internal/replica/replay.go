@@ -18,7 +18,7 @@ type Replay struct {
 	holes   map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
 }
 
-// recovered completes the core's initial state with the ops of the log.
+// recovered completes the VSR core's initial state with the ops of the log.
 func (r *Replay) recovered(to vsr.Recovered) vsr.Recovered {
 	to.Head, to.HeadIdentity, to.HeadTimestamp, to.Commit = r.Head.Op, r.Head.Identity, r.Head.Timestamp, r.Applied.Op
 	for _, p := range r.rest {
@@ -57,7 +57,7 @@ func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
 // ReplayLog checks that a group's log continues its checkpoint, and applies the committed ops after
 // the checkpoint in order. A single replica is its own quorum, so its whole log is committed. With
 // several replicas, an op counts as committed only if the last prepare or the caller says so. The
-// core decides about the remaining ops later.
+// VSR core decides about the remaining ops later.
 func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 	log, dir, group, base, known := cfg.Log, cfg.Dir, cfg.Group, cfg.Checkpoint, cfg.Committed
 	r := Replay{Applied: base, Head: base, holes: map[vsr.Op]string{}}

@@ -27,7 +27,7 @@ type Status struct {
 	UnconfirmedOffers int     // checkpoints offered without a majority's confirmation
 }
 
-// Status describes the group. The driver adds Saved and DiskFull.
+// Status describes the group. The shard adds Saved and DiskFull.
 func (g *Group[R]) Status() Status {
 	c := g.Core()
 	s := Status{
@@ -46,5 +46,5 @@ func (g *Group[R]) Primary() (uint8, bool) {
 	return c.Primary(), c.Status() == vsr.StatusNormal && c.Hears()
 }
 
-// Readable reports whether the applied state is recent enough to serve reads, as far as the core can know.
+// Readable reports whether the applied state is recent enough to serve reads, as far as the VSR core can know.
 func (g *Group[R]) Readable() bool { return !g.host.pauses.Overdue() && g.Core().Current() }

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Transfer sends the checkpoints of one group to peers and receives theirs. The core requests each
-// step as a vsr.Transfer, and the I/O runs off the loop. The StateMachine supplies and installs the
-// checkpoints.
+// Transfer sends the checkpoints of one group to peers and receives theirs. The VSR core requests
+// each step as a vsr.Transfer, and the I/O runs off the event loop. The StateMachine supplies and
+// installs the checkpoints.
 type Transfer struct {
 	host     *Host
 	of       owner
@@ -41,12 +41,12 @@ type transferable interface {
 	Install(o vsr.Offer, reset bool)
 }
 
-// TransferHooks let a driver take part in checkpoint transfers. Each may be nil.
+// TransferHooks let a shard take part in checkpoint transfers. Each may be nil.
 type TransferHooks struct {
 	// StagingInUse reports whether the previously staged checkpoint must be kept for now.
 	StagingInUse func() bool
 	// CopyLocal returns a job that extends the staged bytes from local files instead of fetching them. The job returns
-	// the new number of staged bytes. Such jobs run off the loop, one at a time.
+	// the new number of staged bytes. Such jobs run off the event loop, one at a time.
 	CopyLocal func(o vsr.Offer, stored uint64) func() (more uint64, err error)
 	// Unreadable reports that the local checkpoint could not be read, so its files may be corrupt.
 	Unreadable func(Parts)
@@ -208,7 +208,7 @@ func (c *Transfer) begin(o vsr.Offer) {
 }
 
 // continueFrom extends the first stored bytes of an offer from local files as far as possible. It
-// then lets the core request the next chunk from the peer.
+// then lets the VSR core request the next chunk from the peer.
 func (c *Transfer) continueFrom(o vsr.Offer, stored uint64) {
 	if c.hooks.CopyLocal == nil || c.peerOnly || o != c.receiving || stored >= o.Size {
 		c.of.Core().TransferStored(o, stored)
@@ -288,8 +288,8 @@ func (c *Transfer) DiscardStaged() {
 	})
 }
 
-// Reject discards a staged checkpoint that failed verification, so that the core requests another.
-// The caller must not have changed the log or the state yet.
+// Reject discards a staged checkpoint that failed verification, so that the VSR core requests
+// another. The caller must not have changed the log or the state yet.
 func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.host.cfg.Note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", c.staging.name, "op", o.Op, "err", why)
 	c.peerOnly = !c.resumed
@@ -299,7 +299,7 @@ func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.Run(c.staging.Discard, func(error) { c.of.Core().TransferDone(o, false) })
 }
 
-// installed reports a completed installation to the core and the comparer.
+// installed reports a completed installation to the VSR core and the comparer.
 func (c *Transfer) installed(o vsr.Offer) {
 	c.failures, c.peerOnly = 0, false
 	c.of.Core().TransferDone(o, true)

@@ -3,16 +3,16 @@ package replica
 import "galgo/internal/vsr"
 
 const (
-	// reportsMax limits the log lines that the groups of one loop write in reportTicks. When a node
-	// stops, many groups change their view at once.
+	// reportsMax limits the log lines that the groups of one event loop write in reportTicks. When
+	// a node stops, many groups change their view at once.
 	reportsMax  = 20
 	reportTicks = 100
-	// repairMin is the number of missing ops from which a repair is logged. Small repairs happen
-	// all the time.
+	// repairMin is the smallest number of missing ops for which a repair is logged. Small repairs
+	// happen all the time.
 	repairMin = 32
 )
 
-// reportLimit limits the rate at which the groups of one loop log replication events.
+// reportLimit limits the rate at which the groups of one event loop log replication events.
 type reportLimit struct{ written, omitted, ticks int }
 
 func (l *reportLimit) allow() bool {
@@ -54,7 +54,7 @@ type viewReporter struct {
 // startFrom sets the view that the replica had when it stopped, which is not reported again.
 func (r *viewReporter) startFrom(s vsr.State) { r.view, r.begun = s.View, s.View == s.LogView }
 
-// report logs how the core has changed since the last call.
+// report logs how the VSR core has changed since the last call.
 func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	s := c.View()
 	if s.View != r.view {

@@ -16,7 +16,7 @@ import (
 // repairPauseMax is the maximum number of steps between two attempts to rewrite a corrupt file.
 const repairPauseMax = 64
 
-// FileScrubber periodically verifies the log of a shard and its small files, such as checkpoints
+// FileScrubber periodically verifies the WAL of a shard and its small files, such as checkpoints
 // and the superblock. A running node has their content in memory, so it repairs them by writing
 // them again. The scrubber does not save its progress, because every start reads all of these
 // files.
@@ -42,17 +42,17 @@ type FileScrubConfig struct {
 	Executor sched.Executor
 	Findings *corruption.Tracker
 
-	// HasHoles reports whether the log has holes. Peers fill those, and the scrub waits until they have.
+	// HasHoles reports whether the WAL has holes. Peers fill those, and the scrub waits until they have.
 	HasHoles func() bool
 	// Owns reports whether the shard writes the named small file.
 	Owns func(name string) bool
 	// Required lists the small files that must exist.
 	Required func() []string
-	// Rewrite has the shard write a corrupt small file again, or free a corrupt log file by a checkpoint.
+	// Rewrite has the shard write a corrupt small file again, or free a corrupt WAL file by a checkpoint.
 	Rewrite func(corruption.Finding)
 }
 
-// NewFileScrubber returns a scrubber. Its first round is due immediately if opening the log found holes.
+// NewFileScrubber returns a scrubber. Its first round is due immediately if opening the WAL found holes.
 func NewFileScrubber(cfg FileScrubConfig, recovered *wal.Recovered) *FileScrubber {
 	return &FileScrubber{cfg: cfg, soon: len(recovered.Holes) > 0}
 }
@@ -149,7 +149,7 @@ func (s *FileScrubber) CheckSmallFiles() {
 	})
 }
 
-// retryRepairs retries the repair of corrupt files at growing intervals. A corrupt log file can
+// retryRepairs retries the repair of corrupt files at growing intervals. A corrupt WAL file can
 // only be freed once all of its ops are committed.
 func (s *FileScrubber) retryRepairs() {
 	s.logs = slices.DeleteFunc(s.logs, func(d wal.Damage) bool {

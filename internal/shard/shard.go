@@ -8,7 +8,7 @@ import (
 )
 
 // ErrCheckpointsFailing means that checkpoints have failed for so long that the node stops instead
-// of letting its log grow.
+// of letting its WAL grow.
 var ErrCheckpointsFailing = errors.New("checkpoints keep failing")
 
 // Audit is a group of a stopped node, opened for inspection.

@@ -346,7 +346,7 @@ func (p *directory) inspectUnopenedGroups(ctx context.Context) error {
 	return nil
 }
 
-// has reports whether the metadata has the group.
+// has reports whether the directory's metadata lists the partition group.
 func (p *directory) has(group uint64) bool {
 	_, _, ok := p.spec(vsr.GroupID(group))
 	return ok

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// sendOrPurge is an idempotent send or a purge in the log above the checkpoint.
+// sendOrPurge is an idempotent batch or a purge in the log above the checkpoint.
 type sendOrPurge struct {
 	op     vsr.Op
 	client galgo.ClientID
@@ -15,8 +15,8 @@ type sendOrPurge struct {
 	purge  bool
 }
 
-// observe is called for each committed operation as it is applied. It collects the idempotent sends
-// and the purges of partitions for checkDuplicates.
+// observe is called for each committed operation as it is applied. It collects the idempotent
+// batches and the purges of partitions for checkDuplicates.
 func (p *directory) observe(q *vsr.Prepare) {
 	switch {
 	case q.Group == vsr.MetadataGroup:
@@ -27,7 +27,7 @@ func (p *directory) observe(q *vsr.Prepare) {
 	}
 }
 
-// checkDuplicates reports an idempotent send that was stored twice, although the partition should
+// checkDuplicates reports an idempotent batch that was stored twice, although the partition should
 // have deduplicated it.
 func (m *groupCopy) checkDuplicates() {
 	s := m.Machine.DuplicateChecker(m.Checkpoint)

@@ -11,7 +11,7 @@ type Report struct {
 	Repaired    []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
 }
 
-// Directory is one of the data directories.
+// Directory describes one of the verified data directories in a Report.
 type Directory struct {
 	Name     string `json:"directory"`
 	Cluster  string `json:"cluster"`

@@ -22,7 +22,7 @@ const (
 	InState      Kind = "state"      // the state in memory, for example if it differs from that of other replicas
 )
 
-// Kinds lists all kinds.
+// Kinds lists all kinds, in the order in which Findings.Repaired counts them.
 var Kinds = [...]Kind{InSegment, InIndex, InLog, InCheckpoint, InSuperblock, InState}
 
 // Finding describes one corrupt file or state. Kind, Group and File identify it.
@@ -84,7 +84,8 @@ func (t *Tracker) Repaired(f Finding) {
 	f.log(t.note, "corruption repaired")
 }
 
-// Count records a repair that was logged already.
+// Count is Repaired for a repair that was logged already: it updates the findings, but logs
+// nothing.
 func (t *Tracker) Count(f Finding) {
 	t.Forget(f.Same)
 	s := &t.findings

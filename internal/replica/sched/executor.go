@@ -35,8 +35,8 @@ const Queues = int(queueCount)
 
 // Executor runs jobs off the event loop and delivers their results back to it.
 type Executor interface {
-	// Go adds a job to a queue. After the job has run, done is called on the loop with its error,
-	// never from within Go. Neither function may be nil.
+	// Go adds a job to a queue. After the job has run, done is called on the event loop with its
+	// error, never from within Go. Neither function may be nil.
 	Go(queue Queue, job func() error, done func(error))
 }
 

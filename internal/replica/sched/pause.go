@@ -10,9 +10,9 @@ import (
 // be safe for concurrent use.
 type Clocks func() (wall, monotonic int64)
 
-// PauseLimits define a pause. Each tick of the loop accounts for Tick µs, and the loop was paused
-// if it has fallen more than Lag µs behind either clock. Many short stalls in a row therefore
-// count as a pause too.
+// PauseLimits define a pause. Each tick of the event loop accounts for Tick µs, and the event loop
+// was paused if it has fallen more than Lag µs behind either clock. Many short stalls in a row
+// therefore count as a pause too.
 type PauseLimits struct {
 	Clocks    Clocks // nil disables the detection
 	Lag, Tick int64
@@ -25,7 +25,7 @@ type PauseDetector struct {
 	limits PauseLimits
 	count  uint64 // pauses since startup
 
-	wallDue, monotonicDue atomic.Int64 // clock readings after which the loop counts as paused
+	wallDue, monotonicDue atomic.Int64 // clock readings after which the event loop counts as paused
 	begun                 atomic.Bool
 	revalidating          atomic.Bool // see Pending
 }
@@ -39,19 +39,19 @@ func (w *PauseDetector) Count() uint64 { return w.count }
 // Pending reports whether Observe has found a pause that Revalidated has not ended yet.
 func (w *PauseDetector) Pending() bool { return w.revalidating.Load() }
 
-// Revalidated records that the loop has published the effect of the last pause on its groups.
+// Revalidated records that the event loop has published the effect of the last pause on its groups.
 func (w *PauseDetector) Revalidated() { w.revalidating.Store(false) }
 
-// Overdue reports whether the loop was paused and Observe has not seen the pause yet.
+// Overdue reports whether the event loop was paused and Observe has not seen the pause yet.
 func (w *PauseDetector) Overdue() bool { return w.begun.Load() && w.lateBy(w.limits.Clocks()) > 0 }
 
 func (w *PauseDetector) lateBy(wall, monotonic int64) int64 {
 	return max(wall-w.wallDue.Load(), monotonic-w.monotonicDue.Load())
 }
 
-// Revalidating reports whether the loop was paused and has not published the effect yet. It is safe
-// for concurrent use. It reads the deadlines before the flag, and Observe writes the flag before
-// the deadlines, so it cannot miss a pause.
+// Revalidating reports whether the event loop was paused and has not published the effect yet. It
+// is safe for concurrent use. It reads the deadlines before the flag, and Observe writes the flag
+// before the deadlines, so it cannot miss a pause.
 func (w *PauseDetector) Revalidating() bool { return w.Overdue() || w.revalidating.Load() }
 
 // Observe reads the clocks; ticks is the number of ticks since the last call. It returns the length

@@ -5,15 +5,15 @@ import "galgo"
 // unwrittenMax limits the bytes of a group's batches that are not in a segment yet. They accumulate
 // while the disk is slow or failing, and above the limit the group accepts no requests. All groups
 // together may exceed Config.TailsBytes by the same amount. A higher limit costs memory and does
-// not speed up sends.
+// not speed up producers.
 const unwrittenMax = 8 << 20
 
-// logLimitFactor limits the log to a multiple of Config.WALLimit, so that slow or failing
+// logLimitFactor limits the WAL to a multiple of Config.WALLimit, so that slow or failing
 // checkpoints cannot let it fill the disk.
 const logLimitFactor = 4
 
-// throttle holds requests back while the disk is behind, so that clients slow down to its pace. It refuses them if the
-// disk is failing.
+// throttle holds requests back while the disk is behind, so that clients slow down to the pace of
+// the disk. It refuses the requests if the disk is failing.
 type throttle struct {
 	*env
 	segments *segmentWriter
@@ -24,7 +24,7 @@ type throttle struct {
 }
 
 // tooFarBehind reports whether the group's segments, or the shard's segments or checkpoints, lag
-// too far behind the log.
+// too far behind the WAL.
 func (t *throttle) tooFarBehind(g *dataGroup) bool {
 	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.bytes > t.memory.limit+unwrittenMax
 }

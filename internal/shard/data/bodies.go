@@ -12,13 +12,13 @@ import (
 	"galgo/internal/vsr"
 )
 
-// bodyStore finds the body of an op, which is either in the log or, after a direct write, in a segment file.
+// bodyStore finds the body of an op, which is either in the WAL or, after a direct write, in a segment file.
 type bodyStore struct {
 	cfg *Config
 	log *wal.Log
 }
 
-// openBodyStore opens a log that can read direct writes from their segments.
+// openBodyStore opens a WAL that can read direct writes from their segments.
 func openBodyStore(cfg *Config, dir string, o wal.Options) (_ *bodyStore, found *wal.Recovered, err error) {
 	b := &bodyStore{cfg: cfg}
 	o.Bodies = b.readDirect
@@ -30,7 +30,7 @@ func extent(p wal.BodyRef, size uint32) segment.Extent {
 	return segment.Extent{Generation: p.Generation, Base: p.Base, Pos: p.Position, Size: uint64(size)}
 }
 
-// extentOf returns the position of an op's direct write, or zero if the body is in the log.
+// extentOf returns the position of an op's direct write, or zero if the body is in the WAL.
 func (b *bodyStore) extentOf(p *vsr.Prepare) segment.Extent {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
 		return extent(place, p.Size)
@@ -53,7 +53,7 @@ func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.
 	return cfg
 }
 
-// rewrite overwrites the corrupt body of an op, in its segment or in the log.
+// rewrite overwrites the corrupt body of an op, in its segment or in the WAL.
 func (b *bodyStore) rewrite(p *vsr.Prepare) error {
 	if place, ok := b.log.BodyRefOf(p.Group, p.Op); ok {
 		return segment.RepairExtent(b.cfg.machineConfig(shard.GroupSpec{ID: p.Group}).Config, extent(place, p.Size), p.Body)
@@ -61,7 +61,7 @@ func (b *bodyStore) rewrite(p *vsr.Prepare) error {
 	return b.log.Repair(p)
 }
 
-// corruptFile returns the name of the log or segment file in which reading an op found corruption. It returns "" for
+// corruptFile returns the name of the WAL or segment file in which reading an op found corruption. It returns "" for
 // any other error.
 func corruptFile(err error) string {
 	if file := replica.CorruptLogFile(err); file != "" {

@@ -10,25 +10,26 @@ import (
 	"galgo/internal/vsr"
 )
 
-// tablesKept is the number of checkpoint generations left on disk.
+// tablesKept is the number of checkpoint tables that stay on disk, including the current one.
 const tablesKept = 2
 
 // syncsAtOnce limits the groups that a checkpoint syncs concurrently, so that the segment writes of
 // other groups can run in between.
 const syncsAtOnce = 2
 
-// pairingGroup is the reserved group id of the log record that names the current checkpoint table;
+// pairingGroup is the reserved group id of the WAL record that names the current checkpoint table;
 // see pairing.
 const pairingGroup = ^vsr.GroupID(0)
 
-// checkpointer takes checkpoints of all groups of a shard together. A checkpoint has four phases:
+// checkpointer takes checkpoints of all groups of a shard together, in one file, the table. A checkpoint has four
+// phases:
 //
 //  1. The segments of the groups are synced.
 //  2. A new table with the state of all groups is written and synced.
-//  3. A synced log record names the table, which makes it the current one.
-//  4. The log up to the table is released, and files that the table does not name are removed.
+//  3. A synced WAL record names the table, which makes it the current one.
+//  4. The WAL up to the table is released, and files that the table does not name are removed.
 //
-// Until phase 3 has finished, a restart uses the old table, and the log still reaches back to it.
+// Until phase 3 has finished, a restart uses the old table, and the WAL still reaches back to it.
 type checkpointer struct {
 	*env
 	segments              *segmentWriter
@@ -38,8 +39,8 @@ type checkpointer struct {
 	walLimit, walFileSize int64 // see Config
 	unsyncedMax           int
 
-	number  uint64 // of the current table; 0 if there is none
-	bytes   int64  // log bytes since that table
+	number  uint64 // of the current checkpoint table; 0 if there is none
+	bytes   int64  // WAL bytes since that checkpoint table
 	running bool
 	wanted  bool         // see request
 	dueIn   int          // ticks until wanted is set; 0 if no checkpoint is planned
@@ -68,19 +69,19 @@ func (k *checkpointer) ticking() bool { return k.backoff.Waiting() || k.dueIn > 
 // failing reports whether the last checkpoint failed.
 func (k *checkpointer) failing() bool { return k.backoff.Failures() > 0 }
 
-// overdue reports whether the log has grown so far beyond its limit that writes must wait for a checkpoint.
+// overdue reports whether the WAL has grown so far beyond its limit that writes must wait for a checkpoint.
 func (k *checkpointer) overdue() bool { return k.bytes > logLimitFactor*k.walLimit }
 
-// noteApplied counts the log bytes of an applied op.
+// noteApplied counts the WAL bytes of an applied op.
 func (k *checkpointer) noteApplied(p *vsr.Prepare) { k.bytes += int64(len(p.Body)) + vsr.HeaderSize }
 
-// request makes a checkpoint due, even if the log is below its limit.
+// request makes a checkpoint due, even if the WAL is below its limit.
 func (k *checkpointer) request() { k.wanted = true }
 
-// force is like request, but has a new table written even if no group has changed.
+// force is like request, but has a new checkpoint table written even if no group has changed.
 func (k *checkpointer) force() { k.wanted, k.bytes = true, k.bytes+1 }
 
-// requiredFiles returns the name of the current table, if there is one.
+// requiredFiles returns the name of the current checkpoint table, if there is one.
 func (k *checkpointer) requiredFiles() []string {
 	if k.number == 0 {
 		return nil
@@ -107,7 +108,7 @@ func (k *checkpointer) requestIfObsolete(g *dataGroup) {
 	k.wanted = k.wanted || g.machine.Store().Obsolete() > 0
 }
 
-// groupCheckpoint is the checkpoint of one group, as a table stores it.
+// groupCheckpoint is the checkpoint of one group, as a checkpoint table stores it.
 type groupCheckpoint struct {
 	head vsr.Header // last op that it covers; op 0 means no checkpoint
 	blob []byte     // partition.Checkpoint, encoded
@@ -127,7 +128,7 @@ func (k *checkpointer) turn() {
 func (d *Shard) Checkpoint(done func(error)) { d.ckpt.start(done) }
 
 func (k *checkpointer) start(done func(error)) {
-	if k.groups.recovering { // the table would lack the groups on disk
+	if k.groups.recovering { // the checkpoint table would lack the groups on disk
 		done(nil)
 		return
 	}
@@ -150,12 +151,12 @@ func (k *checkpointer) start(done func(error)) {
 		return
 	}
 	// Continue even if no group needs a sync, because removed groups may have left records in the
-	// log.
+	// WAL.
 	k.syncNext()
 }
 
-// Checkpointed reports whether the table from which a restart would recover covers every op of
-// every group.
+// Checkpointed reports whether the checkpoint table from which a restart would recover covers every
+// op of every group.
 func (d *Shard) Checkpointed() bool {
 	for _, g := range d.groups.sorted {
 		if g.install.active || g.replica.Core().Head() > g.saved.head.Op {
@@ -193,7 +194,7 @@ func (k *checkpointer) syncNext() {
 	}
 }
 
-// unsaved reports whether a group has a checkpoint that is not in the current table.
+// unsaved reports whether a group has a checkpoint that is not in the current checkpoint table.
 func (k *checkpointer) unsaved() bool {
 	for _, g := range k.groups.byID {
 		if g.synced.head.Op > g.saved.head.Op {
@@ -228,7 +229,7 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 	return true
 }
 
-// writeTable writes the new table (phase 2).
+// writeTable writes the new checkpoint table (phase 2).
 func (k *checkpointer) writeTable() {
 	k.writing = true
 	number := k.number + 1
@@ -252,13 +253,14 @@ func (k *checkpointer) writeTable() {
 	})
 }
 
-// pair makes the log name the new table (phase 3).
+// pair makes the WAL name the new checkpoint table (phase 3).
 func (k *checkpointer) pair(number uint64, sum snapshot.Sum, rows []tableRow) {
 	record := wal.Record{Kind: wal.KindState, Group: pairingGroup, State: pairing{number, sum}.append(nil)}
 	k.writer.AppendUrgent(record, func() { k.releaseCovered(number, rows) })
 }
 
-// releaseCovered frees the log up to the new table and removes older tables (phase 4).
+// releaseCovered frees the ops in the WAL that the new checkpoint table covers, and removes older
+// tables (phase 4).
 func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	k.number = number
 	k.bytes -= k.began
@@ -319,9 +321,9 @@ func (k *checkpointer) wakeInstalls() {
 }
 
 // mayInclude reports whether a checkpoint may include the current state of a group. A state that is
-// in question is left out, so that a restart can rebuild it from the log. That keeps the log of the
+// in question is left out, so that a restart can rebuild it from the WAL. That keeps the WAL of the
 // whole shard from being freed, though, and a dispute can last. A state that is not known to be
-// wrong is therefore included once it has pinned too much log.
+// wrong is therefore included once it has pinned too much WAL.
 func (k *checkpointer) mayInclude(g *dataGroup) bool {
 	v := g.replica.Verdict()
 	return v.Sound() && !g.replica.Contested() || !v.NeedsReplacement() && g.pinned > logLimitFactor*k.walLimit

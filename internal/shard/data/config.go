@@ -25,11 +25,11 @@ type Config struct {
 	WALSpare    int
 	Salt        uint64        // unguessable; see wal.Options
 	SyncApart   int           // see replica.LogWriterConfig
-	Vault       *cipher.Vault // encrypts the log, the tables and the segments; nil means no encryption
-	// WALLimit is the size of the live log in bytes at which a checkpoint is due.
+	Vault       *cipher.Vault // encrypts the WAL, the tables and the segments; nil means no encryption
+	// WALLimit is the size of the live WAL in bytes at which a checkpoint is due.
 	WALLimit int64
-	// DirectFrom is the size in bytes from which a batch is written directly to its segment,
-	// bypassing the log. 0 disables direct writes.
+	// DirectFrom is the size in bytes of the smallest batch that is written directly to its
+	// segment, bypassing the WAL. 0 disables direct writes.
 	DirectFrom int
 	// TailBytes limits the batches that one partition keeps in memory for polls, and TailsBytes
 	// those of the whole shard.
@@ -49,7 +49,8 @@ type Config struct {
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.
 	Limits Limits
-	// Producers is partition.Config.Producers.
+	// Producers is the size of each partition's deduplication table; see
+	// partition.Config.Producers.
 	Producers int
 	// Moved reports that Shard.PartitionStats returns a new object for a group. It may be nil.
 	Moved   func(vsr.GroupID)

@@ -25,9 +25,9 @@ func (dl *deleter) mayDelete(g *dataGroup) bool {
 	return g.replica.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
 }
 
-// Truncate drops the segments of a partition up to the bound, except those that a consumer has yet
-// to read. It calls done once that is applied on this node. The bound refers to the given purge
-// generation, so a later purge makes it obsolete.
+// Truncate drops the segments of a partition that the bound selects, except those that a consumer
+// has yet to read. It calls done once the truncation is applied on this node. The bound refers to
+// the given purge generation, so a later purge makes it obsolete.
 func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Bound, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone || generation < g.spec.PurgeGeneration {
@@ -95,7 +95,7 @@ func (d *Shard) Oldest(id vsr.GroupID, n int) (generation uint64, b partition.Bo
 }
 
 // ForgetGroup removes the offsets of a deleted consumer group from a partition. It calls done once
-// that is applied on this node.
+// the removal is applied on this node.
 func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
@@ -175,8 +175,8 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	return 0, false
 }
 
-// Purge deletes all messages of a partition. It calls done once that is applied on this node, or
-// immediately if it already is.
+// Purge deletes all messages of a partition. It calls done once the purge is applied on this node,
+// or immediately if it already is.
 func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
@@ -192,7 +192,7 @@ func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
 
 // purge queues the latest purge from the metadata if this node is the primary. The purge follows
 // the requests that are already queued, and ignores the limit of the queue. This also catches up on
-// a purge that a crash kept out of the log.
+// a purge that a crash kept out of the WAL.
 func (dl *deleter) purge(g *dataGroup) {
 	generation := g.spec.PurgeGeneration
 	if generation <= g.machine.Generation() || generation <= g.purged || !dl.mayDelete(g) {

@@ -13,12 +13,12 @@ import (
 )
 
 // directWritersMax limits the groups of a shard that make direct writes at the same time. Each
-// needs its own sync and an open file. The batches of further groups go through the log and share
+// needs its own sync and an open file. The batches of further groups go through the WAL and share
 // its sync.
 const directWritersMax = 32
 
-// directSyncTicks is the time after which a direct write of a memory topic is synced. It is shorter
-// than the log's delay, because this sync has more to write.
+// directSyncTicks is the time after which a direct write of a memory-durability topic is synced. It
+// is shorter than the WAL's delay, because this sync has more to write.
 const directSyncTicks = replica.SyncAfterTicks / 2
 
 // directWrites coordinates the direct writes of all groups of a shard.
@@ -51,15 +51,15 @@ func (dw *directWrites) close() (err error) {
 }
 
 // directWriter is the replica.Storage of a partition group. It writes a large batch only once,
-// directly to its segment, and gives the log only the header and the position. It keeps two rules:
+// directly to its segment, and gives the WAL only the header and the position. It keeps two rules:
 //
-//   - The group's records reach the log in order. A view state or a truncation waits for the
+//   - The group's records reach the WAL in order. A view state or a truncation waits for the
 //     batches before it.
-//   - If the group syncs its ops, a record reaches the log only after its batch is synced. If
+//   - If the group syncs its ops, a record reaches the WAL only after its batch is synced. If
 //     recovery finds the record without the batch, that is therefore corruption.
 //
-// In a memory topic, the record follows the write immediately. The sync comes later, followed by a
-// record that marks the batches as synced. Recovery may drop only the batches after that record.
+// In a memory-durability topic, the record follows the write immediately. The sync comes later, followed by a record
+// that marks the batches as synced. Recovery may drop only the batches after that record.
 type directWriter struct {
 	dw *directWrites
 	g  *dataGroup
@@ -131,7 +131,7 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 }
 
 // beginDirectWrite returns the job that writes a prepare's batch to its segment, or nil if the
-// batch goes through the log.
+// batch goes through the WAL.
 func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
 	if prepare.Operation != partition.OpSend || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
@@ -157,7 +157,7 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 	return g.machine.Store().BeginDirectWrite(prepare.Body, ahead)
 }
 
-// written handles the result of a direct write. After a failure the batch goes through the log,
+// written handles the result of a direct write. After a failure the batch goes through the WAL,
 // which may still have disk space. If the fault lasts, the next regular write of the segment
 // reports it.
 func (p *directWriter) written(j *pendingRecord, err error) {
@@ -178,7 +178,7 @@ func (p *directWriter) written(j *pendingRecord, err error) {
 	p.advance()
 }
 
-// advance passes the records that are ready to the log, and starts a sync if one is due.
+// advance passes the records that are ready to the WAL, and starts a sync if one is due.
 func (p *directWriter) advance() {
 	n := 0
 	for ; n < len(p.pending) && !p.pending[n].waits; n++ {
@@ -194,8 +194,8 @@ func (p *directWriter) advance() {
 	p.maybeSync()
 }
 
-// late reports whether a memory topic must wait for the disk, because its direct writes would not
-// be synced in time.
+// late reports whether a memory-durability topic must wait for the disk, because its direct writes
+// would not be synced in time.
 func (p *directWriter) late() bool {
 	return !p.g.sync && len(p.unsynced) > 0 && (p.dw.backlog.full() || p.ticks > replica.SyncAfterTicks)
 }
@@ -249,7 +249,8 @@ func (p *directWriter) synced(n int) {
 	p.advance()
 }
 
-// markSynced records in the log that the direct writes up to op are durable.
+// markSynced appends a record to the WAL which says that the direct writes up to and including op
+// are durable.
 func (p *directWriter) markSynced(op vsr.Op) {
 	g := p.g.replica
 	g.Append(syncedRecord(p.g.spec.ID, op), false, g.Touch)
@@ -267,5 +268,5 @@ func (p *directWriter) close() error {
 	if err := p.dw.log.Write([]wal.Record{syncedRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {
 		return err
 	}
-	return nil // the log is full, so the next start verifies the batches as after a crash
+	return nil // the WAL is full, so the next start verifies the batches as after a crash
 }

@@ -2,15 +2,15 @@ package data
 
 import "galgo/internal/replica"
 
-// backlogMin is the number of unsynced bytes that memory topics may always have in direct writes.
+// backlogMin is the number of unsynced bytes that memory-durability topics may always have in direct writes.
 const backlogMin = 64 << 20
 
 // paceTicks is roughly the period over which the throughput of the disk is averaged.
 const paceTicks = 4 * replica.SyncAfterTicks
 
-// backlog counts the unsynced direct writes of a shard's memory topics. These topics promise a sync
-// within a second, so producers may be ahead of the disk by what it can write in that time. Without
-// a limit, the page cache would hold gigabytes for a slow disk.
+// backlog counts the unsynced direct writes of a shard's memory-durability topics. These topics
+// promise a sync within a second, so producers may be ahead of the disk by what it can write in
+// that time. Without a limit, the page cache would hold gigabytes for a slow disk.
 type backlog struct {
 	bytes int64
 	syncs int // running syncs

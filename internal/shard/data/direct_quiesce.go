@@ -6,8 +6,8 @@ import "slices"
 // spare files and cuts its newest segment file after the last batch.
 const quiesceTicks = 100
 
-// spareTicks limits how long a busy group keeps those files and bytes, to five minutes. They
-// contain messages that retention has dropped.
+// spareTicks limits how long a busy group keeps its spare files and the bytes after its last batch,
+// to five minutes. Both contain messages that retention has dropped.
 const spareTicks = 30_000
 
 // directRun tracks a period in which a group makes direct writes with only short pauses.
@@ -17,8 +17,8 @@ type directRun struct {
 	age    int  // ticks since the run started
 }
 
-// noteWrite records a direct write of a group. A memory topic does not reuse files, because the
-// kernel must read an uncached block before it can overwrite a part of it.
+// noteWrite records a direct write of a group. A memory-durability topic does not reuse files,
+// because the kernel must read an uncached block before it can overwrite a part of it.
 func (dw *directWrites) noteWrite(g *dataGroup) {
 	if g.sync {
 		g.machine.Store().KeepSpares()
@@ -50,7 +50,7 @@ func (dw *directWrites) tickRuns(diskTrouble bool) {
 }
 
 // settled reports whether all direct writes of the group have been applied or dropped, so that the
-// log refers to nothing after the end of the segment.
+// WAL refers to nothing after the end of the segment.
 func (p *directWriter) settled() bool {
 	g := p.g
 	if g.install.active || p.writing > 0 {

@@ -13,9 +13,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// openMachine opens the files of a group at startup, and resolves its direct writes that the log
-// does not mark as synced. Only memory topics have those. The group's log is cut before the first
-// batch that a power loss has torn, and the batches before it are made durable.
+// openMachine opens the files of a group at startup, and resolves its direct writes that the WAL
+// does not mark as synced. Only memory-durability topics have those. The group's log is cut before
+// the first batch that a power loss has torn, and the batches before it are made durable.
 func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
 	cfg, direct := rc.bodies.configAbove(s, checkpoint), rc.log.DirectOpsAbove(s.ID, checkpoint)
 	logFrom := rc.logFrom(s.ID, checkpoint)
@@ -31,7 +31,7 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	if err != nil {
 		return nil, err
 	}
-	// Cut the files before the log, because only the log explains the bytes that they have after
+	// Cut the files before the WAL, because only the WAL explains the bytes that they have after
 	// the checkpoint.
 	cfg.DirectWrites = cfg.DirectWrites[:first+whole]
 	cfg.AllowMissing = rc.mayLackSegments(s, c)
@@ -67,7 +67,8 @@ func (rc *recovery) rewriteDirectOps(cfg partition.Config, ops []wal.DirectOp, a
 	return segment.RewriteExtents(cfg.Config, at, func(i int, b []byte) error { return headers[i].CheckBody(b) })
 }
 
-// dropTorn truncates the log of a group before the first of these ops.
+// dropTorn removes ops, the direct writes that a power loss has torn, and all later ops of the
+// group from the WAL.
 func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 	if len(ops) == 0 {
 		return nil
@@ -82,7 +83,7 @@ func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 
 // resume takes over the direct writes that openMachine has kept, all of which are durable. It
 // queues the record that marks them as synced ahead of any new op. It does not wait for that
-// record, so a node with a full log can start.
+// record, so a node with a full WAL can start.
 func (p *directWriter) resume(checkpoint vsr.Op) {
 	direct := p.dw.log.DirectOpsAbove(p.g.spec.ID, checkpoint)
 	if len(direct) == 0 {

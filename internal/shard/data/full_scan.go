@@ -22,8 +22,8 @@ type fullScan struct {
 	waiting []func(sound bool)
 }
 
-// fullScanWaitersMax limits the callers that wait for one scan. Each holds one of the core's read
-// slots, which log repair needs too.
+// fullScanWaitersMax limits the callers that wait for one scan. Each holds one of the VSR core's
+// read slots, which log repair needs too.
 const fullScanWaitersMax = 20
 
 func (g *dataGroup) intact() bool { return g.repair.ranges == 0 && g.machine.Store().Patched() == 0 }

@@ -29,24 +29,24 @@ type dataGroup struct {
 	pause        int  // ticks until its failed segment job is retried
 	failures     int  // consecutive failed segment jobs
 	unsynced     bool // it is counted in segmentWriter.unsynced
-	// anchored means that the first op after the newest checkpoint is durable in the log, or will
+	// anchored means that the first op after the newest checkpoint is durable in the WAL, or will
 	// be before the pending segment write starts. See segmentWriter.runAnchored.
 	anchored bool
 
 	memory    tailUsage
 	rereading rereading
-	pinned    int64 // log bytes that could not be freed because of it; see checkpointer.mayInclude
+	pinned    int64 // WAL bytes that could not be freed because of it; see checkpointer.mayInclude
 
 	reportedOp vsr.Op // see Shard.NoteReported
 	readers    replica.Readers
 	watches    map[*watch]struct{}
 
 	head   vsr.Header      // last applied op
-	synced groupCheckpoint // newest checkpoint, which goes into the next table
-	saved  groupCheckpoint // checkpoint in the current table
+	synced groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
+	saved  groupCheckpoint // checkpoint in the current checkpoint table
 
 	ledView vsr.View // last view in which takeOver ran
-	purged  uint64   // generation of the last purge that was queued or found in the log
+	purged  uint64   // generation of the last purge that was queued or found in the WAL
 	waiting []waitingCall
 	deletions
 	limits   groupLimits
@@ -57,7 +57,7 @@ type dataGroup struct {
 }
 
 // hasWork reports whether the group has requests or a purge to handle once this replica becomes the
-// primary or ceases to be.
+// primary or stops being the primary.
 func (g *dataGroup) hasWork() bool {
 	return len(g.queue) > 0 || g.spec.PurgeGeneration > g.machine.Generation()
 }

@@ -23,13 +23,13 @@ func transferDir(shard uint32) string { return layout.Shard(shard) + "/transfer"
 // groupInstall tracks the installation of a checkpoint from a peer, which has four steps:
 //
 //  1. The staged data is complete, verified and synced.
-//  2. The log restarts after the checkpoint, unless it already holds the checkpoint's op.
+//  2. The WAL restarts after the checkpoint, unless it already holds the checkpoint's op.
 //  3. The segment files are created and synced.
 //  4. A new state machine starts from the checkpoint.
 //
 // From step 2 on, the installation cannot be undone, because files of the older checkpoint may be
 // gone. After a crash, recovery.resumeInstall completes it from the staged data. That data is
-// therefore kept until a table contains the checkpoint.
+// therefore kept until a checkpoint table contains the checkpoint.
 type groupInstall struct {
 	active bool
 	ready  bool // step 3 starts as soon as the group has no running job
@@ -40,7 +40,7 @@ type groupInstall struct {
 	config partition.Config // for the new state machine
 	files  int64            // offset of the segment files in the staged data
 
-	unsaved vsr.Op // op of an installed checkpoint that is not in a table yet, or 0
+	unsaved vsr.Op // op of an installed checkpoint that is not in a checkpoint table yet, or 0
 }
 
 // transfers offers the checkpoints of partitions to peers and installs theirs. replica.Transfer moves the bytes.
@@ -182,7 +182,7 @@ func decodeStaged(r io.ReaderAt, s shard.GroupSpec, o vsr.Offer) (row tableRow, 
 	return rows[0], c, 4 + n, nil
 }
 
-// beginInstall verifies the staged checkpoint and, with reset, restarts the log after it (steps 1
+// beginInstall verifies the staged checkpoint and, with reset, restarts the WAL after it (steps 1
 // and 2).
 func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 	k := &g.install
@@ -211,7 +211,7 @@ func (tr *transfers) beginInstall(g *dataGroup, o vsr.Offer, reset bool) {
 }
 
 // restoreWhenIdle starts step 3 once neither a job of the group nor a checkpoint of the shard is
-// running. It also waits until the log has all records of the group, because they say which direct
+// running. It also waits until the WAL has all records of the group, because they say which direct
 // writes must be kept.
 func (tr *transfers) restoreWhenIdle(g *dataGroup) {
 	if g.install.ready && !g.gone && !tr.ckpt.running && !g.replica.Writing() && g.machine.Store().Close() == nil {
@@ -249,7 +249,7 @@ func restoreAndOpen(cfg partition.Config, c *partition.Checkpoint, files io.Read
 	if err := segment.Restore(cfg.Config, &c.Manifest, files); err != nil {
 		return nil, err
 	}
-	return partition.Open(cfg, c, c.Op+1) // the ops after the checkpoint are applied from the log again
+	return partition.Open(cfg, c, c.Op+1) // the ops after the checkpoint are applied from the WAL again
 }
 
 // useCheckpoint switches the group to the new state machine (step 4).
@@ -272,7 +272,7 @@ func (tr *transfers) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.runWaiting(false)
 }
 
-// discardSavedStaging removes the staged data once the current table contains the checkpoint.
+// discardSavedStaging removes the staged data once the current checkpoint table contains the checkpoint.
 func (g *dataGroup) discardSavedStaging(note func(string, ...any)) {
 	if g.install.unsaved == 0 || g.saved.head.Op < g.install.unsaved {
 		return

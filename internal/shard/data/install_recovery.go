@@ -14,11 +14,11 @@ import (
 )
 
 // resumeInstall completes an installation that a crash interrupted, and reports whether there was
-// one. That is the case if the staged checkpoint is complete, is newer than the one in the table,
-// and has its op in the log. It then sets row to the new checkpoint.
+// one. That is the case if the staged checkpoint is complete, is newer than the one in the
+// checkpoint table, and has its op in the WAL. It then sets row to the new checkpoint.
 //
 // It verifies the data first, because the peer's files may have been corrupt and the crash may have
-// preceded the verification. Corrupt data is removed. But if the log already starts after the
+// preceded the verification. Corrupt data is removed. But if the WAL already starts after the
 // checkpoint, nothing else holds those ops, and the start fails.
 func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error) {
 	place := rc.host.Staging(s.ID)
@@ -38,7 +38,7 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 	}
 	switch {
 	case isCorruption(err) || errors.Is(err, replica.ErrStaged):
-		if rc.log.First(s.ID) > o.Op { // the log starts after the checkpoint
+		if rc.log.First(s.ID) > o.Op { // the WAL starts after the checkpoint
 			return false, fmt.Errorf("group %d: %w", s.ID, err)
 		}
 		rc.note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", s.ID, "op", o.Op, "err", err)

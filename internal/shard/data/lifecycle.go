@@ -88,7 +88,7 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	done()
 }
 
-// forgetInLog drops a removed group from the log once its last record is written. A record written
+// forgetInLog drops a removed group from the WAL once its last record is written. A record written
 // after that would have no predecessor. The completion of each record activates the group, so Turn
 // calls this again.
 func (d *Shard) forgetInLog(g *dataGroup) {

@@ -34,7 +34,8 @@ func (d *Shard) Led() (ids []vsr.GroupID) {
 }
 
 // MoveToPreferred hands groups over to their preferred primaries for as long as take returns true,
-// and returns how many it has moved. See replica.Group.CanMoveToPreferred for settled.
+// and returns how many it has moved. It skips groups whose view has lasted for fewer than settled
+// ticks; see replica.Group.CanMoveToPreferred.
 func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
 	for _, g := range d.groups.sorted {
 		to, ok := g.replica.CanMoveToPreferred(settled)

@@ -9,11 +9,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Programs that create a producer for each send leave many retired producers in many partitions,
+// Programs that create a producer for each batch leave many retired producers in many partitions,
 // and each one takes space in memory and in every checkpoint. Primaries therefore expire them, and
 // do so sooner when the shard has many. Times are in µs.
 const (
-	// surplusKept is three times the period for which librdkafka retries a send by default.
+	// surplusKept is three times the period for which librdkafka retries a batch by default.
 	surplusKept = 15 * 60 * 1e6
 	// A shard looks for expired producers every forgetInterval, or every forgetIntervalCrowded when
 	// it nears its limit.
@@ -25,7 +25,7 @@ const (
 type surplusProducers struct {
 	*env
 
-	count    atomic.Int64 // written only by the loop
+	count    atomic.Int64 // written only by the event loop
 	lookedAt uint64
 	refusals int
 }
@@ -78,7 +78,7 @@ func (s *surplusProducers) forget() {
 	}
 }
 
-// admits reports whether the shard has the capacity to track the idempotent sends of a client.
+// admits reports whether the shard has the capacity to track the idempotent batches of a client.
 func (s *surplusProducers) admits(g *dataGroup, client galgo.ClientID, now uint64) bool {
 	if g.machine.AdmitsProducer(client, now, s.count.Load() >= partition.SurplusMax) {
 		return true

@@ -7,8 +7,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Revalidating reports whether the loop was paused and the statistics of its partitions do not show
-// that yet. It is safe for concurrent use.
+// Revalidating reports whether the event loop was paused and the statistics of its partitions do
+// not show that yet. It is safe for concurrent use.
 func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 
 // watchPauses checks for a process pause before each turn and tick.
@@ -42,7 +42,7 @@ func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 	}
 }
 
-// WhenReadable calls f on the loop with true once the group has applied the ops passed to
+// WhenReadable calls f on the event loop with true once the group has applied the ops passed to
 // NoteReported and those committed during a pause. After a timeout it calls f with false.
 func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	g := d.groups.byID[id]
@@ -63,7 +63,8 @@ func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 	return g.replica.Primary()
 }
 
-// Poll plans a poll of the committed messages. The caller reads the plan off the loop.
+// Poll locates the committed messages that req selects, without any I/O. The caller then reads the
+// plan off the event loop.
 func (d *Shard) Poll(id vsr.GroupID, req partition.PollRequest, plan *partition.Plan) galgo.Code {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() || g.repair.disputed > 0 {

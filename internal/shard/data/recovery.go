@@ -18,9 +18,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Open recovers the groups in specs, each from its checkpoint and the log after it. issued is the
+// Open recovers the groups in specs, each from its checkpoint and the WAL after it. issued is the
 // highest group id that the metadata has ever assigned. Any other group on disk with an id up to
-// issued was deleted, and is dropped from the log. A higher id is an error, because the metadata is
+// issued was deleted, and is dropped from the WAL. A higher id is an error, because the metadata is
 // then older than the partitions.
 func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 	d, err := OpenLog(cfg)
@@ -33,8 +33,9 @@ func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 	return d, nil
 }
 
-// OpenLog is the first half of Open. The shard can be driven, but until Recover has succeeded it has no groups,
-// creates none, and takes no checkpoint.
+// OpenLog opens the shard's write-ahead log and reads its checkpoint table; the caller then calls
+// Recover. The shard can be driven meanwhile, but until Recover has succeeded it has no groups,
+// creates no group, and takes no checkpoint.
 func OpenLog(cfg Config) (*Shard, error) {
 	host := replica.NewHost(replica.HostConfig{
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
@@ -50,7 +51,7 @@ func OpenLog(cfg Config) (*Shard, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Read the table now, and not in Recover, because the start has just repaired it from its copy.
+	// Read the checkpoint table now, and not in Recover, because the start has just repaired it from its copy.
 	number, rows, err := tablesOf(cfg).readPaired(recovered)
 	if err != nil {
 		return nil, errors.Join(err, bodies.log.Close())
@@ -65,8 +66,8 @@ func OpenLog(cfg Config) (*Shard, error) {
 	return d, nil
 }
 
-// recovery holds what the log and the checkpoint table contained at startup, and prepares the files of each group.
-// The shard drops it once the groups are recovered.
+// recovery holds what the WAL and the checkpoint table contained at startup, and prepares the files of each group. The
+// shard drops it once the groups are recovered.
 type recovery struct {
 	*env
 	cfg    *Config
@@ -75,7 +76,9 @@ type recovery struct {
 	rows   map[vsr.GroupID]tableRow
 }
 
-// Recover is the second half of Open. It does blocking I/O, even when it is called on the loop.
+// Recover rebuilds the groups of a shard that OpenLog has returned, each from its checkpoint and
+// the WAL. specs and issued are as for Open. The engine calls Recover once the metadata is at least
+// as new as the groups on disk. It does blocking I/O, even when it is called on the event loop.
 // After an error the node must stop.
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
@@ -93,7 +96,7 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 	for _, s := range specs {
 		known[s.ID] = true
 	}
-	for _, id := range slices.Sorted(maps.Keys(rows)) { // sorted, so that the writes to the log are deterministic
+	for _, id := range slices.Sorted(maps.Keys(rows)) { // sorted, so that the writes to the WAL are deterministic
 		if err := d.recovery.forgetDeleted(dir, id, known, issued); err != nil {
 			return err
 		}
@@ -117,7 +120,7 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 	return nil
 }
 
-// forgetDeleted drops a deleted group from the log. It fails for a group id that the metadata has
+// forgetDeleted drops a deleted group from the WAL. It fails for a group id that the metadata has
 // never assigned.
 func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.GroupID]bool, issued vsr.GroupID) error {
 	switch {
@@ -153,7 +156,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	}
 	g.directWriter.resume(row.head.Op)
 	if installed {
-		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // the checkpoint is not in a table yet
+		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // the checkpoint is not in a checkpoint table yet
 		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
@@ -172,7 +175,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 	return nil
 }
 
-// promiseOf decodes the view state of a group, and returns nil if the log has none.
+// promiseOf decodes the view state of a group, and returns nil if the WAL has none.
 func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
 	if log.State == nil {
 		return nil, nil
@@ -184,7 +187,7 @@ func promiseOf(dir string, log wal.RecoveredGroup) (*replica.Promise, error) {
 	return &p, nil
 }
 
-// logFrom returns the first op of a group in the log, or 0 if the log has no op after the
+// logFrom returns the first op of a group in the WAL, or 0 if the WAL has no op after the
 // checkpoint.
 func (rc *recovery) logFrom(id vsr.GroupID, checkpoint vsr.Op) uint64 {
 	if last, _ := rc.log.Last(id); last <= checkpoint {

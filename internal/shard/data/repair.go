@@ -13,7 +13,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Limits of the repairer. The scrub or the next poll finds again any corruption that exceeds them.
+// Limits of the repairer. It ignores corruption beyond these limits, which the scrub or the next
+// poll then finds again.
 const (
 	rangesMax      = 4096
 	groupRangesMax = 256
@@ -88,8 +89,8 @@ type corruptSegment struct {
 	corruption.Finding
 }
 
-// Repair starts a repair at the position where a poll has found corruption. It calls done on the
-// loop, with true once a new poll can read the batch, or with false if that is not possible now.
+// Repair starts a repair at the position where a poll has found corruption. It calls done on the event loop, with true
+// once a new poll can read the batch, or with false if that is not possible now.
 func (d *Shard) Repair(id vsr.GroupID, at segment.Position, done func(repaired bool)) {
 	w := d.repairer.suspect(d.groups.byID[id], at)
 	if w == nil || len(w.polls) >= pollsMax || w.pause > 0 && !w.incomplete {
@@ -117,7 +118,8 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 	return w
 }
 
-// contest is like suspect, for a range in which another replica has different batches.
+// contest is like suspect, for a range in which another replica has different batches than this
+// one.
 func (m *repairer) contest(g *dataGroup, from segment.Position, until uint64) *corruptRange {
 	w := m.suspect(g, from)
 	if w != nil {

@@ -19,11 +19,11 @@ type queuedRequest struct {
 	refuse func(galgo.Code)
 }
 
-// idempotentSum marks the header of an idempotent send, so that backups and recovery treat it as
+// idempotentSum marks the header of an idempotent batch, so that backups and recovery treat it as
 // the primary did.
 var idempotentSum = [16]byte{1}
 
-// Send appends a batch to a partition. It calls done exactly once, on the loop.
+// Send appends a batch to a partition. It calls done exactly once, on the event loop.
 func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	refuse := func(code galgo.Code) { done(partition.SendReply{Code: code}) }
 	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
@@ -70,7 +70,7 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	return r
 }
 
-// respondIfDuplicate responds to a retry of an idempotent send that is committed or in flight, and
+// respondIfDuplicate responds to a retry of an idempotent batch that is committed or in flight, and
 // reports whether it did.
 func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
@@ -88,8 +88,8 @@ func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(part
 	return true
 }
 
-// Allowed checks whether a client may still write an offset. It runs on the loop just before the op
-// is proposed. A nil Allowed allows everything.
+// Allowed checks whether a client may still write an offset. It runs on the event loop just before
+// the op is proposed. A nil Allowed allows everything.
 type Allowed func() galgo.Code
 
 // StoreOffset commits a consumer's offset through the group's log.
@@ -104,7 +104,7 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
 }
 
-// purgedSince reports whether the request's offset is from before a purge that is in the log.
+// purgedSince reports whether the request's offset is from before a purge that is in the WAL.
 func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
 	return req.HasGeneration && req.Generation < g.machine.Frontier().Generation()
 }
@@ -177,7 +177,7 @@ func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool
 const noView = ^vsr.View(0)
 
 // takeOver prepares the state machine for proposing, once per view in which this replica is the
-// primary. It passes in the ops of the log that are not applied yet, so that new offsets follow
+// primary. It passes in the ops of the WAL that are not applied yet, so that new offsets follow
 // theirs and their retries are recognized.
 func (g *dataGroup) takeOver() {
 	view := g.replica.Core().View().View
@@ -243,8 +243,8 @@ func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done
 	d.writeOffset(req, allowed, partition.OpDeleteRecords, partition.AppendDeleteRecords(nil, req.Offset), check, done)
 }
 
-// Confirm commits a no-op as a read barrier. A replica that has applied it has everything that any
-// replica had served before.
+// Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
+// that any replica had served before.
 func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	if d.cfg.Replicas == 1 {
 		done(partition.OffsetReply{})

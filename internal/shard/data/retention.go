@@ -7,7 +7,7 @@ import (
 )
 
 // Limits supplies the retention rules between the periodic passes, so that size limits hold however
-// fast producers write. Its methods run on the loop.
+// fast producers write. Its methods run on the event loop.
 type Limits interface {
 	// Revision changes whenever the result of Rule may have changed.
 	Revision() uint64
@@ -64,8 +64,8 @@ func (rt *retention) pass(rule func(vsr.GroupID) partition.Retention) {
 	}
 }
 
-// Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It reports false if the group is not
-// here or may not be read now.
+// Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It returns
+// false if this shard does not have the group, or if the group may not be read now.
 func (d *Shard) Consumers(id vsr.GroupID, r partition.Retention, others []partition.Consumer) ([]partition.Consumer, bool) {
 	g := d.groups.byID[id]
 	if g == nil || !g.readable() {
@@ -127,7 +127,7 @@ func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 }
 
 // sealEarly queues the sealing of the active segment if that is due. Sealing deletes nothing, so it
-// is harmless after a concurrent send or purge. Whether the segment can be dropped is decided once
+// is harmless after a concurrent append or purge. Whether the segment can be dropped is decided once
 // the seal is applied.
 func (rt *retention) sealEarly(g *dataGroup, r partition.Retention) {
 	base, due := g.machine.Sealable(r)

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// segmentRetryTicks is the pause after a failed segment write. The log keeps the batches meanwhile.
+// segmentRetryTicks is the pause after a failed segment write. The WAL keeps the batches meanwhile.
 const segmentRetryTicks = 50
 
 // segmentWriter runs the jobs that write, sync and remove the segment files of the groups. A group whose job fails is
@@ -65,12 +65,12 @@ func (sw *segmentWriter) countUnsynced(g *dataGroup, unsynced bool) {
 	g.unsynced = unsynced
 }
 
-// runAnchored runs a job that writes segments, if necessary after a sync of the log.
+// runAnchored runs a job that writes segments, if necessary after a sync of the WAL.
 //
-// In a memory topic, segments may become durable before the log does. After a power loss they then
-// hold messages that the log has lost. They look the same if recovery has been given an outdated
-// checkpoint. To distinguish the two cases, recovery needs the first op after the checkpoint, so
-// that op must be durable in the log before any segment contains it.
+// In a memory-durability topic, segments may become durable before the WAL does. After a power loss
+// they then hold messages that the WAL has lost. They look the same if recovery has been given an
+// outdated checkpoint. To distinguish the two cases, recovery needs the first op after the
+// checkpoint, so that op must be durable in the WAL before any segment contains it.
 //
 // No other write of the group starts during the wait, because a partition has one write at a time.
 func (sw *segmentWriter) runAnchored(g *dataGroup, job func() error, done func(error)) {
@@ -82,8 +82,8 @@ func (sw *segmentWriter) runAnchored(g *dataGroup, job func() error, done func(e
 	sw.writer.WhenSynced(func() { sw.run(g, job, done) })
 }
 
-// run runs a job on the segment files of a group. done gets its result on the loop, before the
-// group's next turn.
+// run runs a job on the segment files of a group. done gets its result on the event loop, before
+// the group's next turn.
 func (sw *segmentWriter) run(g *dataGroup, job func() error, done func(error)) {
 	sw.exec.Go(sched.QueueSegments, job, func(err error) {
 		done(err)

@@ -93,8 +93,8 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	return d
 }
 
-// Turn does the work that has become due since the last turn. The loop calls it after each batch of
-// inputs.
+// Turn does the work that has become due since the last turn. The event loop calls it after each
+// batch of inputs.
 func (d *Shard) Turn() {
 	d.watchPauses(0)
 	d.throttle.unblock()
@@ -204,13 +204,13 @@ func (d *Shard) tickGroup(g *dataGroup) {
 	d.groups.sleep(g)
 }
 
-// Ticking reports whether the shard needs ticks. If not, the loop may sleep until the next input.
+// Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
 	return d.cfg.Replicas > 1 || d.writer.Ticking() || d.ckpt.ticking() || d.segments.failing() || d.direct.ticking()
 }
 
-// Close syncs the direct writes, marks the end of the log and closes it. No job may be running. It does not flush the
-// segments, because the log has everything that they lack.
+// Close syncs the direct writes, marks the end of the WAL and closes the WAL. No job may be
+// running. Close does not flush the segments, because the WAL has every batch that they lack.
 func (d *Shard) Close() error { return errors.Join(d.direct.close(), d.log.Close()) }
 
 // Deliver handles a message from another replica. It drops a consensus message for a group that

@@ -26,7 +26,7 @@ type Stopped struct {
 
 // RepairLogs repairs the logs of a stopped node from the directories of other stopped nodes, as a
 // running cluster would. It returns the repairs. It changes only corrupt logs, and skips logs that
-// a start would refuse.
+// startup would refuse.
 func RepairLogs(s Stopped, others []Stopped) (repaired []corruption.Finding, err error) {
 	sources := logSources{replicas: others, open: map[[2]uint32]*stoppedLog{}}
 	defer sources.close()
@@ -55,7 +55,7 @@ func (s Stopped) openLog(d disk.Disk, shard uint32) (*stoppedLog, error) {
 	return &stoppedLog{bodies, found}, nil
 }
 
-// peekLog opens a log without changing its directory. It returns nil if the log cannot be opened.
+// peekLog opens a WAL without changing its directory. It returns nil if the WAL cannot be opened.
 func (s Stopped) peekLog(shard uint32) *stoppedLog {
 	l, _ := s.openLog(overlay.New(s.Disk), shard)
 	return l
@@ -66,7 +66,7 @@ func (l *stoppedLog) close() error {
 	return l.log.Close()
 }
 
-// holes lists the corrupt bodies in the log and in direct writes. It skips direct writes whose file
+// holes lists the corrupt bodies in the WAL and in direct writes. It skips direct writes whose file
 // is missing, because the segment may have been deleted.
 func (l *stoppedLog) holes() []wal.Hole {
 	holes := l.found.Holes
@@ -111,7 +111,7 @@ func (s Stopped) repairLog(shard uint32, sources *logSources) (repaired []corrup
 // logSources opens the logs of other replicas on demand.
 type logSources struct {
 	replicas []Stopped
-	open     map[[2]uint32]*stoppedLog // by replica and shard; nil if the log cannot be opened
+	open     map[[2]uint32]*stoppedLog // by replica and shard; nil if the WAL cannot be opened
 }
 
 func (s *logSources) find(h wal.Hole) *vsr.Prepare {

@@ -89,7 +89,7 @@ func decodeTable(b []byte) ([]tableRow, error) {
 	return rows, nil
 }
 
-// pairing is the log record that names the current table.
+// pairing is the WAL record that names the current table.
 //
 //	off  size  field
 //	  0     8  number
@@ -166,8 +166,8 @@ func (t tableStore) read(p pairing) ([]tableRow, error) {
 
 const sectionVersion = 1
 
-// readPaired reads the table that the log names, and returns its number and its rows. The number is 0 if the log
-// names no table.
+// readPaired reads the table that the WAL names, and returns its number and its rows. The number is 0 if the WAL names
+// no table.
 func (t tableStore) readPaired(recovered *wal.Recovered) (uint64, map[vsr.GroupID]tableRow, error) {
 	record := replica.RecoveredGroup(recovered, pairingGroup).State
 	if record == nil {

@@ -8,11 +8,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// rereadFailuresMax is the number of consecutive failed log reads after which the group's state is
+// rereadFailuresMax is the number of consecutive failed WAL reads after which the group's state is
 // marked as corrupt.
 const rereadFailuresMax = 8
 
-// rereading counts the log reads that replace batches which have become corrupt in memory.
+// rereading counts the WAL reads that replace batches which have become corrupt in memory.
 type rereading struct{ underWay, failures int }
 
 // repair replaces the batches of a tail that a poll or a write has found corrupt in memory.
@@ -34,7 +34,7 @@ func (tc *tailCache) repaired(g *dataGroup, how string) {
 	tc.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
 }
 
-// reread reads a batch from the log again. After a failure, the next write or poll triggers a
+// reread reads a batch from the WAL again. After a failure, the next write or poll triggers a
 // retry.
 func (tc *tailCache) reread(g *dataGroup, op vsr.Op) {
 	var p vsr.Prepare

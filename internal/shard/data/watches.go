@@ -8,7 +8,7 @@ type watch struct {
 	wake    func()
 }
 
-// Watch calls wake once, on the loop, when the partition's counter of arrived bytes reaches
+// Watch calls wake once, on the event loop, when the partition's counter of arrived bytes reaches
 // arrived. It also does so if the group is removed or installs a checkpoint. A watch costs nothing
 // while no messages arrive.
 func (d *Shard) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func()) {

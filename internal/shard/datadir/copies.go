@@ -13,10 +13,10 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// No peer can supply a node's FORMAT, LIFE, superblock and checkpoint files, so a node of a cluster
-// keeps a second copy of each. A write succeeds only when both are durable. A copy therefore holds
-// either the last successful write, or a later one that a crash could have left in the file as
-// well.
+// No peer can supply a node's FORMAT, LIFE, superblock and checkpoint files, so a cluster node
+// keeps a second copy of each. A write succeeds only when the file and its copy are durable. A copy
+// therefore holds either the last successful write, or a later one that a crash could have left in
+// the file as well.
 //
 // That is no longer true once a release without copies has run on the directory. Such a release
 // writes LIFE before it joins the cluster, and in doing so removes the "copies valid" marker, whose
@@ -49,7 +49,7 @@ func writeMarker(d disk.Disk) error {
 	return disk.Replace(d, layout.CopiesValid, [][]byte{[]byte(markerText)})
 }
 
-// RepairFromCopies is the first step of a start. It replaces corrupt files by their second copies
+// RepairFromCopies is the first step of startup. It replaces corrupt files by their second copies
 // and logs each repair. Files that it cannot repair are refused by the later steps. It changes
 // nothing in a directory that belongs to another node or key. It uses only Identity and Ring of
 // cfg.
@@ -183,8 +183,9 @@ func WriteCopy(d disk.Disk, name string, content []byte) error {
 
 var errNotCopied = errors.New("a file cannot be copied")
 
-// RenewCopies is the last step of a start: the files have been accepted, and now their copies are made equal to
-// them. A full disk is no error, because the node must run so that topics can be deleted.
+// RenewCopies makes each second copy equal to its file. It is the last step of startup, after
+// recovery has accepted the files. A full disk is no error, because the node must run so that
+// topics can be deleted.
 func RenewCopies(d disk.Disk, findings *corruption.Tracker, note func(string, ...any)) error {
 	err := renewCopies(d, findings)
 	if errors.Is(err, disk.ErrNoSpace) || errors.Is(err, errNotCopied) {
@@ -233,8 +234,9 @@ func renewCopy(d disk.Disk, name string, valid bool) ([]corruption.Finding, erro
 	return nil, nil
 }
 
-// CheckCopied verifies the files with second copies that owns selects, and the needed ones, which must exist. It repairs
-// them from their copies where possible. It returns the repairs, and the files that remain corrupt.
+// CheckCopied verifies the files with second copies for which owns returns true, and the files in
+// needed, which must exist. It repairs them from their copies where possible. It returns the
+// repairs, and the files that remain corrupt.
 func CheckCopied(d disk.Disk, owns func(string) bool, needed []string) (repaired, corrupt []corruption.Finding, err error) {
 	names, err := copiedNames(d)
 	names = append(slices.DeleteFunc(names, func(name string) bool { return !owns(name) || slices.Contains(needed, name) }), needed...)

@@ -93,8 +93,8 @@ func (f copiedFile) missing() bool { return errors.Is(f.err, disk.ErrNotExist) }
 func (f copiedFile) isSlot() bool { return path.Dir(f.name) == layout.Metadata }
 
 // canReplace reports whether f may overwrite other. A missing file is not restored, because it was
-// either deleted or never committed by a rename. The exception is a superblock slot, whose loss a
-// start would not notice.
+// either deleted or never committed by a rename. The exception is a superblock slot, whose loss
+// startup would not notice.
 func (f copiedFile) canReplace(other copiedFile) bool {
 	if f.err != nil || other.err == nil || other.missing() && !other.isSlot() {
 		return false

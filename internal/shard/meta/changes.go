@@ -57,12 +57,14 @@ func (m *Shard) announceChanges() {
 	})
 }
 
-// BehindGroups reports whether a hole in the log keeps the metadata older than the groups on this
-// disk may be. The partitions cannot be recovered until that ends. Config.CaughtUp is called then,
-// and neither Changed nor Installed is called earlier.
+// BehindGroups reports whether a corrupt op in the log keeps the metadata from advancing, so that
+// the partition groups on this disk may be newer than the metadata. The partitions cannot be
+// recovered until a peer has supplied the op. Config.CaughtUp is called then, and neither Changed
+// nor Installed is called earlier.
 func (m *Shard) BehindGroups() bool { return m.behindGroups }
 
-// catchUp calls Config.CaughtUp once the applied op has reached the groups on disk.
+// catchUp calls Config.CaughtUp once the applied metadata is at least as new as the partition
+// groups on disk.
 func (m *Shard) catchUp(applied vsr.Op) {
 	if m.behindGroups && applied >= m.groupsAt {
 		m.behindGroups = false

@@ -60,9 +60,9 @@ func (m *Shard) maybeCheckpoint() {
 	}
 }
 
-// Checkpoint starts a checkpoint or joins the running one, and calls done on the loop. It does
-// nothing if no op was applied since the last one, if a peer's snapshot is being installed, or if
-// the state is not sound.
+// Checkpoint starts a checkpoint or joins the running one, and calls done on the event loop. It
+// does nothing if no op was applied since the last one, if a peer's snapshot is being installed, or
+// if the state is not sound.
 func (m *Shard) Checkpoint(done func(error)) {
 	k := &m.ckpt
 	m.group.CompareSoon()
@@ -121,7 +121,7 @@ func (m *Shard) pair(head vsr.Header, sum [16]byte, bytes int64, done func(error
 	})
 }
 
-// release frees the log up to op and removes older snapshots (phase 3).
+// release frees the log up to and including op, and removes older snapshots (phase 3).
 func (m *Shard) release(op vsr.Op, done func(error)) {
 	m.log.Release(vsr.MetadataGroup, op)
 	m.writer.Reclaim(func(err error) {

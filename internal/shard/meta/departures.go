@@ -12,9 +12,10 @@ import (
 // stopped.
 const departureTicks = 50
 
-// liveness is a failure detector that is fed by the messages of the metadata group. A boot of a
-// node has ended if a message with a higher boot number has arrived, or if the node has been silent
-// for too long. Only the primary acts on it, by proposing an op.
+// liveness is a failure detector that is fed by the messages of the metadata group. A boot is one
+// run of a node's process, and each start has a higher boot number. A boot has ended if a message
+// with a higher boot number has arrived, or if the node has been silent for too long. Only the
+// primary acts on an ended boot, by proposing an op.
 type liveness struct {
 	nodes      [vsr.ReplicasMax]lastHeard
 	ticks      uint64

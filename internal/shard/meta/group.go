@@ -47,7 +47,7 @@ func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Par
 	s.m.newestSnapshot(above, done)
 }
 
-// Hash runs off the loop, because the metadata may be large and a view is immutable.
+// Hash runs off the event loop, because the metadata may be large and a view is immutable.
 func (s stateMachine) Hash(done func(vsr.Identity)) {
 	view := s.m.machine.View()
 	var h vsr.Identity

@@ -35,8 +35,8 @@ func (h *heldResponses) has(a *metadata.Response) bool {
 	return h.making > 0 || slices.Contains(h.ops, vsr.Op(a.Op))
 }
 
-// Hold holds back repeated responses while a data shard adjusts its groups to the metadata. Call
-// made on the loop once the groups exist, and deleted once they are also purged and truncated.
+// Hold holds back repeated responses while a data shard adjusts its groups to the metadata. Call made on the event loop
+// once the groups exist, and deleted once they are also purged and truncated.
 func (m *Shard) Hold() (made, deleted func()) {
 	h := &m.held
 	h.making++

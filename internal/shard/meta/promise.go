@@ -74,8 +74,8 @@ func (k *promiseKeeper) savePromise() {
 	})
 }
 
-// Doubts reports whether the node's previous disk may have voted in a group that was created at
-// this metadata revision.
+// Doubts reports whether the node's previous disk may have voted in a group. created is the
+// metadata revision that created the group.
 func (m *Shard) Doubts(created uint64) bool {
 	return m.promises.promise.Doubts(created)
 }

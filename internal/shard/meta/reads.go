@@ -6,8 +6,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Revalidating reports whether the loop was paused, so that the metadata may lack ops that were
-// committed meanwhile. It is safe for concurrent use.
+// Revalidating reports whether the event loop was paused, so that the metadata may lack ops that
+// were committed meanwhile. It is safe for concurrent use.
 func (m *Shard) Revalidating() bool { return m.pauses.Revalidating() }
 
 // watchPauses checks for a process pause before each turn and tick.
@@ -18,7 +18,7 @@ func (m *Shard) watchPauses(ticks int64) {
 	}
 }
 
-// endRevalidation ends a pause once the core has heard from a quorum. It must run after
+// endRevalidation ends a pause once the VSR core has heard from a quorum. It must run after
 // Config.Leads has published whether the metadata is readable.
 func (m *Shard) endRevalidation() {
 	if m.pauses.Pending() && !m.group.Core().Revalidating() {
@@ -26,7 +26,7 @@ func (m *Shard) endRevalidation() {
 	}
 }
 
-// When calls f on the loop with true once op is applied, or with false after a timeout.
+// When calls f on the event loop with true once op is applied, or with false after a timeout.
 func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	if op <= m.group.Core().CommitMin() {
 		f(true)

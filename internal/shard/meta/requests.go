@@ -9,7 +9,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Submit proposes a request. It calls done exactly once, on the loop.
+// Submit proposes a request. It calls done exactly once, on the event loop.
 func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
 	if m.pauses.Overdue() || !m.group.Core().Serving() {
 		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
@@ -79,7 +79,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationRaiseLevel:
-		// A node of a newer release may forward a level that this release cannot apply.
+		// A node of a newer release may forward a feature level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:

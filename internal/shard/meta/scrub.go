@@ -14,9 +14,10 @@ import (
 	"galgo/internal/storage/wal"
 )
 
-// checkSnapshot verifies the small files immediately. The snapshot is rewritten only if both the
-// file and its copy prove corrupt. Rewriting an encrypted snapshot changes its checksum, and a
-// crash could strike before the superblock has the new one.
+// checkSnapshot verifies the snapshot and the shard's other small files, such as the superblock,
+// immediately. The snapshot is rewritten only if both the file and its copy prove corrupt.
+// Rewriting an encrypted snapshot changes its checksum, and a crash could strike before the
+// superblock has the new checksum.
 func (m *Shard) checkSnapshot() {
 	if m.scrub.Idle() { // otherwise the peer's next request triggers the check
 		m.scrub.CheckSmallFiles()
@@ -79,8 +80,9 @@ func (m *Shard) renew(f corruption.Finding) {
 // NoteRepaired records a repair that the node has made outside of the shards.
 func (m *Shard) NoteRepaired(f corruption.Finding) { m.findings.Repaired(f) }
 
-// KeepCopies is the last step of a start; see datadir.RenewCopies. repaired is the result of
-// datadir.RepairFromCopies, which is added to the statistics.
+// KeepCopies brings the second copies of the node's files up to date, as the last step of startup;
+// see datadir.RenewCopies. repaired is the result of datadir.RepairFromCopies, which is added to
+// the statistics.
 func (m *Shard) KeepCopies(repaired []corruption.Finding) error {
 	if m.cfg.Replicas == 1 {
 		return nil

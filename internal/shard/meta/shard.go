@@ -45,7 +45,7 @@ type Config struct {
 	// depends on the view.
 	Publish func(*metadata.View, vsr.Op)
 	// Changed has the node create, remove or purge partition groups. The node calls done on the
-	// loop afterwards, and only then does the client get its response.
+	// event loop afterwards, and only then does the client get its response.
 	Changed func(changes []metadata.Change, done func())
 	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 	// have not committed yet. It may be nil.
@@ -101,8 +101,8 @@ type Shard struct {
 	unsound          atomic.Bool // see Sound
 }
 
-// Turn does the work that has become due since the last turn. The loop calls it after each batch of
-// inputs.
+// Turn does the work that has become due since the last turn. The event loop calls it after each
+// batch of inputs.
 func (m *Shard) Turn() {
 	m.watchPauses(0)
 	for {
@@ -163,7 +163,7 @@ func (m *Shard) Tick() {
 	m.group.Tick()
 }
 
-// Ticking reports whether the shard needs ticks. If not, the loop may sleep until the next input.
+// Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (m *Shard) Ticking() bool {
 	return m.cfg.Replicas > 1 || m.writer.Ticking() || m.ckpt.backoff.Waiting() || m.machine.View().IsRevoking()
 }

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// snapshotsKept is the number of checkpoint generations left on disk.
+// snapshotsKept is the number of snapshots that stay on disk, including the current one.
 const snapshotsKept = 2
 
 // Sections of a metadata snapshot.

@@ -27,8 +27,8 @@ type superblockUpdate struct {
 	done   func(error)
 }
 
-// update makes a change durable and calls done on the loop. If the write fails, none of the updates
-// in its batch takes effect.
+// update makes a change durable and calls done on the event loop. If the write fails, none of the
+// updates in its batch takes effect.
 func (w *superblockWriter) update(change func(*superblock.State), done func(error)) {
 	w.waiting = append(w.waiting, superblockUpdate{change, done})
 	w.flush()

@@ -16,7 +16,7 @@ const (
 	// RecordMax bounds one batch. It is the size of the largest client frame.
 	RecordMax = 64 << 20
 	// ReplyMax bounds the batches in the reply to one poll: a frame of 64 MiB, less its header of 256 bytes and the 16
-	// bytes before the batches. A send request has more overhead than that, so every batch fits into a reply.
+	// bytes before the batches. A produce request has more overhead than that, so every batch fits into a reply.
 	ReplyMax = 64<<20 - 256 - 16
 )
 
@@ -45,7 +45,7 @@ type Config struct {
 	SegmentSize    uint64 // bytes; the batch that reaches it seals the segment; 0 means 1 GiB
 	MessagesToSave uint32 // number of unwritten messages that triggers a write; 0 means 1024
 	BytesToSave    uint64 // number of unwritten bytes that triggers a write; 0 means 1 MiB
-	Preallocate    bool   // create log files at their full size, zeroed; Recover truncates them
+	Preallocate    bool   // create .log files at their full size, zeroed; Recover truncates them
 	IndexInterval  uint32 // bytes of log between index entries; 0 means 32 KiB
 	TailBytes      int    // bytes of written batches that stay in memory for polls; 0 means 4 MiB, negative none
 	DirectWriteMin int    // size of the smallest batch that gets a direct write; 0 turns direct writes off

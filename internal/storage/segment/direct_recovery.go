@@ -15,7 +15,7 @@ import (
 // read and repair such batches on its behalf: during recovery, and when another replica requests
 // the prepare. They need no Store.
 
-// File returns the name of the log file of a group that holds the extent.
+// File returns the name of the .log file of a group that holds the extent.
 func (p Extent) File(group uint64) string { return p.file(&Config{Group: group}) }
 
 func (p Extent) file(cfg *Config) string {

@@ -37,7 +37,7 @@ func (c *Config) directEnd(generation, base uint64) (end uint64) {
 }
 
 // DirectWriteJob writes a large batch to its final position in a segment before its operation is
-// appended to the write-ahead log. The log then stores only the Extent, so the batch is written
+// appended to the write-ahead log. The WAL then stores only the Extent, so the batch is written
 // once instead of twice. Any number of these jobs may be in flight, alongside any other job. Four
 // rules make this safe:
 //
@@ -45,7 +45,7 @@ func (c *Config) directEnd(generation, base uint64) (end uint64) {
 //     directory entry is durable. It never creates a file, and so never leaves one behind.
 //  2. A direct write never overwrites another. A view change may replace an operation, but the
 //     write-ahead log refers to the old batch until its own truncation is durable. The replacing
-//     batch therefore goes through the log, and reaches the segment when it is applied.
+//     batch therefore goes through the WAL, and reaches the segment when it is applied.
 //  3. The batch is not written again when it is applied. A power loss could tear that second
 //     write, and there is no other copy.
 //  4. Recover and Restore keep the extents in Config.DirectWrites.
@@ -59,8 +59,8 @@ type DirectWriteJob struct {
 	file *openFile
 }
 
-// BeginDirectWrite returns the job that writes the batch of a send, or nil if the batch must go
-// through the write-ahead log. ahead is the size of the batches that precede it in the log and are
+// BeginDirectWrite returns the job that writes the batch of an OpSend, or nil if the batch must go
+// through the write-ahead log. ahead is the size of the batches that precede it in the WAL and are
 // not yet applied. No purge or seal may be among those operations.
 func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	s := st.segments.active()

@@ -30,7 +30,7 @@ import (
 //	104   144  reserved     zero
 //	248     n  ciphertext   of the checksum of the batch and its frames
 //
-// Iterating over a log, searching it and verifying its checksums need no key.
+// Iterating over a .log file, searching it and verifying its checksums need no key.
 const (
 	encryptedMark       = 0x6c616573 // "seal"
 	encryptedOverhead   = 56

@@ -162,7 +162,7 @@ func (f *FileCache) drop(name string) {
 	o.dropped = true
 }
 
-// dropSegment drops the log and the index of a segment.
+// dropSegment drops the .log file and the index of a segment.
 func (f *FileCache) dropSegment(s *segment) {
 	f.drop(s.logName)
 	f.drop(s.indexName)

@@ -8,10 +8,10 @@ import (
 	"sort"
 )
 
-// The index of a segment is sparse, and derived from its log. It has an entry for the first record,
-// and for each record that starts at least IndexInterval bytes after the last indexed one. It
-// speeds up searches and is never trusted: if an entry fails its checksum, or does not point at the
-// record that it describes, the reader rebuilds the index from the log.
+// The index of a segment is sparse, and derived from its .log file. It has an entry for the first
+// record, and for each record that starts at least IndexInterval bytes after the last indexed one.
+// It speeds up searches and is never trusted: if an entry fails its checksum, or does not point at
+// the record that it describes, the reader rebuilds the index from the log.
 //
 // File header:
 //
@@ -130,8 +130,8 @@ func decodeIndexEntry(b []byte, seed, number uint32) (indexEntry, error) {
 	}, nil
 }
 
-// indexed appends e, the entry for the next record of a log, if that record is to be indexed. It
-// applies the rule of segment.append for callers that hold all entries of a log.
+// indexed appends e, the entry for the next record of a .log file, if that record is to be indexed.
+// It applies the rule of segment.append for callers that hold all entries of a log.
 func indexed(entries []indexEntry, e indexEntry, interval uint32) []indexEntry {
 	if n := len(entries); n == 0 || e.pos-entries[n-1].pos >= uint64(interval) {
 		entries = append(entries, e)
@@ -144,8 +144,8 @@ func indexPos(number uint32) int64 {
 }
 
 // target is the goal of a search: by default the record that holds an offset; with byPosition, the
-// record that holds a byte of the log; with byTime, the first record whose timestamp is at least
-// the value.
+// record that holds a byte of the .log file; with byTime, the first record whose timestamp is at
+// least the value.
 type target struct {
 	byTime     bool
 	byPosition bool

@@ -18,7 +18,7 @@ const inspectIndexMax = indexHeaderSize + indexEntrySize*((SizeMax+RecordMax)/in
 
 // RecordInfo describes a batch record of a segment.
 type RecordInfo struct {
-	Pos    uint64 // byte position in the log
+	Pos    uint64 // byte position in the .log file
 	Length uint64 // bytes
 	Base   uint64 // offset of the first message
 	Count  uint32 // messages
@@ -27,11 +27,11 @@ type RecordInfo struct {
 
 // Report is the result of Inspect. A problem after the last valid record is not necessarily
 // corruption: it may be a write that a crash interrupted. Only the checkpoint says up to which
-// position the log must be valid.
+// position the .log file must be valid.
 type Report struct {
 	Name
 	File       string
-	Size       uint64 // bytes of the log
+	Size       uint64 // bytes of the .log file
 	ValidBytes uint64 // length of the prefix that consists of valid records
 	Zeros      bool   // only zeros follow that prefix: preallocated space
 	Partition  uint64
@@ -43,8 +43,8 @@ type Report struct {
 	// Keys counts the records for each encryption key. Unencrypted records count under the zero
 	// key.
 	Keys map[cipher.ID]uint64
-	// Problem describes the error at position ValidBytes, or the first record that cannot be
-	// decrypted. It is nil if the whole log is valid, or if only zeros follow the valid records.
+	// Problem describes the error at position ValidBytes, or the first record that cannot be decrypted. It is nil if
+	// the whole .log file is valid, or if only zeros follow the valid records.
 	Problem error
 	// IndexEntries counts the valid entries. IndexProblem describes the first error in the index,
 	// if any. The server rebuilds a corrupt index.
@@ -52,11 +52,11 @@ type Report struct {
 	IndexProblem string
 }
 
-// Inspect verifies every record of the named log file, and compares the index with it. It changes
+// Inspect verifies every record of the named .log file, and compares the index with it. It changes
 // nothing and needs no running server. If each is not nil, Inspect calls it for every valid record.
 // With a vault, it also decrypts encrypted records.
 //
-// Inspect returns an error for a failed read, or if name is not the name of a log file. Corruption
+// Inspect returns an error for a failed read, or if name is not the name of a .log file. Corruption
 // inside the files goes into the report.
 func Inspect(d disk.Disk, name string, vault *cipher.Vault, each func(RecordInfo)) (Report, error) {
 	n, ok := ParseName(path.Base(name))
@@ -82,7 +82,7 @@ func Inspect(d disk.Disk, name string, vault *cipher.Vault, each func(RecordInfo
 	return r, r.compareIndex(src, entries)
 }
 
-// DecryptLog decrypts the bytes of a segment's log, so that logs of different replicas can be
+// DecryptLog decrypts the bytes of a segment's .log file, so that logs of different replicas can be
 // compared. Without a vault it returns them as they are.
 func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]byte, error) {
 	n, ok := ParseName(path.Base(name))
@@ -99,7 +99,7 @@ func DecryptLog(log []byte, group uint64, name string, vault *cipher.Vault) ([]b
 	return decrypted, err
 }
 
-// walk verifies the log and returns an index entry for every record.
+// walk verifies the .log file and returns an index entry for every record.
 func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInfo)) ([]indexEntry, error) {
 	w := walker{
 		seg: &segment{base: r.Base, logName: r.File}, file: file, end: r.Size, next: r.Base, readSize: windowMax, buffer: reusedBuffer(),
@@ -146,8 +146,8 @@ func (r *Report) noteKey(w *walker, b []byte, decrypt bool) {
 	_, r.Problem = w.decrypt(b)
 }
 
-// learnPartition reads the partition id from the first record, and whether the log is encrypted.
-// Without a checkpoint, there is no other source for either.
+// learnPartition reads the partition id from the first record, and whether the .log file is
+// encrypted. Without a checkpoint, there is no other source for either.
 func (r *Report) learnPartition(file io.ReaderAt) (encrypted bool, err error) {
 	var buf [batch.HeaderSize]byte
 	if r.Size < uint64(len(buf)) {
@@ -170,8 +170,8 @@ func (r *Report) count(h *recordHead, end uint64) {
 	r.Last, r.LastTime, r.ValidBytes = h.end()-1, h.time, end
 }
 
-// checkRest checks whether only zeros follow the valid records. If so, the log has no problem;
-// otherwise it records err as the problem.
+// checkRest checks whether only zeros follow the valid records. If so, the .log file has no
+// problem; otherwise it records err as the problem.
 func (r *Report) checkRest(file io.ReaderAt, err error) error {
 	if _, corrupt := errors.AsType[*CorruptionError](err); !corrupt {
 		return err

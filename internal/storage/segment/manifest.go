@@ -16,7 +16,7 @@ type Manifest struct {
 // Info describes a segment.
 type Info struct {
 	Base, Last uint64 // offsets of the first and the last message
-	Size       uint64 // bytes in the log file
+	Size       uint64 // bytes in the .log file
 	Time       uint64 // timestamp of the last batch, in µs
 	Indexed    uint64 // position of the last batch that has an index entry
 	Entries    uint32 // number of index entries

@@ -23,7 +23,7 @@ func fileName(generation, base uint64, suffix string) string {
 type Name struct {
 	Generation uint64 // of the last purge before the segment was started; 0 if none
 	Base       uint64 // offset of its first message
-	Index      bool   // the file is the index, not the log
+	Index      bool   // the file is the index, not the .log file
 }
 
 // ParseName parses the last element of a file's path. ok is false if this package never creates a

@@ -29,7 +29,7 @@ type Plan struct {
 // written, and that the plan does not take from memory.
 type span struct {
 	seg      *segment
-	end      uint64 // position in the log
+	end      uint64 // position in the .log file
 	onDisk   uint32 // number of index entries that are only in the file
 	memIndex []indexEntry
 	size     uint64 // average size of a message, in bytes

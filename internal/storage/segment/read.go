@@ -238,7 +238,7 @@ func (p *Plan) open(s *segment, name string) (readable, error) {
 	return nil, err
 }
 
-// locate finds the index entry at which to start reading. It rebuilds a corrupt index from the log.
+// locate finds the index entry at which to start reading. It rebuilds a corrupt index from the .log file.
 func (p *Plan) locate(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	if len(s.memIndex) > 0 && (s.onDisk == 0 || !p.want.after(s.memIndex[0])) {
 		e, found := searchEntries(s.memIndex, p.want)
@@ -282,8 +282,8 @@ func (p *Plan) searchFile(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	return e, true, nil
 }
 
-// rebuildIndex rebuilds the index entries of a span from its log, rewrites the index file, and
-// searches the entries. Only one reader rebuilds; concurrent readers wait and then use the new
+// rebuildIndex rebuilds the index entries of a span from its .log file, rewrites the index file,
+// and searches the entries. Only one reader rebuilds; concurrent readers wait and then use the new
 // file.
 func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) {
 	s.seg.indexMu.Lock()
@@ -320,7 +320,7 @@ func (p *Plan) writeIndex(s *segment, entries []indexEntry) {
 	_ = f.WriteAt(appendEntries(b, id.seed(), 0, entries), 0)
 }
 
-// buildIndex derives the index entries of a span from its log, by the rule of segment.append.
+// buildIndex derives the index entries of a span from its .log file, by the rule of segment.append.
 func buildIndex(s *span, log io.ReaderAt, cfg *Config) ([]indexEntry, error) {
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(cfg.Partition), end: s.end, next: s.seg.base,

@@ -31,7 +31,7 @@ type Reader struct {
 }
 
 // Reader returns a reader at the first retained message. It calls problem for every index that does
-// not match its log. Such an index loses no data, because the server rebuilds it.
+// not match its .log file. Such an index loses no data, because the server rebuilds it.
 func (st *Store) Reader(problem func(error)) *Reader {
 	return &Reader{st: st, buffer: reusedBuffer(), memory: st.tail.live(), problem: problem}
 }

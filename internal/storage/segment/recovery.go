@@ -46,7 +46,7 @@ type recovery struct {
 	st          *Store
 	op          uint64            // of the checkpoint
 	replayable  bool              // the write-ahead log holds every operation above the checkpoint
-	logs        map[uint64]uint64 // sizes of the logs found, by base offset
+	logs        map[uint64]uint64 // sizes of the .log files found, by base offset
 	indexed     map[Name]bool     // index files with more entries than the checkpoint lists
 	truncations []truncation
 	removals    []namedFile
@@ -228,7 +228,7 @@ func truncateFile(d disk.Disk, t truncation) error {
 	return nil
 }
 
-// recreateNewest creates an empty log file for the active segment if its file is missing, so that
+// recreateNewest creates an empty .log file for the active segment if its file is missing, so that
 // new batches can be written.
 func (r *recovery) recreateNewest() error {
 	s, cfg := r.st.segments.active(), &r.st.cfg

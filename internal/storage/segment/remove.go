@@ -18,18 +18,18 @@ const removeBatchMax = 16
 type RemoveJob struct {
 	cfg      *Config
 	segments []*segment
-	kept     []*segment // the subset of segments whose logs stay as spares
-	spares   []*segment // former spares whose logs are removed now
+	kept     []*segment // the subset of segments whose .log files stay as spares
+	spares   []*segment // former spares whose .log files are removed now
 	whole    bool       // the group was deleted: remove its directory too
 }
 
-// CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will be opened again.
-// The files of segments that were dropped up to op can now be removed.
+// CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will
+// be opened again. The files of segments that were dropped at or before op can now be removed.
 func (st *Store) CheckpointDurable(op uint64) { st.durableOp = max(st.durableOp, op) }
 
 // NextRemove returns the next removal, or nil if none is due or a job is in flight. The files of a
-// dropped segment are due once a checkpoint without that segment is durable. After an earlier
-// crash, recovery would open a checkpoint that still lists them.
+// dropped segment are due once a checkpoint without that segment is durable. Until then, recovery
+// from a crash would open a checkpoint that still lists them.
 func (st *Store) NextRemove() *RemoveJob {
 	if st.busy() || st.removing != nil {
 		return nil
@@ -176,8 +176,8 @@ type namedFile struct {
 	size uint64
 }
 
-// sortNames splits the entries of a directory into segment files, oldest first and each
-// index before its log, and the names of all other entries.
+// sortNames splits the entries of a directory into segment files, oldest first and each index
+// before its .log file, and the names of all other entries.
 func sortNames(entries []disk.Entry) (ours []namedFile, foreign []string) {
 	for _, e := range entries {
 		n, ok := ParseName(e.Name)

@@ -11,8 +11,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Patch holds the correct bytes for a corrupt range of a file: one batch of a log, or the start of
-// an index.
+// Patch holds the correct bytes for a corrupt range of a file: one batch of a .log file, or the
+// start of an index.
 type Patch struct {
 	seg   *segment
 	index bool
@@ -22,7 +22,7 @@ type Patch struct {
 
 func (p *Patch) end() uint64 { return p.pos + uint64(len(p.bytes)) }
 
-// patched reads a log as if its patches were already written. The patches are sorted by position.
+// patched reads a .log file as if its patches were already written. The patches are sorted by position.
 type patched struct {
 	file    io.ReaderAt
 	patches []Patch
@@ -82,7 +82,7 @@ func (st *Store) Patched() (size int) {
 	return size
 }
 
-// Patched reports whether the log has patches that are not durable yet.
+// Patched reports whether the .log file has patches that are not durable yet.
 func (x *Scanner) Patched() bool { return len(x.patches) > 0 }
 
 func (st *Store) dropNeedlessPatches() {

@@ -17,11 +17,11 @@ import (
 type ManifestFile struct {
 	Name string
 	Size int64 // bytes
-	log  int   // for a log, the index of its segment plus 1; 0 for an index file
+	log  int   // for a .log file, the index of its segment plus 1; 0 for an index file
 }
 
-// Files lists the files of a manifest in the group's directory dir: for each segment, the log and
-// then the index.
+// Files lists the files of a manifest in the group's directory dir: for each segment, the .log file
+// and then the index.
 func (m *Manifest) Files(dir string) []ManifestFile {
 	files := make([]ManifestFile, 0, 2*len(m.Segments))
 	for i := range m.Segments {
@@ -334,8 +334,8 @@ func (o *decryptedLog) ReadAt(b []byte, off int64) (int, error) {
 	return w.copyFrom(b, off)
 }
 
-// copyFrom fills b with the decrypted log, starting at byte off. The walker must be at or before
-// off.
+// copyFrom fills b with the decrypted .log file, starting at byte off. The walker must be at or
+// before off.
 func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 	for n < len(b) {
 		record, _, err := w.record()
@@ -357,8 +357,8 @@ func (w *walker) copyFrom(b []byte, off int64) (n int, err error) {
 	return n, nil
 }
 
-// entry returns the last index entry at or before byte off of the log. found is false if the index
-// has no such valid entry.
+// entry returns the last index entry at or before byte off of the .log file. found is false if the
+// index has no such valid entry.
 func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) {
 	f, err := o.cfg.source(byName).open(s.indexName)
 	if err != nil {
@@ -369,19 +369,19 @@ func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) 
 	return e, found && err == nil
 }
 
-// SegmentBytes returns how many bytes a state transfer sends for segment i: its log and its index.
+// SegmentBytes returns how many bytes a state transfer sends for segment i: its .log file and its index.
 func (m *Manifest) SegmentBytes(i int) int64 {
 	return int64(m.Segments[i].Size) + indexPos(m.Segments[i].Entries)
 }
 
 // ReadLocal reads the local copy of segment i of another replica's manifest, so that a state
-// transfer can skip those bytes. It passes the bytes of the log and then those of the index to
-// write, in order; they are valid only during the call. It verifies every record, and derives the
-// index from the records.
+// transfer can skip those bytes. It passes the bytes of the .log file and then those of the index
+// to write, in order; they are valid only during the call. It verifies every record, and derives
+// the index from the records.
 //
-// ReadLocal stops without an error where the log ends or is corrupt, and at the offset below (see
-// Store.WrittenBelow). The rest must come from the other replica. It returns only the errors of
-// write.
+// ReadLocal stops without an error where the .log file ends or is corrupt, and at the offset below
+// (see Store.WrittenBelow). The rest must come from the other replica. It returns only the errors
+// of write.
 func (m *Manifest) ReadLocal(cfg Config, i int, below uint64, write func(b []byte) error) error {
 	cfg, err := cfg.withDefaults()
 	if err != nil {

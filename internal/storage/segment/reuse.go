@@ -2,9 +2,9 @@ package segment
 
 import "slices"
 
-// reuse recycles log files. Syncing overwritten blocks is much cheaper than syncing newly allocated
-// ones. So while a partition uses direct writes, the logs of segments that retention has dropped
-// become spares, and later the logs of new segments.
+// reuse recycles .log files. Syncing overwritten blocks is much cheaper than syncing newly
+// allocated ones. So while a partition uses direct writes, the logs of segments that retention has
+// dropped become spares, and later the logs of new segments.
 //
 //   - A file becomes a spare only when it could be removed, that is, when the durable checkpoint
 //     does not list it. It keeps its old name until it is used, so recovery removes it like any
@@ -15,17 +15,17 @@ import "slices"
 type reuse struct {
 	on      bool
 	begun   int        // segments started since the last removal; that many spares, plus one, are kept
-	spares  []*segment // dropped segments whose logs wait for reuse
-	dropped []*segment // former spares whose logs must be removed
+	spares  []*segment // dropped segments whose .log files wait for reuse
+	dropped []*segment // former spares whose .log files must be removed
 }
 
 // sparesMax bounds the spares of a partition, so that a large deletion still frees disk space.
 const sparesMax = 8
 
-// KeepSpares turns the reuse of log files on, until DropSpares or Quiesce.
+// KeepSpares turns the reuse of .log files on, until DropSpares or Quiesce.
 func (st *Store) KeepSpares() { st.reuse.on = !st.cfg.Preallocate }
 
-// DropSpares turns the reuse of log files off, and schedules the spares for removal.
+// DropSpares turns the reuse of .log files off, and schedules the spares for removal.
 func (st *Store) DropSpares() {
 	r := &st.reuse
 	r.on, r.spares, r.dropped = false, nil, append(r.dropped, r.spares...)
@@ -50,10 +50,10 @@ func (st *Store) idleTruncation() *segment {
 	return nil
 }
 
-// hasExcess reports whether the log file may have bytes after the committed ones.
+// hasExcess reports whether the .log file may have bytes after the committed ones.
 func (s *segment) hasExcess() bool { return s.reused || s.directEnd > s.size }
 
-// worthKeeping picks the segments of a removal whose logs become spares.
+// worthKeeping picks the segments of a removal whose .log files become spares.
 func (r *reuse) worthKeeping(due []*segment) (kept []*segment) {
 	for _, s := range due {
 		if r.on && s.nameDurable && len(r.spares)+len(kept) < min(r.begun+1, sparesMax) {
@@ -66,7 +66,7 @@ func (r *reuse) worthKeeping(due []*segment) (kept []*segment) {
 	return kept
 }
 
-// addSpares takes over the logs that a removal has kept.
+// addSpares takes over the .log files that a removal has kept.
 func (r *reuse) addSpares(kept []*segment, generation uint64) {
 	for _, s := range kept {
 		if r.on && s.generation == generation {
@@ -88,7 +88,7 @@ func (r *reuse) spareFor(s *segment) *segment {
 	return spare
 }
 
-// renameSpare renames the spare of a chunk to the log of its segment. If that fails, openLog
+// renameSpare renames the spare of a chunk to the .log file of its segment. If that fails, openLog
 // creates a new file as usual, and the spare is removed later.
 func (j *WriteJob) renameSpare(c *chunk) {
 	if c.spare == nil || c.seg.createTried {

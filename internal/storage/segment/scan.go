@@ -56,8 +56,8 @@ func (st *Store) Scan(at Position) *Scanner {
 	return x
 }
 
-// Seek returns at if its segment is retained, and otherwise the start of the next segment. It
-// returns false if there is none.
+// Seek returns the position at if its segment is retained, and otherwise the start of the next
+// segment. It returns false if there is no next segment.
 func (st *Store) Seek(at Position) (Position, bool) {
 	s := st.segmentFrom(at)
 	if s != nil && (s.base != at.Base || at.Pos == 0) {
@@ -84,7 +84,7 @@ func (x *Scanner) On(d disk.Disk) *Scanner {
 	return &Scanner{x.span, &cfg, x.unwritten}
 }
 
-// File returns the name of the segment's log file.
+// File returns the name of the segment's .log file.
 func (x *Scanner) File() string { return x.seg.logName }
 
 // End returns the position up to which the file must hold valid batches.
@@ -187,7 +187,7 @@ func (x *Scanner) BatchStart(pos uint64) (at Position, err error) {
 }
 
 // CheckIndex verifies the synced part of the index, bypassing the page cache. If it is corrupt,
-// CheckIndex reads the whole log and returns a patch with a new index. It fails if the log is
+// CheckIndex reads the whole .log file and returns a patch with a new index. It fails if the log is
 // corrupt too.
 func (x *Scanner) CheckIndex() (patches []Patch, err error) {
 	if x.onDisk == 0 {
@@ -230,7 +230,7 @@ func (x *Scanner) storedEntries(mode readMode) (entries []indexEntry, header boo
 	return entries, bytes.HasPrefix(b, id.appendHeader(nil))
 }
 
-// boundaries returns the batch boundaries that the index provides without a read of the log.
+// boundaries returns the batch boundaries that the index provides without a read of the .log file.
 func (x *Scanner) boundaries() []indexEntry {
 	stored, _ := x.storedEntries(byName)
 	return slices.DeleteFunc(append(stored, x.memIndex...), func(e indexEntry) bool { return e.pos >= x.end })

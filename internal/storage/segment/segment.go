@@ -13,7 +13,7 @@ const (
 	indexSuffix = ".index"
 )
 
-// segment is a log file of consecutive batches, and its index. The batch that reaches the segment
+// segment is a .log file of consecutive batches, and its index. The batch that reaches the segment
 // size is the last one, unless Store.Seal ends the segment earlier. The position of each batch
 // therefore follows from the committed operations alone: it is known before any byte is written,
 // and is the same on every replica.
@@ -25,7 +25,7 @@ type segment struct {
 	indexName  string
 
 	// The fields from size to droppedAt belong to the store's goroutine. Sizes and positions are in
-	// bytes of the log.
+	// bytes of the .log file.
 	size    uint64 // of committed records, written or not
 	last    uint64 // offset of the last message
 	time    uint64 // timestamp of the last batch, in µs
@@ -38,11 +38,11 @@ type segment struct {
 	memIndex        []indexEntry
 	memIndexWritten int
 	dirty           bool    // in Store.unsynced: written since the last sync
-	nameDurable     bool    // the log exists, and its directory entry is durable
+	nameDurable     bool    // the .log file exists, and its directory entry is durable
 	directEnd       uint64  // no direct write extends past this position
-	reused          bool    // the log belonged to an older segment, and may still hold its records
-	truncateDue     bool    // the log must be truncated after its last message; no direct writes until then
-	patches         []Patch // of the log, sorted; copy-on-write, so plans may keep the slice
+	reused          bool    // the .log file belonged to an older segment, and may still hold its records
+	truncateDue     bool    // the .log file must be truncated after its last message; no direct writes until then
+	patches         []Patch // of the .log file, sorted; copy-on-write, so plans may keep the slice
 	newIndex        []Patch // the patch of the index, if any
 	droppedAt       uint64  // op that dropped the segment
 
@@ -53,7 +53,7 @@ type segment struct {
 	removalStarted atomic.Bool
 
 	// log and index stay open from the first write until a sync, so that the sync reports the
-	// errors of the writes. createTried is set before the log is created, and created after
+	// errors of the writes. createTried is set before the .log file is created, and created after
 	// success. These fields belong to the job in flight, or to the store's goroutine if there is
 	// none.
 	log, index           *openFile
@@ -77,8 +77,8 @@ func (s *segment) entries() uint32 { return s.onDisk + uint32(len(s.memIndex)) }
 
 func (s *segment) messages() uint64 { return MessagesBetween(s.base, s.last+1) }
 
-// append adds a record of size bytes and returns its position in the log. The record
-// gets an index entry if the last one is interval bytes or more before it.
+// append adds a record of size bytes and returns its position in the .log file. The record gets an
+// index entry if the last one is interval bytes or more before it.
 func (s *segment) append(size, base uint64, count uint32, time uint64, interval uint32) (pos uint64) {
 	pos = s.size
 	if s.entries() == 0 || pos-s.indexed >= uint64(interval) {

@@ -6,8 +6,8 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// source opens the log and index files of segments for reading. All code that only reads a segment gets its files from
-// Config.source, so another storage tier, such as an object store, would be one more implementation.
+// source opens the .log and .index files of segments for reading. All code that only reads a segment gets its files
+// from Config.source, so another storage tier, such as an object store, would be one more implementation.
 type source interface {
 	// open returns an error that wraps disk.ErrNotExist if there is no such file.
 	open(name string) (readable, error)

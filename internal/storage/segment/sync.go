@@ -33,8 +33,8 @@ func (st *Store) BeginSync() *SyncJob {
 	return j
 }
 
-// Run writes the batches, and then syncs the logs, the indexes and the directory. After an error
-// that wraps ErrSync, the caller must stop the process. After any other error, Run may be retried.
+// Run writes the batches, and then syncs the .log files, the indexes and the directory. After an error that wraps
+// ErrSync, the caller must stop the process. After any other error, Run may be retried.
 func (j *SyncJob) Run() error {
 	if err := j.write.Run(); err != nil {
 		return err

@@ -5,7 +5,7 @@ import (
 	"sort"
 )
 
-// tailBatch is a batch of the tail.
+// tailBatch is a committed batch that the store keeps in memory; see tail.
 type tailBatch struct {
 	body   []byte // shared with readers; never modified
 	base   uint64

@@ -9,14 +9,14 @@ import (
 	"galgo/internal/storage/cipher"
 )
 
-// Bounds, in bytes, of one read of a log.
+// Bounds, in bytes, of one read of a .log file.
 const (
 	windowMin = 64 << 10
 	windowMax = 4 << 20
 )
 
-// walker iterates over the records of a log and verifies each one: its checksums, that its offset
-// and timestamp continue the previous record, and that it ends within the readable range. It
+// walker iterates over the records of a .log file and verifies each one: its checksums, that its
+// offset and timestamp continue the previous record, and that it ends within the readable range. It
 // verifies encrypted records without decrypting them; see decrypt.
 type walker struct {
 	seg       *segment
@@ -24,11 +24,11 @@ type walker struct {
 	partition uint64
 	encryptor *encryptor // nil if the records are not encrypted
 
-	pos, end uint64 // bytes of the log that are still to be read
+	pos, end uint64 // bytes of the .log file that are still to be read
 	next     uint64 // offset with which the record at pos must start
 	time     uint64 // µs, of the record before pos; 0 if unknown
 
-	window   []byte // bytes of the log, starting at position at
+	window   []byte // bytes of the .log file, starting at position at
 	at       uint64
 	readSize int                // bytes to read at once
 	buffer   func(n int) []byte // allocates a window; records share its memory
@@ -122,8 +122,8 @@ func (w *walker) bytes(n uint64) ([]byte, error) {
 	return w.window[:n:n], nil
 }
 
-// newWindow allocates a window of n bytes. For an encrypted log it adds cipher.TagSize bytes of
-// capacity, which the cipher needs after the last record.
+// newWindow allocates a window of n bytes. For an encrypted .log file it adds cipher.TagSize bytes
+// of capacity, which the cipher needs after the last record.
 func (w *walker) newWindow(n int) []byte {
 	if w.encryptor == nil {
 		return w.buffer(n)

@@ -14,8 +14,8 @@ import (
 // WriteMax bounds the bytes of one WriteJob, unless a single batch is larger.
 const WriteMax = 1 << 20
 
-// reserveFrom is the size in bytes from which a write also reserves disk space for the following
-// writes.
+// reserveFrom is the size in bytes of the smallest write that also reserves disk space for the
+// following writes.
 const reserveFrom = 256 << 10
 
 // ErrSync means that a sync failed. The bytes that it covered may be lost, and a later sync can
@@ -42,14 +42,14 @@ type WriteJob struct {
 // chunk is the part of a write that goes to one segment.
 type chunk struct {
 	seg         *segment
-	pos, end    uint64 // bytes in the log
+	pos, end    uint64 // bytes in the .log file
 	bufs        [2]int // range of WriteJob.bufs
 	number      uint32 // of the first index entry
 	entries     []indexEntry
 	done        int      // segment.memIndexWritten after this write
 	last        bool     // it completes the segment
-	truncate    bool     // truncate the log at end
-	spare       *segment // the spare whose log seg reuses; nil if none
+	truncate    bool     // truncate the .log file at end
+	spare       *segment // the spare whose .log file seg reuses; nil if none
 	syncName    bool     // sync the directory, so that the segment can take direct writes
 	directBytes uint64   // directly written bytes before pos; see markDirectWritten
 }
@@ -84,7 +84,8 @@ func (st *Store) writeDue(force bool) bool {
 		unwritten[0].seg.directEnd > unwritten[0].pos // a later direct write has left a hole in the file
 }
 
-// collect takes unwritten batches up to limit bytes, at least one if there is one.
+// collect adds unwritten batches of at most limit bytes to the job. It always adds the first batch,
+// whatever its size.
 func (j *WriteJob) collect(st *Store, limit int) {
 	*j = WriteJob{
 		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried, end: st.tail.written,
@@ -228,7 +229,7 @@ func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
 	return seg.log.WritevAt(bodies, pos)
 }
 
-// openLog opens the log of a segment, and creates the file if no earlier write has.
+// openLog opens the .log file of a segment, and creates the file if no earlier write has.
 func (j *WriteJob) openLog(s *segment) (err error) {
 	switch {
 	case s.log != nil:
@@ -352,7 +353,7 @@ func (st *Store) chunkWritten(c *chunk) {
 	}
 }
 
-// noTruncationDue reports whether a segment can leave Store.uncut.
+// noTruncationDue reports whether a segment can leave Store.sealedEarly.
 func (s *segment) noTruncationDue() bool { return !s.truncateDue || s.gone.Load() }
 
 // sealNeedsWrite reports whether an early seal makes a write due. It does so only if the file has
