@@ -71,7 +71,7 @@ func (p Params) Validate() error {
 // validated, never from input.
 func Hash(password []byte, salt [SaltLen]byte, params Params) string {
 	if err := params.Validate(); err != nil {
-		panic(fmt.Sprintf("auth: hash with unchecked parameters: %v", err))
+		panic(fmt.Sprintf("auth: bug: Hash was called with invalid parameters: %v", err))
 	}
 	return encoded{params: params, salt: salt[:], key: derive(password, salt[:], params, keyLen)}.String()
 }
@@ -155,18 +155,18 @@ func parseNumber(field, prefix string, bits int) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(digits, 10, bits)
 	if err != nil {
-		return 0, fmt.Errorf("%w: parameter %s is no number of %d bits", ErrFormat, prefix, bits)
+		return 0, fmt.Errorf("%w: parameter %s is not a %d-bit number", ErrFormat, prefix, bits)
 	}
 	return n, nil
 }
 
 func parseBytes(s string, lowest, highest int) ([]byte, error) {
 	if base64.RawStdEncoding.DecodedLen(len(s)) > highest {
-		return nil, fmt.Errorf("%w: longer than %d bytes", ErrFormat, highest)
+		return nil, fmt.Errorf("%w: the salt or key is longer than %d bytes", ErrFormat, highest)
 	}
 	b, err := base64.RawStdEncoding.DecodeString(s)
 	if err != nil || len(b) < lowest {
-		return nil, fmt.Errorf("%w: want base64 of %d..%d bytes", ErrFormat, lowest, highest)
+		return nil, fmt.Errorf("%w: the salt or key is not the base64 of %d..%d bytes", ErrFormat, lowest, highest)
 	}
 	return b, nil
 }

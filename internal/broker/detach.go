@@ -125,7 +125,7 @@ func (d *detacher) nextWake() (at time.Time, stopped bool) {
 	case pending == 0:
 		return time.Time{}, true
 	case !d.clock.Now().Before(d.deadline):
-		d.log.Warn("the node stopped before closed sessions were detached; their partitions are reassigned later", "sessions", pending)
+		d.log.Warn("the node stopped before closed sessions were detached; their consumer groups reassign their partitions later, without any action from you", "sessions", pending)
 		return time.Time{}, true
 	case d.retryAt.IsZero():
 		return d.deadline, false

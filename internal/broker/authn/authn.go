@@ -204,7 +204,7 @@ func (a Authenticator) checkPassword(ctx context.Context, view *metadata.View, g
 }
 
 func (a Authenticator) logBadHash(u *metadata.User, err error) {
-	a.service.cfg.Warn("stored password hash cannot be checked, set a new password", slog.Uint64("user", uint64(u.ID)), slog.String("error", err.Error()))
+	a.service.cfg.Warn("stored password hash cannot be checked, so this user cannot sign in by password; set a new password", slog.Uint64("user", uint64(u.ID)), slog.String("error", err.Error()))
 }
 
 // checkToken does not read the clock. The metadata decides whether the token has expired when it applies the login.

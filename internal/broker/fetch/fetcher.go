@@ -196,7 +196,7 @@ func (f *Fetcher) endPoll(request *backend.PollRequest, last uint64, delivered b
 
 // readFailed logs an error of the disk. Corruption fails the poll; any other error makes it empty.
 func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galgo.Code {
-	f.service.cfg.Warn("cannot read messages for a poll", slog.Uint64("group", p.Group), slog.String("error", err.Error()))
+	f.service.cfg.Warn("cannot read messages for a poll, so the client gets an error or no messages; check the disk, and run galgo cluster status to see corrupt files", slog.Uint64("group", p.Group), slog.String("error", err.Error()))
 	if _, corrupt := errors.AsType[*partition.CorruptionError](err); corrupt {
 		return galgo.CodeCannotReadMessage
 	}

@@ -28,7 +28,7 @@ const (
 )
 
 // QuotaAdvice explains QuotaExceeded.
-const QuotaAdvice = "the limit " + metadata.LimitCoordinatedGroupBytes + " is reached: delete the groups of this user that are not used any more"
+const QuotaAdvice = "the limit " + metadata.LimitCoordinatedGroupBytes + " is reached: delete this user's unused consumer groups"
 
 // Host runs one coordinated group, in batches: it runs the queued requests, writes their changes and commits as one
 // operation, and then releases their responses. Its methods may only be called from the functions that it runs.
@@ -224,12 +224,12 @@ func (h *Host[M]) endOnError(code galgo.Code) {
 		h.refusal = QuotaExceeded
 		service.cfg.Limits.Refused(metadata.LimitCoordinatedGroupBytes, slog.String("group", h.name), slog.String("advice", QuotaAdvice))
 	case galgo.CodeInvalidCommand:
-		h.refusal, reason = TooLarge, "its members and assignments are too large: split it into several"
+		h.refusal, reason = TooLarge, "its members and assignments are too large: split it into several groups"
 	default:
 		h.refusal = NotCoordinator
 	}
 	if reason != "" {
-		service.cfg.Warn("cannot store the state of a Kafka consumer group", slog.String("group", h.name), slog.String("reason", reason))
+		service.cfg.Warn("cannot store the state of a Kafka consumer group, so its pending requests fail; its committed offsets are safe", slog.String("group", h.name), slog.String("reason", reason))
 	}
 }
 

@@ -152,7 +152,7 @@ func (p *MemoryPool) Adjust(n int64) {
 	defer p.mu.Unlock()
 	p.used += n
 	if p.used < 0 {
-		panic("limits: more memory was released than was acquired")
+		panic("limits: bug: more memory was released than was acquired")
 	}
 	p.dispatch()
 }

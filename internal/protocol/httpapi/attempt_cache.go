@@ -49,7 +49,7 @@ func (s *attemptCache) aboveAverage() *userEntries {
 			return u
 		}
 	}
-	panic("httpapi: the weights in the attempt cache do not add up")
+	panic("httpapi: bug: the weights in the attempt cache do not add up")
 }
 
 // expire drops the expired attempts.

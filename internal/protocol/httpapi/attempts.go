@@ -129,7 +129,7 @@ func (t *attempts) release(a *attempt, acknowledged bool) (kept bool) {
 // beginAttempt determines whether the request retries a write. The route must have read the body.
 func (r *Request) beginAttempt() (*attempt, error) {
 	if r.attempt != nil {
-		panic("httpapi: a second write in one request")
+		panic("httpapi: bug: a route started a second write in one request")
 	}
 	a := &attempt{user: r.Who.Actor.User, sum: digestOf("%s %s %q %x", r.Method, r.URL.RequestURI(), r.Header.Get("Content-Type"), r.body.sum)}
 	switch key := strings.Trim(r.Header.Get(idempotencyHeader), `"`); {

@@ -127,7 +127,7 @@ func (r *Request) checkAccessToken(token string) (who authn.Identity, err error)
 	})
 	switch {
 	case no.End == schema.EndUserInactive:
-		return who, Coded(galgo.CodeUserInactive, "the user of the access token is inactive").Advise("have it made active: galgo user status")
+		return who, Coded(galgo.CodeUserInactive, "the user of the access token is inactive").Advise("ask an administrator to activate the user: galgo user status")
 	case no.End != 0:
 		return who, Coded(cmp.Or(no.Cause, galgo.CodeInvalidPersonalAccessToken), "the access token is unknown, deleted or expired")
 	}

@@ -75,7 +75,7 @@ func missing(wildcard, field string) meaning {
 
 var (
 	signIn    = meaning{status: http.StatusUnauthorized, next: "sign in with POST /users/login, and send Authorization: Bearer with its token or with an access token"}
-	nameTaken = meaning{field: "name", next: "choose another name, or use what exists"}
+	nameTaken = meaning{field: "name", next: "choose another name, or use the existing resource"}
 )
 
 var meanings = map[galgo.Code]meaning{
@@ -83,9 +83,9 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeAccessTokenMissing:         signIn,
 	galgo.CodeInvalidAccessToken:         signIn,
 	galgo.CodeInvalidPersonalAccessToken: signIn,
-	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "make a new one: galgo pat create"},
+	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "create a new access token: galgo pat create"},
 	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
-	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "have the permission granted: galgo user grant"},
+	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant"},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),
@@ -167,7 +167,7 @@ func (r *Request) asError(err error) *Error {
 	if r.responding || r.Context().Err() != nil {
 		return r.refusal(galgo.CodeDisconnected, "")
 	}
-	r.Server.Log.Error("an HTTP handler failed", "route", r.Pattern, "err", err)
+	r.Server.Log.Error("an HTTP handler failed unexpectedly; the client gets status 500, and the node keeps serving", "route", r.Pattern, "err", err)
 	return r.refusal(galgo.CodeError, "internal server error")
 }
 

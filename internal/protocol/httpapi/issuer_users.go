@@ -49,7 +49,7 @@ func (s *Server) KeepIssuerUsers(path string) error {
 		err = json.Unmarshal(text, &u.first)
 	}
 	if err != nil {
-		return fmt.Errorf("users of trusted issuers: %s: %w; check each user_id in http.jwt.trusted_issuers, and remove the file", path, err)
+		return fmt.Errorf("cannot load the users of trusted issuers from %s: %w; check each user_id in http.jwt.trusted_issuers, and remove the file", path, err)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	}
 	u.first = append(u.first, issuerUser{issuer, actor.User, actor.Born})
 	if err := u.write(); err != nil {
-		u.log.Warn("the user of a trusted issuer cannot be recorded; replace user_id by username in http.jwt.trusted_issuers", "issuer", issuer, "err", err)
+		u.log.Warn("cannot save to disk which user a trusted issuer maps to; its tokens still work, but after a restart they could act as a new user with the same id: replace user_id with username in http.jwt.trusted_issuers", "issuer", issuer, "err", err)
 	}
 	return true
 }

@@ -86,7 +86,7 @@ func (i *issuer) update(s *Server) *keySet {
 	if time.Since(i.lastTry) >= keySetPause {
 		i.lastTry = time.Now()
 		if set, err := fetchKeys(s.stopping, i.JWKSURL); err != nil {
-			s.Log.Warn("the keys of a trusted issuer cannot be fetched", "issuer", i.Issuer, "url", i.JWKSURL, "err", err)
+			s.Log.Warn("the keys of a trusted issuer cannot be fetched; its tokens are refused unless a cached key verifies them: check the URL and the network", "issuer", i.Issuer, "url", i.JWKSURL, "err", err)
 		} else {
 			i.set.Store(set)
 		}
@@ -108,11 +108,11 @@ func fetchKeys(ctx context.Context, address string) (*keySet, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("status %s, want 200", response.Status)
+		return nil, fmt.Errorf("the issuer responded with status %s, want 200", response.Status)
 	}
 	var listed struct{ Keys []json.RawMessage }
 	if err := json.NewDecoder(io.LimitReader(response.Body, keySetMax)).Decode(&listed); err != nil {
-		return nil, fmt.Errorf("no JSON Web Key Set of at most %d bytes: %w", keySetMax, err)
+		return nil, fmt.Errorf("the response is not a JSON Web Key Set of at most %d bytes: %w", keySetMax, err)
 	}
 	set := &keySet{fetched: time.Now()}
 	for _, text := range listed.Keys {

@@ -143,7 +143,7 @@ func (r *Request) run(route *Route) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = galgo.Errorf(galgo.CodeError, "internal server error")
-			r.Server.Log.Error("an HTTP handler panicked", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			r.Server.Log.Error("an HTTP handler panicked, which is a bug; the request fails, and the node keeps serving", "route", route.Pattern, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 		}
 	}()
 	if route.NamedOrigins {

@@ -149,7 +149,7 @@ func (l *baseConn) waitUntil(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
-func (l *baseConn) ignored(why string) { l.Warn("frame ignored", slog.String("reason", why)) }
+func (l *baseConn) ignored(why string) { l.Warn("frame ignored: it is not a valid request and gets no response; check the client", slog.String("reason", why)) }
 
 // waitForFrame waits for the next frame and reads its header. A connection may be idle
 // indefinitely, but not within a header. Responses are flushed only when no further request is

@@ -68,7 +68,7 @@ const supportedClients = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Pyth
 
 // refusedRelease logs that a client's release is not supported.
 func (l *baseConn) refusedRelease(software, version string, more ...slog.Attr) {
-	l.Warn("client refused: its version is not supported", append(more,
+	l.Warn("client refused: its version is not supported; use a supported client release", append(more,
 		slog.String("client", printable(software)), slog.String("version", printable(version)), slog.String("works", supportedClients))...)
 }
 

@@ -77,7 +77,7 @@ func (c *conn) refuseSession(r *request, client galgo.ClientID, reason wire.Evic
 
 // evict notifies the client that it has no session. The connection stays open.
 func (c *conn) evict(client galgo.ClientID, reason wire.EvictionReason) {
-	c.Warn("session refused or ended", slog.String("reason", reason.String()))
+	c.Warn("session refused or ended; the client must sign in again", slog.String("reason", reason.String()))
 	h := wire.Eviction(client, reason)
 	var frame [wire.HeaderSize]byte
 	h.Put(frame[:])

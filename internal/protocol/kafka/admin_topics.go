@@ -203,7 +203,7 @@ func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnl
 	case added < 1 || added > metadata.PartitionsPerRequestMax:
 		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+metadata.PartitionsPerRequestMax)
 	case len(item.Assignment) != 0 && len(item.Assignment) != added:
-		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions", len(item.Assignment), added)
+		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions: want one for each", len(item.Assignment), added)
 	}
 	return r.alter(e, configsOf(&e.Topic.Options, e.Topic.Partitions), uint32(added), validateOnly)
 }

@@ -139,7 +139,7 @@ func (c *connection) finish(r *request) kmsg.Response {
 // report logs why the connection closes.
 func (c *connection) report(err error) {
 	if _, ok := errors.AsType[fault](err); ok {
-		c.conn.Warn("connection closed at kafka.address", slog.String("reason", err.Error()))
+		c.conn.Warn("connection closed at kafka.address: the server cannot serve a request of this Kafka client", slog.String("reason", err.Error()))
 		return
 	}
 	c.conn.Ended(err)

@@ -79,7 +79,7 @@ func (r *request) refuseGroup(name string) {
 	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RulePoll) {
 		reason = "the user may poll no topic"
 	}
-	r.conn.Warn("Kafka client may not use a group", slog.String("group", name), slog.String("reason", reason))
+	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", reason))
 }
 
 // callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.

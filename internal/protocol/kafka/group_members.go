@@ -67,7 +67,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	case why == "":
 		why = fmt.Sprintf("replica %d leads the metadata and coordinates groups, but has no ports.kafka in cluster.nodes: give every node one", c.primary)
 	}
-	r.conn.Warn("no coordinator for Kafka clients", slog.String("reason", why))
+	r.conn.Warn("no coordinator for Kafka clients, so they cannot join groups or commit offsets", slog.String("reason", why))
 	return n, kerr.CoordinatorNotAvailable, why
 }
 
@@ -111,7 +111,7 @@ func (r *request) admit(h *groupHost) *kerr.Error {
 	}
 	ok, evicted := h.Admit(r.session.Actor)
 	if evicted {
-		r.conn.Warn("the owner of a Kafka consumer group has evicted another user's members: give those another group.id", slog.String("group", h.Name()))
+		r.conn.Warn("the owner of a Kafka consumer group has evicted another user's members: give the evicted consumers another group.id", slog.String("group", h.Name()))
 	}
 	if !ok {
 		return kerr.GroupAuthorizationFailed
@@ -196,7 +196,7 @@ var refusalTexts = map[*kerr.Error]string{
 func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeatRequest) (_ *kerr.Error, why string) {
 	if expression := q.SubscribedTopicRegex; expression != nil {
 		if len(*expression) > regexMax {
-			return kerr.InvalidRegularExpression, fmt.Sprintf("the expression has %d bytes, at most %d", len(*expression), regexMax)
+			return kerr.InvalidRegularExpression, fmt.Sprintf("the expression has %d bytes, want at most %d", len(*expression), regexMax)
 		}
 		if _, err := regexp.Compile(*expression); err != nil {
 			return kerr.InvalidRegularExpression, err.Error()

@@ -64,10 +64,10 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	}
 	who, code := r.conn.Auth().Verify(r.ctx, &c.login.claims)
 	if code != galgo.CodeOK {
-		return closing(errors.New("its user was deleted, made inactive or given another password"))
+		return closing(errors.New("the connection's user was deleted, made inactive or given another password"))
 	}
 	if !r.conn.Auth().Renewable(&c.login.claims) {
-		return closing(errors.New("its access token has expired or was deleted"))
+		return closing(errors.New("the connection's access token has expired or was deleted"))
 	}
 	r.who, r.session = &who, c.login.session
 	return nil

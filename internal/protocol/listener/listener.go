@@ -62,7 +62,7 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 			if err == nil {
 				handle(ctx, id, conn)
 			} else if ctx.Err() == nil {
-				b.Warn("connection closed: the TLS or WebSocket handshake failed", slog.String("address", addressOf(peer)), slog.String("reason", err.Error()))
+				b.Warn("connection closed: the TLS or WebSocket handshake failed; check the client's port and TLS settings", slog.String("address", addressOf(peer)), slog.String("reason", err.Error()))
 			}
 		})
 	})
@@ -77,7 +77,7 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 func Admit(b *broker.Broker, address string, handshakeTimeout time.Duration, disconnect func()) *limits.Slot {
 	slot := b.Admit(address, handshakeTimeout, disconnect)
 	if slot == nil {
-		b.Warn("connection refused: limits.connections is reached", slog.String("address", address), slog.Int("limit", b.Connections()))
+		b.Warn("connection refused: limits.connections is reached; raise it, or close unused clients", slog.String("address", address), slog.Int("limit", b.Connections()))
 	}
 	return slot
 }
@@ -96,7 +96,7 @@ func accept(ctx context.Context, l transport.Listener, b *broker.Broker, serve f
 		case !temporary(err):
 			return fmt.Errorf("accept on %s: %w", l.Addr(), err)
 		default:
-			b.Warn("accept failed, trying again", slog.String("error", err.Error()), slog.Duration("pause", pause))
+			b.Warn("cannot accept a client connection; the node retries after a pause", slog.String("error", err.Error()), slog.Duration("pause", pause))
 			if !clock.Sleep(ctx, clock.System{}, pause) {
 				return nil
 			}

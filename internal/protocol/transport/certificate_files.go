@@ -84,7 +84,7 @@ func (f *reloadable[T]) refresh() {
 	err := f.load()
 	f.seen, f.unusable = seen, err != nil
 	if err != nil && changed {
-		f.log.Error("the new "+f.what+" is unusable; the previous one stays in use", "setting", f.setting, "err", err)
+		f.log.Error("the new "+f.what+" is unusable; the previous one stays in use until you correct the files", "setting", f.setting, "err", err)
 	}
 }
 

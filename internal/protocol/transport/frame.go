@@ -110,7 +110,7 @@ func (i *frameReader) size() int64 {
 // known reports whether the header is complete.
 func (i *frameReader) known() bool { return i.dialect != nil && i.got >= i.dialect.requests.headerSize }
 
-var errPieces = errors.New("transport: the data to write does not consist of whole frames")
+var errPieces = errors.New("transport: bug: the data to write does not consist of whole frames")
 
 // each splits pieces into frames, and calls emit for each. A header must not be split over two
 // pieces.

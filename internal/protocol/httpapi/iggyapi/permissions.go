@@ -87,7 +87,7 @@ func (p *params) permissions(in *permissions) *galgo.Permissions {
 	}
 	out.Sort()
 	if n := codec.PermissionsSize(out); n > codec.PermissionsMax {
-		p.fail(httpapi.Invalid("permissions", "the permissions take %d bytes when stored, at most %d", n, codec.PermissionsMax).
+		p.fail(httpapi.Invalid("permissions", "the permissions take %d bytes when stored, want at most %d", n, codec.PermissionsMax).
 			Advise("grant permissions on streams instead of single topics"))
 	}
 	return out

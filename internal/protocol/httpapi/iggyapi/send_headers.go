@@ -24,7 +24,7 @@ func (s *sendDecoder) readHeaders(d *jx.Decoder) (err error) {
 	case before > 0 && n > before:
 		return errTwice
 	case n > codec.UserHeadersMax:
-		return galgo.Errorf(galgo.CodeTooBigUserHeaders, "%d bytes, at most %d", n, codec.UserHeadersMax)
+		return galgo.Errorf(galgo.CodeTooBigUserHeaders, "the headers take %d bytes, want at most %d", n, codec.UserHeadersMax)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func respond(body []byte, version string, run func(message []byte) *recorder) *r
 	}
 	switch {
 	case version > lastVersionWithBatches:
-		return rpcError(nil, invalidRequest, "versions after "+lastVersionWithBatches+" have no batches; send one message a request")
+		return rpcError(nil, invalidRequest, "versions after "+lastVersionWithBatches+" have no batches; send one message per request")
 	case len(batch) == 0 || len(batch) > batchMax:
 		return rpcError(nil, invalidRequest, fmt.Sprintf("the batch has %d messages, want 1 to %d", len(batch), batchMax))
 	}

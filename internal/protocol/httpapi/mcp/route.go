@@ -112,7 +112,7 @@ func recovering(next sdk.MethodHandler) sdk.MethodHandler {
 		defer func() {
 			if p := recover(); p != nil {
 				err = errors.New("internal server error; see the server's log")
-				ctx.Value(caller{}).(*httpapi.Request).Server.Log.Error("a method of /mcp panicked", "method", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+				ctx.Value(caller{}).(*httpapi.Request).Server.Log.Error("a method of /mcp panicked, which is a bug; the request fails, and the node keeps serving", "method", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 			}
 		}()
 		return next(ctx, method, request)

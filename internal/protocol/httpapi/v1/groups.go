@@ -274,7 +274,7 @@ func (r *request) seekRefusal(code galgo.Code, made []groups.Move) error {
 		e.CodeName, e.Next = "group_has_members", "stop them and seek again; GET of the group shows them"
 	}
 	if len(made) > 0 {
-		e.Reason += fmt.Sprintf("; the partitions up to %d were moved", made[len(made)-1].Partition)
+		e.Reason += fmt.Sprintf("; the partitions up to and including %d were moved", made[len(made)-1].Partition)
 	}
 	return e
 }

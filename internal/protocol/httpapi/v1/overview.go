@@ -136,7 +136,7 @@ func (o *overview) checkHost(s *backend.Stats) {
 		if free < diskFullPercent*s.TotalDiskSpace {
 			severity = severityError
 		}
-		o.report(severity, "disk_low", fmt.Sprintf("%d %% of the disk is free; a full disk refuses sends", free/s.TotalDiskSpace), "enlarge it, purge topics, or set their message_expiry or max_topic_size")
+		o.report(severity, "disk_low", fmt.Sprintf("%d %% of the disk is free; when it is full, the node refuses new messages", free/s.TotalDiskSpace), "enlarge it, purge topics, or set their message_expiry or max_topic_size")
 	}
 	if free := 100 * s.AvailableMemory; free < memoryPercent*s.TotalMemory {
 		o.report(severityWarning, "memory_low", fmt.Sprintf("%d %% of the memory of the machine or container is available", free/s.TotalMemory), "lower system.memory_budget, give the container more, or move other programs away")

@@ -43,7 +43,7 @@ func ReplySize(header []byte) int64 { return ReplyHeaderSize + int64(le.Uint32(h
 // checkLength returns an Error unless the length in a header is 4..lengthMax.
 func checkLength(header []byte, lengthMax uint32) error {
 	if n := le.Uint32(header); n < 4 || n > lengthMax {
-		return galgo.Errorf(galgo.CodeInvalidCommand, "request of length %d, want 4..%d", n, lengthMax)
+		return galgo.Errorf(galgo.CodeInvalidCommand, "the request has an invalid length of %d bytes, want 4..%d", n, lengthMax)
 	}
 	return nil
 }
@@ -58,7 +58,7 @@ func DecodeRequestHeader(header [RequestHeaderSize]byte, lengthMax uint32) (Requ
 	}
 	h := RequestHeader{Command: wire.Command(le.Uint32(header[4:])), BodySize: int(le.Uint32(header[:])) - 4}
 	if h.BodySize > BodyMax && h.Command != wire.CommandSendMessages {
-		return RequestHeader{}, galgo.Errorf(galgo.CodeInvalidCommand, "%s with a body of %d bytes, limit %d", h.Command, h.BodySize, BodyMax)
+		return RequestHeader{}, galgo.Errorf(galgo.CodeInvalidCommand, "the body of %s is too long: %d bytes, limit %d", h.Command, h.BodySize, BodyMax)
 	}
 	return h, nil
 }
@@ -90,10 +90,10 @@ func AppendReply(b []byte, g Generation, r Reply) []byte {
 func setReplyLength(reply []byte) {
 	n := len(reply) - ReplyHeaderSize
 	if n == 1 {
-		panic("classic: reply with a body of one byte, which clients leave unread")
+		panic("classic: bug: reply with a body of one byte, which clients leave unread")
 	}
 	if uint64(n) > 1<<32-1 {
-		panic(fmt.Sprintf("classic: reply with a body of %d bytes", n))
+		panic(fmt.Sprintf("classic: bug: a reply body of %d bytes is too long to encode", n))
 	}
 	le.PutUint32(reply[4:], uint32(n))
 }

@@ -105,7 +105,7 @@ func (m *Messages) AppendBatch(b []byte, newID func() galgo.MessageID) ([]byte, 
 // batch's timestamp deltas, and the length of the batch.
 func (m *Messages) check() (origin uint64, size int, err error) {
 	if m.count == 0 {
-		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "send without messages")
+		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "the request has no messages")
 	}
 	origin, size = math.MaxUint64, batch.HeaderSize
 	rest := m.encoded
@@ -122,7 +122,7 @@ func (m *Messages) check() (origin uint64, size int, err error) {
 		rest = rest[n:]
 	}
 	if len(rest) > 0 {
-		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "%d bytes after the last message, %d", len(rest), m.count-1)
+		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "%d extra bytes follow the last message (message %d)", len(rest), m.count-1)
 	}
 	return origin, size, nil
 }
@@ -132,18 +132,18 @@ func (m *Messages) check() (origin uint64, size int, err error) {
 func (m *Messages) checkMessage(i uint32, rest []byte) (size, added int, err error) {
 	header := m.g.messageHeaderSize()
 	if len(rest) < header {
-		return 0, 0, galgo.Errorf(galgo.CodeTooSmallMessage, "message %d has %d bytes, its header %d", i, len(rest), header)
+		return 0, 0, galgo.Errorf(galgo.CodeTooSmallMessage, "message %d is truncated: it has %d bytes, but its header alone takes %d", i, len(rest), header)
 	}
 	headers, payload := le.Uint32(rest[48:]), le.Uint32(rest[52:])
 	if payload > PayloadMax {
-		return 0, 0, galgo.Errorf(galgo.CodeTooBigMessagePayload, "message %d: payload of %d bytes, limit %d", i, payload, PayloadMax)
+		return 0, 0, galgo.Errorf(galgo.CodeTooBigMessagePayload, "message %d: the payload is too long: %d bytes, limit %d", i, payload, PayloadMax)
 	}
 	if headers > codec.UserHeadersMax {
 		return 0, 0, tooBigHeaders(i, int(headers))
 	}
 	size = header + int(payload) + int(headers)
 	if size > len(rest) {
-		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "message %d of %d bytes, %d are left", i, size, len(rest))
+		return 0, 0, galgo.Errorf(galgo.CodeInvalidMessagesSize, "message %d is truncated: it declares %d bytes, but only %d are left", i, size, len(rest))
 	}
 	if m.g.hasKeyKinds() {
 		return size, 0, nil
@@ -159,7 +159,7 @@ func (m *Messages) checkMessage(i uint32, rest []byte) (size, added int, err err
 }
 
 func tooBigHeaders(i uint32, n int) error {
-	return galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: user headers of %d bytes, limit %d", i, n, codec.UserHeadersMax)
+	return galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: the user headers are too long: %d bytes, limit %d", i, n, codec.UserHeadersMax)
 }
 
 // appendFrame appends the first message in rest, which has been validated. b has enough capacity.

@@ -35,7 +35,7 @@ func ReadFrame(r io.Reader, header []byte, limits FrameLimits) ([]byte, error) {
 	if limits.Allocate == nil {
 		frame = make([]byte, size)
 	} else if frame = limits.Allocate(size); len(frame) != size {
-		panic(fmt.Sprintf("wire: allocator returned %d bytes for a frame of %d", len(frame), size))
+		panic(fmt.Sprintf("wire: bug: allocator returned %d bytes for a frame of %d", len(frame), size))
 	}
 	copy(frame, header)
 	if _, err := io.ReadFull(r, frame[HeaderSize:]); err != nil {
@@ -54,7 +54,7 @@ func CheckFrame(header []byte, sizeMax uint32) error {
 		sizeMax = FrameSizeMax
 	}
 	if size := FrameSize(header); size < HeaderSize || size > sizeMax {
-		return headerErrorf("frame size %d, want %d..%d", size, HeaderSize, sizeMax)
+		return headerErrorf("frame size %d is out of range, want %d..%d", size, HeaderSize, sizeMax)
 	}
 	if kind := FrameCommandOf(header); kind > frameCommandLast {
 		return headerErrorf("frame of undefined kind %d", kind)

@@ -274,7 +274,7 @@ func checkHeader(b []byte, want FrameCommand) error {
 		return headerErrorf("frame of kind %d, want %d", got, want)
 	}
 	if size := FrameSize(b); size < HeaderSize {
-		return headerErrorf("frame size %d is below that of the header", size)
+		return headerErrorf("frame size %d is smaller than the header", size)
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func grow(b []byte, n int) (all, added []byte) {
 func frameSize(body int) uint32 {
 	size := uint64(HeaderSize) + uint64(body)
 	if size > 1<<32-1 {
-		panic(fmt.Sprintf("wire: frame with a body of %d bytes", body))
+		panic(fmt.Sprintf("wire: bug: a frame body of %d bytes is too long to encode", body))
 	}
 	return uint32(size)
 }

@@ -13,7 +13,7 @@ import (
 // frame gives CodeInvalidCommand or CodeEmptyResponse.
 func ParseReply(frame []byte) (ReplyHeader, []byte, error) {
 	if len(frame) < HeaderSize {
-		return ReplyHeader{}, nil, galgo.Errorf(galgo.CodeEmptyResponse, "frame of %d bytes", len(frame))
+		return ReplyHeader{}, nil, galgo.Errorf(galgo.CodeEmptyResponse, "the response frame is too short: %d bytes", len(frame))
 	}
 	if FrameCommandOf(frame) == FrameEviction {
 		e, err := DecodeEvictionHeader(frame)

@@ -104,7 +104,7 @@ func Parse(b []byte) (Produced, error) {
 	}
 	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
 	case length != int64(len(b)):
-		return p, invalid("it claims %d of %d bytes, want exactly one batch", length, len(b))
+		return p, invalid("its header declares %d bytes, but %d were sent; want exactly one batch", length, len(b))
 	case be.Uint32(b[atCRC:]) != crc32.Checksum(b[atAttributes:], castagnoli):
 		return p, fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
 	case p.Count < 1 || last != p.Count-1:
@@ -114,7 +114,7 @@ func Parse(b []byte) (Produced, error) {
 	case p.Codec > Zstd:
 		return p, invalid("there is no codec %d", p.Codec)
 	case p.Producer >= 0 && (p.Epoch < 0 || p.Sequence < 0):
-		return p, invalid("it has a producer id with epoch %d and sequence %d", p.Epoch, p.Sequence)
+		return p, invalid("it has a producer id with epoch %d and sequence %d, and neither may be negative", p.Epoch, p.Sequence)
 	}
 	return p, nil
 }
