@@ -37,7 +37,7 @@ const (
 // ErrFormat means that a stored hash is not an argon2id PHC string with acceptable parameters.
 var ErrFormat = errors.New("auth: not an argon2id hash")
 
-// Params are the cost of a hash.
+// Params are the argon2id parameters that set the cost of a hash.
 type Params struct {
 	MemoryKiB uint32 // 8 x Lanes … 1 GiB
 	Passes    uint32 // 1 … 64
@@ -171,5 +171,5 @@ func parseBytes(s string, lowest, highest int) ([]byte, error) {
 	return b, nil
 }
 
-// WellKnown is the user name and the password that stock clients try.
+// WellKnown is the user name and the password that Apache Iggy's clients use by default.
 const WellKnown = "iggy"

@@ -47,7 +47,6 @@ type Hasher struct {
 	observer atomic.Pointer[Observer]
 }
 
-// Observe sets the observer.
 func (h *Hasher) Observe(o Observer) { h.observer.Store(&o) }
 
 // NewHasher returns a Hasher. It fails if an option is out of range or the random source fails.
@@ -124,8 +123,8 @@ func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool
 	return right, err
 }
 
-// VerifyUncached is Verify without the cache. It is for a user who is refused in any case, where a
-// fast refusal would reveal that the password was right.
+// VerifyUncached is Verify without the cache of recently verified passwords. It is for a user who is refused in any
+// case, where a fast refusal would reveal that the password was right.
 func (h *Hasher) VerifyUncached(ctx context.Context, hash string, password []byte) (bool, error) {
 	if err := h.enter(ctx); err != nil {
 		return false, err

@@ -22,8 +22,8 @@ type Backend interface {
 	Fresh(done func(ok bool))
 	// Stats returns the statistics of a partition, or false if this node has no replica of it yet.
 	Stats(group uint64) (partition.Snapshot, bool)
-	// AwaitStats calls done once Stats of a partition include every write that this node has
-	// acknowledged. ok is false after a timeout.
+	// AwaitStats calls done once the statistics of a partition include every write that this node has acknowledged. ok
+	// is false after a timeout.
 	AwaitStats(group uint64, done func(ok bool))
 
 	// Metadata runs an operation of the metadata group. Its body is what the client sent, except
@@ -31,10 +31,10 @@ type Backend interface {
 	// NewPassword and NewToken) and has authenticated the user of a login.
 	Metadata(req metadata.Request, done func(metadata.Response))
 
-	// Send stores a batch in a partition. req.Batch must be validated, and belongs to the node
-	// from now on.
+	// Send stores a batch in a partition. req.Batch must be validated, and the node takes ownership of it.
 	Send(req partition.SendRequest, done func(partition.SendReply))
-	// Write runs an operation other than a send in the log of a partition.
+	// Write runs an operation other than storing a batch, such as an offset commit, through the partition's replicated
+	// log.
 	Write(op Op, req partition.OffsetRequest, done func(partition.OffsetReply))
 	// Poll finds the committed batches that a poll returns, and describes them in req.Plan. The
 	// caller reads the plan on its own goroutine, so that no shard waits for the disk.
@@ -42,10 +42,10 @@ type Backend interface {
 	// A poll for a consumer group fails with CodeConsumerGroupPartitionNotOwned unless req.Member
 	// owns the partition. If it succeeds, the caller must call Polled once.
 	Poll(req PollRequest, done func(PollReply))
-	// Polled records that the poll of a member has read messages up to the offset last, or none if
-	// delivered is false. It reports whether the member still owns the partition.
+	// Polled records that a group member's poll has read messages up to and including the offset last, or no messages
+	// if delivered is false. It reports whether the member still owns the partition.
 	Polled(req PollRequest, last uint64, delivered bool) bool
-	// Stored records an offset of a consumer group that was stored without this node's Write.
+	// Stored reports a consumer group's offset that was stored by another path than this node's Write.
 	Stored(req partition.OffsetRequest)
 	// Watch calls wake once, on a goroutine of the node: when the count of appended bytes in the
 	// partition's Stats reaches arrived, or when this node can no longer observe the partition.
@@ -86,12 +86,11 @@ type PollRequest struct {
 	Bytes      int             // The limit on the size of the batches. 0 means the size of a frame.
 	Plan       *partition.Plan // The node fills it in, and owns it until done is called.
 	Handle     any             // Copied from the reply, for Polled.
-	// Suspect is the batch at which the previous plan could not be read. The node repairs it from
-	// its peers before it plans again. If the repair fails, the new plan ends before the batch.
+	// Suspect is the batch at which the previous plan could not be read. The node repairs it from its peers before it
+	// plans the read again. If the repair fails, the new plan ends before the batch.
 	Suspect *partition.Position
 }
 
-// PollReply is the response to a PollRequest.
 type PollReply struct {
 	Code   galgo.Code
 	Handle any // Identifies the poll of a member until Polled ends it.

@@ -5,10 +5,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// NodeRole is the role of a node in its cluster.
 type NodeRole uint8
 
-// The roles of nodes. The primary of the metadata group is the leader.
+// The primary of the metadata group is reported as the leader.
 const (
 	RoleLeader NodeRole = iota
 	RoleFollower
@@ -17,7 +16,6 @@ const (
 // NodeStatus is the health of a node, as this node sees it.
 type NodeStatus uint8
 
-// The states of nodes.
 const (
 	NodeHealthy NodeStatus = iota
 	NodeStarting
@@ -25,7 +23,7 @@ const (
 	NodeUnreachable
 )
 
-// Node is a node of the cluster, as it is advertised to clients. A port of 0 is disabled.
+// Node is a cluster node, as it is advertised to clients. A port of 0 is disabled.
 type Node struct {
 	Name      string
 	Replica   uint8
@@ -36,8 +34,8 @@ type Node struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
-	// Level is the level that the last handshake with the node implies, or 0 if there was none. For this node it
-	// is the highest level that it allows.
+	// Level is the feature level that the last handshake with the node implies, or 0 if there was no handshake. For the
+	// local node it is the highest level that the node allows.
 	Level schema.Level
 }
 
@@ -50,7 +48,7 @@ type Membership struct {
 	Levels Levels
 }
 
-// Lacking names the nodes whose release keeps the cluster from supporting a level.
+// Lacking returns the names of the nodes whose release keeps the cluster from supporting a feature level.
 func (r Membership) Lacking(level schema.Level) (names []string) {
 	if r.Levels.Supports(level) {
 		return nil
@@ -88,7 +86,6 @@ type StepDown struct {
 // StepDownOutcome is the result of a step-down in one group.
 type StepDownOutcome uint8
 
-// The outcomes.
 const (
 	StepDownBegun       StepDownOutcome = iota // a view change has begun
 	StepDownNotPrimary                         // this node does not lead the group
@@ -96,7 +93,7 @@ const (
 	StepDownUnknown                            // this node does not have the group
 )
 
-// SteppedDown is the outcome for a group.
+// SteppedDown is the outcome of a step-down in one consensus group.
 type SteppedDown struct {
 	Group     uint64
 	Outcome   StepDownOutcome

@@ -4,18 +4,18 @@ import "galgo/internal/metadata/schema"
 
 // Levels is the feature gate: it decides which operations a node may propose.
 //
-// From schema.Level3 on the metadata decides alone. Before that it records no level, and a cluster
-// may have nodes of Level1 and Level2, which are distinguished by their handshakes.
+// From feature level schema.Level3 on, only the level stored in the metadata counts. Below Level3 the metadata stores
+// no level, and a cluster may have nodes of Level1 and Level2, which are distinguished by their handshakes.
 type Levels struct {
-	// Recorded is the level of the metadata.
+	// Recorded is the feature level according to the metadata.
 	Recorded schema.Level
-	// Lowest is the lowest level that a node had at its last handshake with this one.
+	// Lowest is the lowest feature level that any node had at its last handshake with this node.
 	Lowest schema.Level
-	// Unknown says that some node has had no handshake with this one since its start.
+	// Unknown is set if some node has had no handshake with this node since this node started.
 	Unknown bool
 }
 
-// Current is the level at which the cluster works.
+// Current returns the cluster's effective feature level.
 func (l Levels) Current() schema.Level {
 	if l.Recorded >= schema.Level3 {
 		return l.Recorded
@@ -23,8 +23,8 @@ func (l Levels) Current() schema.Level {
 	return min(l.Recorded, l.Lowest)
 }
 
-// Supports reports whether the operations of a level may be proposed. A node whose level is unknown
-// does not count, since clients must be served while it is down.
+// Supports reports whether the operations of a feature level may be proposed. A node whose level is unknown does not
+// count, since clients must be served while it is down.
 func (l Levels) Supports(level schema.Level) bool { return l.Current() >= level }
 
 // Confirms is Supports for operations that can wait until the level of every node is known.

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/partition"
 )
 
-// Members is what the shards of a node must ask about the members of consumer groups. The rules
-// live above the backend, in groups.Members. Unless a method says otherwise, any goroutine may
-// call it. None blocks.
+// Members is the interface through which a node's shards query the members of consumer groups. groups.Members
+// implements it, above the backend. Any goroutine may call a method unless its comment says otherwise. No method
+// blocks.
 type Members interface {
 	// Attach is called once, before all other methods. view returns the published metadata, and
 	// plan runs a poll without checking its member.
@@ -35,8 +35,8 @@ type Members interface {
 	BeginOperation(view *metadata.View, req *metadata.Request, retry func()) (end func(), ok bool)
 	// Busy lists the partitions of a group whose owners may have uncommitted messages.
 	Busy(view *metadata.View, g *metadata.ConsumerGroup) []uint32
-	// HandOvers lists the revoked partitions that may move to their next owners at a time, in µs.
-	// Only the loop of the metadata primary may call it.
+	// HandOvers lists the revoked partitions that may move to their next owners at the given time, in µs. Only the
+	// event loop of the metadata primary may call it.
 	HandOvers(view *metadata.View, now uint64) []metadata.Completion
 }
 

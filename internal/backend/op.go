@@ -8,9 +8,9 @@ const (
 	StoreOffset Op = iota
 	// DeleteOffset deletes the offset of a consumer.
 	DeleteOffset
-	// Fence makes the partition refuse offsets of a consumer group that carry an older owner epoch
-	// than that of req. After CodeOK, reads of this node include every offset that was accepted
-	// before. CodeResourceNotFound means that another member owns the partition.
+	// Fence makes the partition refuse offsets of a consumer group that carry an older owner epoch than the epoch in
+	// req. After CodeOK, reads of this node include every offset that was accepted before. CodeResourceNotFound means
+	// that another member owns the partition.
 	Fence
 	// DeleteRecords deletes the messages below req.Offset. CodeInvalidOffset means that the offset
 	// is beyond the end of the partition.

@@ -22,7 +22,7 @@ type Stats struct {
 	KernelVersion   string
 	ServerVersion   string
 
-	// The broker fills these in. A Backend leaves them zero.
+	// The broker fills in the following fields. A Backend leaves them zero.
 	MessagesSize        uint64
 	MessagesCount       uint64
 	StreamsCount        uint32

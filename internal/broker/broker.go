@@ -71,7 +71,7 @@ func New(o Options, node backend.Backend) *Broker {
 	return b
 }
 
-// Limits returns the limits of the node.
+// Limits returns the registry of the node's limits.
 func (b *Broker) Limits() *limits.Registry { return b.limits }
 
 // Memory returns the pool that system.memory_budget sets.
@@ -86,8 +86,8 @@ func (b *Broker) Groups() *groups.Service { return b.groups }
 // NewReaders returns the limits of the node's merged readers. Call it once.
 func (b *Broker) NewReaders() *fetch.Readers { return b.fetch.NewReaders() }
 
-// Admit is limits.Slots.Admit. After a refusal it closes the oldest connection that has sent no request within the
-// timeout, which frees a slot for the next client.
+// Admit takes a connection slot; see limits.Slots.Admit. After a refusal it closes the oldest connection that has sent
+// no request within the timeout, which frees a slot for the next client.
 func (b *Broker) Admit(address string, timeout time.Duration, close func()) *limits.Slot {
 	slot := b.slots.Admit(address, close)
 	if slot == nil {
@@ -96,7 +96,7 @@ func (b *Broker) Admit(address string, timeout time.Duration, close func()) *lim
 	return slot
 }
 
-// ActorOf returns the user that has an id now, whether or not it is active.
+// ActorOf returns the user that currently has the id, whether or not it is active.
 func (b *Broker) ActorOf(user uint32) (metadata.Actor, bool) {
 	u, known := b.backend.View().User(galgo.NumericID(user))
 	if !known {
@@ -115,13 +115,12 @@ func (b *Broker) Version() string { return b.options.Version }
 // unknown.
 func (b *Broker) ReplyTimeout() time.Duration { return b.options.ReplyTimeout }
 
-// Counters returns the request counters.
 func (b *Broker) Counters() *Counters { return &b.counters }
 
-// CommitOp returns the commit point of the metadata log, which some protocols report to clients.
+// CommitOp returns the commit point of the metadata group, which some protocols report to clients.
 func (b *Broker) CommitOp() uint64 { return b.backend.CommitOp() }
 
-// AppliedOp returns the last op of the metadata that this node has applied.
+// AppliedOp returns the last metadata op that this node has applied.
 func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
 // Open returns the number of open connections.

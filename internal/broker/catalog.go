@@ -11,11 +11,11 @@ import (
 	"galgo/internal/partition"
 )
 
-// Path names a stream, a topic or a consumer group. The fields below that level are empty.
+// Path names a stream, a topic or a consumer group. A stream's path has no topic or group, and a topic's path has no
+// group.
 type Path struct{ Stream, Topic, Group string }
 
-// Entry is a stream, a topic or a consumer group, with its parents. The fields below its level are
-// nil.
+// Entry is a stream, a topic or a consumer group, with its parents. The fields for its descendants are nil.
 type Entry struct {
 	Stream *metadata.Stream
 	Topic  *metadata.Topic
@@ -34,10 +34,9 @@ func (e Entry) Path() Path {
 	return p
 }
 
-// Level is the kind of an entry.
+// Level says whether an entry is a stream, a topic or a consumer group.
 type Level uint8
 
-// The levels.
 const (
 	LevelStream Level = iota
 	LevelTopic
@@ -78,7 +77,7 @@ func (q *Query) Find(p Path) (Entry, galgo.Code) {
 	return e, code
 }
 
-// May reports whether the session passes a rule on an entry, or on the server if the entry is zero.
+// May reports whether the session passes a permission rule on an entry, or on the server if the entry is zero.
 func (q *Query) May(rule metadata.Rule, e Entry) bool {
 	switch {
 	case e.Topic != nil:
@@ -180,8 +179,8 @@ func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
 	return each(q.view.Partitions(e.Topic), q.partitionStats)
 }
 
-// LocateMember returns the replica that a member is connected to, and its address if that is this
-// node. It requires the permission to see clients.
+// LocateMember returns the node (by replica id) that a group member is connected to, and the member's address if it is
+// connected to this node. It requires the permission to see clients.
 func (q *Query) LocateMember(m *metadata.Member) (replica uint8, address string, ok bool) {
 	client, ok := q.view.Client(m.Client)
 	if !ok || !q.allows(metadata.RuleServerInfo, 0, 0) {

@@ -19,7 +19,7 @@ import (
 // Transport is how a client is connected.
 type Transport uint8
 
-// The transports. TLS is reported as the transport beneath it.
+// TLS is reported as the transport beneath it.
 const (
 	TransportTCP       Transport = 1
 	TransportQUIC      Transport = 2
@@ -177,7 +177,7 @@ func (c *Conn) NewResponseTransfer(abort func()) *limits.Transfer {
 	return c.fetcher.ResponsePool().NewTransfer(c.Address, abort)
 }
 
-// ClaimSlot records the user of the connection. See limits.Slots.SignIn.
+// ClaimSlot assigns the connection's slot to its user. See limits.Slots.SignIn.
 func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address, who.Actor) }
 
 // EndSession unbinds and detaches a session. The caller notifies the client.

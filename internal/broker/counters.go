@@ -14,7 +14,6 @@ import (
 // Kind classifies requests across protocols.
 type Kind uint8
 
-// The kinds of requests.
 const (
 	KindLogin Kind = iota
 	KindLogout
@@ -111,7 +110,7 @@ type RequestTotals struct {
 	Latency []uint64
 }
 
-// Totals reads the counters.
+// Totals returns a copy of the counters.
 func (c *Counters) Totals() Totals {
 	t := Totals{
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), MessagesOut: c.messagesOut.Load(), BytesOut: c.bytesOut.Load(),

@@ -19,7 +19,7 @@ const (
 	detachBackoff     = 50 * time.Millisecond
 )
 
-// detacher reports sessions that have lost their connection to the metadata group, so that other members of their
+// detacher notifies the metadata group of sessions that have lost their connection, so that other members of their
 // consumer groups get their partitions. It retries each report until it is accepted.
 type detacher struct {
 	propose func(metadata.Request, func(metadata.Response))

@@ -14,7 +14,6 @@ import (
 // Section is a part of a diagnostics snapshot.
 type Section uint8
 
-// The sections.
 const (
 	SectionFilesystem Section = 1
 	SectionProcesses  Section = 2
@@ -38,7 +37,7 @@ const (
 	snapshotMax = 2 * snapshotSectionMax
 )
 
-// snapshotEntries names the sections in the archive, in its order.
+// snapshotEntries names the sections in the archive, in archive order.
 var snapshotEntries = []struct {
 	section Section
 	name    string

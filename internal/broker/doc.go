@@ -1,6 +1,6 @@
-// Package broker implements what clients can ask of a node, independently of their protocol: sessions, permissions,
-// changes of the metadata, sends and queries. The protocols only translate between their wire formats and this package,
-// and it reaches the node only through a backend.Backend.
+// Package broker implements what clients can request from a node, independently of their protocol: sessions,
+// permissions, changes of the metadata, producing and queries. The protocols only translate between their wire formats
+// and this package, and the package reaches the node only through a backend.Backend.
 //
 // A protocol creates a [Conn] for each connection, and calls [Conn.Begin] before each request and [Conn.Done] after it.
 // Authentication, reads and consumer groups are packages of their own, reached through [Conn.Auth], [Conn.Fetcher] and

@@ -23,8 +23,8 @@ const (
 	clientSize     = 64
 )
 
-// User describes a user. Every user may describe themselves. Only a user who may read all users
-// learns that one does not exist.
+// User describes a user. Every user may describe themselves. Only a user who may read all users learns that a user does
+// not exist.
 func (q *Query) User(id galgo.Identifier) (schema.UserDetails, galgo.Code) {
 	u, ok := q.view.User(id)
 	switch {
@@ -55,7 +55,7 @@ type Token struct {
 	ExpiresAt uint64 // µs since the epoch, 0 is never
 }
 
-// Tokens lists the caller's access tokens. No user can list those of another.
+// Tokens lists the caller's access tokens. No user can list another user's tokens.
 func (q *Query) Tokens() (iter.Seq[Token], galgo.Code) {
 	u, ok := q.view.User(galgo.NumericID(q.by.Actor.User))
 	switch {

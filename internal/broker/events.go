@@ -66,8 +66,8 @@ func (c *Conn) attrs(more []slog.Attr) []slog.Attr {
 	return append([]slog.Attr{slog.Uint64("connection", uint64(c.ID)), slog.String("address", c.Address)}, more...)
 }
 
-// Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change, Seek
-// and offset writes are recorded without it. Any goroutine may call it.
+// Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change,
+// Seek and offset writes write their own audit records. Any goroutine may call it.
 func (c *Conn) Audit(who metadata.Actor, action string, code galgo.Code, about ...slog.Attr) {
 	c.broker.audit.Begin(c.broker.backend.View(), who, c.Address, action, about...).Write(code)
 }

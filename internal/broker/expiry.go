@@ -50,8 +50,8 @@ func (c *Conn) isSilent(timeout time.Duration) bool {
 	return !c.noIdleTimeout && !c.liveness.serving.Load() && !c.link.Writing() && c.liveness.silent() > timeout
 }
 
-// EndDetached unbinds the session if the metadata has detached it. If ended is true the caller must
-// notify the client; otherwise another goroutine has ended the session and does so.
+// EndDetached unbinds the session if the metadata has detached it. If ended is true the caller must notify the client;
+// otherwise another goroutine has ended the session and notifies the client.
 func (c *Conn) EndDetached(s *Session) (detached, ended bool) {
 	if !c.broker.backend.View().IsDetached(s.Client, s.Epoch) {
 		return false, false

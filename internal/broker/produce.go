@@ -30,8 +30,8 @@ type Destination struct {
 	topic  *metadata.Topic
 }
 
-// Destination finds the topic of a send and checks the permission. If the metadata of this node may
-// be out of date, so may the permissions, and the send is refused with a retriable code.
+// Destination finds the topic that a produce request names and checks the permission. If the metadata of this node may
+// be out of date, so may the permissions, and the request is refused with a retriable code.
 func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.Partitioning) (Destination, galgo.Code) {
 	b := c.broker
 	if !b.backend.Current() {
@@ -71,7 +71,7 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 	return RefOf(found), galgo.CodeOK
 }
 
-// Batch is a batch to be stored.
+// Batch is a batch of messages to be stored in one partition.
 type Batch struct {
 	To PartitionRef
 	// Records must have passed batch.Batch.ValidateProduced. The backend takes ownership of it.
@@ -94,7 +94,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 }
 
 // Produce sends batches concurrently, skipping those without records, and waits for their replies. After a timeout all
-// replies have CodeTransientNotCommitted. Retry it with the same partitions and numbers.
+// replies have CodeTransientNotCommitted. Retry the call with the same partitions and numbers.
 //
 // charge is the memory that the request holds. After a timeout the node still holds the batches, so Produce takes the
 // charge over, sets it to 0, and releases the memory when the last reply has arrived.
@@ -124,7 +124,7 @@ func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches .
 	return replies
 }
 
-// RequiresSync reports whether the topic asks for its sends to be synced to disk, whatever the server's default is.
+// RequiresSync reports whether the topic requires its batches to be synced to disk, whatever the server's default is.
 func (p PartitionRef) RequiresSync(view *metadata.View) bool {
 	t, err := view.Topic(galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
 	return err == nil && t.Options.Durability() == schema.DurabilityFsync

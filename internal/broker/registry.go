@@ -10,8 +10,8 @@ import (
 	"galgo/internal/broker/groups"
 )
 
-// registry tracks the open connections, and the connection that each client id is bound to. A
-// client id has at most one.
+// registry tracks the open connections, and the connection that each client id is bound to. A client id has at most one
+// connection.
 type registry struct {
 	mu     sync.Mutex
 	last   uint32
@@ -50,8 +50,8 @@ func (r *registry) remove(c *Conn) *Session {
 	return r.release(c)
 }
 
-// bind binds a session to a connection, and unbinds its client id from any other. It returns false
-// if the id has a newer session: two logins have raced, and this one is earlier in the log.
+// bind binds a session to a connection, and unbinds its client id from any other connection. It returns false if the id
+// has a newer session: two logins have raced, and this login is earlier in the metadata log.
 func (r *registry) bind(c *Conn, b *Session) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -128,8 +128,8 @@ func (r *registry) count() uint32 {
 	return n
 }
 
-// closeOldestIdle closes the oldest connection that has never sent a request, if it has been open
-// for that long.
+// closeOldestIdle closes the oldest connection that has never sent a request, if it has been open for the given
+// duration.
 func (r *registry) closeOldestIdle(now time.Time, open time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -129,7 +129,7 @@ type HeldTopic struct {
 	Holds
 }
 
-// HeldTopics lists those topics, the largest first. It checks no permission.
+// HeldTopics lists the topics whose retention consumers hold back, the largest first. It checks no permission.
 func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
 	q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
 	l.walk(q.view, func(e Entry) bool {
@@ -184,7 +184,7 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 	return r.consumers, r.ok
 }
 
-// nameOf reports false for a group that is deleted.
+// nameOf returns false for a deleted group.
 func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool) {
 	if c.Kind != galgo.ConsumerGroup {
 		return Consumer{"consumer", strconv.FormatUint(uint64(c.Key), 10)}, true

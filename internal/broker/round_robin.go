@@ -25,7 +25,7 @@ type topicKey struct {
 
 func newRoundRobin() *roundRobin { return &roundRobin{next: make(map[topicKey]uint32)} }
 
-// take returns the next partition of a topic that has at least one.
+// take returns the next partition of a topic that has at least one partition.
 func (t *roundRobin) take(topic *metadata.Topic) uint32 {
 	key := topicKey{topic.Stream, topic.ID, topic.CreatedAt}
 	t.mu.Lock()

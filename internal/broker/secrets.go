@@ -15,11 +15,11 @@ import (
 // request: that may be a fast hash over the password, from which a reader of the log could guess
 // it.
 //
-// Permissions are not secret, but they can be long, so those of a refused change are not written to
-// the log.
+// Permissions are not secret, but they can be long, so the permissions in a refused change are not written to the
+// metadata log.
 //
-// The broker decides on a refusal by the metadata of this node. If the state differs when the
-// change is applied, the client is asked to retry.
+// The broker decides on a refusal from this node's metadata. If the state differs when the change is applied, the
+// client is asked to retry.
 
 // NewUser describes a user to create.
 type NewUser struct {
@@ -82,9 +82,8 @@ func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user
 	return c.Change(ctx, s, r, ChangeOf(schema.OperationUpdatePermissions, change))
 }
 
-// ChangePassword replaces a password. It verifies the current one here, because replicas never see
-// it. A refusal is written to the log with the change, so that it is stored and deduplicated like
-// any other response.
+// ChangePassword replaces a password. It verifies the current one here, because replicas never see it. A refusal is
+// written to the metadata log with the change, so that it is stored and deduplicated like any other response.
 func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, current, next string) metadata.Response {
 	const op = schema.OperationChangePassword
 	view := c.broker.backend.View()

@@ -13,12 +13,13 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Lag measures a group that the query has found. Partitions that are not measured when ctx ends are reported as unknown.
+// Lag measures the lag of a group that the query has found. Partitions that are not measured when ctx ends are reported
+// as unknown.
 func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) groups.Lag {
 	return m.Measure(ctx, q.conn.Consumer(), q.view, e.Group)
 }
 
-// Lags measures every group that is not abandoned, in the order of their paths. It checks no permission.
+// Lags measures the lag of every group that is not abandoned, in the order of their paths. It checks no permission.
 func (b *Broker) Lags(ctx context.Context, m *groups.LagMeter) iter.Seq2[Entry, groups.Lag] {
 	return func(yield func(Entry, groups.Lag) bool) {
 		q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelGroup}
@@ -79,7 +80,7 @@ func (c *Conn) Seek(ctx context.Context, who *authn.Identity, e Entry, moves []g
 		return 0, code
 	}
 	defer c.closeSession(ctx, s)
-	// The group is named by names, because the ids of streams and topics are reused.
+	// The requests identify the group by name, because the ids of streams and topics are reused.
 	g := schema.GroupRequest{Stream: galgo.NamedID(e.Stream.Name), Topic: galgo.NamedID(e.Topic.Name), Group: galgo.NamedID(e.Group.Name)}
 	code = step(func() galgo.Code { return c.joinAlone(ctx, s, g) })
 	for made < len(moves) && code == galgo.CodeOK {

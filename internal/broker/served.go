@@ -22,8 +22,8 @@ type ServedHTTP struct {
 	Header        map[string][]string
 }
 
-// Tracer is called for each request that is counted. It may run on any goroutine, including the
-// loop of a shard, and must not block.
+// Tracer is called for each request that is counted. It may run on any goroutine, including a shard's event loop, and
+// must not block.
 type Tracer func(*Conn, Served)
 
 // Traces reports whether there is a Tracer.

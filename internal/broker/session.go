@@ -23,7 +23,7 @@ type Session struct {
 // Caller identifies a request of the session.
 func (s *Session) Caller(number uint64) groups.Caller { return s.CallerAs(s, number) }
 
-// CallerAs identifies a request that the session makes on behalf of another one, which Attach has returned.
+// CallerAs identifies a request that the session makes on behalf of another session, which Attach has returned.
 func (s *Session) CallerAs(other *Session, number uint64) groups.Caller {
 	return groups.Caller{
 		Actor: s.Actor, Login: s, Client: other.Client, Epoch: other.Epoch, Member: other.Client, Fences: other.fences, Number: number,
@@ -33,9 +33,9 @@ func (s *Session) CallerAs(other *Session, number uint64) groups.Caller {
 // IsBound implements groups.Login.
 func (s *Session) IsBound() bool { return s.conn != nil && s.conn.Session() == s }
 
-// Revalidate reports whether the session is still valid, and unbinds it from its connection if not. A session ends when its
-// user is deleted, deactivated or given another password, or when its access token is deleted. A session that no connection
-// has logged in is always valid.
+// Revalidate reports whether the session is still valid, and unbinds it from its connection if not. A session ends when
+// its user is deleted, deactivated or given another password, or when its access token is deleted. A session that does
+// not come from a connection's login is always valid.
 func (s *Session) Revalidate() bool {
 	c := s.conn
 	if c == nil {
@@ -71,9 +71,10 @@ func (c *Conn) IsAlive(s *Session) bool {
 	return ok && client.Epoch == s.Epoch && client.User == s.Actor.User && !client.Detached && view.Holds(s.Actor, s.Epoch)
 }
 
-// Attach finds another session of the same user, on whose behalf the connection will poll and commit. That does not keep
-// the session alive: it still ends by timeout or with its own connection. former is the session that was attached before,
-// if any, and is reused if it is the same. position is an op of the metadata that the client has seen, possibly at another node.
+// Attach finds another session of the same user, on whose behalf the connection will poll and commit. That does not
+// keep the session alive: it still ends by timeout or with its own connection. former is the session that was attached
+// before, if any, and is reused if it is the same. position is a metadata op that the client has seen, possibly at
+// another node.
 func (c *Conn) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
 	b := c.broker
 	if b.AppliedOp() < position && !c.Refresh(ctx) || b.AppliedOp() < position {

@@ -15,7 +15,7 @@ import (
 	"galgo/internal/partition"
 )
 
-// HTTP and Kafka clients are sessionless: the metadata has no session for them. They can read, poll, send and write
+// HTTP and Kafka clients are sessionless: the metadata has no session for them. They can read, poll, produce and write
 // offsets. To change the metadata they open a temporary session.
 
 // NewRequestConn returns a Conn for one sessionless request. Lists of clients do not show it, and it needs no Disconnect.
@@ -42,7 +42,7 @@ func (noLink) SessionEnded(schema.SessionEnd) {}
 func (noLink) Close()                         {}
 
 // Sessionless returns a Session that the metadata does not know. Its client id is random, unless there is a key: all
-// requests of a user with the same key share an id, so a retried idempotent send is stored once.
+// requests of a user with the same key share an id, so a retried idempotent batch is stored once.
 func (c *Conn) Sessionless(who *authn.Identity, key string) *Session {
 	return &Session{Client: c.broker.sessionlessID(who.Actor, key), Actor: who.Actor, fences: new(groups.Fences)}
 }

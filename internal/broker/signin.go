@@ -67,8 +67,8 @@ func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, ac
 	return galgo.CodeOK
 }
 
-// openSession registers a session in the metadata. If that commits only after the request has timed
-// out or the client has gone, the session is ended by the operation end.
+// openSession registers a session in the metadata. If that commits only after the request has timed out or the client
+// has gone, the operation in the argument end ends the session.
 func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *authn.Identity, end schema.Operation) (SignedIn, authn.Refusal) {
 	by := who.Credential()
 	by.Home = c.broker.options.Home

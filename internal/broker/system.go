@@ -92,8 +92,7 @@ func (c *Conn) client(view *metadata.View) Client {
 	return info
 }
 
-// ConsensusGroups returns the status of this node's replicas. It works on a node that reaches no
-// other.
+// ConsensusGroups returns the status of this node's replicas. It works even if this node reaches no other node.
 func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
@@ -129,7 +128,7 @@ func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code 
 // View returns the metadata of this node. It checks no permission.
 func (c *Conn) View() *metadata.View { return c.broker.backend.View() }
 
-// LevelStatus is the level of the cluster as one node sees it. All protocols report it as JSON.
+// LevelStatus is the cluster's feature level as one node sees it. All protocols report it as JSON.
 type LevelStatus struct {
 	Level     schema.Level `json:"level"`
 	Known     schema.Level `json:"highest_known"`
@@ -137,7 +136,7 @@ type LevelStatus struct {
 	ClusterID string       `json:"cluster_id,omitempty"`
 }
 
-// LevelStatus works on a node that reaches no other.
+// LevelStatus returns the cluster's feature level. It works even if this node reaches no other node.
 func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return LevelStatus{}, galgo.CodeUnauthorized
@@ -148,8 +147,8 @@ func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
 	}, galgo.CodeOK
 }
 
-// Corruption returns the corruption that this node has found and repaired. It works on a node that
-// reaches no other.
+// Corruption returns the corruption that this node has found and repaired. It works even if this node reaches no other
+// node.
 func (q *Query) Corruption() (backend.Corruption, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Corruption{}, galgo.CodeUnauthorized

@@ -40,7 +40,7 @@ func WouldAccess(view *metadata.View, s *Session, p Path) bool {
 	return WouldAllow(view, s, metadata.RulePoll, p) || WouldAllow(view, s, metadata.RuleSend, p)
 }
 
-// WouldAllow reports whether the session would pass a rule on a topic that is created at a path.
+// WouldAllow reports whether the session would pass a permission rule on a topic that is created at a path.
 func WouldAllow(view *metadata.View, s *Session, rule metadata.Rule, p Path) bool {
 	if stream, ok := view.Stream(galgo.NamedID(p.Stream)); ok {
 		return view.AllowsInStream(s.Actor, rule, stream.ID)
@@ -60,12 +60,11 @@ func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	return topics
 }
 
-// leaderLookupsMax is the number of partitions up to which Leaders looks up each one. Beyond it,
-// Leaders reads the status of all groups, which costs the shards time in proportion to all
-// partitions of the node.
+// leaderLookupsMax is the number of partitions up to which Leaders looks up each one. With more partitions, Leaders
+// reads the status of all consensus groups, which costs the shards time in proportion to all partitions of the node.
 const leaderLookupsMax = 1000
 
-// Leaders returns the primary of each partition of each topic, or -1 where this node knows of none.
+// Leaders returns the primary of each partition of each topic, or -1 where this node knows no primary.
 func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
 	partitions := 0
 	of := make(map[[2]uint32][]int32, len(topics))
@@ -113,8 +112,8 @@ func (c *Conn) lookUpLeaders(topics []Entry, done func([]backend.GroupStatus)) {
 	}
 }
 
-// CanCreate predicts the result of creating a topic, and its stream if that is missing. It keeps
-// the refusals of clients that retry forever out of the metadata log.
+// CanCreate predicts the result of creating a topic, and its stream if the stream is missing. It keeps the refusals of
+// clients that retry forever out of the metadata log.
 func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
 	view := c.broker.backend.View()
 	e, _ := lookUp(view, p)

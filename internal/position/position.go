@@ -8,7 +8,7 @@ import (
 	"galgo"
 )
 
-// Spot is where a poll would begin.
+// Spot is the position in a partition at which a poll would begin.
 type Spot struct {
 	Offset uint64 // of the first message; End if there is none
 	End    uint64 // the offset that the next message to be sent will get
@@ -25,8 +25,8 @@ func Age(µs uint64, now time.Time) int64 {
 	return max(0, int64(now.Sub(time.UnixMicro(int64(µs)))/time.Second))
 }
 
-// After returns where a consumer continues: after its stored offset, or at the first message if it
-// has none.
+// After returns where a consumer continues: after its stored offset, or at the first message if it has no stored
+// offset.
 func After(offset uint64, stored bool) galgo.PollingStrategy {
 	if stored {
 		return galgo.FromOffset(offset + 1)

@@ -154,7 +154,7 @@ func appendScalar(b []byte, v galgo.Value) []byte {
 	return append(b, v.String()...)
 }
 
-// CutKey removes the record key from the end of user headers. key is nil if there is none.
+// CutKey removes the record key from the end of user headers. key is nil if the headers hold no record key.
 func CutKey(headers []byte) (others, key []byte) {
 	var r Record
 	for rest := headers; ; {

@@ -4,5 +4,5 @@ package socket
 
 import "net"
 
-// Quick returns conn: this build has no raw calls.
+// Quick returns conn unchanged: this build has no raw calls.
 func Quick(conn net.Conn) net.Conn { return conn }

@@ -1,4 +1,5 @@
-// Package audit records who has changed what, or has tried to, and with which outcome. Records never contain a secret.
+// Package audit writes the audit log: who changed or tried to change what, and the outcome. Records never contain a
+// secret.
 package audit
 
 import (
@@ -27,7 +28,8 @@ type Log struct {
 	suppressed map[metadata.Actor]int // since the user's last record
 }
 
-// New returns a log whose records have the attribute log=audit. The server's logger writes those at every log level.
+// New returns a log whose records have the attribute log=audit. The server's logger writes such records at every log
+// level.
 func New(log *slog.Logger, c clock.Clock) *Log {
 	return &Log{log: log.With("log", "audit"), clock: c, refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{}}
 }
@@ -54,7 +56,8 @@ func (l *Log) admit(who metadata.Actor, refusal bool) (ok bool, suppressed int) 
 	return true, suppressed
 }
 
-// Record is an action whose outcome is not known yet. It holds the names from before the action.
+// Record is the audit record of an action whose outcome is not known yet. It holds the names that the resources had
+// before the action.
 type Record struct {
 	log   *Log
 	who   metadata.Actor

@@ -29,7 +29,8 @@ type Operation struct {
 	Retry     bool        // the client table has seen the request before
 }
 
-// BeginChange starts the records of an operation. Joining and leaving a consumer group are routine, and are not recorded.
+// BeginChange starts the audit records of an operation. Joining and leaving a consumer group are routine, and are not
+// recorded.
 func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address string, o Operation) (c Change) {
 	add := func(op schema.Operation, fields schema.Body) {
 		about := names{view}.of(fields)

@@ -45,7 +45,8 @@ type Identity struct {
 	credential metadata.Credential
 }
 
-// Credential returns the password or token that proved the identity. The metadata refuses a login if it has changed since.
+// Credential returns the password or token that proved the identity. The metadata refuses a login if that credential
+// has changed since it was checked.
 func (i *Identity) Credential() metadata.Credential { return i.credential }
 
 func passwordIdentity(u *metadata.User) Identity { return Identity{u.Actor(), metadata.PasswordOf(u)} }
@@ -61,7 +62,6 @@ type Refusal struct {
 	Cause galgo.Code
 }
 
-// Refused reports whether the login failed.
 func (r Refusal) Refused() bool { return r != Refusal{} }
 
 var (
@@ -87,7 +87,6 @@ type Service struct {
 	wrong    *wrongPasswords
 }
 
-// New returns the service of a node.
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
 	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock)}
@@ -101,8 +100,8 @@ type hasherObserver struct{ limits *limits.Registry }
 func (o hasherObserver) Waiting() (done func()) { return o.limits.Wait(limitPasswordHashes) }
 func (o hasherObserver) Refused()               { o.limits.Refused(limitPasswordHashes) }
 
-// Marker adds an entry to the replicated client table. All nodes then know a fact about a signed token, for as long as the
-// table keeps the entry.
+// Marker adds an entry to the replicated client table. All nodes then know a fact about a signed token, such as its
+// revocation, for as long as the table keeps the entry.
 type Marker func(ctx context.Context, who *Identity, id galgo.ClientID) galgo.Code
 
 // Authenticator authenticates one request.
@@ -168,8 +167,8 @@ func (a Authenticator) orToken(by Credentials, password Refusal) (Identity, Refu
 	return a.checkToken(*by.Token)
 }
 
-// checkPassword costs one hash whatever is wrong, so that its duration does not reveal which users exist. Only a name or
-// password of an impossible length costs none. checked is false if the refusal says nothing about the password.
+// checkPassword costs one hash whatever is wrong, so that its duration does not reveal which users exist. Only a name
+// or password of an impossible length costs no hash. checked is false if the refusal says nothing about the password.
 func (a Authenticator) checkPassword(ctx context.Context, view *metadata.View, given *Password) (_ Identity, _ Refusal, checked bool) {
 	refused := Refusal{End: schema.EndInvalidCredentials}
 	if schema.ValidateUsername(given.Name) != nil || schema.ValidatePassword(given.Password) != nil {

@@ -15,8 +15,8 @@ import (
 // Claims represent the login of a sessionless client. The protocol signs them, and the client presents them with each
 // request. Verifying them costs no password hash, and usually no request to another node.
 //
-// Claims end as a session does: when the user is deleted, deactivated or given another password, or when the access token
-// of the login is deleted. A client that makes such a change itself can be exempted from it.
+// Claims end as a session does: when the user is deleted, deactivated or given another password, or when the access
+// token of the login is deleted. A client that makes such a change itself can be exempted, and then stays signed in.
 type Claims struct {
 	ID      string // unique; the protocol chooses it
 	Actor   metadata.Actor
@@ -94,7 +94,8 @@ func (a Authenticator) ExemptFromPasswordChange(ctx context.Context, c *Claims, 
 	return a.mark(ctx, new(passwordIdentity(u)), c.passwordExemption(op))
 }
 
-// IsExempt reports whether the claims are exempt from the last change that ended their user's logins.
+// IsExempt reports whether the claims are exempt from the last change that ended their user's logins, such as a new
+// password.
 func (a Authenticator) IsExempt(ctx context.Context, c *Claims) bool {
 	exempt := func() bool {
 		view := a.backend.View()

@@ -1,6 +1,6 @@
 package authn
 
-// recent is a map that keeps at least the max entries that were put last, and at most twice as many.
+// recent is a map that keeps at least the max most recently added entries, and at most twice as many.
 type recent[K comparable, V any] struct {
 	max          int
 	newer, older map[K]V

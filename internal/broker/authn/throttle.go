@@ -35,12 +35,13 @@ const (
 	limitLoginAttempts = "login_attempts"
 )
 
-// throttle slows down the guessing of passwords, over all connections and protocols. Responses do not show it.
+// throttle slows down the guessing of passwords, over all connections and protocols. Responses do not reveal that a
+// login was throttled.
 //
 // A login is a user name at an address. Each login is slowed down by its own refusals. To slow down a guesser who has
-// many names or many addresses, an address is also slowed down by the number of different names that were refused there,
-// and a name by the number of different addresses. These two do not apply to a trusted login: one that has succeeded
-// before and has no refusals now.
+// many names or many addresses, an address is also slowed down by the number of different names that were refused
+// there, and a name by the number of different addresses. These two delays do not apply to a trusted login: one that
+// has succeeded before and has no refusals now.
 type throttle struct {
 	off       bool
 	clock     clock.Clock
@@ -151,7 +152,7 @@ func (t *throttle) classify(l login) (isUntrusted, retries bool) {
 	return !trusted || retries, retries
 }
 
-// trust notes that the right password was given.
+// trust marks a login as trusted, after it has given the right password.
 func (t *throttle) trust(l login) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -192,7 +193,7 @@ func (t *throttle) takeToken(ctx context.Context, tokens chan struct{}, deadline
 	return t.clock.Wait(ctx, tokens, deadline)
 }
 
-// pause reports false if the context ended first.
+// pause waits, and returns false if the context ends first.
 func (t *throttle) pause(ctx context.Context, d time.Duration) bool {
 	if d <= 0 || t.off {
 		return true

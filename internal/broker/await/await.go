@@ -30,8 +30,8 @@ type Waiter struct {
 	begun   time.Time
 }
 
-// NewWaiter returns a waiter whose calls time out that long after Begin. output, which may be nil, is flushed before
-// each wait, so that a slow request does not delay the responses to earlier ones.
+// NewWaiter returns a waiter whose calls time out when the given duration has passed since Begin. output, which may be
+// nil, is flushed before each wait, so that a slow request does not delay the responses to earlier ones.
 func NewWaiter(c clock.Clock, timeout time.Duration, output Flusher) *Waiter {
 	return &Waiter{clock: c, timeout: timeout, output: output}
 }

@@ -2,8 +2,8 @@
 // time across the partitions of a topic. It knows nothing of stored offsets or of group membership.
 //
 // The backend only plans a read; the bytes are read here, on the goroutine of the request, so a slow disk never blocks
-// the loop of a shard. A read that finds corruption waits for the repair and fails if there is none: corrupt messages
-// never look like the end of a partition.
+// a shard's event loop. A read that finds corruption waits for the repair and fails if the repair does not succeed:
+// corrupt messages never look like the end of a partition.
 package fetch
 
 import (
@@ -27,9 +27,9 @@ import (
 )
 
 const (
-	// stalePlansMax bounds how often one read is planned because its files were deleted before they were read.
+	// stalePlansMax bounds how often one read is planned again because its files were deleted before they were read.
 	stalePlansMax = 3
-	// repairsMax bounds the corrupt ranges for whose repair one read waits.
+	// repairsMax bounds how many repairs of corrupt ranges one read waits for.
 	repairsMax = 64
 )
 
@@ -52,7 +52,6 @@ type Service struct {
 	readAheads *semaphore.Weighted // never waited for
 }
 
-// New returns the service of a node.
 func New(cfg Config) *Service {
 	return &Service{cfg, semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
 }
@@ -194,7 +193,7 @@ func (f *Fetcher) endPoll(request *backend.PollRequest, last uint64, delivered b
 	return request.Kind != galgo.ConsumerGroup || f.backend.Polled(*request, last, delivered)
 }
 
-// readFailed logs an error of the disk. Corruption fails the poll; any other error makes it empty.
+// readFailed logs a disk error. Corruption fails the poll; any other error makes it empty.
 func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galgo.Code {
 	f.service.cfg.Warn("cannot read messages for a poll, so the client gets an error or no messages; check the disk, and run galgo cluster status to see corrupt files", slog.Uint64("group", p.Group), slog.String("error", err.Error()))
 	if _, corrupt := errors.AsType[*partition.CorruptionError](err); corrupt {

@@ -18,11 +18,11 @@ import (
 type Log struct {
 	partition *metadata.Partition
 	actor     metadata.Actor
-	// Stats are this node's statistics at the time of OpenLog. They may be out of date; a read is not.
+	// Stats are this node's statistics at the time of OpenLog. They may be out of date, unlike the result of a read.
 	Stats partition.Snapshot
 }
 
-// OpenLog finds a partition and checks that the user passes the rule for what the caller is about to do.
+// OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
 func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
 	if !f.backend.Current() {
 		return Log{}, galgo.CodeTransientNotAccepted
@@ -73,8 +73,8 @@ func (l *Log) Resume(offset int64) int64 {
 	return int64(l.Base())
 }
 
-// ReadLog reads at most count messages, and at most so many bytes unless the first message is larger. use is called if
-// there are messages, and must not keep them. The caller reserves the memory.
+// ReadLog reads at most count messages, and at most the given number of bytes unless the first message is larger. use
+// is called if there are messages, and must not keep them. The caller reserves the memory.
 func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
 	p, base := l.partition, l.Base()
 	if from.Kind == galgo.PollFromOffset {
@@ -106,7 +106,8 @@ func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) galgo.Code {
 }
 
 // DeleteRecords deletes the messages below an offset, or all of them with partition.DeleteAllRecords. It returns
-// CodeInvalidOffset for an offset beyond the end, and CodeFeatureUnavailable while a node runs a release without it.
+// CodeInvalidOffset for an offset beyond the end, and CodeFeatureUnavailable while a node runs a release that lacks
+// this operation.
 func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo.Code {
 	if !f.backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
 		return galgo.CodeFeatureUnavailable
@@ -128,18 +129,18 @@ func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset ui
 }
 
 // GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset
-// was read. Below schema.Level3 it does nothing, because older nodes cannot decode such a request.
+// was read. Below feature level schema.Level3 it does nothing, because older nodes cannot decode such a request.
 func GuardAgainstPurge(r *partition.OffsetRequest, view *metadata.View, generation uint64) {
 	if view.Level() >= schema.Level3 {
 		r.Generation, r.HasGeneration = generation, true
 	}
 }
 
-// AwaitLogs waits until the logs together have received so many bytes since they were opened. It returns false at the
-// deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
+// AwaitLogs waits until the logs together have received the given number of bytes since they were opened. It returns
+// false at the deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
 func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time) bool {
 	defer f.waiter.Begin()
-	// Each log has one watch at a time, so neither send blocks.
+	// Each log has one watch at a time, so neither channel send blocks.
 	woken, signal := make(chan int, len(logs)), make(chan struct{}, len(logs))
 	arrived, stops := make([]uint64, len(logs)), make([]func(), len(logs))
 	watch := func(i int, from uint64) {

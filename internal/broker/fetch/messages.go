@@ -48,8 +48,8 @@ func (m *Messages) release() {
 	freeMessages.Put(m)
 }
 
-// setCharge replaces the estimate by the real size. If the estimate was too low, the poll must not wait for the
-// difference, because it holds memory that other requests may be waiting for.
+// setCharge corrects the memory reservation from the estimate to the real size. If the estimate was too low, the poll
+// must not wait for the difference, because it holds memory that other requests may be waiting for.
 func (m *Messages) setCharge(size int64) {
 	m.pool.Adjust(size - m.charge)
 	m.charge = size

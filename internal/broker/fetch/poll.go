@@ -11,7 +11,7 @@ import (
 	"galgo/internal/partition"
 )
 
-// estimateMin is the least that a poll is charged before its size is known, in bytes.
+// estimateMin is the least memory that a poll reserves before its size is known, in bytes.
 const estimateMin = 4 << 10
 
 // Resolver returns where a poll begins. It is called each time the poll is planned, so it can use an offset that the
@@ -24,7 +24,7 @@ type Resolver interface {
 type Request struct {
 	backend.PollRequest          // Poll sets Group and Plan
 	Resolver            Resolver // may be nil
-	// Copied doubles the charge, for a protocol that copies the messages.
+	// Copied doubles the memory reservation, for a protocol that copies the messages.
 	Copied bool
 	// LongPoll makes Poll return nothing while fewer than MinBytes are available and there is no backlog. With a
 	// MinBytes of 0, one message is enough.
@@ -36,7 +36,7 @@ func (r *Request) isSatisfiedBy(m *Messages) bool {
 	return !r.LongPoll || m.Count >= r.Count || m.Count > 0 && (m.Bytes >= r.MinBytes || m.Last < m.plan.Current)
 }
 
-// Arrival is the point at which a long poll is worth another attempt.
+// Arrival is the total of received bytes that a partition must reach before a long poll tries again.
 type Arrival struct {
 	group uint64
 	bytes uint64 // that the partition has received in total

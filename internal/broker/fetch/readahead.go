@@ -67,7 +67,8 @@ func (a *readAhead) follow(s *Service, request *backend.PollRequest, m *Messages
 	s.cfg.Clock.Go(p.run)
 }
 
-// serve reports whether m, which may be nil, has got the messages of its plan. Either way the prefetch is released.
+// serve gives the prefetched messages to m, which may be nil, if they match its plan, and reports whether it did.
+// Either way the prefetch is released.
 func (a *readAhead) serve(m *Messages) bool {
 	p := a.pending
 	if p == nil {

@@ -34,8 +34,7 @@ type Gap struct {
 type Reading struct {
 	Stream, Topic string
 	Partition     codec.OptionalPartition // absent: all
-	// From is where to start; PollLast is the end. Marks, sorted by partition, override it unless
-	// they are nil.
+	// From is where to start; PollLast is the end. Marks, sorted by partition, override From unless they are nil.
 	From  galgo.PollingStrategy
 	Marks []Mark
 	// Created is what Reader.Created returned with the marks. It detects marks from another

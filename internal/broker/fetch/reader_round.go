@@ -167,7 +167,7 @@ func (o *round) visitNext(l *cursor, visit Visit) bool {
 	return visit(l.Partition, m) && o.count > 0
 }
 
-// load fills the window of a cursor with about that many bytes, if it has messages left.
+// load fills the window of a cursor with about the given number of bytes, if it has messages left.
 func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)

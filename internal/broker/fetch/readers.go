@@ -35,8 +35,8 @@ func (s *Service) NewReaders() *Readers {
 	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1)}
 }
 
-// acquire takes the memory for a round of wanted bytes. When memory is short the capacity is
-// smaller, but at least least.
+// acquire takes the memory for a round of wanted bytes. When memory is short the capacity is smaller, but never below
+// the argument least.
 func (rs *Readers) acquire(ctx context.Context, least, wanted int) (capacity int, charge int64, ok bool) {
 	least = min(max(least, limits.ResponseMin/roundCopies), wanted)
 	most := min(int64(wanted)*roundCopies, rs.pool.Size())
@@ -55,7 +55,7 @@ func (rs *Readers) release(charge int64) {
 	rs.pool.Release(charge)
 }
 
-// paced runs a round of a search when it is its turn, unless ctx ends first.
+// paced runs a round of a search when the search's turn comes, unless ctx ends first.
 func (rs *Readers) paced(ctx context.Context, round func()) {
 	if !rs.turn.TryAcquire(1) {
 		done := rs.cfg.Limits.Wait("http_search")

@@ -48,14 +48,14 @@ func mayUseAny(view *metadata.View, who metadata.Actor, parts []*metadata.Consum
 	return len(parts) == 0 || slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return view.MayUseCoordinatedGroup(who, g) })
 }
 
-// IsForbidden reports whether a topic has a group of that name which the user may not use through a coordinator.
+// IsForbidden reports whether a topic has a group with the given name which the user may not use through a coordinator.
 func IsForbidden(view *metadata.View, who metadata.Actor, t *metadata.Topic, name string) bool {
 	g, ok := view.ConsumerGroup(t, galgo.NamedID(name))
 	return ok && !view.MayUseCoordinatedGroup(who, g)
 }
 
-// HasNativeMembers reports whether a topic has a native group of that name with members. A coordinated group cannot
-// read or commit in such a topic.
+// HasNativeMembers reports whether a topic has a native group of the given name with members. A coordinated group
+// cannot read or commit in such a topic.
 func HasNativeMembers(view *metadata.View, t *metadata.Topic, name string) bool {
 	g, ok := view.ConsumerGroup(t, galgo.NamedID(name))
 	return ok && len(g.Members) > 0

@@ -42,7 +42,7 @@ func (d *seekDetector) isSeek(r *partition.OffsetRequest) bool {
 // ExpectSeek audits the next stored offsets as seeks. A sessionless request has no history from which to detect one.
 func (c *Consumer) ExpectSeek() { c.seeks.expected = true }
 
-// SetCommandLine records whether the client is galgo's command line, all of whose stored offsets are seeks.
+// SetCommandLine sets whether the client is galgo's command line, all of whose stored offsets are seeks.
 func (c *Consumer) SetCommandLine(is bool) { c.seeks.commandLine.Store(is) }
 
 // NotePoll records that the connection has sent a poll. Any goroutine may call it.

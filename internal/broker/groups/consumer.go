@@ -5,9 +5,9 @@
 // a member fences the previous owner of a partition before its first poll. In a coordinated group, a protocol such as
 // Kafka's decides the membership, and a [Coordinator] on the metadata primary stores its state and commits.
 //
-// Offsets have two stores. They begin in the log of their partition. The first commit of a coordinated group moves the
-// offsets of the native group of the same name to the metadata, where they stay. Only this package decides which store a
-// read or write goes to; its callers see one offset for each consumer and partition.
+// Offsets have two stores. At first they are stored in the replicated log of their partition. The first commit of a
+// coordinated group moves the offsets of the native group of the same name to the metadata, where they stay. Only this
+// package decides which store a read or write goes to; its callers see one offset for each consumer and partition.
 //
 // The package takes time, waiting and concurrency only from a clock.Clock, so the simulator can run it.
 package groups
@@ -38,7 +38,7 @@ type Config struct {
 	Warn    func(message string, attrs ...slog.Attr)
 	// Delivered counts the messages that a poll returns.
 	Delivered func(messages, bytes int)
-	// Timeout limits each call to the backend that no client request is behind.
+	// Timeout limits each call to the backend that the node makes on its own, without a client request.
 	Timeout time.Duration
 }
 
@@ -48,7 +48,6 @@ type Service struct {
 	offsets *offsetStore
 }
 
-// New returns the service of a node.
 func New(cfg Config) *Service {
 	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}}
 }
@@ -64,7 +63,7 @@ type Consumer struct {
 	seeks   seekDetector
 }
 
-// NewConsumer returns the consumer of a connection from the address.
+// NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
 	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiter: w, fetcher: f, address: address}
 }

@@ -20,7 +20,8 @@ func Stored(view *metadata.View, name string) *metadata.CoordinatedGroup {
 	return new(metadata.CoordinatedGroup)
 }
 
-// Committed returns the next offset that the group of that name reads in a partition of the view, from either store.
+// Committed returns the next offset that the named group reads in a partition of the metadata view, whether the
+// partition or the metadata stores the offset.
 func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ metadata.CommittedOffset, found bool, _ galgo.Code) {
 	g := groupNamed(view, p, name)
 	if g == nil {
@@ -44,8 +45,9 @@ func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name stri
 	return o, found, galgo.CodeOK
 }
 
-// writeCoordinated proposes a write of a coordinated group, and returns its op and the outcomes of its commits. Offsets
-// that its commits need in the metadata move there in the same operation.
+// writeCoordinated proposes a write of a coordinated group, and returns its op and the outcomes of its commits. If the
+// commits go to a native group whose offsets are still in the partitions, the same operation moves those offsets to the
+// metadata.
 func (c *Consumer) writeCoordinated(ctx context.Context, by metadata.Actor, w metadata.GroupWrite) (op uint64, outcomes []metadata.CommitResult, code galgo.Code) {
 	view := c.cfg.Backend.View()
 	for _, g := range groupsToMove(view, &w) {

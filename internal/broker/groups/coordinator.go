@@ -23,9 +23,10 @@ const resumeInterval = time.Second
 type Membership interface {
 	// Tick applies the timeouts.
 	Tick()
-	// Changed reports whether the state has changed since the last Snapshot in a way that a successor must know.
+	// Changed reports whether the state has changed since the last Snapshot in a way that the next coordinator must
+	// know.
 	Changed() bool
-	// Snapshot returns the generation and the state from which a successor restores the group.
+	// Snapshot returns the generation and the state from which the next coordinator restores the group.
 	Snapshot() (generation uint32, state []byte)
 	// Subscribers lists the members and their partitions by topic, for lag and for the tools of other protocols.
 	Subscribers() []metadata.TopicSubscribers
@@ -44,7 +45,6 @@ type Membership interface {
 // Refusal is the reason why a request about a coordinated group failed. The zero value means success.
 type Refusal uint8
 
-// The refusals.
 const (
 	NotCoordinator Refusal = iota + 1 // another node coordinates, or the outcome of a write is unknown
 	Unavailable                       // the coordinator is not running or is full, or a node must be upgraded first
@@ -56,7 +56,8 @@ const (
 )
 
 // Coordinating returns the metadata, and whether this node coordinates groups, which it does while it is the metadata
-// primary. The view is taken first, so that a former primary does not mistake its successor's writes for its own.
+// primary. The metadata view is taken first, so that a former primary does not mistake its successor's writes for its
+// own.
 func (s *Service) Coordinating() (*metadata.View, bool) {
 	b := s.cfg.Backend
 	view, cluster := b.View(), b.Cluster(netip.Addr{})
@@ -150,8 +151,9 @@ func (c *Coordinator[M]) hostOf(name string) *Host[M] {
 // Do runs a request on the host of a group and waits for the response. The caller has checked the user's permission.
 //
 // run is called on the goroutine of the host. It, or a later request or tick, calls respond once. The response is held
-// back until everything that the group has decided so far is committed, so no member ever knows more than the log.
-// If the host ends first, Do returns its refusal, and aborted is true: the request may or may not have taken effect.
+// back until everything that the group has decided so far is committed, so no member ever sees state that a failover
+// could lose. If the host ends first, Do returns its refusal, and aborted is true: the request may or may not have
+// taken effect.
 func Do[M Membership, T any](ctx context.Context, c *Coordinator[M], name string, run func(h *Host[M], respond func(T))) (_ T, _ Refusal, aborted bool) {
 	var none, response T
 	var h *Host[M]

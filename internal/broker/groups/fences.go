@@ -13,11 +13,12 @@ import (
 // safe for concurrent use by the connections that serve the session on one node.
 //
 // Ownership is decided in the metadata log, but offsets are written to the log of the partition, and nothing orders the
-// two. So a commit of the previous owner could arrive after the new owner has read the offset. To prevent that, a member
-// writes a fence to the partition before its first poll, and the partition then refuses offsets with an older epoch.
+// two logs. So a commit of the previous owner could arrive after the new owner has read the offset. To prevent that, a
+// member writes a fence to the partition before its first poll, and the partition then refuses offsets with an older
+// epoch.
 //
-// The member's own commits carry the epoch of its fence, not its current one. If it has lost the partition and got it back
-// without noticing, they are refused too, because the owner in between may have committed further.
+// The member's own commits carry the epoch of its fence, not its current one. If it has lost the partition and got it
+// back without noticing, its commits are refused too, because the owner in between may have committed further.
 type Fences struct {
 	mu     sync.Mutex
 	epochs map[membership]map[uint64]uint64 // by the consensus group of the partition
@@ -56,7 +57,8 @@ func (f *Fences) Record(view *metadata.View, g *metadata.ConsumerGroup, member g
 	f.epochs[key][p.Group] = epoch
 }
 
-// Epoch returns the owner epoch for the member's commits: that of its fence, or its current one if it has not polled.
+// Epoch returns the owner epoch for the member's commits: the epoch of its fence, or its current epoch if it has not
+// polled.
 func (f *Fences) Epoch(g *metadata.ConsumerGroup, member galgo.ClientID, p *metadata.Partition) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -80,7 +82,7 @@ func (f *Fences) Forget(view *metadata.View, left schema.GroupRequest, member ga
 	}
 }
 
-// prune drops the memberships that have ended, each time their number has doubled.
+// prune drops the memberships that have ended, each time the number of entries has doubled.
 func (f *Fences) prune(view *metadata.View) {
 	if len(f.epochs) < 2*f.pruned+8 {
 		return

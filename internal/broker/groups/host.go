@@ -22,8 +22,8 @@ const (
 	batchRequestsMax = 1024
 	batchCommitsMax  = 1024
 	// expectingMax is the number of hosts that may wait for their first member. They have stored nothing, so no quota
-	// bounds them. Beyond it they give up at their next tick; a client that joins later is told that its member id is
-	// unknown, and asks for another.
+	// bounds them. Beyond that number they give up at their next tick; a client that joins later is told that its
+	// member id is unknown, and asks for another.
 	expectingMax = 1024
 )
 
@@ -34,7 +34,7 @@ const QuotaAdvice = "the limit " + metadata.LimitCoordinatedGroupBytes + " is re
 // operation, and then releases their responses. Its methods may only be called from the functions that it runs.
 //
 // A host never reconciles its state with the log. If a write fails, has an unknown outcome, or finds that another
-// coordinator has written the group, the host ends and refuses all waiting requests. The next one restores the group
+// coordinator has written the group, the host ends and refuses all waiting requests. The next host restores the group
 // from the metadata.
 type Host[M Membership] struct {
 	ctx         context.Context
@@ -60,10 +60,9 @@ type Host[M Membership] struct {
 	responses []*call
 }
 
-// Name returns the name of the group.
 func (h *Host[M]) Name() string { return h.name }
 
-// Group returns the membership of the group.
+// Group returns the group's membership state machine.
 func (h *Host[M]) Group() M { return h.group }
 
 // View returns the metadata on which the current batch decides.

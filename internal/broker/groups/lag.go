@@ -17,8 +17,8 @@ type PartitionLag struct {
 	position.Spot      // the first message that the group has not read
 	Stored        uint64
 	HasStored     bool
-	// NoCommit means that a coordinated group has no commit here. Only its clients know where they will start, so the
-	// lag is not Known.
+	// NoCommit means that a coordinated group has no commit in this partition. Only its clients know where they will
+	// start, so the lag is not Known.
 	NoCommit bool
 }
 
@@ -45,7 +45,7 @@ type LagMeter struct {
 	revision uint64 // of the metadata at the last prune
 }
 
-// partitionKey identifies a partition as one consumer group reads it. Neither number is ever reused.
+// partitionKey identifies a partition as one consumer group reads it. Neither of its two ids is ever reused.
 type partitionKey struct {
 	partition uint64 // its consensus group
 	group     uint32
@@ -87,8 +87,8 @@ func UncommittedPartitions(view *metadata.View, g *metadata.ConsumerGroup) []uin
 	return ids
 }
 
-// Measure measures a group of the view. It checks no permission. Partitions that are not measured when ctx ends are
-// reported as unknown.
+// Measure measures the lag of a group in the metadata view. It checks no permission. Partitions that are not measured
+// when ctx ends are reported as unknown.
 func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View, g *metadata.ConsumerGroup) Lag {
 	m.prune(view)
 	t := view.TopicOfGroup(g)

@@ -28,7 +28,7 @@ type Members struct {
 	scanFrom   ID // where the next call of HandOvers begins
 }
 
-// NewMembers returns the members that are connected to the node at home.
+// NewMembers returns the tracker of the group members that are connected to this node, which home identifies.
 func NewMembers(home metadata.Home, rebalanceTimeout time.Duration) *Members {
 	return &Members{home: home, timeout: uint64(rebalanceTimeout.Microseconds()), deliveries: newDeliveries()}
 }
@@ -134,8 +134,8 @@ func (m *Members) scanMember(view *metadata.View, g *metadata.ConsumerGroup, mem
 	}
 }
 
-// mayPoll reports whether the member has owned the partition without a break since the epoch in the request. During a
-// break, another member may have committed offsets that this node does not have yet.
+// mayPoll reports whether the member has owned the partition without interruption since the epoch in the request.
+// During an interruption, another member may have committed offsets that this node does not have yet.
 func (m *Members) mayPoll(req *backend.PollRequest) (ID, bool) {
 	g, p := groupAt(m.view(), req.Group, req.Key)
 	if g == nil || !g.MayPoll(req.Member, p.ID) {

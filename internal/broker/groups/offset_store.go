@@ -63,7 +63,8 @@ func lastRead(g *metadata.ConsumerGroup, p *metadata.Partition) (offset uint64, 
 	return position.Before(uint64(max(o.Next, 0)))
 }
 
-// read asks the partition in either case, because the reply includes the partition's current offset.
+// read queries the partition even if the metadata stores the offset, because the reply includes the partition's current
+// offset.
 func (s *offsetStore) read(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
 	s.backend.Offset(group, kind, key, func(r partition.OffsetReply) {
 		if g, p := s.inMetadata(group, kind, key); g != nil {
@@ -98,7 +99,7 @@ func (s *offsetStore) write(op backend.Op, r partition.OffsetRequest, done func(
 		done(partition.OffsetReply{})
 	case op == backend.DeleteOffset:
 		// A deletion means "start at the first message", but a Kafka client without a commit may start at the end. So
-		// it commits offset 0.
+		// the deletion is stored as a commit of offset 0.
 		s.enqueue(metadataWrite{r, p.PurgeGeneration, 0, done})
 	case r.HasGeneration && r.Generation < p.PurgeGeneration:
 		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})

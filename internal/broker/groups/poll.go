@@ -62,7 +62,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	}
 }
 
-// pollOnce has the results of fetch.Fetcher.Poll.
+// pollOnce returns the same results as fetch.Fetcher.Poll.
 func (c *Consumer) pollOnce(ctx context.Context, who *Caller, p *Poll, longPoll bool) (m *fetch.Messages, next fetch.Arrival, code galgo.Code) {
 	view := c.cfg.Backend.View()
 	from, code := findSource(view, who.Actor, p)
@@ -103,7 +103,7 @@ func (c *Consumer) CanPoll(who metadata.Actor, p *Poll) galgo.Code {
 	return code
 }
 
-// findSource checks in a different order for groups and for single consumers; clients depend on both orders.
+// findSource makes its checks in a different order for groups and for single consumers; clients depend on both orders.
 func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, galgo.Code) {
 	t, code := fetch.FindTopic(view, p.Stream, p.Topic)
 	if code != galgo.CodeOK {
@@ -126,8 +126,8 @@ func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, g
 
 // fence fences the previous owner of a partition before the member's first poll, and returns the member's owner epoch.
 //
-// If this view does not let the member poll, the poll is refused here and not passed on. The backend may already see a
-// newer assignment, and would then return messages of a partition that was never fenced.
+// If this metadata view does not let the member poll, the poll is refused here and not passed on. The backend may
+// already see a newer assignment, and would then return messages of a partition that was never fenced.
 func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, g *metadata.ConsumerGroup, p *metadata.Partition) (epoch uint64, code galgo.Code) {
 	if !g.MayPoll(who.Member, p.ID) || who.isSuperseded(view) {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// limitWarnPercent is the usage from which a limit is reported. The alert GalgoLimitNearlyReached has the same number.
+	// limitWarnPercent is the usage in percent at which a limit is reported as nearly reached. The alert
+	// GalgoLimitNearlyReached has the same number.
 	limitWarnPercent = 80
 	// limitCheckInterval is how often the limits are sampled for the log, and limitWarnInterval how often the
 	// warning about one limit is repeated.
@@ -170,7 +171,7 @@ func (l *Registry) historyOf(name string) *limitHistory {
 	return l.history[name]
 }
 
-// isDue reports whether the interval has passed since last, and then sets last to now.
+// isDue reports whether the interval has passed since last, and if so sets last to now.
 func (l *Registry) isDue(last *time.Time, interval time.Duration) bool {
 	if !last.IsZero() && l.clock.Now().Sub(*last) < interval {
 		return false

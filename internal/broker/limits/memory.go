@@ -90,7 +90,8 @@ func (p *MemoryPool) Acquire(ctx context.Context, n int64) error {
 	return err
 }
 
-// AcquireRange waits for least bytes, and takes up to most if the pool has memory to spare.
+// AcquireRange waits until it can take the minimum (least), and takes up to the maximum (most) if the pool has memory
+// to spare.
 func (p *MemoryPool) AcquireRange(ctx context.Context, least, most int64) (granted int64, err error) {
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
@@ -142,8 +143,8 @@ func (p *MemoryPool) enqueue(w *memoryWaiter) (waits bool) {
 // Release gives n bytes back.
 func (p *MemoryPool) Release(n int64) { p.Adjust(-n) }
 
-// Adjust corrects a reservation by n bytes without waiting. Memory that is allocated already is counted even if the
-// pool does not have it, so that others wait instead of allocating still more.
+// Adjust corrects a reservation by n bytes without waiting. Memory that is allocated already is counted even if it
+// exceeds the pool's size, so that others wait instead of allocating still more.
 func (p *MemoryPool) Adjust(n int64) {
 	if n == 0 {
 		return
@@ -162,9 +163,8 @@ func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroom
 
 func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
 
-// spare returns how much one response may take beyond its minimum: half of what is free below five
-// eighths of the pool. So any number of unread responses leave the rest to requests and to
-// responses of the minimum size.
+// spare returns how much one response may take beyond its minimum: half of what is free below five eighths of the pool.
+// So any number of unread responses leave the rest of the pool to requests and to responses of the minimum size.
 func (p *MemoryPool) spare() int64 { return (p.size/8*5 - p.used) / 2 }
 
 func (p *MemoryPool) take(least, most int64) int64 {

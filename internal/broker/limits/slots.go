@@ -80,8 +80,8 @@ func (slot *Slot) Release() {
 	s.remove(slot)
 }
 
-// SignIn records the user of the connection from an address. If the connection has only a spare slot, it or another one
-// is closed.
+// SignIn records the user of the connection from an address. If the connection has only a spare slot, either it or
+// another connection is closed.
 func (s *Slots) SignIn(address string, user metadata.Actor) {
 	s.evict(s.assign(address, user), "its user has the most connections")
 }
@@ -130,8 +130,8 @@ func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
 	return victim, true
 }
 
-// oldestAnonymous returns the oldest slot that has not logged in, if it has reached the age and
-// there are at least least such slots.
+// oldestAnonymous returns the oldest slot that has not logged in, if it has reached the given age and the number of
+// such slots has reached the argument least.
 func (s *Slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
 	count := 0
 	for _, slot := range slices.Backward(s.all) {
@@ -179,7 +179,8 @@ func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
 	return victim
 }
 
-// displacedBy returns the newest slot of a client that has far more than the newcomer's, or else the newcomer.
+// displacedBy returns the newest slot of a client that has far more slots than the new connection's client, or else the
+// new connection's slot.
 func (s *Slots) displacedBy(newcomer *Slot) *Slot {
 	user := s.held[newcomer.holders[0]]
 	for level, mine := range slices.Backward(newcomer.holders) { // The user's address with the most connections loses one first.

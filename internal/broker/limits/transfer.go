@@ -21,9 +21,9 @@ const (
 // WritePiece is how much of a response is written between two calls of Transfer.Moved.
 const WritePiece = 256 << 10
 
-// Transfer is memory of a pool that only a client can free, by sending the rest of its request or by reading its
-// response. A stalled transfer is aborted only if others wait for the pool and stalled transfers hold about half of it.
-// It can be used many times, and must not be copied.
+// Transfer tracks pool memory that only a client can free, by sending the rest of its request or by reading its
+// response. A stalled transfer is aborted only if others wait for the pool and stalled transfers hold about half of the
+// pool. A Transfer can be reused, and must not be copied.
 type Transfer struct {
 	pool    *MemoryPool
 	address string

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// attemptCache keeps attempts for their retries. When it is full, it evicts the oldest attempt of a
-// user with at least the average weight, so that a busy user cannot evict the writes of others.
+// attemptCache keeps the state of writes so that their retries are recognised. When it is full, it evicts the oldest
+// attempt of a user with at least the average weight, so that a busy user cannot evict the writes of others.
 type attemptCache struct {
 	order  list.List // of *attempt, oldest first
 	byName map[digest][]cacheEntry

@@ -172,9 +172,9 @@ func (r *Request) outcomeUnknown(refusal error) *Error {
 	return e.Advise("check whether it has taken effect before you retry")
 }
 
-// acknowledge is called before a successful response is written, and reports whether it may be. A
-// write without a key is either acknowledged or cached for its retry. If it were both, the client's
-// next identical write would be acknowledged without running.
+// acknowledge is called before a successful response is written, and reports whether the response may be written. A
+// write without a key is either acknowledged or cached for its retry. If it were both, the client's next identical
+// write would be acknowledged without running.
 func (r *Request) acknowledge() bool {
 	switch a := r.attempt; {
 	case a == nil || a.keyed || !a.hadEffect():

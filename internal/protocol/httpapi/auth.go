@@ -63,9 +63,9 @@ func (r *Request) takeTokenFromQuery() error {
 	return nil
 }
 
-// stillSignedIn reports whether the credentials are still valid in the metadata that this node has
-// applied since it checked them. A node that was partitioned may accept a token that was deleted
-// long ago, and would otherwise serve the request once it has caught up.
+// stillSignedIn reports whether the credentials are still valid in the metadata that this node has applied since it
+// first checked the credentials. A node that was partitioned may accept a token that was deleted long ago, and would
+// otherwise serve the request once it has caught up.
 func (r *Request) stillSignedIn() (holds bool) {
 	op := r.Server.Broker.AppliedOp()
 	switch {
@@ -83,8 +83,8 @@ func (r *Request) stillSignedIn() (holds bool) {
 	return holds
 }
 
-// catchUp updates this node's metadata before it issues a token, because all nodes accept a token
-// even if its issuer was out of date.
+// catchUp updates this node's metadata before it issues a token, because all nodes accept a token even if the node that
+// issued it was out of date.
 func (r *Request) catchUp() error {
 	_, err := r.Query()
 	return err
@@ -152,9 +152,9 @@ func (r *Request) checkPassword(login *authn.Password) (who authn.Identity, err 
 	return who, r.Refusal(code)
 }
 
-// checkNoForeignPage rejects requests from web pages that are not allowed, and requests that cannot
-// be told apart from those: reads under an unknown host name. On a loopback address, programs have
-// no reason to use such a name, so there it checks the host for every method.
+// checkNoForeignPage rejects requests from web pages that are not allowed, and requests that cannot be told apart from
+// such requests: reads under an unknown host name. On a loopback address, programs have no reason to use such a name,
+// so there it checks the host for every method.
 func (r *Request) checkNoForeignPage() error {
 	guard := r.Server.guard
 	err := guard.Check(r.Request)
@@ -242,7 +242,7 @@ func (r *Request) SignOut() error {
 	if r.token == nil {
 		return nil
 	}
-	// Try would reject the retry of a try that has already ended the login.
+	// Request.Try is not used: it would reject a retry after an earlier try has already ended the login.
 	code := r.Conn.Retry(r.Context(), func() galgo.Code { return r.Conn.Auth().Revoke(r.Context(), &r.Who, &r.token.verified) })
 	if code == galgo.CodeOK {
 		r.Server.tokens.signedOut.add(r.token.ID)

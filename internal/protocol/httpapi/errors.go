@@ -27,7 +27,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Reason + "; " + e.Next }
 
-// Advise sets the next step, and returns e.
+// Advise sets the advice on what the client should do next, and returns e.
 func (e *Error) Advise(next string) *Error {
 	e.Next = next
 	return e

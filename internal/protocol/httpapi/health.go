@@ -21,7 +21,7 @@ const (
 	idleTime       = 30 * time.Second
 )
 
-// Status is the response to a health probe: OK, or what the node waits for.
+// Status is the response to a health probe: OK, or what the node is waiting for.
 type Status struct {
 	OK       bool     `json:"ok"`
 	Phase    string   `json:"phase"`

@@ -54,8 +54,7 @@ func (s *Server) KeepIssuerUsers(path string) error {
 	return nil
 }
 
-// watchIssuerUsers records each issuer's user as soon as it exists, rather than at the first token,
-// until stop is called.
+// watchIssuerUsers saves each issuer's user as soon as it exists, rather than at the first token, until stop is called.
 func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 	byID := slices.DeleteFunc(slices.Clone(s.issuers), func(i *issuer) bool { return i.Username != "" })
 	if len(byID) == 0 {
@@ -85,8 +84,8 @@ func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 	return func() { cancel(); watching.Wait() }
 }
 
-// isFirst reports whether actor is the first user seen under its id for this issuer, and records it
-// if so.
+// isFirst reports whether actor is the first user seen under its id for this issuer, and saves it to the file if it is
+// new.
 func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -102,7 +101,7 @@ func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	return true
 }
 
-// write replaces the file, so that a crash leaves the old one or the new one.
+// write replaces the file, so that a crash leaves either the old or the new file.
 func (u *issuerUsers) write() error {
 	if u.path == "" {
 		return nil

@@ -78,8 +78,7 @@ func (s *keySet) verifies(token *jwt.JSONWebToken) bool {
 	})
 }
 
-// update fetches the keys, unless that was tried within keySetPause, and returns the newest key
-// set.
+// update fetches the keys, unless a fetch was tried within keySetPause, and returns the newest key set.
 func (i *issuer) update(s *Server) *keySet {
 	i.fetching.Lock()
 	defer i.fetching.Unlock()

@@ -11,9 +11,9 @@ import (
 	"galgo/internal/config"
 )
 
-// OriginGuard recognises the requests of web pages that the operator has not allowed. Every listener that a browser
-// can reach uses it. The bound address says nothing about that: a container binds all interfaces and is published
-// on the loopback interface.
+// OriginGuard recognises the requests of web pages that the operator has not allowed. Every listener that a browser can
+// reach uses it. The bound address does not show whether a browser can reach it: a container binds all interfaces and
+// is published on the loopback interface.
 //
 // A page of any site can call this server in two ways. Across origins, the browser names the page in the Origin
 // header. With DNS rebinding the site points its own name at this server, so that Origin equals Host; then Host is a
@@ -103,7 +103,8 @@ func (g *OriginGuard) allowsOrigin(origin string, r *http.Request) bool {
 // privateSuffixes are domains that cannot be registered in the public DNS.
 var privateSuffixes = []string{".localhost", ".local", ".internal", ".home.arpa", ".svc"}
 
-// isOwnHost reports whether Host is safe from DNS rebinding. Under TLS it is, as the browser has checked the certificate.
+// isOwnHost reports whether Host is safe from DNS rebinding. Under TLS every Host is safe, as the browser has checked
+// the certificate.
 func (g *OriginGuard) isOwnHost(r *http.Request) bool {
 	host := hostName(r.Host)
 	_, err := netip.ParseAddr(host)

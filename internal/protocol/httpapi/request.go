@@ -88,9 +88,8 @@ func (r *Request) Query() (*broker.Query, error) {
 	return r.query, r.Refusal(code)
 }
 
-// ReleaseMemory returns the request's reservations to the memory budget: those of the last query,
-// the last polled messages and the body. A request must hold none while it waits for more, or two
-// requests could deadlock.
+// ReleaseMemory returns the request's reservations to the memory budget: those of the last query, the last polled
+// messages and the body. A request must hold no reservation while it waits for more, or two requests could deadlock.
 func (r *Request) ReleaseMemory() {
 	if r.query != nil {
 		r.query.Done()

@@ -26,7 +26,7 @@ type Route struct {
 	// Uncounted excludes the request from metrics and traces: files, probes, and streams, whose
 	// duration is meaningless.
 	Uncounted bool
-	// Open routes need no credentials, and take short bodies only.
+	// Open routes need no credentials, and accept only short request bodies.
 	Open bool
 	// NamedOrigins rejects web pages that the OriginGuard does not allow, even with valid
 	// credentials.
@@ -37,7 +37,7 @@ type Route struct {
 	Serve func(*Request) error
 }
 
-// Handle adds routes, before Serve. It panics if two have the same pattern.
+// Handle adds routes. Call it before Serve. It panics if two routes have the same pattern.
 func (s *Server) Handle(routes ...Route) {
 	for _, route := range routes {
 		s.patterns = append(s.patterns, route.Pattern)

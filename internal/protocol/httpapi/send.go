@@ -50,15 +50,15 @@ func (s *sending) storedAny() bool {
 	return slices.ContainsFunc(s.parts, func(p sentPart) bool { return p.done })
 }
 
-// sender is a reusable producer identity for sends without an Idempotency-Key. It numbers them, one
-// request at a time, as a connection of the binary protocol does. A new client id per send would
-// evict the keyed sends from the partitions' producer tables.
+// sender is a reusable producer identity for produce requests without an Idempotency-Key. It numbers their batches, one
+// request at a time, as a connection of the binary protocol does. A new client id per request would evict the requests
+// that have a key from the partitions' producer tables.
 type sender struct {
 	client galgo.ClientID
 	used   uint64
 }
 
-// senders is the pool of unused senders. It grows to the peak number of concurrent sends.
+// senders is the pool of unused senders. It grows to the peak number of concurrent produce requests.
 type senders struct {
 	mu   sync.Mutex
 	free []*sender
@@ -119,8 +119,7 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uin
 	return nil, r.sendRefusal(code, stored)
 }
 
-// sendRefusal returns the error of a send, which lists the partitions that stored their part
-// nevertheless.
+// sendRefusal returns the error of a produce request, which lists the partitions that stored their part nevertheless.
 func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	e := r.refusal(code, "")
 	if code == partition.KeyReused {
@@ -138,7 +137,7 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	return e
 }
 
-// assignParts checks the permission, and chooses the partitions and request numbers of a new send.
+// assignParts checks the permission, and chooses the partitions and request numbers for a new produce request.
 func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32) []Part) ([]Part, galgo.Code) {
 	to, code := r.Conn.Destination(r.Session, stream, topic, galgo.Balanced())
 	if code != galgo.CodeOK {
@@ -196,7 +195,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 	return s.note(replies), nil
 }
 
-// note records the replies to a try, and returns the worst code.
+// note stores the replies to one try, and returns the worst code.
 func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 	for i, reply := range replies {
 		p := &s.parts[i]

@@ -28,15 +28,15 @@ const longestExpiry = 1e9 * time.Second
 type tokens struct {
 	*config.JWT
 	algorithm jose.SignatureAlgorithm
-	// keys all verify tokens, and the first one signs. It is empty in a cluster without any
-	// configured secret, whose nodes derive a key for each user from the replicated metadata. That
-	// is the last resort, because anyone who can read a data directory can then forge tokens.
+	// Every key in keys verifies tokens, and the first one signs them. The list is empty in a cluster without any
+	// configured secret, whose nodes derive a key for each user from the replicated metadata. That is the last resort,
+	// because anyone who can read a data directory can then forge tokens.
 	keys [][]byte
 
 	signedOut logouts
 }
 
-// logoutsMin is how many of its newest logouts a node remembers at least.
+// logoutsMin is the minimum number of recent logouts that a node remembers.
 const logoutsMin = 1 << 15
 
 // logouts holds the ids of the logins that were revoked at this node. The client table replicates

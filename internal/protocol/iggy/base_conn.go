@@ -149,7 +149,9 @@ func (l *baseConn) waitUntil(ctx context.Context, holds func() bool) bool {
 	return true
 }
 
-func (l *baseConn) ignored(why string) { l.Warn("frame ignored: it is not a valid request and gets no response; check the client", slog.String("reason", why)) }
+func (l *baseConn) ignored(why string) {
+	l.Warn("frame ignored: it is not a valid request and gets no response; check the client", slog.String("reason", why))
+}
 
 // waitForFrame waits for the next frame and reads its header. A connection may be idle
 // indefinitely, but not within a header. Responses are flushed only when no further request is
@@ -198,8 +200,8 @@ func (l *baseConn) discard(size int64) error {
 	})
 }
 
-// within runs a read of n bytes under the frame timeout. Without it, a peer that never completes a
-// frame would hold memory forever.
+// within runs a read of n bytes under the frame timeout. Without the timeout, a peer that never completes a frame would
+// hold memory forever.
 func (l *baseConn) within(n int, read func() error) error {
 	if l.in.Buffered() >= n {
 		return read()

@@ -77,7 +77,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		}
 		return result, true
 	}
-	// The body needs no conversion: the log stores changes in the encoding of this protocol.
+	// The body needs no conversion: the metadata log stores changes in the encoding of this protocol.
 	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
 }
 

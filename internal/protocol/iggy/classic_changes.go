@@ -12,7 +12,7 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// change runs a change and waits for it.
+// change runs a metadata change and waits for its result.
 func (c *classicConn) change(ctx context.Context, r *classicRequest, change broker.Change) (payload []byte, code galgo.Code) {
 	return c.runChange(r, func(once broker.RequestID) metadata.Response { return c.Change(ctx, r.session, once, change) })
 }

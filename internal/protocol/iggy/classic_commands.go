@@ -21,8 +21,7 @@ type classicCommand struct {
 	anonymous bool // allowed before login
 }
 
-// classicCommands lists all commands of the classic dialect. Those added by protocol 0.11 are
-// unknown here.
+// classicCommands lists all commands of the classic dialect. The commands that protocol 0.11 added are not in the list.
 var classicCommands = map[wire.Command]classicCommand{
 	wire.CommandPing:              {broker.KindRead, func(*classicConn, context.Context, *classicRequest) galgo.Code { return galgo.CodeOK }, true},
 	classic.CommandLogin:          {broker.KindLogin, decoding(classic.DecodeLoginRequest, (*classicConn).login), true},

@@ -21,10 +21,9 @@ import (
 // matches responses to requests only by order. So the connection serves one request at a time and
 // sends no unsolicited frames.
 //
-// A classic client has neither sessions nor request numbers, so it cannot safely retry a write with
-// an unknown outcome. The connection does that on its behalf: a login opens a session under a
-// random client id, each request gets a number, and a request that is not accepted or not committed
-// is retried here under the same number.
+// A classic client has neither sessions nor request numbers, so it cannot safely retry a write with an unknown outcome.
+// The connection retries on the client's behalf: a login opens a session under a random client id, each request gets a
+// number, and a request that is not accepted or not committed is retried here under the same number.
 type classicConn struct {
 	*baseConn
 	ended atomic.Bool // the node has ended the session, and the client does not know yet
@@ -107,9 +106,9 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	return c.serve(ctx, r)
 }
 
-// kept returns how many bytes of the body to keep, and how many to reserve from the memory budget.
-// A send counts twice, because its messages are copied into a batch. A read reserves nothing here:
-// it later waits for memory for its response, and waiting while holding memory could deadlock.
+// kept returns how many bytes of the body to keep, and how many to reserve from the memory budget. A produce request
+// counts twice, because its messages are copied into a batch. A read reserves nothing here: it later waits for memory
+// for its response, and waiting while holding memory could deadlock.
 func (r *classicRequest) kept() (bytes int, weight int64) {
 	switch {
 	case r.command.serve == nil, r.session == nil && !r.command.anonymous:

@@ -8,21 +8,19 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 )
 
-// Some G6 and G7 clients send identical logins but decode messages differently, and only a ping or
-// a send tells them apart (see classic.Detector). A client that reconnects may poll before either,
-// and would misread messages in the wrong layout. The server therefore assumes the generation of
-// earlier clients from the same host.
+// Some G6 and G7 clients send identical logins but decode messages differently, and only a ping or a produce request
+// tells them apart (see classic.Detector). A client that reconnects may poll before either, and would misread messages
+// in the wrong layout. The server therefore assumes the generation of earlier clients from the same host.
 //
-// That fails in two cases: right after a start, when all clients reconnect and no host is known,
-// and for a host with clients of both generations. Then an ambiguous client gets empty polls until
-// it has had time to ping.
+// That assumption fails in two cases: right after a start, when all clients reconnect and no host is known, and for a
+// host with clients of both generations. Then an ambiguous client gets empty polls until it has had time to ping.
 const (
 	generationsMax  = 4096                    // remembered hosts
 	reconnectWindow = 15 * time.Second        // time after a start in which clients reconnect
 	firstPingMax    = 5500 * time.Millisecond // time after connecting by which every client has pinged
 )
 
-// generations remembers, for each host, what its ambiguous clients turned out to be.
+// generations remembers, for each host, which generation its ambiguous clients turned out to have.
 type generations struct {
 	mu sync.Mutex
 	of map[netip.Addr]hostGeneration

@@ -69,9 +69,8 @@ func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.Po
 	return c.pollPartition(ctx, r, &p)
 }
 
-// pollBytes returns how many stored bytes fit into a response. The classic layout adds up to 16
-// bytes to a message, which is at most a third. The broker auto-commits all that it returns, so all
-// of it must fit.
+// pollBytes returns how many stored bytes fit into a response. The classic layout adds up to 16 bytes to a message,
+// which is at most a third of its stored size. The broker auto-commits all that it returns, so all of it must fit.
 func (c *classicConn) pollBytes() int {
 	return (c.responseMax - classic.ReplyHeaderSize - wire.PollPrefixSize) / 4 * 3
 }

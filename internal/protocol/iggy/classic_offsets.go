@@ -58,8 +58,8 @@ func (c *classicConn) writeOffset(
 	return ownedElsewhere(reply.Code)
 }
 
-// partitionOf returns the partition of an offset request. If the client names none, that is
-// partition 0, or for a group member the partition that it polled last.
+// partitionOf returns the partition of an offset request. If the client names no partition, it is partition 0, or for a
+// group member the partition that it polled last.
 func (c *classicConn) partitionOf(r *classicRequest, m *classic.ConsumerTarget) (broker.Chosen, galgo.Code) {
 	if m.Consumer.Kind != galgo.ConsumerGroup {
 		return codec.Partition(m.Partition.ID), galgo.CodeOK // 0 if absent

@@ -23,7 +23,7 @@ func reading(serve func(*classicConn, *broker.Query, *classicRequest) galgo.Code
 	}
 }
 
-// readingOf is reading for a handler that also takes the decoded request.
+// readingOf is like reading, for a handler that also takes the decoded request.
 func readingOf[T any](decode func(classic.Generation, []byte) (T, error), serve func(*classicConn, *broker.Query, *classicRequest, *T) galgo.Code) classicServe {
 	return decoding(decode, func(c *classicConn, ctx context.Context, r *classicRequest, m *T) galgo.Code {
 		return reading(func(c *classicConn, q *broker.Query, r *classicRequest) galgo.Code { return serve(c, q, r, m) })(c, ctx, r)

@@ -86,8 +86,7 @@ func classicRefusal(no authn.Refusal) galgo.Code {
 	return galgo.CodeUnauthenticated
 }
 
-// joinAgain joins the new session to the groups of the previous one, except those that its user may
-// not access.
+// joinAgain joins the new session to the groups of the previous session, except those that its user may not access.
 func (c *classicConn) joinAgain(ctx context.Context, r *classicRequest) {
 	for _, g := range c.rejoin {
 		body := schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NumericID(g.Group)}

@@ -97,8 +97,8 @@ func (c *conn) readRequest(ctx context.Context) error {
 	return c.serve(ctx, r)
 }
 
-// bodyMax returns the size above which a body cannot be valid, and is discarded instead of
-// buffered. Sends are limited only by the maximum frame size.
+// bodyMax returns the size above which a body cannot be valid, and is discarded instead of buffered. Produce requests
+// are limited only by the maximum frame size.
 func (r *request) bodyMax() int64 {
 	switch {
 	case r.session == nil, r.Operation == wire.OperationRegister, r.Operation == wire.OperationLogout:

@@ -64,8 +64,8 @@ func credentials(rest []byte) (by authn.Credentials, ok bool) {
 	return by, password != nil || token != nil
 }
 
-// refuseLogin rejects a login with an eviction. Clients then drop their previous session, so the
-// server ends it too.
+// refuseLogin rejects a login with an eviction. Clients then drop their previous session, so the server ends that
+// session too.
 func (c *conn) refuseLogin(r *request, reason wire.EvictionReason) {
 	c.EndSession(r.session)
 	c.refuseSession(r, r.Client, reason)

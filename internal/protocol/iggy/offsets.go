@@ -7,8 +7,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// getOffset responds with the stored offset of a consumer or group, or with an empty body if there
-// is none. Reading a group's offset takes only read access to the topic, not membership.
+// getOffset responds with the stored offset of a consumer or group, or with an empty body if no offset is stored.
+// Reading a group's offset takes only read access to the topic, not membership.
 func (c *conn) getOffset(ctx context.Context, r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
 	if err != nil {

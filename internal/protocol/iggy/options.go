@@ -36,8 +36,8 @@ const (
 	// slowestRate is the minimum rate, in bytes per second, at which a peer must send or receive a
 	// frame. The time that a frame takes at this rate is added to its timeout.
 	slowestRate = 1 << 20
-	// unresolvedSendsMax limits how many sends with an unknown outcome a connection remembers in
-	// order to recognise their retries.
+	// unresolvedSendsMax limits how many produce requests with an unknown outcome a connection remembers in order to
+	// recognise their retries.
 	unresolvedSendsMax = 64
 )
 
@@ -45,8 +45,8 @@ const (
 type Options struct {
 	// FrameMax is the largest frame in bytes, both ways, header included. 0: 64 MiB.
 	FrameMax uint32
-	// InflightSends and InflightBytes limit the pending sends and offset writes of one connection.
-	// A single one may exceed InflightBytes. 0: 256, 128 MiB.
+	// InflightSends and InflightBytes limit the pending produce requests and offset writes of one connection. A single
+	// request may exceed InflightBytes. 0: 256 requests and 128 MiB.
 	InflightSends int
 	InflightBytes int64
 	// ReplyQueueBytes is how many bytes of responses may queue up for a slow client before the

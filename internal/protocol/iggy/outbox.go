@@ -121,7 +121,7 @@ func (o *outbox) run(ctx context.Context) {
 	}
 }
 
-// flush writes the pending frames. If another goroutine is flushing, that one writes them too. A failed write
+// flush writes the pending frames. If another goroutine is flushing, that goroutine writes them too. A failed write
 // ends the connection.
 func (o *outbox) flush() {
 	o.mu.Lock()
@@ -169,7 +169,7 @@ func (o *outbox) write(b *frameBatch) error {
 		o.transfer.Begin(int64(b.bytes), b.bytes/8)
 		defer o.transfer.End(int64(b.bytes))
 	}
-	// The write consumes the slice header it is given, so the vector keeps its own.
+	// The write consumes the slice header it is given, so the vector keeps its own copy of the header.
 	o.buffers = o.vector
 	err := o.conn.WriteFrames(&o.buffers)
 	clear(o.vector)

@@ -54,8 +54,8 @@ func (c *conn) deny(r *wire.RequestHeader, code galgo.Code) {
 	c.push(&h, nil, nil, nil)
 }
 
-// reject fails a request with an error in the result section. The request never reached the log, so
-// the reply carries its own operation, provided that this operation has a result section.
+// reject fails a request with an error in the result section. The request never reached the replicated log, so the
+// reply carries its own operation, provided that this operation has a result section.
 func (c *conn) reject(r *request, code galgo.Code) {
 	r.code = code
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)

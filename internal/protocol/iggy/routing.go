@@ -9,16 +9,16 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// In a cluster, a stable client uses a second connection for polls with auto commit and for offset
-// writes. It asks which node to use, signs in there under another client id, and attaches its first
-// session to that connection, which then acts as that session.
+// In a cluster, a stable release of the Rust SDK uses a second connection for polls with auto commit and for offset
+// writes. It asks which node to use, signs in there under another client id, and attaches its first session to that
+// connection, which then acts as that session.
 //
 // This node always names itself, even if another node is the partition's primary. It can forward
 // the requests, and only it knows which messages its connected members have received. If the client
 // polled through another node, a rebalance could move a partition before its owner has committed.
 
-// attachment is a second session that a connection serves, valid while the connection's own session
-// is to.
+// attachment is a second session that a connection serves, valid only while the field to is the connection's own
+// session.
 type attachment struct{ to, session *broker.Session }
 
 // getPollRouting responds with the node for a poll with auto commit. A missing resource gives the

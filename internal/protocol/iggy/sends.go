@@ -14,12 +14,12 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// sends tracks a connection's pending sends and offset writes, and its sends whose outcome was
+// sends tracks a connection's pending produce requests and offset writes, and its produce requests whose outcome was
 // reported as unknown.
 //
-// The second set deduplicates the retries of clients that send no request checksum. Such a client
-// gets CodeTransientNotCommitted, while its batch may still commit, and sends the same bytes again
-// on the same connection. The retry is not stored; it gets the outcome of the first send.
+// The second set deduplicates the retries of clients that send no request checksum. Such a client gets
+// CodeTransientNotCommitted, while its batch may still commit, and sends the same bytes again on the same connection.
+// The retry is not stored; it gets the outcome of the first request.
 type sends struct {
 	conn *conn
 
@@ -32,7 +32,7 @@ type sends struct {
 
 func newSends(c *conn) *sends { return &sends{conn: c} }
 
-// write is a send or offset write that was passed to the node.
+// write is a produce request or offset write that was passed to the node.
 type write struct {
 	conn        *conn
 	stable      bool // conn.stable at the time of the request
@@ -58,8 +58,8 @@ type outcome struct {
 	op   uint64
 }
 
-// fingerprint identifies the bytes of a send on one connection. The batch checksum covers ids,
-// payloads and timestamps; target covers stream, topic and partitioning.
+// fingerprint identifies the bytes of a produce request on one connection. The batch checksum covers ids, payloads and
+// timestamps; target covers stream, topic and partitioning.
 type fingerprint struct {
 	request  uint64
 	target   uint64
@@ -79,7 +79,7 @@ func (s *sends) idle() bool {
 	return s.count == 0 && s.responding == 0
 }
 
-// responded is called after a response that responding counts has been queued.
+// responded is called after a response that is counted in the field responding has been queued.
 func (s *sends) responded() {
 	s.mu.Lock()
 	s.responding--
@@ -111,7 +111,7 @@ func (s *sends) begin(r *request, place broker.PartitionRef, m fingerprint) *wri
 	return w
 }
 
-// sent and stored are the completion callbacks of sends and offset writes.
+// sent and stored are the completion callbacks of produce requests and offset writes.
 func (w *write) sent(r partition.SendReply) { w.finish(outcome{r.Code, r.Base, r.Op}) }
 func (w *write) stored(r partition.OffsetReply) {
 	w.finish(outcome{code: refusedOffset(r.Code, w.stable), op: r.Op})
@@ -159,8 +159,8 @@ func (w *write) expire() {
 	}
 }
 
-// handleRetry reports whether the request retries a send with an unknown outcome. If so, the
-// request gets the outcome of that send, now or when it completes.
+// handleRetry reports whether the request retries a produce request with an unknown outcome. If so, the retry gets the
+// outcome of the first request, now or when it completes.
 func (s *sends) handleRetry(r *request, m fingerprint) bool {
 	s.mu.Lock()
 	w := s.find(m)
@@ -247,7 +247,7 @@ func (w *write) forget() {
 	}
 }
 
-// respondToWrite responds to a send or an offset write.
+// respondToWrite responds to a produce request or an offset write.
 func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
 	if o.code != galgo.CodeOK {
 		c.deny(head, o.code)

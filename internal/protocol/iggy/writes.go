@@ -7,8 +7,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serveWrite passes a send or an offset write to the broker without waiting. The response is queued
-// when the write completes; meanwhile the connection serves the next request.
+// serveWrite passes a produce request or an offset write to the broker without waiting. The response is queued when the
+// write completes; meanwhile the connection serves the next request.
 func (c *conn) serveWrite(r *request) {
 	code := galgo.CodeInvalidCommand
 	switch r.Operation {
@@ -45,7 +45,7 @@ func (c *conn) send(r *request) galgo.Code {
 	}
 	var seen fingerprint
 	if !idempotent {
-		// The client may be retrying a send whose outcome was reported as unknown.
+		// The client may be retrying a produce request whose outcome was reported as unknown.
 		seen = fingerprintOf(r, m.Batch)
 		if c.sends.handleRetry(r, seen) {
 			return galgo.CodeOK

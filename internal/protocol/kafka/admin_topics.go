@@ -90,7 +90,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 	return plan, d
 }
 
-// createTopic creates a topic, and its stream if that does not exist.
+// createTopic creates a topic, and its stream if the stream does not exist.
 func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	path, ok := pathOf(plan.name)
 	if !ok {

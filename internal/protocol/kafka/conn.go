@@ -151,8 +151,8 @@ func (c *connection) Close() { c.cancel() }
 // Flush implements broker.Link. Responses are never buffered.
 func (*connection) Flush() {}
 
-// Writing implements broker.Link. The broker calls it only for connections with a session, which
-// Kafka's do not have.
+// Writing implements broker.Link. The broker calls it only for connections with a session, which Kafka connections do
+// not have.
 func (*connection) Writing() bool { return false }
 
 // SessionEnded implements broker.Link.

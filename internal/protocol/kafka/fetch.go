@@ -143,7 +143,7 @@ func (f *fetching) reserveMemory(messageSize, expected int64) {
 	f.charge, f.remaining = charge, int(min(expected, charge/fetchCopies))
 }
 
-// keep adjusts the fetch's reservation in the memory budget to bytes.
+// keep adjusts the fetch's reservation in the memory budget to the given size.
 func (f *fetching) keep(bytes int64) {
 	f.server.broker.Memory().Adjust(bytes - f.charge)
 	f.charge = bytes
@@ -225,8 +225,8 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	f.messages, f.stored, f.remaining = f.messages+int(m.Count), f.stored+m.Bytes, f.remaining-m.Bytes
 }
 
-// readCode is code for a read. A read has no unknown outcome, and the Java consumer fails on that
-// code, so it becomes a retriable error.
+// readCode converts a broker code for a read, as request.code does. A read has no unknown outcome, and the Java
+// consumer fails on the Kafka code for one, so that code becomes a retriable error.
 func (r *request) readCode(code galgo.Code) int16 {
 	if code == galgo.CodeTransientNotCommitted {
 		code = galgo.CodeTransientNotAccepted

@@ -146,8 +146,8 @@ func (c *connection) reserveFrame(r *request, size int) (held int64, err error) 
 	return shared, nil
 }
 
-// reserveDecoded waits for the maximum memory that the decoded request can take. It runs after the
-// last byte has arrived, so that a stalled client holds none. settle releases the excess.
+// reserveDecoded waits for the maximum memory that the decoded request can take. It runs after the last byte has
+// arrived, so that a stalled client holds no such memory. settle releases the excess.
 func (c *connection) reserveDecoded(r *request, size int) (settle func(entries int), err error) {
 	s := c.server
 	taken := min(decodedMax(r.api.key, size)-int64(size), s.reservationMax)

@@ -65,9 +65,9 @@ func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
 	return offsets
 }
 
-// isSeek reports whether a commit by a non-member is audited. Tools reset offsets with such
-// commits, but consumers that assign partitions manually also send them every few seconds. Theirs
-// move forward, stay in one group, and come from its owner.
+// isSeek reports whether a commit by a non-member is audited. Tools reset offsets with such commits, but consumers that
+// assign partitions manually also send them every few seconds. Such routine commits move forward, stay in one group,
+// and come from its owner.
 func (r *request) isSeek(view *metadata.View, group string, list []commit) bool {
 	first := r.link.committedIn != group
 	r.link.committedIn = group

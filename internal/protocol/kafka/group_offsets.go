@@ -30,7 +30,7 @@ func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
 	return a
 }
 
-// offsetsOfOne serves the versions that ask for one group.
+// offsetsOfOne serves the OffsetFetch versions that name a single group.
 func (s *groupReader) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	g := kmsg.OffsetFetchRequestGroup{Group: q.Group}
 	if q.Topics != nil || q.Version < 2 {

@@ -25,8 +25,8 @@ const (
 	nativeProtocol = "galgo"
 )
 
-// groupReader reads groups from the metadata, which works on any node. If no Kafka group has a
-// name, the native groups of that name in all topics are shown as one group.
+// groupReader reads groups from the metadata, which works on any node. If no Kafka group has the requested name, the
+// native groups with that name in all topics are shown as one group.
 type groupReader struct {
 	*request
 	view  *metadata.View

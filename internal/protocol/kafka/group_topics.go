@@ -23,7 +23,7 @@ func (r *request) mayPoll(view *metadata.View, t *metadata.Topic) bool {
 	return view.Allows(r.session.Actor, metadata.RulePoll, t.Stream, t.ID)
 }
 
-// polled is lookUp for a topic that the user may poll. It returns nil if there is none.
+// polled is lookUp for a topic that the user may poll. It returns nil if there is no such topic.
 func (r *request) polled(view *metadata.View, name string, id [16]byte) *metadata.Topic {
 	if e, code := r.lookUp(name, id); code == galgo.CodeOK && r.mayPoll(view, e.Topic) {
 		return e.Topic

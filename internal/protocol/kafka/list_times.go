@@ -154,7 +154,7 @@ func (s *timeSearch) pass(b block) uint64 {
 	return b.to
 }
 
-// read scans from an offset until it finds the record, reaches end, or has read bytes, which makes
+// read scans from an offset until it finds the record, reaches end, or has read the given number of bytes, which makes
 // the block full. It skips records that retention deletes meanwhile.
 func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
 	b = block{from, from, notFound}

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/broker"
 )
 
-// leaderEpoch is -1, which means none. Epochs let clients detect a truncation, and committed
-// messages are never truncated.
+// leaderEpoch is -1, which means no epoch. Epochs let clients detect a truncation, and committed messages are never
+// truncated.
 const leaderEpoch = -1
 
 var errNoQuorum = errors.New("this node has no quorum, so the client must use another node")

@@ -11,7 +11,8 @@ import (
 	"galgo/internal/metadata"
 )
 
-// A Kafka name depends only on the topic, never on which other topics exist; see decision 30.
+// A Kafka name depends only on the topic, never on which other topics exist; see
+// docs/decisions/0030-kafka-names-and-logins.md.
 const (
 	homeStream  = "kafka" // holds the topics whose Kafka names have no stream prefix
 	escapedMark = "_x."   // prefix of the names that need escaping

@@ -28,7 +28,6 @@ type Server struct {
 	reservationMax int64
 }
 
-// New returns a server of a broker.
 func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))

@@ -7,8 +7,8 @@ import (
 	"galgo/internal/broker"
 )
 
-// topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It
-// checks that the user has some permission on the topic; the caller checks the specific one.
+// topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It checks that the user has
+// some permission on the topic; the caller checks the specific permission.
 func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 	e, code := r.lookUp(name, id)
 	if code == galgo.CodeTopicIDNotFound || code == galgo.CodeUnauthorized { // the topic or the permission may have just been created through another node

@@ -24,9 +24,8 @@ type CertificateSource struct {
 	Setting string
 	// CertFile and KeyFile are PEM files.
 	CertFile, KeyFile string
-	// SelfSigned generates a certificate for localhost if CertFile is unset or missing. Always
-	// generates one even if CertFile exists. The certificate is not stored, so each process has a
-	// new one.
+	// SelfSigned generates a certificate for localhost if CertFile is unset or missing. The field Always generates one
+	// even if CertFile exists. The certificate is not stored, so each process has a new one.
 	SelfSigned, Always bool
 	// Exposed reports that other machines can connect.
 	Exposed bool

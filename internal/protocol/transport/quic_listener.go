@@ -19,8 +19,8 @@ const (
 	// handshakesPerAddress limits the pending handshakes of one IP address, so that it cannot lock
 	// out all others.
 	handshakesPerAddress = handshakesMax / 2
-	// handshakesTrusted is the number of pending handshakes from which new peers must validate
-	// their address with a Retry packet, which costs them a round trip.
+	// handshakesTrusted is the number of pending handshakes at or above which new peers must validate their address
+	// with a Retry packet, which costs them a round trip.
 	handshakesTrusted = 64
 	// initialWindow is the initial flow control window in bytes. It limits what an unauthenticated
 	// peer can make the server buffer. The window grows as the server reads.

@@ -128,7 +128,7 @@ func (l *streamListener) Accept() (Incoming, error) {
 	return incomingStream{conn, l.open}, nil
 }
 
-// Stop releases the port too: open connections do not need it.
+// Stop also releases the port, because open connections do not need the listening socket.
 func (l *streamListener) Stop() error { return l.Listener.Close() }
 
 type incomingStream struct {

@@ -5,9 +5,8 @@
 // each other. A WebSocket message holds exactly one frame, and a QUIC stream holds one request and
 // its response.
 //
-// Iggy's protocol has two dialects with different headers, those of the packages wire and classic.
-// A server detects the dialect from a client's first four bytes. The Dial functions always use that
-// of wire.
+// Iggy's protocol has two dialects with different headers, those of the packages wire and classic. A server detects the
+// dialect from a client's first four bytes. The Dial functions always use the dialect of package wire.
 package transport
 
 import (

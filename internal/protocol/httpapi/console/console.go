@@ -1,5 +1,5 @@
-// Package console serves the web console: the files below web, which are a client of the public HTTP API like any other.
-// Its tests in a browser are in test/console.
+// Package console serves the web console: the files below web, which are a client of the public HTTP API like any
+// other. Its browser tests are in test/console.
 package console
 
 import (

@@ -79,8 +79,7 @@ func storeOffset(r *httpapi.Request) error {
 	offset := required(p, "offset", in.Offset)
 	c := p.cursor(in.Kind, consumer, in.PartitionID)
 	return writeOffset(p, c, func(to *groups.OffsetTarget, done func(partition.OffsetReply)) {
-		// A consumer's commit follows its poll and moves forward. Any other store is recorded as a
-		// seek.
+		// A consumer's commit follows its poll and moves forward. Any other offset write is audited as a seek.
 		if before, _ := r.Conn.Consumer().Offset(r.Context(), r.Session.Actor, c.consumer, c.stream, c.topic, c.partition); offset < before.Stored || !r.PolledRecently() {
 			r.Conn.Consumer().ExpectSeek()
 		}

@@ -11,8 +11,8 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// params reads and validates the parameters of a request. It keeps the first error, and its results
-// are valid only if there is none.
+// params reads and validates the parameters of a request. It keeps the first error, and its results are valid only if
+// there was no error.
 type params struct {
 	r     *httpapi.Request
 	query url.Values
@@ -22,7 +22,7 @@ type params struct {
 func paramsOf(r *httpapi.Request) *params {
 	p := &params{r: r}
 	var err error
-	// URL.Query would drop a pair that it cannot read, and a poll would then be that of the default consumer.
+	// URL.Query would drop a pair that it cannot read, and a poll would then run as the default consumer.
 	p.query, err = url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		p.fail(httpapi.Invalid("", "the query cannot be read: %v", err))
@@ -54,7 +54,7 @@ func (p *params) name(text string, code galgo.Code) string {
 	return text
 }
 
-// get returns a query parameter, or otherwise.
+// get returns a query parameter, or the default in the argument otherwise.
 func (p *params) get(name, otherwise string) string { return cmp.Or(p.query.Get(name), otherwise) }
 
 func (p *params) number(field, text string, bits int) uint64 {
@@ -65,7 +65,7 @@ func (p *params) number(field, text string, bits int) uint64 {
 	return n
 }
 
-// queryNumber reads a parameter. One without a default is required.
+// queryNumber reads a parameter. A parameter without a default is required.
 func (p *params) queryNumber(name, otherwise string) uint32 {
 	return uint32(p.number(name, p.get(name, otherwise), 32))
 }
@@ -94,7 +94,8 @@ func required[T any](p *params, field string, member *T) (value T) {
 	return *member
 }
 
-// scalar is the text of a member that clients send as a string, a number or a bool. It is not ok if that is missing or null.
+// scalar is the text of a member that clients send as a string, a number or a bool. ok is false if the member is
+// missing or null.
 func (p *params) scalar(field string, member json.RawMessage) (text string, ok bool) {
 	switch {
 	case len(member) == 0 || string(member) == "null":

@@ -22,7 +22,7 @@ func (p *params) change(op schema.Operation, fields schema.Body) ([]byte, error)
 	return p.r.Change(op, fields)
 }
 
-// changeBy is change for a change that has its own broker method.
+// changeBy is like change, for a metadata change that has its own broker method.
 func (p *params) changeBy(run func(*broker.Session, broker.RequestID) metadata.Response) ([]byte, error) {
 	if p.err != nil {
 		return nil, p.err

@@ -19,7 +19,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// sendDecoder turns the JSON of a send into a batch in one pass. Members may come in any order.
+// sendDecoder turns the JSON of a produce request into a batch in one pass. Members may come in any order.
 type sendDecoder struct {
 	to    galgo.Partitioning
 	batch batch.Batch
@@ -42,7 +42,7 @@ func (s *sendDecoder) recycle() {
 	}
 }
 
-// decode fills to and batch. The error is an *httpapi.Error.
+// decode fills the fields to and batch. The error is an *httpapi.Error.
 func (s *sendDecoder) decode(body []byte) error {
 	s.json.ResetBytes(body)
 	s.to, s.count = galgo.Balanced(), 0

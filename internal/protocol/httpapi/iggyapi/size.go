@@ -8,7 +8,7 @@ import (
 // size is a number of bytes, which responses show as text.
 type size uint64
 
-// sizeUnits end at TiB: the C# client fails on larger ones.
+// sizeUnits end at TiB: the C# client fails on larger units.
 var sizeUnits = []struct {
 	name  string
 	bytes size

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// batchMax bounds the messages of a JSON-RPC batch, and with that its response.
+	// batchMax bounds the messages of a JSON-RPC batch, and so the size of its response.
 	batchMax = 16
-	// lastVersionWithBatches is also the version of a request that names none.
+	// lastVersionWithBatches is also assumed for a request that names no protocol version.
 	lastVersionWithBatches = "2025-03-26"
 )
 

@@ -20,7 +20,7 @@ import (
 type Remote struct {
 	// Locate returns the URLs at which the server may be, at least one. It is called again after a failure.
 	Locate func(context.Context) ([]string, error)
-	// Token is an access token. Without one, Username and Password sign in.
+	// Token is an access token. Without a token, Username and Password sign in.
 	Token, Username, Password string
 	TLS                       *tls.Config
 	Timeout                   time.Duration // of a request
@@ -56,8 +56,8 @@ type unclosed struct{ io.Writer }
 
 func (unclosed) Close() error { return nil }
 
-// do makes a call. If the node has failed or the login has ended, it reconnects and retries, which
-// is safe because sends have an idempotency key.
+// do makes a call. If the node has failed or the login has ended, it reconnects and retries, which is safe because
+// requests that store messages have an idempotency key.
 func (r *Remote) do(ctx context.Context, c call) (object, error) {
 	var first error
 	if l := r.link.Load(); l != nil {

@@ -22,7 +22,8 @@ type tool struct {
 	properties               properties
 }
 
-// schema is a JSON Schema. They are written out, since some clients refuse the nullable types that the SDK derives from Go's.
+// schema is a JSON Schema. Schemas are written by hand, since some clients refuse the nullable types that the SDK
+// derives from Go types.
 type (
 	schema     map[string]any
 	properties map[string]schema

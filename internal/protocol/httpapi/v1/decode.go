@@ -131,7 +131,7 @@ func (s *sending) decodeMessage() error {
 	return s.addKeyed(m)
 }
 
-// addKeyed stores the key with the headers. It chooses the partition, unless that is given.
+// addKeyed stores the key with the headers. The key chooses the partition, unless the message names one.
 func (s *sending) addKeyed(m outgoing) error {
 	if s.to.Kind == galgo.PartitioningKey {
 		m.key = s.to.Key

@@ -35,7 +35,7 @@ type page struct {
 	after   pageCursor
 }
 
-// page starts a listing. With whole, it includes the entries before the cursor.
+// page starts a listing. If whole is set, the listing includes the entries before the cursor.
 func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 	p.limit = int(r.number("limit", pageDefault, 1, pageMax))
 	if cursor := r.query.Get("cursor"); cursor != "" {

@@ -139,7 +139,7 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
 
-// await fills the page. While there is nothing to return, it waits, for at most wait.
+// await fills the page. If there is nothing to return, it waits for messages, at most for the duration wait.
 func (p *messagePage) await(r *request, wait time.Duration) error {
 	if wait == 0 {
 		return p.fill(r)

@@ -126,8 +126,8 @@ func (r *request) partition() broker.Chosen {
 // lostPlus matches a time zone whose + was not escaped in the query and has become a space.
 var lostPlus = regexp.MustCompile(`(:\d\d(?:\.\d+)? ?) (\d\d:?\d\d)$`)
 
-// start parses the start position from at most one of a keyword, an offset and a time. The kind is
-// 0 if none is given.
+// start parses the start position from at most one of a keyword, an offset and a time. The kind is 0 if none of the
+// three is given.
 func (r *request) start(wordField string, word *string, offset *uint64, at *string) (s galgo.PollingStrategy) {
 	switch {
 	case word != nil && (offset != nil || at != nil), offset != nil && at != nil:

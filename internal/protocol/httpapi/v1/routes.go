@@ -24,7 +24,7 @@ type api struct {
 	readers  *fetch.Readers
 	lags     *groups.LagMeter
 	warnings *logging.Recent
-	// metadata wakes the message feeds, and anything wakes the change feeds.
+	// The notifier metadata wakes the message feeds, and the notifier anything wakes the change feeds.
 	metadata, anything notifier
 }
 

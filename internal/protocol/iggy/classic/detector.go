@@ -13,9 +13,9 @@ import (
 // reset. The Go client first pings 5 s after it connects.
 const pingAge = 4_800_000
 
-// Detector infers the generation of a connection, which no client states. The version and context
-// in the login decide most cases, and the lengths of later requests correct the guess. The zero
-// value is ready for a new connection.
+// Detector infers which Generation of the wire format a client uses, because no client states it. The version and
+// context in the login decide most cases, and the lengths of later requests correct the guess. The zero value is ready
+// for a new connection.
 //
 // A G6 client built on the Rust SDK and the G7 Go client send identical logins. Such a connection
 // is ambiguous until its first ping, where an early ping means G6, or until it sends messages.
@@ -101,8 +101,8 @@ func (d *Detector) login(body []byte) error {
 	return nil
 }
 
-// coreRelease returns the middle number of a version such as 0.10.1-edge.2. From 1.0.0 on it is
-// higher than any before.
+// coreRelease returns the middle number of a version such as 0.10.1-edge.2. From 1.0.0 on the result is higher than for
+// any 0.x version.
 func coreRelease(version string) (minor int, ok bool) {
 	first, rest, _ := strings.Cut(version, ".")
 	second, _, _ := strings.Cut(rest, ".")

@@ -16,7 +16,7 @@ const (
 	ReplyHeaderSize   = 8
 )
 
-// BodyMax limits the body of every request but a send, in bytes.
+// BodyMax limits the body of every request except SendRequest, in bytes.
 const BodyMax = 10 << 20
 
 // RequestHeader is the header of a request.
@@ -48,10 +48,9 @@ func checkLength(header []byte, lengthMax uint32) error {
 	return nil
 }
 
-// DecodeRequestHeader reads the header of a request. Command and body may have lengthMax bytes
-// together, and the body of anything but a send at most [BodyMax]. An error has CodeInvalidCommand.
-// The caller may send it to the client, and must then close the connection, because the body stays
-// unread.
+// DecodeRequestHeader reads the header of a request. Command and body may have lengthMax bytes together, and the body
+// of any request except SendRequest at most [BodyMax]. An error has CodeInvalidCommand. The caller may send it to the
+// client, and must then close the connection, because the body stays unread.
 func DecodeRequestHeader(header [RequestHeaderSize]byte, lengthMax uint32) (RequestHeader, error) {
 	if err := checkLength(header[:], lengthMax); err != nil {
 		return RequestHeader{}, err

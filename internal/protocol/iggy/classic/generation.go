@@ -6,7 +6,7 @@ import (
 	"galgo"
 )
 
-// Generation says which layouts a client knows.
+// Generation says which version of the wire layouts a client knows.
 type Generation uint8
 
 // The generations. Each comment lists the differences from the next generation.
@@ -20,7 +20,7 @@ const (
 	G7 Generation = 7
 )
 
-// String is the letter g and the number.
+// String returns the letter g followed by the generation's number.
 func (g Generation) String() string { return "g" + strconv.Itoa(int(g)) }
 
 // galgo numbers ids from 0, so G5 sees them one higher. The arithmetic wraps on purpose: 0, which a

@@ -10,7 +10,6 @@ import (
 // Groups is the response to consumer_group.list.
 type Groups []GroupInfo
 
-// Append appends the body of the reply.
 func (l Groups) Append(b []byte, g Generation) []byte {
 	l = slices.Clone(l)
 	for i := range l {
@@ -39,7 +38,6 @@ func (d GroupDetails) Append(b []byte, g Generation) []byte {
 // ConsumerOffset is the response to consumer_offset.get.
 type ConsumerOffset wire.ConsumerOffset
 
-// Append appends the body of the reply.
 func (o ConsumerOffset) Append(b []byte, g Generation) []byte {
 	o.PartitionID = g.idOut(o.PartitionID)
 	return wire.ConsumerOffset(o).Append(b)

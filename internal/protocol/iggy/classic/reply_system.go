@@ -22,13 +22,11 @@ type (
 // LoggedIn is the response to both logins: [u32 user].
 type LoggedIn struct{ UserID uint32 }
 
-// Append appends the body of the reply.
 func (r LoggedIn) Append(b []byte, g Generation) []byte { return le.AppendUint32(b, g.idOut(r.UserID)) }
 
 // Stats is the response to the stats command.
 type Stats wire.Stats
 
-// Append appends the body of the reply.
 func (s Stats) Append(b []byte, g Generation) []byte {
 	s.CacheMetrics = slices.Clone(s.CacheMetrics)
 	for i := range s.CacheMetrics {
@@ -41,14 +39,12 @@ func (s Stats) Append(b []byte, g Generation) []byte {
 // Archive is the response to the snapshot command: a ZIP file.
 type Archive []byte
 
-// Append appends the body of the reply.
 func (a Archive) Append(b []byte, _ Generation) []byte { return append(b, a...) }
 
 // ClusterMetadata lists the nodes. If it lists several, clients reconnect to the leader; if it
 // lists one, they stay.
 type ClusterMetadata wire.ClusterMetadata
 
-// Append appends the body of the reply.
 func (m ClusterMetadata) Append(b []byte, _ Generation) []byte {
 	return wire.ClusterMetadata(m).Append(b)
 }
@@ -70,7 +66,6 @@ func (d ClientDetails) Append(b []byte, g Generation) []byte {
 // Clients is the response to client.list, without memberships.
 type Clients []ClientInfo
 
-// Append appends the body of the reply.
 func (c Clients) Append(b []byte, g Generation) []byte {
 	c = slices.Clone(c)
 	for i := range c {

@@ -25,7 +25,6 @@ func (s *StreamInfo) append(b []byte, g Generation) []byte {
 // Streams is the response to stream.list, in the order of ids.
 type Streams []StreamInfo
 
-// Append appends the body of the reply.
 func (s Streams) Append(b []byte, g Generation) []byte {
 	for i := range s {
 		b = s[i].append(b, g)
@@ -71,7 +70,6 @@ func (t *TopicInfo) append(b []byte, g Generation) []byte {
 // Topics is the response to topic.list, in the order of ids.
 type Topics []TopicInfo
 
-// Append appends the body of the reply.
 func (t Topics) Append(b []byte, g Generation) []byte {
 	for i := range t {
 		b = t[i].append(b, g)

@@ -22,7 +22,6 @@ func (u *UserInfo) append(b []byte, g Generation) []byte {
 // Users is the response to user.list.
 type Users []UserInfo
 
-// Append appends the body of the reply.
 func (u Users) Append(b []byte, g Generation) []byte {
 	for i := range u {
 		b = u[i].append(b, g)
@@ -30,14 +29,13 @@ func (u Users) Append(b []byte, g Generation) []byte {
 	return b
 }
 
-// UserDetails is the response to user.get and user.create: the user, then [u8 1][u32 length, permissions],
-// or four zero bytes for a user without any.
+// UserDetails is the response to user.get and user.create: the user, then [u8 1][u32 length, permissions], or four zero
+// bytes for a user without permissions.
 type UserDetails struct {
 	UserInfo
 	Permissions *galgo.Permissions
 }
 
-// Append appends the body of the reply.
 func (d UserDetails) Append(b []byte, g Generation) []byte {
 	b = d.UserInfo.append(b, g)
 	if d.Permissions == nil {
@@ -50,12 +48,10 @@ func (d UserDetails) Append(b []byte, g Generation) []byte {
 // Tokens is the response to personal_access_token.list, in the order of names.
 type Tokens []TokenInfo
 
-// Append appends the body of the reply.
 func (t Tokens) Append(b []byte, _ Generation) []byte { return wire.AppendTokens(b, t) }
 
 // CreatedToken is the response to personal_access_token.create: [u8 length, token]. The Java client can
 // read 127 bytes at most.
 type CreatedToken wire.CreatedToken
 
-// Append appends the body of the reply.
 func (t CreatedToken) Append(b []byte, _ Generation) []byte { return wire.CreatedToken(t).Append(b) }

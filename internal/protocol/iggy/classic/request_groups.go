@@ -10,7 +10,6 @@ type GroupRequest struct {
 	Group  galgo.Identifier
 }
 
-// DecodeGroupRequest reads the body.
 func DecodeGroupRequest(g Generation, body []byte) (GroupRequest, error) {
 	r := read(g, "consumer group", body)
 	return result(&r, GroupRequest{
@@ -27,7 +26,6 @@ type CreateGroupRequest struct {
 	Name   string
 }
 
-// DecodeCreateGroupRequest reads the body.
 func DecodeCreateGroupRequest(g Generation, body []byte) (CreateGroupRequest, error) {
 	r := read(g, "create consumer group", body)
 	c := CreateGroupRequest{Stream: r.identifier("stream"), Topic: r.identifier("topic")}

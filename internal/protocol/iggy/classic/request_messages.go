@@ -31,7 +31,6 @@ type PollRequest struct {
 	AutoCommit bool
 }
 
-// DecodePollRequest reads the body.
 func DecodePollRequest(g Generation, body []byte) (PollRequest, error) {
 	r := read(g, "poll messages", body)
 	return result(&r, PollRequest{
@@ -45,7 +44,6 @@ func DecodePollRequest(g Generation, body []byte) (PollRequest, error) {
 // OffsetRequest asks for the stored offset of a consumer, or deletes it: [target].
 type OffsetRequest struct{ ConsumerTarget }
 
-// DecodeOffsetRequest reads the body.
 func DecodeOffsetRequest(g Generation, body []byte) (OffsetRequest, error) {
 	r := read(g, "consumer offset", body)
 	return result(&r, OffsetRequest{r.consumerTarget()})
@@ -57,7 +55,6 @@ type StoreOffsetRequest struct {
 	Offset uint64
 }
 
-// DecodeStoreOffsetRequest reads the body.
 func DecodeStoreOffsetRequest(g Generation, body []byte) (StoreOffsetRequest, error) {
 	r := read(g, "store consumer offset", body)
 	return result(&r, StoreOffsetRequest{ConsumerTarget: r.consumerTarget(), Offset: r.Uint64("offset")})
@@ -72,7 +69,6 @@ type FlushRequest struct {
 	Fsync       bool
 }
 
-// DecodeFlushRequest reads the body.
 func DecodeFlushRequest(g Generation, body []byte) (FlushRequest, error) {
 	r := read(g, "flush", body)
 	return result(&r, FlushRequest{

@@ -8,8 +8,8 @@ const (
 	CommandLoginWithToken = wire.CommandLegacyTokenLogin
 )
 
-// LoginRequest signs in with a password: [name][u8 length, password][u32 length, version]
-// [u32 length, context]. A [Detector] makes use of the last two.
+// LoginRequest signs in with a password: [name][u8 length, password][u32 length, version] [u32 length, context]. A
+// [Detector] makes use of the version and the context.
 type LoginRequest struct {
 	Username string
 	Password string // 0..255 bytes on the wire; never logged
@@ -17,7 +17,6 @@ type LoginRequest struct {
 	Context  string
 }
 
-// DecodeLoginRequest reads the body.
 func DecodeLoginRequest(g Generation, body []byte) (LoginRequest, error) {
 	r := read(g, "login", body)
 	return result(&r, LoginRequest{
@@ -31,7 +30,6 @@ func DecodeLoginRequest(g Generation, body []byte) (LoginRequest, error) {
 // TokenLoginRequest signs in with a personal access token: [name].
 type TokenLoginRequest struct{ Token string } // never logged
 
-// DecodeTokenLoginRequest reads the body.
 func DecodeTokenLoginRequest(g Generation, body []byte) (TokenLoginRequest, error) {
 	r := read(g, "login with token", body)
 	return result(&r, TokenLoginRequest{Token: r.Name("token")})

@@ -5,7 +5,6 @@ import "galgo/internal/protocol/iggy/wire"
 // ClientRequest asks for a connection: [u32 id].
 type ClientRequest struct{ ClientID uint32 }
 
-// DecodeClientRequest reads the body.
 func DecodeClientRequest(g Generation, body []byte) (ClientRequest, error) {
 	r := read(g, "client", body)
 	return result(&r, ClientRequest{ClientID: r.Uint32("client id")})

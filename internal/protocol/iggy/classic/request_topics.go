@@ -9,7 +9,6 @@ import (
 // StreamRequest names a stream: get, delete and purge stream, list topics. [ident stream]
 type StreamRequest struct{ Stream galgo.Identifier }
 
-// DecodeStreamRequest reads the body.
 func DecodeStreamRequest(g Generation, body []byte) (StreamRequest, error) {
 	r := read(g, "stream", body)
 	return result(&r, StreamRequest{Stream: r.identifier("stream")})
@@ -18,7 +17,6 @@ func DecodeStreamRequest(g Generation, body []byte) (StreamRequest, error) {
 // CreateStreamRequest creates a stream: [name].
 type CreateStreamRequest struct{ Name string }
 
-// DecodeCreateStreamRequest reads the body.
 func DecodeCreateStreamRequest(g Generation, body []byte) (CreateStreamRequest, error) {
 	r := read(g, "create stream", body)
 	r.wantedID()
@@ -31,7 +29,6 @@ type UpdateStreamRequest struct {
 	Name   string
 }
 
-// DecodeUpdateStreamRequest reads the body.
 func DecodeUpdateStreamRequest(g Generation, body []byte) (UpdateStreamRequest, error) {
 	r := read(g, "update stream", body)
 	return result(&r, UpdateStreamRequest{Stream: r.identifier("stream"), Name: r.Name("name")})
@@ -44,7 +41,6 @@ type TopicRequest struct {
 	Topic  galgo.Identifier
 }
 
-// DecodeTopicRequest reads the body.
 func DecodeTopicRequest(g Generation, body []byte) (TopicRequest, error) {
 	r := read(g, "topic", body)
 	return result(&r, TopicRequest{Stream: r.identifier("stream"), Topic: r.identifier("topic")})
@@ -81,7 +77,6 @@ type CreateTopicRequest struct {
 	TopicSettings
 }
 
-// DecodeCreateTopicRequest reads the body.
 func DecodeCreateTopicRequest(g Generation, body []byte) (CreateTopicRequest, error) {
 	r := read(g, "create topic", body)
 	t := CreateTopicRequest{Stream: r.identifier("stream")}
@@ -98,7 +93,6 @@ type UpdateTopicRequest struct {
 	TopicSettings
 }
 
-// DecodeUpdateTopicRequest reads the body.
 func DecodeUpdateTopicRequest(g Generation, body []byte) (UpdateTopicRequest, error) {
 	r := read(g, "update topic", body)
 	return result(&r, UpdateTopicRequest{
@@ -116,7 +110,6 @@ type PartitionsRequest struct {
 	Count  uint32
 }
 
-// DecodePartitionsRequest reads the body.
 func DecodePartitionsRequest(g Generation, body []byte) (PartitionsRequest, error) {
 	r := read(g, "partitions", body)
 	return result(&r, PartitionsRequest{
@@ -135,7 +128,6 @@ type DeleteSegmentsRequest struct {
 	Segments    uint32
 }
 
-// DecodeDeleteSegmentsRequest reads the body.
 func DecodeDeleteSegmentsRequest(g Generation, body []byte) (DeleteSegmentsRequest, error) {
 	r := read(g, "delete segments", body)
 	return result(&r, DeleteSegmentsRequest{

@@ -9,7 +9,6 @@ import (
 // UserRequest names a user: get user and delete user. [ident user]
 type UserRequest struct{ User galgo.Identifier }
 
-// DecodeUserRequest reads the body.
 func DecodeUserRequest(g Generation, body []byte) (UserRequest, error) {
 	r := read(g, "user", body)
 	return result(&r, UserRequest{User: r.identifier("user")})
@@ -33,7 +32,6 @@ type CreateUserRequest struct {
 	Permissions *galgo.Permissions
 }
 
-// DecodeCreateUserRequest reads the body.
 func DecodeCreateUserRequest(g Generation, body []byte) (CreateUserRequest, error) {
 	r := read(g, "create user", body)
 	return result(&r, CreateUserRequest{
@@ -44,15 +42,15 @@ func DecodeCreateUserRequest(g Generation, body []byte) (CreateUserRequest, erro
 	})
 }
 
-// UpdateUserRequest changes a user: [ident user][u8 has name, name][u8 has status, u8 status].
-// Nil leaves a thing as it is.
+// UpdateUserRequest changes a user: [ident user][u8 has name, name][u8 has status, u8 status]. A nil field stays
+// unchanged.
 type UpdateUserRequest struct {
 	User     galgo.Identifier
 	Username *string
 	Status   *galgo.UserStatus
 }
 
-// DecodeUpdateUserRequest reads the body. A flag other than 1 is absence.
+// DecodeUpdateUserRequest reads the body. A presence flag other than 1 means that the field is absent.
 func DecodeUpdateUserRequest(g Generation, body []byte) (UpdateUserRequest, error) {
 	r := read(g, "update user", body)
 	u := UpdateUserRequest{User: r.identifier("user")}
@@ -74,21 +72,19 @@ type UpdatePermissionsRequest struct {
 	Permissions *galgo.Permissions
 }
 
-// DecodeUpdatePermissionsRequest reads the body.
 func DecodeUpdatePermissionsRequest(g Generation, body []byte) (UpdatePermissionsRequest, error) {
 	r := read(g, "update permissions", body)
 	return result(&r, UpdatePermissionsRequest{User: r.identifier("user"), Permissions: r.permissions()})
 }
 
-// ChangePasswordRequest replaces a password: [ident user][u8 length, current][u8 length, new].
-// Neither is logged.
+// ChangePasswordRequest replaces a password: [ident user][u8 length, current][u8 length, new]. Neither password is
+// logged.
 type ChangePasswordRequest struct {
 	User    galgo.Identifier
 	Current string
 	New     string
 }
 
-// DecodeChangePasswordRequest reads the body.
 func DecodeChangePasswordRequest(g Generation, body []byte) (ChangePasswordRequest, error) {
 	r := read(g, "change password", body)
 	return result(&r, ChangePasswordRequest{
@@ -105,7 +101,6 @@ type CreateTokenRequest struct {
 	Expiry uint64
 }
 
-// DecodeCreateTokenRequest reads the body.
 func DecodeCreateTokenRequest(g Generation, body []byte) (CreateTokenRequest, error) {
 	r := read(g, "create token", body)
 	return result(&r, CreateTokenRequest{Name: r.Name("name"), Expiry: r.Uint64("expiry")})
@@ -114,7 +109,6 @@ func DecodeCreateTokenRequest(g Generation, body []byte) (CreateTokenRequest, er
 // DeleteTokenRequest removes a token of the caller: [name].
 type DeleteTokenRequest struct{ Name string }
 
-// DecodeDeleteTokenRequest reads the body.
 func DecodeDeleteTokenRequest(g Generation, body []byte) (DeleteTokenRequest, error) {
 	r := read(g, "delete token", body)
 	return result(&r, DeleteTokenRequest{Name: r.Name("name")})

@@ -12,7 +12,7 @@ import (
 // PayloadMax limits a message's payload, in bytes.
 const PayloadMax = 64_000_000
 
-// indexSize is the length in bytes of one index entry in a send.
+// indexSize is the length in bytes of one index entry in a SendRequest.
 const indexSize = 16
 
 // messageHeaderSize is the length in bytes of the header of a message.
@@ -50,7 +50,7 @@ type SendRequest struct {
 	Messages     Messages
 }
 
-// Messages are the encoded messages of a send. They alias the body and are not validated yet.
+// Messages are the encoded messages of a SendRequest. They alias the body and are not validated yet.
 type Messages struct {
 	g       Generation
 	count   uint32
@@ -79,13 +79,13 @@ func DecodeSendRequest(g Generation, body []byte) (SendRequest, error) {
 	return result(&target, s)
 }
 
-// AppendBatch appends the messages as one batch in the stored format, which is about as long as the
-// body. It copies each message once, and calls newID for those without an id. A timestamp is
-// clamped if its distance from the smallest one does not fit 32 bits.
+// AppendBatch appends the messages as one batch in the stored format, which is about as long as the body. It copies
+// each message once, and calls newID for messages without an id. A timestamp is clamped if its distance from the
+// smallest one does not fit 32 bits.
 //
-// The error has CodeInvalidMessagesCount for an empty send; CodeTooBigMessagePayload,
-// CodeTooBigUserHeaders or CodeInvalidHeaderValue for an invalid message; and CodeTooSmallMessage
-// or CodeInvalidMessagesSize if the messages do not match the index.
+// The error has CodeInvalidMessagesCount for a request without messages; CodeTooBigMessagePayload,
+// CodeTooBigUserHeaders or CodeInvalidHeaderValue for an invalid message; and CodeTooSmallMessage or
+// CodeInvalidMessagesSize if the messages do not match the index.
 func (m *Messages) AppendBatch(b []byte, newID func() galgo.MessageID) ([]byte, error) {
 	origin, size, err := m.check()
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // hasKeyKinds reports whether the client encodes user headers in the stored format.
 func (g Generation) hasKeyKinds() bool { return g >= G7 }
 
-// cutData cuts [u32 length][data] off b. It is not ok unless the data have 1..255 bytes.
+// cutData cuts [u32 length][data] off b. ok is false unless the data have 1..255 bytes.
 func cutData(b []byte) (data, rest []byte, ok bool) {
 	if len(b) < 4 {
 		return nil, nil, false

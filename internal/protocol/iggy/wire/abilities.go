@@ -9,10 +9,8 @@ type Abilities uint64
 // AbilityBundles: all nodes of the cluster can apply OperationBundle.
 const AbilityBundles Abilities = 1
 
-// Append appends the body.
 func (a Abilities) Append(b []byte) []byte { return le.AppendUint64(b, uint64(a)) }
 
-// DecodeAbilities reads the body.
 func DecodeAbilities(body []byte) (Abilities, error) {
 	c := codec.NewReader("abilities", body)
 	a := Abilities(c.Uint64("abilities"))

@@ -10,7 +10,6 @@ import (
 // operation implies its command.
 type Command uint32
 
-// The commands.
 const (
 	CommandPing                   Command = 1
 	CommandGetStats               Command = 10
@@ -84,7 +83,6 @@ const (
 // Plane says which component orders and serves a command.
 type Plane uint8
 
-// The planes.
 const (
 	PlaneNone      Plane = iota // refused: a legacy login, or not a command
 	PlaneLocal                  // the connected node, from its committed state

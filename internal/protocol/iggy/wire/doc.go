@@ -1,6 +1,6 @@
-// Package wire encodes and decodes version 0.11 of Iggy's binary protocol, for clients and servers.
-// It does no I/O besides ReadFrame. Messages use the format of package batch. Metadata requests and
-// responses use that of package schema, which is also the format of the log.
+// Package wire encodes and decodes version 0.11 of Iggy's binary protocol, for clients and servers. It does no I/O
+// besides ReadFrame. Messages use the format of package batch. Metadata requests and responses use the format of
+// package schema, as does the metadata log.
 //
 // A frame is a 256-byte header and a body; the header holds their total length. All integers are
 // little-endian.
@@ -19,6 +19,6 @@
 // caller and panics. Validate user input first, with galgo.Identifier.Validate, galgo.ValidateName,
 // schema.ValidateUsername, schema.ValidatePassword, codec.NewOptions or codec.AppendUserHeaders.
 //
-// Trailing bytes in a request body are ignored, unless the body ends in options or a batch. A reply
-// body must have none.
+// Trailing bytes in a request body are ignored, unless the body ends in options or a batch. A reply body must have no
+// trailing bytes.
 package wire

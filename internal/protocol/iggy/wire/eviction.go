@@ -9,7 +9,7 @@ import (
 // EvictionReason says why a session ended.
 type EvictionReason uint8
 
-// The reasons. A server never sends 0.
+// A server never sends the reason 0.
 const (
 	EvictionNoSession               EvictionReason = 1
 	EvictionClientReleaseTooLow     EvictionReason = 2
@@ -60,7 +60,6 @@ func (r EvictionReason) Code() galgo.Code {
 	return galgo.CodeInvalidCommand
 }
 
-// String returns the name of the reason.
 func (r EvictionReason) String() string {
 	if int(r) < len(evictionReasons) {
 		return evictionReasons[r].name
@@ -121,7 +120,6 @@ func (h *EvictionHeader) Put(b []byte) {
 	b[255] = byte(h.Reason)
 }
 
-// Append appends the eviction to b.
 func (h *EvictionHeader) Append(b []byte) []byte {
 	b, p := grow(b, HeaderSize)
 	h.Put(p)

@@ -9,7 +9,6 @@ import (
 // GroupFlags describe a replica's role and condition in a consensus group.
 type GroupFlags uint8
 
-// The flags of a group.
 const (
 	GroupPrimary      GroupFlags = 1 << iota // the replica is primary and can propose
 	GroupLed                                 // the replica knows a working primary, which is Leader
@@ -28,7 +27,6 @@ const (
 	GroupRecovering GroupState = 2
 )
 
-// String returns the name of the state.
 func (s GroupState) String() string {
 	names := [...]string{"normal", "view-change", "recovering"}
 	if int(s) < len(names) {
@@ -64,7 +62,6 @@ type NodeGroups struct {
 	Groups  []GroupStatus
 }
 
-// Append appends the body of the reply.
 func (m NodeGroups) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, m.Replica), uint32(len(m.Groups)))
 	for i := range m.Groups {
@@ -116,7 +113,6 @@ type StepDownRequest struct {
 	Group uint64 // the group, unless All is set
 }
 
-// Append appends the body of the request.
 func (r StepDownRequest) Append(b []byte) []byte {
 	all := byte(0)
 	if r.All {
@@ -125,7 +121,6 @@ func (r StepDownRequest) Append(b []byte) []byte {
 	return le.AppendUint64(append(b, all), r.Group)
 }
 
-// DecodeStepDownRequest reads the body.
 func DecodeStepDownRequest(body []byte) (StepDownRequest, error) {
 	c := codec.NewReader("step down", body)
 	all := c.Uint8("all")
@@ -139,7 +134,6 @@ func DecodeStepDownRequest(body []byte) (StepDownRequest, error) {
 // StepDownOutcome is the result of a step-down for one group.
 type StepDownOutcome uint8
 
-// The outcomes.
 const (
 	StepDownBegun       StepDownOutcome = 0 // a view change has started; the successor or another replica takes over
 	StepDownNotPrimary  StepDownOutcome = 1 // the node does not lead the group
@@ -147,7 +141,6 @@ const (
 	StepDownUnknown     StepDownOutcome = 3 // the node does not have the group
 )
 
-// String returns the name of the outcome.
 func (o StepDownOutcome) String() string {
 	names := [...]string{"begun", "not the primary", "no successor is caught up", "no such group"}
 	if int(o) < len(names) {
@@ -168,7 +161,6 @@ const steppedDownSize = 10
 // StepDownReply is the response to cluster.step_down: [u32 count] and groups.
 type StepDownReply struct{ Groups []SteppedDown }
 
-// Append appends the body of the reply.
 func (m StepDownReply) Append(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(len(m.Groups)))
 	for _, g := range m.Groups {

@@ -17,7 +17,7 @@ const FrameSizeMax = 64 << 20
 // FrameCommand is the kind of a frame.
 type FrameCommand uint8
 
-// The frame kinds of client connections. The other kinds up to frameCommandLast are for replicas: a
+// The frame kinds of client connections. The other kinds up to and including frameCommandLast are for replicas: a
 // server ignores them, and a client returns CodeInvalidCommand.
 const (
 	FrameRequest  FrameCommand = 5
@@ -116,7 +116,6 @@ func (h *RequestHeader) Put(b []byte) {
 	}
 }
 
-// Append appends the header to b.
 func (h *RequestHeader) Append(b []byte) []byte {
 	b, p := grow(b, HeaderSize)
 	h.Put(p)
@@ -253,7 +252,6 @@ func (h *ReplyHeader) Put(b []byte) {
 	le.PutUint32(b[216:], uint32(h.Status))
 }
 
-// Append appends the header to b.
 func (h *ReplyHeader) Append(b []byte) []byte {
 	b, p := grow(b, HeaderSize)
 	h.Put(p)

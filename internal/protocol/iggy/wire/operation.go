@@ -10,8 +10,8 @@ import (
 // replicated.
 type Operation uint8
 
-// The operations. Metadata operations have the same numbers as in the log. 64..127 are internal:
-// clients may not send them, but three of them appear in replies.
+// The operations. Metadata operations have the same numbers as in the metadata log. 64..127 are internal: clients may
+// not send them, but three of them appear in replies.
 const (
 	OperationReserved      Operation = 0
 	OperationRegister                = Operation(schema.OperationRegister)
@@ -89,10 +89,9 @@ func (o Operation) NeedsSession() bool {
 	return o != OperationRegister && o != OperationNonReplicated
 }
 
-// ResultFramed reports whether the reply body of this operation starts with a result section. That
-// holds for OperationRegister unless the body is empty, which galgo never sends. It does not hold
-// for OperationDeleteSegments, but the reply to that carries OperationTruncatePartition, for which
-// it does.
+// ResultFramed reports whether the reply body of this operation starts with a result section. It does for
+// OperationRegister unless the body is empty, which galgo never sends. It does not for OperationDeleteSegments, but the
+// reply to that operation carries OperationTruncatePartition, which has a result section.
 func (o Operation) ResultFramed() bool {
 	switch {
 	case o == OperationRegister,

@@ -8,9 +8,9 @@ import (
 // ParseReply parses a whole frame from a server, and returns the header and the payload, which is
 // the body without its result section and aliases frame.
 //
-// An error status, an error result and an eviction are returned as a *galgo.Error with the server's
-// code, or CodeError for an unknown code. The header is valid in the first two cases. A malformed
-// frame gives CodeInvalidCommand or CodeEmptyResponse.
+// An error status, an error result and an eviction are returned as a *galgo.Error with the server's code, or CodeError
+// for an unknown code. The header is valid after an error status or an error result. A malformed frame gives
+// CodeInvalidCommand or CodeEmptyResponse.
 func ParseReply(frame []byte) (ReplyHeader, []byte, error) {
 	if len(frame) < HeaderSize {
 		return ReplyHeader{}, nil, galgo.Errorf(galgo.CodeEmptyResponse, "the response frame is too short: %d bytes", len(frame))

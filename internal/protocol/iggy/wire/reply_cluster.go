@@ -9,13 +9,11 @@ import (
 // NodeRole is a node's role in its cluster.
 type NodeRole uint8
 
-// The roles of nodes.
 const (
 	RoleLeader   NodeRole = 0
 	RoleFollower NodeRole = 1
 )
 
-// String returns the name of the role.
 func (r NodeRole) String() string {
 	switch r {
 	case RoleLeader:
@@ -38,7 +36,6 @@ const (
 	NodeMaintenance NodeStatus = 4
 )
 
-// String returns the name of the status.
 func (s NodeStatus) String() string {
 	names := [...]string{"healthy", "starting", "stopping", "unreachable", "maintenance"}
 	if int(s) < len(names) {
@@ -69,7 +66,6 @@ type ClusterMetadata struct {
 	Nodes []ClusterNode // at most ClusterNodesMax
 }
 
-// Append appends the body of the reply.
 func (m ClusterMetadata) Append(b []byte) []byte {
 	b = le.AppendUint32(codec.AppendBytes32(b, m.Name), uint32(len(m.Nodes)))
 	for _, n := range m.Nodes {
@@ -130,7 +126,6 @@ const (
 	TransportWebSocket Transport = 4
 )
 
-// String returns the name of the transport.
 func (t Transport) String() string {
 	switch t {
 	case TransportTCP:

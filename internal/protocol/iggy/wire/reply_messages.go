@@ -28,7 +28,6 @@ func AppendSendConfirmations(b []byte, confirmations ...SendConfirmation) []byte
 	return b
 }
 
-// DecodeSendConfirmations reads the body.
 func DecodeSendConfirmations(body []byte) ([]SendConfirmation, error) {
 	c := codec.NewReader("send confirmations", body)
 	var confirmations []SendConfirmation
@@ -79,7 +78,7 @@ func (p PollPrefix) Put(b []byte) {
 	le.PutUint32(b[12:], p.Count)
 }
 
-// DecodePollPrefix reads the prefix and returns the batches after it, aliased and not validated.
+// DecodePollPrefix reads the prefix and returns the batches after it, as a slice of the input and not validated.
 func DecodePollPrefix(body []byte) (p PollPrefix, batches []byte, err error) {
 	c := codec.NewReader("poll", body)
 	p = PollPrefix{PartitionID: c.Uint32("partition"), CurrentOffset: c.Uint64("current offset"), Count: c.Uint32("count")}
@@ -132,7 +131,6 @@ type ConsumerOffset struct {
 	StoredOffset  uint64
 }
 
-// Append appends the body of the reply.
 func (o ConsumerOffset) Append(b []byte) []byte {
 	b = le.AppendUint32(b, o.PartitionID)
 	return le.AppendUint64(le.AppendUint64(b, o.CurrentOffset), o.StoredOffset)

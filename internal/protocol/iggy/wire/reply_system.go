@@ -87,7 +87,6 @@ type Stats struct {
 // and patch.
 func Semver(major, minor, patch uint32) uint32 { return major*1_000_000 + minor*1000 + patch }
 
-// Append appends the body of the reply.
 func (s Stats) Append(b []byte) []byte {
 	b = le.AppendUint32(b, s.ProcessID)
 	b = codec.AppendFloat32(codec.AppendFloat32(b, s.CPUUsage), s.TotalCPUUsage)
@@ -113,7 +112,6 @@ func (s Stats) Append(b []byte) []byte {
 	return le.AppendUint64(le.AppendUint64(b, s.FreeDiskSpace), s.TotalDiskSpace)
 }
 
-// DecodeStats reads the body.
 func DecodeStats(body []byte) (Stats, error) {
 	c := codec.NewReader("stats", body)
 	s := Stats{
@@ -159,7 +157,6 @@ func AppendOptionDescriptions(b []byte, options []OptionDescription) []byte {
 	return b
 }
 
-// DecodeOptionDescriptions reads the body.
 func DecodeOptionDescriptions(body []byte) ([]OptionDescription, error) {
 	c := codec.NewReader("option descriptions", body)
 	const least = 2 + 1 + 4 + 4

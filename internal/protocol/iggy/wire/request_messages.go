@@ -22,14 +22,13 @@ type SendMessagesRequest struct {
 	Batch         batch.Batch // aliases the body; not checked yet, see CheckBatch
 }
 
-// Append appends the body of the request.
 func (r SendMessagesRequest) Append(b []byte) []byte {
 	b = AppendSendTarget(b, r.Stream, r.Topic, r.Partitioning, r.MessagesCount)
 	return append(b, r.Batch...)
 }
 
-// AppendSendTarget appends all of the body but the batch, so that batch.Append can
-// write that into the same buffer.
+// AppendSendTarget appends all of the body but the batch, so that batch.Append can write the batch into the same
+// buffer.
 func AppendSendTarget(b []byte, stream, topic galgo.Identifier, p galgo.Partitioning, messages uint32) []byte {
 	b = le.AppendUint32(b, 0)
 	start := len(b)
@@ -84,7 +83,6 @@ type PollMessagesRequest struct {
 	AutoCommit bool
 }
 
-// Append appends the body of the request.
 func (r PollMessagesRequest) Append(b []byte) []byte {
 	b = appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition)
 	b = codec.AppendStrategy(b, r.Strategy)
@@ -120,13 +118,11 @@ type FlushRequest struct {
 	Fsync       bool
 }
 
-// Append appends the body of the request.
 func (r FlushRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 	return codec.AppendBool(le.AppendUint32(b, r.PartitionID), r.Fsync)
 }
 
-// DecodeFlushRequest reads the body.
 func DecodeFlushRequest(body []byte) (FlushRequest, error) {
 	c := codec.NewReader("flush", body)
 	r := FlushRequest{

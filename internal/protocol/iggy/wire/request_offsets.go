@@ -21,7 +21,6 @@ type GetOffsetRequest struct {
 	Partition codec.OptionalPartition
 }
 
-// Append appends the body of the request.
 func (r GetOffsetRequest) Append(b []byte) []byte {
 	return appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition)
 }
@@ -53,7 +52,6 @@ type StoreOffsetRequest struct {
 	Ack       galgo.Ack
 }
 
-// Append appends the body of the request.
 func (r StoreOffsetRequest) Append(b []byte) []byte {
 	b = appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition)
 	return append(le.AppendUint64(b, r.Offset), byte(r.Ack))
@@ -86,7 +84,6 @@ type DeleteOffsetRequest struct {
 	Ack       galgo.Ack
 }
 
-// Append appends the body of the request.
 func (r DeleteOffsetRequest) Append(b []byte) []byte {
 	return append(appendTarget(b, r.Consumer, r.Stream, r.Topic, r.Partition), byte(r.Ack))
 }

@@ -26,9 +26,9 @@ type TokenLogin struct {
 	Context string // ignored by servers
 }
 
-// RegisterRequest is a login with a password or a token. The encoding does not distinguish the two,
-// so a decoded request holds each form that parses: a server tries Password first, and Token if that
-// is not accepted. A request to be sent holds exactly one.
+// RegisterRequest is a login with a password or a token. The encoding does not distinguish the two, so a decoded
+// request holds each of them that parses: a server tries Password first, and Token if the password is refused. A
+// request to be sent holds exactly one.
 //
 //	u32 version, name SDK, name SDK version, then
 //	password form: name username, u8 length and password, u32 length and context
@@ -39,7 +39,6 @@ type RegisterRequest struct {
 	Token    *TokenLogin
 }
 
-// Append appends the body of the request.
 func (r RegisterRequest) Append(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(r.Client.Protocol))
 	b = codec.AppendBytes8(b, r.Client.SDKName)
@@ -56,8 +55,9 @@ func (r RegisterRequest) Append(b []byte) []byte {
 	return codec.AppendBytes32(b, r.Token.Context)
 }
 
-// DecodeClientVersion reads the prefix that both forms of login share, and returns the aliased rest
-// for DecodeLogin. A server checks the version before it decodes the rest.
+// DecodeClientVersion reads the prefix that password logins and token logins share. It returns the remaining bytes,
+// which are a slice of body and not a copy, for DecodeLogin. A server checks the version before it decodes the
+// credentials.
 func DecodeClientVersion(body []byte) (v ClientVersion, rest []byte, err error) {
 	c := codec.NewReader("sign-in", body)
 	v = ClientVersion{
@@ -72,8 +72,8 @@ func DecodeClientVersion(body []byte) (v ClientVersion, rest []byte, err error) 
 	return v, rest, nil
 }
 
-// DecodeLogin reads the credentials of a login. Both results are nil if the
-// bytes are in neither form.
+// DecodeLogin reads the credentials of a login. Both results are nil if the bytes are neither a password login nor a
+// token login.
 func DecodeLogin(rest []byte) (*PasswordLogin, *TokenLogin) {
 	return decodePassword(rest), decodeToken(rest)
 }
@@ -103,8 +103,8 @@ func decodeToken(rest []byte) *TokenLogin {
 	return &login
 }
 
-// DecodeRegisterRequest reads a login. It fails if the shared part does not
-// decode or the rest is in neither form.
+// DecodeRegisterRequest reads a login. It fails if the client version does not decode, or if the rest is neither a
+// password login nor a token login.
 func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 	v, rest, err := DecodeClientVersion(body)
 	if err != nil {
@@ -118,9 +118,9 @@ func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 	return r, nil
 }
 
-// IsStable reports whether the client is a stable release of the Rust SDK. Those know more error
-// codes than earlier builds: which resource is missing when an offset is read or deleted, and that
-// a partition has too many consumer offsets.
+// IsStable reports whether the client is a stable release of the Rust SDK. Stable releases know more error codes than
+// earlier builds: which resource is missing when an offset is read or deleted, and that a partition has too many
+// consumer offsets.
 func (v ClientVersion) IsStable() bool {
 	return v.SDKName == "rust-sdk" && !strings.Contains(v.SDKVersion, "-")
 }

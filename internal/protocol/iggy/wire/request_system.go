@@ -41,7 +41,6 @@ type GetSnapshotRequest struct {
 	Types       []SnapshotType // at most 255
 }
 
-// Append appends the body of the request.
 func (r GetSnapshotRequest) Append(b []byte) []byte {
 	b = append(b, byte(r.Compression))
 	types := make([]byte, len(r.Types))
@@ -51,8 +50,7 @@ func (r GetSnapshotRequest) Append(b []byte) []byte {
 	return codec.AppendBytes8(b, types)
 }
 
-// DecodeGetSnapshotRequest reads the body; unknown codes are refused, and
-// SnapshotAll with others.
+// DecodeGetSnapshotRequest reads the body; it refuses unknown codes, and SnapshotAll combined with other types.
 func DecodeGetSnapshotRequest(body []byte) (GetSnapshotRequest, error) {
 	c := codec.NewReader("snapshot", body)
 	r := GetSnapshotRequest{Compression: SnapshotCompression(c.Uint8("compression"))}
@@ -77,7 +75,6 @@ func DecodeGetSnapshotRequest(body []byte) (GetSnapshotRequest, error) {
 // DescribeOptionsRequest asks for the options of topics, streams or users: [u8 scope].
 type DescribeOptionsRequest struct{ Scope galgo.OptionScope }
 
-// Append appends the body of the request.
 func (r DescribeOptionsRequest) Append(b []byte) []byte { return append(b, byte(r.Scope)) }
 
 // DecodeDescribeOptionsRequest reads the body; an unknown scope is refused.
@@ -96,10 +93,8 @@ func DecodeDescribeOptionsRequest(body []byte) (DescribeOptionsRequest, error) {
 // GetClientRequest asks for a connection: [u32 id], the number shown in lists.
 type GetClientRequest struct{ ClientID uint32 }
 
-// Append appends the body of the request.
 func (r GetClientRequest) Append(b []byte) []byte { return le.AppendUint32(b, r.ClientID) }
 
-// DecodeGetClientRequest reads the body.
 func DecodeGetClientRequest(body []byte) (GetClientRequest, error) {
 	c := codec.NewReader("get client", body)
 	r := GetClientRequest{ClientID: c.Uint32("client id")}

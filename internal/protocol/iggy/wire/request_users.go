@@ -15,7 +15,6 @@ type CreateUserRequest struct {
 	Options     codec.Options
 }
 
-// Append appends the body of the request.
 func (r CreateUserRequest) Append(b []byte) []byte {
 	b = codec.AppendBytes8(b, r.Username)
 	b = codec.AppendBytes8(b, r.Password)
@@ -24,7 +23,6 @@ func (r CreateUserRequest) Append(b []byte) []byte {
 	return append(b, r.Options...)
 }
 
-// DecodeCreateUserRequest reads the body.
 func DecodeCreateUserRequest(body []byte) (CreateUserRequest, error) {
 	c := codec.NewReader("create user", body)
 	r := CreateUserRequest{
@@ -47,12 +45,10 @@ type UpdatePermissionsRequest struct {
 	Permissions *galgo.Permissions
 }
 
-// Append appends the body of the request.
 func (r UpdatePermissionsRequest) Append(b []byte) []byte {
 	return codec.AppendFlaggedPermissions(codec.AppendIdentifier(b, r.User), r.Permissions)
 }
 
-// DecodeUpdatePermissionsRequest reads the body.
 func DecodeUpdatePermissionsRequest(body []byte) (UpdatePermissionsRequest, error) {
 	c := codec.NewReader("update permissions", body)
 	r := UpdatePermissionsRequest{User: c.Identifier("user"), Permissions: c.Permissions()}
@@ -62,22 +58,20 @@ func DecodeUpdatePermissionsRequest(body []byte) (UpdatePermissionsRequest, erro
 	return r, nil
 }
 
-// ChangePasswordRequest replaces a password: [ident user][u8 length, current]
-// [u8 length, new]. Neither is logged.
+// ChangePasswordRequest replaces a password: [ident user][u8 length, current] [u8 length, new]. Neither password is
+// logged.
 type ChangePasswordRequest struct {
 	User    galgo.Identifier
 	Current string
 	New     string
 }
 
-// Append appends the body of the request.
 func (r ChangePasswordRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(b, r.User)
 	b = codec.AppendBytes8(b, r.Current)
 	return codec.AppendBytes8(b, r.New)
 }
 
-// DecodeChangePasswordRequest reads the body.
 func DecodeChangePasswordRequest(body []byte) (ChangePasswordRequest, error) {
 	c := codec.NewReader("change password", body)
 	r := ChangePasswordRequest{
@@ -98,12 +92,10 @@ type CreateTokenRequest struct {
 	Expiry uint64
 }
 
-// Append appends the body of the request.
 func (r CreateTokenRequest) Append(b []byte) []byte {
 	return le.AppendUint64(codec.AppendBytes8(b, r.Name), r.Expiry)
 }
 
-// DecodeCreateTokenRequest reads the body.
 func DecodeCreateTokenRequest(body []byte) (CreateTokenRequest, error) {
 	c := codec.NewReader("create token", body)
 	r := CreateTokenRequest{Name: c.Name("name"), Expiry: c.Uint64("expiry")}

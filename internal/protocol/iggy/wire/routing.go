@@ -21,7 +21,6 @@ type SessionRef struct {
 	Position uint64 // metadata op that a node must have applied to serve the session
 }
 
-// Append appends the body of the request.
 func (r SessionRef) Append(b []byte) []byte {
 	b = append(b, r.Client[:]...)
 	return le.AppendUint64(le.AppendUint64(b, r.Session), r.Position)
@@ -50,10 +49,8 @@ type Routing struct {
 	Node    ClusterNode
 }
 
-// Append appends the body of the reply.
 func (r Routing) Append(b []byte) []byte { return r.Node.append(r.Session.Append(b)) }
 
-// DecodeRouting reads the body.
 func DecodeRouting(body []byte) (Routing, error) {
 	c := codec.NewReader("routing", body)
 	r := Routing{Session: readSessionRef(&c), Node: readClusterNode(&c)}

@@ -6,9 +6,8 @@ import "fmt"
 // bits each. Pre-release tags are not part of it.
 type Version uint32
 
-// The protocol versions that galgo supports. A client is accepted from VersionMin on, as long as
-// its major and minor are not above those of VersionCurrent. The eviction of any other client
-// carries both constants.
+// The protocol versions that galgo supports. A client is accepted from VersionMin on, as long as its major and minor
+// version are not above those of VersionCurrent. The eviction of any other client carries both constants.
 const (
 	VersionCurrent Version = 11 << versionPatchBits // 0.11.0
 	VersionMin     Version = VersionCurrent &^ versionPatchMask

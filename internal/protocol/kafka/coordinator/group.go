@@ -2,9 +2,8 @@
 // and for the protocol "consumer". It does no I/O and starts no goroutine; its host supplies the
 // time and new member ids.
 //
-// The host must hold back all responses while [Group.Changed] is true. It first stores
-// [Group.Encode], from which the next coordinator continues with [Restore]. So no member ever knows
-// more than the log.
+// The host must hold back all responses while [Group.Changed] is true. It first stores [Group.Encode], from which the
+// next coordinator continues with [Restore]. So no member ever sees state that a failover could lose.
 package coordinator
 
 import (
@@ -21,7 +20,6 @@ import (
 // State is the state of a group, as Kafka names it.
 type State string
 
-// The states.
 const (
 	Empty       State = "Empty"
 	Preparing   State = "PreparingRebalance"  // classic: waits for joins
@@ -113,7 +111,6 @@ func (g *Group) Idle() bool { return len(g.Members)+len(g.pendingIDs) == 0 }
 // ForgetNewIDs stops waiting for the clients that were given a member id and have not joined with it.
 func (g *Group) ForgetNewIDs() { clear(g.pendingIDs) }
 
-// RemoveAll removes all members.
 func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
 
 // Tick expires sessions, rebalances and unused member ids.
@@ -208,7 +205,8 @@ func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
 	return err
 }
 
-// fits reports whether the group stays within its limits if m replaces instead, which may be nil.
+// fits reports whether the group stays within its limits if m replaces the member in the argument instead, which may be
+// nil.
 func (g *Group) fits(m, instead *Member) bool {
 	members, bytes := 1, m.size()
 	for _, other := range g.Members {

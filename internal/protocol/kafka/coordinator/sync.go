@@ -100,8 +100,8 @@ func (g *Group) Subscribed(m *Member) []string {
 	return TopicsIn(m.Protocols[0].Metadata)
 }
 
-// TopicsIn reads the topics of a consumer's metadata, sorted. It reads no further, since clients
-// differ in what follows.
+// TopicsIn returns the topics in a consumer's subscription metadata, sorted. It reads no further, since clients differ
+// in what follows.
 func TopicsIn(metadata []byte) (names []string) {
 	r := kbin.Reader{Src: metadata}
 	r.Int16() // version

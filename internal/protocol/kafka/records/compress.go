@@ -16,7 +16,6 @@ import (
 // Codec is a compression codec, numbered as in Kafka.
 type Codec uint8
 
-// The codecs.
 const (
 	None Codec = iota
 	Gzip
@@ -51,7 +50,7 @@ func codecIn(id [16]byte) Codec {
 	return None
 }
 
-// zstdWindowMax is the window of zstd's highest level.
+// zstdWindowMax is the window of zstd's highest compression level.
 const zstdWindowMax = 128 << 20
 
 // The options here are constant and valid, so no constructor fails.

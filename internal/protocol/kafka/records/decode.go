@@ -10,8 +10,7 @@ import (
 	"galgo/internal/record"
 )
 
-// The range of timestamps, in ms, that a frame can store. An origin time of 0 means that the
-// producer set none.
+// The range of timestamps, in ms, that a stored message can hold. An origin time of 0 means that the producer set none.
 const (
 	timeMin = 1
 	timeMax = 253402300799999 // the end of the year 9999
