@@ -85,7 +85,7 @@ type Error struct {
 	Want   uint64
 }
 
-// Error names the frame, the reason and the two numbers.
+// Error names the frame, the reason, and the actual and expected values.
 func (e *Error) Error() string {
 	what := e.Reason
 	if e.Frame >= 0 {
@@ -210,7 +210,7 @@ func (b Batch) Stamp(partition, baseOffset, baseTimestamp uint64) {
 func (b Batch) Slice(from, to uint32, header []byte) (frames []byte) {
 	count := b.MessageCount()
 	if from >= to || to > count {
-		panic(fmt.Sprintf("batch: slice %d..%d of a batch of %d messages", from, to, count))
+		panic(fmt.Sprintf("batch: bug: slice %d..%d of a batch of %d messages", from, to, count))
 	}
 	start := skipFrames(b[HeaderSize:], from)
 	end := start + skipFrames(b[HeaderSize+start:], to-from)
@@ -228,7 +228,7 @@ func skipFrames(frames []byte, n uint32) int {
 	it := FrameIterator{rest: frames}
 	for range n {
 		if !it.Next() {
-			panic(fmt.Sprintf("batch: it ends before frame %d of %d", it.index+1, n))
+			panic(fmt.Sprintf("batch: bug: the batch ends before frame %d of %d", it.index+1, n))
 		}
 	}
 	return len(frames) - len(it.rest)

@@ -42,21 +42,21 @@ func Append(b []byte, messages []galgo.Message) ([]byte, error) {
 // between it and every other timestamp must fit into 32 bits.
 func checkMessages(messages []galgo.Message) (origin uint64, err error) {
 	if len(messages) == 0 || uint64(len(messages)) > math.MaxUint32 {
-		return 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "batch of %d messages", len(messages))
+		return 0, galgo.Errorf(galgo.CodeInvalidMessagesCount, "batch of %d messages, want at least 1 and fewer than 2^32", len(messages))
 	}
 	origin, last := messages[0].Timestamp, messages[0].Timestamp
 	for i := range messages {
 		m := &messages[i]
 		origin, last = min(origin, m.Timestamp), max(last, m.Timestamp)
 		if uint64(len(m.Payload)) > math.MaxUint32 {
-			return 0, galgo.Errorf(galgo.CodeTooBigMessagePayload, "message %d: payload of %d bytes", i, len(m.Payload))
+			return 0, galgo.Errorf(galgo.CodeTooBigMessagePayload, "message %d: payload of %d bytes is too large", i, len(m.Payload))
 		}
 		if len(m.UserHeaders) > codec.UserHeadersMax {
 			return 0, galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: user headers of %d bytes, limit %d", i, len(m.UserHeaders), codec.UserHeadersMax)
 		}
 	}
 	if last-origin > math.MaxUint32 {
-		return 0, galgo.Errorf(galgo.CodeInvalidMessageTimestampDelta, "timestamps from %d to %d µs in one batch, at most %d apart", origin, last, uint32(math.MaxUint32))
+		return 0, galgo.Errorf(galgo.CodeInvalidMessageTimestampDelta, "timestamps from %d to %d µs in one batch are more than %d µs apart; split the batch", origin, last, uint32(math.MaxUint32))
 	}
 	return origin, nil
 }

@@ -29,13 +29,14 @@ func (f Frame) TimestampDelta() uint32 { return le.Uint32(f[28:]) }
 func (f Frame) headersLength() uint32 { return le.Uint32(f[32:]) }
 func (f Frame) payloadLength() uint32 { return le.Uint32(f[36:]) }
 
-// Payload is the payload, aliased.
+// Payload returns the payload. It shares memory with the frame.
 func (f Frame) Payload() []byte {
 	end := FrameHeaderSize + int(f.payloadLength())
 	return f[FrameHeaderSize:end:end]
 }
 
-// UserHeaders is the encoded user headers, aliased; nil if there are none.
+// UserHeaders returns the encoded user headers, or nil if there are none. They share memory with
+// the frame.
 func (f Frame) UserHeaders() []byte {
 	if f.headersLength() == 0 {
 		return nil
@@ -77,7 +78,7 @@ func (it *FrameIterator) Next() bool {
 		return false
 	}
 	f := Frame(it.rest)
-	// The sum of two lengths of 32 bits does not wrap around in 64.
+	// The sum of two 32-bit lengths cannot overflow 64 bits.
 	size := FrameHeaderSize + uint64(f.headersLength()) + uint64(f.payloadLength())
 	if size > uint64(len(it.rest)) {
 		it.bad = "length passes the end"
@@ -92,7 +93,7 @@ func (it *FrameIterator) Next() bool {
 	return true
 }
 
-// Frame is the frame that Next moved to, aliased.
+// Frame returns the frame that Next moved to. It shares memory with the batch.
 func (it *FrameIterator) Frame() Frame { return it.frame }
 
 // Index is the index in this batch of the frame that Next moved to. In a slice of

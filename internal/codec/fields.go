@@ -26,7 +26,7 @@ const (
 // rejected.
 func AppendField(b []byte, v galgo.Value) []byte {
 	if v.Kind == 0 || len(v.Data) < galgo.ValueMin || len(v.Data) > galgo.ValueMax {
-		panic("codec: field of kind " + strconv.Itoa(int(v.Kind)) + " and " + strconv.Itoa(len(v.Data)) + " bytes")
+		panic("codec: bug: field of kind " + strconv.Itoa(int(v.Kind)) + " and " + strconv.Itoa(len(v.Data)) + " bytes cannot be encoded")
 	}
 	return append(le.AppendUint32(append(b, byte(v.Kind)), uint32(len(v.Data))), v.Data...)
 }
@@ -70,10 +70,10 @@ func AppendUserHeaders(b []byte, headers []galgo.Header) ([]byte, error) {
 // validateValue checks that a value can be encoded and that its data fits its kind.
 func validateValue(v galgo.Value, code galgo.Code) error {
 	if v.Kind == 0 || len(v.Data) < galgo.ValueMin || len(v.Data) > galgo.ValueMax {
-		return galgo.Errorf(code, "kind %d with %d bytes, want a kind above 0 and 1..255 bytes", v.Kind, len(v.Data))
+		return galgo.Errorf(code, "invalid value: kind %d with %d bytes, want a kind above 0 and 1..255 bytes", v.Kind, len(v.Data))
 	}
 	if w := v.Kind.Width(); w != 0 && w != len(v.Data) {
-		return galgo.Errorf(code, "%s of %d bytes, want %d", v.Kind, len(v.Data), w)
+		return galgo.Errorf(code, "a value of kind %s has %d bytes, want %d", v.Kind, len(v.Data), w)
 	}
 	if v.Kind == galgo.KindString && !utf8.Valid(v.Data) {
 		return galgo.Errorf(code, "string is not UTF-8")
@@ -103,7 +103,7 @@ type Options []byte
 // for an invalid option, and with CodeOptionsBlockTooLarge above the limits.
 func NewOptions(entries []galgo.Header) (Options, error) {
 	if len(entries) > OptionsEntriesMax {
-		return nil, galgo.Errorf(galgo.CodeOptionsBlockTooLarge, "%d options, limit %d", len(entries), OptionsEntriesMax)
+		return nil, galgo.Errorf(galgo.CodeOptionsBlockTooLarge, "%d options exceed the limit %d", len(entries), OptionsEntriesMax)
 	}
 	var b Options
 	for _, e := range entries {
@@ -115,7 +115,7 @@ func NewOptions(entries []galgo.Header) (Options, error) {
 		b = AppendField(AppendField(b, e.Key), e.Value)
 	}
 	if len(b) > OptionsBytesMax {
-		return nil, galgo.Errorf(galgo.CodeOptionsBlockTooLarge, "options of %d bytes, limit %d", len(b), OptionsBytesMax)
+		return nil, galgo.Errorf(galgo.CodeOptionsBlockTooLarge, "options of %d bytes exceed the limit %d", len(b), OptionsBytesMax)
 	}
 	if err := b.Validate(); err != nil {
 		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "%v", err)
@@ -171,7 +171,7 @@ func optionFault(e galgo.Header, seen map[string]bool) string {
 	case !utf8.Valid(e.Key.Data):
 		return "key is not UTF-8"
 	case seen[string(e.Key.Data)]:
-		return "key " + strconv.Quote(string(e.Key.Data)) + " comes twice"
+		return "key " + strconv.Quote(string(e.Key.Data)) + " occurs twice"
 	case len(seen) == OptionsEntriesMax:
 		return "more than " + strconv.Itoa(OptionsEntriesMax) + " entries"
 	}

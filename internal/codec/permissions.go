@@ -110,7 +110,7 @@ func (c *Reader) distinct(field string, ids []uint32) {
 	slices.Sort(ids)
 	for i := 1; i < len(ids); i++ {
 		if ids[i] == ids[i-1] {
-			c.Fail(field, "permissions for "+strconv.FormatUint(uint64(ids[i]), 10)+" come twice")
+			c.Fail(field, "permissions for "+strconv.FormatUint(uint64(ids[i]), 10)+" occur twice")
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (c *Reader) failAt(off int, field, reason string) {
 // Left is the number of bytes not read yet.
 func (c *Reader) Left() int { return len(c.b) - c.off }
 
-// Bytes returns the next n bytes, aliased, or nil after a failure.
+// Bytes returns the next n bytes without copying them, or nil after a failure.
 func (c *Reader) Bytes(field string, n uint64) []byte {
 	if c.err != nil {
 		return nil
@@ -101,7 +101,7 @@ func (c *Reader) Uint64(field string) uint64 {
 // Float32 reads four bytes.
 func (c *Reader) Float32(field string) float32 { return math.Float32frombits(c.Uint32(field)) }
 
-// Bool reads one byte; any but 0 is true.
+// Bool reads one byte; any value but 0 is true.
 func (c *Reader) Bool(field string) bool { return c.Uint8(field) != 0 }
 
 // Count reads the number of elements that follow, each of at least size bytes. It fails if they
@@ -148,7 +148,7 @@ func (c *Reader) String8(field string) string { return c.text(field, c.Bytes8(fi
 // String32 reads UTF-8 with a 4-byte length prefix. It may be empty.
 func (c *Reader) String32(field string) string { return c.text(field, c.Bytes32(field)) }
 
-// Numbers reads a count and numbers of four bytes; nil if there are none.
+// Numbers reads a count and that many 4-byte numbers. It returns nil if the count is 0.
 func (c *Reader) Numbers(field string) []uint32 {
 	n := c.Count(field, 4)
 	if n == 0 {

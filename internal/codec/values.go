@@ -23,16 +23,16 @@ func AppendFloat32(b []byte, v float32) []byte { return le.AppendUint32(b, math.
 // validate user input.
 func AppendBytes8[T []byte | string](b []byte, p T) []byte {
 	if len(p) > math.MaxUint8 {
-		panic(fmt.Sprintf("codec: %d bytes do not fit a 1-byte length", len(p)))
+		panic(fmt.Sprintf("codec: bug: %d bytes do not fit a 1-byte length", len(p)))
 	}
 	b = append(b, byte(len(p)))
 	return append(b, p...)
 }
 
-// AppendBytes32 writes a length of four bytes and p.
+// AppendBytes32 appends p with a 4-byte length prefix.
 func AppendBytes32[T []byte | string](b []byte, p T) []byte {
 	if uint64(len(p)) > math.MaxUint32 {
-		panic(fmt.Sprintf("codec: %d bytes do not fit a 4-byte length", len(p)))
+		panic(fmt.Sprintf("codec: bug: %d bytes do not fit a 4-byte length", len(p)))
 	}
 	b = le.AppendUint32(b, uint32(len(p)))
 	return append(b, p...)
@@ -58,7 +58,7 @@ func (c *Reader) Identifier(field string) galgo.Identifier {
 	case galgo.IdentifierNamed:
 		return galgo.NamedID(c.Name(field))
 	default:
-		c.Fail(field, "identifier of kind "+strconv.Itoa(int(kind)))
+		c.Fail(field, "unknown identifier of kind "+strconv.Itoa(int(kind)))
 		return galgo.Identifier{}
 	}
 }
@@ -105,12 +105,12 @@ func (c *Reader) OptionalPartition() OptionalPartition {
 	return OptionalPartition{Present: true, ID: id}
 }
 
-// AppendStrategy writes where a poll starts.
+// AppendStrategy appends a polling strategy, which says where a poll starts.
 func AppendStrategy(b []byte, s galgo.PollingStrategy) []byte {
 	return le.AppendUint64(append(b, byte(s.Kind)), s.Value)
 }
 
-// Strategy reads where a poll starts.
+// Strategy reads a polling strategy, which says where a poll starts.
 func (c *Reader) Strategy() galgo.PollingStrategy {
 	kind := galgo.PollingKind(c.Uint8("polling kind"))
 	if kind < galgo.PollFromOffset || kind > galgo.PollNext {
@@ -144,7 +144,7 @@ func (c *Reader) Partitioning() galgo.Partitioning {
 	case kind == galgo.PartitioningKey && len(value) > 0:
 		return galgo.ByKey(value)
 	default:
-		c.Fail("partitioning", fmt.Sprintf("kind %d with %d bytes", kind, len(value)))
+		c.Fail("partitioning", fmt.Sprintf("kind %d with %d bytes is invalid", kind, len(value)))
 	}
 	return galgo.Partitioning{}
 }

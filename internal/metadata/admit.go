@@ -121,16 +121,16 @@ func canonicalWithoutOptions[T schema.Body](req T, options codec.Options) ([]byt
 
 func admitPartitions(req schema.PartitionsRequest) ([]byte, error) {
 	if req.Count < 1 || req.Count > PartitionsPerRequestMax {
-		return nil, galgo.Errorf(galgo.CodeTooManyPartitions, "%d partitions, want 1..%d", req.Count, PartitionsPerRequestMax)
+		return nil, galgo.Errorf(galgo.CodeTooManyPartitions, "the request is for %d partitions, want 1..%d", req.Count, PartitionsPerRequestMax)
 	}
 	return canonical(req)
 }
 
-// admitCreateTopic resolves the options: the log holds their values, so that the defaults of the
-// replica that applies it do not matter.
+// admitCreateTopic resolves the topic's options. The log entry holds their effective values, so
+// that the defaults of the replica that applies it do not matter.
 func admitCreateTopic(req schema.CreateTopicRequest) ([]byte, error) {
 	if req.Partitions > PartitionsPerRequestMax {
-		return nil, galgo.Errorf(galgo.CodeTooManyPartitions, "%d partitions, at most %d", req.Partitions, PartitionsPerRequestMax)
+		return nil, galgo.Errorf(galgo.CodeTooManyPartitions, "the request is for %d partitions, at most %d are allowed in one request", req.Partitions, PartitionsPerRequestMax)
 	}
 	options, err := schema.ParseTopicOptions(req.Options, req.Partitions)
 	if err != nil {

@@ -135,7 +135,7 @@ func (g *ConsumerGroup) idle() (idle []int) {
 	return idle
 }
 
-// holding is a partition and the index of the member that has it.
+// holding is a partition and the index of the member that owns it.
 type holding struct {
 	member    int
 	partition uint32

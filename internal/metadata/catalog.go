@@ -41,7 +41,7 @@ func (c *catalog) copied() catalog {
 	}
 }
 
-// size is the number of bytes that the catalog takes in a snapshot at the given level.
+// size is the number of bytes that the catalog takes in a snapshot at the given feature level.
 func (c *catalog) size(level schema.Level) int {
 	n := c.streams.bytes + c.topics.bytes + c.partitions.bytes
 	if level >= schema.Level3 {
@@ -86,7 +86,8 @@ func (c *catalog) removeTopic(t *Topic, changes []Change) []Change {
 	return changes
 }
 
-// purge starts a new generation of each partition of a topic, and appends a change for each.
+// purge increments the purge generation of each partition of a topic, and appends a Change for
+// each.
 func (c *catalog) purge(t *Topic, level schema.Level, changes []Change) []Change {
 	for _, old := range slices.Collect(c.Partitions(t)) {
 		p := *old
@@ -231,7 +232,7 @@ func (c *catalog) Topic(stream, topic galgo.Identifier) (*Topic, error) {
 	return nil, galgo.Errorf(code, "there is no topic %s in stream %s", topic, stream)
 }
 
-// PartitionAt finds a partition by the ids of its stream, its topic and itself.
+// PartitionAt finds a partition by stream id, topic id and partition id.
 func (c *catalog) PartitionAt(stream, topic, id uint32) (*Partition, bool) {
 	if topic >= TopicsMax || id >= PartitionsMax {
 		return nil, false

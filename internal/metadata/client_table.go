@@ -77,14 +77,14 @@ func (ct *clientTable) put(c *Client) {
 }
 
 // commitReply caches the reply to a request that has just run. Its verdict was VerdictNew, so the
-// session exists and the request number is above the watermark.
+// session exists and the request number is above the highest committed one (Client.Watermark).
 func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 	old, ok := ct.Client(id)
 	if !ok || r.Request <= old.Watermark {
-		panic(fmt.Sprintf("metadata: op %d records request %d of client %x, which it should not have run", r.Op, r.Request, id))
+		panic(fmt.Sprintf("metadata: bug: op %d caches the reply to request %d of client %x, which it should not have run", r.Op, r.Request, id))
 	}
 	if len(r.body) > ReplyMax {
-		panic(fmt.Sprintf("metadata: op %d keeps a reply of %d bytes, limit %d", r.Op, len(r.body), ReplyMax))
+		panic(fmt.Sprintf("metadata: bug: op %d caches a reply of %d bytes, limit %d", r.Op, len(r.body), ReplyMax))
 	}
 	c := *old
 	c.Watermark = r.Request
@@ -94,8 +94,9 @@ func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 	ct.put(&c)
 }
 
-// attachedAt yields the sessions that are connected to a replica, with boot numbers up to the given
-// one. Boot number 0 means a node without a cluster; its sessions are yielded only if boot is 0.
+// attachedAt yields the sessions that are connected to a replica's processes with boot numbers up
+// to and including boot. Boot number 0 means a standalone node; its sessions are yielded only if
+// boot is 0.
 func (ct *clientTable) attachedAt(replica uint8, boot uint64, f func(*Client) bool) {
 	to := Home{replica, boot}.key() + "\xff\xff\xff\xff\xff"
 	ct.attached.between(Home{replica, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
@@ -104,7 +105,7 @@ func (ct *clientTable) attachedAt(replica uint8, boot uint64, f func(*Client) bo
 	})
 }
 
-// victims returns the n entries that are evicted next, in that order.
+// victims returns the n sessions that are evicted next, in eviction order.
 func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 	if n == 1 {
 		return []*Client{ct.fairVictim(level)}
@@ -143,7 +144,7 @@ func (ct *clientTable) victim(eligible func(*Client) bool) *Client {
 	return v
 }
 
-// IsAt reports whether the client's session is connected at home.
+// IsAt reports whether the client's session is connected to the node process that home identifies.
 func (ct *clientTable) IsAt(id galgo.ClientID, home Home) bool {
 	c, ok := ct.Client(id)
 	return ok && !c.Detached && c.Home == home

@@ -28,11 +28,11 @@ type Client struct {
 	// Born is the op of the Register that created the entry. A client that signs in again can see
 	// from it whether the table still remembers its earlier requests.
 	Born uint64
-	// LatestCommit is the op of its newest committed request or Register.
+	// LatestCommit is the op of the client's newest committed request or Register.
 	LatestCommit uint64
 	// Detached says that the connection was lost. Detached entries are evicted before all others.
 	Detached bool
-	// Home is the node that has the connection, or had it.
+	// Home is the node process that holds, or last held, the client's connection.
 	Home Home
 	// Replies are the latest RepliesMax replies, oldest first.
 	Replies []Reply

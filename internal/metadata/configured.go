@@ -11,7 +11,6 @@ import (
 // ConfiguredTopic is the body of schema.OperationCreateConfiguredTopic.
 type ConfiguredTopic = newTopic
 
-// Append appends the body.
 func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
 
 func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
@@ -44,7 +43,6 @@ func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
 	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to}
 }
 
-// Append appends the body.
 func (a TopicAlteration) Append(b []byte) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(b, internalVersion), a.Stream), a.Topic)
 	b = le.AppendUint32(le.AppendUint32(le.AppendUint64(b, a.CreatedAt), a.Partitions), a.Added)

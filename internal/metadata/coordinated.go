@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Limits of coordinated groups. Like those in limits.go, they affect the result of Apply and must
-// not change within a level.
+// Limits of coordinated groups. Like the limits in limits.go, they affect the result of Apply and
+// must not change within a feature level.
 const (
 	// CoordinatedGroupsMax limits the number of groups. In practice the quota is reached first.
 	CoordinatedGroupsMax       = quotaBytes / chargeMin
@@ -22,8 +22,8 @@ const (
 	// coordinatedStateMax is the state size beyond which coordinated groups may not grow. A user
 	// who may only poll must not use up the space for topics and users.
 	coordinatedStateMax = StateMax / 2
-	// coordinatedReserve is extra space beyond that for existing groups, which must still be able
-	// to complete a rebalance.
+	// coordinatedReserve is extra space beyond coordinatedStateMax for existing groups, which must
+	// still be able to complete a rebalance.
 	coordinatedReserve = StateMax / 8
 
 	// These are the times, in µs, for which an unused group without members is kept. After that, a
@@ -38,10 +38,10 @@ const (
 // same name has a Subscription. See docs/decisions/0032-kafka-groups.md.
 type CoordinatedGroup struct {
 	Name string
-	// Version is the op of its last GroupWrite, or of the purge or deletion that removed its
-	// members.
+	// Version is the op of the group's last GroupWrite, or of the purge or deletion that removed
+	// its members.
 	Version uint64
-	// Used is the time of its last write, in µs.
+	// Used is the time of the group's last write, in µs.
 	Used uint64
 	Rebalance
 
@@ -106,7 +106,7 @@ func (g *ConsumerGroup) KeepsOffsets() bool {
 }
 
 // isAbandoned reports whether the subscription has been unused for longer than Kafka retains
-// offsets. An adopted one is never abandoned.
+// offsets. A subscription with OriginAdopted is never abandoned.
 func (g *ConsumerGroup) isAbandoned(now uint64) bool {
 	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
 }

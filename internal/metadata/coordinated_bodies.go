@@ -35,12 +35,12 @@ import (
 type GroupWrite struct {
 	Name string
 	// After is the Version of the group that the coordinator based this write on. The write is
-	// rejected if the group has another, which fences a deposed coordinator.
+	// rejected if the group's Version differs, which fences a deposed coordinator.
 	After uint64
 	// Delete removes the group and its offsets. The fields below are then ignored.
 	Delete bool
-	// If Rebalance is not nil it replaces the group's, and Subscribers replaces the members of all
-	// its subscriptions.
+	// If Rebalance is not nil, it replaces the group's last rebalance, and Subscribers replaces the
+	// members of all the group's subscriptions.
 	Rebalance   *Rebalance
 	Subscribers []TopicSubscribers
 	Adoptions   []Adoption
@@ -86,7 +86,6 @@ const (
 	CommitTooManyGroups              // the topic has too many consumer groups
 )
 
-// Encode returns the body.
 func (w *GroupWrite) Encode() []byte {
 	b := le.AppendUint64(appendName([]byte{internalVersion}, w.Name), w.After)
 	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
@@ -110,7 +109,7 @@ func (w *GroupWrite) Encode() []byte {
 func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	r := &reader{part: "write of a coordinated group", b: body}
 	if len(body) > GroupWriteMax {
-		r.fail(ErrCorrupt, "%d bytes, limit %d", len(body), GroupWriteMax)
+		r.fail(ErrCorrupt, "the body has %d bytes, limit %d", len(body), GroupWriteMax)
 	}
 	r.version(internalVersion)
 	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
@@ -148,7 +147,6 @@ type MemberCommit struct {
 	Monotone          bool
 }
 
-// Encode returns the body.
 func (c *MemberCommit) Encode() []byte {
 	b := le.AppendUint64(le.AppendUint64([]byte{internalVersion}, c.Partition), c.Purges)
 	b = le.AppendUint64(le.AppendUint32(b, c.Group), c.Generation)

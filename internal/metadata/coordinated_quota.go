@@ -113,8 +113,8 @@ func (q *groupQuota) admits(before, after *CoordinatedGroup) bool {
 
 func (q *groupQuota) free() uint64 { return quotaBytes - min(q.total, quotaBytes) }
 
-// usage returns the highest charge of any user, and the charge at which that user could create no
-// more groups.
+// usage returns the highest quota charge of any user, and the charge at which that user could
+// create no more groups.
 func (q *groupQuota) usage() (used, most uint64) {
 	q.byUser.all(func(_, charged uint64) bool { used = max(used, charged); return true })
 	return used, (used + q.free()) / 2
@@ -190,8 +190,8 @@ func (s *state) expire(expiry expiryKind) bool {
 	return true
 }
 
-// upgradeCoordinatedGroups assigns owners and accounts to the existing groups when the level is
-// raised to Level3.
+// upgradeCoordinatedGroups assigns owners and quota accounts to the existing groups when the
+// feature level is raised to Level3.
 func (s *state) upgradeCoordinatedGroups() {
 	var all []CoordinatedGroup
 	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })

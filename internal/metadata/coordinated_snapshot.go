@@ -72,7 +72,7 @@ func (s *state) appendSubscription(b []byte, g *ConsumerGroup) []byte {
 func (s *state) decodeCoordinatedGroups(r *reader) {
 	n, before := r.count(uint64(s.limits().coordinatedGroups), coordinatedSizeMin), ""
 	if n == 0 && s.level < schema.Level3 {
-		r.fail(ErrCorrupt, "version %d without a coordinated group", stateVersionCoordinated)
+		r.fail(ErrCorrupt, "a snapshot of version %d must have a coordinated group, but has none", stateVersionCoordinated)
 	}
 	for range n {
 		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.rebalance()}
@@ -80,7 +80,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 			k.account = r.account()
 		}
 		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
-			r.fail(ErrCorrupt, "coordinated group %q of op %d follows %q, and the state ends at %d", k.Name, k.Version, before, s.applied)
+			r.fail(ErrCorrupt, "coordinated group %q is out of order or has an invalid version: op %d, previous group %q, last applied op %d", k.Name, k.Version, before, s.applied)
 			return
 		}
 		s.coordinated.put(k)
@@ -92,7 +92,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 func (r *reader) account() account {
 	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8())}
 	if a.charge < chargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
-		r.fail(ErrCorrupt, "coordinated group with a charge of %d and expiry %d", a.charge, a.expiry)
+		r.fail(ErrCorrupt, "a coordinated group has an invalid quota account: charge %d, expiry kind %d", a.charge, a.expiry)
 	}
 	return a
 }
@@ -119,7 +119,7 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 		}
 		k := &Subscription{Origin(r.u8()), r.u64(), r.subscribers(), r.committedOffsets(partitions), owner}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
-			r.fail(ErrCorrupt, "coordinated group %q has %d offsets of origin %d", name, len(k.Offsets), k.Origin)
+			r.fail(ErrCorrupt, "coordinated group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", name, len(k.Offsets), k.Origin)
 		}
 		s.groups.setSubscription(g, k)
 		before = g.key()
@@ -179,7 +179,7 @@ func appendCommittedOffset(b []byte, o CommittedOffset) []byte {
 func (r *reader) committedOffset() CommittedOffset {
 	o := CommittedOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
 	if len(o.Text) > CommitTextMax {
-		r.fail(ErrCorrupt, "text of %d bytes, limit %d", len(o.Text), CommitTextMax)
+		r.fail(ErrCorrupt, "the metadata string of an offset has %d bytes, limit %d", len(o.Text), CommitTextMax)
 	}
 	return o
 }

@@ -19,8 +19,8 @@ const (
 	GroupInUse = galgo.CodeConsumerGroupPartitionNotOwned
 )
 
-// onGroupWrite and onMemberCommit check no permissions. The broker has done that, as for all
-// offsets.
+// onGroupWrite and onMemberCommit check no permissions. The broker has checked them, as it does for
+// all offset commits.
 func (m *Machine) onGroupWrite(in *Input) Output {
 	w := decoded(in, DecodeGroupWrite)
 	bound := coordinatedStateMax

@@ -31,7 +31,7 @@ func (c cow[K, V]) set(key K, value V)    { c.m.Set(key, value) }
 func (c cow[K, V]) delete(key K)          { c.m.Delete(key) }
 func (c cow[K, V]) at(i int) (K, V, bool) { return c.m.GetAt(i) }
 
-// insert reports whether the key was free; a key that is taken is left alone.
+// insert adds an entry if its key is absent, and reports whether it did.
 func (c cow[K, V]) insert(key K, value V) bool {
 	if c.has(key) {
 		return false

@@ -36,7 +36,6 @@ type Credential struct {
 // PasswordOf returns the Credential for the user's current password.
 func PasswordOf(u *User) Credential { return Credential{Kind: CredentialPassword, Op: u.PasswordOp} }
 
-// Append appends the body.
 func (c Credential) Append(b []byte) []byte {
 	b = le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op)
 	return c.Home.append(b)
@@ -48,7 +47,7 @@ func DecodeCredential(body []byte) (Credential, error) {
 	r.version(internalVersion)
 	c := Credential{Kind: CredentialKind(r.u8()), Op: r.u64(), Home: r.home()}
 	if r.err == nil && c.Kind != CredentialPassword && c.Kind != CredentialToken {
-		r.fail(ErrCorrupt, "credential of kind %d", c.Kind)
+		r.fail(ErrCorrupt, "credential of unknown kind %d", c.Kind)
 	}
 	return c, r.end()
 }
@@ -64,8 +63,8 @@ func DecodeCredential(body []byte) (Credential, error) {
 //	        1   permitted    1 if permissions follow; 0 with a refusal
 //	      4+n   permissions  as on the wire, streams and topics ascending by id
 type NewUser struct {
-	// Refusal is galgo.CodeUnauthorized if the broker saw that the caller may not create users. It did
-	// not hash the password then.
+	// Refusal is galgo.CodeUnauthorized if the broker found that the caller may not create users.
+	// In that case the broker has not hashed the password.
 	Refusal      galgo.Code
 	Username     string
 	PasswordHash string
@@ -73,7 +72,7 @@ type NewUser struct {
 	Permissions  *galgo.Permissions
 }
 
-// Append appends the body. It sorts the permissions.
+// Append appends the encoded body to b. It sorts the permissions.
 func (n NewUser) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
 	b = appendName(b, n.Username)
@@ -112,7 +111,6 @@ type NewPassword struct {
 	PasswordHash string
 }
 
-// Append appends the body.
 func (n NewPassword) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
 	b = le.AppendUint64(b, n.Verified)
@@ -149,7 +147,7 @@ type NewPermissions struct {
 	Permissions *galgo.Permissions
 }
 
-// Append appends the body. It sorts the permissions.
+// Append appends the encoded body to b. It sorts the permissions.
 func (n NewPermissions) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
 	b = schema.UserRequest{User: n.User}.Append(b)
@@ -179,7 +177,6 @@ type NewToken struct {
 	Hash   TokenHash
 }
 
-// Append appends the body.
 func (n NewToken) Append(b []byte) []byte {
 	b = appendName(append(b, internalVersion), n.Name)
 	b = le.AppendUint64(b, n.Expiry)
@@ -206,7 +203,7 @@ func (r *reader) refusal(codes ...galgo.Code) galgo.Code {
 			return code
 		}
 	}
-	r.fail(ErrCorrupt, "refusal with code %d", code)
+	r.fail(ErrCorrupt, "refusal with unexpected code %d", code)
 	return code
 }
 
@@ -214,18 +211,19 @@ func (r *reader) refusal(codes ...galgo.Code) galgo.Code {
 func (r *reader) permissionsUnless(refusal galgo.Code) *galgo.Permissions {
 	p := r.permissions()
 	if p != nil && refusal != galgo.CodeOK {
-		r.fail(ErrCorrupt, "permissions with a refusal")
+		r.fail(ErrCorrupt, "a refused request must not have permissions")
 	}
 	return p
 }
 
-// hashUnless reads a password hash, which must be empty with a refusal, and only then.
+// hashUnless reads a password hash, which must be empty if and only if the broker refused the
+// request.
 func (r *reader) hashUnless(refusal galgo.Code) string {
 	if refusal == galgo.CodeOK {
 		return r.passwordHash()
 	}
 	if n := r.u16(); n != 0 {
-		r.fail(ErrCorrupt, "%d bytes of a hash with a refusal", n)
+		r.fail(ErrCorrupt, "a refused request must not have a password hash, but has one of %d bytes", n)
 	}
 	return ""
 }

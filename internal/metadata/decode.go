@@ -42,7 +42,7 @@ func (s *state) decodeState(b []byte) error {
 	r := &reader{part: "state", b: b}
 	version := r.u8()
 	if version < stateVersion || version > stateVersionLevel {
-		r.fail(ErrVersion, "%d, this release reads %d to %d", version, stateVersion, stateVersionLevel)
+		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionLevel)
 	}
 	if version == stateVersionLevel {
 		recorded := r.level()
@@ -56,7 +56,7 @@ func (s *state) decodeState(b []byte) error {
 	if s.rooted {
 		s.settings = r.settings()
 	} else if n := r.u64(); n != 0 {
-		r.fail(ErrCorrupt, "settings of %#x before bootstrap", n)
+		r.fail(ErrCorrupt, "settings are %#x, but must be zero before bootstrap", n)
 	}
 	s.decodeUsers(r)
 	s.decodeStreams(r)
@@ -70,14 +70,14 @@ func (s *state) decodeState(b []byte) error {
 // id.
 func (r *reader) ascending(what string, i, id, before uint32) {
 	if i > 0 && id <= before {
-		r.fail(ErrCorrupt, "%s %d follows %d", what, id, before)
+		r.fail(ErrCorrupt, "ids are out of order: %s %d follows %d", what, id, before)
 	}
 }
 
 func (s *state) decodeUsers(r *reader) {
 	n := r.count(UsersMax, userSizeMin)
 	if n > 0 && !s.rooted {
-		r.fail(ErrCorrupt, "%d users before bootstrap", n)
+		r.fail(ErrCorrupt, "%d users exist before bootstrap", n)
 	}
 	var before uint32
 	for i := range n {
@@ -87,10 +87,10 @@ func (s *state) decodeUsers(r *reader) {
 		case u.ID >= UsersMax:
 			r.fail(ErrCorrupt, "user id %d, at most %d", u.ID, UsersMax-1)
 		case u.Born < 1 || u.Born > u.PasswordOp || u.PasswordOp > s.applied:
-			r.fail(ErrCorrupt, "user %d of op %d has a password of op %d, and the state ends at %d", u.ID, u.Born, u.PasswordOp, s.applied)
+			r.fail(ErrCorrupt, "user %d has inconsistent ops: created at op %d, password set at op %d, last applied op %d", u.ID, u.Born, u.PasswordOp, s.applied)
 		}
 		if u.SessionsFrom > s.applied || u.Kept > u.SessionsFrom {
-			r.fail(ErrCorrupt, "sessions of user %d hold from op %d on, and that of op %d; the state ends at %d", u.ID, u.SessionsFrom, u.Kept, s.applied)
+			r.fail(ErrCorrupt, "user %d has inconsistent ops: sessions valid from op %d, kept session %d, last applied op %d", u.ID, u.SessionsFrom, u.Kept, s.applied)
 		}
 		if u.ID == RootUser && !u.Active {
 			r.fail(ErrCorrupt, "root is not active")
@@ -161,7 +161,7 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 		s.decodePartitions(r, t)
 		t.NextConsumerGroup = r.u64()
 		if t.NextConsumerGroup > ConsumerGroupsMax {
-			r.fail(ErrCorrupt, "next consumer group is %d, at most %d", t.NextConsumerGroup, uint64(ConsumerGroupsMax))
+			r.fail(ErrCorrupt, "the next consumer group id is %d, at most %d", t.NextConsumerGroup, uint64(ConsumerGroupsMax))
 		}
 		s.decodeConsumerGroups(r, t)
 		if r.err != nil {
@@ -194,13 +194,13 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 		p.DeletedUntil = r.u64()
 		p.OffsetEpoch = r.epoch(s.level)
 		if p.Group < 1 || p.Group >= s.catalog.nextGroup {
-			r.fail(ErrCorrupt, "partition has group %d, want 1..%d", p.Group, s.catalog.nextGroup-1)
+			r.fail(ErrCorrupt, "a partition has consensus group id %d, want 1..%d", p.Group, s.catalog.nextGroup-1)
 		}
 		if p.CreatedRevision > s.revision {
-			r.fail(ErrCorrupt, "group %d is of revision %d, and the state of %d", p.Group, p.CreatedRevision, s.revision)
+			r.fail(ErrCorrupt, "consensus group %d was created at revision %d, after the current revision %d", p.Group, p.CreatedRevision, s.revision)
 		}
 		if !s.catalog.byGroup.insert(p.Group, p.key()) {
-			r.fail(ErrCorrupt, "group %d has two partitions", p.Group)
+			r.fail(ErrCorrupt, "consensus group %d has two partitions", p.Group)
 		}
 		if r.err != nil {
 			return
@@ -220,7 +220,7 @@ func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 		g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: r.u32()}
 		r.ascending("consumer group", i, g.ID, before)
 		if uint64(g.ID) >= t.NextConsumerGroup {
-			r.fail(ErrCorrupt, "consumer group id %d, and the next is %d", g.ID, t.NextConsumerGroup)
+			r.fail(ErrCorrupt, "consumer group id %d is not below the next id to assign, %d", g.ID, t.NextConsumerGroup)
 		}
 		g.Name = r.name(1, NameMax)
 		g.Generation = r.u64()
@@ -251,7 +251,7 @@ func (s *state) decodeClients(b []byte) error {
 			r.fail(ErrDuplicateClient, "%s", c.ID)
 		}
 		if c.LatestCommit > s.applied {
-			r.fail(ErrCorrupt, "client %s committed op %d, and the state ends at %d", c.ID, c.LatestCommit, s.applied)
+			r.fail(ErrCorrupt, "client %s committed op %d, after the last applied op %d", c.ID, c.LatestCommit, s.applied)
 		}
 		if u, ok := s.users.get(c.User); !ok || u.Born >= c.Born || !u.holds(c.Epoch) {
 			r.fail(ErrCorrupt, "client %s has a session of user %d, op %d, who does not exist or no longer has that session", c.ID, c.User, c.Epoch)
@@ -281,11 +281,11 @@ func (r *reader) client() *Client {
 	c.Detached = r.bool()
 	c.Home = r.home()
 	if c.ID.IsZero() || c.Born < 1 || c.Born > c.Epoch || c.Epoch > c.LatestCommit {
-		r.fail(ErrCorrupt, "client %s born at %d, of epoch %d, last commit %d", c.ID, c.Born, c.Epoch, c.LatestCommit)
+		r.fail(ErrCorrupt, "client %s has a zero id or inconsistent ops: created at %d, session %d, last commit %d", c.ID, c.Born, c.Epoch, c.LatestCommit)
 	}
 	n := r.u8()
 	if n > RepliesMax {
-		r.fail(ErrReply, "client %s has %d, at most %d", c.ID, n, RepliesMax)
+		r.fail(ErrReply, "client %s has %d cached replies, at most %d", c.ID, n, RepliesMax)
 		return c
 	}
 	for range n {
@@ -317,7 +317,7 @@ func (r *reader) reply() Reply {
 // session.
 func (c *Client) checkReplies() error {
 	if len(c.Replies) == 0 {
-		return fmt.Errorf("there is none")
+		return fmt.Errorf("no reply is cached")
 	}
 	var op, request uint64
 	for i := range c.Replies {
@@ -326,15 +326,15 @@ func (c *Client) checkReplies() error {
 			return err
 		}
 		if p.Op <= op || p.Request != 0 && p.Request <= request {
-			return fmt.Errorf("op %d, request %d follows op %d, request %d", p.Op, p.Request, op, request)
+			return fmt.Errorf("cached replies are out of order: op %d, request %d follows op %d, request %d", p.Op, p.Request, op, request)
 		}
 		op, request = p.Op, max(request, p.Request)
 	}
 	switch {
 	case op != c.LatestCommit:
-		return fmt.Errorf("the last is of op %d, want %d", op, c.LatestCommit)
+		return fmt.Errorf("the last cached reply is for op %d, want %d", op, c.LatestCommit)
 	case request > 0 && request != c.Watermark:
-		return fmt.Errorf("the last is for request %d, want %d", request, c.Watermark)
+		return fmt.Errorf("the last cached reply is for request %d, want %d", request, c.Watermark)
 	}
 	return nil
 }
@@ -342,13 +342,13 @@ func (c *Client) checkReplies() error {
 func (r *Reply) check(c *Client) error {
 	switch {
 	case (r.Request == 0) != (r.Operation == schema.OperationRegister):
-		return fmt.Errorf("request %d has operation %d", r.Request, r.Operation)
+		return fmt.Errorf("request %d has operation %d, but request number 0 is for Register and only for Register", r.Request, r.Operation)
 	case r.Request == 0 && (r.Op != c.Epoch || len(r.body) != 0):
-		return fmt.Errorf("register of op %d, %d bytes, in epoch %d", r.Op, len(r.body), c.Epoch)
+		return fmt.Errorf("the Register reply of op %d has %d bytes; want an empty reply for session %d", r.Op, len(r.body), c.Epoch)
 	case r.partitions > PartitionsPerRequestMax:
-		return fmt.Errorf("%d partitions, at most %d", r.partitions, PartitionsPerRequestMax)
+		return fmt.Errorf("a cached reply has %d partitions, at most %d", r.partitions, PartitionsPerRequestMax)
 	case r.partitions > 0 && r.Operation != schema.OperationCreateTopicWithAssignments:
-		return fmt.Errorf("operation %d with %d partitions", r.Operation, r.partitions)
+		return fmt.Errorf("the reply to operation %d has %d partitions, but only a new topic has any", r.Operation, r.partitions)
 	}
 	return nil
 }

@@ -7,8 +7,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Home identifies the process that holds a session's connection, by replica index and boot number.
-// It is zero on a node without a cluster, which has no boot numbers.
+// Home identifies the process that holds a session's connection, by replica index and boot number,
+// which grows with each start of the node. It is zero on a standalone node, which has no boot
+// numbers.
 type Home struct {
 	Replica uint8
 	Boot    uint64
@@ -43,7 +44,6 @@ type Departure struct {
 	Seen uint64
 }
 
-// Encode returns the body.
 func (d Departure) Encode() []byte {
 	return le.AppendUint64(d.append([]byte{internalVersion}), d.Seen)
 }
@@ -56,7 +56,7 @@ func DecodeDeparture(body []byte) (Departure, error) {
 	return d, r.end()
 }
 
-// onDepart detaches the sessions that lost their connections with their node.
+// onDepart detaches the sessions that lost their connections when their node restarted or failed.
 func (m *Machine) onDepart(in *Input) Output {
 	var gone []galgo.ClientID
 	for _, c := range m.s.departing(decoded(in, DecodeDeparture)) {
@@ -81,8 +81,8 @@ func (s *state) departing(d Departure) (list []*Client) {
 	return list
 }
 
-// DepartureOf returns the Departure to propose when a replica's processes up to the given boot
-// number have ended. It returns false if no session is connected to them.
+// DepartureOf returns the Departure to propose when a replica's processes up to and including the
+// given boot number have ended. It returns false if no session is connected to those processes.
 func (v *View) DepartureOf(replica uint8, boot uint64) (d Departure, any bool) {
 	v.s.clients.attachedAt(replica, boot, func(*Client) bool { any = true; return false })
 	return Departure{Home{replica, boot}, v.s.applied}, any

@@ -10,7 +10,7 @@ import (
 // anything else.
 const (
 	stateVersion = 1
-	// stateVersionLevel is the version from schema.Level3 on.
+	// stateVersionLevel is the snapshot version from feature level schema.Level3 on.
 	stateVersionLevel = 3
 	clientsVersion    = 1
 )

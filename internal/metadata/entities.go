@@ -10,7 +10,7 @@ type Stream struct {
 	ID        uint32
 	Name      string
 	CreatedAt uint64 // µs since the Unix epoch
-	// Topics counts the topics in it.
+	// Topics is the number of topics in the stream.
 	Topics uint32
 }
 
@@ -26,8 +26,8 @@ type Topic struct {
 	// NextConsumerGroup is the id that the next consumer group gets. It only grows, up to
 	// ConsumerGroupsMax.
 	NextConsumerGroup uint64
-	// OffsetEpoch is the offset epoch for new partitions. It is above that of every deleted
-	// partition.
+	// OffsetEpoch is the offset epoch for new partitions. It is above the offset epoch of every
+	// deleted partition; see offset_epoch.go.
 	OffsetEpoch uint32
 	// Options holds the effective values, and records which of them clients have set.
 	Options schema.TopicOptions
@@ -44,7 +44,7 @@ type Partition struct {
 	// CreatedRevision is the metadata revision that created the partition. Its consensus group uses
 	// it as its incarnation number.
 	CreatedRevision uint64
-	// PurgeGeneration counts its purges.
+	// PurgeGeneration counts the purges of the partition.
 	PurgeGeneration uint64
 	// OffsetEpoch grows whenever the offsets of the partition with this id begin at 0 again: see EpochBase.
 	OffsetEpoch uint32
@@ -69,8 +69,8 @@ type ConsumerGroup struct {
 	// Subscription is nil unless the group is part of a CoordinatedGroup.
 	Subscription *Subscription
 
-	// owners and ownerEpochs are indexed by partition. index fills them when the group is stored;
-	// they are empty without members.
+	// owners and ownerEpochs are indexed by partition. The method index fills them when the group
+	// is stored; they are empty if the group has no members.
 	owners      []owner
 	ownerEpochs []uint64 // see OwnerEpoch
 }
@@ -90,9 +90,9 @@ type User struct {
 	PasswordHash string
 	PasswordOp   uint64
 	Active       bool
-	// SessionsFrom is the op that last ended the user's sessions. Only sessions opened after it are
-	// valid, and the session Kept. The broker does not read the client table, and uses these fields
-	// to find out which sessions have ended.
+	// SessionsFrom is the op that last ended the user's sessions. Only sessions opened after that
+	// op are valid, and also the session whose number is Kept. The broker does not read the client
+	// table, and uses these fields to find out which sessions have ended.
 	SessionsFrom uint64
 	Kept         uint64
 	// Permissions is nil for a user who may only sign in. Streams and topics are sorted by id.
@@ -140,5 +140,5 @@ func (t *Token) expiredAt(now uint64) bool { return t.ExpiresAt != 0 && t.Expire
 // RootUser is the id of the user made by Bootstrap.
 const RootUser = 0
 
-// rootCreatedAt is when root was created, in µs: the same on every cluster.
+// rootCreatedAt is the creation time of the root user, in µs. It is the same on every cluster.
 const rootCreatedAt = 1

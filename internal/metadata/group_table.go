@@ -219,7 +219,7 @@ func (gt *groupTable) chargeAndExpiry(k *CoordinatedGroup) (charge uint64, _ exp
 }
 
 // recordOwners makes the oldest member's user the owner of each consumer group that the coordinator
-// created and that has members. It runs when the level is raised to Level3.
+// created and that has members. It runs when the feature level is raised to Level3.
 func (gt *groupTable) recordOwners(k *CoordinatedGroup) {
 	for _, g := range gt.Subscriptions(k.Name) {
 		if g.madeByCoordinator() && len(g.Subscription.Members) > 0 {
@@ -230,7 +230,7 @@ func (gt *groupTable) recordOwners(k *CoordinatedGroup) {
 	}
 }
 
-// ConsumerGroupAt finds a consumer group by the ids of its stream, its topic and itself.
+// ConsumerGroupAt finds a consumer group by stream id, topic id and group id.
 func (gt *groupTable) ConsumerGroupAt(stream, topic, group uint32) (*ConsumerGroup, bool) {
 	if topic >= TopicsMax {
 		return nil, false

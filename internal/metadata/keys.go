@@ -23,7 +23,7 @@ func keyOfTopic(stream, topic uint32) topicKey {
 
 func (k topicKey) topic() uint32 { return uint32(k & (1<<topicBits - 1)) }
 
-// topicsOf is the range of the keys of a stream's topics.
+// topicsOf returns the key range of a stream's topics.
 func topicsOf(stream uint32) (from, to topicKey) {
 	return keyOfTopic(stream, 0), keyOfTopic(stream+1, 0)
 }
@@ -32,7 +32,7 @@ func (k topicKey) partition(id uint32) partitionKey {
 	return partitionKey(k)<<partitionBits | partitionKey(id)
 }
 
-// partitions is the range of the keys of a topic's partitions.
+// partitions returns the key range of a topic's partitions.
 func (k topicKey) partitions() (from, to partitionKey) { return k.partition(0), (k + 1).partition(0) }
 
 func (k topicKey) group(id uint32) groupKey {
@@ -45,7 +45,7 @@ func (k topicKey) group(id uint32) groupKey {
 // afterGroupKeys is above every groupKey.
 const afterGroupKeys = "\xff"
 
-// groups is the range of the keys of a topic's consumer groups.
+// groups returns the key range of a topic's consumer groups.
 func (k topicKey) groups() (from, to groupKey) { return k.group(0), (k + 1).group(0) }
 
 // topicName is the key of a topic's name, unique in its stream.
@@ -62,7 +62,7 @@ func keyOfToken(user uint32, name string) tokenKey {
 	return tokenKey(binary.BigEndian.AppendUint32(nil, user)) + tokenKey(name)
 }
 
-// tokensOf is the range of the keys of a user's tokens.
+// tokensOf returns the key range of a user's tokens.
 func tokensOf(user uint32) (from, to tokenKey) {
 	return keyOfToken(user, ""), keyOfToken(user+1, "")
 }

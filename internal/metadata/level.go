@@ -29,13 +29,12 @@ type RaiseLevel struct {
 	ID    ClusterID
 }
 
-// Encode returns the body.
 func (o RaiseLevel) Encode() []byte {
 	return append([]byte{internalVersion, uint8(o.Level)}, o.ID[:]...)
 }
 
-// DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a level that this
-// release does not know.
+// DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a feature level that
+// this release does not know.
 func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
 	r := reader{part: "raise level body", b: body}
 	r.version(internalVersion)
@@ -47,15 +46,16 @@ func (r *reader) level() RaiseLevel {
 	o := RaiseLevel{schema.Level(r.u8()), r.array16()}
 	switch {
 	case o.Level > schema.LevelMax:
-		r.fail(ErrVersion, "the cluster is at level %d, and this release knows levels up to %d", o.Level, schema.LevelMax)
+		r.fail(ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelMax)
 	case o.Level < schema.Level3 || o.ID == ClusterID{}:
-		r.fail(ErrCorrupt, "level %d with cluster id %x", o.Level, o.ID[:])
+		r.fail(ErrCorrupt, "feature level %d with cluster id %x: the level is too low or the id is zero", o.Level, o.ID[:])
 	}
 	return o
 }
 
 // onRaiseLevel may run before Bootstrap, so that a new cluster never serves a client at a lower
-// level. Several nodes may propose it; an op that does not raise the level changes nothing.
+// feature level. Several nodes may propose the operation; an op that does not raise the level
+// changes nothing.
 func (m *Machine) onRaiseLevel(in *Input) Output {
 	o, s := decoded(in, DecodeRaiseLevel), &m.s
 	if o.Level <= s.level {
@@ -71,11 +71,11 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 	return Output{Body: schema.AppendResultOK(nil)}
 }
 
-// Level is the level of the cluster. It is Level2 until the first raise, since no release before
-// Level3 recorded one.
+// Level returns the cluster's feature level. It is Level2 until the first raise, because releases
+// before Level3 did not store a level in the metadata.
 func (v *View) Level() schema.Level { return v.s.level }
 
-// ClusterID is zero below Level3.
+// ClusterID returns the cluster's id, which is zero below feature level 3.
 func (v *View) ClusterID() ClusterID { return v.s.id }
 
 // levelSize is the number of bytes that snapshot version 3 adds to version 2, apart from offset

@@ -6,7 +6,7 @@ import (
 )
 
 // Limits of the state. All replicas must apply a log with the same result, so a limit that Apply
-// checks may change only with a new level.
+// checks may change only with a new feature level.
 const (
 	// StreamsMax is the number of stream ids: 0 .. StreamsMax-1.
 	StreamsMax = 1 << 20
@@ -46,8 +46,8 @@ const (
 	TokensDefault = 100
 	// TokensPerSweep is how many expired tokens one schema.OperationSweepTokens removes.
 	TokensPerSweep = 256
-	// SessionsPerDeparture is how many sessions one schema.OperationDepart detaches at most. It also stops
-	// once it has ended that many memberships of consumer groups.
+	// SessionsPerDeparture is how many sessions one schema.OperationDepart detaches at most. The
+	// operation also stops once it has ended that many consumer group memberships.
 	SessionsPerDeparture = 1024
 	// ClientsMin and ClientsMax bound the setting clients_table_max, ClientsDefault is its default.
 	ClientsMin     = 2
@@ -69,14 +69,14 @@ const (
 	// clientTableRest is the size of a full client table that holds only error replies, which are
 	// cached even beyond ClientTableMax.
 	clientTableRest = ClientsMax * (clientSizeMin + RepliesMax*(replySizeMin+resultErrorSize))
-	// growthMax exceeds what one request can add to the state, except for the operations in
+	// growthMax is more bytes than one request can add to the state, except for the operations in
 	// growsWith.
 	growthMax = 1 << 20
 	// SnapshotMax bounds the two parts of a snapshot together.
 	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest
 )
 
-// levelLimits are the limits that depend on the level.
+// levelLimits are the limits that depend on the feature level.
 type levelLimits struct {
 	topics            uint32 // of a stream
 	coordinatedGroups int

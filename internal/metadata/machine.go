@@ -20,7 +20,7 @@ func New() *Machine { return &Machine{s: newState()} }
 
 // Input is a committed operation.
 type Input struct {
-	// Op is its position in the log; each Apply takes a higher one.
+	// Op is the operation's position in the log. It must increase with each Apply.
 	Op uint64
 	// Timestamp is the prepare's timestamp, in µs since the Unix epoch. It is the state machine's
 	// only clock.
@@ -36,7 +36,7 @@ type Input struct {
 	// User is the user who signs in with a Register. Other requests act as the user of their
 	// session.
 	User uint32
-	// Body is what Admit returned. Apply keeps no part of it.
+	// Body is the encoded request that Admit returned. Apply keeps no reference to it.
 	Body []byte
 }
 
@@ -53,7 +53,7 @@ type Output struct {
 	// Session and User are set by a Register that made or renewed a session.
 	Session uint64
 	User    uint32
-	// Born is the op that made the client's entry in the table, see Client.
+	// Born is the op that created the client's entry in the client table; see Client.
 	Born uint64
 	// Ended are the clients whose sessions this operation ended: by eviction from a full table, by a
 	// logout, or because their user was deleted, made inactive or given another password. Their next
@@ -83,7 +83,7 @@ const (
 	// ConsumerGroupRemoved: drop the offsets of the consumer group in each partition.
 	// ConsumerGroup.
 	ConsumerGroupRemoved
-	// SettingsChanged: read them from the view.
+	// SettingsChanged: the replicated settings changed; read them from the view.
 	SettingsChanged
 )
 
@@ -106,7 +106,7 @@ type Change struct {
 // newer release.
 func (m *Machine) Apply(in Input) Output {
 	if in.Op <= m.s.applied {
-		panic(fmt.Sprintf("metadata: op %d applied after op %d", in.Op, m.s.applied))
+		panic(fmt.Sprintf("metadata: bug: op %d applied after op %d", in.Op, m.s.applied))
 	}
 	m.s.applied, m.s.timestamp = in.Op, in.Timestamp
 	m.view = nil
@@ -156,7 +156,7 @@ type result struct {
 	// not stored.
 	secret bool
 	// outdated means that the broker prepared the request from a stale state. The request did not
-	// run and is not recorded, and the client gets a retriable code.
+	// run and is not entered in the client table, and the client gets a retriable code.
 	outdated bool
 	// ended are the clients whose sessions the request ended.
 	ended []galgo.ClientID
@@ -281,14 +281,14 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationTruncatePartition:
 		return func(c call) result { return m.truncatePartition(c, decoded(in, decodeTruncation)) }
 	}
-	panic(fmt.Sprintf("metadata: op %d has operation %d, which this release cannot apply", in.Op, in.Operation))
+	panic(fmt.Sprintf("metadata: op %d has operation %d, which this release cannot apply; the log is corrupt or from a newer release: upgrade galgo on this node", in.Op, in.Operation))
 }
 
 // decoded decodes a committed body.
 func decoded[T any](in *Input, decode func([]byte) (T, error)) T {
 	req, err := decode(in.Body)
 	if err != nil {
-		panic(fmt.Sprintf("metadata: op %d: committed body of operation %d: %v", in.Op, in.Operation, err))
+		panic(fmt.Sprintf("metadata: op %d: committed body of operation %d: %v; the log is corrupt or from a newer release", in.Op, in.Operation, err))
 	}
 	return req
 }

@@ -126,7 +126,6 @@ type HandOver struct {
 
 const handOverSize = 16 + 4 + 8
 
-// Encode returns the body.
 func (c Completion) Encode() []byte {
 	b := []byte{internalVersion}
 	for _, n := range []uint32{c.Stream, c.Topic, c.Group, uint32(len(c.HandOvers))} {
@@ -145,7 +144,7 @@ func DecodeCompletion(body []byte) (Completion, error) {
 	r.version(internalVersion)
 	c := Completion{Stream: r.u32(), Topic: r.u32(), Group: r.u32()}
 	if c.Stream >= StreamsMax || c.Topic >= TopicsMax {
-		r.fail(ErrCorrupt, "group of stream %d, topic %d", c.Stream, c.Topic)
+		r.fail(ErrCorrupt, "the id of stream %d or topic %d is out of range", c.Stream, c.Topic)
 	}
 	for range r.count(HandOversMax, handOverSize) {
 		c.HandOvers = append(c.HandOvers, HandOver{Client: r.array16(), Partition: r.u32(), Since: r.u64()})

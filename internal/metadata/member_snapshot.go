@@ -49,7 +49,7 @@ func (r *reader) members(t *Topic) (members []Member) {
 		m.Partitions = r.numbers(uint64(t.Partitions))
 		for _, p := range m.Partitions {
 			if p >= t.Partitions || owned[p] {
-				r.fail(ErrCorrupt, "member %d has partition %d of %d, or another has it too", m.ID, p, t.Partitions)
+				r.fail(ErrCorrupt, "member %d has partition %d of %d, which is out of range or has two owners", m.ID, p, t.Partitions)
 			}
 			owned[p] = true
 		}
@@ -61,7 +61,7 @@ func (r *reader) members(t *Topic) (members []Member) {
 		members = append(members, m)
 	}
 	if n > 0 && len(owned) != int(t.Partitions) {
-		r.fail(ErrCorrupt, "%d members have %d of %d partitions", n, len(owned), t.Partitions)
+		r.fail(ErrCorrupt, "the %d members own only %d of %d partitions", n, len(owned), t.Partitions)
 	}
 	r.targets(members)
 	return members
@@ -89,7 +89,7 @@ func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
 	return list
 }
 
-// targets checks that every revoked partition is to go to a member of the group.
+// targets checks that the new owner of every revoked partition is a member of the group.
 func (r *reader) targets(members []Member) {
 	ids := map[uint32]bool{}
 	for i := range members {

@@ -11,10 +11,11 @@ type Member struct {
 	// ID is the lowest number that was free in the group.
 	ID     uint32
 	Client galgo.ClientID
-	// Partitions are those that the member owns: it alone may store offsets for them.
+	// Partitions are the partitions that the member owns. Only the owner may store offsets for a
+	// partition.
 	Partitions []uint32
-	// Revoked lists its partitions that it may no longer poll, because they are moving to another
-	// member.
+	// Revoked lists the member's partitions that it may no longer poll, because they are moving to
+	// another member.
 	Revoked []Revocation
 }
 
@@ -70,12 +71,12 @@ func (g *ConsumerGroup) OwnerEpoch(id galgo.ClientID, partition uint32) (since u
 	return g.ownerEpochs[partition], true
 }
 
-// Owns reports whether the client has a partition, and so may store offsets for it.
+// Owns reports whether the client owns a partition, and so may store offsets for it.
 func (g *ConsumerGroup) Owns(id galgo.ClientID, partition uint32) bool {
 	return int(partition) < len(g.owners) && g.Members[g.owners[partition]>>1].Client == id
 }
 
-// MayPoll reports whether the client may poll a partition: it owns it, and it is not revoked.
+// MayPoll reports whether the client owns a partition that is not revoked, and so may poll it.
 func (g *ConsumerGroup) MayPoll(id galgo.ClientID, partition uint32) bool {
 	return g.Owns(id, partition) && g.owners[partition]&1 == 0
 }
@@ -125,8 +126,8 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 		return result{}
 	}
 	if session, ok := s.clients.Client(c.client); !ok || session.Detached {
-		// A lost connection ends a client's memberships. This one is already lost, so nothing would
-		// remove the member.
+		// A lost connection ends a client's memberships. This client's connection is already lost,
+		// so nothing would remove the member.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)
 	}
 	if len(old.Subscribers()) > 0 {

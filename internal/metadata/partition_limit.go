@@ -9,8 +9,9 @@ import (
 // memory of the nodes, so the primary checks it before an operation enters the log, and Apply does not.
 const LimitPartitions = "partitions"
 
-// AdmitPartitions checks an admitted operation against that limit, and returns false if it would
-// exceed it. For a bundle it rejects only the parts that would, and returns the new body.
+// AdmitPartitions checks an admitted operation against the limit on all partitions
+// (LimitPartitions), and returns false if the operation would exceed it. For a bundle it rejects
+// only the parts that would exceed it, and returns the new body.
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
 	free := limit - v.s.catalog.partitions.len()
 	if op != schema.OperationBundle {
@@ -37,8 +38,8 @@ func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		if req, err := decodeNewTopic(body); err == nil {
 			// Applications create their topics at each start and expect "already exists", so
-			// existing partitions are not counted. If an earlier op deletes the topic, it frees
-			// that many.
+			// existing partitions are not counted. If an earlier op deletes the topic, that op
+			// frees as many partitions as were not counted.
 			if t, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); code == galgo.CodeOK {
 				return max(0, int(req.Partitions)-int(t.Partitions))
 			}

@@ -10,8 +10,8 @@ import (
 // Rule is an action that needs authorization. permits defines which permissions allow it.
 type Rule uint8
 
-// The rules. A rule on a stream looks at the user's global permissions and at those for the stream. A
-// rule on a topic looks at those for the topic too.
+// The rules. A rule on a stream checks the user's global permissions and the permissions for the
+// stream. A rule on a topic also checks the permissions for the topic.
 const (
 	RuleServerInfo   Rule = iota // statistics, clients, snapshots of the server
 	RuleReadUsers                // see users other than oneself
@@ -29,9 +29,9 @@ const (
 	RuleManageServer             // make a node transfer its leadership
 )
 
-// permits reports whether p passes the rule. stream and topic are ignored unless the rule is on one.
-// Nil permits nothing. Streams and topics of p must be sorted by id: permits runs for each send, and
-// bisects them.
+// permits reports whether p passes the rule. stream and topic are ignored unless the rule applies
+// to a stream or topic. Nil permits nothing. Streams and topics of p must be sorted by id: permits
+// runs for each produce request, and uses binary search.
 func permits(p *galgo.Permissions, rule Rule, stream, topic uint32) bool {
 	if p == nil {
 		return false

@@ -12,7 +12,7 @@ import (
 // Errors of Decode, and of the bodies of galgo's own operations. They are wrapped
 // with the part and the position in it.
 var (
-	// ErrVersion: written by a version of galgo that this one does not know.
+	// ErrVersion: the bytes have a format version that this release does not know.
 	ErrVersion = errors.New("unknown format version")
 	// ErrTruncated: the bytes end inside a field.
 	ErrTruncated = errors.New("cut short")
@@ -102,7 +102,7 @@ func (r *reader) bool() bool {
 // version reads the first byte of a format.
 func (r *reader) version(want uint8) {
 	if got := r.u8(); r.err == nil && got != want {
-		r.fail(ErrVersion, "%d, this release reads %d", got, want)
+		r.fail(ErrVersion, "%d, this release reads %d; start the version of galgo that wrote the data", got, want)
 	}
 }
 
@@ -131,13 +131,13 @@ func (r *reader) count(max uint64, size int) uint32 {
 		return 0
 	}
 	if left := uint64(len(r.b) - r.off); uint64(n)*uint64(size) > left {
-		r.fail(ErrTruncated, "%d records of %d bytes or more, %d left", n, size, left)
+		r.fail(ErrTruncated, "%d records of %d bytes or more do not fit in the %d bytes left", n, size, left)
 		return 0
 	}
 	return n
 }
 
-// end checks that nothing is left.
+// end checks that no input is left.
 func (r *reader) end() error {
 	if r.err == nil && r.off != len(r.b) {
 		r.fail(ErrCorrupt, "%d bytes after the end", len(r.b)-r.off)
@@ -154,10 +154,10 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
-// appendName appends a length byte and the bytes; names are at most 255 long.
+// appendName appends a name with a 1-byte length prefix. Names have at most 255 bytes.
 func appendName(b []byte, name string) []byte {
 	if len(name) > galgo.NameMax {
-		panic(fmt.Sprintf("metadata: name of %d bytes, limit %d", len(name), galgo.NameMax))
+		panic(fmt.Sprintf("metadata: bug: name of %d bytes, limit %d", len(name), galgo.NameMax))
 	}
 	return append(append(b, uint8(len(name))), name...)
 }

@@ -69,7 +69,7 @@ func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now
 // above all earlier ones.
 func (m *Machine) onRegister(in *Input) Output {
 	if in.Client.IsZero() {
-		panic(fmt.Sprintf("metadata: op %d registers client id zero", in.Op))
+		panic(fmt.Sprintf("metadata: bug: op %d registers client id zero", in.Op))
 	}
 	by := decoded(in, DecodeCredential)
 	login := m.s.checkRegister(in.Client, in.User, by, in.Timestamp)
@@ -93,8 +93,8 @@ func (m *Machine) onRegister(in *Input) Output {
 	return Output{Login: LoginAccepted, Session: in.Op, Born: c.Born, User: in.User, Ended: ended}
 }
 
-// onLogout ends the session that the request names. It changes nothing if the client has another
-// session by now, or none.
+// onLogout ends the session that the request names. It changes nothing if that session has already
+// ended or been replaced.
 func (m *Machine) onLogout(in *Input) Output {
 	c, ok := m.s.clients.Client(in.Client)
 	if !ok || c.Epoch != in.Session {
@@ -116,8 +116,8 @@ func (m *Machine) onDetach(in *Input) Output {
 	return Output{}
 }
 
-// onBootstrap creates the root user and the settings. If two nodes have proposed it, the second op
-// is rejected.
+// onBootstrap creates the root user and the settings. If two nodes have proposed a Bootstrap, the
+// second op is rejected.
 func (m *Machine) onBootstrap(in *Input) Output {
 	o := decoded(in, DecodeBootstrap)
 	if m.s.rooted {

@@ -9,7 +9,8 @@ type state struct {
 	applied   uint64 // op of the last input; 0 before the first
 	timestamp uint64 // µs, of the last input
 	settings  Settings
-	// level decides the effect of operations and the version of snapshots. id is set by its first raise.
+	// level is the feature level, which decides the effect of operations and the version of
+	// snapshots. id is set when the level is first raised.
 	level schema.Level
 	id    ClusterID
 	// rooted is set by Bootstrap. Before that there is no user and no session.

@@ -82,7 +82,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	return result{changes: changes}
 }
 
-// purge starts a new generation of each partition of the topic.
+// purge increments the purge generation of each partition of the topic.
 func (s *state) purge(t *Topic, changes []Change) []Change {
 	changes = s.catalog.purge(t, s.level, changes)
 	s.rewindSubscriptions(t)

@@ -10,11 +10,11 @@ import (
 
 // record is a value of the state that is written to snapshots.
 type record interface {
-	// size is how many bytes it takes in a snapshot.
+	// size is how many bytes the record takes in a snapshot.
 	size() int
 }
 
-// table is a cow of records that tracks their total size in a snapshot.
+// table is a copy-on-write map of records that tracks their total size in a snapshot.
 type table[K cmp.Ordered, V record] struct {
 	cow[K, V]
 	bytes int
@@ -38,10 +38,10 @@ func (t *table[K, V]) delete(key K) {
 	}
 }
 
-// stateSize is how many bytes EncodeState returns for an empty state.
+// stateSize is the encoded size in bytes of a state with no users and no streams.
 const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 
-// size is how many bytes EncodeState returns.
+// size returns the length in bytes of the state as EncodeState encodes it.
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.bytes + s.coordinatedSize() + s.levelSize()
 }

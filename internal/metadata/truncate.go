@@ -20,7 +20,6 @@ type Truncation struct {
 	Group, Generation, Below, Until uint64
 }
 
-// Append appends the body.
 func (t Truncation) Append(b []byte) []byte {
 	b = t.DeleteSegmentsRequest.Append(b)
 	for _, n := range []uint64{t.Group, t.Generation, t.Below, t.Until} {

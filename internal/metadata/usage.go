@@ -50,5 +50,5 @@ func (v *View) Limits() []Limit {
 // IsFull reports whether the state is so close to StateMax that a request may be rejected.
 func (v *View) IsFull() bool { return v.s.size() >= StateMax-growthMax }
 
-// TopicsMax returns the topic limit of a stream at the current level.
+// TopicsMax returns the topic limit of a stream at the current feature level.
 func (v *View) TopicsMax() uint32 { return v.s.limits().topics }

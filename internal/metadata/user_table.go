@@ -212,11 +212,11 @@ func (ut *userTable) decodeTokens(r *reader, u *User, applied uint64) {
 		case r.err != nil:
 			return
 		case i > 0 && t.Name <= before:
-			r.fail(ErrCorrupt, "token %q follows %q", t.Name, before)
+			r.fail(ErrCorrupt, "tokens are out of order: token %q follows %q", t.Name, before)
 		case known:
-			r.fail(ErrCorrupt, "token %q of user %d has the hash of another", t.Name, u.ID)
+			r.fail(ErrCorrupt, "token %q of user %d has the hash of another token", t.Name, u.ID)
 		case t.Op <= u.Born || t.Op > applied:
-			r.fail(ErrCorrupt, "token %q of op %d, of a user of op %d, and the state ends at %d", t.Name, t.Op, u.Born, applied)
+			r.fail(ErrCorrupt, "token %q has inconsistent ops: created at op %d, its user at op %d, last applied op %d", t.Name, t.Op, u.Born, applied)
 		}
 		ut.putToken(t)
 		before = t.Name
@@ -230,8 +230,8 @@ func (ut *userTable) Users() iter.Seq[*User] {
 	}
 }
 
-// Allows reports whether the user exists, is active and passes the rule. stream and topic are ignored
-// unless the rule is on one. Root passes every rule.
+// Allows reports whether the user exists, is active and passes the rule. stream and topic are
+// ignored unless the rule applies to a stream or topic. Root passes every rule.
 func (ut *userTable) Allows(who Actor, rule Rule, stream, topic uint32) bool {
 	return ut.exists(who) && ut.allows(who.User, rule, stream, topic)
 }

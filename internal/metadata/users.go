@@ -125,8 +125,8 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 
 func usernameFits(name string) bool { return len(name) >= UsernameMin && len(name) <= UsernameMax }
 
-// sorted sorts permissions in place, streams and topics by id, as the state has them. The caller must
-// be their only owner.
+// sorted sorts permissions in place, streams and topics by id, which is the order in the state. The
+// permissions must not be shared with anything else.
 func sorted(p *galgo.Permissions) *galgo.Permissions {
 	if p != nil {
 		p.Sort()
@@ -145,8 +145,8 @@ func (s *state) endSessions(u *User, c call) (ended []galgo.ClientID) {
 	return s.endSessionsOf(u.ID, kept)
 }
 
-// endSessionsOf removes the entries of a user from the client table, except for that of the client
-// kept. It returns the removed clients, by slot.
+// endSessionsOf removes a user's sessions from the client table, except for the session of the
+// client given as kept. It returns the removed clients, by slot.
 func (s *state) endSessionsOf(user uint32, kept galgo.ClientID) (ended []galgo.ClientID) {
 	var gone []*Client
 	s.clients.all(func(_ uint32, c *Client) bool {

@@ -25,7 +25,7 @@ func newView(s *state) *View {
 	return v
 }
 
-// Op is the last op that the view includes; 0 if none.
+// Op is the last op that the view includes, or 0 if no op was applied.
 func (v *View) Op() uint64 { return v.s.applied }
 
 // Revision grows whenever partitions are made, deleted, purged or truncated, and with some changes of

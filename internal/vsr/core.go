@@ -51,7 +51,7 @@ var (
 	ErrPipelineFull = errors.New("vsr: too many operations are waiting for their quorum")
 )
 
-// Random is the source of jitter. *rand.Rand of math/rand/v2 is one.
+// Random is the source of jitter. *rand.Rand of math/rand/v2 implements it.
 type Random interface {
 	Uint64N(n uint64) uint64
 }
@@ -246,28 +246,28 @@ func New(cfg Config, r Recovered) *Core {
 
 func (cfg *Config) check() {
 	if cfg.Pipeline < 1 || cfg.Pipeline > PipelineCeiling {
-		panic(fmt.Sprintf("vsr: pipeline of %d, want 1..%d", cfg.Pipeline, PipelineCeiling))
+		panic(fmt.Sprintf("vsr: bug: pipeline of %d, want 1..%d", cfg.Pipeline, PipelineCeiling))
 	}
 	if int(cfg.Replica) >= cfg.Replicas {
-		panic(fmt.Sprintf("vsr: replica %d of %d", cfg.Replica, cfg.Replicas))
+		panic(fmt.Sprintf("vsr: bug: replica %d of %d: the index is out of range", cfg.Replica, cfg.Replicas))
 	}
 	if cfg.Replicas > 1 && cfg.Boot == 0 {
-		panic(fmt.Sprintf("vsr: group %d: replica %d of %d has no boot number", cfg.Group, cfg.Replica, cfg.Replicas))
+		panic(fmt.Sprintf("vsr: bug: group %d: replica %d of %d has no boot number", cfg.Group, cfg.Replica, cfg.Replicas))
 	}
 }
 
 func (r *Recovered) check(g GroupID) {
 	if r.Commit > r.Head {
-		panic(fmt.Sprintf("vsr: group %d: recovered commit %d is above the head %d", g, r.Commit, r.Head))
+		panic(fmt.Sprintf("vsr: bug: group %d: recovered commit %d is above the head %d", g, r.Commit, r.Head))
 	}
 	if Op(len(r.Suffix)) != r.Head-r.Commit {
-		panic(fmt.Sprintf("vsr: group %d: %d headers for ops %d..%d", g, len(r.Suffix), r.Commit+1, r.Head))
+		panic(fmt.Sprintf("vsr: bug: group %d: %d headers for ops %d..%d", g, len(r.Suffix), r.Commit+1, r.Head))
 	}
 	if r.State.LogView > r.State.View {
-		panic(fmt.Sprintf("vsr: group %d: recovered log_view %d is above view %d", g, r.State.LogView, r.State.View))
+		panic(fmt.Sprintf("vsr: bug: group %d: recovered log_view %d is above view %d", g, r.State.LogView, r.State.View))
 	}
 	if n := len(r.Suffix); n > 0 && !chain(r.Commit, r.Suffix[0].Parent, r.Suffix, r.HeadIdentity) {
-		panic(fmt.Sprintf("vsr: group %d: recovered ops %d..%d do not form a chain that ends in %v", g, r.Commit+1, r.Head, r.HeadIdentity))
+		panic(fmt.Sprintf("vsr: bug: group %d: recovered ops %d..%d do not form a chain that ends in %v", g, r.Commit+1, r.Head, r.HeadIdentity))
 	}
 }
 
@@ -320,7 +320,7 @@ func (c *Core) assert() {
 	if l.base > c.commitOut || c.commitOut > l.held || l.held > l.head || l.base > c.commitMax || c.logView > c.view ||
 		c.durable.View > c.view || c.durable.LogView > c.logView || c.commitOut > c.verified || c.verified > l.head ||
 		c.leads() && c.commitMax > l.head {
-		panic(fmt.Sprintf("vsr: group %d replica %d: commit_min %d, handed out %d, held %d, head %d, commit_max %d, verified %d, view %d, log_view %d, durable %+v",
+		panic(fmt.Sprintf("vsr: bug: invariant violated: group %d replica %d: commit_min %d, handed out %d, held %d, head %d, commit_max %d, verified %d, view %d, log_view %d, durable %+v",
 			c.cfg.Group, c.cfg.Replica, l.base, c.commitOut, l.held, l.head, c.commitMax, c.verified, c.view, c.logView, c.durable))
 	}
 }
@@ -329,7 +329,7 @@ func (c *Core) assert() {
 // the core has moved on since.
 func (c *Core) StateDurable(s State) {
 	if s.View > c.view || s.LogView > c.logView {
-		panic(fmt.Sprintf("vsr: group %d: %v reported durable, but the replica is at view %d, log_view %d", c.cfg.Group, s, c.view, c.logView))
+		panic(fmt.Sprintf("vsr: bug: group %d: %v reported durable, but the replica is at view %d, log_view %d", c.cfg.Group, s, c.view, c.logView))
 	}
 	c.persisting = false
 	c.durable.View = max(c.durable.View, s.View)
@@ -339,8 +339,8 @@ func (c *Core) StateDurable(s State) {
 }
 
 // announce sends the messages that were waiting for the current view to become durable; send drops
-// them again if it still is not. They are built from the current state instead of being queued, so
-// they are never stale.
+// them again if the view is still not durable. They are built from the current state instead of
+// being queued, so they are never stale.
 func (c *Core) announce() {
 	switch {
 	case c.status == StatusViewChange:
@@ -481,8 +481,8 @@ func (c *Core) IsPrimary() bool {
 }
 
 // Barrier returns the op that this replica must apply before it serves reads, or 0. Clients may
-// already have seen the ops up to there: from this replica before a restart, or from other replicas
-// while this one was out of contact.
+// already have seen the ops up to and including that op: from this replica before a restart, or
+// from other replicas while this replica was out of contact.
 func (c *Core) Barrier() Op {
 	if c.log.base >= c.barrier {
 		return 0

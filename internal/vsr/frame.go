@@ -251,7 +251,7 @@ func parseEnvelope(b []byte) (frameEnvelope, error) {
 		return e, fmt.Errorf("%w: %d", ErrFrameKind, b[21])
 	case b[26] != 0 || b[27] != 0 || e.from >= ReplicasMax || e.to >= ReplicasMax || e.boots > ReplicasMax || e.logView > e.view,
 		e.flags&^flagUnknown != 0, e.flags != 0 && e.kind != MessageDoViewChange, e.boots != 0 && fieldsOf[e.kind]&fieldBoots == 0:
-		return e, fmt.Errorf("%w: %v from %d to %d, flags %d, log_view %d in view %d", ErrFrameField, e.kind, e.from, e.to, e.flags, e.logView, e.view)
+		return e, fmt.Errorf("%w: %v from replica %d to replica %d, flags %d, log_view %d in view %d", ErrFrameField, e.kind, e.from, e.to, e.flags, e.logView, e.view)
 	}
 	return e, e.checkSize()
 }
@@ -274,7 +274,7 @@ func (e *frameEnvelope) checkSize() error {
 		most = least + ChunkMax
 	}
 	if size := uint64(e.size); size < least || size > most || (size-least)%unit != 0 {
-		return fmt.Errorf("%w: %v with %d bytes, want %d..%d", ErrFrameSize, e.kind, e.size, least, most)
+		return fmt.Errorf("%w: a %v frame has %d bytes after its envelope, want %d..%d", ErrFrameSize, e.kind, e.size, least, most)
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func DecodeFrame(b []byte) (Message, error) {
 		covered = rest
 	}
 	if sum := sum128(b[16:covered]); sum != [16]byte(b[:16]) {
-		return Message{}, fmt.Errorf("%w: %v from %d hashes to %v, its checksum is %v", ErrFrameChecksum, e.kind, e.from, Identity(sum), Identity(b[:16]))
+		return Message{}, fmt.Errorf("%w: %v from replica %d hashes to %v, its checksum is %v", ErrFrameChecksum, e.kind, e.from, Identity(sum), Identity(b[:16]))
 	}
 	m := Message{
 		Kind: e.kind, From: e.from, To: e.to, Unknown: e.flags&flagUnknown != 0, Group: GroupID(e.group), Incarnation: e.incarnation,
@@ -373,7 +373,7 @@ func (m *Message) decodeRest(b []byte, fields fieldSet, sum [16]byte) error {
 	case fields&restPrepare != 0:
 		h, err := DecodeHeader(b)
 		if err != nil {
-			return fmt.Errorf("vsr: %v from %d: %w", m.Kind, m.From, err)
+			return fmt.Errorf("vsr: %v from replica %d: %w", m.Kind, m.From, err)
 		}
 		if h.Op != m.Op || h.Identity != m.Identity {
 			return fmt.Errorf("%w: %v names op %d, %v and carries op %d, %v", ErrFrameField, m.Kind, m.Op, m.Identity, h.Op, h.Identity)
@@ -384,7 +384,7 @@ func (m *Message) decodeRest(b []byte, fields fieldSet, sum [16]byte) error {
 		for ; len(b) > 0; b = b[HeaderSize:] {
 			h, err := DecodeHeader(b)
 			if err != nil {
-				return fmt.Errorf("vsr: %v from %d: header %d: %w", m.Kind, m.From, len(m.Headers), err)
+				return fmt.Errorf("vsr: %v from replica %d: header %d: %w", m.Kind, m.From, len(m.Headers), err)
 			}
 			m.Headers = append(m.Headers, h)
 		}

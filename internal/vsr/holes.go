@@ -124,7 +124,8 @@ func (c *Core) fillHole(p *Prepare) bool {
 	return i >= 0
 }
 
-// holeIsGone processes a gone response, and reports whether it is about a hole.
+// holeIsGone processes a peer's response that it lacks an op (MessageGone), and reports whether
+// that op is a hole.
 func (c *Core) holeIsGone(m *Message) bool {
 	i := c.holeAt(m.Op, m.Identity)
 	if i >= 0 && m.Low >= m.Op {

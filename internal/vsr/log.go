@@ -87,7 +87,7 @@ func (l *log) headers(low, high Op) []Header {
 // push puts a prepare at the head of the log. The head must be its parent.
 func (l *log) push(p *Prepare) {
 	if p.Op != l.head+1 || p.Parent != l.headIdentity {
-		panic(fmt.Sprintf("vsr: group %d: op %d with parent %v does not follow op %d, %v", p.Group, p.Op, p.Parent, l.head, l.headIdentity))
+		panic(fmt.Sprintf("vsr: bug: group %d: op %d with parent %v does not follow op %d, %v", p.Group, p.Op, p.Parent, l.head, l.headIdentity))
 	}
 	l.head, l.headIdentity, l.timestamp = p.Op, p.Identity, max(l.timestamp, p.Timestamp)
 	l.add(entry{prepare: p, header: &p.Header, appending: true})
@@ -135,7 +135,7 @@ func (l *log) drop(i int) {
 	l.entries = l.entries[:i]
 }
 
-// advanceHeld raises held over all consecutive ops that are durable on this replica.
+// advanceHeld raises held to the last op up to which this replica's log is durable without a gap.
 func (l *log) advanceHeld(self uint32) {
 	for l.held < l.head && l.entry(l.held+1).acks&self != 0 {
 		l.held++
@@ -175,7 +175,7 @@ func (c *Core) append(p *Prepare) {
 // them from the next Ready if the host has not received them yet.
 func (c *Core) truncate(op Op) {
 	if op < c.commitOut {
-		panic(fmt.Sprintf("vsr: group %d: truncation to op %d would drop op %d, which is applied", c.cfg.Group, op, c.commitOut))
+		panic(fmt.Sprintf("vsr: bug: group %d: truncation to op %d would drop op %d, which is applied", c.cfg.Group, op, c.commitOut))
 	}
 	c.log.cut(op)
 	c.forgetHoles()

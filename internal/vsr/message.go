@@ -3,8 +3,8 @@ package vsr
 // MessageKind is the type of a message between replicas. The values are part of the wire format.
 type MessageKind uint8
 
-// The message kinds. Those up to MessagePresentView are gated: they make a promise about the
-// sender's view, so they are sent only when that view is durable.
+// The message kinds. The kinds up to and including MessagePresentView are gated: they make a
+// promise about the sender's view, so they are sent only when that view is durable.
 const (
 	MessageNone             MessageKind = 0
 	MessageSuspect          MessageKind = 5
@@ -31,7 +31,8 @@ const (
 	MessageSum              MessageKind = 30
 	MessageRecheck          MessageKind = 31
 
-	// The hosts use these two to compare their state hashes; the core only sends them.
+	// The hosts use these two kinds to compare the hashes of their state machines; the core only
+	// sends them.
 	MessageRequestHash MessageKind = 34
 	MessageHash        MessageKind = 35
 )

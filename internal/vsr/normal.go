@@ -37,7 +37,7 @@ func (c *Core) Propose(r Request) (Op, Identity, error) {
 		return 0, Identity{}, ErrPipelineFull
 	}
 	if r.Timestamp <= c.log.timestamp {
-		panic(fmt.Sprintf("vsr: group %d: timestamp %d is not above %d", c.cfg.Group, r.Timestamp, c.log.timestamp))
+		panic(fmt.Sprintf("vsr: bug: group %d: timestamp %d is not above %d, the timestamp of the previous op", c.cfg.Group, r.Timestamp, c.log.timestamp))
 	}
 	c.Wake()
 	p := &Prepare{
@@ -77,8 +77,8 @@ func (c *Core) ofThisGroup(p *Prepare) bool {
 }
 
 // onPrepare appends the primary's prepare if its parent is the head. A duplicate is acknowledged
-// again if it is durable here. A prepare that would leave a gap is buffered until repair has closed
-// the gap.
+// again if it is durable on this replica. A prepare that would leave a gap is buffered until repair
+// has closed the gap.
 func (c *Core) onPrepare(m *Message) {
 	if !c.fromPrimary(m) || !c.ofThisGroup(m.Prepare) {
 		return
@@ -147,12 +147,12 @@ func (c *Core) sendAck() {
 	}
 	id, ok := c.log.identity(c.log.held)
 	if !ok {
-		panic(fmt.Sprintf("vsr: group %d: held op %d is below commit_min %d", c.cfg.Group, c.log.held, c.log.base))
+		panic(fmt.Sprintf("vsr: bug: group %d: held op %d is below commit_min %d", c.cfg.Group, c.log.held, c.log.base))
 	}
 	c.send(&Message{Kind: MessagePrepareOk, To: c.Primary(), Op: c.log.held, Identity: id})
 }
 
-// onPrepareOk records that a backup holds the op, and with it all earlier ops, because prepares
+// onPrepareOk notes that a backup holds the op, and therefore all earlier ops, because prepares
 // form a hash chain. acceptBoot has already dropped acknowledgements from before the backup's last
 // restart.
 func (c *Core) onPrepareOk(m *Message) {
@@ -239,22 +239,22 @@ func (c *Core) advance() {
 	}
 }
 
-// Applied reports that the host has applied the log up to op.
+// Applied reports that the host has applied the log up to and including op.
 func (c *Core) Applied(op Op) {
 	if op < c.log.base || op > c.commitOut {
-		panic(fmt.Sprintf("vsr: group %d: applied op %d, but %d was before it and %d was handed out", c.cfg.Group, op, c.log.base, c.commitOut))
+		panic(fmt.Sprintf("vsr: bug: group %d: applied op %d, but %d was before it and %d was handed out", c.cfg.Group, op, c.log.base, c.commitOut))
 	}
 	c.log.applied(op)
 	c.tryInstall()
 	c.appendFetched()
 }
 
-// CheckpointDone reports that a durable checkpoint covers the log up to op, which has the given
-// identity. That part of the log may be freed; a peer that still needs it gets the checkpoint
-// instead.
+// CheckpointDone reports that a durable checkpoint covers the log up to and including op, which has
+// the given identity. That part of the log may be freed; a peer that still needs it gets the
+// checkpoint instead.
 func (c *Core) CheckpointDone(op Op, id Identity) {
 	if op > c.log.base || op == c.log.base && id != c.log.baseIdentity {
-		panic(fmt.Sprintf("vsr: group %d: checkpoint of op %d, %v, but applied is op %d, %v", c.cfg.Group, op, id, c.log.base, c.log.baseIdentity))
+		panic(fmt.Sprintf("vsr: bug: group %d: checkpoint of op %d, %v, but applied is op %d, %v", c.cfg.Group, op, id, c.log.base, c.log.baseIdentity))
 	}
 	c.checkpoint = max(c.checkpoint, op)
 }

@@ -109,7 +109,7 @@ var (
 // prepare.
 func (p *Prepare) Finalize() {
 	if len(p.Body) > BodyMax {
-		panic(fmt.Sprintf("vsr: finalize op %d with a body of %d bytes, limit %d", p.Op, len(p.Body), BodyMax))
+		panic(fmt.Sprintf("vsr: bug: finalize op %d with a body of %d bytes, limit %d", p.Op, len(p.Body), BodyMax))
 	}
 	p.Size = uint32(len(p.Body))
 	putSum(&p.BodySum, p.Body)
@@ -208,7 +208,7 @@ func (h *Header) CheckBody(body []byte) error {
 	return nil
 }
 
-// sum128 is XXH3-128 of b in big-endian order of its canonical form.
+// sum128 returns the XXH3-128 hash of b in its canonical, big-endian form.
 func sum128(b []byte) (sum [16]byte) {
 	putSum(&sum, b)
 	return sum

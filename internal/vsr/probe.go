@@ -26,7 +26,8 @@ func (c *Core) tickProbe() {
 
 // nobodyLeads reports whether no view is running, so that no response to a probe can be expected. A
 // primary never probes, so this is certain once all replicas have probed. If only a view-change
-// quorum has, the primary may be one of the others, and gets two probe intervals to respond.
+// quorum has probed, the primary may be one of the other replicas, and gets two probe intervals to
+// respond.
 func (c *Core) nobodyLeads() bool {
 	asked := 1
 	for i := range c.peers {
@@ -120,9 +121,10 @@ func (c *Core) trusts(m *Message) bool {
 	return m.Echo == c.cfg.Boot && m.View >= c.responderView && others >= min(c.quorums.ViewChange, c.cfg.Replicas-1)
 }
 
-// acceptBoot reports whether a message has the sender's highest known boot number. Messages from an
-// earlier boot are dropped, because the sender's disk may have been replaced since. For the same
-// reason, a new boot number withdraws the sender's acknowledgements until it sends them again.
+// acceptBoot reports whether a message has the sender's highest known boot number, that is, comes
+// from its latest process. Messages from an earlier process are dropped, because the sender's disk
+// may have been replaced since. For the same reason, a new boot number withdraws the sender's
+// acknowledgements until it sends them again.
 func (c *Core) acceptBoot(from uint8, boot uint64) bool {
 	p := &c.peers[from]
 	if boot < p.boot {

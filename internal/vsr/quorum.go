@@ -26,7 +26,7 @@ type Quorums struct {
 // acknowledged op would then be on a single disk.
 func QuorumsOf(n int) Quorums {
 	if n < 1 || n > ReplicasMax {
-		panic(fmt.Sprintf("vsr: %d replicas, want 1..%d", n, ReplicasMax))
+		panic(fmt.Sprintf("vsr: bug: %d replicas, want 1..%d", n, ReplicasMax))
 	}
 	q := Quorums{Replicas: n, Replication: min((n+1)/2, quorumReplicationMax)}
 	if n == 2 {

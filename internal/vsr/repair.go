@@ -2,8 +2,8 @@ package vsr
 
 import "fmt"
 
-// itemsMax limits the headers of a target. A replica that is further behind fetches a checkpoint
-// instead.
+// itemsMax limits the headers of a repair target. A replica that is further behind fetches a
+// checkpoint instead.
 const itemsMax = 16 << 10
 
 // readsMax limits the outstanding reads that the host performs for other replicas.
@@ -63,8 +63,8 @@ func (t *target) identityAt(op Op) (Identity, bool) {
 	return Identity{}, false
 }
 
-// setTarget sets the target and starts to fetch it. In a running view the missing prepares may
-// still be in flight, so they are not requested before the next tick.
+// setTarget sets the log to repair towards, and starts to fetch it. In a running view the missing
+// prepares may still be in flight, so they are not requested before the next tick.
 func (c *Core) setTarget(t target) {
 	if t.install {
 		t.installOp = t.op
@@ -118,7 +118,7 @@ func (c *Core) meetTarget() {
 		return
 	case here && have == want:
 	case low == c.log.base && low <= t.commit:
-		panic(fmt.Sprintf("vsr: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v", c.cfg.Group, c.cfg.Replica, low, have, c.view, want))
+		panic(fmt.Sprintf("vsr: bug: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v", c.cfg.Group, c.cfg.Replica, low, have, c.view, want))
 	case low == c.log.base:
 		c.target = nil
 		return
@@ -164,7 +164,7 @@ func (c *Core) appendFetched() {
 	}
 }
 
-// trim drops the items that are already in the log.
+// trim drops the items of the repair target that are already in the log.
 func (t *target) trim(head Op) {
 	if head <= t.below {
 		return
@@ -305,8 +305,9 @@ func (c *Core) progress() {
 	c.requestMissing()
 }
 
-// onGone tries the next replica, or starts a checkpoint transfer if the sender has freed that part
-// of its log. If no replica has the prepare, the next attempt waits for the timer.
+// onGone handles a peer's response that it lacks a requested op. It tries the next replica, or
+// starts a checkpoint transfer if the sender has freed that part of its log. If no replica has the
+// prepare, the next attempt waits for the timer.
 func (c *Core) onGone(m *Message) {
 	t := c.target
 	if c.holeIsGone(m) || t == nil || m.From != t.source || t.waiting == 0 {

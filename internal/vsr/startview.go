@@ -40,8 +40,8 @@ func (c *Core) onStartView(m *Message) {
 		c.adopt(m)
 	case c.status == StatusRecovering:
 		// This message may be old: the log of the view may have grown since, and this replica may
-		// have acknowledged the new ops before it restarted. So only a response to a request of
-		// this boot may lower the head.
+		// have acknowledged the new ops before it restarted. So only a response to a request made
+		// since the restart may lower the head.
 		if m.LogView > c.logView || m.Echo == c.cfg.Boot {
 			c.adopt(m)
 		}

@@ -40,7 +40,7 @@ func (t Timing) complete() Timing {
 	return t
 }
 
-// Election is ElectionTicks, or its default.
+// Election returns ElectionTicks, or its default.
 func (t Timing) Election() int { return t.complete().ElectionTicks }
 
 // backoffMax limits how often the retransmit interval doubles.

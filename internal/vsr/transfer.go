@@ -108,7 +108,7 @@ func (c *Core) tickTransfer() {
 	c.sendTransferRequest()
 }
 
-// abandonTransfer goes back to repair from another source.
+// abandonTransfer gives up the checkpoint transfer and resumes log repair from another replica.
 func (c *Core) abandonTransfer() {
 	if c.transfer.stage >= transferFetching {
 		c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferAbandon, Offer: c.transfer.offer})
@@ -138,8 +138,8 @@ func (c *Core) Offered(to uint8, o Offer) {
 	c.send(&Message{Kind: MessageOffer, To: to, Rest: &Rest{Offer: o}})
 }
 
-// onOffer accepts a checkpoint that is ahead of this replica and does not contradict its
-// target.
+// onOffer accepts a checkpoint that is ahead of this replica and does not contradict the log that
+// it is repairing towards.
 func (c *Core) onOffer(m *Message) {
 	t := &c.transfer
 	if t.stage != transferRequesting || m.From != t.source {
@@ -153,8 +153,8 @@ func (c *Core) onOffer(m *Message) {
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferBegin, Offer: m.Offer})
 }
 
-// contradicts reports whether the target has a different prepare at the checkpoint's op. One of the
-// two is then stale.
+// contradicts reports whether the repair target has a different prepare at the checkpoint's op.
+// Either the target or the checkpoint is then stale.
 func (c *Core) contradicts(o Offer) bool {
 	if c.target == nil {
 		return false
@@ -176,7 +176,7 @@ func (c *Core) onRequestChunk(m *Message) {
 func (c *Core) ChunkRead(r Transfer, data []byte) {
 	c.reads--
 	if len(data) > int(r.Length) {
-		panic(fmt.Sprintf("vsr: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
+		panic(fmt.Sprintf("vsr: bug: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
 	}
 	c.send(&Message{Kind: MessageChunk, To: r.To, Offset: r.Offset, Rest: &Rest{Offer: r.Offer, Data: data}})
 }
@@ -205,7 +205,7 @@ func (c *Core) TransferStored(o Offer, stored uint64) {
 		return
 	}
 	if stored > t.offer.Size || stored < t.stored {
-		panic(fmt.Sprintf("vsr: group %d: %d bytes of the checkpoint are stored, %d before, it has %d", c.cfg.Group, stored, t.stored, t.offer.Size))
+		panic(fmt.Sprintf("vsr: bug: group %d: %d bytes of the checkpoint are stored, %d before, it has %d: the count shrank or exceeds the size", c.cfg.Group, stored, t.stored, t.offer.Size))
 	}
 	t.stored, t.known, t.writing = stored, true, false
 	if t.stored < t.offer.Size {
@@ -240,7 +240,7 @@ func (c *Core) tryInstall() {
 func (c *Core) TransferDone(o Offer, ok bool) {
 	t := c.transfer
 	if t.stage != transferInstalling || o != t.offer {
-		panic(fmt.Sprintf("vsr: group %d: install of checkpoint %d done in stage %d of checkpoint %d", c.cfg.Group, o.Op, t.stage, t.offer.Op))
+		panic(fmt.Sprintf("vsr: bug: group %d: install of checkpoint %d done in stage %d of checkpoint %d", c.cfg.Group, o.Op, t.stage, t.offer.Op))
 	}
 	c.transfer = transfer{}
 	if ok {

@@ -7,11 +7,12 @@ import (
 	"math"
 )
 
-// ErrInvalidMessage is the error of Check.
+// ErrInvalidMessage is wrapped by every error of Check.
 var ErrInvalidMessage = errors.New("vsr: invalid message")
 
-// countMax is the largest valid op, heartbeat number, boot number or size. No counter gets that
-// far, and the sum of two such values cannot overflow.
+// countMax is the largest value that a received message may carry as an op number, a heartbeat
+// number, a size or a boot number (which grows with each start of a process). No real counter gets
+// that far, and the sum of two such values cannot overflow a uint64.
 const countMax = math.MaxInt64
 
 // Check rejects a message that no correct replica can have sent, even allowing for delay and
@@ -70,13 +71,13 @@ func (c *Core) flawOfKind(m *Message) string {
 	case MessagePresentView:
 		return c.flawOfEcho(m)
 	case MessageRequestStartView:
-		return unless(m.Doubt <= countMax || m.Doubt == DoubtAll, "the doubt is out of range")
+		return unless(m.Doubt <= countMax || m.Doubt == DoubtAll, "the last op that the voter may have lost (doubt) is out of range")
 	case MessageRequestPrepares:
 		return flawOfRefs(m.Refs)
 	case MessageRepairPrepare:
 		return c.flawOfPrepare(m)
 	case MessageRequestHeaders:
-		return cmp.Or(flawOfRequested(m), unless(m.Op == quorumCheckOp || m.Low > 0 && m.Low <= m.Commit+1, "the lowest op does not follow a committed one"))
+		return cmp.Or(flawOfRequested(m), unless(m.Op == quorumCheckOp || m.Low > 0 && m.Low <= m.Commit+1, "the lowest op does not follow a committed op"))
 	case MessageHeaders:
 		return c.flawOfHeadersResponse(m)
 	case MessageGone:
@@ -224,7 +225,7 @@ func flawOfRefs(refs []Ref) string {
 
 // flawOfOffer accepts the zero offer, which means that there is no checkpoint.
 func flawOfOffer(o *Offer) string {
-	return cmp.Or(flawOfName(o.Op, o.Identity), unless(o.Size <= countMax && o.Timestamp <= countMax, "size or time of the checkpoint is out of range"))
+	return cmp.Or(flawOfName(o.Op, o.Identity), unless(o.Size <= countMax && o.Timestamp <= countMax, "size or timestamp of the checkpoint is out of range"))
 }
 
 func flawOfChunk(m *Message, length uint64) string {

@@ -137,7 +137,7 @@ func (c *Core) sendVote() {
 	}
 }
 
-// leavers counts the replicas that are known to be in this view change.
+// leavers counts the replicas that are known to have joined this view change.
 func (c *Core) leavers() int { return bits.OnesCount32(c.election.leaving) }
 
 // onStartViewChange joins a view change, and votes when enough other replicas have joined. A

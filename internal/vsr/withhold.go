@@ -4,7 +4,7 @@ package vsr
 // is still protected by its hash chain, so the replica keeps appending, acknowledging and voting
 // while the host uses the functions below to replace the state.
 
-// Withhold sets whether the host's state must not be served. While it is on, Serving and Current
+// Withhold forbids or allows serving the host's state. While it is forbidden, Serving and Current
 // return false.
 func (c *Core) Withhold(on bool) { c.withheld = on }
 
@@ -33,5 +33,5 @@ func (c *Core) FromPeer(m *Message) bool {
 	return m.Group == c.cfg.Group && m.Incarnation == c.cfg.Incarnation && int(m.From) < c.cfg.Replicas && m.From != c.cfg.Replica
 }
 
-// Repair is RepairTicks, or its default.
+// Repair returns RepairTicks, or its default.
 func (t Timing) Repair() int { return t.complete().RepairTicks }

@@ -27,7 +27,6 @@ type Coder struct {
 // Rule says how the re-encoded bytes must relate to the input.
 type Rule int
 
-// The rules.
 const (
 	Exact   Rule = iota // the same bytes
 	Prefix              // the same bytes, except for any after the last field

@@ -38,13 +38,11 @@ type Part struct {
 	Body      []byte
 }
 
-// Append appends the part.
 func (p Part) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, byte(p.Operation)), uint32(p.Code))
 	return append(le.AppendUint32(b, uint32(len(p.Body))), p.Body...)
 }
 
-// Append appends the parts.
 func (parts Bundle) Append(b []byte) []byte {
 	for _, p := range parts {
 		b = p.Append(b)
@@ -52,7 +50,7 @@ func (parts Bundle) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeBundle reads 1 to BundleMax parts. Their bodies are aliased.
+// DecodeBundle reads 1 to BundleMax parts. Their bodies share memory with the input.
 func DecodeBundle(body []byte) (Bundle, error) {
 	c := codec.NewReader("bundle", body)
 	var parts Bundle

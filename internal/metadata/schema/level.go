@@ -13,7 +13,8 @@ const (
 	Level1 Level = 1
 	// Level2 adds the operations of Kafka's protocol, early seals of segments, and bundles.
 	Level2 Level = 2
-	// Level3 is the first level that the metadata records. docs/upgrades.md lists what it changes.
+	// Level3 is the first level whose number is stored in the metadata. docs/upgrades.md lists what
+	// it changes.
 	Level3 Level = 3
 
 	// LevelMax is the highest level that this release knows.

@@ -56,13 +56,14 @@ const (
 	OperationSweepTokens Operation = 99
 	// OperationDepart is OperationDetach for all sessions of a node that has restarted or failed.
 	OperationDepart Operation = 100
-	// OperationRaiseLevel raises the level of the cluster, and gives it its id.
+	// OperationRaiseLevel raises the cluster's feature level. The first raise also sets the cluster
+	// id.
 	OperationRaiseLevel Operation = 101
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
-	// OperationMemberCommit stores an offset of such a group for a member that did not join through
-	// the coordinator.
+	// OperationMemberCommit stores an offset of a coordinated group for a member that did not join
+	// through the coordinator.
 	OperationMemberCommit Operation = 111
 )
 

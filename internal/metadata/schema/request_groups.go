@@ -13,13 +13,11 @@ type GroupRequest struct {
 	Group  galgo.Identifier
 }
 
-// Append appends the body of the request.
 func (r GroupRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 	return codec.AppendIdentifier(b, r.Group)
 }
 
-// DecodeGroupRequest reads the body.
 func DecodeGroupRequest(body []byte) (GroupRequest, error) {
 	c := codec.NewReader("consumer group", body)
 	r := GroupRequest{Stream: c.Identifier("stream"), Topic: c.Identifier("topic"), Group: c.Identifier("group")}
@@ -36,12 +34,10 @@ type CreateGroupRequest struct {
 	Name   string
 }
 
-// Append appends the body of the request.
 func (r CreateGroupRequest) Append(b []byte) []byte {
 	return codec.AppendBytes8(codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic), r.Name)
 }
 
-// DecodeCreateGroupRequest reads the body.
 func DecodeCreateGroupRequest(body []byte) (CreateGroupRequest, error) {
 	c := codec.NewReader("create consumer group", body)
 	r := CreateGroupRequest{Stream: c.Identifier("stream"), Topic: c.Identifier("topic"), Name: c.Name("name")}

@@ -9,10 +9,8 @@ import (
 // [ident stream]
 type StreamRequest struct{ Stream galgo.Identifier }
 
-// Append appends the body of the request.
 func (r StreamRequest) Append(b []byte) []byte { return codec.AppendIdentifier(b, r.Stream) }
 
-// DecodeStreamRequest reads the body.
 func DecodeStreamRequest(body []byte) (StreamRequest, error) {
 	c := codec.NewReader("stream", body)
 	r := StreamRequest{Stream: c.Identifier("stream")}
@@ -28,12 +26,10 @@ type CreateStreamRequest struct {
 	Options codec.Options // streams have no valid options
 }
 
-// Append appends the body of the request.
 func (r CreateStreamRequest) Append(b []byte) []byte {
 	return append(codec.AppendBytes8(b, r.Name), r.Options...)
 }
 
-// DecodeCreateStreamRequest reads the body.
 func DecodeCreateStreamRequest(body []byte) (CreateStreamRequest, error) {
 	c := codec.NewReader("create stream", body)
 	r := CreateStreamRequest{Name: c.Name("name"), Options: c.Options()}
@@ -50,13 +46,11 @@ type UpdateStreamRequest struct {
 	Options codec.Options // streams have no valid options
 }
 
-// Append appends the body of the request.
 func (r UpdateStreamRequest) Append(b []byte) []byte {
 	b = codec.AppendBytes8(codec.AppendIdentifier(b, r.Stream), r.Name)
 	return append(b, r.Options...)
 }
 
-// DecodeUpdateStreamRequest reads the body.
 func DecodeUpdateStreamRequest(body []byte) (UpdateStreamRequest, error) {
 	c := codec.NewReader("update stream", body)
 	r := UpdateStreamRequest{Stream: c.Identifier("stream"), Name: c.Name("name"), Options: c.Options()}
@@ -73,12 +67,10 @@ type TopicRequest struct {
 	Topic  galgo.Identifier
 }
 
-// Append appends the body of the request.
 func (r TopicRequest) Append(b []byte) []byte {
 	return codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 }
 
-// DecodeTopicRequest reads the body.
 func DecodeTopicRequest(body []byte) (TopicRequest, error) {
 	c := codec.NewReader("topic", body)
 	r := TopicRequest{Stream: c.Identifier("stream"), Topic: c.Identifier("topic")}
@@ -96,13 +88,11 @@ type CreateTopicRequest struct {
 	Options    codec.Options // see ParseTopicOptions
 }
 
-// Append appends the body of the request.
 func (r CreateTopicRequest) Append(b []byte) []byte {
 	b = le.AppendUint32(codec.AppendIdentifier(b, r.Stream), r.Partitions)
 	return append(codec.AppendBytes8(b, r.Name), r.Options...)
 }
 
-// DecodeCreateTopicRequest reads the body.
 func DecodeCreateTopicRequest(body []byte) (CreateTopicRequest, error) {
 	c := codec.NewReader("create topic", body)
 	r := CreateTopicRequest{
@@ -125,13 +115,11 @@ type UpdateTopicRequest struct {
 	Options codec.Options // see TopicOptions.Update
 }
 
-// Append appends the body of the request.
 func (r UpdateTopicRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 	return append(codec.AppendBytes8(b, r.Name), r.Options...)
 }
 
-// DecodeUpdateTopicRequest reads the body.
 func DecodeUpdateTopicRequest(body []byte) (UpdateTopicRequest, error) {
 	c := codec.NewReader("update topic", body)
 	r := UpdateTopicRequest{
@@ -154,13 +142,11 @@ type PartitionsRequest struct {
 	Count  uint32
 }
 
-// Append appends the body of the request.
 func (r PartitionsRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 	return le.AppendUint32(b, r.Count)
 }
 
-// DecodePartitionsRequest reads the body.
 func DecodePartitionsRequest(body []byte) (PartitionsRequest, error) {
 	c := codec.NewReader("partitions", body)
 	r := PartitionsRequest{Stream: c.Identifier("stream"), Topic: c.Identifier("topic"), Count: c.Uint32("count")}
@@ -179,13 +165,11 @@ type DeleteSegmentsRequest struct {
 	Segments    uint32
 }
 
-// Append appends the body of the request.
 func (r DeleteSegmentsRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic)
 	return le.AppendUint32(le.AppendUint32(b, r.PartitionID), r.Segments)
 }
 
-// DecodeDeleteSegmentsRequest reads the body.
 func DecodeDeleteSegmentsRequest(body []byte) (DeleteSegmentsRequest, error) {
 	c := codec.NewReader("delete segments", body)
 	r := DeleteSegmentsRequest{

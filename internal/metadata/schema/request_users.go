@@ -8,10 +8,8 @@ import (
 // UserRequest names a user: get user and delete user. [ident user]
 type UserRequest struct{ User galgo.Identifier }
 
-// Append appends the body of the request.
 func (r UserRequest) Append(b []byte) []byte { return codec.AppendIdentifier(b, r.User) }
 
-// DecodeUserRequest reads the body.
 func DecodeUserRequest(body []byte) (UserRequest, error) {
 	c := codec.NewReader("user", body)
 	r := UserRequest{User: c.Identifier("user")}
@@ -30,7 +28,6 @@ type UpdateUserRequest struct {
 	Options  codec.Options
 }
 
-// Append appends the body of the request.
 func (r UpdateUserRequest) Append(b []byte) []byte {
 	b = codec.AppendIdentifier(b, r.User)
 	b = codec.AppendBool(b, r.Username != nil)
@@ -66,10 +63,8 @@ func DecodeUpdateUserRequest(body []byte) (UpdateUserRequest, error) {
 // DeleteTokenRequest removes a token of the caller: [name].
 type DeleteTokenRequest struct{ Name string }
 
-// Append appends the body of the request.
 func (r DeleteTokenRequest) Append(b []byte) []byte { return codec.AppendBytes8(b, r.Name) }
 
-// DecodeDeleteTokenRequest reads the body.
 func DecodeDeleteTokenRequest(body []byte) (DeleteTokenRequest, error) {
 	c := codec.NewReader("delete token", body)
 	r := DeleteTokenRequest{Name: c.Name("name")}

@@ -83,7 +83,6 @@ type GroupAssignment struct {
 	Partitions []uint32 // that the member may poll now
 }
 
-// Append appends the body of the reply.
 func (a GroupAssignment) Append(b []byte) []byte {
 	return codec.AppendNumbers(le.AppendUint64(b, a.Generation), a.Partitions)
 }

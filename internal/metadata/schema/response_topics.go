@@ -101,7 +101,6 @@ func AppendTopics(b []byte, topics []TopicInfo) []byte {
 	return b
 }
 
-// DecodeTopics reads the body.
 func DecodeTopics(body []byte) ([]TopicInfo, error) {
 	c := codec.NewReader("topics", body)
 	topics := readTopics(&c, c.Count("count", topicLeast))

@@ -47,7 +47,6 @@ type UserDetails struct {
 	Permissions *galgo.Permissions
 }
 
-// Append appends the body of the reply.
 func (d UserDetails) Append(b []byte) []byte {
 	b = d.UserInfo.append(b)
 	if d.Permissions == nil {

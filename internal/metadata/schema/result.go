@@ -14,10 +14,11 @@ import (
 //
 // A rejection has no payload.
 
-// AppendResultOK starts the body of a success; the payload, if any, follows.
+// AppendResultOK appends the result section of a successful reply; the payload, if any, follows.
 func AppendResultOK(b []byte) []byte { return le.AppendUint32(b, 0) }
 
-// AppendResultError is the whole body of a rejection.
+// AppendResultError appends the result section of a rejection, which is the whole body of the
+// reply.
 func AppendResultError(b []byte, code galgo.Code) []byte {
 	b = le.AppendUint32(b, 1)
 	b = le.AppendUint32(b, 0)

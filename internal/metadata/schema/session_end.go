@@ -4,7 +4,6 @@ package schema
 // nodes.
 type SessionEnd uint8
 
-// The reasons.
 const (
 	EndUnknown            SessionEnd = 1  // there is no such session
 	EndReplaced           SessionEnd = 7  // the client has a newer session

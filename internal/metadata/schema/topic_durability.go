@@ -19,7 +19,8 @@ import (
 // A partition has one log for its messages and its consumer offsets, so persisting either persists
 // both.
 
-// laterSpellings are the keys of later clients, in the order of blocks in replies.
+// laterSpellings are the durability option keys of later Iggy clients, in the order in which
+// replies list them.
 var laterSpellings = [...]string{galgo.OptionConsumerOffsetDurability, galgo.OptionDurability}
 
 func isLaterSpelling(key string) bool { return slices.Contains(laterSpellings[:], key) }
@@ -46,8 +47,9 @@ func (o *TopicOptions) persist() error {
 	return nil
 }
 
-// AddDurabilityOptions adds the later spellings to the options of a topic: to those that the
-// client set if enforce_fsync=true is among them, else to those that the server filled in.
+// AddDurabilityOptions adds durability and consumer_offset_durability to a topic's options. They go
+// to the options that the client set if those include enforce_fsync=true, and otherwise to the
+// options that the server filled in.
 func (t *TopicInfo) AddDurabilityOptions() {
 	explicit, err := t.Options.Entries()
 	if err != nil {

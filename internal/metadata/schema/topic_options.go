@@ -165,7 +165,7 @@ func (o *TopicOptions) checkSizes(partitions uint32) error {
 		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below %s %d", galgo.OptionMaxTopicSize, o.MaxTopicSize, galgo.OptionSegmentSize, o.SegmentSize)
 	}
 	if o.PreallocateSegments && o.SegmentSize*uint64(partitions) > galgo.PreallocatedMax {
-		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s: %d partitions of %d bytes are above %d", galgo.OptionPreallocateSegments, partitions, o.SegmentSize, uint64(galgo.PreallocatedMax))
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s: %d partitions with segments of %d bytes exceed the preallocation limit of %d bytes", galgo.OptionPreallocateSegments, partitions, o.SegmentSize, uint64(galgo.PreallocatedMax))
 	}
 	return o.checkRetention()
 }
@@ -197,7 +197,7 @@ func appendOption(b []byte, key string, v galgo.Value) []byte {
 }
 
 func unsupportedKey(key galgo.Value) error {
-	return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q is not known here", key.Data)
+	return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q is unknown, or cannot be set by this request", key.Data)
 }
 
 func invalidValue(e galgo.Header, err error) error {
@@ -217,7 +217,7 @@ type optionSpec struct {
 
 const optionCount = 8
 
-// optionSpecs is sorted by key, the order of blocks in replies.
+// optionSpecs is sorted by key, which is the order in which replies list the options.
 var optionSpecs = [optionCount]optionSpec{
 	{galgo.OptionCompressionAlgorithm, true, setCompression,
 		func(o *TopicOptions) galgo.Value { return galgo.StringValue(o.Compression.String()) }},
@@ -249,7 +249,7 @@ func optionIndex(key string) (int, bool) {
 }
 
 func wrongKind(v galgo.Value, want string) error {
-	return fmt.Errorf("%s of %d bytes, want %s", v.Kind, len(v.Data), want)
+	return fmt.Errorf("the value has the wrong type or length: %s of %d bytes, want %s", v.Kind, len(v.Data), want)
 }
 
 func setCompression(o *TopicOptions, v galgo.Value) (bool, error) {

@@ -102,8 +102,8 @@ func NewKey(secret []byte) (*Key, error) {
 	return k, nil
 }
 
-// ParseKey parses a key from the configuration: the base64 of 32 bytes. The error does not include
-// the text.
+// ParseKey parses a key from the configuration: the base64 of 32 bytes. The error never quotes the
+// key.
 func ParseKey(text string) (*Key, error) {
 	secret, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
 	if err != nil {
@@ -164,7 +164,7 @@ func (k *Key) encryptWith(nonce *[nonceSize]byte, dst, plain, additionalData []b
 func (k *Key) mustAEAD(nonce *[nonceSize]byte) cipher.AEAD {
 	aead, err := k.newAEAD(nonce[:])
 	if err != nil {
-		panic(fmt.Sprintf("cipher: AES-256-GCM: %v", err)) // impossible with these constant sizes
+		panic(fmt.Sprintf("cipher: bug: AES-256-GCM: %v", err)) // impossible with these constant sizes
 	}
 	return aead
 }

@@ -23,15 +23,15 @@ func NewRing(current *Key, older ...*Key) *Ring {
 	return &Ring{current: current, all: append([]*Key{current}, older...)}
 }
 
-// ParseRing parses keys that are separated by commas or white space, the current one first. The
-// error does not include the text.
+// ParseRing parses keys that are separated by commas or white space, the current key first. The
+// error never quotes the keys.
 func ParseRing(text string) (*Ring, error) {
 	words := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' || r == '\t' || r == '\n' || r == '\r' })
 	switch {
 	case len(words) == 0:
 		return nil, ErrKey
 	case len(words) > KeysMax:
-		return nil, fmt.Errorf("cipher: %d keys, at most %d", len(words), KeysMax)
+		return nil, fmt.Errorf("cipher: %d keys, at most %d may be configured", len(words), KeysMax)
 	}
 	keys := make([]*Key, len(words))
 	for i, w := range words {
@@ -59,7 +59,7 @@ func (r *Ring) nonce() (n [nonceSize]byte) {
 	return n
 }
 
-// Holds reports whether the ring has the key of that id.
+// Holds reports whether the ring has the key with the given id.
 func (r *Ring) Holds(id ID) bool {
 	_, err := r.find(id)
 	return err == nil

@@ -38,7 +38,7 @@ const numbersMax = 9
 // additionalData encodes the identity of an item: its kind, owner and numbers.
 func (v *Vault) additionalData(kind Kind, numbers []uint64) []byte {
 	if len(numbers) > numbersMax {
-		panic(fmt.Sprintf("cipher: %d numbers identify an item, at most %d", len(numbers), numbersMax))
+		panic(fmt.Sprintf("cipher: bug: %d numbers identify an item, at most %d", len(numbers), numbersMax))
 	}
 	b := make([]byte, 0, 1+len(v.owner)+8*numbersMax)
 	b = append(append(b, byte(kind)), v.owner[:]...)
@@ -123,6 +123,6 @@ func (v *Vault) DecryptDetached(text []byte, rest *[Overhead]byte, kind Kind, nu
 
 func mustHaveTagSpace(text []byte) {
 	if cap(text)-len(text) < TagSize {
-		panic(fmt.Sprintf("cipher: %d bytes of capacity after the text, want %d", cap(text)-len(text), TagSize))
+		panic(fmt.Sprintf("cipher: bug: %d bytes of capacity after the text, want %d", cap(text)-len(text), TagSize))
 	}
 }

@@ -32,7 +32,7 @@ func replaceBoth(d Disk, name string, pieces [][]byte) error {
 	return ReplaceBesideCopy(d, name, pieces)
 }
 
-// ReplaceBesideCopy is Replace for a file whose copy has that content already.
+// ReplaceBesideCopy is Replace for a file whose second copy already has the new content.
 func ReplaceBesideCopy(d Disk, name string, pieces [][]byte) error {
 	if err := renameNew(d, name+NewSuffix, name, pieces); err != nil {
 		return err

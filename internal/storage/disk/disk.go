@@ -35,18 +35,17 @@ var (
 	// even an overwrite of existing bytes. Earlier writes are unaffected, and the failed write may
 	// be partly done. From Sync or SyncDir it is as serious as any other failure.
 	ErrNoSpace = errors.New("disk: no space left")
-	// ErrName: a name that is absolute, empty, not clean or leaves the root.
+	// ErrName: a name is absolute or empty, or has an empty, "." or ".." element.
 	ErrName = errors.New("disk: name is not a clean path below the data directory")
 	// ErrLocked: another process holds the data directory.
 	ErrLocked = errors.New("disk: data directory is in use by another process")
 )
 
-// CheckName returns nil for a slash-separated, clean, relative name that stays
-// below the root ("." is the root itself), and an error wrapping ErrName for
-// any other.
+// CheckName returns nil for a slash-separated relative name without empty, "." or ".." elements,
+// and for "." itself, which is the root. For any other name it returns an error wrapping ErrName.
 func CheckName(name string) error {
 	if !fs.ValidPath(name) {
-		return fmt.Errorf("%w: %q", ErrName, name)
+		return fmt.Errorf("%w: %q; want a relative path without empty, . or .. elements", ErrName, name)
 	}
 	return nil
 }
@@ -128,8 +127,8 @@ type File interface {
 	ReadAt(p []byte, off int64) (int, error)
 	// WriteAt writes all of p or fails; it retries short writes.
 	WriteAt(p []byte, off int64) error
-	// WritevAt writes the buffers back to back from off on, all of them or it
-	// fails. It may be given any number of buffers and does not change bufs.
+	// WritevAt writes the buffers back to back, starting at off. It writes all of them or fails. It
+	// accepts any number of buffers and does not change bufs.
 	WritevAt(bufs [][]byte, off int64) error
 	// Truncate sets the length; a longer file is filled with zeros.
 	Truncate(size int64) error

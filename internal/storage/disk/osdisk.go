@@ -29,7 +29,7 @@ const (
 	// the writes that created them, and ext4 walks all blocks of a folio on each later write and
 	// fsync.
 	zeroChunk = 32 << 10
-	// pidMax bounds what is read of LOCK.
+	// pidMax limits how many bytes of the LOCK file are read.
 	pidMax = 32
 )
 
@@ -164,7 +164,7 @@ func (d *OS) Create(name string, size int64) (File, error) {
 	return d.create(name, size, (*osFile).fill)
 }
 
-// CreateReserved implements the function CreateReserved.
+// CreateReserved is the operating system's implementation of the package function CreateReserved.
 func (d *OS) CreateReserved(name string, size int64) (File, error) {
 	return d.create(name, size, (*osFile).allocateOrFill)
 }
@@ -307,8 +307,8 @@ func (d *OS) wrap(doing, name string, err error) error {
 	return fmt.Errorf("disk: %s %s: %w", doing, filepath.Join(d.dir, name), reason(err))
 }
 
-// reason drops the operation and path that package os put around an error, and
-// adds ErrNoSpace to those that mean it.
+// reason strips the operation and path that package os wraps around an error, and adds ErrNoSpace
+// to errors that mean a full disk.
 func reason(err error) error {
 	if pe, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pe.Err

@@ -200,7 +200,8 @@ func (o *osFile) allocateOrFill(size int64) error {
 	return o.writeZeros(size)
 }
 
-// allocate gives the file blocks and the length size. It reports false if the filesystem cannot do that.
+// allocate preallocates the file's blocks and sets its length to size. It reports false if the
+// filesystem cannot do that.
 func (o *osFile) allocate(size int64) (bool, error) {
 	if size < 0 {
 		return false, fmt.Errorf("size %d: %w", size, unix.EINVAL)

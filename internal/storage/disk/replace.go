@@ -12,7 +12,7 @@ const TmpSuffix = ".tmp"
 // Stage is a step of Replace.
 type Stage uint8
 
-// The stages, in order.
+// The steps of Replace, in order.
 const (
 	StageWrite Stage = iota + 1
 	StageSync
@@ -20,7 +20,7 @@ const (
 	StageSyncDir
 )
 
-// String says what is being done in the stage.
+// String names the step.
 func (s Stage) String() string {
 	switch s {
 	case StageWrite:
@@ -35,9 +35,9 @@ func (s Stage) String() string {
 	return fmt.Sprintf("stage %d", uint8(s))
 }
 
-// ReplaceError says which stage of Replace failed. If it is StageSyncDir, the name has
-// the new content, but a power loss may bring the old content back. If it is any other
-// stage, the old content is untouched.
+// ReplaceError says which step of Replace failed. After StageSyncDir failed, the file has the new
+// content, but a power loss may bring the old content back. After any other step failed, the old
+// content is untouched.
 type ReplaceError struct {
 	Name  string
 	Stage Stage

@@ -32,7 +32,8 @@ func reserveBlocks(int, int64, int64) {}
 func beginWrite(int, int64, int64)    {}
 func dropCache(int, int64, int64)     {}
 
-// bypassCache keeps reads of a descriptor from filling the cache. What is in it already is still read from there.
+// bypassCache keeps reads of a descriptor from filling the page cache. Pages that are already
+// cached are still read from the cache.
 func bypassCache(fd uintptr, on bool) {
 	if on {
 		unix.FcntlInt(fd, unix.F_NOCACHE, 1)

@@ -6,11 +6,11 @@ import "golang.org/x/sys/unix"
 // needed to read them back.
 func syncData(fd int) error { return unix.Fdatasync(fd) }
 
-// allocateBlocks gives a file blocks and the length size. It fails with EOPNOTSUPP or ENOSYS where
-// zeros must be written instead.
+// allocateBlocks preallocates a file's blocks and sets its length to size. It fails with EOPNOTSUPP
+// or ENOSYS where zeros must be written instead.
 func allocateBlocks(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, size) }
 
-// reserveBlocks gives a file blocks for a range and leaves its length as it is.
+// reserveBlocks preallocates the blocks of a range without changing the file's length.
 func reserveBlocks(fd int, off, n int64) { unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n) }
 
 // beginWrite starts asynchronous writeback of a range.

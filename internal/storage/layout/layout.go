@@ -30,13 +30,13 @@ func Names() []string { return []string{Identity, Lock, Metadata, Shards, Groups
 // Shard is the directory of a shard.
 func Shard(i uint32) string { return fmt.Sprintf("%s/%d", Shards, i) }
 
-// ShardLog is the directory of a shard's log.
+// ShardLog is the directory of a shard's write-ahead log.
 func ShardLog(i uint32) string { return Shard(i) + "/wal" }
 
 // ShardCheckpoints is the directory of a shard's checkpoints.
 func ShardCheckpoints(i uint32) string { return Shard(i) + "/checkpoint" }
 
-// ShardScrub is the file in which the scrub of a shard records its progress.
+// ShardScrub is the file in which a shard's scrub stores its progress.
 func ShardScrub(i uint32) string { return Shard(i) + "/SCRUB" }
 
 // Group is the directory of a partition, by the number of its consensus group.

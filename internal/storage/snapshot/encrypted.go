@@ -72,7 +72,7 @@ func (e *DecryptError) Error() string {
 	next := stepRestore
 	switch {
 	case errors.Is(e.Err, cipher.ErrKeyMissing):
-		next = "set system.encryption.enabled to true, and the key"
+		next = "set system.encryption.enabled to true, and the key that encrypted the data"
 	case errors.Is(e.Err, cipher.ErrKeyUnknown):
 		next = "add that key to system.encryption.older_keys"
 	}

@@ -196,7 +196,7 @@ func checkLimits(name string, sections uint32, want uint64, size int64) error {
 	case uint64(size) < want:
 		return &TruncatedError{Name: name, Size: size, Want: int64(want)}
 	case uint64(size) > want:
-		return fmt.Errorf("%w: %s: %d bytes after the end at %d; %s", ErrMalformed, name, uint64(size)-want, want, stepRestore)
+		return fmt.Errorf("%w: %s: %d bytes after the end at byte %d; %s", ErrMalformed, name, uint64(size)-want, want, stepRestore)
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func decodeSections(name string, b []byte, count uint32) ([]Section, error) {
 	for i := range count {
 		s, sum, after, ok := cutSection(rest)
 		if !ok {
-			return nil, fmt.Errorf("%w: %s: section %d at byte %d passes the end; %s", ErrMalformed, name, i, len(b)-len(rest), stepRestore)
+			return nil, fmt.Errorf("%w: %s: section %d at byte %d passes the end of the file; %s", ErrMalformed, name, i, len(b)-len(rest), stepRestore)
 		}
 		if got := xxh3.Hash(s.Data[0]); got != sum {
 			return nil, &ChecksumError{Name: name, Part: sectionName(i, s.Kind), Found: hex64(got), Want: hex64(sum)}

@@ -77,7 +77,7 @@ type Snapshot struct {
 // have the version that the caller wants.
 func (s *Snapshot) Section(kind, version uint32) ([]byte, error) {
 	if s.encrypted {
-		panic(fmt.Sprintf("snapshot: %s: section of kind %d is read before the file is decrypted", s.Name, kind))
+		panic(fmt.Sprintf("snapshot: bug: %s: section of kind %d is read before the file is decrypted", s.Name, kind))
 	}
 	for i := range s.Sections {
 		sec := &s.Sections[i]

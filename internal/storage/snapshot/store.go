@@ -17,8 +17,8 @@ const (
 	ExtMetadata  = ".snap" // metadata/snapshot/<op>.snap
 	ExtPartition = ".ckpt" // shards/<n>/checkpoint/<number>.ckpt
 
-	// digits of a number in a name, enough for every uint64, so that names sort
-	// as their numbers do.
+	// digits is the width of the number in a file name. It fits every uint64, so that names sort in
+	// numeric order.
 	digits = 20
 )
 
@@ -42,12 +42,12 @@ func (s *Store) Name(number uint64) string {
 	return path.Join(s.dir, fmt.Sprintf("%0*d%s", digits, number, s.ext))
 }
 
-// Write makes a checkpoint durable under a number and returns its checksum, for
-// the superblock. A file of that number is replaced. The data of the sections is
-// not copied and must not change until Write returns.
+// Write makes a checkpoint durable under a number and returns its checksum, for the superblock. An
+// existing file with that number is replaced. The data of the sections is not copied and must not
+// change until Write returns.
 //
-// The error is ErrLimit, before anything is written, or a *disk.ReplaceError. Older
-// checkpoints are untouched then, and still needed: the caller must free nothing.
+// The error is ErrLimit, before anything is written, or a *disk.ReplaceError. After an error the
+// older checkpoints are untouched and still needed: the caller must not free them or the WAL.
 func (s *Store) Write(number uint64, h Header, sections []Section) (Sum, error) {
 	name := s.Name(number)
 	c, err := build(h, sections, s.vault)
@@ -60,8 +60,8 @@ func (s *Store) Write(number uint64, h Header, sections []Section) (Sum, error) 
 	return c.sum, nil
 }
 
-// Read returns the checkpoint with a number, verified and decrypted. The error is one of
-// the disk (disk.ErrNotExist if there is no such file), of Decode, or of Snapshot.Open.
+// Read returns the checkpoint with a number, verified and decrypted. The error comes from the disk
+// (disk.ErrNotExist if there is no such file), from Decode, or from Snapshot.Open.
 func (s *Store) Read(number uint64) (*Snapshot, error) {
 	found, err := s.ReadClosed(number)
 	if err == nil {
@@ -172,7 +172,7 @@ func (s *Store) number(base string) (uint64, bool) {
 // newest checkpoint. If it fails, the next Prune removes the rest. It ignores other files.
 func (s *Store) Prune(keep int) error {
 	if keep < 1 {
-		panic(fmt.Sprintf("snapshot: prune %s down to %d: the newest is needed", s.dir, keep))
+		panic(fmt.Sprintf("snapshot: bug: prune %s down to %d: the newest is needed", s.dir, keep))
 	}
 	entries, err := s.d.List(s.dir)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"path"
 )
 
-// IsName reports whether a name without its directory is that of a checkpoint file.
+// IsName reports whether a base name is the name of a checkpoint file.
 func IsName(base string) bool {
 	s := Store{ext: path.Ext(base)}
 	_, numbered := s.number(base)

@@ -23,7 +23,7 @@ const (
 	bootVersion = 1
 )
 
-// ErrBootCorrupt: the file does not verify.
+// ErrBootCorrupt: the boot number file is corrupt or has an unknown version.
 var ErrBootCorrupt = errors.New("superblock: the file with the boot number is corrupt")
 
 // Boot holds the boot number, which grows with each start of a replica's process. The number is

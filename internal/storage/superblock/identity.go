@@ -36,7 +36,7 @@ var (
 	ErrIdentityAbsent = errors.New("superblock: data directory is not formatted")
 	// ErrIdentityExists: WriteIdentity found a directory that has an owner.
 	ErrIdentityExists = errors.New("superblock: data directory is formatted already")
-	// ErrIdentityCorrupt: the file does not verify.
+	// ErrIdentityCorrupt: the file has a wrong magic, length or checksum, or an invalid field.
 	ErrIdentityCorrupt = errors.New("superblock: identity file is corrupt")
 	// ErrIdentityVersion is matched by every IdentityVersionError.
 	ErrIdentityVersion = errors.New("superblock: identity file has an unknown format version")
@@ -149,7 +149,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	if version == identityVersionEncrypted {
 		copy(id.Key[:], b[64:])
 		if id.version() != identityVersionEncrypted {
-			return Identity{}, corruptIdentity("version %d without a key", version)
+			return Identity{}, corruptIdentity("version %d without a key id, which an encrypted directory must have", version)
 		}
 	}
 	return id, nil
@@ -160,8 +160,9 @@ func corruptIdentity(format string, args ...any) error {
 		ErrIdentityCorrupt, IdentityName, fmt.Sprintf(format, args...))
 }
 
-// WriteIdentity durably records the owner of the data directory. It is the last step of formatting,
-// and fails with ErrIdentityExists if the directory already has an owner.
+// WriteIdentity durably writes the identity file, which names the node that owns the data
+// directory. It is the last step of formatting, and fails with ErrIdentityExists if the directory
+// already has an owner.
 func WriteIdentity(d disk.Disk, id Identity) error {
 	switch f, err := d.Open(IdentityName); {
 	case err == nil:

@@ -34,7 +34,7 @@ func (m *Mem) Latest() Outcome {
 // Write implements Store.
 func (m *Mem) Write(payload []byte) error {
 	if !m.writing.CompareAndSwap(false, true) {
-		panic(fmt.Sprintf("superblock: write %d in memory began while another was under way: the store has one writer", m.latest.Sequence+1))
+		panic(fmt.Sprintf("superblock: bug: write %d in memory began while another was under way: the store has one writer", m.latest.Sequence+1))
 	}
 	defer m.writing.Store(false)
 	if len(payload) > PayloadMax {

@@ -31,11 +31,11 @@ const (
 type SlotState uint8
 
 const (
-	// SlotAbsent: no file, or one without bytes.
+	// SlotAbsent: the file is missing or empty.
 	SlotAbsent SlotState = iota
-	// SlotValid: a record that verifies.
+	// SlotValid: the file holds a valid record.
 	SlotValid
-	// SlotCorrupt: bytes that are no record; Reason says why.
+	// SlotCorrupt: the file does not hold a valid record; Reason says why.
 	SlotCorrupt
 	// SlotUnknownVersion: a record of another format.
 	SlotUnknownVersion
@@ -138,8 +138,8 @@ func combine(a, b Slot) Outcome {
 	return o
 }
 
-// newestSlot returns the index of the slot with the newest valid record; 0 if there is
-// none, or if both are equal.
+// newestSlot returns the index of the slot with the newest valid record. It returns 0 if neither
+// slot is valid, or if both are equally new.
 func newestSlot(slots [2]Slot) int {
 	a, b := slots[0], slots[1]
 	if b.State == SlotValid && (a.State != SlotValid || b.Sequence > a.Sequence) {

@@ -10,7 +10,8 @@ import (
 // StateSize is the encoded length of a State in bytes.
 const StateSize = 66
 
-// stateSizeOld is the length of a state without the offset frontier, which is read too.
+// stateSizeOld is the length of the older encoding without the offset frontier, which DecodeState
+// still accepts.
 const stateSizeOld = 58
 
 // Errors of a State.
@@ -61,7 +62,7 @@ type State struct {
 // such a state must not become durable.
 func (s *State) Append(b []byte) []byte {
 	if s.LogView > s.View {
-		panic(fmt.Sprintf("superblock: encode log_view %d above view %d", s.LogView, s.View))
+		panic(fmt.Sprintf("superblock: bug: encode log_view %d above view %d", s.LogView, s.View))
 	}
 	le := binary.LittleEndian
 	b = append(b, s.Cluster[:]...)

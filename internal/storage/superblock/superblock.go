@@ -52,13 +52,13 @@ type Store interface {
 	// Latest returns what was found when the store was opened or, after the
 	// first successful Write, what was last written.
 	Latest() Outcome
-	// Write makes payload durable as the newest record, at most PayloadMax
-	// bytes. After an error the record before it still counts as the newest, and
-	// Write may be called again, with the same payload or another.
+	// Write makes payload durable as the newest record, at most PayloadMax bytes. After an error
+	// the previous record still counts as the newest, and Write may be called again, with the same
+	// payload or a different one.
 	Write(payload []byte) error
 }
 
-// Kind is one of the three outcomes of reading.
+// Kind is the outcome of reading the superblock at startup.
 type Kind uint8
 
 const (
@@ -88,8 +88,8 @@ type Outcome struct {
 	Kind     Kind
 	Payload  []byte // Present: of the newest record; else nil
 	Sequence uint64 // Present: its number, from 1; else 0
-	// With VersionKnown the store is Unreadable because a slot has the unknown format
-	// Version; the higher one if both have.
+	// If VersionKnown is set, the store is Unreadable because a slot has the unknown format version
+	// Version. If both slots have an unknown version, Version is the higher one.
 	Version      uint16
 	VersionKnown bool
 	// Slots describes superblock.a and superblock.b, for error messages and tools.
@@ -122,9 +122,9 @@ func (e *UnreadableError) Error() string {
 		fmt.Fprintf(&b, "%s: %s; ", path.Join(e.Dir, slotNames[i]), s)
 	}
 	if e.VersionKnown {
-		fmt.Fprintf(&b, "it was written by a version of galgo that is not this one: start with that one")
+		fmt.Fprintf(&b, "it was written by another version of galgo: start with that one")
 	} else {
-		fmt.Fprintf(&b, "the damaged one may be the newer, so nothing was changed: "+
+		fmt.Fprintf(&b, "the damaged file may be the newer, so nothing was changed: "+
 			"check the device, keep a copy of both files, and rebuild this replica from its peers or restore a backup")
 	}
 	return b.String()

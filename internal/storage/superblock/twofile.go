@@ -88,7 +88,7 @@ func (s *TwoFile) Latest() Outcome {
 // Write implements Store.
 func (s *TwoFile) Write(payload []byte) error {
 	if !s.writing.CompareAndSwap(false, true) {
-		panic(fmt.Sprintf("superblock: write %d of %s began while another was under way: the store has one writer", s.next, s.dir))
+		panic(fmt.Sprintf("superblock: bug: write %d of %s began while another was under way: the store has one writer", s.next, s.dir))
 	}
 	// Deferred, so that writing is reset even if the write panics.
 	defer s.writing.Store(false)

@@ -72,8 +72,9 @@ func (c *Checker) read() (bytes int64, _ error) {
 	return bytes, nil
 }
 
-// endFile moves to the next file. It returns an error if the first record of that file says that
-// this one has more records. If that record is itself corrupt, both files are reported.
+// endFile moves to the next file. It returns an error if the next file's first record shows that
+// the current file has more records than were read. If that first record is itself corrupt, both
+// files are reported.
 func (c *Checker) endFile(flt *fault) error {
 	damage := fmt.Errorf("at byte %d: %w", flt.at, flt.err)
 	if c.at.File == c.end.File {

@@ -9,8 +9,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// BodyRef locates a body that was written directly to a segment instead of to the log. In a
-// record of KindDirect it follows the prepare header.
+// BodyRef locates a prepare's body that was written directly to a segment instead of to the WAL. In
+// a record of KindDirect it follows the prepare header.
 //
 //	off  size  field
 //	  0     8  generation  of the segment
@@ -65,7 +65,7 @@ func (l *Log) DirectOpsAbove(id vsr.GroupID, op vsr.Op) []DirectOp {
 }
 
 // BodyRefOf returns the location of an op's body in its segment. It returns false if the body is in
-// the log, or the log does not have the op.
+// the WAL, or the WAL does not have the op.
 func (l *Log) BodyRefOf(id vsr.GroupID, op vsr.Op) (BodyRef, bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -77,7 +77,7 @@ func (l *Log) BodyRefOf(id vsr.GroupID, op vsr.Op) (BodyRef, bool) {
 	return BodyRef{}, false
 }
 
-// directUpTo counts the direct ops up to op.
+// directUpTo counts the ops up to and including op whose bodies are in segments.
 func (g *group) directUpTo(op vsr.Op) int {
 	n, _ := slices.BinarySearchFunc(g.direct, op+1, func(p DirectOp, op vsr.Op) int { return cmp.Compare(p.Op, op) })
 	return n
@@ -89,7 +89,7 @@ func (g *group) pushDirect(h *vsr.Header, at location, p BodyRef) {
 	g.direct = append(g.direct, DirectOp{h.Op, h.Size, p})
 }
 
-// setDirectSynced records that the directly written bodies up to op are durable.
+// setDirectSynced notes that the directly written bodies up to and including op are durable.
 func (g *group) setDirectSynced(op vsr.Op) {
 	for i := range g.directUpTo(op) {
 		g.direct[i].Synced = true

@@ -92,7 +92,7 @@ func decryptError(file string, at int64, err error) *Error {
 func cipherErrorKind(err error) (next string, kind error) {
 	switch {
 	case errors.Is(err, cipher.ErrKeyMissing):
-		return "nothing was changed; set system.encryption.enabled to true, and the key", cipher.ErrKeyMissing
+		return "nothing was changed; set system.encryption.enabled to true, and the key that encrypted the data", cipher.ErrKeyMissing
 	case errors.Is(err, cipher.ErrKeyUnknown):
 		return "nothing was changed; add that key to system.encryption.older_keys", cipher.ErrKeyUnknown
 	case errors.Is(err, cipher.ErrNotEncrypted):

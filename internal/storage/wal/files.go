@@ -153,8 +153,8 @@ func (l *Log) spareCount() int {
 	return len(l.spares)
 }
 
-// makeSpare does the slow creation of the file before it takes spareMu, so that Write can use the
-// other spares in the meantime. The file gets its sequence number under spareMu.
+// makeSpare does the slow creation of a spare file before it takes spareMu, so that Write can use
+// the other spares in the meantime. The file gets its sequence number under spareMu.
 func (l *Log) makeSpare(create creator) error {
 	temp := path.Join(l.dir, "spare"+tempSuffix)
 	f, err := l.createTemp(temp, l.o.FileSize, create)

@@ -50,8 +50,8 @@ const (
 	// KindReset: the group has installed another replica's checkpoint. Its log restarts after this
 	// prepare header, and all earlier ops are discarded.
 	KindReset Kind = 4
-	// KindFloor: the group's ops up to this prepare header are in a checkpoint, so the files that
-	// held them may be gone.
+	// KindFloor: the group's ops up to and including this prepare header are in a checkpoint, so
+	// the files that held them may be gone.
 	KindFloor Kind = 5
 	// KindForget: the group was deleted. No payload.
 	KindForget Kind = 6
@@ -61,7 +61,8 @@ const (
 	// KindDirect: a prepare whose body was written directly to a segment. The payload is the
 	// prepare header and a BodyRef.
 	KindDirect Kind = 8
-	// KindDirectSynced: the group's directly written bodies are durable up to this op (u64).
+	// KindDirectSynced: the group's bodies that were written directly to segments are durable up to
+	// and including this op (u64).
 	KindDirectSynced Kind = 9
 )
 
@@ -117,10 +118,10 @@ type fileHeader struct {
 }
 
 var (
-	errNoHeader  = errors.New("does not begin with the magic of a log")
+	errNoHeader  = errors.New("does not begin with the magic of a write-ahead log")
 	errHeaderSum = errors.New("header does not match its checksum")
 	errReserved  = errors.New("reserved bytes are not zero")
-	errSize      = errors.New("header names an impossible size")
+	errSize      = errors.New("header has an invalid file size")
 )
 
 func (h *fileHeader) put(b []byte) {

@@ -53,8 +53,8 @@ type group struct {
 }
 
 var (
-	errGap    = errors.New("op does not follow the last of its group")
-	errParent = errors.New("parent is not the op before it")
+	errGap    = errors.New("op does not follow the last op of its group")
+	errParent = errors.New("parent hash does not match the previous op")
 	errCut    = errors.New("truncation to an op that the group does not have")
 	errFloor  = errors.New("commit point is not an op of the group")
 )
@@ -68,7 +68,7 @@ func (g *group) lastID() vsr.Identity {
 	return g.baseID
 }
 
-// identity returns the identity of an op, from base on.
+// identity returns the identity (header hash) of an op in base..last.
 func (g *group) identity(op vsr.Op) (vsr.Identity, bool) {
 	switch {
 	case op == g.base && g.base > 0:
@@ -103,7 +103,7 @@ func (g *group) admit(h *vsr.Header) error {
 // admitCut checks a truncation that Open reads.
 func (g *group) admitCut(op vsr.Op) error {
 	if g.begun && op > g.last() || op < g.base && !g.orphan {
-		return fmt.Errorf("%w: op %d of %d..%d", errCut, op, g.base, g.last())
+		return fmt.Errorf("%w: op %d, the log has %d..%d", errCut, op, g.base, g.last())
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (g *group) cut(op vsr.Op) {
 	case !g.begun:
 		g.orphan = op > g.base
 	case op < g.base && !g.orphan:
-		panic(fmt.Sprintf("wal: group %d: truncate to op %d, below the released op %d", g.id, op, g.base))
+		panic(fmt.Sprintf("wal: bug: group %d: truncate to op %d, below the released op %d", g.id, op, g.base))
 	case op < g.base: // even the first op read is discarded: return to the floor before it
 		g.keepAbove(g.last())
 		g.base, g.baseID, g.baseAt = g.floorOp, g.floorEntry.id, g.floorEntry.at
@@ -149,7 +149,7 @@ func (g *group) admitFloor(h *vsr.Header) error {
 		return nil
 	}
 	if id, ok := g.identity(h.Op); !ok || id != h.Identity {
-		return fmt.Errorf("%w: op %d %v of %d..%d", errFloor, h.Op, h.Identity, g.base, g.last())
+		return fmt.Errorf("%w: op %d %v, the log has %d..%d", errFloor, h.Op, h.Identity, g.base, g.last())
 	}
 	return nil
 }
@@ -170,14 +170,15 @@ func (g *group) floor(h *vsr.Header, at location) {
 	g.begun = begun
 }
 
-// reset makes h the base, with no ops above it.
+// reset restarts the group's log after the op with header h, and drops all entries.
 func (g *group) reset(h *vsr.Header, at location) {
 	g.keepAbove(g.last())
 	g.bornFile = 0
 	g.rebase(h, at)
 }
 
-// rebase makes h the base. The caller has dropped the entries up to it.
+// rebase makes h the base, the op before the first entry. The caller has dropped the entries up to
+// and including h.
 func (g *group) rebase(h *vsr.Header, at location) {
 	g.base, g.baseID, g.baseAt = h.Op, h.Identity, at
 	g.floorOp, g.floorEntry = h.Op, entry{h.Identity, at}
@@ -195,7 +196,7 @@ func (g *group) release(op vsr.Op) {
 	g.base, g.baseID, g.baseAt = op, e.id, e.at
 }
 
-// keepAbove drops the entries up to op.
+// keepAbove drops the index entries of the ops up to and including op.
 func (g *group) keepAbove(op vsr.Op) {
 	n := op - g.base
 	for _, e := range g.entries[:n] {

@@ -144,9 +144,10 @@ func (l *Log) poisoned() error {
 	return nil
 }
 
-// Close writes a final mark, so that the next Open finds a sync marker for every record, and closes
-// the files. A poisoned log is closed without a mark. If the disk is too full for the mark, the log
-// is only synced, and the next Open recovers it as after a crash.
+// Close writes a final mark record (KindMark), so that the next Open finds a sync marker for every
+// record, and closes the files. A log whose write or fsync has failed (ErrPoisoned) is closed
+// without a mark. If the disk is too full for the mark, the log is only synced, and the next Open
+// recovers it as after a crash.
 func (l *Log) Close() error {
 	var err error
 	if l.poisoned() == nil {
@@ -171,8 +172,8 @@ func (l *Log) Close() error {
 
 var errClosed = errors.New("the log is closed")
 
-// Last returns the last op of a group and its identity. That is the last released op if the log
-// holds none above it, and 0 if the log does not know the group.
+// Last returns the last op of a group and its identity. If all of the group's ops were released,
+// that is the last released op. It is 0 if the log does not know the group.
 func (l *Log) Last(g vsr.GroupID) (vsr.Op, vsr.Identity) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -182,8 +183,7 @@ func (l *Log) Last(g vsr.GroupID) (vsr.Op, vsr.Identity) {
 	return 0, vsr.Identity{}
 }
 
-// First returns the lowest op of a group that Read finds, which is Last+1 when
-// there is none.
+// First returns the lowest op of a group that Read can return, or Last+1 if Read can return no op.
 func (l *Log) First(g vsr.GroupID) vsr.Op {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -203,9 +203,9 @@ func (l *Log) Identity(g vsr.GroupID, op vsr.Op) (vsr.Identity, bool) {
 	return vsr.Identity{}, false
 }
 
-// Release reports that a checkpoint covers the group's ops up to op, so that they may be freed. The
-// header of op itself stays readable. Release does nothing if op is already released or the log
-// does not know the group. It panics if op is above Last.
+// Release reports that a checkpoint covers the group's ops up to and including op, so that they may
+// be freed. The header of op itself stays readable. Release does nothing if op is already released
+// or the log does not know the group. It panics if op is above Last.
 func (l *Log) Release(g vsr.GroupID, op vsr.Op) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,7 +214,7 @@ func (l *Log) Release(g vsr.GroupID, op vsr.Op) {
 		return
 	}
 	if op > gr.last() {
-		panic(fmt.Sprintf("wal: release group %d up to op %d, last is %d", g, op, gr.last()))
+		panic(fmt.Sprintf("wal: bug: release group %d up to op %d, last is %d", g, op, gr.last()))
 	}
 	gr.release(op)
 }

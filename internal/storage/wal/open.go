@@ -109,7 +109,7 @@ func listDir(d disk.Disk, dir string) (dirNames, error) {
 	return n, nil
 }
 
-// create makes a log where there is none.
+// create creates an empty log in a directory that has no log files.
 func (l *Log) create(temps []string) error {
 	if err := l.d.MkdirAll(l.dir); err != nil {
 		return fmt.Errorf("wal: make %s: %w", l.dir, err)
@@ -128,8 +128,8 @@ func (l *Log) create(temps []string) error {
 	return nil
 }
 
-// dropTemps removes the files that were being made when the process ended. Then it syncs
-// the directory, since the process may have ended between a rename and its sync.
+// dropTemps removes the temporary files that were being created when the previous process ended.
+// Then it syncs the directory, since that process may have ended between a rename and its sync.
 func (l *Log) dropTemps(temps []string) error {
 	for _, name := range temps {
 		if err := l.d.Remove(name); err != nil {
@@ -290,7 +290,7 @@ func (f *file) readHeader() error {
 		return fmt.Errorf("wal: %w", err)
 	}
 	if size < blockSize {
-		return refuse(ErrDamaged, nextRestore, "the file has %d bytes, its header %d", size, blockSize)
+		return refuse(ErrDamaged, nextRestore, "the file has %d bytes, but its header alone needs %d", size, blockSize)
 	}
 	header := file{f: f.f, name: f.name, fileHeader: fileHeader{size: blockSize}} // so that only the header is read
 	b, err := (&window{}).bytes(&header, 0, blockSize)

@@ -11,7 +11,7 @@ type progress struct {
 	marker  Position // the highest sync marker in a durable record
 }
 
-// written is the end of a write.
+// written is the position at which a write ended.
 type written struct {
 	file   *file
 	end    int64    // in file
@@ -48,7 +48,7 @@ func (p *progress) beginSync() (to written, release func()) {
 	return p.last, p.last.file.readers.RUnlock
 }
 
-// endSync notes that a sync succeeded; to is what beginSync returned.
+// endSync notes that a sync succeeded. The argument to is the position that beginSync returned.
 func (p *progress) endSync(to written) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -71,7 +71,7 @@ func (l *Log) find(id vsr.GroupID, op vsr.Op, headerOnly bool) (entry, bool) {
 func (l *Log) fileOf(at location) *file {
 	i := at.file - l.files[0].sequence
 	if i >= uint64(len(l.files)) {
-		panic(fmt.Sprintf("wal: index names file %d, log has %d to %d", at.file, l.files[0].sequence, l.files[len(l.files)-1].sequence))
+		panic(fmt.Sprintf("wal: bug: index names file %d, log has %d to %d", at.file, l.files[0].sequence, l.files[len(l.files)-1].sequence))
 	}
 	return l.files[i]
 }

@@ -25,8 +25,8 @@ func (l *Log) Reclaim() error {
 	return l.Free()
 }
 
-// Retire is the first half of Reclaim: it durably records that the files are no longer needed. Only
-// the writer may call it.
+// Retire durably notes in the log that the files below the lowest unreleased op are no longer
+// needed; Free then frees them. Reclaim does both. Only the writer may call Retire.
 func (l *Log) Retire() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
@@ -61,8 +61,8 @@ func (l *Log) Retire() error {
 	return nil
 }
 
-// Free is the second half of Reclaim: it frees the retired files. It may run concurrently with
-// writes.
+// Free recycles or removes the files that Retire has marked as no longer needed. It may run
+// concurrently with writes.
 func (l *Log) Free() error {
 	l.freeing.Lock()
 	defer l.freeing.Unlock()
@@ -97,8 +97,8 @@ func (l *Log) lowest() uint64 {
 	return low
 }
 
-// PinnedBy returns the groups, sorted, whose ops keep the oldest file from being freed.
-// There are none if that file is the current one or can be freed.
+// PinnedBy returns the groups, sorted, whose ops keep the oldest file from being freed. The list is
+// empty if that file is the current file or can be freed.
 func (l *Log) PinnedBy() []vsr.GroupID {
 	l.mu.RLock()
 	defer l.mu.RUnlock()

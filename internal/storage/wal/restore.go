@@ -31,7 +31,7 @@ func (f *file) overlay(b []byte, off int64) {
 	}
 }
 
-// writePatches makes the patches durable, and returns the names of the files that had some.
+// writePatches makes the patches durable, and returns the names of the patched files.
 func (l *Log) writePatches() (names []string, err error) {
 	for _, f := range l.files {
 		if len(f.patches) == 0 {

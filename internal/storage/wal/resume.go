@@ -241,7 +241,7 @@ func (l *Log) verifyCopy(f *file, start uint64, chained bool, durable Position) 
 		return err
 	}
 	if flt.at != l.end || s.chain != l.chain {
-		return fmt.Errorf("the copy ends at %d with chain %016x, want %d with %016x: %w", flt.at, s.chain, l.end, l.chain, flt.err)
+		return fmt.Errorf("the copy differs from the original: it ends at byte %d with checksum %016x, want %d with %016x: %w", flt.at, s.chain, l.end, l.chain, flt.err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 		if err == nil || err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
-		return nil, fmt.Errorf("wal: read %s at %d: %w", f.name, off, err)
+		return nil, fmt.Errorf("wal: read %s at byte %d: %w", f.name, off, err)
 	}
 	f.overlay(w.buf, off)
 	return w.buf[:n], nil
@@ -136,7 +136,7 @@ func (s *scanner) walk() (int, *fault, error) {
 		if i+1 == len(s.files) {
 			return i, end, nil
 		}
-		// The file ends here if the first record of the next file says so.
+		// This file ends at the invalid record if the next file's first record confirms that.
 		next, f, err := s.read(s.files[i+1], blockSize)
 		if err != nil || f != nil || next.synced != end.position() {
 			return i, end, err
@@ -266,7 +266,7 @@ func (s *scanner) decodeHeader(r *record, head []byte) error {
 	}
 	r.header = h
 	if h.Group != r.group || h.Cluster != s.cluster {
-		return fmt.Errorf("%w: header of group %d, cluster %x", errPayload, h.Group, h.Cluster)
+		return fmt.Errorf("%w: the prepare header belongs to group %d, cluster %x", errPayload, h.Group, h.Cluster)
 	}
 	if r.kind == KindDirect {
 		r.ref, err = decodeBodyRef(head[vsr.HeaderSize:])
@@ -360,7 +360,7 @@ func findFrame(b []byte, file uint64) (int64, bool) {
 	return int64(i), false
 }
 
-// frameAt returns the frame at an offset; false if there is none that verifies.
+// frameAt returns the frame at an offset, or false if no valid frame begins there.
 func (s *scanner) frameAt(f *file, at int64) (frame, bool, error) {
 	b, err := s.win.bytes(f, at, frameSize)
 	if err != nil {

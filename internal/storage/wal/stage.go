@@ -8,9 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// stage checks that each record continues its group, given the earlier records of the batch. It
-// panics on a record that Open would reject, because once the record is written the bug would only
-// show at the next startup.
+// stage checks, before a batch is written, that each record continues its group's log, given the
+// earlier records of the batch. It panics on a record that Open would reject, because once the
+// record is written the bug would only show at the next startup.
 func (l *Log) stage(recs []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -33,13 +33,13 @@ func (l *Log) stage(recs []Record) {
 			l.stageReset(g, r.Header)
 		case KindState:
 			if len(r.State) > StateMax {
-				panic(fmt.Sprintf("wal: state of group %d has %d bytes, limit %d", g.id, len(r.State), StateMax))
+				panic(fmt.Sprintf("wal: bug: state of group %d has %d bytes, limit %d", g.id, len(r.State), StateMax))
 			}
 		}
 	}
 }
 
-// unstage undoes stage for a batch that was refused.
+// unstage resets the groups' heads, which stage has advanced, after a batch was refused.
 func (l *Log) unstage(recs []Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -54,17 +54,17 @@ func (l *Log) stagePrepare(g *group, r *Record) {
 	h := r.Header
 	l.mustBelong(g, h)
 	if err := extends(h, g.head, g.headID); err != nil {
-		panic(fmt.Sprintf("wal: write group %d: %v", g.id, err))
+		panic(fmt.Sprintf("wal: bug: write group %d: %v", g.id, err))
 	}
 	if r.Kind == KindPrepare && (len(r.Body) != int(h.Size) || xxh3.Hash128(r.Body).Bytes() != h.BodySum) {
-		panic(fmt.Sprintf("wal: write op %d of group %d with a body of %d bytes that does not match its header, which says %d", h.Op, g.id, len(r.Body), h.Size))
+		panic(fmt.Sprintf("wal: bug: write op %d of group %d with a body of %d bytes that does not match its header, which says %d", h.Op, g.id, len(r.Body), h.Size))
 	}
 	g.head, g.headID = h.Op, h.Identity
 }
 
 func (l *Log) stageCut(g *group, op vsr.Op, before []Record) {
 	if op < g.base || op > g.head {
-		panic(fmt.Sprintf("wal: truncate group %d to op %d of %d..%d", g.id, op, g.base, g.head))
+		panic(fmt.Sprintf("wal: bug: truncate group %d to op %d of %d..%d", g.id, op, g.base, g.head))
 	}
 	g.head, g.headID = op, l.stagedIdentity(g, op, before)
 }
@@ -72,7 +72,7 @@ func (l *Log) stageCut(g *group, op vsr.Op, before []Record) {
 func (l *Log) stageReset(g *group, h *vsr.Header) {
 	l.mustBelong(g, h)
 	if h.Op == 0 || h.Op < g.base {
-		panic(fmt.Sprintf("wal: reset group %d to op %d, below %d", g.id, h.Op, g.base))
+		panic(fmt.Sprintf("wal: bug: reset group %d to op %d, below %d", g.id, h.Op, g.base))
 	}
 	g.head, g.headID = h.Op, h.Identity
 }
@@ -81,12 +81,12 @@ func (l *Log) stageReset(g *group, h *vsr.Header) {
 // hash itself because vsr's own check allocates.
 func (l *Log) mustBelong(g *group, h *vsr.Header) {
 	if h.Group != g.id || h.Cluster != l.o.Cluster {
-		panic(fmt.Sprintf("wal: write op %d of group %d, cluster %x, as group %d, cluster %x", h.Op, h.Group, h.Cluster, g.id, l.o.Cluster))
+		panic(fmt.Sprintf("wal: bug: write op %d of group %d, cluster %x, as group %d, cluster %x: group or cluster differs", h.Op, h.Group, h.Cluster, g.id, l.o.Cluster))
 	}
 	var b [vsr.HeaderSize]byte
 	h.PutHeader(b[:])
 	if xxh3.Hash128(b[16:]).Bytes() != h.Identity {
-		panic(fmt.Sprintf("wal: write op %d of group %d, which was changed after it was finalized", h.Op, g.id))
+		panic(fmt.Sprintf("wal: bug: write op %d of group %d, which was changed after it was finalized", h.Op, g.id))
 	}
 }
 

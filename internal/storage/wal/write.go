@@ -53,7 +53,7 @@ type span struct {
 func (l *Log) Write(recs []Record, sync bool) error {
 	for i := range recs {
 		if k := recs[i].Kind; k == 0 || k > KindDirectSynced || k.own() {
-			panic(fmt.Sprintf("wal: write a record of kind %v", k))
+			panic(fmt.Sprintf("wal: bug: Write cannot accept a record of kind %v", k))
 		}
 	}
 	return l.write(recs, sync)
@@ -133,8 +133,8 @@ func (l *Log) Sync() error {
 	return nil
 }
 
-// Mark makes all written records durable, and durably appends a mark unless a sync marker already
-// covers them. Its errors are those of Write.
+// Mark makes all written records durable, and durably appends a mark record (KindMark) unless a
+// sync marker already covers them. Its errors are those of Write.
 func (l *Log) Mark() error {
 	if err := l.WriteSyncMarker(); err != nil {
 		return err
@@ -190,7 +190,7 @@ func (r *Record) clearSize() int64 {
 	case KindForget:
 		return 0
 	}
-	panic(fmt.Sprintf("wal: record of kind %v", r.Kind))
+	panic(fmt.Sprintf("wal: bug: unexpected record of kind %v", r.Kind))
 }
 
 // headSize returns how much of a record's payload the checksum of its frame covers.

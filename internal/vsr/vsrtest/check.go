@@ -126,7 +126,7 @@ func (k *checks) installs(c *Cluster, r *replica, cp checkpoint) {
 func (k *checks) restarted(c *Cluster, r *replica, recovered vsr.Recovered) {
 	was := k.states[r.id]
 	if s := recovered.State; s.View < was.View || s.LogView < was.LogView {
-		k.failf("replica %d comes back with %s, had %s", r.id, stateString(s), stateString(was))
+		k.failf("replica %d restarts with %s, but had %s before", r.id, stateString(s), stateString(was))
 	}
 	for op := r.disk.checkpoint.op + 1; op <= recovered.Commit; op++ {
 		k.chooses(c, r, op, r.disk.at(op).Identity)
@@ -169,8 +169,7 @@ func (k *checks) sees(c *Cluster, r *replica) {
 	}
 }
 
-// denies reports an op that the disk of the sender holds and its vote does not
-// name.
+// denies reports an op that the sender's disk holds but its vote omits.
 func (r *replica) denies(m vsr.Message) (vsr.Op, bool) {
 	if m.Kind != vsr.MessageDoViewChange || m.Unknown {
 		return 0, false
@@ -212,7 +211,7 @@ func (k *checks) leaves(c *Cluster, r *replica, m vsr.Message) {
 			k.failf("replica %d acknowledges in view %d, its disk has %s", r.id, m.View, stateString(s))
 		}
 		if id, ok := r.disk.identity(m.Op); !ok || id != m.Identity || r.drops(m.Op) {
-			k.failf("replica %d acknowledges %s, which its log does not hold or will not", r.id, c.of(m.Op, m.Identity))
+			k.failf("replica %d acknowledges %s, which its log does not hold or is about to drop", r.id, c.of(m.Op, m.Identity))
 		}
 		k.acknowledges(c, r, m)
 	case vsr.MessageDoViewChange, vsr.MessageStartViewChange:
@@ -220,7 +219,7 @@ func (k *checks) leaves(c *Cluster, r *replica, m vsr.Message) {
 			k.failf("replica %d was replaced and votes: %s", r.id, c.messageString(m))
 		}
 		if m.Kind == vsr.MessageDoViewChange && r.core.Transferring() && !m.Unknown {
-			k.failf("replica %d takes a checkpoint and votes as if it could tell: %s", r.id, c.messageString(m))
+			k.failf("replica %d is fetching a checkpoint, but its vote is not unknown: %s", r.id, c.messageString(m))
 		}
 	case vsr.MessagePrepare, vsr.MessageCommit, vsr.MessageStartView:
 		if was, ok := k.primaries[m.View]; ok && was != r.id {

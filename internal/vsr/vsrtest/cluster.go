@@ -7,14 +7,14 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Group of every cluster here.
+// Group is the group id of every test cluster.
 const (
 	group       = vsr.GroupID(7)
 	incarnation = 3
 )
 
-// chunkBytes is what a replica reads of a checkpoint at once, so that small ones
-// take several chunks.
+// chunkBytes is how much of a checkpoint a replica reads at once. It is small, so that even small
+// checkpoints take several chunks.
 const chunkBytes = 64
 
 // replica is a core with its host.
@@ -42,7 +42,7 @@ type job struct {
 	transfer *vsr.Transfer
 }
 
-// packet is a message on its way.
+// packet is a message in flight.
 type packet struct {
 	message vsr.Message
 	sent    int // number, in order of sending
@@ -149,7 +149,7 @@ func (c *Cluster) perform(i uint8) {
 		due := r.core.Due()
 		ready := r.core.Ready()
 		if !due && !ready.Empty() {
-			panic(fmt.Sprintf("replica %d has work that it does not say is due", r.id))
+			panic(fmt.Sprintf("replica %d has pending work, but Due returned false", r.id))
 		}
 		c.checks.sees(c, r)
 		if ready.Empty() {
@@ -201,8 +201,8 @@ func (c *Cluster) work(r *replica, n int) {
 	}
 }
 
-// workable returns the jobs that may be done now: the first to apply, and all
-// others. The state is replaced when nothing is being applied to it.
+// workable returns the jobs that may be done now: the first apply job, and the jobs of other kinds.
+// A checkpoint is installed only when no op is being applied.
 func (r *replica) workable() []int {
 	var ready []int
 	applying := false
@@ -248,7 +248,7 @@ func (c *Cluster) apply(r *replica, committed vsr.Committed) {
 	c.eventf("%d applies %s", r.id, c.of(committed.Op, committed.Identity))
 }
 
-// fetch reads the log of a replica as it is: what is not durable yet is not read.
+// fetch reads from a replica's log. It does not see writes that are not durable yet.
 func (r *replica) fetch(read vsr.Read) []*vsr.Prepare {
 	if read.Low == 0 {
 		if p := r.disk.at(read.Op); p != nil {
@@ -403,7 +403,7 @@ func (c *Cluster) Propose(i uint8, body string) error {
 	return err
 }
 
-// tick passes time at a replica.
+// tick advances a replica's clock.
 func (c *Cluster) tick(i uint8) {
 	if r := c.replicas[i]; r.core != nil {
 		if c.wakeful {

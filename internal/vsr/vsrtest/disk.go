@@ -101,7 +101,7 @@ func (d *disk) at(op vsr.Op) *vsr.Prepare {
 	return d.log[op-d.first()]
 }
 
-// perform makes a write durable. It returns what a log would refuse.
+// perform makes a write durable. It returns an error for a write that a real log would refuse.
 func (d *disk) perform(w write) error {
 	switch {
 	case w.append != nil:
@@ -122,8 +122,8 @@ func (d *disk) perform(w write) error {
 	return nil
 }
 
-// recovered is what a host reads before it starts the core, having applied what
-// is known to be committed.
+// recovered returns the state that a host reads from disk before it starts the core, after it has
+// applied the ops that are known to be committed.
 func (d *disk) recovered(replicas int) (vsr.Recovered, []vsr.Identity) {
 	seen := d.checkpoint.op
 	for _, p := range d.log {

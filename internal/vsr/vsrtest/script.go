@@ -111,7 +111,7 @@ func (s *Script) command(name string, a *arguments) ([]string, error) {
 	return nil, nil
 }
 
-// fault does what happens to one replica or to links.
+// fault runs a command that affects one replica or the links.
 func (s *Script) fault(name string, a *arguments) error {
 	c := s.cluster
 	switch name {

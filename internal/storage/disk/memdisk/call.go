@@ -9,7 +9,7 @@ import (
 // Op names a kind of disk call; several may be joined in a mask.
 type Op uint16
 
-// The kinds of call. All up to OpMkdirAll change the disk and are counted by
+// The kinds of call. The kinds up to and including OpMkdirAll change the disk and are counted by
 // Calls; the rest are counted by Reads. OpWrite is both WriteAt and WritevAt.
 const (
 	OpCreate Op = 1 << iota
@@ -118,7 +118,7 @@ func (d *Disk) Calls() int {
 	return d.calls
 }
 
-// Reads returns how many calls there were so far that change nothing.
+// Reads returns the number of read-only calls so far.
 func (d *Disk) Reads() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()

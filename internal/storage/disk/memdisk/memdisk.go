@@ -303,8 +303,7 @@ func (d *Disk) SyncDir(name string) error {
 	return v.err
 }
 
-// Free returns how many bytes fit and how many there are in all; both are huge
-// without Capacity.
+// Free returns the free and total bytes. Both are huge if Options.Capacity is 0.
 func (d *Disk) Free() (free, total uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

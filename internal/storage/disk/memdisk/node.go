@@ -65,8 +65,8 @@ func (n *node) write(c change) {
 	n.pending = append(n.pending, c)
 }
 
-// sync moves what is pending to the platter. The platter is not copied from the
-// cache: what the device lost stays lost.
+// sync applies the pending changes to the durable content (platter). It does not copy the cache, so
+// writes that the device lost stay lost.
 func (n *node) sync() {
 	for _, c := range n.pending {
 		c.apply(n.platter)
@@ -74,8 +74,8 @@ func (n *node) sync() {
 	n.pending = nil
 }
 
-// dropPending is a sync that failed. Unless keepCache, readers lose the data at
-// once, as after an eviction.
+// dropPending simulates a failed sync. Unless keepCache is set, readers lose the data at once, as
+// after an eviction.
 func (n *node) dropPending(keepCache bool) {
 	n.pending = nil
 	if !keepCache {
@@ -83,7 +83,7 @@ func (n *node) dropPending(keepCache bool) {
 	}
 }
 
-// evict makes readers see what the device has, and what waits for the next sync.
+// evict drops the cache: readers then see the device's content plus the pending writes.
 func (n *node) evict() {
 	n.cache = n.platter.share()
 	for _, c := range n.pending {

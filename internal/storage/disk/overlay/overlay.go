@@ -15,15 +15,16 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// Disk is safe for use by many goroutines. Of a file it keeps only the pages that were
-// written, so a few changes to a large file take little memory.
+// Disk is safe for concurrent use. It keeps only the written pages of each file, so a few changes
+// to a large file take little memory.
 type Disk struct {
 	mu    sync.Mutex
 	base  disk.Disk
 	names map[string]*node // nil: removed; a name that is not here is looked up in base
 }
 
-// node is a directory that was made here, or a file that is open, changed or made here.
+// node is a directory that was created in the overlay, or a file that is open, or was changed or
+// created in the overlay.
 type node struct {
 	dir       bool
 	size      int64
@@ -63,7 +64,7 @@ func (d *Disk) isDir(name string) bool {
 	return err == nil
 }
 
-// file finds a file, or says why there is none.
+// file finds a file by name, or returns an error.
 func (d *Disk) file(name string) (*node, error) {
 	if n, known := d.names[name]; known {
 		switch {
@@ -90,7 +91,7 @@ func (d *Disk) file(name string) (*node, error) {
 	return n, nil
 }
 
-// attach opens the file of the base that a node was made from.
+// attach opens the node's underlying file on the base disk.
 func (d *Disk) attach(n *node) (err error) {
 	if n.name != "" && n.below == nil {
 		n.below, err = d.base.Open(n.name)
@@ -98,8 +99,8 @@ func (d *Disk) attach(n *node) (err error) {
 	return err
 }
 
-// detach closes the file of the base when no handle needs it. It also drops the node if
-// nothing of it was changed.
+// detach closes the underlying file on the base disk when no handle needs it. It also drops the
+// node if it is unchanged.
 func (d *Disk) detach(at string, n *node) error {
 	if n.users > 0 || n.below == nil {
 		return nil
