@@ -287,3 +287,19 @@ func TestListenersThatCannotBeOpened(t *testing.T) {
 		}
 	}
 }
+
+// step-down opens a second connection, to the node that it names. That one needs TLS too.
+func TestStepDownOverTLS(t *testing.T) {
+	t.Parallel()
+	s, cert := securedServer(t)
+	s.start()
+	env := append(os.Environ(), "GALGO_ADDRESS="+s.bound().TCP, "GALGO_TLS_CA_FILE="+cert)
+	m, err := s.dialOver(s.bound().TCP, cert).ClusterMetadata(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A single node has no successor, so the outcome is a refusal. Only the node can report it.
+	if out, _ := run(t, env, "cluster", "step-down", m.Nodes[0].Name); !strings.Contains(out, "has handed over 0 groups") {
+		t.Errorf("the node was not reached:\n%s", out)
+	}
+}

@@ -49,7 +49,12 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 		if err != nil {
 			return err
 		}
-		node, err := client.Dial(ctx, address, login, client.WithRetryBudget(queryTimeout))
+		options, err := e.transportOptions()
+		if err != nil {
+			return err
+		}
+		// The address is that of the node's TCP listener, whatever transport reached the cluster.
+		node, err := client.Dial(ctx, address, append(options, client.WithTransport(client.TCP), login, client.WithRetryBudget(queryTimeout))...)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
