@@ -10,7 +10,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Bounds of one write to a connection.
+// These limit the requests and bytes of one write to a connection.
 const (
 	writeCallsMax = 64
 	writeBytesMax = 4 << 20

@@ -53,7 +53,7 @@ func (c *Conn) BindSessionless(who *authn.Identity, name string) *Session {
 	s := c.Sessionless(who, "")
 	c.sessionless.Store(s)
 	c.NoteRequest()
-	c.debug("client signed in", slog.Uint64("user", uint64(s.Actor.User)), slog.String("name", fmt.Sprintf("%.100s", name)))
+	c.debug("client logged in", slog.Uint64("user", uint64(s.Actor.User)), slog.String("name", fmt.Sprintf("%.100s", name)))
 	return s
 }
 

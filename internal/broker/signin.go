@@ -43,7 +43,7 @@ func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Ide
 	}
 	c.ClaimSlot(who)
 	c.consumer.SetCommandLine(software == commandLineSoftware)
-	c.debug("client signed in", slog.Uint64("user", uint64(who.Actor.User)), slog.String("client", client.String()),
+	c.debug("client logged in", slog.Uint64("user", uint64(who.Actor.User)), slog.String("client", client.String()),
 		slog.Uint64("session", in.Session.Epoch), slog.String("sdk", software), slog.String("sdk_version", version))
 	return in, authn.Refusal{}
 }
@@ -101,7 +101,7 @@ func (c *Conn) SignOut(ctx context.Context, s *Session, r RequestID) (op uint64,
 		return 0, reply.Code
 	}
 	c.broker.registry.unbind(c, s)
-	c.debug("client signed out", slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))
+	c.debug("client logged out", slog.Uint64("user", uint64(s.Actor.User)), slog.String("client", s.Client.String()))
 	return reply.Op, galgo.CodeOK
 }
 

@@ -64,7 +64,7 @@ func waitUntilFree(ctx context.Context, log *slog.Logger, look func() error) err
 			return fmt.Errorf("%w (waited %v)", err, occupiedMax)
 		}
 		if first {
-			log.Warn("waiting for an address or the lock of the data directory; the server starts as soon as both are free, or exits when the wait times out", "err", err, "at most", occupiedMax)
+			log.Warn("waiting for an address or the lock of the data directory, which another process holds; the server starts as soon as both are free, or exits when the wait times out", "err", err, "at most", occupiedMax)
 		}
 		select {
 		case <-ctx.Done():

@@ -54,7 +54,8 @@ func store[T any](p *T, parse func(string) (T, error), text string) error {
 	return err
 }
 
-// setTOML stores a value of a file in the value that p points to. It must have the right type.
+// setTOML assigns a value from a TOML file to the setting that p points to. It returns an error if
+// the types differ.
 func setTOML(p any, value any) error {
 	switch v := value.(type) {
 	case bool:

@@ -30,7 +30,8 @@ type Client struct {
 	Born uint64
 	// LatestCommit is the op of the client's newest committed request or Register.
 	LatestCommit uint64
-	// Detached says that the connection was lost. Detached entries are evicted before all others.
+	// Detached says that the client's connection was lost. A full client table evicts detached
+	// sessions first.
 	Detached bool
 	// Home is the node process that holds, or last held, the client's connection.
 	Home Home
@@ -84,9 +85,9 @@ type VerdictKind uint8
 const (
 	// VerdictNew: the request is to be run.
 	VerdictNew VerdictKind = iota
-	// VerdictNoSession: the client id has no entry, or not any more (eviction 1).
+	// VerdictNoSession: the client table has no session for the client id (Iggy's eviction code 1).
 	VerdictNoSession
-	// VerdictFenced: the client has logged in again since (eviction 7).
+	// VerdictFenced: the client has logged in again since (Iggy's eviction code 7).
 	VerdictFenced
 	// VerdictEpochAhead: the session number was never issued, which is a bug in the client.
 	VerdictEpochAhead

@@ -16,13 +16,13 @@ const (
 	// LoginAccepted: there is a new session. It replaces any earlier session of the client id, and
 	// inherits its watermark and cached replies.
 	LoginAccepted Login = 1 + iota
-	// LoginOtherUser: the client id has a session of another user (eviction 12).
+	// LoginOtherUser: the client id has a session of another user (Iggy's eviction code 12).
 	LoginOtherUser
-	// LoginNoUser: the user was deleted or made inactive, or has another password by now (eviction 9).
+	// LoginNoUser: the user was deleted or made inactive, or has another password by now (Iggy's eviction code 9).
 	LoginNoUser
-	// LoginNoToken: the token is gone or has expired (eviction 10).
+	// LoginNoToken: the token is gone or has expired (Iggy's eviction code 10).
 	LoginNoToken
-	// LoginInactive: the token is valid, but its user is not active (eviction 11).
+	// LoginInactive: the token is valid, but its user is not active (Iggy's eviction code 11).
 	LoginInactive
 )
 

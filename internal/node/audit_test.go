@@ -149,7 +149,7 @@ func TestAuditOfChanges(t *testing.T) {
 		`seek user=iggy address=local stream=shop topic=orders group=billing partition=0 from=0 to=3 outcome=done`,
 		`"delete stream" user=ann address=local stream=shop outcome=done`,
 	)
-	for _, absent := range []string{"xyzzy", token, "argon", "signed in", "join"} {
+	for _, absent := range []string{"xyzzy", token, "argon", "logged in", "join"} {
 		if strings.Contains(n.logged(), absent) {
 			t.Errorf("the log has %q:\n%s", absent, n.logged())
 		}

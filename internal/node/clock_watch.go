@@ -73,7 +73,7 @@ func (w *clockWatch) recordPeer(name string, clock uint64) {
 	w.peers[name] = int64(clock) - uptime
 	by, far := apart(w.origin, w.peers[name])
 	if far && !w.differs[name] {
-		w.log.Warn("clock skew to another node; retention uses the earlier clock. Check NTP on both machines", "node", name, "ahead by", by)
+		w.log.Warn("clock skew detected with another node; retention uses the clock that is behind, so messages may be deleted late. Check NTP on both machines", "node", name, "ahead by", by)
 	}
 	w.differs[name] = far
 }

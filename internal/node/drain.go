@@ -42,7 +42,7 @@ func lastCheckpoint(d engine.Driver, done func(error)) {
 func (n *Node) logCheckpointed() {
 	for _, d := range n.engine.Drivers() {
 		if !d.Checkpointed() {
-			n.log.Info("some ops are in no checkpoint; the next start replays them")
+			n.log.Info("some ops are in no checkpoint at shutdown; nothing is lost, and the next start replays them from the write-ahead log")
 			return
 		}
 	}

@@ -46,7 +46,7 @@ func (n *Node) openAdmin(work context.Context) (wait func(), err error) {
 	go func() {
 		defer close(ended)
 		if err := httpapi.Serve(work, l, n, n.adminMetrics(), httpapi.NewOriginGuard(&n.cfg), n.log); err != nil {
-			n.log.Error("the health listener failed; the node keeps serving clients, but admin.address is down until a restart", "err", err)
+			n.log.Error("the health listener failed; the node keeps serving clients, but health checks and metrics at admin.address fail until a restart", "err", err)
 		}
 	}()
 	return func() { <-ended }, nil

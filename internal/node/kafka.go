@@ -36,7 +36,7 @@ func (n *Node) listenKafka() error {
 func (n *Node) warnOfKafka(address string) {
 	self, clustered := n.cfg.Cluster.Self()
 	if clustered && isLoopback(address) && !isLoopback(self.PeerAddress()) {
-		n.log.Warn("the host of cluster.nodes is advertised to Kafka clients, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
+		n.log.Warn("Kafka clients cannot connect: they are sent to this node's address in cluster.nodes, but kafka.address binds the loopback interface: set it to 0.0.0.0:9092")
 	}
 	if user := n.cfg.Kafka.AnonymousUser; user != "" && !isLoopback(address) {
 		n.log.Warn("Kafka clients on other machines need no password; unset kafka.anonymous_user to require one", "setting", "kafka.anonymous_user", "user", user)

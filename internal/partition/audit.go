@@ -51,7 +51,7 @@ func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base u
 	s.table.record(op, client, number, base)
 	switch verdict {
 	case Duplicate:
-		return fmt.Errorf("op %d stores request %d of client %v at offset %d, but that request is at offset %d already; the batch is stored twice, which is a bug in galgo", op, number, client, base, first)
+		return fmt.Errorf("op %d stores request %d of client %v at offset %d, but it is at offset %d already; deduplication has failed, which is a bug in galgo", op, number, client, base, first)
 	case TooOld:
 		return fmt.Errorf("op %d stores request %d of client %v at offset %d, but the primary should have refused it as too old to be checked for a duplicate; the batch may be stored twice, which is a bug in galgo", op, number, client, base)
 	}

@@ -136,7 +136,7 @@ func (c *comparer) logDissenters(r *round, right stateHash) {
 			c.logged &^= bit
 		case !w.hash.IsZero() && uint8(i) != c.members.Self && c.logged&bit == 0:
 			c.logged |= bit
-			c.note("the state of another replica differs from that of the majority; that replica stops serving the group and installs a checkpoint from a peer by itself", "group", c.id, "replica", i, "detail", r.String())
+			c.note("the state of another replica differs from the majority; that replica stops serving the group and repairs itself from a peer's checkpoint. Check that node's RAM; if this recurs, report a bug", "group", c.id, "replica", i, "detail", r.String())
 		}
 	}
 }

@@ -10,7 +10,7 @@ var (
 	// ErrLogGap means that ops are missing between the checkpoint and the start of the log.
 	ErrLogGap = errors.New("a write-ahead log does not reach back to the checkpoint")
 	// ErrLogForks means that the log and the checkpoint have different prepares for the same op.
-	ErrLogForks = errors.New("a write-ahead log and its checkpoint do not belong together")
+	ErrLogForks = errors.New("a write-ahead log and its checkpoint do not belong together: they record different ops")
 	// ErrOperationUnknown means that this release cannot decode a committed operation.
 	ErrOperationUnknown = errors.New("a committed operation that this version of galgo does not know")
 )

@@ -76,8 +76,8 @@ func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 }
 
 func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) error {
-	// OTLP guarantees that TracesData has the same encoding as ExportTraceServiceRequest, whose
-	// package imports gRPC.
+	// TracesData is sent in place of ExportTraceServiceRequest. OTLP guarantees that both have the
+	// same encoding, and the request's package imports gRPC.
 	body, err := proto.Marshal(&tracepb.TracesData{ResourceSpans: spans})
 	if err != nil {
 		return err

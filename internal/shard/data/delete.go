@@ -176,7 +176,7 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 }
 
 // Purge deletes all messages of a partition. It calls done once the purge is applied on this node,
-// or immediately if it already is.
+// or immediately if the purge of that generation was applied earlier.
 func (d *Shard) Purge(id vsr.GroupID, generation uint64, done func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {

@@ -127,7 +127,7 @@ func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.Grou
 	case known[id] || id == pairingGroup:
 		return nil
 	case id > issued:
-		return fmt.Errorf("%w: %s holds group %d, but the highest group id that the metadata has assigned is %d; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, dir, id, issued)
+		return fmt.Errorf("%w: %s holds group %d, but its consensus group id is above %d, the highest that the metadata has assigned; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, dir, id, issued)
 	}
 	rc.log.Forget(id)
 	return nil
@@ -217,7 +217,7 @@ func RemoveDeletedGroups(d disk.Disk, named func(vsr.GroupID) bool, issued uint6
 			continue
 		}
 		if id > issued {
-			return fmt.Errorf("%w: %s/%s exists, but the highest group id that the metadata has assigned is %d; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
+			return fmt.Errorf("%w: %s/%s exists, but its consensus group id is above %d, the highest that the metadata has assigned; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, layout.Groups, e.Name, issued)
 		}
 		if err := segment.RemoveDir(d, segment.Dir(id)); err != nil {
 			note("cannot remove the files of a deleted partition; they only use disk space, and the next start tries again", "group", id, "err", err)

@@ -13,14 +13,15 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// No peer can supply a node's FORMAT, LIFE, superblock and checkpoint files, so a cluster node
-// keeps a second copy of each. A write succeeds only when the file and its copy are durable. A copy
-// therefore holds either the last successful write, or a later one that a crash could have left in
-// the file as well.
+// Some files hold what only this node knows, so no peer can repair them: FORMAT (its identity),
+// LIFE (its boot number), the superblock and the checkpoints. A cluster node keeps a second copy of
+// each, and a write succeeds only when both are durable. So a copy is never older than the last
+// successful write.
 //
-// That is no longer true once a release without copies has run on the directory. Such a release
-// writes LIFE before it joins the cluster, and in doing so removes the "copies valid" marker, whose
-// name is that of LIFE's temporary file. Copies are only used while the marker exists.
+// A downgrade breaks that rule, because older versions of galgo update the files and not the
+// copies. A "copies valid" marker file detects this. It has the name under which those versions
+// write LIFE before they rename it, so their start removes the marker. Copies are used only while
+// the marker exists.
 
 // markerText is the content of the "copies valid" marker. Only its length is checked, so flipped
 // bits do no harm. No half-written LIFE file has that length.

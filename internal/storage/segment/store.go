@@ -217,7 +217,7 @@ func (u *Usage) Load() (resident, unwritten, obsolete uint64) {
 	return u.resident.Load(), u.unwritten.Load(), u.obsolete.Load()
 }
 
-// Usage returns the gauges of the store. They stay readable after Close.
+// Usage returns the store's live counters of resource use. They stay readable after Close.
 func (st *Store) Usage() *Usage { return &st.usage }
 
 func (st *Store) publish() {

@@ -25,10 +25,10 @@ var (
 	ErrForeign = errors.New("superblock: record of another node")
 	// ErrCheckpointAhead: the superblock names a checkpoint newer than the
 	// newest snapshot there is.
-	ErrCheckpointAhead = errors.New("superblock: checkpoint is ahead of the snapshot")
+	ErrCheckpointAhead = errors.New("superblock: the metadata snapshot file is older than the checkpoint that the superblock records")
 	// ErrCheckpointChecksum: the snapshot at the op of the checkpoint is not
 	// the one that the superblock was paired with.
-	ErrCheckpointChecksum = errors.New("superblock: checkpoint is paired with another snapshot")
+	ErrCheckpointChecksum = errors.New("superblock: the metadata snapshot file has another checksum than the superblock records")
 )
 
 // State is a replica's durable consensus state, the payload of the superblock. All

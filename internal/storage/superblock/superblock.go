@@ -38,7 +38,7 @@ var (
 	// ErrPayload: a payload above PayloadMax was to be written.
 	ErrPayload = errors.New("superblock: payload is above the limit")
 	// ErrDegraded: the store opened as Unreadable and takes no writes.
-	ErrDegraded = errors.New("superblock: store is unreadable and keeps its files as they are")
+	ErrDegraded = errors.New("superblock: refusing to overwrite a superblock that cannot be read")
 	// ErrUnreadable is matched by every UnreadableError.
 	ErrUnreadable = errors.New("superblock: unreadable")
 	// ErrSequence: the sequence number is at its maximum. No node writes that often, so something

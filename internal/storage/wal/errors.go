@@ -13,7 +13,7 @@ import (
 var (
 	// ErrPoisoned means that an earlier write or fsync has failed. The log accepts no more writes,
 	// because a later success would not show what the failure has lost. Reads still work.
-	ErrPoisoned = errors.New("wal: poisoned by a failed write or sync")
+	ErrPoisoned = errors.New("wal: poisoned by a failed write or sync; it accepts no more writes until a restart")
 	// ErrUnfinished means that the disk filled up during a write. The log completes that write
 	// later; see Write.
 	ErrUnfinished = errors.New("wal: a write is waiting for disk space")

@@ -53,7 +53,7 @@ type group struct {
 }
 
 var (
-	errGap    = errors.New("op does not follow the last op of its group")
+	errGap    = errors.New("op number is not the last op of its consensus group plus one")
 	errParent = errors.New("parent hash does not match the previous op")
 	errCut    = errors.New("truncation to an op that the group does not have")
 	errFloor  = errors.New("commit point is not an op of the group")

@@ -27,13 +27,13 @@ const (
 	CommandUpdateUser             Command = 35
 	CommandUpdatePermissions      Command = 36
 	CommandChangePassword         Command = 37
-	CommandLegacyLogin            Command = 38 // refused: eviction 15
+	CommandLegacyLogin            Command = 38 // refused with eviction code 15
 	CommandLogout                 Command = 39
 	CommandLoginRegister          Command = 40
 	CommandGetTokens              Command = 41
 	CommandCreateToken            Command = 42
 	CommandDeleteToken            Command = 43
-	CommandLegacyTokenLogin       Command = 44 // refused: eviction 15
+	CommandLegacyTokenLogin       Command = 44 // refused with eviction code 15
 	CommandLoginRegisterWithToken Command = 45
 	CommandPollMessages           Command = 100
 	CommandSendMessages           Command = 101
