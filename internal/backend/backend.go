@@ -40,7 +40,7 @@ type Backend interface {
 	// caller reads the plan on its own goroutine, so that no shard waits for the disk.
 	//
 	// A poll for a consumer group fails with CodeConsumerGroupPartitionNotOwned unless req.Member
-	// owns the partition. If it succeeds, the caller must call Polled once.
+	// owns the partition. If such a poll succeeds, the caller must call Polled once.
 	Poll(req PollRequest, done func(PollReply))
 	// Polled records that a group member's poll has read messages up to and including the offset last, or no messages
 	// if delivered is false. It reports whether the member still owns the partition.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// Bound has the addresses of the listeners. In [Config.Roster] and [CurrentTOML], an empty address
+// Bound has the addresses of the listeners. In [Config.AdvertisedNodes] and [CurrentTOML], an empty address
 // means the configured one.
 type Bound struct {
 	TCP, HTTP, QUIC, WebSocket, Kafka string
@@ -88,12 +88,12 @@ type Member struct {
 	Ports     Ports  // 0 for a transport that is disabled, and for TCPReplica
 }
 
-// Roster returns the nodes and addresses to advertise to a client at the address client. bound has
+// AdvertisedNodes returns the nodes and addresses to advertise to a client at the address client. bound has
 // the addresses that this node has bound.
 //
 //   - In a cluster they come from the entries of cluster.nodes.
 //   - A single node advertises tcp.advertised_address, or else its bound address.
-func (c Config) Roster(bound Bound, client netip.Addr) []Member {
+func (c Config) AdvertisedNodes(bound Bound, client netip.Addr) []Member {
 	if !c.Cluster.Enabled {
 		return []Member{c.singleMember(bound)}
 	}

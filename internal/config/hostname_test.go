@@ -22,7 +22,7 @@ func TestNodesByHostName(t *testing.T) {
 		if err := c.Validate(); err != nil {
 			t.Errorf("%s: %v", host, err)
 		}
-		n, advertisedHost := c.Cluster.Nodes[0], c.Roster(Bound{}, netip.Addr{})[0].Host
+		n, advertisedHost := c.Cluster.Nodes[0], c.AdvertisedNodes(Bound{}, netip.Addr{})[0].Host
 		if n.PeerBind() != bound+":9090" || n.PeerAddress() != host+":9090" || advertisedHost != host {
 			t.Errorf("%s: bound %s, dialed %s, told %s", host, n.PeerBind(), n.PeerAddress(), advertisedHost)
 		}

@@ -46,7 +46,7 @@ func (c *Config) KafkaOptional() bool {
 }
 
 // KafkaEndpoint returns the address to advertise to a Kafka client for the node at index in
-// [Config.Roster], whose host there is advertisedHost. local is the local address of the client's
+// [Config.AdvertisedNodes], whose host there is advertisedHost. local is the local address of the client's
 // connection. Port 0 means that the node has no Kafka listener.
 func (c *Config) KafkaEndpoint(index int, advertisedHost, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress

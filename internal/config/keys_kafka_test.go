@@ -16,7 +16,7 @@ func TestKafkaEndpointOfASingleNode(t *testing.T) {
 	} {
 		c := Default()
 		c.Kafka.Address, c.Kafka.AdvertisedAddress, c.TCP.AdvertisedAddress = tt.address, tt.advertised, tt.tcp
-		if host, port := c.KafkaEndpoint(0, c.Roster(Bound{}, netip.Addr{})[0].Host, "10.0.0.7:41000"); fmt.Sprint(host, " ", port) != tt.want {
+		if host, port := c.KafkaEndpoint(0, c.AdvertisedNodes(Bound{}, netip.Addr{})[0].Host, "10.0.0.7:41000"); fmt.Sprint(host, " ", port) != tt.want {
 			t.Errorf("%+v: %s %d", tt, host, port)
 		}
 	}

@@ -206,7 +206,7 @@ func TestRosterAlone(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, _ := mustLoad(t, LoadInput{Set: []string{"tcp.address=" + tt.address, "tcp.advertised_address=" + tt.advertised, "quic.enabled=false"}})
-			members := c.Roster(Bound{TCP: tt.bound}, netip.Addr{})
+			members := c.AdvertisedNodes(Bound{TCP: tt.bound}, netip.Addr{})
 			if len(members) != 1 {
 				t.Fatalf("got %d members, want 1", len(members))
 			}
@@ -239,7 +239,7 @@ func TestRosterInCluster(t *testing.T) {
 		t.Errorf("binds %s, want the host of tcp.address and the port of the entry", got)
 	}
 	var advertisedHost []string
-	for _, m := range c.Roster(Bound{}, netip.Addr{}) {
+	for _, m := range c.AdvertisedNodes(Bound{}, netip.Addr{}) {
 		advertisedHost = append(advertisedHost, fmt.Sprintf("%s %s:%d %d", m.Name, m.Host, m.Ports.TCP, m.Ports.TCPReplica))
 	}
 	if got, want := strings.Join(advertisedHost, ", "), "node-0 127.0.0.1:8090 0, node-1 127.0.0.1:8091 0, node-2 third:8092 0"; got != want {

@@ -11,7 +11,7 @@ import (
 // membership describes the cluster to a client with this address. self is the index of this node.
 func (n *Node) membership(bound config.Bound, client netip.Addr) (members backend.Membership) {
 	members.Name, members.ID, members.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
-	for i, m := range n.cfg.Roster(bound, client) {
+	for i, m := range n.cfg.AdvertisedNodes(bound, client) {
 		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {

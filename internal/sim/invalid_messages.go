@@ -58,7 +58,7 @@ func inHeader(change func(*vsr.Header)) tamper {
 // checks that the node rejects the copy.
 func (t *network) deliverInvalidBefore(to *node, frame []byte) {
 	w := t.w
-	if w.faultsEnded || !w.plan.faults[faultInsane] || !oneIn(t.tamperRand, 20) {
+	if w.faultsEnded || !w.plan.faults[faultInvalid] || !oneIn(t.tamperRand, 20) {
 		return
 	}
 	m, _ := vsr.DecodeFrame(frame) // The caller has already decoded it.

@@ -60,7 +60,7 @@ const (
 	faultLoss      fault = "loss"       // frames are lost
 	faultRepeat    fault = "repeat"     // frames are duplicated
 	faultDelay     fault = "delay"      // frames are delayed, some by many seconds
-	faultInsane    fault = "insane"     // invalid messages with valid checksums
+	faultInvalid   fault = "insane"     // invalid messages with valid checksums
 	faultCut       fault = "cut"        // links are cut, in one or both directions
 	faultPartition fault = "partition"  // the network is partitioned in two
 	faultSlow      fault = "slow"       // a node runs slowly
@@ -81,7 +81,7 @@ const (
 // allFaults lists the faults in the order in which they are drawn and printed.
 var allFaults = []fault{
 	faultCrash, faultPower, faultPowerAll, faultDoom, faultStop, faultPause, faultClock, faultIO, faultSync, faultSpace, faultRot,
-	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir, faultInsane,
+	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultSlow, faultClient, faultCheck, faultSyncDir, faultInvalid,
 	faultFork, faultEcho, faultAmbush, faultStray, faultForeign, faultAstray, faultDecay, faultDoubt,
 	faultHoles,
 	faultOwn,
@@ -98,7 +98,7 @@ var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForei
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
-	faultInsane,
+	faultInvalid,
 	faultHoles,
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,

@@ -60,8 +60,8 @@ type Config struct {
 	Installed func(done func())
 	// CaughtUp has the node recover its partitions from the published view; see Shard.BehindGroups.
 	CaughtUp func()
-	// Leads gets the results of Shard.Primary and Shard.Readable after each turn. It may be nil.
-	Leads func(primary uint8, known, readable bool)
+	// OnPrimary gets the results of Shard.Primary and Shard.Readable after each turn. It may be nil.
+	OnPrimary func(primary uint8, known, readable bool)
 	// Observe is called before each op is applied, including during recovery. It may be nil.
 	Observe func(*vsr.Prepare)
 	// Fail stops the node.
@@ -119,9 +119,9 @@ func (m *Shard) Turn() {
 	m.verifyStaged()
 	m.unsound.Store(!m.group.Verdict().Sound())
 	m.readers.RunApplied(m.group.Core().CommitMin())
-	if m.cfg.Leads != nil {
+	if m.cfg.OnPrimary != nil {
 		primary, known := m.Primary()
-		m.cfg.Leads(primary, known, m.Readable())
+		m.cfg.OnPrimary(primary, known, m.Readable())
 	}
 	m.endRevalidation()
 	m.maybeCheckpoint()

@@ -41,7 +41,7 @@ func (m *Mem) Write(payload []byte) error {
 		return fmt.Errorf("%w: %d bytes of at most %d", ErrPayload, len(payload), PayloadMax)
 	}
 	if m.fail != nil {
-		return fmt.Errorf("superblock: write record %d in memory: %w", m.latest.Sequence+1, m.fail)
+		return fmt.Errorf("superblock: write record %d to the in-memory store: %w", m.latest.Sequence+1, m.fail)
 	}
 	if do := m.during; do != nil {
 		m.during = nil

@@ -80,7 +80,7 @@ func TestSurvivorThatCannotWriteItsState(t *testing.T) {
 	if v := s.cluster.replicas[1].core.View().View; v > 40 {
 		t.Errorf("view %d after 800 ticks", v)
 	}
-	seen = playAll(t, &s, "mend 2\nrun 200\nshow")
+	seen = playAll(t, &s, "repair 2\nrun 200\nshow")
 	wantSeen(t, seen, "primary")
 }
 

@@ -23,7 +23,7 @@ import (
 //	hold 0, release 0         writes of a replica wait, or go on
 //	append-done 0 [2]         the first writes of its log become durable
 //	persist-done 0            its state record becomes durable
-//	fail-state 0, mend 0      its state record cannot be written, or can again
+//	fail-state 0, repair 0    its state record cannot be written, or can again
 //	crash 0 [keep=2] [state]  power fails: of the waiting writes the first two
 //	                          survive, and the state record
 //	restart 0, replace 0      from its disk; with an empty one
@@ -55,7 +55,7 @@ var timing = vsr.Timing{
 func (s *Script) Run(line string) (string, error) {
 	words := strings.Fields(line)
 	if s.cluster == nil && words[0] != "new" {
-		return "", fmt.Errorf("%s: the first command is new", line)
+		return "", fmt.Errorf("%s: a script must begin with the command \"new\"", line)
 	}
 	a := arguments{words: words[1:]}
 	out, err := s.command(words[0], &a)
@@ -141,7 +141,7 @@ func (s *Script) fault(name string, a *arguments) error {
 		r.held = false
 	case "fail-state":
 		r.noState = true
-	case "mend":
+	case "repair":
 		r.noState = false
 	case "append-done":
 		s.complete(r, a.count(1), false)
