@@ -74,7 +74,7 @@ func TestBrokenInvariantsPanic(t *testing.T) {
 		"1 headers for ops 3..4":     func() { New(config(0, 3), Recovered{Head: 4, Commit: 2, Suffix: make([]Header, 1)}) },
 		"no boot number":             func() { New(with(func(c *Config) { c.Boot = 0 }), Recovered{}) },
 		"log_view 2 is above view 1": func() { New(config(0, 3), Recovered{State: State{View: 1, LogView: 2}}) },
-		"are no chain":               func() { New(config(0, 3), Recovered{Head: 1, Suffix: make([]Header, 1)}) },
+		"do not form a chain":        func() { New(config(0, 3), Recovered{Head: 1, Suffix: make([]Header, 1)}) },
 		"reported durable":           func() { fresh(0, 3).StateDurable(State{View: 1}) },
 		"log_view 0":                 func() { fresh(0, 3).StateDurable(State{LogView: 1}) },
 		"checkpoint of op 1":         func() { New(config(0, 1), Recovered{}).CheckpointDone(1, Identity{}) },

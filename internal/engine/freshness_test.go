@@ -3,14 +3,15 @@ package engine
 import (
 	"testing"
 
-	"galgo/internal/shard/meta"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
 
 // The metadata of a node does not count as current before it has every op that a client was told
 // of.
 func TestMetadataWithoutWhatWasToldAreNotCurrent(t *testing.T) {
-	e := &Engine{meta: new(meta.Shard)}
+	w, _ := openWithTopic(t, memdisk.New(memdisk.Options{}), 1)
+	e := &Engine{meta: w.engine.meta}
 	e.current.Store(true)
 	e.commit.Store(5)
 	e.Acknowledged(uint64(vsr.MetadataGroup), 5)
