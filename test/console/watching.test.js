@@ -27,7 +27,7 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
   await third.kill();
   await tab.sees(`${third.name} unreachable`);
   await seesProblem((problem) => problem.reason.includes(third.name));
-  await tab.sees(/of the last hour .*node is gone/);
+  await tab.sees(/of the last hour .*Lost the connection/);
   await second.kill();
   await seesProblem((problem) => problem.code === 'no_quorum');
   await tab.page.reload();

@@ -39,7 +39,8 @@ const routes = {
 const NoPage = () => html`<${Heading} title="No such page" /><p>The address may be incomplete. <a href="#/topics">See all topics</a>.</p>`;
 
 function Bar({ section, user = '' }) {
-  const leave = () => signOut().catch(() => tell('This browser is signed out. The server could not revoke the login, which stays valid until it expires.'));
+  const leave = () =>
+    signOut().catch(() => tell('This browser is signed out. The server could not revoke the login, which stays valid until it expires.'));
   return html`
     <header class="bar">
       <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22" />galgo</a>
