@@ -167,7 +167,7 @@ func (a *appConn) produce() bool {
 			s.number = s.serial
 		}
 		a.record(s)
-		s.attempts++
+		s.attempts, s.routed = 1, true
 		sends[i], batches[i] = s, broker.Batch{To: to, Records: s.batch(), Number: s.number, Idempotent: idempotent}
 	}
 	replies := a.conn.Produce(a.ctx, a.session, new(int64), batches...)

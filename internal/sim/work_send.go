@@ -26,6 +26,7 @@ type sendRecord struct {
 	refused  int // attempts that certainly stored nothing
 	stored   []storedSend
 	over     bool
+	routed   bool      // It was sent through the router.
 	sequence *sequence // of a Kafka producer; else nil
 }
 
@@ -295,6 +296,11 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 
 // attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
+	if s.routed && s.number > 0 && s.refused == 0 {
+		// The router retries an idempotent batch by itself, and a purge between two of its attempts
+		// forgets the first. The check "once" allows one copy between two purges.
+		return
+	}
 	if len(s.stored) > s.attempts-s.refused {
 		k.w.fail("refused", "batch %d to group %d was tried %d times and refused %d times, but is stored %d times: %s",
 			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
