@@ -10,7 +10,9 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
 )
 
 // retain begins a pass of retention, with a clock that is right.
@@ -77,6 +79,24 @@ func (e *expiring) want(least, most uint64) {
 	if f, _ := e.engine.Stats(e.id); f.Messages < least || f.Messages > most {
 		e.t.Fatalf("%d messages after %d minutes, want %d to %d", f.Messages, e.uptime/minute, least, most)
 	}
+}
+
+// While the metadata is disputed, or does not name a partition yet, a pass applies no limit to it. The messages that
+// such a pass sees first must still live for their whole expiry.
+func TestPassWithoutLimitsDoesNotAgeMessages(t *testing.T) {
+	e := newExpiring(t)
+	e.minutes(60)
+	e.sendAt(0)
+	pass := Pass{Now: e.now, Uptime: func() uint64 { return e.uptime }, Seal: true}
+	const unknown = 1 << 40
+	e.engine.dataLoops[0].Post(func() {
+		e.engine.data[0].Retain(func(vsr.GroupID) partition.Retention { return e.engine.retentionOf(unknown, &pass) })
+	})
+	e.settle()
+	e.minutes(9)
+	e.want(1, 1)
+	e.minutes(2)
+	e.want(0, 0)
 }
 
 func TestQuietTopicExpires(t *testing.T) {

@@ -76,17 +76,18 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 // pass may be nil.
 func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {
 	view := e.View()
+	// Options from metadata that may be corrupt must not delete anything.
+	if p, ok := view.PartitionOf(uint64(id)); ok && e.meta.Sound() {
+		if t, ok := view.TopicOf(p); ok && e.retention.enabled {
+			r = topicRetention(t, e.retention.hold)
+		}
+		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
+	}
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers
 	// until its level is raised. So the raise proceeds even if the metadata may be corrupt.
-	raise := view.Level() >= schema.Level3
-	p, ok := view.PartitionOf(uint64(id))
-	if !ok || !e.meta.Sound() { // Options from metadata that may be corrupt must not delete anything.
-		return partition.Retention{Raise: raise}
-	}
-	if t, ok := view.TopicOf(p); ok && e.retention.enabled {
-		r = topicRetention(t, e.retention.hold)
-	}
-	r.Raise, r.Seal = raise, raise || pass != nil && pass.Seal
+	r.Raise = view.Level() >= schema.Level3
+	// The clocks are set even if no limit applies, because each pass records the uptime at which new
+	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.
 	if pass != nil {
 		r.Now, r.Uptime = pass.Now, pass.Uptime()
 	}
