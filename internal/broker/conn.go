@@ -59,7 +59,7 @@ type Conn struct {
 	logsOut       bool // see LogOutOnDisconnect
 
 	// Only the goroutine that serves requests uses these.
-	waiter   *await.Waiter
+	waiter   await.Waiter
 	fetcher  fetch.Fetcher
 	consumer groups.Consumer
 }
@@ -83,14 +83,14 @@ func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Lin
 func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
 	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
 	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
-	c.fetcher = b.fetch.NewFetcher(c.waiter)
-	c.consumer = b.groups.NewConsumer(c.waiter, &c.fetcher, address)
+	c.fetcher = b.fetch.NewFetcher(&c.waiter)
+	c.consumer = b.groups.NewConsumer(&c.waiter, &c.fetcher, address)
 	return c
 }
 
 // Auth returns the authenticator for the request that the connection is serving.
 func (c *Conn) Auth() authn.Authenticator {
-	return c.broker.authn.NewAuthenticator(c.waiter, c.Address, c.mark)
+	return c.broker.authn.NewAuthenticator(&c.waiter, c.Address, c.mark)
 }
 
 // Fetcher returns the connection's reader of partitions.

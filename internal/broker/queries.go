@@ -83,7 +83,7 @@ func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 // timeout the query does not wait for other partitions.
 func (q *Query) awaitVisible(group uint64) bool {
 	if !q.late {
-		q.late = !await.True(q.ctx, q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.AwaitStats(group, done) })
+		q.late = !await.True(q.ctx, &q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.AwaitStats(group, done) })
 	}
 	return !q.late
 }

@@ -10,7 +10,7 @@ import (
 
 // Await is await.Call for the request that the connection is serving.
 func Await[T any](ctx context.Context, c *Conn, start func(done func(T)), late func(T)) (result T, ok bool) {
-	return await.Call(ctx, c.waiter, start, late)
+	return await.Call(ctx, &c.waiter, start, late)
 }
 
 // Retry is await.Waiter.Retry for the request that the connection is serving.
@@ -20,7 +20,7 @@ func (c *Conn) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 
 // Refresh waits until the metadata of this node includes everything that any node acknowledged before the call.
 func (c *Conn) Refresh(ctx context.Context) bool {
-	return await.True(ctx, c.waiter, c.broker.backend.Fresh)
+	return await.True(ctx, &c.waiter, c.broker.backend.Fresh)
 }
 
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.

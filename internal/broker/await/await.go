@@ -32,8 +32,8 @@ type Waiter struct {
 
 // NewWaiter returns a waiter whose calls time out when the given duration has passed since Begin. output, which may be
 // nil, is flushed before each wait, so that a slow request does not delay the responses to earlier ones.
-func NewWaiter(c clock.Clock, timeout time.Duration, output Flusher) *Waiter {
-	return &Waiter{clock: c, timeout: timeout, output: output}
+func NewWaiter(c clock.Clock, timeout time.Duration, output Flusher) Waiter {
+	return Waiter{clock: c, timeout: timeout, output: output}
 }
 
 // Begin restarts the timeout, for a new request or for the next step of a long one.

@@ -70,7 +70,7 @@ func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string)
 
 // newInternalConsumer returns a consumer for work of the node itself.
 func (s *Service) newInternalConsumer() *Consumer {
-	w := await.NewWaiter(s.cfg.Clock, s.cfg.Timeout, nil)
+	w := new(await.NewWaiter(s.cfg.Clock, s.cfg.Timeout, nil))
 	w.Begin()
 	return new(s.NewConsumer(w, new(s.cfg.Fetch.NewFetcher(w)), ""))
 }
