@@ -59,41 +59,51 @@ func (l *Log) admit(who metadata.Actor, refusal bool) (ok bool, suppressed int) 
 // Record is the audit record of an action whose outcome is not known yet. It holds the names that the resources had
 // before the action.
 type Record struct {
-	log   *Log
-	who   metadata.Actor
-	attrs []slog.Attr
+	log                   *Log
+	who                   metadata.Actor
+	action, user, address string
+	about                 []slog.Attr
 }
 
 // Begin starts the record of an action. about names its object, and must not contain a secret.
 func (l *Log) Begin(view *metadata.View, who metadata.Actor, address, action string, about ...slog.Attr) Record {
-	user := "#" + strconv.FormatUint(uint64(who.User), 10)
+	r := Record{log: l, who: who, action: action, address: address, about: about}
 	if u, known := view.User(galgo.NumericID(who.User)); known && u.Actor() == who {
-		user = u.Name
+		r.user = u.Name
+	} else {
+		r.user = "#" + strconv.FormatUint(uint64(who.User), 10)
 	}
-	attrs := []slog.Attr{slog.String("action", action), slog.String("user", user), slog.String("address", address)}
-	return Record{l, who, append(attrs, about...)}
+	return r
 }
 
 // Write writes the record. CodeTransientNotAccepted is not recorded, because nothing happened and the client retries.
 func (r Record) Write(code galgo.Code, more ...slog.Attr) {
-	outcome := []slog.Attr{slog.String("outcome", "refused"), slog.String("reason", code.String())}
-	switch code {
-	case galgo.CodeTransientNotAccepted:
+	if code == galgo.CodeTransientNotAccepted || !r.log.enabled() {
 		return
-	case galgo.CodeOK:
-		outcome = []slog.Attr{slog.String("outcome", "done")}
-	case galgo.CodeTransientNotCommitted:
-		outcome = []slog.Attr{slog.String("outcome", "unknown")}
 	}
 	ok, suppressed := r.log.admit(r.who, code != galgo.CodeOK && !code.Retriable())
 	if !ok {
 		return
 	}
-	attrs := append(append(r.attrs[:len(r.attrs):len(r.attrs)], outcome...), more...)
+	var onStack [12]slog.Attr
+	attrs := append(onStack[:0], slog.String("action", r.action), slog.String("user", r.user), slog.String("address", r.address))
+	attrs = append(attrs, r.about...)
+	switch code {
+	case galgo.CodeOK:
+		attrs = append(attrs, slog.String("outcome", "done"))
+	case galgo.CodeTransientNotCommitted:
+		attrs = append(attrs, slog.String("outcome", "unknown"))
+	default:
+		attrs = append(attrs, slog.String("outcome", "refused"), slog.String("reason", code.String()))
+	}
+	attrs = append(attrs, more...)
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int("refusals_suppressed", suppressed))
 	}
-	r.log.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", attrs...)
+	// The logger would look up the caller's source line, which no output shows.
+	record := slog.NewRecord(r.log.clock.Now(), slog.LevelInfo, "audit", 0)
+	record.AddAttrs(attrs...)
+	r.log.log.Handler().Handle(context.Background(), record) // There is nowhere left to report an error.
 }
 
 // Offset returns the attributes that name a consumer's offset in a partition.

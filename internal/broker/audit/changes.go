@@ -43,7 +43,7 @@ func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address strin
 	case op == schema.OperationJoinConsumerGroup, op == schema.OperationLeaveConsumerGroup, !l.enabled():
 	case op == schema.OperationBundle:
 		parts, _ := schema.DecodeBundle(o.Body) // The metadata refuses a malformed bundle.
-		c.bundle = true
+		c.bundle, c.records = true, make([]Record, 0, len(parts))
 		for _, part := range parts {
 			add(part.Operation, fieldsOf(part.Operation, part.Body))
 		}

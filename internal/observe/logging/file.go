@@ -64,24 +64,26 @@ type file struct {
 	reported    bool // The current failure was reported on standard error.
 }
 
-// Write writes one line. It reports errors on standard error and never returns one, because the
+// Write writes whole lines. It reports errors on standard error and never returns one, because the
 // caller could not handle it.
-func (f *file) Write(line []byte) (int, error) {
+func (f *file) Write(lines []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.phase == ended {
-		return len(line), nil
+		return len(lines), nil
 	}
-	if len(f.waiting)+len(line) <= waitingMax {
-		f.waiting = append(f.waiting, line...)
-	} else {
-		f.missing++
-		f.drops.Add(1)
+	for line := range bytes.Lines(lines) {
+		if len(f.waiting)+len(line) <= waitingMax {
+			f.waiting = append(f.waiting, line...)
+		} else {
+			f.missing++
+			f.drops.Add(1)
+		}
 	}
 	if f.phase == opened && !f.clock().Before(f.writeAgain) {
 		f.flush()
 	}
-	return len(line), nil
+	return len(lines), nil
 }
 
 func (f *file) begin() {
@@ -116,14 +118,14 @@ func (f *file) flush() {
 	}
 	rest := f.waiting
 	for err == nil && len(rest) > 0 {
-		line := rest[:bytes.IndexByte(rest, '\n')+1]
-		if err = f.writeLine(line); err == nil {
-			rest = rest[len(line):]
+		lines := f.fitting(rest)
+		if err = f.writeLines(lines); err == nil {
+			rest = rest[len(lines):]
 		}
 	}
 	f.waiting = append(f.waiting[:0], rest...)
 	if err == nil && f.missing > 0 {
-		if err = f.writeLine(missingRecord(f.clock(), f.missing, "log records were dropped here: writes to the log file failed; see standard error", jsonHandler)); err == nil {
+		if err = f.writeLines(missingRecord(f.clock(), f.missing, "log records were dropped here: writes to the log file failed; see standard error", jsonFormatter)); err == nil {
 			f.missing = 0
 		}
 	}
@@ -134,11 +136,17 @@ func (f *file) flush() {
 	}
 }
 
-// writeLine writes one line to the file. After an error it removes any partial line and closes the
-// file. The descriptor may never work again, for example if its filesystem was unmounted.
-func (f *file) writeLine(line []byte) error {
-	f.enforceLimits(int64(len(line)))
-	n, err := f.out.Write(line)
+// fitting returns the first lines that fit into the current file, and at least one.
+func (f *file) fitting(lines []byte) []byte {
+	room := min(max(f.limit-f.size, 0), int64(len(lines)))
+	return lines[:max(bytes.LastIndexByte(lines[:room], '\n'), bytes.IndexByte(lines, '\n'))+1]
+}
+
+// writeLines writes lines to the file with one system call. After an error it removes what it has written of them, and
+// closes the file. The descriptor may never work again, for example if its filesystem was unmounted.
+func (f *file) writeLines(lines []byte) error {
+	f.enforceLimits(int64(len(lines)))
+	n, err := f.out.Write(lines)
 	if err == nil {
 		f.size += int64(n)
 		return nil

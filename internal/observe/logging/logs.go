@@ -36,11 +36,10 @@ func New(c config.Logging, dataDir string, stderr io.Writer, clock func() time.T
 	if clock == nil {
 		clock = time.Now
 	}
-	options := slog.HandlerOptions{Level: config.LevelTrace, ReplaceAttr: replace}
 	console := newQueue(stderr, func(lines int) []byte {
-		return missingRecord(clock(), lines, "log records were dropped here: standard error was not read fast enough", func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, &options) })
+		return missingRecord(clock(), lines, "log records were dropped here: standard error was not read fast enough", textFormatter)
 	})
-	text := slog.NewTextHandler(console, &options)
+	text := textFormatter(console)
 	if !c.FileEnabled {
 		return &Logs{logger: withLevel(text, c), stderr: console}, nil
 	}
@@ -56,14 +55,10 @@ func New(c config.Logging, dataDir string, stderr io.Writer, clock func() time.T
 		}
 	}
 	lines := newQueue(f, func(lines int) []byte {
-		return missingRecord(clock(), lines, "log records were dropped here: writes to the log file were too slow", jsonHandler)
+		return missingRecord(clock(), lines, "log records were dropped here: writes to the log file were too slow", jsonFormatter)
 	})
-	json := slog.NewJSONHandler(lines, &options)
+	json := jsonFormatter(lines)
 	return &Logs{withLevel(slog.NewMultiHandler(json, text), c), console, lines, f, c.RotationCheckInterval}, nil
-}
-
-func jsonHandler(w io.Writer) slog.Handler {
-	return slog.NewJSONHandler(w, &slog.HandlerOptions{ReplaceAttr: replace})
 }
 
 // missingRecord formats the record that reports how many records were dropped at this point.

@@ -10,6 +10,10 @@ import (
 // queueMax limits the queued lines, in bytes.
 const queueMax = 1 << 20
 
+// writeInterval is the pause after a write, in which more lines gather. Without it, a burst of records costs a wakeup
+// and a system call for each.
+const writeInterval = 2 * time.Millisecond
+
 // queueState determines how a line is written.
 type queueState uint8
 
@@ -21,23 +25,23 @@ const (
 )
 
 // queue passes lines to a writer that may stall, such as a pipe that is not read or a disk that
-// hangs. Callers do not wait for the writer. When the queue is full, lines are dropped and counted.
+// hangs. Callers do not wait for the writer, which gets all queued lines in one call. When the queue is full, lines are dropped and counted.
 type queue struct {
 	to      io.Writer
 	missing func(lines int) []byte // Formats the line that reports dropped lines.
 	drops   atomic.Uint64          // Lines dropped since the start.
 
-	mu      sync.Mutex
-	state   queueState
-	waiting [][]byte
-	bytes   int
-	dropped int           // Lines dropped after the queued ones.
-	changed chan struct{} // Signaled when there is work.
-	ended   chan struct{}
+	mu       sync.Mutex
+	state    queueState
+	waiting  []byte        // Whole lines.
+	dropped  int           // Lines dropped after the queued ones.
+	changed  chan struct{} // Signaled when there is work.
+	stopping chan struct{} // Closed by stop.
+	ended    chan struct{}
 }
 
 func newQueue(to io.Writer, missing func(lines int) []byte) *queue {
-	return &queue{to: to, missing: missing, changed: make(chan struct{}, 1), ended: make(chan struct{})}
+	return &queue{to: to, missing: missing, changed: make(chan struct{}, 1), stopping: make(chan struct{}), ended: make(chan struct{})}
 }
 
 // Write writes or queues one line.
@@ -49,12 +53,11 @@ func (q *queue) Write(line []byte) (int, error) {
 		return q.to.Write(line)
 	case q.state == lost:
 		return len(line), nil
-	case q.dropped > 0 || q.bytes+len(line) > queueMax:
+	case q.dropped > 0 || len(q.waiting)+len(line) > queueMax:
 		q.dropped++ // Once one line is dropped, later ones are too, so that there is a single gap to report.
 		q.drops.Add(1)
 	default:
-		q.waiting = append(q.waiting, append([]byte(nil), line...))
-		q.bytes += len(line)
+		q.waiting = append(q.waiting, line...)
 	}
 	q.wake()
 	return len(line), nil
@@ -78,10 +81,11 @@ func (q *queue) start() {
 }
 
 func (q *queue) run() {
+	var written []byte
 	for {
-		lines, dropped, more := q.take()
-		for _, line := range lines {
-			q.to.Write(line) // there is nowhere left to report an error
+		lines, dropped, more := q.take(written[:0])
+		if written = lines; len(lines) > 0 {
+			q.to.Write(lines) // there is nowhere left to report an error
 		}
 		switch {
 		case dropped > 0:
@@ -91,23 +95,29 @@ func (q *queue) run() {
 			return
 		case len(lines) == 0:
 			<-q.changed
+		default:
+			select {
+			case <-time.After(writeInterval):
+			case <-q.stopping:
+			}
 		}
 	}
 }
 
-// take removes and returns the queued lines. more is false when the queue has ended.
-func (q *queue) take() (lines [][]byte, dropped int, more bool) {
+// take removes and returns the queued lines, and queues the next ones in the empty buffer next. more is false when the
+// queue has ended.
+func (q *queue) take(next []byte) (lines []byte, dropped int, more bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lines, dropped = q.waiting, q.dropped
-	q.waiting, q.bytes, q.dropped = nil, 0, 0
+	q.waiting, q.dropped = next, 0
 	if q.state == queued || len(lines) > 0 || dropped > 0 {
 		return lines, dropped, true
 	}
 	if q.state == ending {
 		q.state = direct
 	}
-	return nil, 0, false
+	return lines, 0, false
 }
 
 // stop waits up to grace for the queue to drain, and reports whether it did. After that, callers
@@ -122,6 +132,7 @@ func (q *queue) stop(grace time.Duration) bool {
 	if !running {
 		return true
 	}
+	close(q.stopping)
 	q.wake()
 	select {
 	case <-q.ended:
