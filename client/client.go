@@ -42,6 +42,7 @@ func Dial(ctx context.Context, addr string, opts ...Option) (*Client, error) {
 		topics:  newTopicCache(),
 		done:    done,
 	}
+	calls.submit = c.conn.submit
 	l, err := c.conn.connectAny(ctx)
 	if err != nil {
 		return nil, &Error{Call: "connect", Err: err}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
+	"sync"
 	"time"
 
 	"galgo"
@@ -26,6 +28,63 @@ type connector struct {
 	id           galgo.ClientID
 	pending      *pendingCalls
 	newHeartbeat func() *call
+
+	writer writer
+}
+
+// writer is the sending side of the current connection. Its lock is held from taking calls off the queue until they are
+// written, which keeps them in order.
+type writer struct {
+	sync.Mutex
+	conn      *serverConn // nil between connections
+	batch     []*call
+	bufs      net.Buffers
+	lastWrite time.Time
+}
+
+// directWriteMax is the largest request that its caller may write. It fits into the smallest send buffer of a socket.
+const directWriteMax = 4 << 10
+
+// submit starts an attempt of a call. If it is small and the only one, the caller writes it, which saves the switch to
+// the writer's goroutine. That write cannot block and so outlast the caller's context: the server has read all earlier
+// requests, so the send buffer of the TCP socket is empty.
+func (c *connector) submit(k *call) error {
+	alone, err := c.pending.add(k)
+	if w := &c.writer; alone && len(k.frame) <= directWriteMax && c.opts.dial == nil && c.opts.transport == TCP && w.TryLock() {
+		defer w.Unlock()
+		if w.conn != nil {
+			wrote, err := c.writeQueued(k)
+			if err != nil {
+				w.conn.conn.Close() // The reader then ends the connection.
+			}
+			if wrote {
+				return nil
+			}
+		}
+	}
+	c.pending.wakeWriter()
+	return err
+}
+
+// writeQueued writes the calls that pendingCalls.take returns, and reports whether there were any. The caller holds the
+// writer's lock.
+func (c *connector) writeQueued(only *call) (wrote bool, err error) {
+	w, now := &c.writer, time.Now()
+	if w.batch = c.pending.take(w.conn.session, now, w.batch[:0], only); len(w.batch) == 0 {
+		return false, nil
+	}
+	err = w.conn.write(w.batch, w.bufs, c.opts.responseTimeout)
+	c.pending.written(w.batch, time.Now())
+	w.lastWrite = now
+	return true, err
+}
+
+// use makes l the connection to which calls are written. With nil, it waits for a write in progress.
+func (w *writer) use(l *serverConn) {
+	w.Lock()
+	defer w.Unlock()
+	w.conn, w.lastWrite = l, time.Now()
+	w.bufs = slices.Grow(w.bufs, writeCallsMax)
 }
 
 // run serves one connection after another, until ctx is done or a server permanently refuses the
@@ -63,8 +122,10 @@ func (c *connector) serve(ctx context.Context, l *serverConn) error {
 		l.conn.Close() // unblocks a writer whose server has stopped reading
 		read <- err
 	}()
+	c.writer.use(l)
 	err, readErr := c.write(ctx, l, read)
 	l.conn.Close()
+	c.writer.use(nil)
 	if readErr == nil {
 		readErr = <-read
 	}
@@ -80,19 +141,14 @@ func (c *connector) serve(ctx context.Context, l *serverConn) error {
 func (c *connector) write(ctx context.Context, l *serverConn, read <-chan error) (err, readErr error) {
 	tick := time.NewTicker(c.tickInterval())
 	defer tick.Stop()
-	var batch []*call
-	bufs := make(net.Buffers, 0, writeCallsMax)
-	lastWrite := time.Now()
 	for {
-		now := time.Now()
-		batch = c.pending.take(l.session, now, batch[:0])
-		if len(batch) > 0 {
-			err := l.write(batch, bufs, c.opts.responseTimeout)
-			c.pending.written(batch, time.Now())
-			if err != nil {
-				return err, nil
-			}
-			lastWrite = now
+		c.writer.Lock()
+		wrote, err := c.writeQueued(nil)
+		c.writer.Unlock()
+		if err != nil {
+			return err, nil
+		}
+		if wrote {
 			continue
 		}
 		select {
@@ -104,7 +160,7 @@ func (c *connector) write(ctx context.Context, l *serverConn, read <-chan error)
 				return fmt.Errorf("%w: the server does not know session %d", ErrDisconnected, session), nil
 			}
 		case <-tick.C:
-			if err := c.checkLiveness(l, lastWrite); err != nil {
+			if err := c.checkLiveness(l); err != nil {
 				return err, nil
 			}
 		case <-ctx.Done():
@@ -123,7 +179,10 @@ func (c *connector) tickInterval() time.Duration {
 
 // checkLiveness returns an error if a request has exceeded the response timeout. It sends a ping if
 // the connection is idle.
-func (c *connector) checkLiveness(l *serverConn, lastWrite time.Time) error {
+func (c *connector) checkLiveness(l *serverConn) error {
+	c.writer.Lock()
+	lastWrite := c.writer.lastWrite
+	c.writer.Unlock()
 	now := time.Now()
 	then := now.Add(-c.opts.responseTimeout)
 	if name, found := c.pending.overdue(then); found && !l.readProgress.since(then) {

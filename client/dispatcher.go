@@ -28,6 +28,7 @@ type dispatcher struct {
 	done        <-chan struct{} // closed when the connector has stopped
 
 	pending *pendingCalls
+	submit  func(*call) error // starts the first attempt of a call
 	frames  framePool
 	slots   chan struct{} // one token per call in flight
 	// metadataTurn holds a token while a metadata operation is in flight. The server runs one per
@@ -42,6 +43,7 @@ func newDispatcher(id galgo.ClientID, o *options, done <-chan struct{}) *dispatc
 		slots: make(chan struct{}, o.inFlight), metadataTurn: make(chan struct{}, 1), window: newWindow(),
 	}
 	d.pending = newPendingCalls(d.releaseAbandoned)
+	d.submit = d.pending.submit
 	return d
 }
 
@@ -63,7 +65,7 @@ func (d *dispatcher) begin(ctx context.Context, k *call) error {
 	if err := d.acquire(ctx, k); err != nil {
 		return &Error{Call: k.name, Err: err}
 	}
-	if err := d.pending.submit(k); err != nil {
+	if err := d.submit(k); err != nil {
 		d.releaseCall(k)
 		return &Error{Call: k.name, Err: err}
 	}

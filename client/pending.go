@@ -54,10 +54,17 @@ func newPendingCalls(release func(*call)) *pendingCalls {
 // submit starts an attempt of a call. On its first attempt a call gets its request number, unless
 // it is a produce request, which already has one.
 func (p *pendingCalls) submit(k *call) error {
+	_, err := p.add(k)
+	p.wakeWriter()
+	return err
+}
+
+// add is submit without waking the writer. alone reports that no other call is pending.
+func (p *pendingCalls) add(k *call) (alone bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.failed != nil {
-		return p.failed
+		return false, p.failed
 	}
 	if k.seq == 0 {
 		p.seq++
@@ -71,7 +78,7 @@ func (p *pendingCalls) submit(k *call) error {
 	}
 	p.calls[k.key()] = k
 	p.enqueue(k)
-	return nil
+	return len(p.calls) == 1, nil
 }
 
 func (p *pendingCalls) nextNumber(k *call) uint64 {
@@ -92,6 +99,9 @@ func (p *pendingCalls) enqueue(k *call) {
 		at--
 	}
 	p.queue = slices.Insert(p.queue, at, k)
+}
+
+func (p *pendingCalls) wakeWriter() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -99,10 +109,14 @@ func (p *pendingCalls) enqueue(k *call) {
 }
 
 // take returns the next calls to write, with their headers encoded for session, and marks them as
-// sent. Their frames must not be reused until written is called.
-func (p *pendingCalls) take(session uint64, now time.Time, batch []*call) []*call {
+// sent. Their frames must not be reused until written is called. If only is set, take returns that call
+// or, if others are pending, none.
+func (p *pendingCalls) take(session uint64, now time.Time, batch []*call, only *call) []*call {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if only != nil && (!only.queued || len(p.calls) > 1) {
+		return batch
+	}
 	bytes, n := 0, 0
 	for _, k := range p.queue {
 		if len(batch) > 0 && (len(batch) == writeCallsMax || bytes+len(k.frame) > writeBytesMax) {
