@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"math/rand/v2"
+	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -20,6 +21,19 @@ type checkedBackend struct {
 	n       *node
 	process int
 	rng     *rand.Rand
+	open    int // Writes to partitions without a response. The router may still retry one that its client has given up.
+}
+
+// expectedPollCodes are the refusals that a valid poll can get, because nodes lag and partitions change their owners.
+var expectedPollCodes = []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeConsumerGroupPartitionNotOwned}
+
+// Send implements backend.Backend.
+func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	b.open++
+	b.Backend.Send(req, func(r partition.SendReply) {
+		b.open--
+		done(r)
+	})
 }
 
 // Poll implements backend.Backend.
@@ -33,6 +47,9 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 			q.op = b.n.commitMin(q.group)
 			b.n.w.checks.reads(b.n, q.group, q.op)
 			q.read()
+		}
+		if r.Code != galgo.CodeOK && !slices.Contains(expectedPollCodes, r.Code) {
+			b.n.w.fail("polls", "poll of group %d at node %d fails with %v", req.Group, b.n.id, r.Code)
 		}
 		done(r)
 	})
@@ -49,7 +66,9 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 
 // Write implements backend.Backend.
 func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	b.open++
 	b.Backend.Write(op, req, func(r partition.OffsetReply) {
+		b.open--
 		b.checkWrite(op, req, r)
 		done(r)
 	})

@@ -150,10 +150,19 @@ type loggedCommit struct {
 	commit metadata.Commit
 }
 
-// acknowledged checks that a coordinator has acknowledged only offset commits that are in the
-// metadata log.
-func (l *kafkaLedger) acknowledged(w *world, name string, commits []metadata.Commit) {
-	for _, c := range commits {
+// sentCommits tracks the offset commits of one request to a coordinator.
+type sentCommits struct {
+	pending int               // accepted, and without an outcome yet
+	done    []metadata.Commit // reported as stored
+}
+
+// acknowledged checks the response to a request: each of its offset commits has an outcome by now, and those that
+// succeeded are in the metadata log.
+func (l *kafkaLedger) acknowledged(w *world, name string, sent sentCommits) {
+	if sent.pending > 0 {
+		w.fail("kafka groups", "group %s responds while %d commits of the request are not written yet", name, sent.pending)
+	}
+	for _, c := range sent.done {
 		if !l.logged[loggedCommit{name, c}] {
 			w.fail("kafka groups", "group %s acknowledges the commit %+v, which is not in the metadata log", name, c)
 		}

@@ -28,6 +28,8 @@ func (w *world) waitsFor() string {
 			return fmt.Sprintf("%v is down", n)
 		case n.replaced:
 			return fmt.Sprintf("%v was replaced and has not recovered: %s", n, n.missing())
+		case n.backend.open > 0:
+			return fmt.Sprintf("the router of %v waits for %d responses", n, n.backend.open)
 		}
 	}
 	w.memoryFaults.whenIdle()

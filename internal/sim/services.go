@@ -22,6 +22,7 @@ type services struct {
 	tasks       *scheduler
 	rpc         *rpc
 	router      *router.Router // Nil on a single node.
+	backend     *checkedBackend
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*membership]
 }
@@ -29,7 +30,7 @@ type services struct {
 // startServices runs when the engine of the node has opened.
 func (n *node) startServices() {
 	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
-	n.tasks = &scheduler{w: w, after: n.after, latency: func() int64 { return between(rng, 1, w.plan.nodes.turnMax) }}
+	n.tasks = &scheduler{n: n, rng: rng}
 	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
 	e := n.engine
 	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
@@ -38,10 +39,11 @@ func (n *node) startServices() {
 		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64})
 		b = n.router
 	}
+	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
 		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
-	}, &checkedBackend{Backend: b, n: n, process: n.process, rng: rng})
+	}, n.backend)
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
 	n.coordinator.Start()

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"iter"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -13,12 +14,8 @@ import (
 // the broker's, as coroutines: only one runs at a time, and only until it waits. So the order of
 // their steps follows from the seed.
 type scheduler struct {
-	w *world
-	// after schedules an event. A node's implementation drops the event if the node has restarted,
-	// and delays it while the node is paused.
-	after func(delay int64, f func())
-	// latency is the time until a task that is ready gets to run.
-	latency func() int64
+	n   *node      // Its events are dropped if it has restarted, and delayed while it is paused.
+	rng *rand.Rand // Draws the time until a task that is ready gets to run.
 
 	tasks   []*task // In the order of their starts.
 	running *task
@@ -56,7 +53,7 @@ type killedTask struct{}
 
 // Now implements clock.Clock. Like the monotonic clock of a process, it ignores the faults of the
 // wall clock.
-func (s *scheduler) Now() time.Time { return time.UnixMicro(epoch + s.w.now) }
+func (s *scheduler) Now() time.Time { return time.UnixMicro(epoch + s.n.w.now) }
 
 // Go implements clock.Clock.
 func (s *scheduler) Go(f func()) {
@@ -68,7 +65,7 @@ func (s *scheduler) Go(f func()) {
 		defer func() {
 			// The stack of a panic does not survive the switch to the world's goroutine.
 			if r := recover(); r != nil && !s.killed {
-				s.w.fail("panic", "%v\n%s", r, stack())
+				s.n.w.fail("panic", "%v\n%s", r, stack())
 			}
 		}()
 		t.yield = yield
@@ -81,7 +78,7 @@ func (s *scheduler) Go(f func()) {
 // ready schedules the next step of a task.
 func (s *scheduler) ready(t *task) {
 	t.wait = nil
-	s.after(s.latency(), func() {
+	s.n.after(between(s.rng, 1, s.n.w.plan.nodes.turnMax), func() {
 		s.running = t
 		_, alive := t.resume()
 		s.running = nil
@@ -101,7 +98,7 @@ func (s *scheduler) Wait(ctx context.Context, signal <-chan struct{}, deadline t
 		return w.received
 	}
 	if !deadline.IsZero() {
-		s.after(micros(deadline.Sub(s.Now())), func() {
+		s.n.after(micros(deadline.Sub(s.Now())), func() {
 			if t.wait == w {
 				s.ready(t)
 			}
@@ -160,7 +157,7 @@ func (t *timer) Reset(d time.Duration) bool {
 	t.armed = true
 	t.resets++
 	reset := t.resets
-	t.s.after(micros(d), func() {
+	t.s.n.after(micros(d), func() {
 		if t.resets == reset && t.Stop() {
 			t.f()
 		}

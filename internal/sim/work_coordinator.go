@@ -89,9 +89,9 @@ func (c *client) coordinate() {
 		// are tested too.
 		if c.w.seed%3 == 0 && g.Subscription == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
 			name = g.Name
-			run = func(h *groups.Host[*membership], acked *[]metadata.Commit) {
+			run = func(h *groups.Host[*membership], sent *sentCommits) {
 				if p, ok := h.View().PartitionAt(g.Stream, g.Topic, 0); ok {
-					c.commit(h, p, acked)
+					c.commit(h, p, sent)
 				}
 			}
 			break
@@ -99,16 +99,16 @@ func (c *client) coordinate() {
 	}
 	c.begun()
 	request(c, "coordinate", func(ctx context.Context, _ *broker.Conn) groups.Refusal {
-		var acked []metadata.Commit
+		var sent sentCommits
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer n.tasks.AfterFunc(duration(2*c.w.plan.work.timeout), cancel).Stop()
 		_, refusal, _ := groups.Do(ctx, n.coordinator, name, func(h *groups.Host[*membership], respond func(struct{})) {
-			run(h, &acked)
+			run(h, &sent)
 			respond(struct{}{})
 		})
 		if refusal == 0 {
-			c.w.model.kafka.acknowledged(c.w, name, acked)
+			c.w.model.kafka.acknowledged(c.w, name, sent)
 		}
 		return refusal
 	}, func(refusal groups.Refusal, f attemptResult) {
@@ -120,7 +120,7 @@ func (c *client) coordinate() {
 }
 
 // changeGroup runs on the group's coordinator (groups.Host).
-func (c *client) changeGroup(h *groups.Host[*membership], acked *[]metadata.Commit) {
+func (c *client) changeGroup(h *groups.Host[*membership], sent *sentCommits) {
 	partitions, m := slices.Collect(h.View().AllPartitions()), h.Group()
 	switch {
 	case oneIn(c.rng, 20):
@@ -135,22 +135,26 @@ func (c *client) changeGroup(h *groups.Host[*membership], acked *[]metadata.Comm
 	}
 	for _, p := range partitions {
 		if oneIn(c.rng, 2) {
-			c.commit(h, p, acked)
+			c.commit(h, p, sent)
 		}
 	}
 }
 
 // commit commits an offset that is at least as high as every offset that the coordinator knows of.
-func (c *client) commit(h *groups.Host[*membership], p *metadata.Partition, acked *[]metadata.Commit) {
+func (c *client) commit(h *groups.Host[*membership], p *metadata.Partition, sent *sentCommits) {
 	known := h.Group().committed
 	known[p.Group] = max(known[p.Group], commitsIn(h.View())[commitKeyIn(h.Name(), p)].Next) + c.rng.Int64N(100)
 	commit := metadata.CommitIn(p, known[p.Group], int32(c.index), c.String())
 	commit.Forget = oneIn(c.rng, 20)
 	t, _ := h.View().TopicOf(p)
 	h.BeginCommits(c.actor)
-	h.Commit(t, commit, func(result metadata.CommitResult) {
+	accepted := h.Commit(t, commit, func(result metadata.CommitResult) {
+		sent.pending--
 		if result == metadata.CommitDone {
-			*acked = append(*acked, commit)
+			sent.done = append(sent.done, commit)
 		}
 	})
+	if accepted {
+		sent.pending++
+	}
 }
