@@ -173,7 +173,7 @@ func (n *bareNode) next(in *bufio.Reader) (*bareFrame, error) {
 		return nil, err
 	}
 	if crc32.Checksum(f.bytes[bareHead:], castagnoli) != binary.LittleEndian.Uint32(f.bytes[4:]) {
-		return nil, errors.New("checksum")
+		return nil, errors.New("checksum mismatch")
 	}
 	return f, nil
 }

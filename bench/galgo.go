@@ -364,7 +364,7 @@ func (g *galgoCluster) recovery(ctx context.Context, j job) (load, error) {
 	}
 }
 
-var errEmpty = errors.New("no message")
+var errEmpty = errors.New("the poll returned no message")
 
 // lastOffset reads the last message, and returns its offset.
 func (g *galgoCluster) lastOffset(ctx context.Context, c *client.Client) (uint64, error) {

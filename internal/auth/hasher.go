@@ -96,7 +96,7 @@ func (h *Hasher) makeDecoy() error {
 func (h *Hasher) Hash(ctx context.Context, password []byte) (string, error) {
 	var salt [SaltLen]byte
 	if _, err := io.ReadFull(h.random, salt[:]); err != nil {
-		return "", fmt.Errorf("auth: read salt: %w", err)
+		return "", fmt.Errorf("auth: generate a random salt: %w", err)
 	}
 	if err := h.enter(ctx); err != nil {
 		return "", err

@@ -56,8 +56,8 @@ type Reply struct {
 	partitions uint32
 }
 
-// Body returns the body that was sent, result section included. The caller must
-// not change it.
+// Body returns the cached response as it was sent to the client: result code and payload. The caller must not
+// change it.
 func (r *Reply) Body() []byte {
 	if r.Operation != schema.OperationBundle {
 		return r.withPartitions(r.body, r.partitions)

@@ -72,7 +72,7 @@ type NewUser struct {
 	Permissions  *galgo.Permissions
 }
 
-// Append appends the encoded body to b. It sorts the permissions.
+// Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewUser) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
 	b = appendName(b, n.Username)
@@ -147,7 +147,7 @@ type NewPermissions struct {
 	Permissions *galgo.Permissions
 }
 
-// Append appends the encoded body to b. It sorts the permissions.
+// Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewPermissions) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
 	b = schema.UserRequest{User: n.User}.Append(b)

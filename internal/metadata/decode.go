@@ -317,7 +317,7 @@ func (r *reader) reply() Reply {
 // session.
 func (c *Client) checkReplies() error {
 	if len(c.Replies) == 0 {
-		return fmt.Errorf("no reply is cached")
+		return fmt.Errorf("a client table entry has no cached reply")
 	}
 	var op, request uint64
 	for i := range c.Replies {

@@ -270,7 +270,7 @@ func (c *cluster) failOutdatedDisk(boot uint64, cause error) error {
 // failNewerBoot persists the higher boot number that a peer has seen, so that the next start
 // chooses one above it. It returns the error with which the node stops.
 func (c *cluster) failNewerBoot(boot, own uint64) error {
-	err := fmt.Errorf("%w: it has seen %d, and this process has %d; make sure that the replica does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
+	err := fmt.Errorf("%w: the peer has seen boot number %d of this replica, and this process has %d; make sure that the replica does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
 	return errors.Join(err, c.writeBoot(superblock.Boot{Number: boot}))
 }
 

@@ -24,7 +24,7 @@ func (n *Node) handOver(work context.Context) {
 		}
 		for _, c := range done() {
 			if err := n.runOperation(work, schema.OperationCompleteGroupRevocation, c.Encode()); err != nil {
-				n.log.Debug("cannot reassign partitions of a consumer group yet", "err", err)
+				n.log.Debug("cannot commit the reassignment of partitions in a consumer group; retrying", "err", err)
 				break
 			}
 		}

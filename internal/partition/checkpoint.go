@@ -348,7 +348,7 @@ func (c *Checkpoint) Validate() error {
 func (c *Checkpoint) validateTables() error {
 	for i, s := range c.consumers {
 		if i > 0 && compareConsumer(c.consumers[i-1], s) >= 0 {
-			return fmt.Errorf("consumer %d is out of order", i)
+			return fmt.Errorf("stored offset %d is not sorted by consumer", i)
 		}
 		if s.offset >= c.Next {
 			return fmt.Errorf("consumer %v %d is at offset %d, the partition ends at %d", s.kind, s.key, s.offset, c.Next)
@@ -356,7 +356,7 @@ func (c *Checkpoint) validateTables() error {
 	}
 	for i, t := range c.ownerEpochs {
 		if i > 0 && t.key <= c.ownerEpochs[i-1].key {
-			return fmt.Errorf("owner epoch %d is out of order", i)
+			return fmt.Errorf("owner epoch %d is not sorted by consumer group", i)
 		}
 	}
 	clients := make(map[galgo.ClientID]struct{}, len(c.producers))

@@ -57,7 +57,7 @@ type StoreOffset struct {
 	OwnerEpoch uint64
 }
 
-// Append appends the encoded body.
+// Append encodes the operation as the body of a log entry, and appends it to b.
 func (s StoreOffset) Append(b []byte) []byte {
 	flags := byte(0)
 	if s.Monotone {
@@ -99,7 +99,7 @@ type DeleteOffset struct {
 	OwnerEpoch uint64
 }
 
-// Append appends the encoded body.
+// Append encodes the operation as the body of a log entry, and appends it to b.
 func (d DeleteOffset) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(append(b, byte(d.Kind)), d.Key)
 	return binary.LittleEndian.AppendUint64(b, d.OwnerEpoch)
@@ -125,7 +125,7 @@ type Fence struct {
 	OwnerEpoch uint64
 }
 
-// Append appends the encoded body.
+// Append encodes the operation as the body of a log entry, and appends it to b.
 func (c Fence) Append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(b, c.Key), c.OwnerEpoch)
 }

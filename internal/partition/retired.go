@@ -142,7 +142,7 @@ type Forget struct{ Clients, Sessionless uint64 }
 
 const forgetSize = 16
 
-// Append appends the encoded body.
+// Append encodes the operation as the body of a log entry, and appends it to b.
 func (f Forget) Append(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Clients), f.Sessionless)
 }

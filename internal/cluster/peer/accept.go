@@ -133,7 +133,7 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 	if errors.Is(err, io.EOF) || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
 		return
 	}
-	l.log.Warn("a connection between nodes is refused; compare the cluster settings and releases of both nodes", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
+	l.log.Warn("refused a connection from another node; compare the cluster settings and releases of both nodes", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
 }
 
 // reason returns the text of the sentinel error in err. The full text cannot serve as a

@@ -66,7 +66,7 @@ func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 	defer cancel(nil)
 	defer context.AfterFunc(c.open, func() { cancel(nil) })()
 	if c.timeout > 0 {
-		defer time.AfterFunc(c.timeout, func() { cancel(fmt.Errorf("no response in %v", c.timeout)) }).Stop()
+		defer time.AfterFunc(c.timeout, func() { cancel(fmt.Errorf("the trace collector did not respond within %v", c.timeout)) }).Stop()
 	}
 	if err := c.upload(ctx, spans); err != nil && c.open.Err() == nil && time.Since(c.warned) >= warnInterval {
 		c.warned = time.Now()

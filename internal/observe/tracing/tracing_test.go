@@ -255,7 +255,7 @@ func TestExportsTimeOut(t *testing.T) {
 	s, _ := hanging()
 	trace, _, warnings := start(t, s, "EXPORTER_OTLP_TIMEOUT=20", "EXPORTER_OTLP_TRACES_ENDPOINT="+s.URL+"/?key=hunter2")
 	trace(peer, send())
-	next(t, warnings, "no response in 20ms")
+	next(t, warnings, "did not respond within 20ms")
 }
 
 // BenchmarkTrace is the cost of a request, without that of the spans that a full queue drops before their export.

@@ -10,8 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// classicServe serves a request. On CodeOK it has set the request's response, or left it nil for an
-// empty body. After a retriable code it is called again with the same request.
+// classicServe serves a request of the Iggy protocol before 0.11. On CodeOK it has set the request's response, or left it
+// nil for an empty body. After a retriable code it is called again with the same request.
 type classicServe func(*classicConn, context.Context, *classicRequest) galgo.Code
 
 // classicCommand is a command of the classic dialect.

@@ -171,7 +171,7 @@ func (s *Script) fault(name string, a *arguments) error {
 		}
 		c.perform(i)
 	default:
-		return fmt.Errorf("no such command")
+		return fmt.Errorf("the test script has an unknown command")
 	}
 	return nil
 }

@@ -13,14 +13,14 @@ type ClientVersion struct {
 	SDKVersion string // 1..255 bytes
 }
 
-// PasswordLogin is the rest of a login with a password.
+// PasswordLogin holds the credentials of a login request with a password.
 type PasswordLogin struct {
 	Username string // 1..255 bytes on the wire
 	Password string // 0..255 bytes on the wire
 	Context  string // ignored by servers
 }
 
-// TokenLogin is the rest of a login with a token.
+// TokenLogin holds the credentials of a login request with an access token.
 type TokenLogin struct {
 	Token   string // 0..255 bytes on the wire
 	Context string // ignored by servers
