@@ -8,9 +8,9 @@ var clusterKeys = []key{
 	{name: "cluster.level_max", def: "0", check: checkLevelMax, at: func(c *Config) any { return &c.Cluster.LevelMax },
 		help: "highest feature level to which the cluster upgrades; 0: the highest that all nodes support. 2 keeps a downgrade possible"},
 
-	{name: "cluster.heartbeat_timeout", def: "5s", min: "2s", max: "10m", at: func(c *Config) any { return &c.Cluster.Timing.HeartbeatTimeout },
-		help: "time without a message from the primary after which a view change starts; a broken connection starts one immediately"},
-	{name: "cluster.commit_broadcast_interval", def: "500ms", min: "10ms", max: "1m", at: func(c *Config) any { return &c.Cluster.Timing.CommitBroadcast },
+	{name: "cluster.heartbeat_timeout", def: "1.5s", min: "1.5s", max: "10m", at: func(c *Config) any { return &c.Cluster.Timing.HeartbeatTimeout },
+		help: "time without a message from the primary after which a view change starts; a broken connection starts one immediately. If it is not set, it is at least 4 times commit_broadcast_interval"},
+	{name: "cluster.commit_broadcast_interval", def: "250ms", min: "10ms", max: "1m", at: func(c *Config) any { return &c.Cluster.Timing.CommitBroadcast },
 		help: "how often an idle primary sends a heartbeat"},
 	{name: "cluster.prepare_retransmit_interval", def: "250ms", min: "10ms", max: "1m", at: func(c *Config) any { return &c.Cluster.Timing.PrepareRetransmit },
 		help: "how long a primary waits for a backup to acknowledge a prepare before it retransmits"},

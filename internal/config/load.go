@@ -171,6 +171,7 @@ func (l *loader) finish() {
 	l.checkAliases()
 	l.resolvePaths()
 	l.checkGiven()
+	l.fitHeartbeatTimeout()
 	for _, p := range l.cfg.problems() {
 		p.Where = l.whereOf(p.Key)
 		l.problems = append(l.problems, p)
@@ -183,6 +184,17 @@ func (l *loader) finish() {
 	slices.SortStableFunc(l.problems, func(a, b *Problem) int {
 		return strings.Compare(a.Where, b.Where)
 	})
+}
+
+// fitHeartbeatTimeout raises the default of cluster.heartbeat_timeout to what the heartbeat interval requires.
+// Earlier releases had a longer default, so a configuration may set only a long interval.
+func (l *loader) fitHeartbeatTimeout() {
+	const name = "cluster.heartbeat_timeout"
+	t := &l.cfg.Cluster.Timing
+	if least := intervalsPerTimeout * t.CommitBroadcast; t.HeartbeatTimeout < least && l.sources.Of(name).Layer == LayerDefault {
+		t.HeartbeatTimeout = least
+		l.sources.of[name] = Source{LayerDefault, "default for cluster.commit_broadcast_interval"}
+	}
 }
 
 // whereOf returns where a value was set; empty for a default.

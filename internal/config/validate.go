@@ -244,9 +244,12 @@ func (v *validation) nodes(c *Config) {
 	v.peerSecurity(&c.Cluster)
 }
 
+// intervalsPerTimeout is the least number of heartbeats or retransmissions that a timeout must allow for.
+const intervalsPerTimeout = 4
+
 // timing checks that each timeout allows for several retransmissions.
 func (v *validation) timing(t *ClusterTiming) {
-	const least = 4
+	const least = intervalsPerTimeout
 	if t.HeartbeatTimeout < least*t.CommitBroadcast {
 		v.add("cluster.heartbeat_timeout", t.HeartbeatTimeout.String(), "want at least 4 times cluster.commit_broadcast_interval, "+(least*t.CommitBroadcast).String())
 	}

@@ -258,8 +258,9 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 func (o *Options) replication() replica.Replication {
 	return replica.Replication{
 		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
-		Rand:         rand.New(rand.NewPCG(o.Random(), o.Random())),
-		CompareTicks: uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
+		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
+		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),
+		CompareTicks:   uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
 	}
 }
 

@@ -213,15 +213,15 @@ func TestPrimaryOfManyShardsDies(t *testing.T) {
 	}
 }
 
-// One partition gets no acknowledgements and accepts no more sends. Another partition works on.
-// When the first one is acknowledged again it finishes everything that it had accepted.
+// The prepares of one partition are lost, so it accepts no more sends. Another partition works on.
+// When they arrive again, it finishes everything that it had accepted.
 func TestBlockedPartitionHoldsUpNoOther(t *testing.T) {
 	c, admin, a := topicOf(t)
 	c.createTopic(admin, "u")
 	b := uint64(0)
 	c.until("there is another topic", func() bool { b = c.nodes[0].group("s", "u", 0); return b != 0 })
 	at := c.leader(a)
-	c.lost = func(m vsr.Message) bool { return uint64(m.Group) == a && m.Kind == vsr.MessagePrepareOk }
+	c.lost = func(m vsr.Message) bool { return uint64(m.Group) == a && m.Prepare != nil }
 	replies := make([]partition.SendReply, c.cfg.Partition.PrepareQueueDepth+10)
 	for i := range replies {
 		replies[i].Code = unanswered

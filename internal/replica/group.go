@@ -233,6 +233,14 @@ func (g *Group[R]) Tick() {
 	}
 }
 
+// SendHeartbeat makes a primary send its next heartbeat now; see Host.Tick.
+func (g *Group[R]) SendHeartbeat() {
+	c := g.Core()
+	if c.SendHeartbeat(); c.Due() {
+		g.Touch()
+	}
+}
+
 // SleepUntil returns the tick at which Tick must be called again if the group gets no input. It returns 0 if the
 // group needs every tick.
 func (g *Group[R]) SleepUntil() uint64 {

@@ -22,6 +22,9 @@ type Replication struct {
 	Rand    vsr.Random
 	Timing  vsr.Timing
 	Pauses  sched.PauseLimits
+	// HeartbeatLimit is the longest time between two heartbeats, in µs of the monotonic clock of Pauses, however slow
+	// the ticks are. 0 means no limit.
+	HeartbeatLimit int64
 	// Refused is called for each invalid message. It may be nil.
 	Refused func(from uint8, err error)
 	// RepairLogs lets a node start with corrupt ops in a log, which it then fetches from other
@@ -57,6 +60,7 @@ type Host struct {
 	cfg        HostConfig
 	now        uint64 // ticks since the start
 	pauses     *sched.PauseDetector
+	interval   sched.Interval // between heartbeats
 	retries    sched.RetryQueue
 	findings   *corruption.Tracker
 	reports    reportLimit
@@ -67,6 +71,7 @@ type Host struct {
 // NewHost returns a host without groups. It does no I/O.
 func NewHost(cfg HostConfig) *Host {
 	h := &Host{cfg: cfg, pauses: sched.NewPauseDetector(cfg.Pauses), findings: corruption.NewTracker(cfg.Note)}
+	h.interval = sched.Interval{Ticks: cfg.Timing.Heartbeat(), Limit: cfg.HeartbeatLimit, Clocks: cfg.Pauses.Clocks}
 	h.compareEnv = compareEnv{
 		now: &h.now, interval: cfg.CompareTicks, timeout: uint64(cfg.Timing.Repair()), files: verdictFiles{cfg.Disk, cfg.VerdictDir},
 		exec: cfg.Executor, retries: &h.retries, findings: h.findings, note: cfg.Note,
@@ -91,9 +96,15 @@ func (h *Host) Staging(id vsr.GroupID) Staging {
 }
 
 // Tick advances the clock of all groups by one tick. A group catches up when it is next used.
-func (h *Host) Tick() {
+//
+// An overloaded event loop ticks slowly. That makes it wait longer for the heartbeats of others, which is right, but it
+// must not delay its own, or healthy backups would elect another primary. So Tick reports whether heartbeats are late,
+// and the shard then calls Group.SendHeartbeat.
+func (h *Host) Tick() (late bool) {
 	h.reports.tick(h.cfg.Note)
 	h.now++
+	_, late = h.interval.Tick()
+	return late
 }
 
 // Now returns the number of ticks since the start.

@@ -5,15 +5,17 @@ type Cause uint8
 
 // The causes of a view change.
 const (
-	CauseNone        Cause = iota
-	CauseSilence           // no heartbeat from the primary within the election timeout
-	CauseLinkDown          // the connection to the primary broke
-	CauseRestarted         // the primary requested the view itself, so it has restarted
-	CauseNoQuorum          // this replica was the primary and lost contact with its quorum
-	CauseOthersLeft        // other replicas had started a view change
-	CauseNotBegun          // the view change timed out
-	CausePromised          // a replica had already entered a later view
-	CauseSteppedDown       // the primary stepped down
+	CauseNone          Cause = iota
+	CauseSilence             // no heartbeat from the primary within the election timeout
+	CauseLinkDown            // the connection to the primary broke
+	CauseRestarted           // the primary requested the view itself, so it has restarted
+	CauseNoQuorum            // this replica was the primary and lost contact with its quorum
+	CauseOthersLeft          // other replicas had started a view change
+	CauseNotBegun            // the view change timed out
+	CausePromised            // a replica had already entered a later view
+	CauseSteppedDown         // the primary stepped down
+	CauseDiskStalled         // this replica was the primary, and its disk fell behind by an election timeout
+	CausePrimaryGaveUp       // the primary suspected itself
 )
 
 // String describes the cause.
@@ -21,6 +23,7 @@ func (c Cause) String() string {
 	names := [...]string{
 		"none", "the primary sent no heartbeat", "the connection to the primary broke", "the primary has restarted", "the primary lost contact with its quorum",
 		"other replicas started a view change", "the view change timed out", "a replica was already in a later view", "the primary stepped down",
+		"the disk of the primary hangs or is full", "the primary reported that its disk hangs or is full, or that it hears no quorum",
 	}
 	if int(c) < len(names) {
 		return names[c]

@@ -416,6 +416,7 @@ func (c *Core) Step(m Message) {
 	}
 	switch m.Kind {
 	case MessageSuspect:
+		c.onPrimarySuspectsItself(&m)
 		c.onSuspect(&m)
 	case MessagePrepare:
 		c.onPrepare(&m)

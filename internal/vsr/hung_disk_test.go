@@ -11,7 +11,7 @@ func TestPrimaryWhoseDiskHangs(t *testing.T) {
 	for range primary.cfg.Pipeline {
 		propose(t, primary, "x")
 	}
-	for range 4 * primary.timing.ElectionTicks {
+	for range primary.timing.ElectionTicks + 3 {
 		for _, c := range g.cores {
 			c.Tick()
 		}
@@ -25,9 +25,32 @@ func TestPrimaryWhoseDiskHangs(t *testing.T) {
 		t.Fatalf("backup applied up to op %d", got)
 	}
 	if primary.Current() {
-		t.Errorf("the primary is current at op %d; its backups have applied op %d for four election timeouts", primary.CommitMin(), g.cores[1].CommitMin())
+		t.Errorf("the primary is current at op %d; its backups have applied op %d for an election timeout", primary.CommitMin(), g.cores[1].CommitMin())
 	}
 	if primary.IsPrimary() && primary.Capacity() == 0 {
 		t.Error("the primary leads and takes nothing, and nobody else may")
+	}
+	if view := g.cores[1].View().View; view != 1 {
+		t.Errorf("a backup is in view %d, want 1", view)
+	}
+}
+
+// A primary stays if its disk stalls for less than an election timeout, or if all disks stall.
+func TestStalledDisksCauseNoElection(t *testing.T) {
+	for name, c := range map[string]struct {
+		ticks       int
+		backupsWork bool
+	}{"the primary's, briefly": {config(0, 3).Timing.ElectionTicks * 2 / 3, true}, "all, for long": {1000, false}} {
+		g := newGroup(3)
+		propose(t, g.cores[0], "x")
+		for range c.ticks {
+			for i, core := range g.cores {
+				core.Tick()
+				g.perform(i, i > 0 && c.backupsWork, nil)
+				if core.election.suspecting {
+					t.Fatalf("%s: replica %d suspects the primary", name, i)
+				}
+			}
+		}
 	}
 }

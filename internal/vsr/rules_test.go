@@ -701,7 +701,7 @@ func TestRetransmissionIsBounded(t *testing.T) {
 
 // Jitter comes only from Config.Rand.
 func TestJitterComesFromTheGenerator(t *testing.T) {
-	for _, draw := range []uint64{0, 5, 12} {
+	for _, draw := range []uint64{0, 1, 3} {
 		cfg := config(1, 3)
 		cfg.Rand = fixed(draw)
 		c := New(cfg, Recovered{Fresh: true})

@@ -43,11 +43,18 @@ func (t Timing) complete() Timing {
 // Election returns ElectionTicks, or its default.
 func (t Timing) Election() int { return t.complete().ElectionTicks }
 
+// Heartbeat returns HeartbeatTicks, or its default.
+func (t Timing) Heartbeat() int { return t.complete().HeartbeatTicks }
+
 // backoffMax limits how often the retransmit interval doubles.
 const backoffMax = 4
 
 // timeoutBackoffMax limits how often the election and view change timeouts double.
 const timeoutBackoffMax = 3
+
+// jitterShare limits the jitter of a timeout to this fraction of it. A view has no competing
+// candidates, so jitter only spreads the work of many groups, and all of it delays a failover.
+const jitterShare = 16
 
 // clocks are the timers of a replica, in ticks. Only Tick compares them with their limits.
 type clocks struct {
@@ -83,7 +90,7 @@ func (c *Core) jitter(n int) int {
 // timeout returns the given timeout with jitter and backoff. It doubles after every two consecutive
 // view changes that failed, up to eightfold, because the disks or the network may be slow.
 func (c *Core) timeout(ticks int) int {
-	return ticks<<min(c.election.tries/2, timeoutBackoffMax) + c.jitter(ticks/4)
+	return ticks<<min(c.election.tries/2, timeoutBackoffMax) + c.jitter(ticks/jitterShare)
 }
 
 // restartElectionClock gives the primary the full election timeout again.
@@ -95,7 +102,7 @@ func (c *Core) restartElectionClock() {
 
 // timeoutBackedOff reports whether failed view changes have extended the election timeout.
 func (c *Core) timeoutBackedOff() bool {
-	return c.clocks.electionTimeout > c.timing.ElectionTicks+c.timing.ElectionTicks/4
+	return c.clocks.electionTimeout > c.timing.ElectionTicks+c.timing.ElectionTicks/jitterShare
 }
 
 // resetTimeoutBackoff restores the normal election timeout once a view is running. Otherwise the
@@ -149,15 +156,22 @@ func (c *Core) Tick() {
 // others, and retransmits prepares.
 //
 // In two cases a primary stops its heartbeats, so that the backups replace it. Either it hears from
-// no quorum, which happens when a link works in only one direction. Or it has failed to apply
-// committed ops for two election timeouts, because its disk hangs or is full.
+// no quorum, which happens when a link works in only one direction. Or it has failed to apply a
+// committed op for an election timeout, because its disk hangs or is full. The backups have that op
+// on their disks, so one of them would do better, and the primary tells them at once. If all disks
+// stall together, nothing is committed and the primary stays.
 func (c *Core) tickPrimary() {
 	lately := c.ticksAgo(2 * c.timing.HeartbeatTicks)
 	if !c.heard && c.hearsQuorum(max(lately, 1)) { // from now on its heartbeats are numbered
 		c.heard, c.clocks.heartbeat = true, c.timing.HeartbeatTicks
 	}
 	c.tickBehind()
-	if c.hearsQuorum(lately) && c.clocks.behind < 2*c.timing.ElectionTicks {
+	if c.clocks.behind >= c.timing.ElectionTicks {
+		c.noteCause(CauseDiskStalled)
+		c.suspect()
+		return
+	}
+	if c.hearsQuorum(lately) {
 		c.clocks.silent = 0
 		c.election.suspecting, c.election.cause = false, CauseNone
 	} else {
@@ -177,6 +191,15 @@ func (c *Core) tickPrimary() {
 		c.sendHeartbeats(false)
 	}
 	c.tickRetransmit()
+}
+
+// SendHeartbeat makes a primary send its next heartbeat now. The host calls it when its ticks are
+// much slower than its clock.
+func (c *Core) SendHeartbeat() {
+	if c.leads() && !c.election.suspecting {
+		c.clocks.heartbeat = 0
+		c.sendHeartbeats(true)
+	}
 }
 
 // AnnounceCommit makes a primary send its commit point now instead of at a later tick, because a
@@ -274,6 +297,17 @@ func (c *Core) tickBackup() {
 		return
 	}
 	c.suspect()
+}
+
+// onPrimarySuspectsItself ends a backup's election timeout if a suspect message is from its primary,
+// which has stopped its heartbeats. After a pause the message may be old: the primary may have
+// missed only this replica, and resumes with its next acknowledgement.
+func (c *Core) onPrimarySuspectsItself(m *Message) {
+	if m.From == c.Primary() && m.View == c.view && m.LogView == c.view && c.settled() && !c.quorumCheck.open {
+		c.noteCause(CausePrimaryGaveUp)
+		c.clocks.silent = c.clocks.electionTimeout
+		c.suspect()
+	}
 }
 
 // tickBehind measures how long an op that is known to be committed has remained unapplied.

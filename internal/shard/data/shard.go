@@ -187,7 +187,11 @@ func (d *Shard) Tick() {
 	d.host.Retries().Tick()
 	d.peers.tick()
 	d.repairer.tick()
-	d.host.Tick()
+	if late := d.host.Tick(); late {
+		for _, g := range d.groups.sorted {
+			g.replica.SendHeartbeat()
+		}
+	}
 	for at := 0; at < len(d.groups.schedule.due); at++ {
 		if d.groups.schedule.due[at] <= d.host.Now() {
 			d.tickGroup(d.groups.sorted[at])

@@ -159,7 +159,9 @@ func (m *Shard) Tick() {
 	m.super.backoff.Tick()
 	m.promises.savePromise()
 	m.announceChanges()
-	m.host.Tick()
+	if late := m.host.Tick(); late {
+		m.group.SendHeartbeat()
+	}
 	m.group.Tick()
 }
 
