@@ -26,7 +26,7 @@ var advices = []advice{
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability=memory"}},
 	{"if the node does not recover, check its process and the network to it", false,
 		[]string{"lost the connection to a peer", "no connection to a node", "connection of a peer ended"}},
-	{"compare cluster.name, cluster.nodes, the shared secret and the certificates of both nodes", false, []string{"a connection between nodes is refused"}},
+	{"compare cluster.name, cluster.nodes, the shared secret and the certificates of both nodes", false, []string{"refused a connection from another node"}},
 	{"nothing, if a node was restarted or stepped down; otherwise check the network and the disks for pauses", false,
 		[]string{"view change started", "view change completed", "stepping down as the primary", "moving the primary", "replication events are not logged"}},
 	{"nothing: this node is catching up with the others", false,
