@@ -141,7 +141,7 @@ func (c *clientSet) begin() {
 
 func (c *client) keepActing() {
 	c.w.after(between(c.rng, 1, 2*c.w.plan.work.think), func() {
-		if c.w.faultsEnded {
+		if c.w.loadEnded {
 			return
 		}
 		if c.w.nemesis.allowsRequests() {

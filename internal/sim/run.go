@@ -81,8 +81,10 @@ func play(o Options, traced bool) (*world, error) {
 	})
 	for w.steps < p.steps && w.step() {
 	}
-	if w.failure == nil && !w.over {
-		w.converge()
+	for _, phase := range []func(){w.endFaults, w.progressUnderLoad, w.converge} {
+		if w.failure == nil && !w.over {
+			phase()
+		}
 	}
 	return w, nil
 }
@@ -102,9 +104,12 @@ func (w *world) release() {
 // agree and all requests have completed.
 const convergeTimeout = 120 * second
 
-// converge ends all faults, waits for the cluster to converge, and runs the final checks.
+func (w *world) endFaults() { w.guard(w.nemesis.end) }
+
+// converge ends the load, waits for the cluster to converge, and runs the final checks.
 func (w *world) converge() {
-	w.guard(w.nemesis.end)
+	w.loadEnded = true
+	w.logf("the load ends")
 	until := w.now + convergeTimeout
 	for w.step() && w.now < until {
 		if w.steps%64 == 0 && w.waitsFor() == "" {

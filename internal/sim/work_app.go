@@ -46,7 +46,7 @@ func (c *client) reconnect() {
 	c.w.after(c.backoff(), func() {
 		c.node = c.w.nodes[c.rng.IntN(len(c.w.nodes))]
 		switch {
-		case c.w.faultsEnded:
+		case c.w.loadEnded:
 		case c.node.engine == nil || !c.mayAct():
 			c.reconnect()
 		default:
@@ -80,7 +80,7 @@ func (c *client) connect() {
 		return
 	}
 	for range c.rng.IntN(40) {
-		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.faultsEnded || !c.mayAct() {
+		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.loadEnded || !c.mayAct() {
 			return
 		}
 		if !a.serve(pick(c.rng, a.produce, a.produce, a.join, a.consume, a.consume, a.consume)) {

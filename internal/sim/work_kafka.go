@@ -57,9 +57,9 @@ func (p *producer) turn() {
 		}
 	}
 	switch d := p.w.nemesis.scenario; {
-	case p.w.faultsEnded && len(p.pending) == 0:
+	case p.w.loadEnded && len(p.pending) == 0:
 		p.done()
-	case p.w.faultsEnded:
+	case p.w.loadEnded:
 		p.flush()
 	case !p.w.model.exists(p.group), d != nil && (d.noRequests || d.onlyReads):
 		p.later()

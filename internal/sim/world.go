@@ -48,6 +48,7 @@ type world struct {
 	trace       trace
 	failure     *Failure
 	faultsEnded bool // all faults have ended
+	loadEnded   bool // clients start no more requests
 	over        bool // the run has ended early without a failure; see node.refused
 }
 
