@@ -37,7 +37,7 @@ func (v *device) environment(dir string) []string {
 // faultsFile is a file beside the data directory. It names the faults that the disk has now.
 func faultsFile(dir string) string { return dir + ".order" }
 
-// setFaults replaces the faults of a server's disk. The words are full, slow, broken and
+// setFaults replaces the faults of a server's disk. The words are full, slow, hung, broken and
 // refuse=PART-OF-A-FILE-NAME; an empty string ends all faults.
 func (s *server) setFaults(words string) {
 	s.t.Helper()
@@ -53,6 +53,7 @@ func readFaults(name string) (o deviceFaults) {
 	words, _ := os.ReadFile(name) // there is no file before the first fault
 	for word := range strings.FieldsSeq(string(words)) {
 		o.full, o.slow, o.broken = o.full || word == "full", o.slow || word == "slow", o.broken || word == "broken"
+		o.hung = o.hung || word == "hung"
 		if part, ok := strings.CutPrefix(word, "refuse="); ok {
 			o.refused = part
 		}

@@ -54,6 +54,7 @@ type luck struct {
 type deviceFaults struct {
 	full    bool   // no file can grow
 	slow    bool   // a sync takes up to slowSync
+	hung    bool   // a sync waits until the fault ends
 	broken  bool   // syncs fail, and their data are lost
 	refused string // changes of files whose names contain it fail
 }
@@ -472,6 +473,9 @@ func (c *contents) sync() error {
 	size, solid := c.size, c.durableSize
 	c.mu.Unlock()
 	now := c.faults()
+	for ; now.hung; now = c.faults() {
+		time.Sleep(10 * time.Millisecond)
+	}
 	longest := c.luck.syncTime
 	if now.slow {
 		longest = slowSync

@@ -44,7 +44,7 @@ func (g *gaps) takeLongest() (longest []time.Duration) {
 }
 
 // produce sends one message after another until the context ends.
-func (g *gaps) produce(ctx context.Context, t *testing.T, c *client.Client, i int) {
+func (g *gaps) produce(ctx context.Context, t testing.TB, c *client.Client, i int) {
 	for n := 0; ctx.Err() == nil; n++ {
 		m := []galgo.Message{{Payload: fmt.Appendf(nil, "gap %d %d", i, n)}}
 		if _, err := c.SendMessages(context.Background(), galgo.NamedID("s"), galgo.NamedID("t"), galgo.ToPartition(uint32(i)), m); err != nil {

@@ -105,26 +105,9 @@ func BenchmarkIdleWithThousandPartitions(b *testing.B) {
 	for b.Loop() {
 		s := benchServer(b)
 		fillThousandPartitions(b, s.connect(b))
-		used := idle(b, s.cmd)
+		used := idle(b, 20*time.Second, s.cmd)
 		s.kill()
 		b.ReportMetric(used[0], "%core")
-		b.ReportMetric(0, "ns/op")
-	}
-}
-
-// The same for each of three nodes that replicate all of them.
-func BenchmarkIdleClusterWithThousandPartitions(b *testing.B) {
-	for b.Loop() {
-		f := newFleet(b, 3)
-		f.start()
-		fillThousandPartitions(b, f.dial(0))
-		used := idle(b, f[0].cmd, f[1].cmd, f[2].cmd)
-		for _, s := range f {
-			s.kill()
-		}
-		slices.Sort(used)
-		b.ReportMetric(used[0], "%core-least")
-		b.ReportMetric(used[2], "%core-most")
 		b.ReportMetric(0, "ns/op")
 	}
 }
@@ -143,9 +126,9 @@ func fillThousandPartitions(b *testing.B, c *client.Client) {
 }
 
 // idle is the CPU time of processes without requests, in percent of a core.
-func idle(b *testing.B, processes ...*exec.Cmd) []float64 {
+func idle(b *testing.B, span time.Duration, processes ...*exec.Cmd) []float64 {
 	b.Helper()
-	const settling, span = 3 * time.Second, 20 * time.Second
+	const settling = 3 * time.Second
 	time.Sleep(settling) // what the load left behind is done
 	before, used := make([]time.Duration, len(processes)), make([]float64, len(processes))
 	for i, p := range processes {

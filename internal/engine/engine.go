@@ -32,6 +32,10 @@ type Driver interface {
 	Turn()
 	Tick()
 	Ticking() bool
+	// IdleTicks returns the number of ticks that the loop may defer, so that an idle node wakes up
+	// less often. The loop runs them together with the next one or, as far as their time has come,
+	// before the next posted function.
+	IdleTicks() int
 	// Checkpoint takes a checkpoint now, or waits for the checkpoint in progress. done runs on the
 	// event loop.
 	Checkpoint(done func(error))

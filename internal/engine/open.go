@@ -194,7 +194,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	var sh *data.Shard
 	var err error
 	sh, err = data.OpenLog(data.Config{
-		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"runtime"
-	"time"
 
 	"galgo/internal/engine"
 	"galgo/internal/replica/sched"
@@ -40,23 +39,22 @@ func (l *loop) Go(index sched.Queue, job func() error, done func(error)) {
 // run drives d until ctx ends. The timer runs only while the driver needs ticks, so an idle node
 // does not wake up. Disk jobs run on other goroutines.
 func (l *loop) run(ctx context.Context, d engine.Driver) error {
-	tick := time.NewTimer(engine.Tick)
-	defer tick.Stop()
-	armed := true
+	ticks := newTicker(d)
+	defer ticks.timer.Stop()
 	var spare []func()
 	for {
 		select {
 		case <-ctx.Done():
 			l.inbox.close()
 			return nil
-		case <-tick.C:
-			armed = false
-			d.Tick()
+		case <-ticks.timer.C:
+			ticks.expired()
 		case <-l.inbox.wake:
 			// The Go scheduler runs a woken goroutine before all others that are ready. Most of
 			// those are connections with more requests, so yielding lets their requests join this
 			// turn and its WAL write.
 			runtime.Gosched()
+			ticks.catchUp()
 		}
 		batch := l.inbox.take(spare)
 		for _, f := range batch {
@@ -65,10 +63,7 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 		d.Turn()
 		clear(batch) // An idle loop must not keep requests from being garbage collected.
 		spare = batch
-		if !armed && d.Ticking() {
-			tick.Reset(engine.Tick)
-			armed = true
-		}
+		ticks.plan()
 	}
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"slices"
 
 	"galgo/internal/replica/corruption"
@@ -89,6 +90,15 @@ func (c *comparer) needsTicks() bool {
 	return c.compareEnv != nil && (!c.sound() || c.contested != nil || c.offer.done != nil)
 }
 
+// dueAt returns the tick for the next round. It is rounded up to a multiple of step, so that an idle event loop starts
+// the rounds of many groups together.
+func (c *comparer) dueAt(step uint64) uint64 {
+	if !c.active() {
+		return math.MaxUint64
+	}
+	return (c.next + step - 1) / step * step
+}
+
 func (c *comparer) tick() {
 	if c.compareEnv == nil {
 		return
@@ -110,6 +120,7 @@ func (c *comparer) startRoundSoon() {
 	if *c.now >= c.next {
 		c.startRound()
 	}
+	c.of.Touch() // a sleeping group must learn of the earlier round
 }
 
 // startRound requests hashes at the head of the log, because no replica is likely to have applied a

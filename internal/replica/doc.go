@@ -3,7 +3,7 @@
 // A [Group] connects a vsr.Core to the write-ahead log, the network and a [StateMachine]. It also transfers checkpoints
 // to and from peers, fills holes in its log, and compares its state with that of the other replicas. The groups of one
 // event loop share a [Host] and a [LogWriter], which commits their records together. The package knows nothing about
-// what the ops mean.
+// what the ops mean. An idle group quiesces: the heartbeats of its host then stand for its own.
 //
 // A group guarantees the following:
 //

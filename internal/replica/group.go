@@ -49,8 +49,10 @@ type GroupConfig struct {
 	Fatal func(error) bool
 
 	// Wake asks the shard to call Turn soon.
-	Wake     func()
-	Transfer TransferHooks
+	Wake func()
+	// ResumeLater asks the shard to call Resume when it has the time. It may be nil if no group of the host quiesces.
+	ResumeLater func()
+	Transfer    TransferHooks
 }
 
 // Group is this node's replica of one consensus group. It connects the vsr.Core, which does no I/O, to the log, the
@@ -66,6 +68,7 @@ type Group[R any] struct {
 	sync        bool
 	fatal       func(error) bool
 	wake        func()
+	later       func()
 
 	rawCore  *vsr.Core // has not seen the ticks after coreTick, so use Core
 	coreTick uint64
@@ -83,6 +86,7 @@ type Group[R any] struct {
 
 	transfer Transfer
 	comparer comparer
+	quiescer quiescer
 	reporter viewReporter
 }
 
@@ -90,9 +94,10 @@ type Group[R any] struct {
 func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R] {
 	g := &Group[R]{
 		host: h, id: cfg.ID, incarnation: cfg.Incarnation, members: cfg.Members, machine: machine,
-		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake, coreTick: h.now,
+		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake, later: cfg.ResumeLater, coreTick: h.now,
 		reporter: viewReporter{replica: cfg.Members.Self, note: h.cfg.Note, limit: &h.reports, events: &h.events},
 	}
+	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g}
 	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
 	return g
 }
@@ -188,39 +193,39 @@ func (g *Group[R]) begin() {
 
 // Valid reports whether a message is one that a correct replica could have sent. It reports any other message to
 // Replication.Refused, and the caller must drop it.
-func (g *Group[R]) Valid(m *vsr.Message) bool {
-	err := g.Core().Check(m)
-	if err != nil && g.host.cfg.Refused != nil {
-		g.host.cfg.Refused(m.From, err)
-	}
-	return err == nil
-}
+func (g *Group[R]) Valid(m *vsr.Message) bool { return g.host.valid(m, g.Core().Check(m)) }
 
-// LinkDown reports that the connection to a replica broke.
-func (g *Group[R]) LinkDown(replica uint8) {
-	g.Core().LinkDown(replica)
-	g.Touch()
-}
-
-// Step handles a message from another replica. It drops messages while begin waits for the disk:
+// Step handles a valid message from another replica. It drops messages while begin waits for the disk:
 // the responses could not be sent, and would pile up for as long as the disk is full.
 func (g *Group[R]) Step(m vsr.Message) {
-	if !g.beginning && !g.comparer.step(&m) {
+	current := g.host.links.heard(&m)
+	g.Resume()
+	switch {
+	case g.beginning || g.comparer.step(&m):
+	case m.Kind != vsr.MessageQuiesce && m.Kind != vsr.MessageQuiesceOk:
 		g.Core().Step(m)
 		g.Touch()
+	case current:
+		g.quiescer.step(&m)
 	}
 }
 
-// Core returns the consensus core, after passing it the ticks and pauses that it has missed while
-// the group slept. Call Touch after giving it input.
+// Core returns the consensus core, after passing it the ticks, heartbeats and pauses that it has
+// missed while the group slept. Call Touch after giving it input.
 func (g *Group[R]) Core() *vsr.Core {
+	g.advanced()
+	g.notePauses()
+	return g.rawCore
+}
+
+func (g *Group[R]) advanced() *vsr.Core {
+	g.quiescer.noteHeartbeats(g.rawCore, g.coreTick)
 	if now := g.host.now; now != g.coreTick {
 		if !g.beginning {
 			g.rawCore.Advance(now - g.coreTick)
 		}
 		g.coreTick = now
 	}
-	g.notePauses()
 	return g.rawCore
 }
 
@@ -228,13 +233,19 @@ func (g *Group[R]) Core() *vsr.Core {
 // SleepUntil.
 func (g *Group[R]) Tick() {
 	g.comparer.tick()
-	if g.Core().Due() {
+	c := g.Core()
+	g.quiescer.review(c)
+	g.quiescer.tick(c, g.members)
+	if c.Due() {
 		g.Touch()
 	}
 }
 
 // SendHeartbeat makes a primary send its next heartbeat now; see Host.Tick.
 func (g *Group[R]) SendHeartbeat() {
+	if g.rawCore.Quiesced() {
+		return
+	}
 	c := g.Core()
 	if c.SendHeartbeat(); c.Due() {
 		g.Touch()
@@ -248,7 +259,7 @@ func (g *Group[R]) SleepUntil() uint64 {
 	if idle == 0 || g.comparer.needsTicks() {
 		return 0
 	}
-	return g.coreTick + uint64(idle) + 1
+	return min(g.coreTick+uint64(idle)+1, g.comparer.dueAt(g.host.links.interval))
 }
 
 // Touch notes that the VSR core has had input, and asks the shard to call Turn.
@@ -263,6 +274,7 @@ func (g *Group[R]) Touch() {
 func (g *Group[R]) Turn() []Applied[R] {
 	clear(g.applied) // an idle group must not keep batches in memory
 	g.applied = g.applied[:0]
+	g.Resume()
 	for g.dirty && !g.gone && !g.beginning {
 		g.dirty = false
 		r := g.Core().Ready()
@@ -282,6 +294,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 		g.Core().Reuse(&r)
 		g.reporter.report(g.id, g.Core())
 		g.reportHoles()
+		g.quiescer.review(g.Core())
 	}
 	return g.applied
 }
@@ -423,6 +436,8 @@ func (g *Group[R]) Remove(code galgo.Code) {
 	g.gone = true
 	g.reportHoles()
 	g.comparer.end()
+	g.quiescer.revokeAll(g.rawCore)
+	g.quiescer.waking = false
 	g.refuseWaiters(0, len(g.waiting), code)
 }
 

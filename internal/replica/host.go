@@ -43,6 +43,8 @@ type HostConfig struct {
 	Replication
 	Cluster  [16]byte
 	Pipeline int // maximum number of uncommitted ops in a group
+	// Shard is the index of the event loop among the Shards that have partition groups. If Shards is 0, no group quiesces.
+	Shard, Shards uint32
 
 	Disk       disk.Disk
 	Vault      *cipher.Vault // encrypts staged checkpoints; nil means no encryption
@@ -66,12 +68,14 @@ type Host struct {
 	reports    reportLimit
 	events     Events
 	compareEnv compareEnv
+	links      shardLinks
 }
 
 // NewHost returns a host without groups. It does no I/O.
 func NewHost(cfg HostConfig) *Host {
 	h := &Host{cfg: cfg, pauses: sched.NewPauseDetector(cfg.Pauses), findings: corruption.NewTracker(cfg.Note)}
 	h.interval = sched.Interval{Ticks: cfg.Timing.Heartbeat(), Limit: cfg.HeartbeatLimit, Clocks: cfg.Pauses.Clocks}
+	h.links = newShardLinks(&h.cfg, &h.now)
 	h.compareEnv = compareEnv{
 		now: &h.now, interval: cfg.CompareTicks, timeout: uint64(cfg.Timing.Repair()), files: verdictFiles{cfg.Disk, cfg.VerdictDir},
 		exec: cfg.Executor, retries: &h.retries, findings: h.findings, note: cfg.Note,
@@ -103,9 +107,45 @@ func (h *Host) Staging(id vsr.GroupID) Staging {
 func (h *Host) Tick() (late bool) {
 	h.reports.tick(h.cfg.Note)
 	h.now++
-	_, late = h.interval.Tick()
+	due, late := h.interval.Tick()
+	h.links.tick(due)
 	return late
 }
+
+// idleShare limits the ticks that an event loop defers to this fraction of the election timeout. That is well below
+// the delay that counts as a pause.
+const idleShare = 15
+
+// IdleTicks returns the number of ticks that the event loop may defer, if no group needs a tick before the tick due.
+func (h *Host) IdleTicks(due uint64) int {
+	if due <= h.now {
+		return 0
+	}
+	ticks := int(min(due-h.now-1, h.links.timeout/idleShare))
+	if len(h.links.all) > 0 {
+		ticks = h.links.idleTicks(min(ticks, h.interval.Left()-1))
+	}
+	return max(ticks, 0)
+}
+
+// StepHeartbeat handles a heartbeat from a shard of another node.
+func (h *Host) StepHeartbeat(m *vsr.Message) {
+	if h.valid(m, vsr.CheckShardHeartbeat(m, &vsr.Config{Replica: h.cfg.Replica, Replicas: h.cfg.Replicas, Boot: h.cfg.Boot})) {
+		h.links.onHeartbeat(m)
+	}
+}
+
+// valid reports the result of the validation of a message to Replication.Refused, and returns whether it is valid.
+func (h *Host) valid(m *vsr.Message, err error) bool {
+	if err != nil && h.cfg.Refused != nil {
+		h.cfg.Refused(m.From, err)
+	}
+	return err == nil
+}
+
+// Paused ends the quiescence of all groups after a pause of the event loop. They may have lost their views meanwhile,
+// so the next heartbeat must not confirm them. The shard then calls Group.Paused for each.
+func (h *Host) Paused() { h.links.reset() }
 
 // Now returns the number of ticks since the start.
 func (h *Host) Now() uint64 { return h.now }

@@ -85,6 +85,7 @@ func (w *world) finish() {
 	for until := w.now + 3*second; w.now < until && w.step(); {
 		continue // Let the nodes remove obsolete and spare files.
 	}
+	w.checks.contacts.quiesces()
 	w.atlas.forge()
 	w.atlas.corruptRunningLog()
 	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // A single node has no copy to repair from.

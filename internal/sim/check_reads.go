@@ -66,6 +66,10 @@ func (k *checks) silent(n *node, group vsr.GroupID) bool {
 // primary ends a silence. The first heartbeat after a silence carries the commit point that reads
 // must then include.
 func (k *checks) receives(n *node, m *vsr.Message) {
+	k.contacts.receives(n, m)
+	if m.Kind == vsr.MessageShardHeartbeat {
+		return
+	}
 	n.hears[m.Group] = true
 	k.w.memoryFaults.receives(n, m)
 	s, ok := n.status(m.Group)
@@ -83,8 +87,14 @@ func (k *checks) receives(n *node, m *vsr.Message) {
 	default:
 		return
 	}
-	q.since = n.loops[n.loopOf(m.Group)].ticks
 	n.silences[m.Group] = q
+	n.endSilence(m.Group)
+}
+
+func (n *node) endSilence(group vsr.GroupID) {
+	q := n.silences[group]
+	q.since = n.loops[n.loopOf(group)].ticks
+	n.silences[group] = q
 }
 
 // follows reports whether the replica is in normal status and has the log of its current view.

@@ -24,11 +24,12 @@ type checks struct {
 	// acked is the last op of each group that the node has acknowledged, with its view.
 	acked []map[vsr.GroupID]acknowledged
 
+	contacts *contacts
 	statuses []replica.Status // Scratch space for turned.
 }
 
 func newChecks(w *world) *checks {
-	k := &checks{w: w}
+	k := &checks{w: w, contacts: newContacts(w)}
 	for range w.plan.replicas {
 		k.seen = append(k.seen, map[vsr.GroupID]replica.Status{})
 		k.shown = append(k.shown, map[vsr.GroupID]vsr.State{})
@@ -111,6 +112,7 @@ func (k *checks) turned(n *node, loop int) {
 			n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
 			k.keeps(n, s)
 		}
+		k.contacts.turned(n, &s)
 		if !ok || was == s {
 			continue
 		}
@@ -191,6 +193,7 @@ func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) boo
 // sends checks a message that a node sends. The view and log_view in it must be durable: they must
 // be on the sender's disk after a power loss at this moment.
 func (k *checks) sends(n *node, m *vsr.Message) {
+	k.contacts.sends(n, m)
 	if m.Kind < vsr.MessageSuspect || m.Kind > vsr.MessagePresentView {
 		return
 	}

@@ -39,10 +39,15 @@ var tampersByKind = map[vsr.MessageKind][]tamper{
 	vsr.MessageRequestOffer:     {func(m *vsr.Message) { m.Op = math.MaxUint64 }},
 	vsr.MessageOffer:            {func(m *vsr.Message) { m.Offer.Op = m.Commit + 1 }},
 	vsr.MessageRequestChunk:     {func(m *vsr.Message) { m.Offset = m.Offer.Size }},
+	vsr.MessageQuiesce:          {commitAboveHead, ofTheNextView, shardOutOfRange},
+	vsr.MessageQuiesceOk:        {commitAboveHead, ofTheNextView, shardOutOfRange},
+	vsr.MessageShardHeartbeat:   {shardOutOfRange, func(m *vsr.Message) { m.Link.Epoch = math.MaxUint64 }, func(m *vsr.Message) { m.Data = []byte{1} }},
 	vsr.MessageChunk:            {func(m *vsr.Message) { m.Offset = m.Offer.Size + 1 }},
 }
 
 func commitAboveHead(m *vsr.Message) { m.Commit = m.Op + 1 }
+
+func shardOutOfRange(m *vsr.Message) { m.Link.Shard = m.Link.Shards }
 
 func ofTheNextView(m *vsr.Message) { m.View, m.LogView = m.View+1, m.View+1 }
 
@@ -65,7 +70,7 @@ func (t *network) deliverInvalidBefore(to *node, frame []byte) {
 	pick(t.tamperRand, slices.Concat(tampersOfAnyKind, tampersByKind[m.Kind])...)(&m)
 	to.loops[to.loopOf(m.Group)].Post(func() { t.tampered = true })
 	to.engine.DeliverThen(m, func() {
-		if _, here := to.status(m.Group); here && t.tampered {
+		if _, here := to.status(m.Group); (here || m.Kind == vsr.MessageShardHeartbeat) && t.tampered {
 			w.fail("insane", "node %d accepts the invalid message %s", to.id, describe(&m))
 		}
 		t.tampered = false

@@ -82,6 +82,9 @@ func (l *loop) tick() {
 	l.node.w.mark(markTick, uint64(l.node.id), uint64(l.index))
 	l.driver.Tick()
 	l.finish()
+	if l.index == 0 && !l.dead {
+		l.node.w.checks.contacts.ticked(l.node)
+	}
 }
 
 // finish ends an iteration of the event loop. It runs the driver and the checks, and schedules the

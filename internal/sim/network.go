@@ -42,10 +42,11 @@ type network struct {
 	calls      *rand.Rand // For the requests of routers.
 	tamperRand *rand.Rand
 	tampered   bool // a node is handling a tampered message
+	quiescence *quiescenceFaults
 }
 
 func newNetwork(w *world) *network {
-	return &network{w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]uint8]bool{}}
+	return &network{w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]uint8]bool{}, quiescence: newQuiescenceFaults(w)}
 }
 
 // port is the network as one node sees it.
@@ -70,7 +71,7 @@ func (t *network) send(from *node, m *vsr.Message, frame []byte) {
 		w.cover.FramesCut++
 		return
 	}
-	if !w.faultsEnded && oneIn(t.rng, p.loss) {
+	if t.quiescence.drops(m) || !w.faultsEnded && oneIn(t.rng, p.loss) {
 		w.cover.FramesLost++
 		return
 	}

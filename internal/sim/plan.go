@@ -86,6 +86,7 @@ var allFaults = []fault{
 	faultHoles,
 	faultOwn,
 	faultSpoil, faultTail,
+	faultMute,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -103,6 +104,7 @@ var betweenNodes = []fault{
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,
 	faultSpoil,
+	faultMute,
 }
 
 // FaultNames returns the names that Options.Faults accepts.
@@ -130,7 +132,7 @@ func draw(o Options) (plan, error) {
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
-		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail {
+		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail && f != faultMute {
 			p.faults[f] = rng.IntN(10) < tenths
 		}
 	}
@@ -143,6 +145,7 @@ func draw(o Options) (plan, error) {
 		p.faults[f] = oneIn(damage, 3)
 	}
 	p.faults[faultDoubt] = !oneIn(stream(o.Seed, partDoubt), 3)
+	p.faults[faultMute] = oneIn(stream(o.Seed, partQuiescence+1), 3)
 	if o.Replicas > 0 {
 		p.replicas = o.Replicas
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"galgo/internal/replica"
@@ -26,6 +27,9 @@ func describe(m *vsr.Message) string {
 	}
 	if m.Offer.Op > 0 {
 		fmt.Fprintf(&b, " checkpoint %d, %d bytes, at %d", m.Offer.Op, m.Offer.Size, m.Offset)
+	}
+	if l := m.Link; l.Shards > 0 {
+		fmt.Fprintf(&b, " shard %d epoch %d beat %d ack %d revokes %v", l.Shard, l.Epoch, m.Beat, l.Ack, slices.Collect(m.Revocations()))
 	}
 	if m.Doubt > 0 {
 		fmt.Fprintf(&b, " doubt %d", m.Doubt)

@@ -203,6 +203,7 @@ type peer struct {
 	suspectAt   uint64 // tick of its last suspect message; 0: never
 	suspectView View   // its view in that message
 	probedAt    uint64 // tick of its last request_start_view, which a primary never sends; 0: never
+	quiesced    bool   // the heartbeats of its shard stand for its own; see SetQuiesced
 	installed   bool   // it has acknowledged in the current view, so it has the view's log
 	held        Op     // the highest op that it has acknowledged in the current view
 	boot        uint64 // its highest known boot number

@@ -48,6 +48,7 @@
 // host calls CheckpointDone when the log up to an op may be freed, and LinkDown when the connection
 // to a replica breaks. It calls Tick at a steady rate; a group of one replica needs no ticks. It may
 // defer up to IdleTicks ticks, and must then pass them to Advance before the next input or query.
+// It may replace the heartbeats of an idle group by its own; see SetQuiesced.
 //
 // To read the code, start with Core and follow an op from Propose to Applied.
 package vsr

@@ -55,6 +55,7 @@ const (
 //	   4  length
 //	  56  offer      op, identity, timestamp, sum, size
 //	  64  range      request id, generation, base, position, offset, end, sum
+//	  24  link       4 shard, 4 shards, epoch, ack
 //	  16  data sum   XXH3-128 over the data
 //	 8 n  boots
 //
@@ -80,7 +81,7 @@ var (
 )
 
 // fieldSet says which fields a kind has.
-type fieldSet uint16
+type fieldSet uint32
 
 const (
 	fieldOp fieldSet = 1 << iota
@@ -93,6 +94,7 @@ const (
 	fieldLength
 	fieldOffer
 	fieldRange
+	fieldLink
 	fieldDataSum
 	fieldBoots
 	restPrepare
@@ -102,7 +104,7 @@ const (
 )
 
 // fieldsOfRest are the fields that Message.Rest holds.
-const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldRange | fieldBoots | restHeaders | restRefs | restData
+const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldRange | fieldLink | fieldBoots | restHeaders | restRefs | restData
 
 var fieldsOf = [...]fieldSet{
 	MessageSuspect:          0,
@@ -130,6 +132,9 @@ var fieldsOf = [...]fieldSet{
 	MessageRecheck:          fieldRange,
 	MessageRequestHash:      fieldOp | fieldLow | fieldOffset | fieldLength,
 	MessageHash:             fieldOp | fieldLow | fieldOffset | fieldLength,
+	MessageQuiesce:          fieldOp | fieldBeat | fieldEcho | fieldLink,
+	MessageQuiesceOk:        fieldOp | fieldBeat | fieldEcho | fieldLink,
+	MessageShardHeartbeat:   fieldBeat | fieldEcho | fieldLink | fieldDataSum | restData,
 }
 
 // AppendFrame appends the frame of m to b, except for the prepare's body or the data. It returns
@@ -209,6 +214,9 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 	if fields&fieldRange != 0 {
 		b = m.Range.append(b)
 	}
+	if fields&fieldLink != 0 {
+		b = m.Link.append(b)
+	}
 	if fields&fieldDataSum != 0 {
 		sum := sum128(m.Data)
 		b = append(b, sum[:]...)
@@ -224,7 +232,7 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 // fieldsSize returns the bytes of the fields of a kind.
 func fieldsSize(fields fieldSet, boots uint8) int {
 	n := 0
-	for i, size := range [...]int{24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, 16, 8 * int(boots)} {
+	for i, size := range [...]int{24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, shardLinkSize, 16, 8 * int(boots)} {
 		if fields>>i&1 != 0 {
 			n += size
 		}
@@ -355,6 +363,9 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 	}
 	if f := take(fieldRange, rangeSize); f != nil {
 		m.Range = decodeRange(f)
+	}
+	if f := take(fieldLink, shardLinkSize); f != nil {
+		m.Link = decodeShardLink(f)
 	}
 	if f := take(fieldDataSum, 16); f != nil {
 		sum = [16]byte(f)

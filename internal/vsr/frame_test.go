@@ -15,6 +15,7 @@ func samples() []Message {
 	q := &Prepare{Header: Header{Group: 7, Incarnation: 3, Op: 13, Timestamp: 6, View: 2, Operation: 160, Parent: p.Identity}, Body: []byte("order-2")}
 	q.Finalize()
 	offer := Offer{Op: 40, Identity: Identity{4}, Timestamp: 99, Sum: [16]byte{5}, Size: 1 << 20}
+	link := ShardLink{Shard: 1, Shards: 2, Epoch: 3, Ack: 4}
 	return []Message{
 		{Kind: MessageSuspect},
 		{Kind: MessagePrepare, Op: p.Op, Identity: p.Identity, Prepare: p},
@@ -41,6 +42,9 @@ func samples() []Message {
 		{Kind: MessageRecheck, Rest: &Rest{Range: Range{Pos: 4, End: 6}}},
 		{Kind: MessageRequestHash, Op: 13, Low: 11, Offset: 1, Length: 2},
 		{Kind: MessageHash, Op: 11, Identity: Identity{6}, Low: 11, Offset: 1, Length: 8},
+		{Kind: MessageQuiesce, Op: 11, Identity: Identity{6}, Beat: 77, Echo: 9, Rest: &Rest{Link: link}},
+		{Kind: MessageQuiesceOk, Op: 11, Identity: Identity{6}, Beat: 77, Echo: 9, Rest: &Rest{Link: link}},
+		{Kind: MessageShardHeartbeat, Beat: 77, Echo: 9, Rest: &Rest{Link: link, Data: Revocation{7, 70}.Append(nil)}},
 	}
 }
 
@@ -100,6 +104,19 @@ func TestFrameBytes(t *testing.T) {
 		"0c00000000000000" + "aabb0000000000000000000000000000" + "4d00000000000000"
 	if got != want+rest {
 		t.Errorf("commit is\n%s, want\n%s", got, want+rest)
+	}
+}
+
+// Golden bytes of the fields that only the heartbeat of a shard and the quiesce messages have.
+func TestShardHeartbeatBytes(t *testing.T) {
+	m := enveloped(Message{Kind: MessageShardHeartbeat, Beat: 77, Echo: 9, Rest: &Rest{
+		Link: ShardLink{Shard: 1, Shards: 2, Epoch: 3, Ack: 4}, Data: Revocation{Group: 7, Beat: 70}.Append(nil),
+	}})
+	sum := sum128(m.Data)
+	want := "4d00000000000000" + "0900000000000000" + "01000000" + "02000000" + "0300000000000000" + "0400000000000000" +
+		hex.EncodeToString(sum[:]) + "0700000000000000" + "4600000000000000"
+	if got := hex.EncodeToString(encode(&m)[EnvelopeSize:]); got != want {
+		t.Errorf("the fields of shard_heartbeat are\n%s, want\n%s", got, want)
 	}
 }
 

@@ -5,6 +5,9 @@ package vsr
 type idle struct {
 	left  int  // ticks
 	leads bool // the ticks advance clocks.heartbeat if true, else clocks.silent
+
+	quiesced bool   // the period lasts until an input arrives; see mayStopTicks
+	silent   uint32 // see NoteSilent
 }
 
 // IdleTicks returns the number of ticks in which no timer can fire unless an input arrives. The
@@ -28,10 +31,13 @@ func (c *Core) Advance(ticks uint64) {
 func (c *Core) skipTicks(ticks int) {
 	c.idle.left -= ticks
 	c.now += uint64(ticks)
-	if c.idle.leads {
-		c.clocks.heartbeat += ticks
-	} else {
+	if !c.idle.leads {
 		c.clocks.silent += ticks
+		return
+	}
+	c.clocks.heartbeat += ticks
+	if c.idle.quiesced {
+		c.clocks.silent = c.ticksWithoutQuorum()
 	}
 }
 
@@ -42,14 +48,16 @@ func (c *Core) Wake() { c.idle.left = 0 }
 // planIdle computes the idle period at the end of a tick. A period that is too short only costs CPU
 // time; one that is too long delays a timer.
 func (c *Core) planIdle() {
-	c.idle.leads = c.leads()
+	c.idle.leads, c.idle.quiesced = c.leads(), c.mayStopTicks()
 	switch {
+	case c.idle.quiesced:
+		c.idle.left = quiescedTicks
 	case !c.settled() || c.target != nil || c.transferring():
 	case c.quorumCheck.open:
 	case c.idle.leads:
 		c.idle.left = c.idleTicksOfPrimary()
-	case c.log.base == c.commitMax: // 0 for a replica that suspects its primary
-		c.idle.left = max(0, c.clocks.electionTimeout-c.clocks.silent-1)
+	case c.log.base == c.commitMax: // it stops serving reads before it suspects, and is not idle from then on
+		c.idle.left = max(0, c.timing.ElectionTicks-c.clocks.silent-1)
 	}
 }
 

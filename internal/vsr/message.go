@@ -35,6 +35,11 @@ const (
 	// sends them.
 	MessageRequestHash MessageKind = 34
 	MessageHash        MessageKind = 35
+
+	// The hosts use these three kinds to quiesce idle groups; see ShardLink.
+	MessageQuiesce        MessageKind = 40
+	MessageQuiesceOk      MessageKind = 41
+	MessageShardHeartbeat MessageKind = 42
 )
 
 var messageNames = [...]string{
@@ -47,6 +52,7 @@ var messageNames = [...]string{
 	MessageOffer: "offer", MessageRequestChunk: "request_chunk", MessageChunk: "chunk", MessageHeaders: "headers",
 	MessageRequestCopy: "request_copy", MessageCopy: "copy", MessageRequestSum: "request_sum", MessageSum: "sum", MessageRecheck: "recheck",
 	MessageRequestHash: "request_hash", MessageHash: "hash",
+	MessageQuiesce: "quiesce", MessageQuiesceOk: "quiesce_ok", MessageShardHeartbeat: "shard_heartbeat",
 }
 
 func (k MessageKind) String() string {
@@ -140,6 +146,7 @@ type Rest struct {
 	CommitIdentity Identity
 	Offer          Offer
 	Range          Range
+	Link           ShardLink
 	Headers        []Header
 	Refs           []Ref
 	Data           []byte

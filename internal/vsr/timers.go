@@ -249,7 +249,7 @@ func (c *Core) sendHeartbeats(view bool) {
 	c.clocks.announced = c.commitMax
 	for i := range c.peers {
 		switch {
-		case uint8(i) == c.cfg.Replica:
+		case uint8(i) == c.cfg.Replica || c.peers[i].quiesced:
 		case c.peers[i].installed:
 			c.send(&Message{Kind: MessageCommit, To: uint8(i), Op: c.log.head, Identity: c.log.headIdentity, Beat: c.clocks.sentBeat})
 		case view:

@@ -40,14 +40,19 @@ func unless(ok bool, flaw string) string {
 	return flaw
 }
 
-func (c *Core) flawOfEnvelope(m *Message) string {
-	switch {
-	case int(m.From) >= c.cfg.Replicas || m.From == c.cfg.Replica || m.To != c.cfg.Replica:
+func flawOfSender(m *Message, cfg *Config) string {
+	if int(m.From) >= cfg.Replicas || m.From == cfg.Replica || m.To != cfg.Replica {
 		return "wrong sender or receiver"
+	}
+	return unless(m.Boot > 0 && m.Boot <= countMax, "the sender's boot number is out of range")
+}
+
+func (c *Core) flawOfEnvelope(m *Message) string {
+	switch flaw := flawOfSender(m, &c.cfg); {
+	case flaw != "":
+		return flaw
 	case m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation:
 		return "wrong group or incarnation"
-	case m.Boot == 0 || m.Boot > countMax:
-		return "the sender's boot number is out of range"
 	case m.View > viewMax || m.LogView > m.View:
 		return "view or log view is out of range"
 	case m.Commit > countMax:
@@ -92,6 +97,10 @@ func (c *Core) flawOfKind(m *Message) string {
 		return flawOfChunk(m, uint64(len(m.Data)))
 	case MessageRequestCopy, MessageCopy, MessageRequestSum, MessageSum, MessageRecheck:
 		return flawOfRange(m)
+	case MessageQuiesce, MessageQuiesceOk:
+		return c.flawOfQuiesce(m)
+	case MessageShardHeartbeat:
+		return "it is addressed to a group"
 	case MessageRequestHash, MessageHash:
 		return unless(m.Op <= countMax && m.Low <= m.Commit, "the op is out of range, or the last applied op is above the commit point")
 	}

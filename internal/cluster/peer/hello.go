@@ -16,7 +16,9 @@ const (
 	VersionSequences = 2
 	// VersionBundles adds the metadata operation that bundles several changes.
 	VersionBundles = 3
-	VersionMax     = VersionBundles
+	// VersionQuiesce adds the kinds of frames above hash, such as those that quiesce idle groups.
+	VersionQuiesce = 4
+	VersionMax     = VersionQuiesce
 )
 
 // Phase is a node's progress in joining its cluster. Nodes exchange their phases when they start;

@@ -2,13 +2,15 @@ package peer
 
 import "galgo/internal/vsr"
 
-// lastKindOfVersion1 is the highest kind of frame in version 1 of the protocol.
-const lastKindOfVersion1 = vsr.MessageHeaders
+// lastKinds has the highest kind of frame of each earlier version of the protocol.
+var lastKinds = [VersionMax]vsr.MessageKind{
+	VersionMin: vsr.MessageHeaders, VersionSequences: vsr.MessageHash, VersionBundles: vsr.MessageHash,
+}
 
 // knownIn reports whether a peer with this protocol version can decode the entry. A peer closes the
 // connection when it receives an unknown kind of frame.
 func (e *entry) knownIn(version uint16) bool {
-	return version > 1 || e.kind != recordFrame || e.message.Kind <= lastKindOfVersion1
+	return version >= VersionMax || e.kind != recordFrame || e.message.Kind <= lastKinds[version]
 }
 
 // setVersion records the protocol version that a handshake has negotiated.

@@ -29,3 +29,6 @@ func (i *Interval) Tick() (expired, late bool) {
 	}
 	return expired, late
 }
+
+// Left returns the ticks until the interval expires, unless it is late.
+func (i *Interval) Left() int { return i.Ticks - i.ticks }

@@ -18,6 +18,7 @@ type Config struct {
 	Executor sched.Executor
 	Cluster  [16]byte
 	Shard    uint32
+	Shards   uint32 // on this node; with 0, groups do not quiesce
 	replica.Replication
 	Pipeline int // maximum number of uncommitted ops in a group; twice as many requests may be queued
 

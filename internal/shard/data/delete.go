@@ -18,11 +18,16 @@ type deletions struct {
 	truncated       uint64 // offset below which the truncation in flight drops segments; 0 if there is none
 	sweeping        bool   // deleted consumer groups may have left offsets or fences
 	offsetDeletions int    // deletions of those in flight
+	postponed       bool   // the last turn has left a deletion undone, because the metadata is in question
 }
 
 // mayDelete reports whether this node may propose the deletions that its metadata calls for.
 func (dl *deleter) mayDelete(g *dataGroup) bool {
-	return g.replica.Core().Serving() && (dl.metadataSound == nil || dl.metadataSound())
+	if !g.replica.Core().Serving() {
+		return false
+	}
+	g.postponed = dl.metadataSound != nil && !dl.metadataSound()
+	return !g.postponed
 }
 
 // Truncate drops the segments of a partition that the bound selects, except those that a consumer

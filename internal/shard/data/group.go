@@ -57,9 +57,9 @@ type dataGroup struct {
 }
 
 // hasWork reports whether the group has requests or a purge to handle once this replica becomes the
-// primary or stops being the primary.
+// primary or stops being the primary, or a deletion to retry.
 func (g *dataGroup) hasWork() bool {
-	return len(g.queue) > 0 || g.spec.PurgeGeneration > g.machine.Generation()
+	return len(g.queue) > 0 || g.spec.PurgeGeneration > g.machine.Generation() || g.postponed
 }
 
 // entryOf converts a prepare to the input of the state machine.

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"math"
 	"slices"
 
 	"galgo"
@@ -14,7 +15,10 @@ type groupSet struct {
 	schedule tickSchedule // in the order of sorted
 	// active lists the groups that have had input since their last turn. A turn visits only these, so idle groups cost
 	// nothing.
-	active     []*dataGroup
+	active []*dataGroup
+	// backlog lists the quiesced groups that wait to be resumed, and resumed counts those that were since the last tick.
+	backlog    []*dataGroup
+	resumed    int
 	queueMax   int  // of the requests that wait in one group
 	recovering bool // the groups on disk are not in the set yet
 }
@@ -34,7 +38,7 @@ func (gs *groupSet) remove(g *dataGroup) {
 
 func (gs *groupSet) clear() {
 	clear(gs.byID)
-	gs.sorted, gs.active, gs.schedule = nil, nil, tickSchedule{}
+	gs.sorted, gs.active, gs.backlog, gs.schedule = nil, nil, nil, tickSchedule{}
 }
 
 func (gs *groupSet) ids() []vsr.GroupID { return append([]vsr.GroupID{}, gs.schedule.ids...) }
@@ -51,6 +55,40 @@ func (gs *groupSet) activate(g *dataGroup) {
 	if !g.active {
 		g.active = true
 		gs.active = append(gs.active, g)
+	}
+}
+
+// resumesPerTick limits the rate at which quiesced groups wake when a node fails or pauses, which concerns thousands
+// at once. Without a limit, their messages would overflow the queues to the other nodes, and one turn would take so
+// long that it counted as another pause. A group that gets a request or a message does not wait.
+const resumesPerTick = 256
+
+func (gs *groupSet) resumeLater(g *dataGroup) { gs.backlog = append(gs.backlog, g) }
+
+// resumeNext resumes as many groups of the backlog as this tick allows.
+func (gs *groupSet) resumeNext() {
+	for ; len(gs.backlog) > 0 && gs.resumed < resumesPerTick; gs.resumed++ {
+		g := gs.backlog[0]
+		gs.backlog[0], gs.backlog = nil, gs.backlog[1:]
+		g.replica.Resume()
+	}
+}
+
+// tick calls f for each group that needs the tick now, by ascending id.
+func (gs *groupSet) tick(now uint64, f func(*dataGroup)) {
+	gs.resumed = 0
+	s := &gs.schedule
+	if s.earliest > now {
+		return
+	}
+	s.earliest = math.MaxUint64
+	for at := 0; at < len(s.due); at++ {
+		if s.due[at] <= now {
+			f(gs.sorted[at])
+		}
+		if at < len(s.due) { // f may have removed groups
+			s.earliest = min(s.earliest, s.due[at])
+		}
 	}
 }
 
@@ -71,8 +109,9 @@ func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 // most of them idle. A tick scans only this compact table, and does not touch the memory of
 // sleeping groups, which has left the CPU cache.
 type tickSchedule struct {
-	ids []vsr.GroupID // ascending
-	due []uint64      // next tick for the group at the same index; 0 means every tick
+	ids      []vsr.GroupID // ascending
+	due      []uint64      // next tick for the group at the same index; 0 means every tick
+	earliest uint64        // no entry of due is lower, so earlier ticks need no scan
 }
 
 // index returns the position of a group, or where it would be inserted.
@@ -85,6 +124,7 @@ func (s *tickSchedule) index(id vsr.GroupID) int {
 func (s *tickSchedule) insert(id vsr.GroupID) int {
 	at := s.index(id)
 	s.ids, s.due = slices.Insert(s.ids, at, id), slices.Insert(s.due, at, 0)
+	s.earliest = 0
 	return at
 }
 
@@ -92,6 +132,7 @@ func (s *tickSchedule) insert(id vsr.GroupID) int {
 func (s *tickSchedule) delete(id vsr.GroupID) int {
 	at := s.index(id)
 	s.ids, s.due = slices.Delete(s.ids, at, at+1), slices.Delete(s.due, at, at+1)
+	s.earliest = 0 // a scan that is under way skips the group that has moved
 	return at
 }
 
@@ -110,6 +151,6 @@ func (gs *groupSet) sleep(g *dataGroup) {
 func (gs *groupSet) wake(g *dataGroup) {
 	if g.sleeps {
 		g.sleeps = false
-		gs.schedule.due[gs.schedule.index(g.spec.ID)] = 0
+		gs.schedule.due[gs.schedule.index(g.spec.ID)], gs.schedule.earliest = 0, 0
 	}
 }

@@ -123,7 +123,7 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 					switch {
 					case !g.sleeps:
 						looked++
-					case g.replica.SleepUntil() < d.groups.schedule.due[at]:
+					case max(g.replica.SleepUntil(), d.host.Now()+1) < d.groups.schedule.due[at]:
 						t.Fatalf("group %d is left alone until tick %d; it may sleep until tick %d", g.spec.ID, d.groups.schedule.due[at], g.replica.SleepUntil())
 					default:
 						alone++

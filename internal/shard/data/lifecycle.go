@@ -35,7 +35,7 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
 		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.directWriter, Sync: g.sync,
 		Fatal: func(err error) bool { return errors.Is(err, segment.ErrSync) },
-		Wake:  func() { d.groups.activate(g) }, Transfer: d.transfers.hooks(g),
+		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.groups.resumeLater(g) }, Transfer: d.transfers.hooks(g),
 	}, stateMachine{d, g})
 	g.transfer = g.replica.Transfer()
 	d.groups.add(g)

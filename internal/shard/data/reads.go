@@ -14,9 +14,10 @@ func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 // watchPauses checks for a process pause before each turn and tick.
 func (d *Shard) watchPauses(ticks int64) {
 	if d.pauses.Observe(ticks) > 0 {
+		d.host.Paused()
 		for _, g := range d.groups.sorted {
 			g.machine.Stats().Revalidating.Store(true)
-			g.replica.Touch()
+			g.replica.Paused()
 		}
 		d.pauses.Revalidated()
 	}
@@ -45,7 +46,7 @@ func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 // WhenReadable calls f on the event loop with true once the group has applied the ops passed to
 // NoteReported and those committed during a pause. After a timeout it calls f with false.
 func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
-	g := d.groups.byID[id]
+	g := d.requested(id)
 	if g == nil || g.reportedOp <= g.replica.Core().CommitMin() && !g.replica.Revalidating() {
 		f(true)
 		return
@@ -56,11 +57,23 @@ func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 
 // Primary returns the primary of a group, and whether this replica has heard from it recently.
 func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
-	g := d.groups.byID[id]
+	return d.primaryOf(d.requested(id))
+}
+
+func (d *Shard) primaryOf(g *dataGroup) (uint8, bool) {
 	if g == nil || d.pauses.Overdue() {
 		return 0, false
 	}
 	return g.replica.Primary()
+}
+
+// requested returns the group that a request is for, or nil. If the group waits to be resumed, it goes first.
+func (d *Shard) requested(id vsr.GroupID) *dataGroup {
+	g := d.groups.byID[id]
+	if g != nil {
+		g.replica.Resume()
+	}
+	return g
 }
 
 // Poll locates the committed messages that req selects, without any I/O. The caller then reads the

@@ -38,7 +38,7 @@ func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 // creates no group, and takes no checkpoint.
 func OpenLog(cfg Config) (*Shard, error) {
 	host := replica.NewHost(replica.HostConfig{
-		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
+		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Shard: cfg.Shard, Shards: cfg.Shards, Disk: cfg.Disk, Vault: cfg.Vault,
 		VerdictDir: replica.VerdictDir(cfg.Shard), StagingDir: transferDir(cfg.Shard), Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
 	if err := host.LoadVerdicts(); err != nil {

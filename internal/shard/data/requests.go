@@ -164,7 +164,7 @@ func (d *Shard) writeOffset(
 // ready returns the group if it can accept requests. Otherwise it calls refuse with a retriable
 // error.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
-	g := d.groups.byID[id]
+	g := d.requested(id)
 	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.replica.Core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
@@ -191,6 +191,7 @@ func (g *dataGroup) takeOver() {
 
 // propose moves queued requests into the pipeline while it has capacity.
 func (d *Shard) propose(g *dataGroup) {
+	g.postponed = false
 	d.deleter.purge(g)
 	d.deleter.truncate(g)
 	d.deleter.sweepOffsets(g)

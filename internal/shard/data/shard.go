@@ -97,6 +97,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 // batch of inputs.
 func (d *Shard) Turn() {
 	d.watchPauses(0)
+	d.groups.resumeNext()
 	d.throttle.unblock()
 	d.repairer.turn()
 	d.surplus.forget()
@@ -192,11 +193,7 @@ func (d *Shard) Tick() {
 			g.replica.SendHeartbeat()
 		}
 	}
-	for at := 0; at < len(d.groups.schedule.due); at++ {
-		if d.groups.schedule.due[at] <= d.host.Now() {
-			d.tickGroup(d.groups.sorted[at])
-		}
-	}
+	d.groups.tick(d.host.Now(), d.tickGroup)
 }
 
 func (d *Shard) tickGroup(g *dataGroup) {
@@ -210,7 +207,20 @@ func (d *Shard) tickGroup(g *dataGroup) {
 
 // Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writer.Ticking() || d.ckpt.ticking() || d.segments.failing() || d.direct.ticking()
+	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking()
+}
+
+// writing reports whether the timers of recent or failed writes are running.
+func (d *Shard) writing() bool {
+	return d.writer.Ticking() || d.segments.failing() || d.direct.ticking()
+}
+
+// IdleTicks returns the number of ticks that the event loop may defer until its next input.
+func (d *Shard) IdleTicks() int {
+	if d.cfg.Replicas == 1 || d.writing() || len(d.groups.backlog) > 0 || len(d.peers.open) > 0 {
+		return 0
+	}
+	return d.host.IdleTicks(d.groups.schedule.earliest)
 }
 
 // Close syncs the direct writes, marks the end of the WAL and closes the WAL. No job may be
@@ -222,6 +232,8 @@ func (d *Shard) Close() error { return errors.Join(d.direct.close(), d.log.Close
 func (d *Shard) Deliver(msg vsr.Message) {
 	d.peers.heard(&msg)
 	switch g := d.groups.byID[msg.Group]; {
+	case msg.Kind == vsr.MessageShardHeartbeat:
+		d.host.StepHeartbeat(&msg)
 	case g != nil && !g.replica.Valid(&msg):
 	case msg.Kind.AboutRange():
 		d.deliverRange(msg)

@@ -49,7 +49,7 @@ func (d *Shard) Status(id vsr.GroupID) (replica.Status, bool) {
 
 func (d *Shard) status(g *dataGroup) replica.Status {
 	s := g.replica.Status()
-	s.Leader, s.Led = d.Primary(g.spec.ID)
+	s.Leader, s.Led = d.primaryOf(g)
 	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
 	s.DiskFull = d.writer.DiskFull() || d.throttle.diskFull(g)

@@ -170,6 +170,14 @@ func (m *Shard) Ticking() bool {
 	return m.cfg.Replicas > 1 || m.writer.Ticking() || m.ckpt.backoff.Waiting() || m.machine.View().IsRevoking()
 }
 
+// IdleTicks returns the number of ticks that the event loop may defer until its next input.
+func (m *Shard) IdleTicks() int {
+	if m.cfg.Replicas == 1 || m.writer.Ticking() || m.machine.View().IsRevoking() || len(m.readers) > 0 {
+		return 0
+	}
+	return m.host.IdleTicks(m.group.SleepUntil())
+}
+
 // handOver passes revoked partitions to their new owners once the old owners have finished or timed
 // out. Only the primary consults its clock for that, and it proposes the decision as an op.
 func (m *Shard) handOver() {

@@ -1,0 +1,215 @@
+package replica
+
+import "galgo/internal/vsr"
+
+// quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/protocol.md.
+//
+// The primary sends quiesce to a backup that has its whole log, and the backup responds with quiesce_ok. Each of the two
+// messages is a promise: "until I revoke this, every heartbeat of my shard means that I am still idle at this position".
+// So the receiver may count those heartbeats like the commit or prepare_ok messages that they replace.
+//
+// The quiescer does not watch the inputs of the group. After each turn it checks that the replica is still idle at the
+// same position, and otherwise revokes its promises. The shard sends heartbeats only between turns.
+type quiescer struct {
+	links *shardLinks
+	id    vsr.GroupID
+	of    quiescible
+
+	position  vsr.Position // at the last check
+	checkAt   uint64       // tick of the next check whether the group can quiesce
+	peers     []agreement  // by replica; nil if there is none
+	linksDown uint32       // a bit for each broken connection that the core has not been told yet
+	patient   bool         // the core has yet to be told to wait for its primary
+	waking    bool         // the group waits for Group.Resume
+}
+
+// agreement holds the promises between this replica and another, by the numbers of their messages.
+type agreement struct {
+	link           *shardLink // nil if there is no promise
+	sent, received uint64     // received is 0 until the other replica has promised too
+}
+
+// quiescible is the part of a Group that its quiescer uses.
+type quiescible interface {
+	owner
+	// advanced returns the core after passing it the ticks that it has missed, but no pause.
+	advanced() *vsr.Core
+	// resumeLater asks the shard to call Group.Resume when it has the time.
+	resumeLater()
+}
+
+// noteHeartbeats passes the last heartbeats of the other shards to a core that has seen the ticks up to coreTick.
+func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
+	if q.peers == nil {
+		return
+	}
+	c.NoteSilent(q.links.silent)
+	for i, a := range q.peers {
+		if a.received > 0 {
+			c.NoteHeartbeat(uint8(i), int(coreTick)-int(a.link.heardAt))
+		}
+	}
+}
+
+// tick makes a primary send quiesce if the group has been idle for a heartbeat interval. It repeats that at the same
+// interval for the backups that have not responded.
+func (q *quiescer) tick(c *vsr.Core, members Members) {
+	now := *q.links.now
+	if now < q.checkAt || q.links.cfg.Shards == 0 || !c.IsPrimary() {
+		return
+	}
+	q.checkAt = now + q.links.interval
+	q.review(c)
+	was := q.position
+	position, idle := c.Idle()
+	if q.position = position; !idle || position != was {
+		return
+	}
+	for to := range members.Others() {
+		if q.peers != nil && q.peers[to].received > 0 || !c.Acknowledged(to) {
+			continue
+		}
+		if l := q.links.linkOf(to, q.id); l != nil {
+			q.promise(c, vsr.MessageQuiesce, l)
+		}
+	}
+}
+
+func (q *quiescer) promise(c *vsr.Core, kind vsr.MessageKind, l *shardLink) {
+	if q.peers == nil {
+		q.peers = make([]agreement, len(q.links.nodes))
+	}
+	m := q.links.message(kind, l)
+	m.Op, m.Identity = c.Head(), c.HeadIdentity()
+	c.Send(m)
+	q.peers[l.replica].link, q.peers[l.replica].sent, l.groups[q.id] = l, m.Beat, q
+	q.of.Touch()
+}
+
+// step handles quiesce and quiesce_ok from the current process of another node.
+func (q *quiescer) step(m *vsr.Message) {
+	c := q.of.Core()
+	q.review(c)
+	position, idle := c.Idle()
+	if q.links.cfg.Shards == 0 || !idle || position != (vsr.Position{View: m.View, Head: m.Op}) {
+		return
+	}
+	l := q.links.linkOf(m.From, q.id)
+	unrequested := m.Kind == vsr.MessageQuiesceOk && (q.peers == nil || q.peers[m.From].link == nil)
+	if l == nil || unrequested || !q.links.accepts(l, m) {
+		return
+	}
+	if m.Kind == vsr.MessageQuiesce {
+		q.position = position
+		q.promise(c, vsr.MessageQuiesceOk, l)
+	}
+	q.peers[m.From].received = max(q.peers[m.From].received, m.Beat)
+	c.SetQuiesced(m.From, true)
+	c.NoteSilent(q.links.silent)
+	c.Wake()
+	q.of.Touch()
+}
+
+// review revokes all promises unless the replica is still idle at the same position.
+func (q *quiescer) review(c *vsr.Core) {
+	if q.peers == nil {
+		return
+	}
+	if position, idle := c.Idle(); !idle || position != q.position {
+		q.revokeAll(c)
+		if !q.waking {
+			c.Wake()
+		}
+	}
+}
+
+func (q *quiescer) revokeAll(c *vsr.Core) {
+	for i, a := range q.peers {
+		if a.link != nil {
+			q.links.revoke(a.link, q.id, a.sent)
+			c.SetQuiesced(uint8(i), false)
+		}
+	}
+	q.peers = nil
+}
+
+// revoked handles a revocation from another replica, and wakes the group.
+//
+// A revocation that is older than the last promise of that replica is ignored. It is repeated until it is acknowledged,
+// and the group may have quiesced again meanwhile.
+func (q *quiescer) revoked(from uint8, beat uint64) {
+	if a := q.peers[from]; a.received > 0 && a.received <= beat {
+		c := q.forget(from)
+		q.links.revoke(a.link, q.id, a.sent)
+		c.Wake()
+		q.of.Touch()
+	}
+}
+
+// linkEnded handles the end of all agreements with a shard. That concerns many groups at once, so the group wakes when
+// the shard has the time. If the other shard is alive, it is waking its groups too, and a backup waits for that.
+func (q *quiescer) linkEnded(replica uint8, alive bool) {
+	q.forget(replica)
+	q.patient = alive
+	q.of.resumeLater()
+}
+
+// forget stops counting the heartbeats of another replica's shard.
+//
+// A primary that is left without a quorum revokes its other promises now. It may not wake for a while, and its shard's
+// heartbeats would meanwhile let a backup serve reads from a view that the others have left.
+func (q *quiescer) forget(replica uint8) *vsr.Core {
+	c := q.of.advanced()
+	q.peers[replica] = agreement{}
+	c.SetQuiesced(replica, false)
+	if !c.QuorumQuiesced() {
+		q.revokeAll(c)
+	}
+	return c
+}
+
+// Resume wakes a group that has asked for it with GroupConfig.ResumeLater. The shard calls it early if a request
+// needs the group. It does nothing for any other group.
+func (g *Group[R]) Resume() {
+	q := &g.quiescer
+	if !q.waking {
+		return
+	}
+	q.waking = false
+	c := g.Core()
+	c.Wake()
+	if q.patient {
+		c.AwaitPrimary()
+	}
+	for r := range g.members.Others() {
+		if q.linksDown>>r&1 != 0 {
+			c.LinkDown(r)
+		}
+	}
+	q.patient, q.linksDown = false, 0
+	g.Touch()
+}
+
+// resumeLater implements quiescible. A group whose timers are running resumes at once, because they must not wait.
+func (g *Group[R]) resumeLater() {
+	q := &g.quiescer
+	asked := q.waking
+	q.waking = true
+	switch {
+	case !g.rawCore.Quiesced():
+		g.Resume()
+	case !asked:
+		g.later()
+	}
+}
+
+// Paused wakes the group after a pause of the event loop, now or later; see Host.Paused.
+func (g *Group[R]) Paused() { g.resumeLater() }
+
+// LinkDown reports that the connection to a replica broke.
+func (g *Group[R]) LinkDown(replica uint8) {
+	if g.members.IsPeer(replica) && g.rawCore.Primary() == replica { // the core ignores any other
+		g.quiescer.linksDown |= 1 << replica
+		g.resumeLater()
+	}
+}

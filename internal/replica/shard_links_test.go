@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"testing"
+
+	"galgo/internal/vsr"
+)
+
+type lastMessage struct{ vsr.Message }
+
+func (n *lastMessage) Send(m vsr.Message) { n.Message = m }
+
+// A heartbeat confirms all groups that it does not revoke, so it must never omit a revocation.
+func TestTooManyRevocationsBeginAnEpoch(t *testing.T) {
+	var now uint64
+	net := &lastMessage{}
+	s := newShardLinks(&HostConfig{Replication: Replication{Replicas: 2, Boot: 1, Network: net}, Shards: 1}, &now)
+	s.onHeartbeat(&vsr.Message{From: 1, Boot: 1, Echo: 1, Beat: 1, Rest: &vsr.Rest{Link: vsr.ShardLink{Shards: 1}}})
+	for id := range vsr.GroupID(vsr.RevocationsMax) {
+		s.revoke(s.all[0], id, 1)
+	}
+	if s.tick(true); net.Link.Epoch != 0 || len(net.Data) != vsr.ChunkMax {
+		t.Errorf("epoch %d with %d bytes of revocations, want all in epoch 0", net.Link.Epoch, len(net.Data))
+	}
+	s.revoke(s.all[0], vsr.RevocationsMax, 1)
+	if s.tick(true); net.Link.Epoch != 1 || len(net.Data) != 0 {
+		t.Errorf("epoch %d with %d bytes of revocations, want none in epoch 1", net.Link.Epoch, len(net.Data))
+	}
+}

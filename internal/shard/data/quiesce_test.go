@@ -1,0 +1,166 @@
+package data
+
+import (
+	"testing"
+
+	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// The timing of an idleCluster, in ticks. A tick takes 1 µs.
+const (
+	idleHeartbeat = 5
+	idleElection  = 30
+	idleCompare   = 2000
+)
+
+// idleCluster is three replicas of a shard with quiesced groups, on a network without delay.
+type idleCluster struct {
+	t       *testing.T
+	shards  [3]*Shard
+	execs   [3]*manual
+	nets    [3]*sent
+	now     int64
+	stopped [3]bool
+	lost    func(*vsr.Message) bool
+	frames  map[vsr.MessageKind]int // during the last call of run
+}
+
+func newIdleCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
+	c := &idleCluster{t: t}
+	for i := range c.shards {
+		c.nets[i] = &sent{}
+		c.shards[i], c.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
+			cfg.Shards, cfg.WALFileSize = 1, 1<<20
+			cfg.Replication = replica.Replication{
+				Replicas: 3, Replica: uint8(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare,
+				Timing:  vsr.Timing{HeartbeatTicks: idleHeartbeat, ElectionTicks: idleElection, CommitTicks: 1},
+				Pauses:  sched.PauseLimits{Clocks: func() (int64, int64) { return c.now, c.now }, Lag: idleElection / 3, Tick: idleElection / 6},
+				Refused: func(from uint8, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
+			}
+		})
+		for id := range groups {
+			c.shards[i].Create(spec(id + 1))
+		}
+	}
+	c.run(2 * idleElection)
+	c.wantQuiesced()
+	return c
+}
+
+func (c *idleCluster) run(ticks int) {
+	c.frames = map[vsr.MessageKind]int{}
+	for range ticks {
+		c.now++
+		for i, d := range c.shards {
+			if !c.stopped[i] {
+				d.Tick()
+			}
+		}
+		for c.exchange() {
+		}
+	}
+}
+
+// exchange gives each running replica a turn and delivers its messages. It reports whether there were any.
+func (c *idleCluster) exchange() (some bool) {
+	for i, d := range c.shards {
+		if c.stopped[i] {
+			continue
+		}
+		drive(d, c.execs[i])
+		messages := c.nets[i].messages
+		c.nets[i].messages = nil
+		for _, m := range messages {
+			c.frames[m.Kind]++
+			if some = true; !c.stopped[m.To] && (c.lost == nil || !c.lost(&m)) {
+				c.shards[m.To].Deliver(m)
+			}
+		}
+	}
+	return some
+}
+
+// wantQuiesced checks that all groups are readable on the running replicas without their own heartbeats.
+func (c *idleCluster) wantQuiesced() {
+	c.t.Helper()
+	if c.run(2 * idleElection); c.frames[vsr.MessageCommit] > 0 {
+		c.t.Fatalf("idle groups have sent %v", c.frames)
+	}
+	for i, d := range c.shards {
+		for _, s := range d.Statuses() {
+			if !s.Readable && !c.stopped[i] {
+				c.t.Fatalf("group %d is not readable on replica %d", s.Group, i)
+			}
+		}
+	}
+}
+
+func (c *idleCluster) elections() (n uint64) {
+	for _, d := range c.shards {
+		n += d.host.Events().ElectionsWon
+	}
+	return n
+}
+
+// The groups of a failed node wake over several ticks, but one with a request goes first. They quiesce again without
+// that node.
+func TestQuiescedGroupsFailOver(t *testing.T) {
+	const led = 3 * resumesPerTick
+	c := newIdleCluster(t, 3*led)
+	c.stopped[0] = true
+	c.shards[1].LinkDown(0)
+	c.shards[2].LinkDown(0)
+	c.shards[1].Primary(3 * led)
+	c.run(1)
+	if n := c.elections(); n != resumesPerTick+1 {
+		t.Errorf("%d elections in the first tick, want %d", n, resumesPerTick+1)
+	}
+	if s, _ := c.shards[1].Status(3 * led); s.Leader == 0 {
+		t.Error("the last group has a request, but no new primary yet")
+	}
+	c.run(2 * idleElection)
+	c.wantQuiesced()
+	if n := c.elections(); n != led {
+		t.Errorf("%d elections, want %d", n, led)
+	}
+}
+
+// A pause below the election timeout causes no election, even if the groups take longer than that to wake.
+func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
+	c := newIdleCluster(t, idleElection/2*resumesPerTick)
+	c.stopped[0] = true
+	c.run(idleElection * 2 / 3)
+	c.stopped[0] = false
+	c.run(3 * idleElection)
+	if c.wantQuiesced(); c.elections() > 0 || c.shards[0].pauses.Count() != 1 {
+		t.Errorf("%d elections after %d pauses, want none after one", c.elections(), c.shards[0].pauses.Count())
+	}
+}
+
+// A backup that misses all messages of a group stops serving it, although the shard's heartbeats arrive.
+func TestBackupLearnsOfAnOpThatItMisses(t *testing.T) {
+	c := newIdleCluster(t, 6)
+	c.lost = func(m *vsr.Message) bool { return m.To == 2 && m.Kind != vsr.MessageShardHeartbeat }
+	c.shards[0].store(3, 10)
+	c.run(idleElection)
+	written, _ := c.shards[2].Status(3)
+	if other, _ := c.shards[2].Status(6); written.Readable || !other.Readable {
+		t.Errorf("the group with the op is readable: %v, another one: %v", written.Readable, other.Readable)
+	}
+	c.lost = nil
+	c.run(10 * idleElection)
+	c.wantQuiesced()
+}
+
+// Quiesced groups still compare their states, and need not wake for that.
+func TestQuiescedGroupsCompareTheirStates(t *testing.T) {
+	c := newIdleCluster(t, 1)
+	c.shards[1].store(1, 10)
+	c.run(idleCompare)
+	if c.run(2 * idleCompare); c.frames[vsr.MessageRequestHash] != 2*2 || c.frames[vsr.MessageCommit] > 0 {
+		t.Errorf("%v in two intervals, want two rounds and no commit message", c.frames)
+	}
+}

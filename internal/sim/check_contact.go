@@ -1,0 +1,181 @@
+package sim
+
+import (
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+// contacts checks that replicas serve reads only while they are in contact with their view, and that
+// they send the heartbeats that others need and no more.
+//
+// It does not follow the agreements by which groups quiesce. Instead it records what was true of the
+// sender when a shard's heartbeat left. The heartbeat counts for a group only if the group's own
+// message would have said the same.
+type contacts struct {
+	w       *world
+	sent    map[heartbeatID][]replica.Status // the groups of the sender that were in contact with their view
+	newest  map[heartbeatSource]uint64       // the highest heartbeat number that has arrived
+	heard   map[groupInProcess]*heardBy
+	leading map[groupInProcess]int64 // monotonic time of the metadata primary's last heartbeat
+	commits int64                    // time of the last heartbeat of any partition group
+}
+
+type heartbeatID struct {
+	from       uint8
+	shard      uint32
+	boot, beat uint64
+}
+
+// heartbeatSource identifies a stream of numbered messages, as one process receives it.
+type heartbeatSource struct {
+	to   groupInProcess // the group is 0 for the heartbeats of a shard
+	from heartbeatID    // without beat
+}
+
+// heardBy holds the loop's tick count at the last message from each replica.
+type heardBy struct {
+	view  vsr.View // in which this replica was last seen as the primary
+	leads bool
+	ticks [vsr.ReplicasMax]int
+}
+
+func newContacts(w *world) *contacts {
+	return &contacts{
+		w: w, sent: map[heartbeatID][]replica.Status{}, newest: map[heartbeatSource]uint64{},
+		heard: map[groupInProcess]*heardBy{}, leading: map[groupInProcess]int64{},
+	}
+}
+
+func (c *contacts) sends(n *node, m *vsr.Message) {
+	switch {
+	case m.Kind == vsr.MessageShardHeartbeat:
+		var groups []replica.Status
+		for id, s := range c.w.checks.seen[n.id] { // order-free: each group is checked by itself
+			if s.Led && n.loopOf(id) == 1+int(m.Link.Shard) {
+				groups = append(groups, s)
+			}
+		}
+		c.sent[heartbeatID{m.From, m.Link.Shard, m.Boot, m.Beat}] = groups
+	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessageCommit || m.Kind == vsr.MessageStartView):
+		delete(c.leading, groupInProcess{n.id, n.process, m.Group})
+	case m.Kind == vsr.MessageCommit:
+		c.commits = c.w.now
+	}
+}
+
+// receives records a message that a node receives. An old heartbeat of a shard proves nothing.
+func (c *contacts) receives(n *node, m *vsr.Message) {
+	if m.Kind != vsr.MessageShardHeartbeat {
+		c.hears(n, m.Group, m.From)
+		if m.Kind == vsr.MessageQuiesce && c.isNew(n, m.Group, m) {
+			n.endSilence(m.Group)
+		}
+		return
+	}
+	if !c.isNew(n, 0, m) {
+		return
+	}
+	for _, sender := range c.sent[heartbeatID{m.From, m.Link.Shard, m.Boot, m.Beat}] {
+		s, ok := c.w.checks.seen[n.id][sender.Group]
+		if !ok || s.State.View != sender.State.View {
+			continue
+		}
+		c.hears(n, s.Group, m.From)
+		if sender.Primary && sender.Head <= s.CommitMin {
+			n.endSilence(s.Group)
+		}
+	}
+}
+
+func (c *contacts) isNew(n *node, group vsr.GroupID, m *vsr.Message) bool {
+	source := heartbeatSource{groupInProcess{n.id, n.process, group}, heartbeatID{from: m.From, shard: m.Link.Shard, boot: m.Boot}}
+	was := c.newest[source]
+	c.newest[source] = max(was, m.Beat)
+	return m.Beat > was
+}
+
+func (c *contacts) of(n *node, group vsr.GroupID) *heardBy {
+	key := groupInProcess{n.id, n.process, group}
+	if c.heard[key] == nil {
+		c.heard[key] = &heardBy{}
+	}
+	return c.heard[key]
+}
+
+func (c *contacts) hears(n *node, group vsr.GroupID, from uint8) {
+	c.of(n, group).ticks[from] = n.loops[n.loopOf(group)].ticks
+}
+
+// turned checks a group after an iteration of its event loop. It must not be readable unless a backup
+// has heard its primary, or the primary a quorum, within the election timeout.
+func (c *contacts) turned(n *node, s *replica.Status) {
+	p := &c.w.plan
+	switch {
+	case p.replicas == 1:
+	case s.Leader != n.id:
+		if s.Readable && c.w.checks.silent(n, s.Group) {
+			c.w.fail("contact", "node %d would serve reads of group %d, but has had no heartbeat from its primary for an election timeout", n.id, s.Group)
+		}
+	case s.Readable && c.inContact(n, s) < vsr.QuorumsOf(p.replicas).Replication:
+		c.w.fail("contact", "node %d would serve reads of group %d as its primary, but has heard no quorum for an election timeout", n.id, s.Group)
+	}
+}
+
+// inContact counts the replicas that a primary has heard, including itself. The start of a view
+// counts as a message from all.
+func (c *contacts) inContact(n *node, s *replica.Status) int {
+	p, h, now := &c.w.plan, c.of(n, s.Group), n.loops[n.loopOf(s.Group)].ticks
+	begins := !h.leads || h.view != s.State.View
+	h.leads, h.view = true, s.State.View
+	count := 1
+	for i := range uint8(p.replicas) {
+		if begins {
+			h.ticks[i] = now
+		}
+		if i != n.id && now-h.ticks[i] <= p.timing.ElectionTicks+2*p.timing.HeartbeatTicks+silenceSlack {
+			count++
+		}
+	}
+	return count
+}
+
+// ticked checks that the primary of the metadata sends its heartbeats by the clock, however slow its
+// ticks are. Two intervals may each take twice their time.
+func (c *contacts) ticked(n *node) {
+	key := groupInProcess{n.id, n.process, vsr.MetadataGroup}
+	_, now := n.clocks()
+	switch last, ok := c.leading[key]; {
+	case c.w.plan.replicas == 1 || !c.w.checks.seen[n.id][vsr.MetadataGroup].Primary:
+		delete(c.leading, key)
+	case !ok:
+		c.leading[key] = now
+	case now-last > 4*int64(c.w.plan.timing.HeartbeatTicks)*10*millisecond:
+		c.w.fail("contact", "node %d is the primary of the metadata and ticks, but has sent no heartbeat for %s s", n.id, seconds(now-last))
+	}
+}
+
+// quiesces checks that the partition groups of an idle cluster stop their own heartbeats, and stay
+// readable without them.
+func (c *contacts) quiesces() {
+	w := c.w
+	if w.plan.replicas == 1 || w.net.quiescence.hasEarlierRelease() {
+		return
+	}
+	wanted := 2 * int64(w.plan.timing.ElectionTicks) * 10 * millisecond
+	began := w.now
+	for until := w.now + convergeTimeout; w.now-max(c.commits, began) < wanted; {
+		if w.now > until {
+			w.fail("quiesce", "idle groups still send their own heartbeats after %d s", convergeTimeout/second)
+		}
+		if !w.step() {
+			return
+		}
+	}
+	for _, n := range w.nodes {
+		for _, s := range w.statuses(n) {
+			if s.Group != vsr.MetadataGroup && !s.Led {
+				w.fail("quiesce", "node %d has lost contact with the view of the idle group %d: %s", n.id, s.Group, statusString(s))
+			}
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package vsr
+
+// An idle group need not send heartbeats of its own. Its host may agree with the host of another
+// replica that one heartbeat between the two stands for those of many groups. The group is then
+// quiesced towards that replica. The hosts make and revoke these agreements; see "Quiescence" in
+// docs/protocol.md. The core only learns when the replica was last heard, and all its timeouts keep
+// their meaning.
+
+// quiescedTicks is the idle period of a group that needs no ticks until it gets input.
+const quiescedTicks = 1 << 30
+
+// Position is the state of an idle replica. Replicas at the same Position have the same log, and
+// have applied all of it.
+type Position struct {
+	View View
+	Head Op
+}
+
+// Idle returns the replica's position, and reports whether it is idle: it is in contact with its
+// view, and has nothing to write, fetch or apply. Another heartbeat or acknowledgement would then
+// repeat the last one.
+func (c *Core) Idle() (Position, bool) {
+	applied := c.log.base == c.log.head && c.commitMax == c.log.head
+	busy := c.needsPersist() || c.target != nil || c.transferring() || c.frozen || c.election.observed > c.view
+	return Position{c.view, c.log.head}, applied && !busy && c.Hears()
+}
+
+// Acknowledged reports whether this replica is the primary, and a backup that has responded
+// recently has its whole log.
+func (c *Core) Acknowledged(replica uint8) bool {
+	return c.CaughtUp(replica) && c.peers[replica].held == c.log.head
+}
+
+// SetQuiesced sets whether the group is quiesced towards a replica. It does not end an idle period,
+// so that a host with many groups can call Wake for one after another. The timeouts run meanwhile.
+func (c *Core) SetQuiesced(replica uint8, on bool) { c.peers[replica].quiesced = on }
+
+// Quiesced reports whether the group needs no ticks until it gets input.
+func (c *Core) Quiesced() bool { return c.idle.quiesced && c.idle.left > 0 }
+
+// NoteHeartbeat records the last heartbeat from the host of a replica towards which the group is
+// quiesced. It arrived ago ticks ago. ago is negative if it arrived during the deferred ticks that
+// the host is about to pass to Advance.
+func (c *Core) NoteHeartbeat(replica uint8, ago int) {
+	p := &c.peers[replica]
+	p.heardAt = uint64(max(int64(p.heardAt), int64(c.now)-int64(ago)))
+	if replica == c.Primary() {
+		c.clocks.silent = min(c.clocks.silent, ago)
+	}
+}
+
+// NoteSilent passes the replicas whose nodes the host has not heard for an election timeout, with a
+// bit for each. An idle primary does not stay awake for them. If one returns, it suspects the
+// primary or requests the view, which wakes the group.
+func (c *Core) NoteSilent(replicas uint32) { c.idle.silent = replicas }
+
+// AwaitPrimary gives the primary one more election timeout before this backup suspects it. The host
+// calls it if the primary's node is alive, but has many groups to wake. It does not permit reads
+// for longer.
+func (c *Core) AwaitPrimary() {
+	if !c.leads() {
+		c.clocks.electionTimeout = max(c.clocks.electionTimeout, c.clocks.silent+c.timing.ElectionTicks)
+	}
+}
+
+// mayStopTicks reports whether the hosts' heartbeats do all that the timers of this replica would.
+func (c *Core) mayStopTicks() bool {
+	if _, idle := c.Idle(); !idle {
+		return false
+	}
+	if !c.leads() {
+		return c.peers[c.Primary()].quiesced
+	}
+	for i := range c.peers {
+		if uint8(i) != c.cfg.Replica && !c.peers[i].quiesced && c.idle.silent>>i&1 == 0 {
+			return false
+		}
+	}
+	return c.QuorumQuiesced()
+}
+
+// QuorumQuiesced reports whether this replica and those towards which the group is quiesced are a
+// replication quorum.
+func (c *Core) QuorumQuiesced() bool {
+	n := 1
+	for i := range c.peers {
+		if c.peers[i].quiesced {
+			n++
+		}
+	}
+	return n >= c.quorums.Replication
+}
+
+// ticksWithoutQuorum returns the value that tickPrimary would have counted in clocks.silent.
+func (c *Core) ticksWithoutQuorum() int {
+	var heard uint64
+	for i := range c.peers {
+		if at := c.peers[i].heardAt; at > heard && c.hearsQuorum(at) {
+			heard = at
+		}
+	}
+	return max(0, int(int64(c.now)-int64(heard))-2*c.timing.HeartbeatTicks)
+}

@@ -1,0 +1,82 @@
+//go:build linux
+
+package test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"galgo/client"
+)
+
+// defaultLog restores the default size of the write-ahead log, which is small in the other tests.
+var defaultLog = []string{"GALGO_WAL_FILE_SIZE=64 MiB", "GALGO_WAL_LIMIT=512 MiB"}
+
+// BenchmarkIdleCluster measures three nodes whose partitions each have one message. It reports:
+//
+//   - %core: the CPU time of the busiest idle node, over a minute, so that every periodic job is included.
+//   - MiB: the most resident memory of a node at the end of that minute.
+//   - s-failover: from the kill of one node until the others can read all partitions again.
+//   - s-restart: from the start of that node until it can read all partitions.
+//   - s-start: the same for all nodes, after all were stopped.
+func BenchmarkIdleCluster(b *testing.B) {
+	for _, partitions := range []int{1000, 10_000, 100_000} {
+		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
+			for b.Loop() {
+				measureIdleCluster(b, partitions)
+			}
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+func measureIdleCluster(b *testing.B, partitions int) {
+	f := newFleet(b, 3, defaultLog...)
+	timed := func(unit string, do func()) {
+		began := time.Now()
+		do()
+		b.ReportMetric(time.Since(began).Seconds(), unit)
+		b.Logf("%.2f %s", time.Since(began).Seconds(), unit) // A large cluster takes minutes.
+	}
+	f.start()
+	c := f.dial(0)
+	timed("s-create", func() { createPartitions(b, c, partitions) })
+	timed("s-fill", func() { sendToEvery(b, c, partitions, 1) })
+	c.Close()
+
+	b.ReportMetric(slices.Max(idle(b, time.Minute, f[0].cmd, f[1].cmd, f[2].cmd)), "%core")
+	memory := 0
+	for _, s := range f {
+		memory = max(memory, s.procNumber("status", "VmRSS:"))
+	}
+	b.ReportMetric(float64(memory>>10), "MiB")
+
+	survivors := []*client.Client{f[0].dial(), f[1].dial()}
+	timed("s-failover", func() { f[2].kill(); awaitReadable(b, partitions, 2, survivors...) })
+	timed("s-restart", func() { f[2].start(); awaitReadable(b, partitions, -1, f[2].dial()) })
+	for _, s := range f {
+		s.stop()
+	}
+	timed("s-start", func() { f.start(); awaitReadable(b, partitions, -1, f[0].dial(), f[1].dial(), f[2].dial()) })
+	for _, s := range f {
+		s.kill()
+	}
+}
+
+// awaitReadable waits until the nodes of the clients can read all partitions, and none has the given primary. Listing
+// the partitions takes CPU time from the nodes, so it pauses for four times as long in between.
+func awaitReadable(b *testing.B, partitions, failed int, clients ...*client.Client) {
+	unready := func(g client.GroupStatus) bool { return g.Flags&client.GroupReadable == 0 || int(g.Leader) == failed }
+	for _, c := range clients {
+		for {
+			began := time.Now()
+			node, err := c.Groups(b.Context())
+			if err == nil && len(node.Groups) > partitions && !slices.ContainsFunc(node.Groups, unready) {
+				break
+			}
+			time.Sleep(min(4*time.Since(began), time.Second))
+		}
+	}
+}
