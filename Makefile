@@ -138,6 +138,10 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them
 	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$$' -v -timeout 2h
 
+.PHONY: replace
+replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in REPLACEPARTITIONS (1); needs three times that space
+	TEST_REPLACE_SIZE=$(REPLACESIZE) TEST_REPLACE_PARTITIONS=$(REPLACEPARTITIONS) $(GO) test ./test -run '^$$' -bench 'BenchmarkReplace$$' -benchtime 1x -timeout 2h
+
 # This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
 .PHONY: upgrade
 upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, and raising the level

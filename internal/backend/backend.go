@@ -63,6 +63,10 @@ type Backend interface {
 	Groups(done func(replica uint8, groups []GroupStatus))
 	// Corruption reports the corruption that this node has found and repaired.
 	Corruption(done func(Corruption))
+	// Transfers reports the progress of the checkpoint transfers to this node.
+	Transfers() TransferStatus
+	// SetTransferRate limits them to bytes per second until the next start. 0 means no limit.
+	SetTransferRate(bytes uint64)
 	// StepDown makes this node give up the primary role in consensus groups.
 	StepDown(req StepDown, done func([]SteppedDown))
 

@@ -32,7 +32,8 @@ healthy in all groups. JSON output has both nodes and groups. A cluster without 
 accepts no logins: then the command shows which addresses of --tcp-server-address respond.
 
 Below the table, each node reports its last complete scrub and the corruption that it has and
-has not repaired; unrepaired corruption also makes the exit status 1. The last lines show the
+has not repaired; unrepaired corruption also makes the exit status 1. A node that is catching up
+reports the bytes done and left, its rate, and the time to the end. The last lines show the
 feature level of the cluster and the nodes that block an upgrade of the level.`,
 		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
@@ -47,18 +48,19 @@ feature level of the cluster and the nodes that block an upgrade of the level.`,
 
 // nodeStatus is one node's view of its cluster.
 type nodeStatus struct {
-	Name      string               `json:"name"`
-	Address   string               `json:"address"`
-	Responds  bool                 `json:"answers"`
-	Millis    float64              `json:"answered_in_ms"`
-	Leader    string               `json:"sees_as_leader"`
-	Reaches   int                  `json:"nodes_it_reaches"`
-	Leads     int                  `json:"groups_it_leads"`
-	Unhealthy int                  `json:"groups_not_well"`
-	Groups    []replicaStatus      `json:"groups"`
-	Damage    *client.NodeDamage   `json:"damage,omitempty"`
-	Level     *client.ClusterLevel `json:"level,omitempty"`
-	Error     string               `json:"error,omitempty"`
+	Name      string                `json:"name"`
+	Address   string                `json:"address"`
+	Responds  bool                  `json:"answers"`
+	Millis    float64               `json:"answered_in_ms"`
+	Leader    string                `json:"sees_as_leader"`
+	Reaches   int                   `json:"nodes_it_reaches"`
+	Leads     int                   `json:"groups_it_leads"`
+	Unhealthy int                   `json:"groups_not_well"`
+	Groups    []replicaStatus       `json:"groups"`
+	Damage    *client.NodeDamage    `json:"damage,omitempty"`
+	Transfers *client.NodeTransfers `json:"transfers,omitempty"`
+	Level     *client.ClusterLevel  `json:"level,omitempty"`
+	Error     string                `json:"error,omitempty"`
 }
 
 // replicaStatus is the state of a node in one consensus group.
@@ -82,23 +84,11 @@ var errUnhealthy = errors.New("the cluster is unhealthy: a node does not respond
 func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 	e.globals.timeout = min(e.globals.timeout, 2*queryTimeout)
 	err := e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		m, err := c.ClusterMetadata(ctx)
+		statuses, options, err := e.clusterNodes(ctx, c)
 		if err != nil {
 			return err
 		}
-		login, err := e.login()
-		if err != nil {
-			return err
-		}
-		transport, err := e.transportOptions()
-		if err != nil {
-			return err
-		}
-		statuses := make([]nodeStatus, len(m.Nodes))
-		for i, n := range m.Nodes {
-			statuses[i].Name, statuses[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
-		}
-		queryNodes(ctx, statuses, append(transport, client.WithTransport(client.TCP), login), queryStatus)
+		queryNodes(ctx, statuses, options, queryStatus)
 		compareGroups(statuses)
 		well := true
 		for i := range statuses {
@@ -111,6 +101,7 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		level := levelLines(statuses)
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
 		err = errors.Join(e.print(shown, f.table(shown)), e.printCorruption(shown))
+		e.printTransfers(shown)
 		for _, line := range level {
 			e.say("%s", line)
 		}
@@ -123,6 +114,24 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		return e.printReachability(silent.statuses)
 	}
 	return err
+}
+
+// clusterNodes returns the name and address of each node, and the options for connecting to them.
+func (e *env) clusterNodes(ctx context.Context, c *client.Client) ([]nodeStatus, []client.Option, error) {
+	m, err := c.ClusterMetadata(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	login, err := e.login()
+	if err != nil {
+		return nil, nil, err
+	}
+	transport, err := e.transportOptions()
+	statuses := make([]nodeStatus, len(m.Nodes))
+	for i, n := range m.Nodes {
+		statuses[i].Name, statuses[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
+	}
+	return statuses, append(transport, client.WithTransport(client.TCP), login), err
 }
 
 func (f *statusFilter) choose(groups []replicaStatus) []replicaStatus {
@@ -280,5 +289,5 @@ func queryStatus(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	if err := queryLevel(ctx, c, a); err != nil {
 		return err
 	}
-	return queryCorruption(ctx, c, a)
+	return errors.Join(queryTransfers(ctx, c, a), queryCorruption(ctx, c, a))
 }

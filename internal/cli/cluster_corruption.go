@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
 )
@@ -16,7 +15,7 @@ var errCorrupt = errors.New("a node has unrepaired corruption; its log has the d
 // queryCorruption fetches a node's corruption report. Earlier releases do not support the request.
 func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	damage, err := c.Damage(ctx)
-	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeInvalidCommand {
+	if isUnknownCommand(err) {
 		return nil
 	}
 	if err != nil {

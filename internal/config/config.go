@@ -232,9 +232,11 @@ type Cluster struct {
 	LevelMax  int    // highest feature level; 0: no limit. It applies to a single node too
 	Nodes     []Node
 	Timing    ClusterTiming
-	Rebalance ClusterRebalance
-	Auth      ClusterAuth
-	TLS       ClusterTLS
+	// TransferRate limits the bytes per second that this node fetches to catch up; 0: no limit.
+	TransferRate ByteSize
+	Rebalance    ClusterRebalance
+	Auth         ClusterAuth
+	TLS          ClusterTLS
 }
 
 // ClusterTiming has the timeouts of the replication protocol.

@@ -74,6 +74,7 @@ func wantText(t *testing.T, err error, parts ...string) {
 var others = map[string]string{
 	"metadata.partitions_max":                   "1000",
 	"system.logging.audit":                      "false",
+	"cluster.transfer_rate":                     "50 MiB",
 	"cluster.level_max":                         "2",
 	"cluster.rebalance.enabled":                 "false",
 	"cluster.rebalance.moves_per_minute":        "3",

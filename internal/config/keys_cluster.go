@@ -24,6 +24,8 @@ var clusterKeys = []key{
 		help: "unanswered probes after which a restarted node takes part in a view change"},
 	{name: "cluster.repair_retry_interval", def: "1s", min: "10ms", max: "1m", at: func(c *Config) any { return &c.Cluster.Timing.Repair },
 		help: "how long a node waits for missing operations before it requests them from another node"},
+	{name: "cluster.transfer_rate", def: "0 B", min: "0 B", max: "1 TiB", at: func(c *Config) any { return &c.Cluster.TransferRate },
+		help: "bytes per second at which this node fetches old messages to catch up; 0: no limit. galgo cluster transfer-rate changes it until the next start"},
 	{name: "cluster.compare_interval", def: "1m", min: "0s", max: "24h", at: func(c *Config) any { return &c.Cluster.Timing.Compare },
 		help: "how often replicas compare state hashes, in addition to each checkpoint; 0s: this node never compares, and serves its state unchecked"},
 	{name: "cluster.rebalance.enabled", def: "true", at: func(c *Config) any { return &c.Cluster.Rebalance.Enabled },

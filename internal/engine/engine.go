@@ -58,6 +58,8 @@ type Engine struct {
 	scrubs sync.Map // The event loops that have a scrub step queued.
 	files  *segment.FileCache
 
+	transfers *shard.TransferMeter
+
 	members     backend.Members
 	retention   retention
 	segmentSize uint64 // see Options

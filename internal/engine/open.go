@@ -32,6 +32,10 @@ const Tick = 10 * time.Millisecond
 // walSpares is how many metadata WAL files are kept for reuse.
 const walSpares = 2
 
+// transferWindow is the number of bytes that the transfers of all shards may have in flight. It is
+// half of what a link queues.
+const transferWindow = 32 << 20
+
 // spares is how many WAL files of a data shard are kept for reuse. It is as many as one checkpoint
 // frees, so that no file is created in the steady state: the size at which a checkpoint is due,
 // plus half of it for the writes during the checkpoint.
@@ -91,6 +95,9 @@ type Options struct {
 	// Producers, unless 0, overrides the size of each partition's producer table, so that a
 	// simulation fills it.
 	Producers int
+	// Free returns the free and the total bytes of the disk, so that transfers do not fill it. It may
+	// be nil.
+	Free func() (free, total uint64, err error)
 	// Loop creates an event loop. It is called for the metadata shard first, then for each data
 	// shard.
 	Loop func() Loop
@@ -123,6 +130,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	}
 	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
+	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.members.Attach(e.View, e.poll)
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
@@ -198,6 +206,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
+		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Free: o.Free,
 		UnsyncedMax: max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {

@@ -47,6 +47,7 @@ func (n *Node) watchPeers() {
 func (n *Node) watchEngine(work context.Context) {
 	go n.broker.Limits().Run(work)
 	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
+	n.metrics.WatchTransfers(n.engine.Transfers)
 	for i, l := range n.loops {
 		name := "metadata"
 		if i > 0 {

@@ -70,6 +70,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 			return l
 		},
 	}
+	if n.owned != nil {
+		o.Free = n.owned.Free
+	}
 	if err := n.retryOnFullDisk(ctx, work, func() error { return n.cluster.repair(&o) }); err != nil {
 		return n.inDirectory(err)
 	}

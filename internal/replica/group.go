@@ -17,8 +17,8 @@ type StateMachine[R any] interface {
 	// ProposeNoop proposes an op that changes nothing, so that the log advances.
 	ProposeNoop()
 	// Checkpoint calls done with the newest checkpoint. It takes a new one unless the newest covers an op after above.
-	// Nil parts mean that no checkpoint can be offered.
-	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
+	// With verify, it first verifies all files of the checkpoint. Nil parts mean that no checkpoint can be offered.
+	Checkpoint(above vsr.Op, verify bool, done func(head vsr.Header, p Parts))
 	// Install replaces the state by the staged checkpoint. With reset, it must first restart the log after the
 	// checkpoint. It ends by calling Group.Installed or Transfer.Reject.
 	Install(o vsr.Offer, reset bool)
@@ -84,10 +84,11 @@ type Group[R any] struct {
 	beginning bool      // the group neither sends nor receives yet; see begin
 	gone      bool      // the group was removed, and its core gets no more input
 
-	transfer Transfer
-	comparer comparer
-	quiescer quiescer
-	reporter viewReporter
+	transfer  Transfer
+	comparer  comparer
+	quiescer  quiescer
+	reporter  viewReporter
+	retention LogRetention
 }
 
 // NewGroup returns a group without a core. Until Start, only Append, Writing and Transfer may be called.
@@ -99,6 +100,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 	}
 	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g}
 	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
+	g.retention.host = h
 	return g
 }
 
@@ -128,6 +130,9 @@ func (g *Group[R]) Members() Members { return g.members }
 
 // Transfer returns the part of the group that sends and receives checkpoints.
 func (g *Group[R]) Transfer() *Transfer { return &g.transfer }
+
+// Retention returns the part of the group that decides how far the log may be released.
+func (g *Group[R]) Retention() *LogRetention { return &g.retention }
 
 // waiter holds the callbacks of a proposal; see Propose.
 type waiter[R any] struct {
@@ -203,6 +208,7 @@ func (g *Group[R]) Step(m vsr.Message) {
 	switch {
 	case g.beginning || g.comparer.step(&m):
 	case m.Kind != vsr.MessageQuiesce && m.Kind != vsr.MessageQuiesceOk:
+		g.retention.observe(&m, g.members)
 		g.Core().Step(m)
 		g.Touch()
 	case current:

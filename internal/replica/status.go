@@ -14,6 +14,7 @@ type Status struct {
 	CommitMax    vsr.Op
 	Primary      bool // this replica may propose ops now
 	Transferring bool // it is receiving a checkpoint
+	Retaining    bool // it keeps log below its checkpoint for a peer
 	Holes        int  // ops in its log whose bodies are corrupt
 	Nacked       int  // see vsr.Core.Nacked
 	Leader       uint8
@@ -33,7 +34,8 @@ func (g *Group[R]) Status() Status {
 	s := Status{
 		Group: g.id, Incarnation: g.incarnation, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
 		CommitMin: c.CommitMin(), CommitMax: c.CommitMax(), Primary: c.IsPrimary(), Transferring: c.Transferring(), Nacked: c.Nacked(),
-		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
+		Retaining: g.retention.Retaining(),
+		Barrier:   c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
 	}
 	s.Holes, _ = c.Holes()
 	s.Leader, s.Led = g.Primary()

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
@@ -19,49 +20,42 @@ type Transfer struct {
 	staging  Staging
 	comparer *comparer
 
-	offered vsr.Offer // the last offer; parts holds its content
-	parts   Parts
-	used    bool // staged files may exist
-	// receiving is the offer that is being staged, and resumed says that an earlier attempt had
-	// stored some of it. If a checkpoint that was not resumed fails verification, the bytes from
-	// CopyLocal may be the cause. peerOnly is then set, and the next checkpoint is fetched entirely
-	// from the peer.
-	receiving         vsr.Offer
-	resumed, peerOnly bool
-	failures          int // consecutive failures; see Retry
-	// summing is set while an offer is being prepared, which takes a state comparison and a
-	// checksum. requesters lists the replicas that wait for that offer.
-	summing    bool
-	requesters []uint8
+	// offers holds the last offer to each replica, so that two transfers do not end each other. It
+	// is nil until the first offer.
+	offers []offered
+	// requesters lists the requests that wait while an offer is being prepared, which takes a state
+	// comparison and perhaps a checksum.
+	requesters []vsr.Transfer
+	failures   int // consecutive failures; see Retry
+}
+
+// offered is an offer with its content.
+type offered struct {
+	vsr.Offer
+	parts  Parts
+	summed bool // it has its Sum
 }
 
 // transferable is the part of a StateMachine that a Transfer uses.
 type transferable interface {
-	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
+	Checkpoint(above vsr.Op, verify bool, done func(head vsr.Header, p Parts))
 	Install(o vsr.Offer, reset bool)
 }
 
 // TransferHooks let a shard take part in checkpoint transfers. Each may be nil.
 type TransferHooks struct {
-	// StagingInUse reports whether the previously staged checkpoint must be kept for now.
-	StagingInUse func() bool
-	// CopyLocal returns a job that extends the staged bytes from local files instead of fetching them. The job returns
-	// the new number of staged bytes. Such jobs run off the event loop, one at a time.
-	CopyLocal func(o vsr.Offer, stored uint64) func() (more uint64, err error)
+	// Fetch fetches and verifies a checkpoint in place of Staging, which collects all bytes in one
+	// file. It ends by calling TransferStored or TransferFailed of the VSR core.
+	Fetch func(source uint8, o vsr.Offer)
 	// Unreadable reports that the local checkpoint could not be read, so its files may be corrupt.
 	Unreadable func(Parts)
-	// Rejected reports that a peer's checkpoint failed verification, so the peer's files may be corrupt.
-	Rejected func()
 }
 
 // Staging returns the files in which the group collects a checkpoint from a peer.
 func (c *Transfer) Staging() Staging { return c.staging }
 
-// NoteStaged records that staged files were found at startup, so that DiscardStaged removes them.
-func (c *Transfer) NoteStaged() { c.used = true }
-
-// ForgetOffer drops the cached offer. Call it when the files of the checkpoint have changed or may be corrupt.
-func (c *Transfer) ForgetOffer() { c.offered = vsr.Offer{} }
+// ForgetOffer drops the cached offers. Call it when the files of the checkpoint have changed or may be corrupt.
+func (c *Transfer) ForgetOffer() { c.offers = nil }
 
 func (c *Transfer) do(t vsr.Transfer) {
 	switch t.Action {
@@ -70,7 +64,11 @@ func (c *Transfer) do(t vsr.Transfer) {
 	case vsr.TransferRead:
 		c.read(t)
 	case vsr.TransferBegin:
-		c.begin(t.Offer)
+		if c.hooks.Fetch != nil {
+			c.hooks.Fetch(t.To, t.Offer)
+		} else {
+			c.begin(t.Offer)
+		}
 	case vsr.TransferWrite:
 		c.write(t)
 	case vsr.TransferInstall:
@@ -92,77 +90,87 @@ func (c *Transfer) Run(job func() error, done func(error)) {
 }
 
 func (c *Transfer) offer(t vsr.Transfer) {
-	c.machine.Checkpoint(t.Offer.Op, func(head vsr.Header, p Parts) {
+	c.machine.Checkpoint(t.Offer.Op, !t.NoSum, func(head vsr.Header, p Parts) {
 		if c.of.removed() {
 			return
 		}
 		if p == nil || head.Op <= t.Offer.Op || !c.comparer.sound() {
-			c.of.Core().Offered(t.To, vsr.Offer{})
-			c.of.Touch()
+			c.respond(t.To, offered{})
 			return
 		}
-		if c.offered.Op == head.Op && c.offered.Identity == head.Identity {
-			c.of.Core().Offered(t.To, c.offered)
-			c.of.Touch()
-			return
+		for _, o := range c.offers {
+			if o.Op == head.Op && o.Identity == head.Identity && (o.summed || t.NoSum) {
+				c.respond(t.To, o)
+				return
+			}
 		}
-		c.requesters = append(c.requesters, t.To)
-		if !c.summing {
-			c.compareAndOffer(head, p)
+		c.requesters = append(c.requesters, t)
+		if len(c.requesters) == 1 {
+			c.compareAndOffer(offered{Offer: vsr.Offer{Op: head.Op, Identity: head.Identity, Timestamp: head.Timestamp, Size: p.Size()}, parts: p})
 		}
 	})
 }
 
 // compareAndOffer offers a checkpoint unless other replicas contradict this replica's state.
-func (c *Transfer) compareAndOffer(head vsr.Header, p Parts) {
-	c.summing = true
+func (c *Transfer) compareAndOffer(o offered) {
 	c.comparer.beforeOffer(func(ok bool) {
-		if ok {
-			c.readAndOffer(head, p)
-			return
+		switch {
+		case !ok:
+			c.respondToRequesters(offered{})
+		case slices.ContainsFunc(c.requesters, func(t vsr.Transfer) bool { return !t.NoSum }):
+			c.sumAndOffer(o)
+		default:
+			c.respondToRequesters(o)
 		}
-		c.respondToRequesters(vsr.Offer{})
-		c.of.Touch()
 	})
 }
 
-func (c *Transfer) respondToRequesters(o vsr.Offer) {
-	waiting := c.requesters
-	c.summing, c.requesters = false, nil
-	for _, to := range waiting {
-		c.of.Core().Offered(to, o)
-	}
-}
-
-// readAndOffer computes the checksum of a checkpoint, which may take long, and then offers it to
-// all replicas that have requested one meanwhile.
-func (c *Transfer) readAndOffer(head vsr.Header, p Parts) {
-	o := vsr.Offer{Op: head.Op, Identity: head.Identity, Timestamp: head.Timestamp, Size: p.Size()}
+// sumAndOffer computes the checksum of a checkpoint, which may take long, and then offers it to all
+// replicas that have requested one meanwhile.
+func (c *Transfer) sumAndOffer(o offered) {
 	c.Run(func() (err error) {
-		r := p.Open(c.host.cfg.Disk)
+		r := o.parts.Open(c.host.cfg.Disk)
 		defer r.Close()
 		o.Sum, err = Checksum(r, o.Size)
 		return err
 	}, func(err error) {
-		if err != nil {
-			c.readFailed(o, p, err)
-			o = vsr.Offer{}
-		} else {
-			c.offered, c.parts = o, p
+		if o.summed = true; err != nil {
+			c.readFailed(o.Offer, o.parts, err)
+			o = offered{}
 		}
 		c.respondToRequesters(o)
 	})
 }
 
-// read serves a chunk of the last offer. A peer that requests a chunk of another offer gets no data
-// and starts over.
+func (c *Transfer) respondToRequesters(o offered) {
+	waiting := c.requesters
+	c.requesters = nil
+	for _, t := range waiting {
+		c.respond(t.To, o)
+	}
+}
+
+func (c *Transfer) respond(to uint8, o offered) {
+	if o.parts != nil {
+		if c.offers == nil {
+			c.offers = make([]offered, c.host.cfg.Replicas)
+		}
+		c.offers[to] = o
+	}
+	c.of.Core().Offered(to, o.Offer)
+	c.of.Touch()
+}
+
+// read serves a chunk of an offer. A peer that requests a chunk of a forgotten offer gets no data
+// and requests a new one.
 func (c *Transfer) read(t vsr.Transfer) {
-	if t.Offer != c.offered || t.Offset > t.Offer.Size || !c.comparer.sound() {
+	i := slices.IndexFunc(c.offers, func(o offered) bool { return o.Offer == t.Offer && o.parts != nil })
+	if i < 0 || !c.comparer.sound() {
 		c.of.Core().ChunkRead(t, nil)
 		c.of.Touch()
 		return
 	}
-	p := c.parts
+	p := c.offers[i].parts
 	data := make([]byte, min(uint64(t.Length), t.Offer.Size-t.Offset))
 	c.Run(func() error {
 		r := p.Open(c.host.cfg.Disk)
@@ -188,12 +196,7 @@ func (c *Transfer) readFailed(o vsr.Offer, p Parts, err error) {
 }
 
 func (c *Transfer) begin(o vsr.Offer) {
-	if c.hooks.StagingInUse != nil && c.hooks.StagingInUse() {
-		c.postpone(func() { c.begin(o) })
-		return
-	}
 	var stored uint64
-	c.used, c.receiving = true, o
 	c.Run(func() (err error) {
 		stored, err = c.staging.Begin(o)
 		return err
@@ -202,32 +205,8 @@ func (c *Transfer) begin(o vsr.Offer) {
 			c.Retry("cannot create the files for a checkpoint from a peer", err, func() { c.begin(o) })
 			return
 		}
-		c.failures, c.resumed = 0, stored > 0
-		c.continueFrom(o, stored)
-	})
-}
-
-// continueFrom extends the first stored bytes of an offer from local files as far as possible. It
-// then lets the VSR core request the next chunk from the peer.
-func (c *Transfer) continueFrom(o vsr.Offer, stored uint64) {
-	if c.hooks.CopyLocal == nil || c.peerOnly || o != c.receiving || stored >= o.Size {
+		c.failures = 0
 		c.of.Core().TransferStored(o, stored)
-		return
-	}
-	var more uint64
-	job := c.hooks.CopyLocal(o, stored)
-	c.Run(func() (err error) {
-		more, err = job()
-		return err
-	}, func(err error) {
-		switch {
-		case err != nil:
-			c.Retry("cannot copy local segments into a checkpoint from a peer", err, func() { c.continueFrom(o, stored) })
-		case more > stored:
-			c.continueFrom(o, more)
-		default:
-			c.of.Core().TransferStored(o, stored)
-		}
 	})
 }
 
@@ -243,7 +222,7 @@ func (c *Transfer) write(t vsr.Transfer) {
 			return
 		}
 		c.failures = 0
-		c.continueFrom(t.Offer, t.Offset+uint64(len(t.Data)))
+		c.of.Core().TransferStored(t.Offer, t.Offset+uint64(len(t.Data)))
 	})
 }
 
@@ -253,11 +232,6 @@ func (c *Transfer) Retry(what string, err error, f func()) {
 	if sched.ShouldLog(c.failures) {
 		c.host.cfg.Note(what+"; retrying", "group", c.staging.name, "attempt", c.failures, "err", err)
 	}
-	c.postpone(f)
-}
-
-// postpone runs f after a pause, unless the group has been removed by then.
-func (c *Transfer) postpone(f func()) {
 	c.host.retries.Add(func() {
 		if !c.of.removed() {
 			f()
@@ -267,6 +241,10 @@ func (c *Transfer) postpone(f func()) {
 
 // finishAndInstall verifies the staged data and passes it to the state machine.
 func (c *Transfer) finishAndInstall(o vsr.Offer, reset bool) {
+	if c.hooks.Fetch != nil {
+		c.machine.Install(o, reset)
+		return
+	}
 	c.Run(func() error { return c.staging.Finish(o) }, func(err error) {
 		if err != nil {
 			c.Reject(o, err)
@@ -276,32 +254,16 @@ func (c *Transfer) finishAndInstall(o vsr.Offer, reset bool) {
 	})
 }
 
-// DiscardStaged deletes the staged files of a removed group.
-func (c *Transfer) DiscardStaged() {
-	if !c.used {
-		return
-	}
-	c.host.cfg.Executor.Go(sched.QueueTransfer, c.staging.Discard, func(err error) {
-		if err != nil {
-			c.host.cfg.Note("cannot remove the temporary files of a checkpoint from a peer; no data is affected, and the next start removes them", "group", c.staging.name, "err", err)
-		}
-	})
-}
-
 // Reject discards a staged checkpoint that failed verification, so that the VSR core requests
 // another. The caller must not have changed the log or the state yet.
 func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.host.cfg.Note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", c.staging.name, "op", o.Op, "err", why)
-	c.peerOnly = !c.resumed
-	if c.hooks.Rejected != nil {
-		c.hooks.Rejected()
-	}
 	c.Run(c.staging.Discard, func(error) { c.of.Core().TransferDone(o, false) })
 }
 
 // installed reports a completed installation to the VSR core and the comparer.
 func (c *Transfer) installed(o vsr.Offer) {
-	c.failures, c.peerOnly = 0, false
+	c.failures = 0
 	c.of.Core().TransferDone(o, true)
 	c.comparer.installed()
 	c.of.Touch()

@@ -82,10 +82,14 @@ func (w *world) finish() {
 	w.cover.Linearized += len(w.history.ops)
 	w.checkpointAll()
 	w.checkpointAll() // The first call may have joined a checkpoint that was already running.
+	if w.retainsLog() && !w.runUntil(convergeTimeout, func() bool { return !w.retainsLog() }) {
+		w.fail("transfer", "a node keeps its log for a peer that has long stopped requesting it")
+	}
 	for until := w.now + 3*second; w.now < until && w.step(); {
 		continue // Let the nodes remove obsolete and spare files.
 	}
 	w.checks.contacts.quiesces()
+	w.checkStagedRemoved()
 	w.atlas.forge()
 	w.atlas.corruptRunningLog()
 	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // A single node has no copy to repair from.
@@ -93,6 +97,29 @@ func (w *world) finish() {
 	}
 	if w.failure == nil {
 		w.readAll()
+	}
+}
+
+// retainsLog reports whether a replica keeps log below its checkpoint for a peer.
+func (w *world) retainsLog() bool {
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return slices.ContainsFunc(w.statuses(n), func(s replica.Status) bool { return s.Retaining })
+	})
+}
+
+// checkStagedRemoved checks that the partitions of a cluster that has converged have no staged files,
+// and that no node reports a transfer.
+func (w *world) checkStagedRemoved() {
+	for _, n := range w.nodes {
+		if s := n.engine.Transfers(); s.Partitions != 0 || s.Left != 0 {
+			w.fail("transfer", "%v has caught up, but reports %+v", n, s)
+		}
+		for _, name := range n.disk.Names() {
+			var group vsr.GroupID
+			if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && w.model.exists(group) && isStagedSegment(name) && !n.faulted {
+				w.fail("transfer", "%v has caught up, but still has %s", n, name)
+			}
+		}
 	}
 }
 

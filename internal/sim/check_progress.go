@@ -21,6 +21,7 @@ func (w *world) progressUnderLoad() {
 	}
 	for _, check := range []func(){
 		w.replicasCatchUp,
+		w.transfers.run,
 	} {
 		if w.failure == nil && !w.over {
 			check()
@@ -59,11 +60,14 @@ type replicaID struct {
 	group vsr.GroupID
 }
 
-// replicasCatchUp checks that every replica of every group catches up: at some time it leads, or
-// acknowledges all that was committed one progressInterval earlier.
-func (w *world) replicasCatchUp() {
+// replicasCatchUp checks that every replica of every group catches up.
+func (w *world) replicasCatchUp() { w.awaitUnderLoad(w.catchingUp()) }
+
+// catchingUp returns a function for awaitUnderLoad that describes a replica that has not caught up yet.
+// A replica has once it leads, or acknowledges all that was committed at the previous call.
+func (w *world) catchingUp() func() string {
 	goals, caughtUp := w.model.goals(), map[replicaID]bool{}
-	w.awaitUnderLoad(func() (left string) {
+	return func() (left string) {
 		for i, g := range goals {
 			for _, n := range w.nodes {
 				id := replicaID{n.id, g.group}
@@ -79,7 +83,7 @@ func (w *world) replicasCatchUp() {
 			goals[i].op = w.model.group(g.group).head()
 		}
 		return left
-	})
+	}
 }
 
 // behind describes why a replica does not count towards the quorum of an op, or returns "".

@@ -16,6 +16,8 @@ var crashPoints = []struct {
 	most   int // The maximum number of calls until the crash.
 }{
 	{"gathered", memdisk.OpSync, "transfer/", ".part", 40},
+	{"staged", memdisk.OpRename, "groups/", ".staged", 12},
+	{"install", memdisk.OpRename, "transfer/", ".install.tmp", 40},
 	{"snapshot", memdisk.OpRename, "metadata/snapshot", "", 12},
 	{"pairing", memdisk.OpRename, "superblock", "", 8},
 	{"table", memdisk.OpRename, "checkpoint", "", 10},

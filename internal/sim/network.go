@@ -56,6 +56,8 @@ type port struct{ n *node }
 func (p port) Send(m vsr.Message) {
 	w := p.n.w
 	w.checks.sends(p.n, &m)
+	w.transfers.sends(p.n, &m)
+	m = w.nemesis.alterTransfer(m)
 	w.cover.frame(m.Kind)
 	head, body := vsr.AppendFrame(w.net.head[:0], &m)
 	w.net.head = head
@@ -113,6 +115,7 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 	}
 	w.mark(markDeliver, uint64(from)<<8|uint64(to.id), uint64(m.Kind), uint64(m.Group), uint64(m.Op))
 	w.checks.receives(to, &m)
+	w.transfers.receives(to, &m)
 	t.deliverInvalidBefore(to, frame)
 	to.engine.Deliver(m)
 }

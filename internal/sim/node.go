@@ -211,8 +211,11 @@ func (n *node) start() {
 			return l
 		},
 		Refused: w.net.refused,
-		Observe: func(p *vsr.Prepare) { w.model.applies(n, p) },
-		Fail:    func(err error) { n.failing = errors.Join(n.failing, err) },
+		Observe: func(p *vsr.Prepare) {
+			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
+			w.model.applies(n, p)
+		},
+		Fail: func(err error) { n.failing = errors.Join(n.failing, err) },
 		Note: func(msg string, args ...any) {
 			w.logf("n%d notes: %s %v", n.id, msg, args)
 			w.atlas.noted(n, msg, args)

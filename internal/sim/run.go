@@ -65,7 +65,7 @@ func play(o Options, traced bool) (*world, error) {
 	w.trace.on, w.trace.out = traced, o.Trace
 	w.logf("seed %d: %v", o.Seed, &w.plan)
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
-	w.memoryFaults = newMemoryFaults(w)
+	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}

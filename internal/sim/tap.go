@@ -94,7 +94,7 @@ func (t *tap) file(f disk.File, err error) (disk.File, error) {
 }
 
 func (t *tap) Rename(from, to string) error {
-	if strings.HasSuffix(from, ".log") {
+	if isSegment(from) && isSegment(to) {
 		t.w.cover.Reused++
 	}
 	if err := t.call(memdisk.OpRename, from, 0); err != nil {
@@ -151,6 +151,7 @@ func (f tapFile) WriteAt(p []byte, off int64) error { return f.WritevAt([][]byte
 
 func (f tapFile) WritevAt(bufs [][]byte, off int64) error {
 	was := f.t.dead
+	f.t.w.transfers.writes(f.t.node, f.Name(), sizeOf(bufs))
 	f.t.w.atlas.writes(f.t, f.Name(), off, sizeOf(bufs))
 	if err := f.t.call(memdisk.OpWrite, f.Name(), content(bufs, off)); err != nil {
 		if !was {

@@ -291,6 +291,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.inSequence(g, op, s)
 	}
 	s.stored = append(s.stored, storedSend{op: op, generation: generation, base: base, send: s})
+	k.w.transfers.committed(g.id, op, s)
 	k.attempted(s)
 }
 

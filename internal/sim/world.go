@@ -42,6 +42,7 @@ type world struct {
 	clientSet    *clientSet
 	model        *model
 	checks       *checks
+	transfers    *transferCheck
 	history      history
 
 	cover       Coverage

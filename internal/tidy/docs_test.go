@@ -219,7 +219,7 @@ var documented = []struct {
 	{formats, "data.pairing", layout("data.pairing")},
 	{formats, "replica.Promise", layout("replica.Promise")},
 	{formats, "replica.Staging", layout("replica.Staging")},
-	{formats, "data.decodeStaged", layout("data.decodeStaged")},
+	{formats, "data.peerCheckpoint", layout("data.peerCheckpoint")},
 	{formats, "partition.checkpointMagic", layout("partition.checkpointMagic")},
 	{formats, "partition.Op", values(formats, "partition.Op", "partition.Op")},
 	{formats, "partition.StoreOffset", layout("partition.StoreOffset")},

@@ -2,12 +2,23 @@ package vsr
 
 import "fmt"
 
-// itemsMax limits the headers of a repair target. A replica that is further behind fetches a
-// checkpoint instead.
-const itemsMax = 16 << 10
+// itemsMax limits the ops of a repair target, which take 32 bytes each. A replica that is further
+// behind fetches a checkpoint instead. The limit must be far above what a group commits while a
+// checkpoint is installed, or one checkpoint would follow the other.
+const itemsMax = 1 << 20
+
+// followMax is the number of ops up to which a repair target grows with the primary's new prepares.
+const followMax = 16 << 10
 
 // readsMax limits the outstanding reads that the host performs for other replicas.
-const readsMax = 64
+const readsMax = 256
+
+// Limits of the prepares that a repair has requested and not received. Earlier releases drop the
+// requests beyond 64 reads.
+const (
+	requestedMax      = 64
+	requestedBytesMax = 16 << 20
+)
 
 // target is the log that this replica is repairing towards: the initial log of a new view
 // (install), or the ops that it has missed in its own view. Headers are fetched first, from the
@@ -20,26 +31,33 @@ type target struct {
 	install   bool
 	installOp Op // log_view may be raised when the log is durable up to here
 
-	// items are the ops below+1..op. belowIdentity is the identity of the op below.
+	// The ops below+1..op are those of lower, in reverse, and then those of items. So the target
+	// can grow at both ends. belowIdentity is the identity of the op below.
 	below         Op
 	belowIdentity Identity
-	items         []item
+	lower, items  []item
 	joined        bool // the last op in common with the local log has been found
 
-	source  uint8 // the replica that gets the requests
-	waiting int   // outstanding responses from source
-	misses  int   // consecutive sources that responded with gone
+	source    uint8 // the replica that gets the requests
+	waiting   int   // outstanding responses from source
+	requested Op    // the highest op that they are for
+	fetching  bool  // bodies have been requested
+	misses    int   // consecutive sources that responded with gone
 }
 
+// item is an op of a repair target.
 type item struct {
-	header  Header
-	prepare *Prepare // nil until it is fetched
+	identity Identity
+	size     uint32   // of the body
+	prepare  *Prepare // nil until it is fetched
 }
+
+func itemOf(h *Header, p *Prepare) item { return item{h.Identity, h.Size, p} }
 
 func itemsOf(headers []Header) []item {
 	items := make([]item, len(headers))
 	for i := range headers {
-		items[i].header = headers[i]
+		items[i] = itemOf(&headers[i], nil)
 	}
 	return items
 }
@@ -49,7 +67,11 @@ func (t *target) at(op Op) *item {
 	if op <= t.below || op > t.op {
 		return nil
 	}
-	return &t.items[op-t.below-1]
+	i, lower := int(op-t.below-1), len(t.lower)
+	if i < lower {
+		return &t.lower[lower-1-i]
+	}
+	return &t.items[i-lower]
 }
 
 // identityAt returns the identity of an op in the target.
@@ -58,7 +80,7 @@ func (t *target) identityAt(op Op) (Identity, bool) {
 		return t.belowIdentity, true
 	}
 	if it := t.at(op); it != nil {
-		return it.header.Identity, true
+		return it.identity, true
 	}
 	return Identity{}, false
 }
@@ -125,7 +147,7 @@ func (c *Core) meetTarget() {
 	default:
 		return // more headers are needed, further down
 	}
-	for low < min(c.log.head, t.op) && c.log.entry(low+1).header.Identity == t.at(low+1).header.Identity {
+	for low < min(c.log.head, t.op) && c.log.entry(low+1).header.Identity == t.at(low+1).identity {
 		low++
 	}
 	if c.log.head > low {
@@ -150,16 +172,18 @@ func (c *Core) appendFetched() {
 		if it == nil || it.prepare == nil || !c.backupHasCapacity() || c.transferring() {
 			break
 		}
-		if it.header.Op > t.installOp && !c.mayExtend() {
+		if it.prepare.Op > t.installOp && !c.mayExtend() {
 			break
 		}
 		c.append(it.prepare)
-		c.verified = max(c.verified, it.header.Op)
+		c.verified = max(c.verified, it.prepare.Op)
 	}
 	if t := c.target; t != nil && t.joined {
 		t.trim(c.log.head)
 		if t.op <= c.log.head && !t.install {
 			c.target = nil
+		} else if t.fetching {
+			c.requestMissing()
 		}
 	}
 }
@@ -174,60 +198,77 @@ func (t *target) trim(head Op) {
 		return
 	}
 	n := int(min(head, t.op) - t.below)
-	kept := copy(t.items, t.items[n:])
-	clear(t.items[kept:])
-	t.items, t.below, t.belowIdentity = t.items[:kept], t.below+Op(n), id
+	kept, rest := max(len(t.lower)-n, 0), max(n-len(t.lower), 0)
+	clear(t.lower[kept:])
+	clear(t.items[:rest])
+	t.lower, t.items, t.below, t.belowIdentity = t.lower[:kept], t.items[rest:], t.below+Op(n), id
 }
 
-// extendTarget buffers a prepare from the primary that cannot be appended yet.
+// extendTarget buffers a prepare from the primary that cannot be appended yet. Far ahead of the log
+// it keeps only the identity. The repair then follows the primary without requesting headers again,
+// which on a busy group would leave a new gap each time.
 func (c *Core) extendTarget(p *Prepare) {
 	t := c.target
 	switch {
 	case t == nil && c.settled() && p.Op > c.log.head:
-		c.setTarget(target{op: p.Op, identity: p.Identity, below: p.Op - 1, belowIdentity: p.Parent, items: []item{{p.Header, p}}})
+		c.setTarget(target{op: p.Op, identity: p.Identity, below: p.Op - 1, belowIdentity: p.Parent, items: []item{itemOf(&p.Header, p)}})
 	case t == nil:
-	case p.Op == t.op+1 && p.Parent == t.identity && len(t.items) < windowMax:
-		t.items = append(t.items, item{p.Header, p})
+	case p.Op == t.op+1 && p.Parent == t.identity && t.op-t.below < followMax:
+		it := itemOf(&p.Header, nil)
+		if t.op-t.below < windowMax {
+			it.prepare = p
+		}
+		t.items = append(t.items, it)
 		t.op, t.identity = p.Op, p.Identity
 	default:
-		if it := t.at(p.Op); it != nil && it.header.Identity == p.Identity {
+		if it := t.at(p.Op); it != nil && it.identity == p.Identity {
 			it.prepare = p
 		}
 	}
 	c.appendFetched()
 }
 
-// requestMissing requests the next missing headers or prepares, with one request in flight at a
-// time.
+// requestMissing requests the next missing headers or prepares. Each request for headers depends on
+// the response to the last one. Requests for prepares overlap, because a repair must be faster than
+// the primary.
 func (c *Core) requestMissing() {
 	t := c.target
-	if t == nil || t.waiting > 0 || c.transferring() {
-		return
-	}
-	if !t.joined {
-		if len(t.items) >= itemsMax {
-			c.beginTransfer(t.source)
-			return
+	switch {
+	case t == nil || c.transferring():
+	case t.joined:
+		for refs := c.missing(); len(refs) > 0; refs = c.missing() {
+			if t.waiting == 0 {
+				c.clocks.repair = 0
+			}
+			t.waiting, t.requested, t.fetching = t.waiting+len(refs), refs[len(refs)-1].Op, true
+			c.send(&Message{Kind: MessageRequestPrepares, To: t.source, Rest: &Rest{Refs: refs}})
 		}
-		t.waiting = 1
+	case t.waiting > 0:
+	case t.op-t.below >= itemsMax:
+		c.beginTransfer(t.source)
+	default:
+		t.waiting, t.requested = 1, 0
 		c.clocks.repair = 0
 		c.send(&Message{Kind: MessageRequestHeaders, To: t.source, Op: t.below, Identity: t.belowIdentity, Low: c.log.base + 1})
-		return
-	}
-	if refs := c.missing(); len(refs) > 0 {
-		t.waiting = len(refs)
-		c.clocks.repair = 0
-		c.send(&Message{Kind: MessageRequestPrepares, To: t.source, Rest: &Rest{Refs: refs}})
 	}
 }
 
-// missing returns the next prepares to fetch, limited by RefsMax and by windowMax.
-func (c *Core) missing() []Ref {
+// missing returns the prepares for the next request, or nil if none is due. While responses are
+// outstanding, it waits until the window has room for a full request.
+func (c *Core) missing() (refs []Ref) {
 	t := c.target
-	var refs []Ref
-	for op := c.log.head + 1; op <= t.op && len(refs) < RefsMax && op-c.log.base <= windowMax; op++ {
+	from, last := c.log.head+1, min(t.op, c.log.base+windowMax)
+	if t.waiting == 0 {
+		t.requested = 0
+	} else if t.waiting+RefsMax > requestedMax || last < min(t.op, t.requested+RefsMax) || last <= t.requested {
+		return nil
+	}
+	for op, bytes := from, 0; op <= last && len(refs) < RefsMax && bytes < requestedBytesMax; op++ {
 		if it := t.at(op); it != nil && it.prepare == nil {
-			refs = append(refs, Ref{op, it.header.Identity})
+			bytes += int(it.size)
+			if op > t.requested {
+				refs = append(refs, Ref{op, it.identity})
+			}
 		}
 	}
 	return refs
@@ -270,8 +311,11 @@ func (c *Core) onHeaders(m *Message) {
 	if first.Op == 0 || !chain(first.Op-1, first.Parent, m.Headers, t.belowIdentity) {
 		return
 	}
-	t.items = append(itemsOf(m.Headers), t.items...)
+	for i := n - 1; i >= 0; i-- {
+		t.lower = append(t.lower, itemOf(&m.Headers[i], nil))
+	}
 	t.below, t.belowIdentity = first.Op-1, first.Parent
+	t.waiting = 0
 	c.progress()
 }
 
@@ -282,23 +326,20 @@ func (c *Core) onRepairPrepare(m *Message) {
 		return
 	}
 	it := t.at(m.Prepare.Op)
-	if it == nil || it.header.Identity != m.Prepare.Identity {
+	if it == nil || it.identity != m.Prepare.Identity {
 		return
 	}
 	it.prepare = m.Prepare
-	t.misses = 0
-	if m.From == t.source && t.waiting > 1 {
+	if m.From == t.source && t.waiting > 0 {
 		t.waiting--
 		c.clocks.repair = 0
-		c.appendFetched()
-		return
 	}
 	c.progress()
 }
 
 // progress continues the repair after a response.
 func (c *Core) progress() {
-	c.target.waiting, c.target.misses = 0, 0
+	c.target.misses = 0
 	c.meetTarget()
 	c.appendFetched()
 	c.finishInstall()
@@ -320,7 +361,7 @@ func (c *Core) onGone(m *Message) {
 	t.nextSource(c)
 	t.misses++
 	if t.misses >= c.cfg.Replicas-1 {
-		t.misses, t.waiting = 0, 1
+		t.misses, t.waiting, t.requested = 0, 1, t.op
 		return
 	}
 	c.requestMissing()

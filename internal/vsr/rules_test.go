@@ -292,14 +292,14 @@ func TestRepairIsBounded(t *testing.T) {
 	}
 	c.Step(startView(0, 0, 0, log...))
 	c.Tick()
-	var asked *Message
+	var asked []Ref
 	for _, m := range c.Ready().Send {
-		if m.Kind == MessageRequestPrepares {
-			asked = &m
+		if m.Kind == MessageRequestPrepares && len(m.Refs) <= RefsMax {
+			asked = append(asked, m.Refs...)
 		}
 	}
-	if asked == nil || len(asked.Refs) != RefsMax || asked.Refs[0].Op != 1 {
-		t.Fatalf("asked %v, want the first %d ops", asked, RefsMax)
+	if len(asked) != requestedMax || asked[0].Op != 1 || asked[requestedMax-1].Op != requestedMax {
+		t.Fatalf("asked %v, want the first %d ops", asked, requestedMax)
 	}
 	server := fresh(2, 3)
 	many := told(MessageRequestPrepares, 1, 0)

@@ -31,13 +31,15 @@ type TransferAction uint8
 
 const (
 	// TransferOffer: offer replica To a checkpoint above Offer.Op, and create one if the newest is
-	// too old. The host then calls Offered.
+	// too old. The host then calls Offered. With NoSum, the offer needs no Sum.
 	TransferOffer TransferAction = iota + 1
 	// TransferRead: read Length bytes of Offer at Offset for replica To. The host then calls
 	// ChunkRead.
 	TransferRead
 	// TransferBegin: prepare a staging area for Offer. The host then calls TransferStored with the
-	// number of bytes that an earlier attempt has left there.
+	// number of bytes that an earlier attempt has left there. A host may instead fetch the bytes
+	// from replica To by itself. It then calls TransferStored once it has them all, or
+	// TransferFailed.
 	TransferBegin
 	// TransferWrite: write Data at Offset to the staging area. The host then calls TransferStored.
 	TransferWrite
@@ -58,7 +60,16 @@ type Transfer struct {
 	Length uint32
 	Data   []byte
 	Reset  bool
+	NoSum  bool
 }
+
+// noSum is the Identity of a request_offer whose sender verifies each batch of the checkpoint, and
+// ignores Offer.Sum. The source then need not read the whole checkpoint before it offers it. Earlier
+// releases send zero, and ignore the field.
+var noSum = Identity{1}
+
+// Transfer returns the ticks without progress after which a transfer is abandoned.
+func (t Timing) Transfer() int { return t.complete().TransferRounds * t.Repair() }
 
 // transferring reports whether a checkpoint is being fetched. Log and state may be inconsistent
 // during that time, so the replica does not acknowledge, serves no repairs, and votes "unknown" for
@@ -82,7 +93,11 @@ func (c *Core) sendTransferRequest() {
 	t.idle = 0
 	switch {
 	case t.stage == transferRequesting:
-		c.send(&Message{Kind: MessageRequestOffer, To: t.source, Op: c.log.base})
+		m := Message{Kind: MessageRequestOffer, To: t.source, Op: c.log.base}
+		if c.cfg.Group != MetadataGroup {
+			m.Identity = noSum
+		}
+		c.send(&m)
 	case t.stage == transferFetching && t.known && !t.writing && t.stored < t.offer.Size:
 		length := min(t.offer.Size-t.stored, ChunkMax)
 		c.send(&Message{Kind: MessageRequestChunk, To: t.source, Offset: t.stored, Length: uint32(length), Rest: &Rest{Offer: t.offer}})
@@ -129,7 +144,7 @@ func (c *Core) onRequestOffer(m *Message) {
 		return
 	}
 	c.reads++
-	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferOffer, To: m.From, Offer: Offer{Op: m.Op}})
+	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferOffer, To: m.From, Offer: Offer{Op: m.Op}, NoSum: m.Identity == noSum})
 }
 
 // Offered completes a TransferOffer. The zero offer means that there is no checkpoint.
@@ -150,7 +165,7 @@ func (c *Core) onOffer(m *Message) {
 		return
 	}
 	t.stage, t.offer, t.idle, t.rounds = transferFetching, m.Offer, 0, 0
-	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferBegin, Offer: m.Offer})
+	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferBegin, To: m.From, Offer: m.Offer})
 }
 
 // contradicts reports whether the repair target has a different prepare at the checkpoint's op.
@@ -215,6 +230,13 @@ func (c *Core) TransferStored(o Offer, stored uint64) {
 	c.tryInstall()
 }
 
+// TransferFailed reports that the host cannot fetch the checkpoint from its source.
+func (c *Core) TransferFailed(o Offer) {
+	if c.transfer.stage == transferFetching && o == c.transfer.offer {
+		c.abandonTransfer()
+	}
+}
+
 // tryInstall makes the host install a completely fetched checkpoint, once the host has applied all
 // ops that were handed out.
 func (c *Core) tryInstall() {
@@ -276,6 +298,7 @@ func (c *Core) installed(t transfer) {
 		c.log.held = max(c.log.held, t.offer.Op)
 		c.log.applied(t.offer.Op)
 	}
+	c.clocks.probe = 0 // the log of the view may have to be requested again, and the group moves on meanwhile
 	c.forgetHoles()
 	c.commitOut = c.log.base
 	c.commitMax = max(c.commitMax, c.log.base)

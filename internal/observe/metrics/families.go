@@ -85,6 +85,14 @@ var (
 	elections      = define(counter, "galgo_elections_won_total", "New views that began with the primary on this node.", "shard")
 	repairs        = define(counter, "galgo_repairs_total", "Times that a replica began to fetch missing operations.", "shard")
 	transfers      = define(counter, "galgo_checkpoint_transfers_total", "Times that a replica began to copy a checkpoint of another node.", "shard")
+
+	transferPartitions = define(gauge, "galgo_transfer_partitions", "Partitions in which this node is catching up by copying segments of other nodes.")
+	transferNoSpace    = define(gauge, "galgo_transfer_partitions_without_space", "Of those, the partitions that wait for free disk space.")
+	transferBytes      = define(counter, "galgo_transfer_bytes_total", "Bytes of segments that this node has copied from other nodes.")
+	transferDone       = define(gauge, "galgo_transfer_done_bytes", "Bytes copied since this node last began to catch up.")
+	transferLeft       = define(gauge, "galgo_transfer_left_bytes", "Bytes that this node has yet to copy.")
+	transferSeconds    = define(gauge, "galgo_transfer_left_seconds", "Time that they take at the current rate; 0 without a rate.")
+	transferLimit      = define(gauge, "galgo_transfer_rate_limit_bytes", "Limit of the bytes that this node copies in a second; 0 for none.")
 )
 
 // Storage.

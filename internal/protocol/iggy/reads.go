@@ -34,6 +34,10 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		c.getLevel(ctx, r)
 	case wire.CommandGetDamage:
 		c.getDamage(ctx, r)
+	case wire.CommandGetTransfers:
+		c.getTransfers(ctx, r)
+	case wire.CommandSetTransferRate:
+		c.setTransferRate(ctx, r)
 	case wire.CommandGetAbilities:
 		c.getAbilities(r)
 	case wire.CommandStepDown:

@@ -117,6 +117,8 @@ func everyCommand(t *testing.T) []tried {
 		{command: wire.CommandGetClusterMetadata, body: nothing},
 		{command: wire.CommandGetGroups, rule: "server-info", body: nothing},
 		{command: wire.CommandGetDamage, rule: "server-info", body: nothing},
+		{command: wire.CommandGetTransfers, rule: "server-info", body: nothing},
+		{command: wire.CommandSetTransferRate, rule: "manage-server", body: wire.TransferRate(0)},
 		{command: wire.CommandGetLevel, rule: "server-info", body: nothing},
 		{command: wire.CommandStepDown, rule: "manage-server", body: wire.StepDownRequest{Group: 7}},
 		{command: wire.CommandDescribeOptions, body: wire.DescribeOptionsRequest{Scope: galgo.ScopeTopic}},

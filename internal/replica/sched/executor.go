@@ -13,14 +13,17 @@ const (
 	QueueSegments
 	// QueueCheckpoint owns the superblock and the checkpoint files.
 	QueueCheckpoint
-	// QueueTransfer reads ops and checkpoints for peers, and stages the checkpoints that peers
+	// QueueTransfer reads ops and checkpoints for peers, and verifies the checkpoints that peers
 	// send.
 	QueueTransfer
 	// QueueScrub verifies files and examines corrupt ranges.
 	QueueScrub
+	// QueueStaging is the first of StagingQueues queues that stage and install the segments that
+	// peers send.
+	QueueStaging
 	// QueueDirectWrite is the first of DirectQueues queues that write large batches directly to
 	// their segments.
-	QueueDirectWrite
+	QueueDirectWrite = QueueStaging + StagingQueues
 	// QueueDirectSync is the first of DirectQueues queues that sync those writes.
 	QueueDirectSync = QueueDirectWrite + DirectQueues
 	queueCount      = QueueDirectSync + DirectQueues
@@ -29,6 +32,10 @@ const (
 // DirectQueues is the number of direct writes, and of their syncs, that a shard runs concurrently.
 // A disk has a higher throughput with concurrent syncs than with sequential ones.
 const DirectQueues = 4
+
+// StagingQueues is the number of partitions of a shard that stage segments concurrently. A small
+// partition needs several syncs, and a filesystem merges concurrent ones.
+const StagingQueues = 8
 
 // Queues is the number of queues that an Executor must serve.
 const Queues = int(queueCount)

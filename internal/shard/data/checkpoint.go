@@ -38,9 +38,11 @@ type checkpointer struct {
 	replicated            bool
 	walLimit, walFileSize int64 // see Config
 	unsyncedMax           int
+	onSaved               func(*dataGroup) // the group has a newer checkpoint in the current table
 
 	number  uint64 // of the current checkpoint table; 0 if there is none
 	bytes   int64  // WAL bytes since that checkpoint table
+	total   int64  // WAL bytes since startup
 	running bool
 	wanted  bool         // see request
 	dueIn   int          // ticks until wanted is set; 0 if no checkpoint is planned
@@ -73,7 +75,10 @@ func (k *checkpointer) failing() bool { return k.backoff.Failures() > 0 }
 func (k *checkpointer) overdue() bool { return k.bytes > logLimitFactor*k.walLimit }
 
 // noteApplied counts the WAL bytes of an applied op.
-func (k *checkpointer) noteApplied(p *vsr.Prepare) { k.bytes += int64(len(p.Body)) + vsr.HeaderSize }
+func (k *checkpointer) noteApplied(p *vsr.Prepare) {
+	size := int64(len(p.Body)) + vsr.HeaderSize
+	k.bytes, k.total = k.bytes+size, k.total+size
+}
 
 // request makes a checkpoint due, even if the WAL is below its limit.
 func (k *checkpointer) request() { k.wanted = true }
@@ -264,16 +269,24 @@ func (k *checkpointer) pair(number uint64, sum snapshot.Sum, rows []tableRow) {
 func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	k.number = number
 	k.bytes -= k.began
+	retaining := false
 	for _, row := range rows {
-		k.log.Release(row.id, row.head.Op)
-		k.log.KeepFloor(row.head)
-		if g := k.groups.byID[row.id]; g != nil && g.saved.head.Op < row.head.Op {
+		g := k.groups.byID[row.id]
+		if g == nil { // it was removed, and the WAL is about to forget it
+			k.log.Release(row.id, row.head.Op)
+			continue
+		}
+		k.release(g, row.head)
+		retaining = retaining || g.replica.Retention().Retaining()
+		if g.saved.head.Op < row.head.Op {
 			g.saved = row.groupCheckpoint
-			g.machine.CheckpointDurable(uint64(row.head.Op))
 			g.replica.Core().CheckpointDone(row.head.Op, row.head.Identity)
-			g.discardSavedStaging(k.note)
+			k.onSaved(g)
 			k.groups.activate(g)
 		}
+	}
+	if retaining { // no other write may come to start the next checkpoint
+		k.bytes, k.dueIn = k.bytes+1, dropCheckpointTicks
 	}
 	k.writer.Reclaim(func(err error) {
 		if err != nil {
@@ -282,6 +295,26 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 		}
 		k.exec.Go(sched.QueueCheckpoint, func() error { return k.tables.Prune(tablesKept) }, k.finish)
 	})
+}
+
+// retainedFactor limits the WAL that peers keep from being released to a multiple of Config.WALLimit.
+// With the checkpoints before and after that part, the WAL stays within logLimitFactor.
+const retainedFactor = logLimitFactor - 2
+
+// release frees the WAL of a group, and the segments that it has dropped, as far as no peer needs them.
+func (k *checkpointer) release(g *dataGroup, newest vsr.Header) {
+	limit, retention := retainedFactor*k.walLimit, g.replica.Retention()
+	if k.writer.Full() || k.writer.LacksSpare() || k.segments.failing() {
+		limit = 0
+	}
+	if retention.Retaining() {
+		k.groups.activate(g)
+	}
+	if head, ok := retention.Release(newest, k.total, limit); ok {
+		k.log.Release(g.spec.ID, head.Op)
+		k.log.KeepFloor(head)
+		g.machine.CheckpointDurable(uint64(head.Op))
+	}
 }
 
 func (k *checkpointer) finish(err error) {

@@ -41,6 +41,14 @@ type Config struct {
 	// due. Such groups keep their files open. 0 means no limit.
 	UnsyncedMax int
 
+	// Transfers measures and throttles the transfers to all shards. TransferWindow limits the bytes
+	// that the transfers to this one have requested or hold in memory. A single node needs neither.
+	Transfers      *shard.TransferMeter
+	TransferWindow int
+	// Free returns the free and the total bytes of the disk. It is called off the event loop, and may
+	// be nil.
+	Free func() (free, total uint64, err error)
+
 	// GroupDeleted reports whether the metadata has deleted a consumer group of the partition's
 	// topic. It may be nil.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool

@@ -158,32 +158,25 @@ func TestResumedInstallKeepsDirectWrites(t *testing.T) {
 // no further direct writes.
 func TestInstallWaitsForDirectWrites(t *testing.T) {
 	p, o := stagedAtTheHead(t)
-	p.holds = func(l sched.Queue) bool { return isDirectSync(l) || l == sched.QueueSegments }
+	p.holds = isDirectSync
 	g := p.groups.byID[1]
+	b, _ := g.transfer.Staging().Bytes(o)
+	c, err := stageSegments(p.cfg.machineConfig(spec(1)).Config, spec(1), o, b)
+	if err != nil {
+		t.Fatal(err)
+	}
 	p.store(1, bulk)
 	p.drive()
-	p.transfers.beginInstall(g, o, false)
+	p.installer.begin(g, o, false, c)
 	p.store(1, bulk)
 	p.drive()
 	if !g.install.ready {
 		t.Fatal("files are restored before the log has the batch")
 	}
+	p.holds = func(l sched.Queue) bool { return l >= sched.QueueStaging }
 	p.held.run(0)
 	p.drive()
 	if p.wantLog("placed placed prepare"); len(g.install.config.DirectWrites) != 1 {
 		t.Errorf("files are restored around %v, want one batch", g.install.config.DirectWrites)
-	}
-}
-
-// The committed offset of one purge generation says nothing about direct writes in the files of
-// another.
-func TestDirectWritesOfAnotherGenerationAreNotReused(t *testing.T) {
-	p, o := stagedAtTheHead(t)
-	for generation, want := range []bool{true, false} {
-		local := localSegments{config: p.cfg.machineConfig(spec(1)), spec: spec(1), staging: p.groups.byID[1].transfer.Staging()}
-		stored := o.Size - bulk
-		if more, err := local.addNext(o, stored, uint64(generation), 2); err != nil || (more > stored) != want {
-			t.Errorf("generation %d: from %d to %d bytes, %v", generation, stored, more, err)
-		}
 	}
 }

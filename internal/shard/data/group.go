@@ -52,6 +52,7 @@ type dataGroup struct {
 	limits   groupLimits
 	surplus  int // its part of surplusProducers.count
 	transfer *replica.Transfer
+	catchUp  *catchUp // nil unless it is catching up by checkpoints
 	install  groupInstall
 	repair   groupRepair
 }
@@ -73,6 +74,9 @@ func entryOf(p *vsr.Prepare) partition.Entry {
 // removeFiles removes the directory of a deleted group. It does nothing while a job of the group is
 // running, so the completion of each job calls it again.
 func (g *dataGroup) removeFiles(e *env) {
+	if g.install.jobs > 0 {
+		return
+	}
 	j := g.machine.Store().Remove()
 	if j == nil {
 		return
@@ -97,10 +101,12 @@ func (s stateMachine) Apply(p *vsr.Prepare) partition.Result { return s.d.apply(
 
 func (s stateMachine) Hash(done func(vsr.Identity)) { done(s.g.machine.Hash()) }
 
-func (s stateMachine) Install(o vsr.Offer, reset bool) { s.d.transfers.beginInstall(s.g, o, reset) }
+func (s stateMachine) Install(o vsr.Offer, reset bool) {
+	s.d.installer.begin(s.g, o, reset, s.g.catchUp.fetched)
+}
 
-func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Parts)) {
-	s.d.transfers.newestCheckpoint(s.g, above, done)
+func (s stateMachine) Checkpoint(above vsr.Op, verify bool, done func(vsr.Header, replica.Parts)) {
+	s.d.offers.newestCheckpoint(s.g, above, verify, done)
 }
 
 func (s stateMachine) ProposeNoop() {

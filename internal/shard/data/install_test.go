@@ -3,7 +3,6 @@ package data
 import (
 	"bytes"
 	"errors"
-	"io"
 	"strings"
 	"testing"
 
@@ -38,7 +37,21 @@ func offerOf(t *testing.T, d *Shard, id vsr.GroupID) (vsr.Offer, []byte) {
 	return o, b
 }
 
-// stage leaves on a disk what the transfer of a checkpoint leaves there.
+// decoded decodes the table of an offer.
+func decoded(b []byte, s shard.GroupSpec, o vsr.Offer) (peerCheckpoint, error) {
+	c, err := decodeOffered(b, s)
+	if err == nil {
+		err = c.check(o)
+	}
+	return c, err
+}
+
+// stageSegments leaves the staged files of a complete fetch.
+func stageSegments(cfg segment.Config, s shard.GroupSpec, o vsr.Offer, b []byte) (peerCheckpoint, error) {
+	return stageFrom(func(at, n uint64) []byte { return b[at : at+n] }, cfg, s, o)
+}
+
+// stage leaves on a disk what the transfer of an earlier release leaves there.
 func stage(t *testing.T, d disk.Disk, id vsr.GroupID, o vsr.Offer, b []byte) replica.Staging {
 	t.Helper()
 	place := replica.NewStaging(d, transferDir(0), id, testVault)
@@ -77,14 +90,13 @@ func TestStartAfterACheckpointInsideTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, b := offerOf(t, d, 1)
-	place := stage(t, receiver, 1, o, b)
-	_, c, files, err := decodeStaged(place.Open(o), spec(1), o)
-	if err != nil {
+	there := dataConfig(t, receiver, exec)
+	cfg := there.machineConfig(spec(1))
+	c, err := stageSegments(cfg.Config, spec(1), o, b)
+	if err := errors.Join(err, installFileOf(&there, 1).write(c.row), segment.Install(cfg.Config, &c.Manifest)); err != nil {
 		t.Fatal(err)
 	}
-	cfg := d.cfg.machineConfig(spec(1))
-	cfg.Disk = receiver
-	if _, err := restoreAndOpen(cfg, c, io.NewSectionReader(place.Open(o), files, int64(o.Size)-files)); err != nil {
+	if _, err := partition.Open(cfg, c.Checkpoint, c.Op+1); err != nil {
 		t.Fatal(err)
 	}
 	again, _ := reopened(t, receiver.PowerLoss(nil), spec(1))
@@ -122,16 +134,12 @@ func offeredWithinTheLog(t *testing.T, corrupt func(b []byte, o vsr.Offer)) (rec
 // verified. The next start verifies it before restoring anything, and keeps this replica's own
 // data.
 func TestStartWithACorruptCheckpointOfAPeer(t *testing.T) {
-	files := func(b []byte, o vsr.Offer) (*partition.Checkpoint, []byte) {
-		_, c, at, err := decodeStaged(bytes.NewReader(b), spec(1), o)
+	after := offeredWithinTheLog(t, func(b []byte, o vsr.Offer) {
+		c, err := decoded(b, spec(1), o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return c, b[at:]
-	}
-	after := offeredWithinTheLog(t, func(b []byte, o vsr.Offer) {
-		c, b := files(b, o)
-		b[c.Files("")[0].Size-1] ^= 4 // of the last message
+		b[c.files+c.Segments[0].Size-1] ^= 4 // of the last message
 	})
 	again, exec := reopened(t, after, spec(1))
 	wantMessages(t, again, 1, 2)
@@ -142,8 +150,7 @@ func TestStartWithACorruptCheckpointOfAPeer(t *testing.T) {
 		t.Fatal(err)
 	}
 	offered, sent := offerOf(t, again, 1)
-	c, b := files(sent, offered)
-	if err := segment.Verify(again.cfg.machineConfig(spec(1)).Config, &c.Manifest, bytes.NewReader(b)); err != nil {
+	if _, err := stageSegments(segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}, spec(1), offered, sent); err != nil {
 		t.Errorf("what it has now: %v", err)
 	}
 	if left := after.Bytes(replica.NewStaging(after, transferDir(0), 1, testVault).OfferFile()); left != nil {
@@ -167,10 +174,10 @@ func sourceOfOne(t *testing.T) (vsr.Offer, []byte) {
 // Bytes from a peer are a checkpoint of this very group at the op, identity and time of the
 // offer, or they are refused: a wrong time would set the clock of the group. Their size is
 // compared before a length in them is used.
-func TestDecodeStaged(t *testing.T) {
+func TestDecodeOffered(t *testing.T) {
 	o, b := sourceOfOne(t)
 	decode := func(b []byte, s shard.GroupSpec, o vsr.Offer) error {
-		_, _, _, err := decodeStaged(bytes.NewReader(b), s, o)
+		_, err := decoded(b, s, o)
 		return err
 	}
 	if err := decode(b, spec(1), o); err != nil {
@@ -208,7 +215,7 @@ func TestDecodeStaged(t *testing.T) {
 	}
 }
 
-func FuzzDecodeStaged(f *testing.F) {
+func FuzzDecodeOffered(f *testing.F) {
 	p := chain(1, 1)[0]
 	f.Add([]byte{4, 0, 0, 0, 0, 0, 0, 0}, uint64(8), uint64(1))
 	row := tableRow{id: p.Group, incarnation: p.Incarnation, groupCheckpoint: groupCheckpoint{head: p.Header, blob: []byte("no checkpoint")}}
@@ -217,11 +224,12 @@ func FuzzDecodeStaged(f *testing.F) {
 	f.Add(table, uint64(len(table)), uint64(p.Op))
 	f.Fuzz(func(t *testing.T, b []byte, size, op uint64) {
 		o := vsr.Offer{Op: vsr.Op(op), Identity: p.Identity, Timestamp: p.Timestamp, Size: size}
-		row, c, files, err := decodeStaged(bytes.NewReader(b), shard.GroupSpec{ID: p.Group, Incarnation: p.Incarnation}, o)
+		c, err := decoded(b, shard.GroupSpec{ID: p.Group, Incarnation: p.Incarnation}, o)
+		row, files := c.row, c.files
 		if err != nil {
 			return
 		}
-		if row.head.Op != o.Op || c.Op != op || files < 4 || uint64(files) > size {
+		if row.head.Op != o.Op || c.Op != op || files < 4 || files > size {
 			t.Fatalf("accepted %x as op %d with files at %d of %d", b, row.head.Op, files, size)
 		}
 	})
@@ -234,7 +242,8 @@ func TestStartWithoutWhatTheLogBeginsBehind(t *testing.T) {
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
 	receiver := d.cfg.Disk.(*memdisk.Disk)
-	row, c, _, err := decodeStaged(bytes.NewReader(b), spec(1), o)
+	c, err := decoded(b, spec(1), o)
+	row := c.row
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +281,8 @@ func TestCheckpointOfSeveralSegments(t *testing.T) {
 	}
 	o, b := offerOf(t, d, 1)
 	receiver, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
-	row, _, _, err := decodeStaged(bytes.NewReader(b), small, o)
+	c, err := decoded(b, small, o)
+	row := c.row
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,12 +315,14 @@ func TestCheckpointOfSeveralSegments(t *testing.T) {
 // corruption never replaces intact data.
 func TestCorruptionInATransferIsFound(t *testing.T) {
 	o, b := sourceOfOne(t)
-	_, c, files, err := decodeStaged(bytes.NewReader(b), spec(1), o)
+	c, err := decoded(b, spec(1), o)
+	files := int64(c.files)
 	if err != nil {
 		t.Fatal(err)
 	}
 	verify := func() error {
-		return segment.Verify(segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}, &c.Manifest, bytes.NewReader(b[files:]))
+		_, err := stageSegments(segment.Config{Group: 1, Disk: memdisk.New(memdisk.Options{})}, spec(1), o, b)
+		return err
 	}
 	if err := verify(); err != nil {
 		t.Fatal(err)
@@ -332,7 +344,8 @@ func diskBehindAReset(t *testing.T) *memdisk.Disk {
 	o, b := sourceOfOne(t)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
-	row, _, _, err := decodeStaged(bytes.NewReader(b), spec(1), o)
+	c, err := decoded(b, spec(1), o)
+	row := c.row
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -35,7 +35,11 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
 		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.directWriter, Sync: g.sync,
 		Fatal: func(err error) bool { return errors.Is(err, segment.ErrSync) },
-		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.groups.resumeLater(g) }, Transfer: d.transfers.hooks(g),
+		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.groups.resumeLater(g) },
+		Transfer: replica.TransferHooks{
+			Fetch:      func(source uint8, o vsr.Offer) { d.fetcher.begin(g, source, o) },
+			Unreadable: func(p replica.Parts) { d.offers.offerUnreadable(g, p) },
+		},
 	}, stateMachine{d, g})
 	g.transfer = g.replica.Transfer()
 	d.groups.add(g)
@@ -83,8 +87,12 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	d.findings.Forget(func(f corruption.Finding) bool { return f.Group == id })
 	d.segments.countUnsynced(g, false)
 	d.forgetInLog(g)
+	transferred := g.catchUp != nil || g.install.leftovers || g.install.unsaved != 0
+	d.fetcher.endCatchUp(g)
+	if transferred {
+		g.discardStaged(d.env, d.cfg)
+	}
 	g.removeFiles(d.env)
-	g.transfer.DiscardStaged()
 	done()
 }
 

@@ -151,9 +151,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 		return err
 	}
 	g := d.addGroup(s, machine, row.groupCheckpoint)
-	if staged {
-		g.transfer.NoteStaged()
-	}
+	g.install.leftovers = staged || machine.Store().FoundStaged()
 	g.directWriter.resume(row.head.Op)
 	if installed {
 		g.saved, g.install.unsaved = groupCheckpoint{}, row.head.Op // the checkpoint is not in a checkpoint table yet

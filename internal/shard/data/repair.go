@@ -53,7 +53,8 @@ type groupRepair struct {
 	failures      int  // consecutive failures to write patches
 	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
-	verifiedUntil uint64 // tick until which the last full scan is valid
+	verifiedUntil uint64           // tick until which the last full scan is valid
+	removedBelow  segment.Position // the files before it were removed to make room for a transfer
 }
 
 // corruptRange is a range of a segment that is known or suspected to be corrupt.
@@ -109,7 +110,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 			return w
 		}
 	}
-	if g.scan(at) == nil || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
+	if g.scan(at) == nil || at.Before(g.repair.removedBelow) || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
 		return nil
 	}
 	w := &corruptRange{g: g, from: at, until: at.Pos + 1}
@@ -148,7 +149,7 @@ func (m *repairer) turn() {
 	for m.due && !m.busy {
 		m.due = false
 		for _, w := range slices.Clone(m.ranges) {
-			if w.g.scan(w.from) == nil {
+			if w.g.scan(w.from) == nil && !w.g.installing() || w.from.Before(w.g.repair.removedBelow) {
 				m.closeRange(w)
 			}
 		}
@@ -187,6 +188,8 @@ func (m *repairer) next() (next *corruptRange) {
 // so.
 func (m *repairer) resolveFile(s corruptSegment) bool {
 	switch x := s.g.scan(s.at); {
+	case s.g.installing():
+		return false
 	case x == nil:
 		m.findings.Forget(s.Same)
 	case x.Patched() || m.hasRange(s.g, s.at):
@@ -196,6 +199,10 @@ func (m *repairer) resolveFile(s corruptSegment) bool {
 	}
 	return true
 }
+
+// installing reports whether the group's store may be closed for a peer's checkpoint. That keeps
+// most segments, and their corruption with them.
+func (g *dataGroup) installing() bool { return g.install.active && !g.gone }
 
 // runJob runs a job on the segment of a range, and calls then if it succeeds. Otherwise it
 // postpones the range.

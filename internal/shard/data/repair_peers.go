@@ -25,6 +25,7 @@ type rangeRequest struct {
 	g         *dataGroup
 	wanted    vsr.MessageKind
 	hurried   func() bool // for copies only: reports whether a poll is waiting
+	except    uint8       // a bit for each replica that does not get the request
 	missing   uint8       // a bit for each replica that has not responded
 	responses []vsr.Message
 	useful    bool // a complete copy has arrived, so the request can end early
@@ -63,13 +64,11 @@ func (s *rangeClient) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r 
 	})
 }
 
-// sendRangeToAll sends a message to all other replicas, and returns a bit for each.
-func (s *rangeClient) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) (others uint8) {
+// sendRangeToAll sends a message to all other replicas.
+func (s *rangeClient) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) {
 	for to := range g.replica.Members().Others() {
-		others |= 1 << to
 		s.sendRange(g, to, kind, r)
 	}
-	return others
 }
 
 func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest) {
@@ -77,7 +76,12 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 	q.ticks = s.timeout
 	q.id = s.boot<<32 | uint64(s.sent)
 	r.Question = q.id
-	q.missing = s.sendRangeToAll(q.g, kind, r)
+	for to := range q.g.replica.Members().Others() {
+		if q.except&(1<<to) == 0 {
+			q.missing |= 1 << to
+			s.sendRange(q.g, to, kind, r)
+		}
+	}
 	s.open = append(s.open, q)
 	s.review(q)
 }

@@ -52,7 +52,9 @@ type Shard struct {
 	repairer    *repairer
 	fullScanner *fullScanner
 	scrub       *scrubber
-	transfers   *transfers
+	offers      *offers
+	fetcher     *fetcher
+	installer   *installer
 }
 
 // newShard creates the parts of a shard and connects them.
@@ -85,10 +87,13 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
 	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard}
-	d.transfers = &transfers{
-		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, peers: d.peers, fullScanner: d.fullScanner, moved: cfg.Moved,
+	d.offers = &offers{cfg: cfg, ckpt: d.ckpt, fullScanner: d.fullScanner}
+	d.fetcher = &fetcher{env: e, cfg: cfg, meter: cfg.Transfers, ckpt: d.ckpt, peers: d.peers}
+	d.installer = &installer{
+		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, repairer: d.repairer, fullScanner: d.fullScanner,
 	}
 
+	d.ckpt.onSaved = d.installer.noteSaved
 	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.rescan
 	return d
 }
@@ -101,6 +106,7 @@ func (d *Shard) Turn() {
 	d.throttle.unblock()
 	d.repairer.turn()
 	d.surplus.forget()
+	d.fetcher.turn()
 	for batch := d.groups.takeActive(); len(batch) > 0; batch = d.groups.takeActive() {
 		for _, g := range batch {
 			g.active = false
@@ -129,7 +135,8 @@ func (d *Shard) turnGroup(g *dataGroup) {
 		g.runWaiting(false)
 	}
 	d.retention.enforceLimits(g)
-	d.transfers.restoreWhenIdle(g)
+	d.fetcher.endCatchUp(g)
+	d.installer.turn(g)
 	g.runWaiting(false)
 	g.runReaders(d.pauses)
 	g.endWatches(false)
@@ -188,6 +195,7 @@ func (d *Shard) Tick() {
 	d.host.Retries().Tick()
 	d.peers.tick()
 	d.repairer.tick()
+	d.fetcher.tick()
 	if late := d.host.Tick(); late {
 		for _, g := range d.groups.sorted {
 			g.replica.SendHeartbeat()
@@ -225,7 +233,7 @@ func (d *Shard) IdleTicks() int {
 
 // Close syncs the direct writes, marks the end of the WAL and closes the WAL. No job may be
 // running. Close does not flush the segments, because the WAL has every batch that they lack.
-func (d *Shard) Close() error { return errors.Join(d.direct.close(), d.log.Close()) }
+func (d *Shard) Close() error { return errors.Join(d.fetcher.close(), d.direct.close(), d.log.Close()) }
 
 // Deliver handles a message from another replica. It drops a consensus message for a group that
 // this node does not have, or not yet; the sender retries.
@@ -237,6 +245,8 @@ func (d *Shard) Deliver(msg vsr.Message) {
 	case g != nil && !g.replica.Valid(&msg):
 	case msg.Kind.AboutRange():
 		d.deliverRange(msg)
+	case g != nil && msg.Kind == vsr.MessageChunk:
+		d.fetcher.deliver(g, &msg)
 	case g != nil:
 		g.replica.Step(msg)
 	}
@@ -244,6 +254,7 @@ func (d *Shard) Deliver(msg vsr.Message) {
 
 // LinkDown reports that the connection to a replica broke.
 func (d *Shard) LinkDown(replica uint8) {
+	d.fetcher.sourceLost(replica)
 	for _, g := range d.groups.sorted {
 		g.replica.LinkDown(replica)
 	}

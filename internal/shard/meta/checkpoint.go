@@ -30,8 +30,10 @@ type checkpointState struct {
 	// the old one even though its write reported a failure.
 	written writtenSnapshot
 
-	op      vsr.Op // op of the last completed checkpoint
-	bytes   int64  // log bytes since that checkpoint
+	op      vsr.Op     // op of the last completed checkpoint
+	bytes   int64      // log bytes since that checkpoint
+	total   int64      // log bytes since startup
+	paired  vsr.Header // of that checkpoint, unless it is from before the startup
 	running bool
 	joined  []func(error) // callers that wait for the running checkpoint
 	lost    bool          // the snapshot at op is corrupt and must be written again
@@ -45,7 +47,8 @@ type writtenSnapshot struct {
 
 func (k *checkpointState) note(p *vsr.Prepare) {
 	k.head = p.Header
-	k.bytes += int64(len(p.Body)) + vsr.HeaderSize
+	size := int64(len(p.Body)) + vsr.HeaderSize
+	k.bytes, k.total = k.bytes+size, k.total+size
 }
 
 // maybeCheckpoint starts a checkpoint if enough ops or bytes have accumulated, or if the log needs
@@ -58,6 +61,18 @@ func (m *Shard) maybeCheckpoint() {
 	if (due || k.lost) && !k.running && !k.backoff.Waiting() && m.group.Verdict().Sound() {
 		m.Checkpoint(func(error) {})
 	}
+	if !k.running && !m.install.active && m.group.Retention().Due(k.total, m.retentionLimit()) {
+		k.running = true
+		m.release(func(error) {})
+	}
+}
+
+// retentionLimit is the limit for replica.LogRetention.
+func (m *Shard) retentionLimit() int64 {
+	if m.writer.Full() || m.writer.LacksSpare() {
+		return 0
+	}
+	return 2 * m.cfg.CheckpointBytes
 }
 
 // Checkpoint starts a checkpoint or joins the running one, and calls done on the event loop. It
@@ -114,16 +129,20 @@ func (m *Shard) pair(head vsr.Header, sum [16]byte, bytes int64, done func(error
 			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: superblock: %w", head.Op, err), done)
 			return
 		}
-		k.op, k.bytes, k.lost = head.Op, k.bytes-bytes, false
-		m.log.KeepFloor(head)
+		k.op, k.bytes, k.lost, k.paired = head.Op, k.bytes-bytes, false, head
 		m.group.Core().CheckpointDone(head.Op, head.Identity)
-		m.release(head.Op, done)
+		m.release(done)
 	})
 }
 
-// release frees the log up to and including op, and removes older snapshots (phase 3).
-func (m *Shard) release(op vsr.Op, done func(error)) {
-	m.log.Release(vsr.MetadataGroup, op)
+// release frees the log up to the last checkpoint, unless a peer still needs it, and removes older
+// snapshots (phase 3).
+func (m *Shard) release(done func(error)) {
+	op := m.ckpt.op
+	if head, ok := m.group.Retention().Release(m.ckpt.paired, m.ckpt.total, m.retentionLimit()); ok {
+		m.log.Release(vsr.MetadataGroup, head.Op)
+		m.log.KeepFloor(head)
+	}
 	m.writer.Reclaim(func(err error) {
 		if err != nil {
 			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: free the write-ahead log: %w", op, err), done)

@@ -43,7 +43,7 @@ type stateMachine struct{ m *Shard }
 func (s stateMachine) Apply(p *vsr.Prepare) metadata.Output { return s.m.apply(p) }
 func (s stateMachine) Install(o vsr.Offer, reset bool)      { s.m.beginInstall(o, reset) }
 
-func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Parts)) {
+func (s stateMachine) Checkpoint(above vsr.Op, _ bool, done func(vsr.Header, replica.Parts)) {
 	s.m.newestSnapshot(above, done)
 }
 

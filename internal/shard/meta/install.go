@@ -58,7 +58,7 @@ func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts
 				return err
 			}
 			if head, err = snapshotHead(s); err == nil {
-				found, err = partsOfSnapshot(&m.cfg, generations[0], s)
+				found, err = partsOfSnapshot(s)
 			}
 			return err
 		}, func(err error) {
@@ -71,12 +71,9 @@ func (m *Shard) newestSnapshot(above vsr.Op, done func(vsr.Header, replica.Parts
 	})
 }
 
-// partsOfSnapshot returns a snapshot as it is sent to a peer, without the encryption of the disk. A
-// decrypted snapshot stays in memory while it is offered.
-func partsOfSnapshot(cfg *Config, g snapshot.Generation, s *snapshot.Snapshot) (replica.Parts, error) {
-	if cfg.Vault == nil {
-		return replica.Parts{{Name: g.Name, Size: g.Size}}, nil
-	}
+// partsOfSnapshot returns a snapshot as it is sent to a peer, without the encryption of the disk. It
+// stays in memory while it is offered, because later checkpoints remove its file.
+func partsOfSnapshot(s *snapshot.Snapshot) (replica.Parts, error) {
 	b, err := snapshot.Encode(s.Header, s.Sections)
 	return replica.Parts{{Bytes: b, Size: int64(len(b))}}, err
 }
@@ -226,7 +223,7 @@ func (m *Shard) useSnapshot() {
 	m.install = installState{}
 	m.machine = k.machine
 	m.promises.persistReplaced(k.head.Op)
-	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost = k.head, k.head.Op, 0, false
+	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost, m.ckpt.paired = k.head, k.head.Op, 0, false, k.head
 	m.log.Release(vsr.MetadataGroup, k.head.Op)
 	m.group.Installed(k.offer, k.reset)
 	m.cfg.Publish(m.machine.View(), k.head.Op)

@@ -61,9 +61,8 @@ func (m *Shard) renew(f corruption.Finding) {
 		}
 	case k.running || m.install.active:
 	case f.Kind == corruption.InLog && m.CommitMin() == k.op:
-		k.running = true
-		m.log.KeepFloor(k.head)
-		m.release(k.op, ignore)
+		k.running, k.paired = true, k.head
+		m.release(ignore)
 	case f.Kind == corruption.InLog:
 		m.Checkpoint(ignore)
 	case f.File < m.snapshotName(): // an older snapshot, which is no longer needed

@@ -51,7 +51,7 @@ type Config struct {
 	DirectWriteMin int    // size of the smallest batch that gets a direct write; 0 turns direct writes off
 
 	// DirectWrites lists the batches above the checkpoint for which the write-ahead log has only a reference. Recover
-	// and Restore keep their bytes.
+	// and Install keep their bytes.
 	DirectWrites []Extent
 	// AllowMissing makes Recover accept a segment file that is missing or too short. Store.Missing lists such files.
 	AllowMissing bool

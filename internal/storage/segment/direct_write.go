@@ -48,7 +48,7 @@ func (c *Config) directEnd(generation, base uint64) (end uint64) {
 //     batch therefore goes through the WAL, and reaches the segment when it is applied.
 //  3. The batch is not written again when it is applied. A power loss could tear that second
 //     write, and there is no other copy.
-//  4. Recover and Restore keep the extents in Config.DirectWrites.
+//  4. Recover and Install keep the extents in Config.DirectWrites.
 type DirectWriteJob struct {
 	Extent
 	cfg  *Config

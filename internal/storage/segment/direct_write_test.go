@@ -3,7 +3,6 @@ package segment
 import (
 	"bytes"
 	"errors"
-	"io"
 	"slices"
 	"testing"
 
@@ -16,7 +15,7 @@ const bulk, little = 600, 20
 func TestEncryptedDirectWrites(t *testing.T) {
 	encrypted(t)
 	for name, test := range map[string]func(*testing.T){
-		"written once": TestDirectWriteIsNotRepeated, "open": TestRecoverKeepsDirectWrites, "restore": TestRestoreKeepsDirectWrites,
+		"written once": TestDirectWriteIsNotRepeated, "open": TestRecoverKeepsDirectWrites, "restore": TestInstallKeepsDirectWrites,
 		"full segment": TestFullSegmentDropsReplacedDirectWrite, "unlogged": TestDirectWriteWithoutItsOp,
 	} {
 		t.Run(name, test)
@@ -159,15 +158,17 @@ func TestRecoverKeepsDirectWrites(t *testing.T) {
 	}
 }
 
-func TestRestoreKeepsDirectWrites(t *testing.T) {
-	for name, restore := range map[string]func(Config, *Manifest, io.ReaderAt) error{"in place": Restore, "anew": RestoreByRename} {
+func TestInstallKeepsDirectWrites(t *testing.T) {
+	for name, install := range map[string]func(Config, *Manifest) error{"running": Install, "at startup": ResumeInstall} {
 		r, d := directWriteRig(t)
 		r.must(r.save())
 		c, _ := r.recovered()
 		src, e := bytesOf(t, r, d), r.writeDirect(bulk)
 		r.must(r.st.Close())
 		r.cfg.DirectWrites = []Extent{e.Direct}
-		r.must(restore(r.cfg, c, bytes.NewReader(src)))
+		_, err := stageAll(r.cfg, &Manifest{}, c, src)
+		r.must(err)
+		r.must(install(r.cfg, c))
 		if err := r.readBack(d.PowerLoss(nil), e); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -180,24 +181,6 @@ func TestFullSegmentDropsReplacedDirectWrite(t *testing.T) {
 	r.writeDirect(9000)
 	r.send(1, 8000)
 	mustEqual(t, "replaced", r, r.withoutDirectWrites())
-}
-
-// A valid batch of a replaced op is not taken for the one that a peer's checkpoint has there.
-func TestReadLocalStopsAtCommittedOffset(t *testing.T) {
-	r, _ := directWriteRig(t)
-	replaced := r.writeDirect(bulk)
-	before := r.st.WrittenBelow()
-	r.send(1, bulk) // committed, and not written yet
-	peer := r.withoutDirectWrites()
-	peer.must(peer.save())
-	c, _ := peer.recovered()
-	for _, below := range []uint64{before, r.st.WrittenBelow()} {
-		present := 0
-		r.must(c.ReadLocal(r.cfg, 0, below, func(b []byte) error { present += len(b); return nil }))
-		if uint64(present) != replaced.Direct.Pos {
-			t.Errorf("%d bytes are present below offset %d, want %d", present, below, replaced.Direct.Pos)
-		}
-	}
 }
 
 // The log has nothing above the checkpoint, and the segment has. That is cut if it may have been written directly just before

@@ -33,6 +33,7 @@
 //	<base offset, 20 digits>.log            batches back to back, exactly as polls return them
 //	<base offset, 20 digits>.index          sparse index, derived from the log file
 //	<generation, 20 digits>-<base, 20 digits>.log, .index
+//	<one of these>.<from>-<to>.staged       bytes from a peer that are not installed yet; see Transfer
 //
 // After a purge, offsets start at 0 again, so file names then include the generation of the purge. A partition that was
 // never purged has generation 0 and uses the short names. In this package, "log" alone means a segment's .log file,

@@ -281,8 +281,9 @@ func TestCheckpointsAreEqualWithAndWithoutEncryption(t *testing.T) {
 		into := newDisk()
 		cfg := r.cfg
 		cfg.Vault, cfg.Disk, cfg.Files = v, into, nil
-		r.must(Verify(cfg, c, bytes.NewReader(want)))
-		r.must(Restore(cfg, c, bytes.NewReader(want)))
+		_, err := stageAll(cfg, &Manifest{}, c, want)
+		r.must(err)
+		r.must(Install(cfg, c))
 		m, err := open(cfg, c, r.freed, 0)
 		r.must(err)
 		all := Query{From: 0, Count: 1000}
@@ -316,7 +317,11 @@ func TestEncryptedRestoreKeepsOldCheckpoint(t *testing.T) {
 		d.Inject(memdisk.Fault{Class: memdisk.ShortWrite, Keep: 700, At: k, Ops: memdisk.OpWrite})
 		cfg := young.cfg
 		cfg.Disk, cfg.Files = d, nil
-		err := Restore(cfg, c, bytes.NewReader(src))
+		local, _ := old.recovered()
+		_, err := stageAll(cfg, local, c, src)
+		if err == nil {
+			err = Install(cfg, c)
+		}
 		for seed := range uint64(8) {
 			after := d.PowerLoss(seeded(0x9e3779b97f4a7c15 * (uint64(k)<<8 + seed + 1)))
 			cfg.Disk, cfg.Files = after, nil

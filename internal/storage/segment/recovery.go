@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 
 	"galgo/internal/batch"
 	"galgo/internal/storage/disk"
@@ -28,6 +29,7 @@ func (st *Store) Recover(op, logFrom uint64) error {
 		return fmt.Errorf("segment: group %d: list %s: %w", st.cfg.Group, st.cfg.Dir, err)
 	}
 	st.dirTried = err == nil
+	st.staged = slices.ContainsFunc(entries, func(e disk.Entry) bool { return IsStaged(e.Name) })
 	st.dirMade = len(st.segments) > 0 // a checkpoint lists segments only after the directory's name was synced
 	st.newNames = st.dirTried         // an earlier process may have removed files without syncing the directory
 	r := recovery{st: st, op: op, replayable: logFrom != 0 && logFrom <= op+1}
@@ -240,6 +242,9 @@ func (r *recovery) recreateNewest() error {
 	}
 	return (&RepairJob{File: s.logName, cfg: cfg, seg: s}).Run()
 }
+
+// FoundStaged reports whether Recover has found files of an unfinished Transfer.
+func (st *Store) FoundStaged() bool { return st.staged }
 
 // Missing returns the positions at which the files end that Recover has found missing or too short;
 // see Config.AllowMissing.

@@ -146,12 +146,14 @@ func RemoveDir(d disk.Disk, dir string) error {
 		return fmt.Errorf("segment: list %s: %w", dir, err)
 	}
 	ours, foreign := sortNames(entries)
-	if i := slices.Index(foreign, restoreName); i >= 0 { // left by an interrupted RestoreByRename
-		foreign = slices.Delete(foreign, i, i+1)
-		if err := d.Remove(path.Join(dir, restoreName)); err != nil && !errors.Is(err, disk.ErrNotExist) {
-			return fmt.Errorf("segment: remove %s: %w", path.Join(dir, restoreName), err)
+	for _, name := range foreign {
+		if leftByTransfer(name) {
+			if err := removeIfExists(d, path.Join(dir, name)); err != nil {
+				return err
+			}
 		}
 	}
+	foreign = slices.DeleteFunc(foreign, leftByTransfer)
 	for _, f := range ours {
 		if err := d.Remove(path.Join(dir, f.file)); err != nil && !errors.Is(err, disk.ErrNotExist) {
 			return fmt.Errorf("segment: remove %s: %w", path.Join(dir, f.file), err)
@@ -168,6 +170,10 @@ func RemoveDir(d disk.Disk, dir string) error {
 	}
 	return nil
 }
+
+// leftByTransfer reports whether a file belongs to an unfinished transfer, of this release or an
+// earlier one.
+func leftByTransfer(name string) bool { return IsStaged(name) || name == "restore.tmp" }
 
 // namedFile is a segment file found in a directory.
 type namedFile struct {

@@ -2,6 +2,7 @@ package segment
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -26,6 +27,11 @@ type Position struct {
 // SameSegment reports whether both positions are in the same segment.
 func (s Position) SameSegment(o Position) bool {
 	return s.Generation == o.Generation && s.Base == o.Base
+}
+
+// Before reports whether s is in an older segment than o, or earlier in the same one.
+func (s Position) Before(o Position) bool {
+	return cmp.Or(cmp.Compare(s.Generation, o.Generation), cmp.Compare(s.Base, o.Base), cmp.Compare(s.Pos, o.Pos)) < 0
 }
 
 func (s *segment) position(pos, offset uint64) Position {

@@ -33,6 +33,7 @@ type Store struct {
 
 	patched []*segment // segments with patches that are not durable yet
 	missing []Position // see Missing
+	staged  bool       // see FoundStaged
 
 	obsolete  []*segment // dropped segments whose files still exist, oldest first
 	durableOp uint64     // op of the last durable checkpoint

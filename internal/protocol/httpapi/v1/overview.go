@@ -125,6 +125,9 @@ func (o *overview) checkCluster() {
 	if waiting := c.Damage.Waiting; len(waiting) > 0 {
 		o.report(severityError, "damage_waiting", fmt.Sprint("corrupt files or states on this node that are not repaired: ", len(waiting)), "galgo cluster status names them, and what to do")
 	}
+	if n := c.Transfers.NoSpace; n > 0 {
+		o.report(severityError, "transfer_without_space", fmt.Sprint("partitions that this node has no room to catch up in: ", n), "free disk space, or lower the retention of their topics; the log names them")
+	}
 	if c.Quorum && c.Behind > 0 {
 		o.report(severityWarning, "partitions_behind", fmt.Sprint("partitions in which this node is catching up: ", c.Behind), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
 	}

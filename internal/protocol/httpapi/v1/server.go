@@ -27,14 +27,15 @@ func getMe(r *request) error {
 }
 
 type cluster struct {
-	Name       string             `json:"name"`
-	Version    string             `json:"version"`
-	Quorum     bool               `json:"quorum"`
-	Nodes      []node             `json:"nodes"`
-	Leaderless int                `json:"partitions_leaderless"`
-	Behind     int                `json:"partitions_behind"`
-	Lag        uint64             `json:"replication_lag"`
-	Damage     backend.Corruption `json:"damage"`
+	Name       string                 `json:"name"`
+	Version    string                 `json:"version"`
+	Quorum     bool                   `json:"quorum"`
+	Nodes      []node                 `json:"nodes"`
+	Leaderless int                    `json:"partitions_leaderless"`
+	Behind     int                    `json:"partitions_behind"`
+	Lag        uint64                 `json:"replication_lag"`
+	Damage     backend.Corruption     `json:"damage"`
+	Transfers  backend.TransferStatus `json:"transfers"`
 }
 
 type node struct {
@@ -82,6 +83,9 @@ func (r *request) cluster() (cluster, error) {
 	}
 	if code == galgo.CodeOK {
 		c.Damage, code = r.Conn.QueryNode(r.Context(), r.Session).Corruption()
+	}
+	if code == galgo.CodeOK {
+		c.Transfers, code = r.Conn.QueryNode(r.Context(), r.Session).Transfers()
 	}
 	return c, r.Refusal(code)
 }

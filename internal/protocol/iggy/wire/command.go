@@ -78,6 +78,9 @@ const (
 	CommandGetRetention   Command = 9007 // which messages a topic retains and why, as JSON
 	CommandGetOffsets     Command = 9008 // all consumer offsets of a topic, as JSON
 	CommandGetUncommitted Command = 9009 // the partitions in which a Kafka group has no commit, as JSON
+
+	CommandGetTransfers    Command = 9010 // the progress of the node in catching up, as JSON
+	CommandSetTransferRate Command = 9011 // the rate limit of that; the response is that of CommandGetTransfers
 )
 
 // Plane says which component orders and serves a command.
@@ -164,6 +167,8 @@ var commandTable = []commandInfo{
 	{CommandGetRetention, "topic.retention", OperationNonReplicated, PlaneLocal},
 	{CommandGetOffsets, "consumer_offset.list", OperationNonReplicated, PlaneLocal},
 	{CommandGetUncommitted, "consumer_group.uncommitted", OperationNonReplicated, PlaneLocal},
+	{CommandGetTransfers, "cluster.transfers", OperationNonReplicated, PlaneLocal},
+	{CommandSetTransferRate, "cluster.transfer_rate", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -22,6 +22,7 @@ var requestCoders = []codectest.Coder{
 	// A sign-in may also read as a token with the help of bytes behind its end.
 	bytesOnly(codectest.Body("register", DecodeRegisterRequest, codectest.Prefix)),
 	codectest.Body("snapshot", DecodeGetSnapshotRequest, codectest.Prefix),
+	codectest.Body("transfer rate", DecodeTransferRate, codectest.Exact),
 	codectest.Body("step down", DecodeStepDownRequest, codectest.Exact),
 	codectest.Body("describe", DecodeDescribeOptionsRequest, codectest.Prefix),
 	codectest.Body("attach session", DecodeSessionRef, codectest.Prefix),

@@ -75,7 +75,7 @@ func TestOperations(t *testing.T) {
 
 // TestCommands holds the table of commands against that of operations.
 func TestCommands(t *testing.T) {
-	if len(commandTable) != 55+9 { // nine are galgo's own
+	if len(commandTable) != 55+11 { // eleven are galgo's own
 		t.Errorf("%d commands", len(commandTable))
 	}
 	operations := map[Operation]int{}

@@ -1,7 +1,7 @@
 import { overview, stepDown } from '../api/actions.js';
 import { allKinds, outage, useData } from '../api/changes.js';
 import { clock } from '../lib/clock.js';
-import { count, label, localTime, number, sentence, size } from '../lib/format.js';
+import { count, duration, label, localTime, number, sentence, size } from '../lib/format.js';
 import { useStore } from '../lib/store.js';
 import { html, useRef } from '../lib/view.js';
 import { Age, Curve, Gauge } from '../ui/charts.js';
@@ -64,6 +64,19 @@ function Figures({ data: { time, problems, cluster, totals, traffic, disk, memor
     </dl>`;
 }
 
+function CatchingUp({ cluster: { nodes, transfers } }) {
+  const { partitions, bytes_done: done, bytes_left: left, bytes_per_second: rate, rate_limit: limit, seconds_left: seconds } = transfers;
+  return html`
+    <dl class="card figures">
+      <${Figure} name="Catching up at ${label(nodes.find((node) => node.answering).name)}" value=${count(partitions, 'partition')}>
+        from the other nodes
+      <//>
+      <${Figure} name="Copied" value=${size(done)}><${Gauge} part=${done} whole=${Math.max(done + left, 1)} />${size(left)} left<//>
+      <${Figure} name="Rate" value="${size(rate)} / s">${limit > 0 ? `limited to ${size(limit)} / s` : 'no limit'}<//>
+      <${Figure} name="Time left" value=${seconds ? duration(seconds) : 'unknown'}>at this rate<//>
+    </dl>`;
+}
+
 function StepDown({ node }) {
   const done = ({ handed_over, kept }) => tell(`${label(node)} has handed over ${count(handed_over, 'consensus group')}, and kept ${number(kept)}.`);
   return html`
@@ -112,6 +125,7 @@ function Health({ can }) {
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
+    ${cluster.transfers.partitions > 0 && html`<${CatchingUp} cluster=${cluster} />`}
     <${Figures} data=${data} />
     <div class="halves">
       <${Nodes} data=${data} can=${can} />

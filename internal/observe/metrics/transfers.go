@@ -1,0 +1,17 @@
+package metrics
+
+import "galgo/internal/backend"
+
+// WatchTransfers adds the progress of the checkpoint transfers to this node.
+func (m *Metrics) WatchTransfers(read func() backend.TransferStatus) {
+	m.watch(&source{name: "transfers", read: func(s *samples) {
+		t := read()
+		s.add(transferPartitions, float64(t.Partitions))
+		s.add(transferNoSpace, float64(t.NoSpace))
+		s.add(transferBytes, float64(t.Total))
+		s.add(transferDone, float64(t.Done))
+		s.add(transferLeft, float64(t.Left))
+		s.add(transferSeconds, float64(t.Seconds))
+		s.add(transferLimit, float64(t.Limit))
+	}})
+}

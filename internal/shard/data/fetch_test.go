@@ -1,0 +1,115 @@
+package data
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+// fetchRig is replica 0 of three, which fetches the checkpoint of sourceOfOne from replica 1.
+type fetchRig struct {
+	*Shard
+	exec    *manual
+	network *sent
+	offer   vsr.Offer
+	bytes   []byte
+	free    uint64
+	third   func(vsr.Range) vsr.Range // the response of replica 2 to request_sum
+}
+
+func newFetchRig(t *testing.T) *fetchRig {
+	r := &fetchRig{network: &sent{}, free: 1 << 30, third: func(q vsr.Range) vsr.Range { return vsr.Range{Question: q.Question} }}
+	r.offer, r.bytes = sourceOfOne(t)
+	r.Shard, r.exec = newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Replication = replica.Replication{Replicas: 3, Boot: 1, Network: r.network}
+		c.Transfers, c.TransferWindow = shard.NewTransferMeter(c.Clock, 0), 1<<20
+		c.Free = func() (uint64, uint64, error) { return r.free, 2000, nil }
+	})
+	r.Create(spec(1))
+	return r
+}
+
+// fetch runs one transfer as far as it gets, and returns the kinds of the messages that it has sent.
+func (r *fetchRig) fetch() (kinds []vsr.MessageKind) {
+	g := r.groups.byID[1]
+	g.replica.Core().TakeCheckpoint(1)
+	g.replica.Touch()
+	for r.settle(); len(r.network.messages) > 0; r.settle() {
+		q := r.network.messages[0]
+		r.network.messages, kinds = r.network.messages[1:], append(kinds, q.Kind)
+		m := vsr.Message{From: q.To, Group: 1, Boot: 1, Commit: r.offer.Op, Offset: q.Offset, Rest: &vsr.Rest{Offer: r.offer}}
+		switch q.Kind {
+		case vsr.MessageRequestOffer:
+			m.Kind = vsr.MessageOffer
+		case vsr.MessageRequestChunk:
+			m.Kind, m.Data = vsr.MessageChunk, r.bytes[q.Offset:][:q.Length]
+		case vsr.MessageRequestSum:
+			m.Kind, m.Range = vsr.MessageSum, r.third(q.Range)
+		default:
+			continue
+		}
+		r.Deliver(m)
+	}
+	return kinds
+}
+
+func (r *fetchRig) settle() {
+	drive(r.Shard, r.exec)
+	drive(r.Shard, r.exec) // a fetch starts in the turn after its offer
+}
+
+func (r *fetchRig) wantNothingStored(t *testing.T) {
+	t.Helper()
+	wantMessages(t, r.Shard, 1, 0)
+	for _, name := range r.cfg.Disk.(*memdisk.Disk).Names() {
+		if strings.HasPrefix(name, segment.Dir(1)+"/") {
+			t.Errorf("%s was written", name)
+		}
+	}
+}
+
+// A batch with valid checksums is not copied if a third replica has another, and both are told.
+func TestFetchComparesWithTheThirdReplica(t *testing.T) {
+	r := newFetchRig(t)
+	r.third = func(q vsr.Range) vsr.Range { return vsr.Range{Question: q.Question, End: q.End, Sum: [16]byte{1}} }
+	if kinds := r.fetch(); !slices.Contains(kinds, vsr.MessageRecheck) {
+		t.Errorf("it has sent %v", kinds)
+	}
+	r.wantNothingStored(t)
+}
+
+func TestFetchStoresNoCorruptBatch(t *testing.T) {
+	r := newFetchRig(t)
+	c, _ := decoded(r.bytes, spec(1), r.offer)
+	r.bytes[c.files+c.Segments[0].Size-1] ^= 1
+	r.fetch()
+	r.wantNothingStored(t)
+	r.bytes[c.files+c.Segments[0].Size-1] ^= 1
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 2)
+}
+
+func TestFetchWaitsForDiskSpace(t *testing.T) {
+	r := newFetchRig(t)
+	r.free = 700 // enough for the batches, but not for a twentieth of the disk as well
+	r.fetch()
+	r.wantNothingStored(t)
+	if s := r.cfg.Transfers.Status(); s.NoSpace != 1 || s.Left == 0 || s.Left > 700 {
+		t.Errorf("the status is %+v", s)
+	}
+	r.free = 1000
+	for r.groups.byID[1].replica.Core().Transferring() {
+		r.host.Retries().Tick()
+	}
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 2)
+	if s := r.cfg.Transfers.Status(); s.NoSpace != 0 || s.Left != 0 || s.Done == 0 {
+		t.Errorf("the status is %+v", s)
+	}
+}

@@ -1,0 +1,273 @@
+package data
+
+import (
+	"errors"
+	"slices"
+
+	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+// Limits on the groups of a shard that fetch at the same time. A group that has fetched before and is
+// still behind may exceed fetchingMax. It needs few bytes, and its source keeps the log only briefly.
+const (
+	fetchingMax      = sched.StagingQueues
+	fetchingAgainMax = fetchingMax + 4
+)
+
+// rejectionsMax is the number of consecutive fetches that find a corrupt batch after which the bytes
+// on this node are suspected: a batch that does not continue them looks corrupt too.
+const rejectionsMax = 3
+
+// fetcher schedules the fetches of a shard. They share a window of bytes that are requested or in
+// memory, and the rate limit of the node.
+type fetcher struct {
+	*env
+	cfg   *Config
+	meter *shard.TransferMeter
+	ckpt  *checkpointer
+	peers *rangeClient
+
+	catching     int      // groups with a catchUp
+	first, again []*fetch // waiting for their turn
+	running      []*fetch
+	due          bool // a fetch may be able to start or to request more
+
+	// window shrinks when responses are late, and grows up to Config.TransferWindow otherwise. On a
+	// slow link, a full window would queue up until requests time out and are repeated.
+	window, buffered int
+}
+
+// catchUp is the state of a group from its first offer until it has caught up. That may take several
+// fetches, each of a newer checkpoint and of fewer bytes than the one before.
+type catchUp struct {
+	fetch   *fetch // nil between fetches
+	fetched peerCheckpoint
+	// newFrom is the end of the first checkpoint. The rate limit spares later bytes, because a
+	// transfer that is slower than the producers would never end.
+	newFrom *segment.Position
+
+	counted    shard.TransferCounts // its part of the meter
+	failures   int                  // consecutive fetches that this node's disk has failed
+	rejections int                  // see rejectionsMax
+}
+
+// caughtUp reports whether a group needs nothing more from its peers than the primary's next op.
+func (g *dataGroup) caughtUp() bool {
+	c := g.replica.Core()
+	return !c.Transferring() && c.Wants() == 0 && c.Current()
+}
+
+// begin implements replica.TransferHooks.Fetch.
+func (fr *fetcher) begin(g *dataGroup, source uint8, o vsr.Offer) {
+	f := &fetch{fr: fr, g: g, source: source, offer: o, todo: []fetchRange{{size: min(o.Size, firstChunk)}}}
+	if g.catchUp == nil {
+		g.catchUp, g.install.leftovers = &catchUp{}, true
+		fr.catching++
+		left := o.Size - min(o.Size, g.machine.Store().Bytes()) // an estimate, until the fetch has its list of segments
+		fr.count(g, shard.TransferCounts{Partitions: 1, Left: int64(left)})
+	}
+	g.catchUp.fetch = f
+	if o.Size == 0 {
+		fr.reject(f, nil, badOffer("it is empty"))
+	}
+	fr.enqueueWhenSaved(f)
+}
+
+// enqueueWhenSaved lets a fetch wait for its turn once a checkpoint table has what the group has
+// applied. Only then are its segments durable, and the staged files of its last installation unneeded.
+func (fr *fetcher) enqueueWhenSaved(f *fetch) {
+	g := f.g
+	switch {
+	case f.ended:
+	case g.install.unsaved == 0 && (f.checkpoints >= 2 || g.saved.head.Op == g.head.Op): // the first one may have been running already
+		if g.catchUp.newFrom == nil {
+			fr.first = append(fr.first, f)
+		} else {
+			fr.again = append(fr.again, f)
+		}
+		fr.due = true
+	default:
+		f.checkpoints++
+		fr.ckpt.start(func(err error) {
+			if err != nil || f.checkpoints > 2 {
+				fr.host.Retries().Add(func() { fr.enqueueWhenSaved(f) })
+			} else {
+				fr.enqueueWhenSaved(f)
+			}
+		})
+	}
+}
+
+// count changes the group's part of the meter.
+func (fr *fetcher) count(g *dataGroup, change shard.TransferCounts) {
+	c := &g.catchUp.counted
+	c.Partitions, c.NoSpace, c.Left = c.Partitions+change.Partitions, c.NoSpace+change.NoSpace, c.Left+change.Left
+	fr.meter.Add(change)
+}
+
+// deliver handles a chunk from a peer.
+func (fr *fetcher) deliver(g *dataGroup, m *vsr.Message) {
+	if g.catchUp != nil && g.catchUp.fetch != nil {
+		g.catchUp.fetch.onChunk(m)
+	}
+}
+
+// turn starts fetches, and lets the running ones take turns at the window.
+func (fr *fetcher) turn() {
+	if !fr.due {
+		return
+	}
+	fr.due = false
+	fr.admit(&fr.again, fetchingAgainMax)
+	fr.admit(&fr.first, fetchingMax)
+	for refused := 0; refused < len(fr.running) && fr.buffered < max(fr.window, vsr.ChunkMax); {
+		f := fr.running[0]
+		fr.running = append(fr.running[1:], f)
+		if refused++; f.requestNext() {
+			refused = 0
+		}
+	}
+}
+
+func (fr *fetcher) admit(waiting *[]*fetch, most int) {
+	for len(*waiting) > 0 && len(fr.running) < most {
+		f := (*waiting)[0]
+		if *waiting = (*waiting)[1:]; !f.ended {
+			fr.running = append(fr.running, f)
+		}
+	}
+}
+
+// adjustWindow takes the time that a response of n bytes has needed into account.
+func (fr *fetcher) adjustWindow(n int, ticks uint64) {
+	if ticks > uint64(fr.cfg.Timing.Repair()/4) {
+		n = -n
+	}
+	fr.window = min(max(fr.window+n, vsr.ChunkMax), fr.cfg.TransferWindow)
+}
+
+func (fr *fetcher) tick() {
+	if fr.catching == 0 {
+		return
+	}
+	fr.due = true // the rate limit may allow more
+	for _, f := range slices.Clone(fr.running) {
+		f.tick()
+	}
+	if s, report := fr.meter.Tick(); report && s.Left > 0 {
+		var left any = "unknown"
+		if d, known := s.TimeLeft(); known {
+			left = d
+		}
+		fr.note("catching up from other nodes", "partitions", s.Partitions, "bytes done", s.Done, "bytes left", s.Left, "bytes per second", s.Rate, "rate limit", s.Limit, "time left", left)
+	}
+}
+
+// sourceLost ends all fetches from a replica, so that the waiting ones need not time out one by one.
+func (fr *fetcher) sourceLost(source uint8) {
+	for _, f := range slices.Concat(fr.running, fr.again, fr.first) {
+		if f.source == source {
+			fr.abandon(f)
+		}
+	}
+}
+
+// stop ends the work of a fetch, and leaves the VSR core waiting. What it has staged stays.
+func (fr *fetcher) stop(f *fetch) {
+	f.ended, f.g.catchUp.fetch = true, nil
+	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
+	fr.buffered, fr.due = fr.buffered-f.buffered, true
+	if t := f.transfer; t != nil {
+		f.g.stage(fr.env, t.Close, func(error) {}) // the next fetch requests what was not synced
+	}
+}
+
+// abandon ends a fetch, so that the VSR core tries the next replica.
+func (fr *fetcher) abandon(f *fetch) {
+	if !f.ended {
+		fr.stop(f)
+		f.giveUp()
+	}
+}
+
+func (f *fetch) giveUp() {
+	if !f.g.gone {
+		f.g.replica.Core().TransferFailed(f.offer)
+		f.g.replica.Touch()
+	}
+}
+
+// reject ends a fetch whose source has sent something unusable. in is the affected segment, or nil.
+func (fr *fetcher) reject(f *fetch, in *segment.Incoming, why error) {
+	g := f.g
+	fr.abandon(f)
+	g.catchUp.rejections++
+	if sched.ShouldLog(g.catchUp.rejections) {
+		fr.note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", g.spec.ID, "op", f.offer.Op, "replica", f.source, "err", why)
+	}
+	if in != nil && g.catchUp.rejections >= rejectionsMax {
+		g.stage(fr.env, in.Discard, func(error) {})
+	}
+}
+
+// diskFailed ends a fetch after an error of this node's disk. The VSR core learns of it after a pause.
+func (fr *fetcher) diskFailed(f *fetch, err error) {
+	g, c := f.g, f.g.catchUp
+	fr.stop(f)
+	c.failures++
+	advice := "check the disk"
+	if errors.Is(err, disk.ErrNoSpace) {
+		fr.count(g, shard.TransferCounts{NoSpace: 1 - c.counted.NoSpace})
+		advice = "free disk space, or lower the retention of the topic"
+	}
+	if sched.ShouldLog(c.failures) {
+		fr.note("cannot store a checkpoint from a peer; retrying: "+advice, "group", g.spec.ID, "attempt", c.failures, "err", err)
+	}
+	fr.afterRetries(min(c.failures, 4), f.giveUp)
+}
+
+func (fr *fetcher) afterRetries(n int, f func()) {
+	if n == 0 {
+		f()
+		return
+	}
+	fr.host.Retries().Add(func() { fr.afterRetries(n-1, f) })
+}
+
+// complete hands a fetch whose segments are all staged to the VSR core, which has it installed.
+func (fr *fetcher) complete(f *fetch) {
+	c := f.g.catchUp
+	f.transfer = nil // it has no open file
+	fr.stop(f)
+	c.fetched, c.failures, c.rejections = f.ckpt, 0, 0
+	f.g.replica.Core().TransferStored(f.offer, f.offer.Size)
+	f.g.replica.Touch()
+}
+
+// endCatchUp forgets a group that has caught up or was removed.
+func (fr *fetcher) endCatchUp(g *dataGroup) {
+	c := g.catchUp
+	if c == nil || !g.gone && !g.caughtUp() {
+		return
+	}
+	if c.fetch != nil {
+		fr.stop(c.fetch)
+	}
+	fr.count(g, shard.TransferCounts{Partitions: -1, NoSpace: -c.counted.NoSpace, Left: -c.counted.Left})
+	g.catchUp = nil
+	fr.catching--
+}
+
+// close keeps the progress of the running fetches when the node stops. It blocks.
+func (fr *fetcher) close() (err error) {
+	for _, f := range fr.running {
+		if f.transfer != nil {
+			err = errors.Join(err, f.transfer.Close())
+		}
+	}
+	return err
+}

@@ -1,0 +1,152 @@
+package data
+
+import (
+	"encoding/binary"
+	"fmt"
+	"path"
+
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/segment"
+	"galgo/internal/storage/snapshot"
+	"galgo/internal/vsr"
+)
+
+// offers offers the checkpoints of partitions to peers. replica.Transfer serves their bytes.
+type offers struct {
+	cfg         *Config
+	ckpt        *checkpointer
+	fullScanner *fullScanner
+}
+
+// newestCheckpoint implements replica.StateMachine.Checkpoint. Only peers of earlier releases need
+// verify, because they do not compare what they get with a third replica.
+func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, verify bool, done func(vsr.Header, replica.Parts)) {
+	respond := func(sound bool) {
+		var p replica.Parts
+		if sound && g.synced.head.Op > above {
+			p = partsOf(of.cfg.machineConfig(g.spec), g)
+		}
+		done(g.synced.head, p)
+	}
+	found := func() {
+		if verify {
+			of.fullScanner.whenVerified(g, respond)
+		} else {
+			respond(g.intact())
+		}
+	}
+	if g.synced.head.Op > above {
+		found()
+		return
+	}
+	of.ckpt.start(func(error) { found() })
+}
+
+// offerUnreadable starts a full scan after a file of an offered checkpoint could not be read,
+// unless a purge or retention has dropped the file.
+func (of *offers) offerUnreadable(g *dataGroup, p replica.Parts) {
+	if len(p) < 2 {
+		return
+	}
+	oldest, _ := segment.ParseName(path.Base(p[1].Name))
+	if g.scan(segment.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
+		of.ckpt.requestIfObsolete(g)
+		return
+	}
+	of.fullScanner.rescan(g)
+}
+
+// partsOf returns the checkpoint of a group as it is sent to a peer, without the encryption of the
+// disk.
+func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
+	c, err := partition.DecodeCheckpoint(g.synced.blob)
+	if err != nil {
+		g.replica.MarkCorrupt("cannot decode this replica's own checkpoint: " + err.Error())
+		return nil
+	}
+	table := encodeOffered(tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced})
+	p := replica.Parts{{Bytes: table, Size: int64(len(table))}}
+	for _, f := range c.Files(segment.Dir(uint64(g.spec.ID))) {
+		opened, err := c.Decrypted(cfg.Config, f)
+		if err != nil {
+			panic(fmt.Sprintf("shard: group %d: cannot open its checkpoint with its own configuration: %v; this is a bug in galgo", g.spec.ID, err))
+		}
+		p = append(p, replica.Part{Name: f.Name, Size: f.Size, Reader: opened})
+	}
+	return p
+}
+
+// peerCheckpoint is the decoded beginning of the bytes that a peer offers for a partition. They are:
+//
+//	off  size  field
+//	  0     4  length  n
+//	  4     n  table   with one row, for this group
+//	4+n        files   with the sizes that the checkpoint gives: for each segment,
+//	                   oldest first, the log and then the index
+type peerCheckpoint struct {
+	*partition.Checkpoint
+	row   tableRow
+	files uint64 // position of the files
+}
+
+// encodeOffered returns the length and the table of a peerCheckpoint.
+func encodeOffered(row tableRow) []byte {
+	b := appendTable(make([]byte, 4), []tableRow{row})
+	binary.LittleEndian.PutUint32(b, uint32(len(b)-4))
+	return b
+}
+
+func badOffer(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", replica.ErrStaged, fmt.Sprintf(format, args...))
+}
+
+// filesAt returns the position of the files, given the first bytes of size bytes.
+func filesAt(b []byte, size uint64) (uint64, error) {
+	if len(b) < 4 {
+		return 0, badOffer("it has only %d bytes", len(b))
+	}
+	n := uint64(binary.LittleEndian.Uint32(b))
+	if 4+n > size || n > snapshot.SizeMax {
+		return 0, badOffer("its header claims %d bytes of %d", n, size)
+	}
+	return 4 + n, nil
+}
+
+// decodeOffered decodes a length and a table, which b begins with.
+func decodeOffered(b []byte, s shard.GroupSpec) (c peerCheckpoint, err error) {
+	if c.files, err = filesAt(b, uint64(len(b))); err != nil {
+		return c, err
+	}
+	rows, err := decodeTable(b[4:c.files])
+	switch {
+	case err != nil:
+		return c, badOffer("%v", err)
+	case len(rows) != 1 || rows[0].id != s.ID || rows[0].incarnation != s.Incarnation:
+		return c, badOffer("it belongs to another group")
+	}
+	c.row = rows[0]
+	if c.Checkpoint, err = partition.DecodeCheckpoint(c.row.blob); err != nil {
+		return c, badOffer("%v", err)
+	}
+	if c.Op != uint64(c.row.head.Op) || c.Group != uint64(s.ID) || c.Incarnation != s.Incarnation {
+		return c, badOffer("its header has op %d, but its state is of op %d of group %d", c.row.head.Op, c.Op, c.Group)
+	}
+	return c, nil
+}
+
+// check returns an error unless c is what the offer has announced.
+func (c *peerCheckpoint) check(o vsr.Offer) error {
+	if !replica.Covers(&c.row.head, o) {
+		return badOffer("it covers op %d, %v, which is not the offered op", c.row.head.Op, c.row.head.Identity)
+	}
+	total := c.files
+	for _, f := range c.Files("") {
+		total += uint64(f.Size)
+	}
+	if total != o.Size {
+		return badOffer("the offer has %d bytes, and its checkpoint says %d", o.Size, total)
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+package shard
+
+import (
+	"sync"
+	"time"
+
+	"galgo/internal/replica/sched"
+)
+
+// Intervals of a TransferMeter, in µs.
+const (
+	burstTime   = uint64(100 * time.Millisecond / time.Microsecond) // unused time under the rate limit is saved up to this
+	sampleEvery = uint64(time.Second / time.Microsecond)
+	reportEvery = 10 * sampleEvery
+)
+
+// TransferMeter measures and throttles the checkpoint transfers to all shards of a node. It is safe
+// for concurrent use.
+type TransferMeter struct {
+	clock sched.Clock
+
+	mu     sync.Mutex
+	status TransferStatus
+	credit float64 // bytes that may be requested now; negative after a request that exceeded it
+
+	refilled, sampled, reported uint64 // times in µs
+	sampledTotal                uint64
+}
+
+// TransferStatus is the progress of the checkpoint transfers to a node.
+type TransferStatus struct {
+	TransferCounts
+	Total uint64 // bytes stored since startup
+	Rate  uint64 // bytes per second, over the last few seconds
+	Limit uint64 // bytes per second; 0 means none
+}
+
+// TransferCounts describes the partitions that are catching up, or a change of that.
+type TransferCounts struct {
+	Partitions int
+	NoSpace    int   // of them, those that wait for free disk space
+	Done       int64 // bytes stored since Partitions was last 0
+	Left       int64 // bytes of the known checkpoints that are still missing
+}
+
+// TimeLeft estimates the time until all bytes are stored. It returns false if there is no rate yet.
+func (s TransferStatus) TimeLeft() (time.Duration, bool) {
+	if s.Rate == 0 {
+		return 0, s.Left == 0
+	}
+	const most = 1 << 32
+	return time.Duration(min((uint64(s.Left)+s.Rate-1)/s.Rate, most)) * time.Second, true
+}
+
+// NewTransferMeter returns a meter with a rate limit; see SetLimit.
+func NewTransferMeter(clock sched.Clock, limit uint64) *TransferMeter {
+	return &TransferMeter{clock: clock, status: TransferStatus{Limit: limit}}
+}
+
+// SetLimit sets the rate limit in bytes per second. 0 means none.
+func (m *TransferMeter) SetLimit(limit uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.status.Limit, m.credit = limit, 0
+}
+
+// Allow reports whether the rate limit permits a request for n bytes now, and if so counts it.
+func (m *TransferMeter) Allow(n int) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.status.Limit == 0 {
+		return true
+	}
+	now, perMicro := m.clock.Now(), float64(m.status.Limit)/1e6
+	m.credit = min(m.credit+perMicro*float64(now-min(now, m.refilled)), perMicro*float64(burstTime))
+	m.refilled = now
+	if m.credit <= 0 {
+		return false
+	}
+	m.credit -= float64(n)
+	return true
+}
+
+// Add applies a change to the counts.
+func (m *TransferMeter) Add(c TransferCounts) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := &m.status
+	if s.Partitions == 0 && c.Partitions > 0 {
+		now := m.clock.Now()
+		s.Done, m.sampled, m.reported, m.sampledTotal = 0, now, now, s.Total
+	}
+	s.Partitions, s.NoSpace, s.Done, s.Left = s.Partitions+c.Partitions, s.NoSpace+c.NoSpace, s.Done+c.Done, s.Left+c.Left
+	s.Total += uint64(c.Done)
+	if s.Partitions == 0 {
+		s.Rate = 0
+	}
+}
+
+// Tick updates the rate. The shards call it while they have transfers. Once in a while it returns
+// true to one of them, which then logs the status.
+func (m *TransferMeter) Tick() (s TransferStatus, report bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := m.clock.Now()
+	if took := now - m.sampled; took >= sampleEvery { // if the clock went back, the difference wraps around
+		rate := uint64(float64(m.status.Total-m.sampledTotal) * 1e6 / float64(took))
+		if m.status.Rate > 0 {
+			rate = (rate + 3*m.status.Rate) / 4
+		}
+		m.status.Rate, m.sampled, m.sampledTotal = rate, now, m.status.Total
+	}
+	if report = now-m.reported >= reportEvery; report {
+		m.reported = now
+	}
+	return m.status, report
+}
+
+// Status returns the current progress.
+func (m *TransferMeter) Status() TransferStatus {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.status
+}

@@ -1,0 +1,220 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+
+	"galgo/internal/batch"
+	"galgo/internal/vsr"
+)
+
+// partTransfer is the random stream of transferCheck.
+const partTransfer part = 1 << 43
+
+// missedMin is the number of bytes that a node should miss before it catches up, so that it needs
+// many chunks.
+const missedMin = 6 * vsr.ChunkMax
+
+// transferCheck takes one node out of a healthy cluster, and checks what it costs to bring the node
+// back under load. The node has lost its disk, or has been down until the others released their logs.
+// The others take checkpoints all the time, so that any work that starts over is overtaken.
+type transferCheck struct {
+	w   *world
+	rng *rand.Rand
+
+	batches []committedBatch // of the whole run
+	stored  int64            // their total size
+
+	n               *node // nil unless it is catching up
+	staged, written int64 // bytes of batches that it has written to staged files, and to those or segments
+
+	offers map[offerKey]promisedLog // looked up, never ranged over
+	logged [vsr.ReplicasMax]int64   // bytes of the ops that each node has applied
+}
+
+type committedBatch struct {
+	group vsr.GroupID
+	op    vsr.Op
+	size  int64
+}
+
+type offerKey struct {
+	source uint8
+	group  vsr.GroupID
+}
+
+// promisedLog is the log that a source must keep for the node that is catching up.
+type promisedLog struct {
+	above      vsr.Op // the op of the offer; 0 until the source has responded
+	at, logged int64  // the time and transferCheck.logged when the offer was requested
+}
+
+func newTransferCheck(w *world) *transferCheck {
+	return &transferCheck{w: w, rng: stream(w.seed, partTransfer)}
+}
+
+func (t *transferCheck) committed(group vsr.GroupID, op vsr.Op, s *sendRecord) {
+	size := int64(batch.HeaderSize)
+	for _, n := range s.sizes {
+		size += int64(batch.FrameHeaderSize + n)
+	}
+	t.batches, t.stored = append(t.batches, committedBatch{group, op, size}), t.stored+size
+}
+
+func isStagedSegment(name string) bool {
+	return strings.HasSuffix(name, ".staged") && strings.Contains(name, ".log.")
+}
+
+func (t *transferCheck) writes(node uint8, name string, size int) {
+	switch {
+	case t.n == nil || t.n.id != node:
+	case isStagedSegment(name):
+		t.staged, t.written = t.staged+int64(size), t.written+int64(size)
+	case isSegment(name):
+		t.written += int64(size)
+	}
+}
+
+// run runs the check in one run of three.
+func (t *transferCheck) run() {
+	w := t.w
+	n, replace := pick(t.rng, w.nodes...), oneIn(t.rng, 2)
+	damaged := func(n *node) bool { return n.corrupt || n.replaced || n.holed || w.atlas.mayBeCorrupt(n) }
+	if !oneIn(t.rng, 3) || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
+		return
+	}
+	work := w.plan.work
+	defer func() { w.plan.work, t.n = work, nil }()
+	w.logf("%v goes away under load; its disk is lost: %v", n, replace)
+	w.guard(func() {
+		if n.crash(endKill); replace {
+			n.replace()
+		}
+	})
+	w.plan.work.payloadMax, w.plan.work.big = 32<<10, 0
+	for goal, until := t.stored+missedMin, w.now+2*second; t.stored < goal && w.now < until && w.runFor(10*millisecond); {
+	}
+	w.plan.work.payloadMax = pick(t.rng, min(work.payloadMax, 256), 2<<10)
+	t.checkpointOthers(n)
+	if w.runFor(3 * progressInterval) {
+		w.guard(n.start)
+	}
+	if w.failure == nil {
+		t.catchUp(n, replace)
+	}
+}
+
+func (t *transferCheck) checkpointOthers(n *node) {
+	for _, other := range t.w.nodes {
+		for _, l := range other.loops {
+			if other != n {
+				l.Post(func() { l.driver.Checkpoint(func(error) {}) })
+			}
+		}
+	}
+}
+
+// catchUp waits until a node that has just started has caught up, and bounds the bytes that it writes.
+// One node may be killed on the way.
+func (t *transferCheck) catchUp(n *node, replaced bool) {
+	w := t.w
+	var missed, lost int64
+	for _, b := range t.batches {
+		if w.model.exists(b.group) && b.op > n.commitMin(b.group) {
+			missed += b.size
+		}
+	}
+	t.n, t.staged, t.written, t.offers = n, 0, 0, map[offerKey]promisedLog{}
+	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
+	n.engine.SetTransferRate(uint64(rate))
+	victim, behind := pick(t.rng, nil, n, pick(t.rng, w.nodes...)), w.catchingUp()
+	w.awaitUnderLoad(func() string {
+		t.checkpointOthers(n)
+		fresh := t.stored - before
+		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && t.staged > allowed {
+			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
+		}
+		if victim != nil && t.staged > 0 {
+			lost, t.offers = t.restart(victim), nil
+			n.engine.SetTransferRate(uint64(rate))
+			victim = nil
+		}
+		copies := int64(2) // The rest of a segment is staged, and then copied to its place.
+		if replaced {
+			copies = 1
+		}
+		if t.staged > missed+lost+2*fresh || t.written > copies*(missed+lost)+4*fresh {
+			w.fail("transfer", "%v has staged %d bytes and written %d in all, but it had missed %d, has lost %d in a restart, and %d are new", n, t.staged, t.written, missed, lost, fresh)
+		}
+		return behind()
+	})
+	if n.engine != nil {
+		n.engine.SetTransferRate(0)
+	}
+	w.cover.CaughtUpUnderLoad++
+}
+
+// restart kills a node and starts it again. It returns the staged bytes that were not synced.
+func (t *transferCheck) restart(n *node) (lost int64) {
+	n.crash(endKill)
+	for _, name := range n.disk.Names() {
+		var from, to int64
+		if _, rest, _ := strings.Cut(path.Base(name), ".log."); isStagedSegment(name) {
+			_, _ = fmt.Sscanf(rest, "%d-%d", &from, &to)
+			lost += int64(len(n.disk.Bytes(name))) - (to - from)
+		}
+	}
+	t.w.guard(n.start)
+	return lost
+}
+
+// receives and sends check that a source keeps the log above its offer, at least for half of the time
+// and of the bytes that it should.
+func (t *transferCheck) receives(source *node, m *vsr.Message) {
+	key := offerKey{source.id, m.Group}
+	if p, open := t.offers[key]; t.watches(m.From) && m.Kind == vsr.MessageRequestOffer && (!open || p.above > 0) {
+		t.offers[key] = promisedLog{at: t.w.now, logged: t.logged[source.id]}
+	}
+}
+
+func (t *transferCheck) watches(node uint8) bool {
+	return t.n != nil && t.n.id == node && t.offers != nil
+}
+
+func (t *transferCheck) sends(source *node, m *vsr.Message) {
+	if !t.watches(m.To) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
+		return
+	}
+	key, c := offerKey{source.id, m.Group}, &t.w.plan.config
+	limit := int64(c.WAL.Limit)
+	if m.Group == vsr.MetadataGroup {
+		limit = int64(c.Metadata.CheckpointBytes)
+	}
+	switch p, open := t.offers[key]; {
+	case !open || t.w.now-p.at > 5*int64(t.w.plan.timing.RepairTicks)*10*millisecond || t.logged[source.id]-p.logged > limit:
+	case m.Kind == vsr.MessageOffer:
+		p.above = m.Offer.Op
+		t.offers[key] = p
+	case p.above > 0 && m.Op > max(p.above, t.n.commitMin(m.Group)) && m.Op <= m.Low:
+		t.w.fail("transfer", "%v has offered op %d of group %d, which %v requested %s s ago, and has already released op %d", source, p.above, m.Group, t.n, seconds(t.w.now-p.at), m.Op)
+	}
+}
+
+// alterTransfer returns a message of a transfer as it may leave its sender. A chunk of a partition may
+// be corrupt, and a request for an offer may look like that of an earlier release.
+func (s *nemesis) alterTransfer(m vsr.Message) vsr.Message {
+	switch {
+	case s.w.faultsEnded || m.Group == vsr.MetadataGroup:
+	case m.Kind == vsr.MessageRequestOffer && oneIn(s.strayRand, 4):
+		m.Identity = vsr.Identity{}
+	case m.Kind == vsr.MessageChunk && len(m.Data) > 0 && s.w.plan.faults[faultStray] && oneIn(s.strayRand, 6):
+		rest := *m.Rest
+		rest.Data, m.Rest = slices.Clone(m.Data), &rest
+		rest.Data[s.strayRand.IntN(len(rest.Data))] ^= 1 << s.strayRand.IntN(8)
+		s.w.cover.countFault(faultStray)
+	}
+	return m
+}
