@@ -150,6 +150,10 @@ upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade,
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
 	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$' -v
 
+.PHONY: failover
+failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out
+	$(GO) test ./test -count 1 -run '^$$' -bench 'FailoverGaps$$|Rebalance$$' -benchtime 1x -timeout 20m
+
 .PHONY: openapi
 openapi: build ## a client that is generated from the OpenAPI document, and schemathesis, against a real server
 	test/openapi/run bin/galgo

@@ -228,18 +228,38 @@ func (c *connector) reconnect(ctx context.Context, r *redial) (*serverConn, erro
 // all reconnect at the same moment.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }
 
-// connectAny tries each address once. It returns the first connection, or the errors of
-// all addresses.
+// connectAny tries the addresses in turn. It returns the first connection, or the errors of all
+// addresses. A node without a quorum refuses the login and closes the connection. Such a node is
+// tried again after the others, until the connect timeout.
 func (c *connector) connectAny(ctx context.Context) (*serverConn, error) {
-	var all error
-	for _, addr := range c.opts.addresses {
-		l, err := c.connect(ctx, addr)
-		if err == nil {
-			return l, nil
+	deadline := time.Now().Add(c.opts.connectTimeout)
+	errs := make([]error, len(c.opts.addresses))
+	for again := true; again; {
+		again = false
+		for i, addr := range c.opts.addresses {
+			if errs[i] != nil && !isRetriable(errs[i]) {
+				continue
+			}
+			l, err := c.connect(ctx, addr)
+			if err == nil {
+				return l, nil
+			}
+			if errs[i] == nil || ctx.Err() == nil {
+				errs[i] = err
+			}
+			again = again || isRetriable(err)
 		}
-		all = errors.Join(all, err)
+		again = again && time.Now().Before(deadline) && sleep(ctx, loginRetryDelay) == nil
 	}
-	return nil, all
+	if err := context.Cause(ctx); err != nil && !errors.Is(errors.Join(errs...), err) {
+		errs = append(errs, err)
+	}
+	return nil, errors.Join(errs...)
+}
+
+func isRetriable(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code.Retriable()
 }
 
 // connect dials addr and logs in, within the connect timeout.
@@ -269,7 +289,7 @@ func (c *connector) connect(ctx context.Context, addr string) (*serverConn, erro
 func (c *connector) login(ctx context.Context, l *serverConn) (err error) {
 	var refused error // the last retriable error
 	defer func() {
-		if err != nil && refused != nil && ctx.Err() != nil {
+		if _, final := errors.AsType[*fatalLoginError](err); err != nil && refused != nil && !final && !errors.Is(err, refused) {
 			err = fmt.Errorf("%w: %w", err, refused)
 		}
 	}()

@@ -91,7 +91,7 @@ func underLoad(t *testing.T, size int) (f fleet, admin *client.Client, l *load) 
 }
 
 // leader returns which node leads the metadata, as the client's node knows it; -1: none.
-func leader(t *testing.T, c *client.Client) int {
+func leader(t testing.TB, c *client.Client) int {
 	t.Helper()
 	m, err := c.ClusterMetadata(context.Background())
 	if err != nil {
@@ -106,7 +106,7 @@ func leader(t *testing.T, c *client.Client) int {
 }
 
 // until waits until a condition holds.
-func until(t *testing.T, what string, holds func() bool) {
+func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for start := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
 		if time.Since(start) > 2*time.Minute {

@@ -256,7 +256,7 @@ func TestNetworkOfNamespaces(t *testing.T) {
 
 // mustNetwork makes a network, or returns nil where that is not possible. With TEST_NETWORK=required
 // the test fails instead.
-func mustNetwork(t *testing.T, size int) *network {
+func mustNetwork(t testing.TB, size int) *network {
 	t.Helper()
 	n, err := newNetwork(size)
 	t.Cleanup(n.close)
@@ -266,8 +266,8 @@ func mustNetwork(t *testing.T, size int) *network {
 	if os.Getenv("TEST_NETWORK") == "required" {
 		t.Fatal(err)
 	}
-	fmt.Fprintf(os.Stderr, "%s: links are not cut: %v\n", t.Name(), err)
-	t.Logf("links are not cut: %v", err)
+	fmt.Fprintf(os.Stderr, "%s: no network namespaces: %v\n", t.Name(), err)
+	t.Logf("no network namespaces: %v", err)
 	return nil
 }
 

@@ -54,6 +54,7 @@ type Conn struct {
 	bound         atomic.Pointer[Session]
 	sessionless   atomic.Pointer[Session] // see BindSessionless
 	requested     atomic.Bool             // the client has sent a request
+	closing       atomic.Bool             // see CloseIfIsolated
 	liveness      liveness
 	noIdleTimeout bool // see DisableIdleTimeout
 	logsOut       bool // see LogOutOnDisconnect
@@ -82,7 +83,7 @@ func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Lin
 
 func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
 	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
-	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, link), b.clock
+	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, b.options.Isolated, link), b.clock
 	c.fetcher = b.fetch.NewFetcher(&c.waiter)
 	c.consumer = b.groups.NewConsumer(&c.waiter, &c.fetcher, address)
 	return c

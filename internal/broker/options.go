@@ -33,6 +33,8 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
+	// Isolated reports whether this node has no contact with a quorum; nil: never.
+	Isolated func() bool
 	// Clock is the only source of time, waiting and concurrency; nil: clock.System.
 	Clock clock.Clock
 	// Random is the source of the client ids that the broker generates. It must not fail; nil:
@@ -76,6 +78,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Clock == nil {
 		o.Clock = clock.System{}
+	}
+	if o.Isolated == nil {
+		o.Isolated = func() bool { return false }
 	}
 	if o.Random == nil {
 		o.Random = rand.Reader

@@ -122,16 +122,12 @@ func (e *env) clusterNodes(ctx context.Context, c *client.Client) ([]nodeStatus,
 	if err != nil {
 		return nil, nil, err
 	}
-	login, err := e.login()
-	if err != nil {
-		return nil, nil, err
-	}
-	transport, err := e.transportOptions()
+	options, err := e.nodeOptions()
 	statuses := make([]nodeStatus, len(m.Nodes))
 	for i, n := range m.Nodes {
 		statuses[i].Name, statuses[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
 	}
-	return statuses, append(transport, client.WithTransport(client.TCP), login), err
+	return statuses, options, err
 }
 
 func (f *statusFilter) choose(groups []replicaStatus) []replicaStatus {

@@ -45,16 +45,11 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 		if err != nil {
 			return err
 		}
-		login, err := e.login()
+		options, err := e.nodeOptions()
 		if err != nil {
 			return err
 		}
-		options, err := e.transportOptions()
-		if err != nil {
-			return err
-		}
-		// The address is that of the node's TCP listener, whatever transport reached the cluster.
-		node, err := client.Dial(ctx, address, append(options, client.WithTransport(client.TCP), login, client.WithRetryBudget(queryTimeout))...)
+		node, err := client.Dial(ctx, address, append(options, client.WithRetryBudget(queryTimeout))...)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -69,6 +64,17 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 		}
 		return e.printStepDown(name, stepped)
 	})
+}
+
+// nodeOptions returns the options for a connection to one node of the cluster. Its address is that of the
+// node's TCP listener, whatever transport reached the cluster.
+func (e *env) nodeOptions() ([]client.Option, error) {
+	login, err := e.login()
+	if err != nil {
+		return nil, err
+	}
+	transport, err := e.transportOptions()
+	return append(transport, client.WithTransport(client.TCP), login), err
 }
 
 func addressOf(m client.ClusterMetadata, name string) (string, error) {

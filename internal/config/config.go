@@ -255,8 +255,8 @@ type ClusterTiming struct {
 // ClusterRebalance moves primaries back to their preferred nodes after failovers.
 type ClusterRebalance struct {
 	Enabled        bool
-	MovesPerMinute int           // of one node
-	Settled        time.Duration // minimum time before a primary is moved again
+	MovesPerMinute int           // of one node; 0: no limit
+	Settled        time.Duration // minimum time before a primary is moved again; 0: it depends on why it has moved
 }
 
 // ClusterAuth is the mutual authentication of nodes.

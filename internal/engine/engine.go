@@ -60,6 +60,7 @@ type Engine struct {
 
 	transfers *shard.TransferMeter
 
+	replicas    Replicas
 	members     backend.Members
 	retention   retention
 	segmentSize uint64 // see Options

@@ -131,6 +131,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
+	e.replicas.engine = e
 	e.members.Attach(e.View, e.poll)
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
@@ -177,7 +178,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 	c := o.Config
 	e.metaLoop = o.Loop()
 	e.meta, err = meta.Open(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(), Pipeline: c.Metadata.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
@@ -202,7 +203,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	var sh *data.Shard
 	var err error
 	sh, err = data.OpenLog(data.Config{
-		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), Replication: o.replication(), Pipeline: c.Partition.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
@@ -264,8 +265,9 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 }
 
 // replication returns the options that the shards pass to each vsr.Core.
-func (o *Options) replication() replica.Replication {
+func (o *Options) replication(r *Replicas) replica.Replication {
 	return replica.Replication{
+		Liveness: r.loadLiveness, Lagging: &r.lagging,
 		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

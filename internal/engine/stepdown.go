@@ -3,7 +3,6 @@ package engine
 import (
 	"errors"
 	"slices"
-	"sync/atomic"
 
 	"galgo/internal/backend"
 	"galgo/internal/shard/data"
@@ -56,14 +55,4 @@ func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
 		s.Outcome = backend.StepDownNotPrimary
 	}
 	return s
-}
-
-// Balance moves partition primaries to their preferred nodes. most limits how many it moves. See
-// data.Shard.MoveToPreferred.
-func (e *Engine) Balance(settled uint64, most int) {
-	var taken atomic.Int64
-	take := func() bool { return taken.Add(1) <= int64(most) }
-	for i, d := range e.data {
-		e.dataLoops[i].Post(func() { d.MoveToPreferred(settled, take) })
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo/internal/clock"
+	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
@@ -49,8 +50,9 @@ type cluster struct {
 	running  sync.WaitGroup
 	invalid  invalidMessages
 
-	engine atomic.Pointer[engine.Engine]
-	router atomic.Pointer[router.Router]
+	engine  atomic.Pointer[engine.Engine]
+	router  atomic.Pointer[router.Router]
+	monitor atomic.Pointer[connectivity.Monitor]
 
 	mu       sync.Mutex
 	reported []bool        // Which peers were last logged as connected.
@@ -365,9 +367,13 @@ func (n *Node) beginStop() {
 // connect routes the messages and requests of other nodes to the engine. It returns the backend for
 // the broker.
 func (c *cluster) connect(e *engine.Engine) *router.Router {
-	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64})
+	m := connectivity.New(connectivity.Options{
+		Self: c.self, Nodes: c.replicas, Timeout: c.node.cfg.Cluster.Timing.HeartbeatTimeout, Local: e.Replicas(), Peers: c.links, Clock: clock.System{}, Note: c.node.note,
+	})
+	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Connectivity: m, Clock: clock.System{}, Random: rand.Uint64})
 	c.engine.Store(e)
 	c.router.Store(r)
+	c.monitor.Store(m)
 	return r
 }
 
@@ -384,6 +390,8 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([]byte)) {
 	if subject == router.SubjectSurvey {
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
+	} else if subject == connectivity.Subject {
+		answer(c.handleProbe(from))
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
 	} else {

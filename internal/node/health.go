@@ -101,6 +101,9 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 	case r == nil:
 		s.WaitsFor = append(s.WaitsFor, "the recovery of the data directory")
 	default:
+		if n.cluster.isolated() {
+			s.WaitsFor = append(s.WaitsFor, "contact with a quorum of the nodes")
+		}
 		s.WaitsFor = append(s.WaitsFor, r.reasonsBehind(ctx)...)
 		if len(s.WaitsFor) == 0 && s.Phase == "starting" {
 			s.WaitsFor = append(s.WaitsFor, "the first user and the settings of the cluster, and the listeners")

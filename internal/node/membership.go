@@ -35,7 +35,7 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 // memberState returns the role and the status of a cluster node, as far as this node knows.
 func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus) {
 	role := backend.RoleFollower
-	if leader, known := c.node.engine.MetadataLeader(); known && int(leader) == replica {
+	if leader, known := c.node.engine.MetadataLeader(); known && int(leader) == replica && !c.isolated() {
 		role = backend.RoleLeader
 	}
 	if replica == int(c.self) {
@@ -49,6 +49,8 @@ func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus
 		return role, backend.NodeUnreachable
 	case s.Phase != peer.Joined:
 		return role, backend.NodeStarting
+	case c.monitor.Load().Unreachable(uint8(replica)):
+		return role, backend.NodeUnreachable
 	}
 	return role, backend.NodeHealthy
 }

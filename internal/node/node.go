@@ -89,9 +89,6 @@ type Node struct {
 	fatal    context.CancelCauseFunc
 }
 
-// balanceInterval is how often a node moves primaries of partitions to their preferred nodes.
-const balanceInterval = time.Minute
-
 // ErrFailed means that the node stopped itself, because it could otherwise lose acknowledged data
 // or serve wrong data.
 var ErrFailed = errors.New("node: stopped because it cannot continue safely")
@@ -175,7 +172,7 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	}
 	n.health.running.Store(&loopSet{n.engine, n.loops})
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
-	loops.Go(func() error { n.balance(work, n.engine.Balance); return nil })
+	loops.Go(func() error { n.cluster.watch(work); return nil })
 	loops.Go(func() error { n.scrub(work); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
@@ -189,15 +186,6 @@ func (n *Node) applyRetention(work context.Context, retain func()) {
 		return
 	}
 	every(work, c.Interval, retain)
-}
-
-// balance moves primaries of partitions to their preferred nodes, a few per minute.
-func (n *Node) balance(work context.Context, give func(settled uint64, most int)) {
-	c := n.cfg.Cluster.Rebalance
-	if !c.Enabled || n.cluster == nil {
-		return
-	}
-	every(work, balanceInterval, func() { give(uint64(c.Settled/engine.Tick), c.MovesPerMinute) })
 }
 
 // serve opens the listeners and serves until ctx ends or the node fails.

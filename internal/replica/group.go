@@ -82,6 +82,7 @@ type Group[R any] struct {
 	holes     *logHoles // nil unless a recovered prepare lacks its body
 	writing   int       // records given to the log and not yet completed
 	beginning bool      // the group neither sends nor receives yet; see begin
+	lags      bool      // it is counted in Replication.Lagging
 	gone      bool      // the group was removed, and its core gets no more input
 
 	transfer  Transfer
@@ -112,7 +113,7 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 	g.reporter.startFrom(from.State)
 	g.rawCore = vsr.New(vsr.Config{
 		Cluster: cfg.Cluster, Group: g.id, Incarnation: g.incarnation, Replica: g.members.Self, Replicas: g.members.Count,
-		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing,
+		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Liveness: cfg.Liveness,
 	}, log.recovered(from))
 	if len(log.holes) > 0 {
 		g.holes = &logHoles{files: log.holes}
@@ -301,6 +302,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 		g.reporter.report(g.id, g.Core())
 		g.reportHoles()
 		g.quiescer.review(g.Core())
+		g.countLag()
 	}
 	return g.applied
 }
@@ -441,6 +443,7 @@ func (g *Group[R]) Uncommitted(visit func(*vsr.Prepare)) {
 func (g *Group[R]) Remove(code galgo.Code) {
 	g.gone = true
 	g.reportHoles()
+	g.countLag()
 	g.comparer.end()
 	g.quiescer.revokeAll(g.rawCore)
 	g.quiescer.waking = false

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"sync/atomic"
+
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
@@ -25,6 +27,10 @@ type Replication struct {
 	// HeartbeatLimit is the longest time between two heartbeats, in µs of the monotonic clock of Pauses, however slow
 	// the ticks are. 0 means no limit.
 	HeartbeatLimit int64
+	// Liveness guides elections; see vsr.Config. It may be nil.
+	Liveness func() vsr.Liveness
+	// Lagging, unless it is nil, counts the groups that are far behind; see vsr.Core.FarBehind.
+	Lagging *atomic.Int64
 	// Refused is called for each invalid message. It may be nil.
 	Refused func(from uint8, err error)
 	// RepairLogs lets a node start with corrupt ops in a log, which it then fetches from other

@@ -16,6 +16,7 @@ type Coverage struct {
 	Starts, StartsFailed, Kills, PowerLosses, Stops, GaveUp int
 	Refused, Replacements, Healed, LogsRotten               int // refused disks; replaced disks; nodes recovered; WALs corrupted
 	HeadsRotten, BodiesRotten, PlacedRotten, HolesFilled    int // corrupted WAL headers, bodies and direct writes; WAL repairs
+	FailoverKills, FailoverIsolations, FailoverLinkCuts     int // lasting faults of faultFailover
 	FramesCut, FramesLost, FramesRepeated, FramesLate       int
 
 	// Injected faults by name.

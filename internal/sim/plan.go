@@ -33,9 +33,10 @@ type plan struct {
 	// every is the mean time between two faults, in µs.
 	every int64
 
-	network networkPlan
-	nodes   nodePlan
-	work    workPlan
+	network  networkPlan
+	nodes    nodePlan
+	work     workPlan
+	failover failoverPlan
 }
 
 // fault is a class of faults.
@@ -86,7 +87,7 @@ var allFaults = []fault{
 	faultHoles,
 	faultOwn,
 	faultSpoil, faultTail,
-	faultMute,
+	faultMute, faultFailover,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -104,7 +105,7 @@ var betweenNodes = []fault{
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,
 	faultSpoil,
-	faultMute,
+	faultMute, faultFailover,
 }
 
 // FaultNames returns the names that Options.Faults accepts.
@@ -132,7 +133,7 @@ func draw(o Options) (plan, error) {
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
-		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail && f != faultMute {
+		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && f != faultDoubt && f != faultSpoil && f != faultTail && f != faultMute && f != faultFailover {
 			p.faults[f] = rng.IntN(10) < tenths
 		}
 	}
@@ -166,6 +167,7 @@ func draw(o Options) (plan, error) {
 	settings := stream(o.Seed, partSettings)
 	p.config = drawConfig(settings)
 	p.drawMemoryFaults(o)
+	p.drawFailover(o)
 	p.apart = pick(settings, 0, 1, 300)
 	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
 	p.segments = pick[uint64](settings, 0, 0, 4<<10, 32<<10)

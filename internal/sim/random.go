@@ -39,6 +39,7 @@ const (
 	partApps     part = 1 << 40
 	partCalls    part = 1 << 41
 	partServices part = 1 << 42
+	partFailover part = 1 << 47
 )
 
 // Streams of a node.

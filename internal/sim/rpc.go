@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 )
 
@@ -43,7 +44,9 @@ func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []b
 		call.finish(nil, peer.ErrNotSent)
 		return func() {}
 	}
-	w.cover.Forwarded++
+	if subject != connectivity.Subject {
+		w.cover.Forwarded++
+	}
 	request := slices.Concat(head, body)
 	w.markBytes(markFrame, uint64(r.from.id)<<8|uint64(to), request)
 	c.pending = append(slices.DeleteFunc(c.pending, func(c *rpcCall) bool { return c.done == nil }), call)
@@ -51,7 +54,7 @@ func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []b
 		if !r.carries(c, r.from, c.to) {
 			return
 		}
-		c.to.router.HandleCall(r.from.id, subject, request, func(response []byte) {
+		c.to.handleCall(r.from.id, subject, request, func(response []byte) {
 			response = slices.Clone(response)
 			r.from.w.after(r.delay(), func() {
 				if r.carries(c, c.to, r.from) {
@@ -89,7 +92,12 @@ func (r *rpc) connect(id uint8) *rpcConn {
 // carries reports whether a connection delivers the next message. If not, the connection breaks.
 func (r *rpc) carries(c *rpcConn, from, to *node) bool {
 	w := r.from.w
-	if c.to.process != c.process || w.net.isCut(from, to) || !w.faultsEnded && oneIn(w.net.calls, 4*w.plan.network.loss) {
+	switch {
+	case c.to.process != c.process || !w.faultsEnded && oneIn(w.net.calls, 4*w.plan.network.loss):
+		r.disconnect(c.to.id, c)
+	case w.net.isCut(from, to) && (w.faultsEnded || oneIn(w.net.calls, 4)): // Only a timeout reveals that packets are dropped.
+		r.disconnectAfter(linkTimeout, c.to.id, c)
+	case w.net.isCut(from, to):
 		r.disconnect(c.to.id, c)
 	}
 	return !c.broken
@@ -98,22 +106,46 @@ func (r *rpc) carries(c *rpcConn, from, to *node) bool {
 // disconnect breaks a connection. The sender notices the break only after a delay, and keeps
 // sending until then.
 func (r *rpc) disconnect(id uint8, c *rpcConn) {
-	if c == nil || c.broken {
+	if c != nil && !c.broken {
+		r.disconnectAfter(between(r.from.w.net.calls, 0, 200*millisecond), id, c)
+	}
+}
+
+// linkTimeout is the silence after which peer.Links closes a connection.
+const linkTimeout = 6 * second
+
+func (r *rpc) disconnectAfter(delay int64, id uint8, c *rpcConn) {
+	if c.broken {
 		return
 	}
 	c.broken = true
 	if r.closed {
 		return
 	}
-	r.from.after(between(r.from.w.net.calls, 0, 200*millisecond), func() {
-		delete(r.conns, id)
-		for _, call := range c.pending {
-			if call.done != nil {
-				r.from.w.cover.ForwardsLost++
-			}
-			call.finish(nil, peer.ErrLost)
+	r.from.after(delay, func() { r.close(id, c) })
+}
+
+// close ends a broken connection, and fails its requests.
+func (r *rpc) close(id uint8, c *rpcConn) {
+	if r.conns[id] != c {
+		return
+	}
+	delete(r.conns, id)
+	for _, call := range c.pending {
+		if call.done != nil {
+			r.from.w.cover.ForwardsLost++
 		}
-	})
+		call.finish(nil, peer.ErrLost)
+	}
+}
+
+// closeBroken ends the broken connections without waiting for their timeouts.
+func (r *rpc) closeBroken() {
+	for id := range uint8(len(r.from.w.nodes)) {
+		if c := r.conns[id]; c != nil && c.broken {
+			r.close(id, c)
+		}
+	}
 }
 
 func (r *rpc) delay() int64 {

@@ -124,5 +124,8 @@ func (w *world) converge() {
 		return
 	}
 	w.logf("all agree")
-	w.guard(w.finish)
+	w.guard(w.failOver)
+	if w.failure == nil {
+		w.guard(w.finish)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
+	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
@@ -21,8 +22,9 @@ import (
 type services struct {
 	tasks       *scheduler
 	rpc         *rpc
-	router      *router.Router // Nil on a single node.
 	backend     *checkedBackend
+	router      *router.Router // Nil on a single node, as is the monitor.
+	monitor     *connectivity.Monitor
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*membership]
 }
@@ -35,13 +37,15 @@ func (n *node) startServices() {
 	e := n.engine
 	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
 	var b backend.Backend = e
+	var isolated func() bool
 	if w.plan.replicas > 1 {
-		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64})
-		b = n.router
+		n.startMonitor()
+		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64})
+		b, isolated = n.router, n.monitor.Isolated
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
-		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1,
+		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
 	}, n.backend)
 	n.broker.Serve()

@@ -208,6 +208,7 @@ var documented = []struct {
 	{formats, "schema.Bundle", layout("schema.Bundle")},
 	{formats, "metadata.Departure", layout("metadata.Departure")},
 	{formats, "metadata.appendCoordinatedGroups", layout("metadata.appendCoordinatedGroups")},
+	{formats, "connectivity.report", layout("connectivity.report")},
 	{formats, "metadata.appendRebalance", layout("metadata.appendRebalance")},
 	{formats, "metadata.appendSubscribers", layout("metadata.appendSubscribers")},
 	{formats, "metadata.appendCommittedOffset", layout("metadata.appendCommittedOffset")},

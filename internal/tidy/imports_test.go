@@ -92,6 +92,10 @@ var table = map[string]row{
 	// Replication.
 	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer metadata/... partition vsr"),
 		why: "it wraps one backend as another, and forwards to peers"},
+	"internal/cluster/connectivity": {internal: own("clock cluster/peer vsr"),
+		why: "the failure detector exchanges probes, and knows no group"},
+	"internal/cluster/balancer": {internal: own("cluster/connectivity engine replica"),
+		why: "it turns the history of the nodes into a placement of primaries"},
 	"internal/cluster/peer": {internal: own("socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". vsr storage/... replica/... backend batch config metadata/... partition shard/..."),

@@ -71,6 +71,8 @@ type Config struct {
 	Boot   uint64
 	Rand   Random // jitter; nil for none
 	Timing Timing
+	// Liveness, if set, guides the choice of the next primary.
+	Liveness func() Liveness
 }
 
 // DoubtAll is the State.Doubt of a replica whose disk was replaced: it has lost all its views,

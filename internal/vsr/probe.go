@@ -1,5 +1,7 @@
 package vsr
 
+import "math/bits"
+
 // recover starts a replica after a restart or a disk replacement. A former primary does not resume
 // its view, because it has lost its pipeline. The replica probes for the current view, and joins an
 // election only if no view is running.
@@ -29,13 +31,18 @@ func (c *Core) tickProbe() {
 // quorum has probed, the primary may be one of the other replicas, and gets two probe intervals to
 // respond.
 func (c *Core) nobodyLeads() bool {
-	asked := 1
+	asked := 1 + bits.OnesCount32(c.probers())
+	return asked == c.cfg.Replicas || asked >= c.quorums.ViewChange && c.clocks.probes >= 2
+}
+
+// probers returns the other replicas that have requested the view recently.
+func (c *Core) probers() (set uint32) {
 	for i := range c.peers {
 		if p := &c.peers[i]; p.probedAt > 0 && c.now-p.probedAt <= uint64(2*c.timing.ProbeTicks) {
-			asked++
+			set |= 1 << i
 		}
 	}
-	return asked == c.cfg.Replicas || asked >= c.quorums.ViewChange && c.clocks.probes >= 2
+	return set
 }
 
 // viewRequest returns a request_start_view. It promises nothing, so it need not wait for the

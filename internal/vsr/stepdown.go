@@ -22,8 +22,7 @@ func (c *Core) StepDown(to uint8) error {
 	case !c.CaughtUp(to) || to == c.cfg.Replica:
 		return ErrNoSuccessor
 	}
-	n := View(c.cfg.Replicas)
-	next := c.view + (View(to)+n-c.view%n)%n
+	next := c.nextViewOf(to, c.view)
 	if next > viewMax {
 		return ErrNoSuccessor
 	}

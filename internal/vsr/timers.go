@@ -335,7 +335,7 @@ func (c *Core) tickViewChange() {
 	}
 	if c.leavers() >= c.quorums.ViewChange && !c.needsPersist() {
 		c.noteCause(CauseNotBegun)
-		c.enterViewChange(c.view + 1)
+		c.enterViewChange(c.viewAfterTimeout())
 		return
 	}
 	c.clocks.status = 0

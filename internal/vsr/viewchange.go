@@ -68,15 +68,15 @@ func (c *Core) tryElection() {
 	if !c.election.suspecting || c.status == StatusViewChange || c.needsPersist() {
 		return
 	}
-	count, latest := 1, c.view
+	suspecters, latest := c.self(), c.view
 	for i := range c.peers {
 		if p := &c.peers[i]; p.suspectAt > 0 && c.now-p.suspectAt <= uint64(2*c.timing.RepeatTicks) {
-			count++
+			suspecters |= 1 << i
 			latest = max(latest, p.suspectView)
 		}
 	}
-	if count >= c.quorums.ViewChange {
-		c.enterViewChange(latest + 1)
+	if bits.OnesCount32(suspecters) >= c.quorums.ViewChange {
+		c.enterViewChange(c.viewAfterSuspicion(latest, suspecters))
 	}
 }
 

@@ -19,21 +19,26 @@ const (
 	backoffMax = 200 * time.Millisecond
 )
 
+// isolationInterval is how often a request that waits checks whether the node has become isolated.
+const isolationInterval = 200 * time.Millisecond
+
 // Flusher sends the responses that a connection has buffered.
 type Flusher interface{ Flush() }
 
 // Waiter holds the deadline of the request that a goroutine is serving. Only that goroutine may use it.
 type Waiter struct {
-	clock   clock.Clock
-	timeout time.Duration
-	output  Flusher
-	begun   time.Time
+	clock    clock.Clock
+	timeout  time.Duration
+	isolated func() bool
+	output   Flusher
+	begun    time.Time
 }
 
-// NewWaiter returns a waiter whose calls time out when the given duration has passed since Begin. output, which may be
-// nil, is flushed before each wait, so that a slow request does not delay the responses to earlier ones.
-func NewWaiter(c clock.Clock, timeout time.Duration, output Flusher) Waiter {
-	return Waiter{clock: c, timeout: timeout, output: output}
+// NewWaiter returns a waiter whose calls time out when the given duration has passed since Begin, or when the node
+// is isolated. output, which may be nil, is flushed before each wait, so that a slow request does not delay the responses to
+// earlier ones.
+func NewWaiter(c clock.Clock, timeout time.Duration, isolated func() bool, output Flusher) Waiter {
+	return Waiter{clock: c, timeout: timeout, isolated: isolated, output: output}
 }
 
 // Begin restarts the timeout, for a new request or for the next step of a long one.
@@ -49,8 +54,8 @@ func (w *Waiter) Flush() {
 	}
 }
 
-// Retry calls run, with exponential backoff, while it returns a retriable code. It gives up after RetryTimeout or when
-// ctx ends. run must be idempotent, for example by using the same request number each time.
+// Retry calls run, with exponential backoff, while it returns a retriable code. It gives up after RetryTimeout, when
+// ctx ends, or when the node is isolated. run must be idempotent, for example by using the same request number each time.
 //
 // The result is CodeTransientNotAccepted only if no attempt had any effect. If one attempt had an unknown outcome, the
 // result is CodeTransientNotCommitted, whatever the later attempts returned.
@@ -62,7 +67,7 @@ func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 			return code
 		}
 		unknown = unknown || code == galgo.CodeTransientNotCommitted
-		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && clock.Sleep(ctx, w.clock, backoff) {
+		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && !w.isolated() && clock.Sleep(ctx, w.clock, backoff) {
 			continue
 		}
 		if unknown {
@@ -72,8 +77,8 @@ func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 	}
 }
 
-// Call starts an asynchronous operation and waits for its result. It returns false if the request times out or ctx ends
-// first; the outcome is then unknown, and late, unless it is nil, gets the result when it arrives.
+// Call starts an asynchronous operation and waits for its result. It returns false if the request times out, ctx ends or
+// the node is isolated first; the outcome is then unknown, and late, unless it is nil, gets the result when it arrives.
 func Call[T any](ctx context.Context, w *Waiter, start func(done func(T)), late func(T)) (result T, ok bool) {
 	c := &call[T]{ready: make(chan struct{}), late: late}
 	start(c.complete)
@@ -83,10 +88,23 @@ func Call[T any](ctx context.Context, w *Waiter, start func(done func(T)), late 
 	default:
 	}
 	w.Flush()
-	if w.clock.Wait(ctx, c.ready, w.begun.Add(w.timeout)) {
+	if w.wait(ctx, c.ready) {
 		return c.result, true
 	}
 	return c.abandon()
+}
+
+// wait reports whether the signal has arrived before the request had to end.
+func (w *Waiter) wait(ctx context.Context, signal <-chan struct{}) bool {
+	for deadline := w.begun.Add(w.timeout); ; {
+		next := w.clock.Now().Add(isolationInterval)
+		if !next.Before(deadline) {
+			return w.clock.Wait(ctx, signal, deadline)
+		}
+		if arrived := w.clock.Wait(ctx, signal, next); arrived || ctx.Err() != nil || w.isolated() {
+			return arrived
+		}
+	}
 }
 
 // True is Call for an operation that reports success. A timeout counts as failure.

@@ -40,6 +40,8 @@ type Config struct {
 	Delivered func(messages, bytes int)
 	// Timeout limits each call to the backend that the node makes on its own, without a client request.
 	Timeout time.Duration
+	// Isolated reports whether this node has no contact with a quorum.
+	Isolated func() bool
 }
 
 // Service holds the state that the consumers of a node share. It is safe for concurrent use.
@@ -70,7 +72,7 @@ func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string)
 
 // newInternalConsumer returns a consumer for work of the node itself.
 func (s *Service) newInternalConsumer() *Consumer {
-	w := new(await.NewWaiter(s.cfg.Clock, s.cfg.Timeout, nil))
+	w := new(await.NewWaiter(s.cfg.Clock, s.cfg.Timeout, s.cfg.Isolated, nil))
 	w.Begin()
 	return new(s.NewConsumer(w, new(s.cfg.Fetch.NewFetcher(w)), ""))
 }

@@ -24,6 +24,7 @@ const (
 	outcomeNotLeader                  // The other node is not the primary, or cannot check permissions yet.
 	outcomeBusy                       // The other node is the primary, and its queue is full.
 	outcomeLost                       // The request was sent, and its outcome is unknown.
+	outcomeLostForGood                // The same for a request that cannot be retried. The client has its response.
 )
 
 const (
@@ -137,7 +138,7 @@ func (q *queue) sendWaiting() {
 	var next func()
 	switch {
 	case q.inFlight > 0 || q.paused:
-	case q.reason != outcomeDone:
+	case q.reason != outcomeDone && len(q.refused)+len(q.waiting) > 0:
 		next = q.nextAttempt()
 	case len(q.waiting) == 0 && q.shard != nil && q.shard.all[q.key] == q: // A new queue may have replaced this one.
 		delete(q.shard.all, q.key)
@@ -174,6 +175,9 @@ func (q *queue) record(v queuedRequest, o outcome) {
 	}
 	if q.reason == outcomeDone {
 		q.reason = o
+	}
+	if o == outcomeLostForGood { // It only ends the attempt, so that later requests look for the primary again.
+		return
 	}
 	at, _ := slices.BinarySearchFunc(q.refused, v.number(), func(b queuedRequest, n uint64) int {
 		if b.number() < n {
@@ -244,7 +248,7 @@ func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
 	case self && refusedHere: // The local queue is full, or the view change is not finished.
 		q.failAll()
 		return
-	case q.router.stopped.Load() || now.After(*q.waiting[0].deadline()):
+	case q.router.stopped.Load() || q.router.connectivity.Isolated() || now.After(*q.waiting[0].deadline()):
 		q.failAll()
 		return
 	case !known:

@@ -2,7 +2,6 @@ package router
 
 import (
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -79,30 +78,6 @@ func (req *request[T]) onLocalResponse(v T) {
 	req.queue.finished(req, outcomeDone)
 }
 
-// forward sends the request to another node. If no response arrives in time, the outcome is
-// unknown.
-func (req *request[T]) forward(to uint8, attempt uint64) {
-	var over atomic.Bool
-	var cancel atomic.Pointer[func()]
-	timer := req.router.clock.AfterFunc(responseTimeout, func() {
-		if !over.CompareAndSwap(false, true) {
-			return
-		}
-		if forget := cancel.Load(); forget != nil {
-			(*forget)()
-		}
-		req.failUnknown()
-	})
-	head, body := req.encode(attempt)
-	forget := req.router.peers.Call(to, req.channel, req.subject, head, body, func(response []byte, err error) {
-		if over.CompareAndSwap(false, true) {
-			timer.Stop()
-			req.onResponse(response, err)
-		}
-	})
-	cancel.Store(&forget)
-}
-
 func (req *request[T]) onResponse(response []byte, err error) {
 	switch {
 	case errors.Is(err, peer.ErrNotSent):
@@ -113,7 +88,8 @@ func (req *request[T]) onResponse(response []byte, err error) {
 		if req.idempotent {
 			req.queue.finished(req, outcomeLost)
 		} else {
-			req.failUnknown()
+			req.done(req.failure(galgo.CodeTransientNotCommitted))
+			req.queue.finished(req, outcomeLostForGood)
 		}
 		return
 	case len(response) <= refusalSize:

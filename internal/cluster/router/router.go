@@ -1,6 +1,6 @@
 // Package router lets a client send any request to any node. It forwards a request to the primary
 // of its consensus group, and returns the primary's response. While the group has no primary,
-// requests wait for a limited time.
+// requests wait for a limited time. On a node that is isolated, they do not wait.
 //
 // A request that no node has accepted is retried. A request whose response was lost is retried only
 // if the log can deduplicate it. Otherwise the client gets an unknown outcome.
@@ -64,16 +64,23 @@ type Peers interface {
 	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 }
 
+// Connectivity is what the router needs from the failure detector. See connectivity.Monitor.
+type Connectivity interface {
+	Isolated() bool
+	Responsive(replica uint8) bool
+}
+
 // Router is the broker's backend on a cluster node. It executes each write locally or forwards it
 // to the primary.
 type Router struct {
 	Local
-	self    uint8
-	peers   Peers
-	clock   clock.Clock
-	random  func() uint64
-	stopped atomic.Bool
-	process uint64 // A random number that distinguishes this process from earlier ones of the node.
+	self         uint8
+	peers        Peers
+	connectivity Connectivity
+	clock        clock.Clock
+	random       func() uint64
+	stopped      atomic.Bool
+	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
 	arrivals atomic.Uint64
 	attempts atomic.Uint64 // The number of the last attempt of any queue.
@@ -83,15 +90,16 @@ type Router struct {
 
 // Options connect a router to its environment. All are required.
 type Options struct {
-	Self   uint8 // The replica number of this node.
-	Peers  Peers
-	Clock  clock.Clock
-	Random func() uint64 // Must be safe for concurrent use.
+	Self         uint8 // The replica number of this node.
+	Peers        Peers
+	Connectivity Connectivity
+	Clock        clock.Clock
+	Random       func() uint64 // Must be safe for concurrent use.
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
-	return &Router{Local: local, self: o.Self, peers: o.Peers, clock: o.Clock, random: o.Random, process: o.Random()}
+	return &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, process: o.Random()}
 }
 
 // Stop ends all retries. From now on, a request that no node accepts fails at once.

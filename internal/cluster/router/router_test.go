@@ -368,5 +368,5 @@ func TestKindsOfSendsTravel(t *testing.T) {
 func (*fakeNode) AnnounceCommit() {}
 
 func newRouter(local Local, self uint8, peers Peers) *Router {
-	return New(local, Options{Self: self, Peers: peers, Clock: clock.System{}, Random: rand.Uint64})
+	return New(local, Options{Self: self, Peers: peers, Connectivity: new(fakeConnectivity), Clock: clock.System{}, Random: rand.Uint64})
 }

@@ -52,6 +52,7 @@ func (c *conn) deny(r *wire.RequestHeader, code galgo.Code) {
 		h.Commit = c.server.broker.CommitOp()
 	}
 	c.push(&h, nil, nil, nil)
+	c.refusedWith(code)
 }
 
 // reject fails a request with an error in the result section. The request never reached the replicated log, so the
@@ -67,6 +68,7 @@ func (c *conn) reject(r *request, code galgo.Code) {
 	}
 	var body [12]byte
 	c.push(&h, schema.AppendResultError(body[:0], code), nil, nil)
+	c.refusedWith(code)
 }
 
 // refuseSession responds to a request with an eviction.

@@ -119,8 +119,13 @@ func (c *connection) respondAll() {
 		if err != nil {
 			c.report(err)
 		}
+		if errors.Is(r.closeReason, errNoQuorum) {
+			transport.Reset(c.socket)
+		}
 		if err != nil || r.closeReason != nil {
 			c.Close()
+		} else if r.api.key != kmsg.ApiVersions.Int16() { // see errNoQuorum
+			c.conn.CloseIfIsolated()
 		}
 		r.cleanUp()
 	}

@@ -14,6 +14,8 @@ import (
 // truncated.
 const leaderEpoch = -1
 
+// errNoQuorum resets the connection instead of closing it. If a new connection ends in order before the first response
+// after ApiVersions, franz-go concludes that it should have used SASL, and fails its records for good.
 var errNoQuorum = errors.New("this node has no quorum, so the client must use another node")
 
 func wantsAllTopics(q *kmsg.MetadataRequest) bool {

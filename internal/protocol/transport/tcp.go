@@ -47,13 +47,28 @@ func QuickAck(conn Conn) {
 }
 
 func (s stream) quickAck() {
-	underlying := s.Conn
-	if secured, ok := underlying.(*tls.Conn); ok {
-		underlying = secured.NetConn()
-	}
-	if tcp, ok := underlying.(syscall.Conn); ok {
+	if tcp, ok := s.underlying().(syscall.Conn); ok {
 		setQuickAck(tcp)
 	}
+}
+
+// underlying returns the connection beneath TLS.
+func (s stream) underlying() net.Conn {
+	if secured, ok := s.Conn.(*tls.Conn); ok {
+		return secured.NetConn()
+	}
+	return s.Conn
+}
+
+// Reset closes a connection. Over TCP, the peer reads an error instead of the end of the stream, and may lose data
+// that it has not read yet.
+func Reset(conn Conn) {
+	if s, ok := conn.(interface{ underlying() net.Conn }); ok {
+		if tcp, ok := s.underlying().(interface{ SetLinger(int) error }); ok && tcp.SetLinger(0) == nil {
+			s.underlying().Close()
+		}
+	}
+	conn.Close()
 }
 
 // Drop returns false: on a byte stream the next frame cannot be found without reading this one to

@@ -71,7 +71,7 @@ func (w *trio) step() {
 		to, err := d.StepDown(id)
 		w.say("%d: a step down: %d, %v", i, to, err)
 	case 8:
-		w.say("%d: go home: %d", i, d.MoveToPreferred(20, func() bool { return true }))
+		d.Rebalance(&replica.Placement{Healthy: 7, ViewAge: []uint64{20, 20, 20}, Steps: 1, Take: func() bool { return true }})
 	case 9:
 		if w.rng.IntN(6) == 0 {
 			for _, d := range w.shards {

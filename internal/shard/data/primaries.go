@@ -3,6 +3,7 @@ package data
 import (
 	"errors"
 
+	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
@@ -33,23 +34,37 @@ func (d *Shard) Led() (ids []vsr.GroupID) {
 	return ids
 }
 
-// MoveToPreferred hands groups over to their preferred primaries for as long as take returns true,
-// and returns how many it has moved. It skips groups whose view has lasted for fewer than settled
-// ticks; see replica.Group.CanMoveToPreferred.
-func (d *Shard) MoveToPreferred(settled uint64, take func() bool) (moved int) {
-	for _, g := range d.groups.sorted {
-		to, ok := g.replica.CanMoveToPreferred(settled)
-		if !ok {
-			continue
+// rebalancing is the state of a pass over the groups.
+type rebalancing struct {
+	next  int // index of the next group; a created or removed group may shift it by one
+	moved int
+}
+
+// Rebalance continues a pass over the groups, and moves each primary that it visits to the node where it belongs;
+// see replica.Group.Target. The pass stops at a group that the rate of moves holds up.
+func (d *Shard) Rebalance(p *replica.Placement) {
+	pass, groups := &d.rebalancing, d.groups.sorted
+	for end := min(len(groups), pass.next+(len(groups)+p.Steps-1)/p.Steps); pass.next < end; pass.next++ {
+		g := groups[pass.next].replica
+		to, ok := g.Target(p)
+		if ok && !p.Take() {
+			return
 		}
-		if !take() {
-			return moved
-		}
-		if c := g.replica.Core(); c.StepDown(to) == nil {
-			moved++
-			d.note("moving the primary of a partition back to its preferred node", "group", g.spec.ID, "to replica", to, "view", c.View().View)
-			g.replica.Touch()
+		if ok && g.StepDownFor(to) == nil {
+			pass.moved++
 		}
 	}
-	return moved
+	if pass.next >= len(groups) {
+		if pass.moved > 0 {
+			d.note("moved primaries of partitions back to their preferred nodes", "partitions", pass.moved)
+		}
+		*pass = rebalancing{}
+	}
+}
+
+// Evacuate moves all primaries to the given nodes, as far as those are caught up.
+func (d *Shard) Evacuate(to uint32) {
+	for _, g := range d.groups.sorted {
+		g.replica.Evacuate(to)
+	}
 }

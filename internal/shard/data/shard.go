@@ -40,6 +40,8 @@ type Shard struct {
 	deleter   *deleter
 	retention *retention
 
+	rebalancing rebalancing
+
 	// Writing batches to disk.
 	bodies   *bodyStore
 	direct   *directWrites

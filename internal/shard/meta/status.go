@@ -21,6 +21,9 @@ func (m *Shard) StepDown() (uint8, error) {
 	return to, err
 }
 
+// Evacuate moves the primary to one of the given nodes, if one is caught up.
+func (m *Shard) Evacuate(to uint32) { m.group.Evacuate(to) }
+
 // Status describes the metadata group.
 func (m *Shard) Status() replica.Status {
 	s := m.group.Status()

@@ -1,0 +1,21 @@
+package broker
+
+import "time"
+
+// isolationLinger is how long an isolated node keeps a connection open after it has refused a request. The
+// requests that wait on the connection get their responses meanwhile.
+const isolationLinger = 100 * time.Millisecond
+
+// Isolated reports whether this node has no contact with a quorum. Requests then fail without waiting.
+func (b *Broker) Isolated() bool { return b.options.Isolated() }
+
+// CloseIfIsolated closes the connection shortly, if this node is isolated. A protocol calls it after it has
+// refused a request, from any goroutine.
+//
+// A retriable code makes most clients retry on the same connection for as long as the node is isolated. A
+// closed connection makes them try another address, as they do when a node has died.
+func (c *Conn) CloseIfIsolated() {
+	if c.broker.Isolated() && !c.closing.Swap(true) {
+		c.broker.clock.AfterFunc(isolationLinger, c.link.Close)
+	}
+}

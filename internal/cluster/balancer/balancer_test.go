@@ -1,0 +1,104 @@
+package balancer
+
+import (
+	"testing"
+	"time"
+
+	"galgo/internal/cluster/connectivity"
+	"galgo/internal/engine"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+const interval = 250 * time.Millisecond
+
+// What node 0 of three knows about node 1.
+var (
+	healthy = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b111}}
+	down    = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b101}, Down: 0b010}
+	lagging = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b111, Unfit: 0b010}}
+)
+
+type rig struct {
+	*Balancer
+	placement *replica.Placement
+	moves     int // that the rate has allowed, of up to 100 in a step
+	evacuated uint32
+}
+
+func (r *rig) Evacuate(to uint32) { r.evacuated = to }
+
+func (r *rig) Rebalance(p *replica.Placement) {
+	r.placement = p
+	for i := 0; i < 100 && p.Take(); i++ {
+		r.moves++
+	}
+}
+
+func newRig(enabled bool, movesPerMinute int, settled time.Duration) *rig {
+	r := new(rig)
+	r.Balancer = New(Options{Nodes: 3, Local: r, Interval: interval, Enabled: enabled, MovesPerMinute: movesPerMinute, Periods: PeriodsOf(settled)})
+	return r
+}
+
+func (r *rig) run(s connectivity.State, d time.Duration) {
+	for range d / interval {
+		r.Step(s)
+	}
+}
+
+// untilHealthy returns how long node 1 has to be healthy until it may get primaries.
+func (r *rig) untilHealthy() (d time.Duration) {
+	for r.placement.Healthy&0b010 == 0 {
+		r.Step(healthy)
+		d += interval
+	}
+	return d
+}
+
+func (r *rig) viewAge() time.Duration { return time.Duration(r.placement.ViewAge[1]) * engine.Tick }
+
+func TestNodeThatFlapsWaitsLongerEachTime(t *testing.T) {
+	r := newRig(true, 0, 0)
+	r.run(healthy, time.Minute)
+	for _, seconds := range []time.Duration{30, 60, 120, 240, 300, 30} { // The last but one is long enough to forget the outages.
+		r.run(down, time.Second)
+		if got := r.untilHealthy(); got != seconds*time.Second {
+			t.Errorf("waits %v, want %d s", got, seconds)
+		}
+	}
+}
+
+func TestNodeThatLagsWaitsUntilItHasCaughtUp(t *testing.T) {
+	r := newRig(true, 0, 0)
+	r.run(lagging, time.Hour)
+	if got := r.untilHealthy(); got != 30*time.Second || r.viewAge() != 30*time.Second {
+		t.Errorf("waits %v, for views of %v", got, r.viewAge())
+	}
+}
+
+func TestStepDownLastsLongerThanAFailover(t *testing.T) {
+	r := newRig(true, 0, 0)
+	if r.run(healthy, time.Hour); r.viewAge() != 5*time.Minute {
+		t.Errorf("a view must last %v", r.viewAge())
+	}
+}
+
+func TestSettingsKeepTheirMeaning(t *testing.T) {
+	r := newRig(true, 10, 2*time.Minute)
+	if r.run(healthy, time.Hour); r.moves != 600 || r.viewAge() != 2*time.Minute {
+		t.Errorf("%d moves in an hour, of views that have lasted %v", r.moves, r.viewAge())
+	}
+	for range 3 {
+		r.run(down, time.Second)
+		if got := r.untilHealthy(); got != 2*time.Minute || r.viewAge() != 2*time.Minute {
+			t.Errorf("waits %v, for views of %v", got, r.viewAge())
+		}
+	}
+
+	r = newRig(false, 0, 0)
+	r.run(healthy, time.Hour)
+	if r.Step(connectivity.State{Better: 0b100}); r.placement != nil || r.evacuated != 0b100 {
+		t.Errorf("disabled: placement %+v, evacuated to %03b", r.placement, r.evacuated)
+	}
+}

@@ -1,0 +1,294 @@
+// Package connectivity is the failure detector of a node: it finds out which nodes respond, whether
+// this node is isolated, and which links are cut.
+//
+// The heartbeats of the groups cannot tell that. Backups do not hear each other, and a backup that
+// receives heartbeats does not know whether anybody receives its requests. So each node probes every
+// other, several times in an election timeout. A response proves both directions of a link, and
+// reports which nodes its sender reaches.
+//
+// Time is counted in rounds of probes, so a node whose process was paused blames nobody for the pause.
+// No result is needed for safety.
+package connectivity
+
+import (
+	"context"
+	"math/bits"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/vsr"
+)
+
+const (
+	roundsPerTimeout = 5 // unless that makes the interval longer than intervalMax
+	intervalMax      = 500 * time.Millisecond
+	// responsiveRounds is for how many rounds a response counts. It is well below a timeout, so that an
+	// election that follows a silence knows who is silent.
+	responsiveRounds = 2
+)
+
+// Peers sends requests to other nodes. See peer.Links.
+type Peers interface {
+	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+}
+
+// Local is what the monitor needs from the replicas of this node. See engine.Replicas.
+type Local interface {
+	// Current reports whether the metadata is up to date, which needs contact with its primary.
+	Current() bool
+	// Lagging reports whether any replica is far behind.
+	Lagging() bool
+	SetLiveness(vsr.Liveness)
+	// AbandonRequests responds to the requests that wait for other nodes.
+	AbandonRequests()
+}
+
+// Options connect a monitor to its environment. All are required.
+type Options struct {
+	Self    uint8
+	Nodes   int
+	Timeout time.Duration // the election timeout
+	Local   Local
+	Peers   Peers
+	Clock   clock.Clock
+	Note    func(msg string, args ...any) // logs an event for the operator
+}
+
+// State is the result of a round. The sets have a bit for each node.
+type State struct {
+	vsr.Liveness
+	// Down nodes have not responded for a timeout, or have lost their connection.
+	Down uint32
+	// Better nodes reach every node that this one reaches, and also one to which its link is cut.
+	Better uint32
+}
+
+// Monitor probes the other nodes. It is safe for concurrent use.
+type Monitor struct {
+	o        Options
+	quorums  vsr.Quorums
+	interval time.Duration
+	timeout  int // in rounds
+
+	isolated    atomic.Bool
+	responsive  atomic.Uint32
+	unreachable atomic.Uint32
+
+	mu       sync.Mutex
+	nodes    []node // This node's entry has its own report.
+	lagging  int    // consecutive rounds in which this node has lagged
+	state    State
+	cutNoted bool // The log has a line about the current cut.
+}
+
+// node is what the monitor knows about one node.
+type node struct {
+	report  report
+	probing bool // A probe is in flight.
+	up      bool // The last probe that has ended got a response from a running node.
+	silent  int  // rounds since that response
+	missed  int  // consecutive rounds in which it was not responsive, but another node reached it
+}
+
+// New returns a monitor. Run starts it.
+func New(o Options) *Monitor {
+	interval := min(o.Timeout/roundsPerTimeout, intervalMax)
+	m := &Monitor{o: o, quorums: vsr.QuorumsOf(o.Nodes), interval: interval, timeout: int(o.Timeout / interval), nodes: make([]node, o.Nodes)}
+	m.nodes[o.Self].up = true
+	return m
+}
+
+// Interval returns the time between two rounds.
+func (m *Monitor) Interval() time.Duration { return m.interval }
+
+// Isolated reports whether this node has had no contact with a quorum for an election timeout. Its
+// clients should go to another node.
+func (m *Monitor) Isolated() bool { return m.isolated.Load() }
+
+// Responsive reports whether a node has responded recently.
+func (m *Monitor) Responsive(replica uint8) bool { return m.responsive.Load()>>replica&1 != 0 }
+
+// Unreachable reports whether no client should be sent to a node: it has not responded for an election
+// timeout, or says that it is isolated.
+func (m *Monitor) Unreachable(replica uint8) bool { return m.unreachable.Load()>>replica&1 != 0 }
+
+// Run probes until ctx ends, and passes the result of each round to observe.
+func (m *Monitor) Run(ctx context.Context, observe func(State)) {
+	for {
+		for r := range uint8(m.o.Nodes) {
+			m.probe(r)
+		}
+		if !clock.Sleep(ctx, m.o.Clock, m.interval) {
+			return
+		}
+		observe(m.endRound())
+		if m.Isolated() {
+			m.o.Local.AbandonRequests()
+		}
+	}
+}
+
+// HandleProbe returns the response to a probe. If the sender was taken for down, it is probed at once,
+// so that the end of an outage does not wait for the next round.
+func (m *Monitor) HandleProbe(from uint8) []byte {
+	m.mu.Lock()
+	own, back := m.nodes[m.o.Self].report, int(from) < len(m.nodes) && !m.nodes[from].up
+	m.mu.Unlock()
+	if back {
+		m.probe(from)
+	}
+	return own.append(nil)
+}
+
+// probe sends a probe, unless one is in flight. That one ends with its connection at the latest.
+func (m *Monitor) probe(to uint8) {
+	m.mu.Lock()
+	n := &m.nodes[to]
+	skip := n.probing || to == m.o.Self
+	n.probing = true
+	m.mu.Unlock()
+	if skip {
+		return
+	}
+	m.o.Peers.Call(to, peer.Control, Subject, nil, nil, func(response []byte, err error) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		n.probing, n.report = false, decodeReport(response, len(m.nodes))
+		n.up = err == nil && n.report.flags&flagStarting == 0
+		if n.up {
+			n.silent = 0
+		}
+		m.publish()
+	})
+}
+
+// endRound advances the counts of rounds.
+func (m *Monitor) endRound() State {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lagging = countIf(m.o.Local.Lagging(), m.lagging)
+	for r := range m.nodes {
+		m.nodes[r].silent = countIf(uint8(r) != m.o.Self, m.nodes[r].silent)
+	}
+	responsive, reached := m.where(isResponsive), uint32(0)
+	for r := range m.nodes {
+		if responsive>>r&1 != 0 && uint8(r) != m.o.Self {
+			reached |= m.nodes[r].report.reaches
+		}
+	}
+	for r := range m.nodes {
+		m.nodes[r].missed = countIf(reached&^responsive>>r&1 != 0, m.nodes[r].missed)
+	}
+	m.publish()
+	return m.state
+}
+
+// countIf returns the length of a series of rounds after one more, which continues or ends it.
+func countIf(continues bool, rounds int) int {
+	if continues {
+		return rounds + 1
+	}
+	return 0
+}
+
+func isResponsive(n *node) bool { return n.up && n.silent <= responsiveRounds }
+func inMinority(n *node) bool   { return n.report.flags&flagMinority != 0 }
+
+// where returns the set of the nodes for which a condition holds.
+func (m *Monitor) where(holds func(*node) bool) (set uint32) {
+	for r := range m.nodes {
+		if holds(&m.nodes[r]) {
+			set |= 1 << r
+		}
+	}
+	return set
+}
+
+// publish derives everything that the monitor tells from the reports and the counts of rounds.
+func (m *Monitor) publish() {
+	responsive, silent := m.where(isResponsive), m.where(func(n *node) bool { return n.silent > m.timeout })
+	isolated := m.isIsolated()
+	m.reportSelf(responsive, isolated)
+	m.state = State{
+		Liveness: vsr.Liveness{Responsive: responsive, Unfit: m.unfit(responsive)},
+		Down:     silent | m.where(func(n *node) bool { return !n.up }), Better: m.better(responsive),
+	}
+	m.responsive.Store(responsive)
+	m.unreachable.Store(silent | m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 }))
+	m.o.Local.SetLiveness(m.state.Liveness)
+	switch {
+	case m.isolated.Swap(isolated) == isolated:
+	case isolated:
+		m.o.Note("this node has no contact with a quorum; it refuses requests and disconnects their clients until it has. Check the network and the other nodes", "silent replicas", members(silent))
+	default:
+		m.o.Note("this node has contact with a quorum again")
+	}
+}
+
+// reportSelf updates this node's own report. A link counts as cut, and the node as lagging, only after a
+// timeout: when a node dies, the others notice that in different rounds.
+func (m *Monitor) reportSelf(responsive uint32, isolated bool) {
+	own, self := &m.nodes[m.o.Self].report, uint32(1)<<m.o.Self
+	cut := m.where(func(n *node) bool { return n.missed >= m.timeout })
+	*own = report{reaches: responsive&^m.where(inMinority) | self, cut: cut}
+	if m.lagging >= m.timeout {
+		own.flags |= flagLagging
+	}
+	if bits.OnesCount32(responsive) < m.quorums.ViewChange {
+		own.flags |= flagMinority
+	}
+	if isolated {
+		own.flags |= flagIsolated
+	}
+	if own.cut != 0 && !m.cutNoted {
+		m.o.Note("this node cannot reach nodes that others can; its primaries move to a node that reaches both, if there is one. Check the network", "replicas", members(own.cut))
+	}
+	m.cutNoted = own.cut != 0
+}
+
+// unfit returns the nodes that lag, and both ends of each cut link. A node in a minority misses nearly
+// all others, which says nothing about them.
+func (m *Monitor) unfit(responsive uint32) (set uint32) {
+	for r := range m.nodes {
+		switch n := &m.nodes[r]; {
+		case responsive>>r&1 == 0:
+		case inMinority(n):
+			set |= 1 << r
+		case n.report.cut != 0:
+			set |= 1<<r | n.report.cut
+		case n.report.flags&flagLagging != 0:
+			set |= 1 << r
+		}
+	}
+	return set
+}
+
+// better returns State.Better. Each of these nodes reaches strictly more nodes than this one, so no
+// primary is handed back and forth.
+func (m *Monitor) better(responsive uint32) uint32 {
+	own := m.nodes[m.o.Self].report
+	return responsive & m.where(func(n *node) bool {
+		return n.report.reaches&own.cut != 0 && own.reaches&^n.report.reaches == 0
+	})
+}
+
+// isIsolated decides whether this node is isolated. While its metadata is current, it hears the primary of
+// the metadata, and the probes may merely be stuck behind other messages. It then waits twice as long,
+// and counts as isolated only if it could not even commit.
+func (m *Monitor) isIsolated() bool {
+	heardWithin := func(rounds int) int {
+		return bits.OnesCount32(m.where(func(n *node) bool { return n.silent <= rounds }))
+	}
+	return heardWithin(m.timeout) < m.quorums.ViewChange && !m.o.Local.Current() || heardWithin(2*m.timeout) < m.quorums.Replication
+}
+
+// members lists the nodes of a set.
+func members(set uint32) (replicas []int) {
+	for ; set != 0; set &= set - 1 {
+		replicas = append(replicas, bits.TrailingZeros32(set))
+	}
+	return replicas
+}

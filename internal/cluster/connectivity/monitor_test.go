@@ -1,0 +1,182 @@
+package connectivity
+
+import (
+	"bytes"
+	"encoding/hex"
+	"testing"
+	"time"
+
+	"galgo/internal/cluster/peer"
+	"galgo/internal/vsr"
+)
+
+// cluster runs the rounds of several monitors by hand.
+type cluster struct {
+	nodes []*testNode
+	cut   map[[2]uint8]bool
+	held  []func() // probes that wait for the end of a cut
+}
+
+type testNode struct {
+	*Monitor
+	c                *cluster
+	current, lagging bool
+	response         []byte // replaces that of its monitor, unless it is nil
+	last             State
+}
+
+func (n *testNode) Current() bool            { return n.current }
+func (n *testNode) Lagging() bool            { return n.lagging }
+func (n *testNode) SetLiveness(vsr.Liveness) {}
+func (n *testNode) AbandonRequests()         {}
+
+func (n *testNode) Call(to uint8, _ peer.Channel, _ uint8, _, _ []byte, done func([]byte, error)) func() {
+	deliver := func() {
+		if other := n.c.nodes[to]; other.response != nil {
+			done(other.response, nil)
+		} else {
+			done(other.HandleProbe(n.o.Self), nil)
+		}
+	}
+	if n.c.cut[[2]uint8{n.o.Self, to}] || n.c.cut[[2]uint8{to, n.o.Self}] {
+		n.c.held = append(n.c.held, deliver)
+	} else {
+		deliver()
+	}
+	return func() {}
+}
+
+func newCluster(size int) *cluster {
+	c := &cluster{cut: map[[2]uint8]bool{}}
+	for i := range uint8(size) {
+		n := &testNode{c: c}
+		n.Monitor = New(Options{Self: i, Nodes: size, Timeout: time.Second, Local: n, Peers: n, Note: func(string, ...any) {}})
+		c.nodes = append(c.nodes, n)
+	}
+	c.run(3, nil)
+	return c
+}
+
+func (c *cluster) run(rounds int, each func()) {
+	for range rounds {
+		for _, n := range c.nodes {
+			for r := range uint8(len(c.nodes)) {
+				n.probe(r)
+			}
+			n.last = n.endRound()
+		}
+		if each != nil {
+			each()
+		}
+	}
+}
+
+func (c *cluster) sever(from uint8, to ...uint8) {
+	for _, r := range to {
+		c.cut[[2]uint8{from, r}] = true
+	}
+}
+
+func (c *cluster) heal() {
+	clear(c.cut)
+	for _, deliver := range c.held {
+		deliver()
+	}
+	c.held = nil
+}
+
+// Nobody takes the death of a node, or its being in a minority, for a cut link of its own.
+func TestNodeInAMinority(t *testing.T) {
+	for _, others := range [][]uint8{{1, 2, 3, 4}, {1, 2, 3}} {
+		c := newCluster(5)
+		c.sever(0, others...)
+		c.run(roundsPerTimeout-1, nil)
+		if c.nodes[0].Isolated() {
+			t.Error("isolated before the timeout")
+		}
+		c.run(4*roundsPerTimeout, func() {
+			for i, n := range c.nodes[1:] {
+				if n.Isolated() || n.last.Better != 0 || n.last.Unfit&^1 != 0 {
+					t.Fatalf("cut from %v: node %d: %+v", others, i+1, n.last)
+				}
+			}
+		})
+		if !c.nodes[0].Isolated() || !c.nodes[1].Unreachable(0) || !c.nodes[4].Unreachable(0) {
+			t.Errorf("cut from %v: node 0 is not taken for isolated", others)
+		}
+		if c.heal(); c.nodes[0].Isolated() {
+			t.Error("still isolated")
+		}
+	}
+}
+
+func TestCurrentMetadataDelaysIsolation(t *testing.T) {
+	c := newCluster(3)
+	c.nodes[0].current = true
+	c.sever(0, 1, 2)
+	if c.run(2*roundsPerTimeout-1, nil); c.nodes[0].Isolated() {
+		t.Error("isolated too early")
+	}
+	if c.run(2, nil); !c.nodes[0].Isolated() {
+		t.Error("not isolated")
+	}
+}
+
+func TestCutLink(t *testing.T) {
+	c := newCluster(3)
+	c.sever(0, 1)
+	c.run(2*roundsPerTimeout, nil)
+	for i, better := range []uint32{0b100, 0b100, 0} {
+		if n := c.nodes[i]; n.Isolated() || n.last.Better != better {
+			t.Errorf("node %d: %+v", i, n.last)
+		}
+	}
+	if got := c.nodes[2].last.Unfit; got != 0b011 {
+		t.Errorf("unfit: %03b", got)
+	}
+}
+
+func TestLagCountsOnceItLasts(t *testing.T) {
+	c := newCluster(3)
+	c.nodes[0].lagging = true
+	if c.run(roundsPerTimeout-1, nil); c.nodes[1].last.Unfit != 0 {
+		t.Error("unfit too early")
+	}
+	if c.run(1, nil); c.nodes[1].last.Unfit != 1 {
+		t.Errorf("%+v", c.nodes[1].last)
+	}
+}
+
+func TestEarlierReleaseIsUpAndAStartingNodeIsNot(t *testing.T) {
+	c := newCluster(3)
+	c.nodes[1].response, c.nodes[2].response = []byte{}, Starting()
+	c.run(3*roundsPerTimeout, nil)
+	if n := c.nodes[0]; n.Isolated() || n.last != (State{Liveness: vsr.Liveness{Responsive: 0b011}, Down: 0b100}) {
+		t.Errorf("%+v", n.last)
+	}
+}
+
+func TestReportBytes(t *testing.T) {
+	r := report{reaches: 0x05, cut: 0x80000002, flags: flagLagging | flagIsolated}
+	if got := hex.EncodeToString(r.append(nil)); got != "05000000020000800a" {
+		t.Errorf("encoded as %s", got)
+	}
+	if got := decodeReport(append(r.append(nil), "of a later release"...), vsr.ReplicasMax); got != r {
+		t.Errorf("decoded as %+v", got)
+	}
+}
+
+func FuzzReport(f *testing.F) {
+	f.Add(report{7, 2, flagMinority}.append(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if again := decodeReport(b, vsr.ReplicasMax).append(nil); len(b) >= reportSize && !bytes.HasPrefix(b, again) {
+			t.Errorf("%x comes back as %x", b, again)
+		}
+		c := newCluster(3)
+		c.nodes[1].response = b
+		c.run(2*roundsPerTimeout, nil)
+		if s := c.nodes[0].last; s.Responsive|s.Unfit|s.Down|s.Better > 0b111 {
+			t.Errorf("%x gives %+v", b, s)
+		}
+	})
+}

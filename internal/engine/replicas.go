@@ -1,0 +1,56 @@
+package engine
+
+import (
+	"sync/atomic"
+
+	"galgo/internal/replica"
+	"galgo/internal/shard/data"
+	"galgo/internal/vsr"
+)
+
+// Replicas are all replicas of a node, as its failure detector and its balancer see them. Any goroutine may
+// call its methods.
+type Replicas struct {
+	engine   *Engine
+	liveness atomic.Uint64 // both sets of a vsr.Liveness
+	lagging  atomic.Int64  // see replica.Replication
+}
+
+// Replicas returns the replicas of the node.
+func (e *Engine) Replicas() *Replicas { return &e.replicas }
+
+// Current is Engine.Current.
+func (r *Replicas) Current() bool { return r.engine.Current() }
+
+// Lagging reports whether any replica is far behind its primary.
+func (r *Replicas) Lagging() bool { return r.lagging.Load() > 0 }
+
+// SetLiveness tells the next elections which nodes are up.
+func (r *Replicas) SetLiveness(l vsr.Liveness) {
+	r.liveness.Store(uint64(l.Unfit)<<32 | uint64(l.Responsive))
+}
+
+func (r *Replicas) loadLiveness() vsr.Liveness {
+	both := r.liveness.Load()
+	return vsr.Liveness{Responsive: uint32(both), Unfit: uint32(both >> 32)}
+}
+
+// AbandonRequests responds to the requests that wait in partitions; see data.Shard.AbandonRequests.
+func (r *Replicas) AbandonRequests() { r.onEachShard((*data.Shard).AbandonRequests) }
+
+// Rebalance moves some primaries of partitions back to nodes that rank higher; see data.Shard.Rebalance.
+func (r *Replicas) Rebalance(p *replica.Placement) {
+	r.onEachShard(func(d *data.Shard) { d.Rebalance(p) })
+}
+
+// Evacuate moves the primaries of all groups to the given nodes, as far as those are caught up.
+func (r *Replicas) Evacuate(to uint32) {
+	r.engine.metaLoop.Post(func() { r.engine.meta.Evacuate(to) })
+	r.onEachShard(func(d *data.Shard) { d.Evacuate(to) })
+}
+
+func (r *Replicas) onEachShard(f func(*data.Shard)) {
+	for i, d := range r.engine.data {
+		r.engine.dataLoops[i].Post(func() { f(d) })
+	}
+}

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"context"
+
+	"galgo/internal/cluster/balancer"
+	"galgo/internal/cluster/connectivity"
+)
+
+// watch runs the failure detector and the balancer until work ends.
+func (c *cluster) watch(work context.Context) {
+	if c == nil {
+		return
+	}
+	m, cfg := c.monitor.Load(), c.node.cfg.Cluster.Rebalance
+	m.Run(work, balancer.New(balancer.Options{
+		Nodes: c.replicas, Local: c.engine.Load().Replicas(), Interval: m.Interval(),
+		Enabled: cfg.Enabled, MovesPerMinute: cfg.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Settled),
+	}).Step)
+}
+
+func (c *cluster) handleProbe(from uint8) []byte {
+	if m := c.monitor.Load(); m != nil {
+		return m.HandleProbe(from)
+	}
+	return connectivity.Starting()
+}
+
+// isolated reports whether this node has no contact with a quorum. The engine must be open.
+func (c *cluster) isolated() bool { return c != nil && c.monitor.Load().Isolated() }

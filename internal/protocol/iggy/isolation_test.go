@@ -1,0 +1,38 @@
+package iggy
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// A node that becomes isolated tells a waiting change that its outcome is unknown, refuses a read, and closes both
+// connections. A connection that is refused nothing stays.
+func TestIsolatedNodeSendsClientsAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isolated atomic.Bool
+		r := newRig(t, func(o *rigOptions) { o.Isolated = isolated.Load })
+		writer, reader, pinger := r.classicSignedIn(), r.signedIn(), r.signedIn()
+		r.node.Between(func() {
+			r.node.OnMetadata = func(metadata.Request, func(metadata.Response)) bool { return true }
+		})
+		began := time.Now()
+		time.AfterFunc(time.Second, func() { isolated.Store(true); r.node.Stale.Store(true) })
+		writer.wantStatus(wire.CommandCreateStream, codec.AppendBytes8(nil, "s"), galgo.CodeError) // the classic status for an unknown outcome
+		writer.wantClosed()
+		if _, code := reader.read(wire.CommandGetStreams, nil); code != galgo.CodeTransientNotAccepted {
+			t.Errorf("a read gets %v", code)
+		}
+		reader.wantClosed()
+		pinger.alive()
+		if took := time.Since(began); took > 2*time.Second {
+			t.Errorf("the clients waited %v", took)
+		}
+	})
+}

@@ -1,0 +1,61 @@
+package sim
+
+import (
+	"context"
+
+	"galgo/internal/cluster/balancer"
+	"galgo/internal/cluster/connectivity"
+	"galgo/internal/engine"
+	"galgo/internal/vsr"
+)
+
+// startMonitor starts the failure detector and the balancer.
+func (n *node) startMonitor() {
+	w, replicas := n.w, n.engine.Replicas()
+	m := connectivity.New(connectivity.Options{
+		Self: n.id, Nodes: w.plan.replicas, Timeout: duration(w.plan.electionTimeout()), Local: releasedReplicas{replicas, n}, Peers: n.rpc, Clock: n.tasks,
+		Note: func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
+	})
+	b := balancer.New(balancer.Options{Nodes: w.plan.replicas, Local: replicas, Interval: m.Interval(), Enabled: true, Periods: w.plan.balancerPeriods()})
+	n.monitor = m
+	n.tasks.Go(func() {
+		m.Run(context.Background(), func(s connectivity.State) {
+			if !n.isReleased() {
+				b.Step(s)
+			}
+		})
+	})
+}
+
+// isReleased reports whether the node behaves as an earlier release; see failoverPlan.
+func (n *node) isReleased() bool { return n.w.plan.failover.released>>n.id&1 != 0 }
+
+// releasedReplicas keeps the results of the failure detector from the elections of a node that isReleased.
+type releasedReplicas struct {
+	*engine.Replicas
+	n *node
+}
+
+func (r releasedReplicas) SetLiveness(l vsr.Liveness) {
+	if !r.n.isReleased() {
+		r.Replicas.SetLiveness(l)
+	}
+}
+
+// electionTimeout is in µs.
+func (p *plan) electionTimeout() int64 { return int64(p.timing.ElectionTicks) * 10 * millisecond }
+
+// balancerPeriods are as short as the other timeouts of a run.
+func (p *plan) balancerPeriods() balancer.Periods {
+	timeout := duration(p.electionTimeout())
+	return balancer.Periods{Healthy: 3 * timeout, Settled: 14 * timeout, Pass: timeout}
+}
+
+// handleCall serves a request of another node.
+func (n *node) handleCall(from, subject uint8, request []byte, respond func([]byte)) {
+	if subject == connectivity.Subject && !n.isReleased() {
+		respond(n.monitor.HandleProbe(from))
+		return
+	}
+	n.router.HandleCall(from, subject, request, respond)
+}
