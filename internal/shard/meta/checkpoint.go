@@ -143,6 +143,9 @@ func (m *Shard) release(done func(error)) {
 		m.log.Release(vsr.MetadataGroup, head.Op)
 		m.log.KeepFloor(head)
 	}
+	if !m.group.Retention().Retaining() { // no peer is fetching an older snapshot, which is in memory
+		m.transfer.ForgetOffer()
+	}
 	m.writer.Reclaim(func(err error) {
 		if err != nil {
 			m.checkpointDone(fmt.Errorf("metadata checkpoint at op %d: free the write-ahead log: %w", op, err), done)
