@@ -157,8 +157,8 @@ func TestSourceOfATransferDies(t *testing.T) {
 	b.caughtUp()
 }
 
-// A partition is purged while its checkpoint is on the way, so the offered files no longer exist
-// at the source. The receiver ends up with the state after the purge.
+// A partition is purged while its checkpoint is on the way. The
+// receiver ends up with the state after the purge.
 func TestPurgeDuringATransfer(t *testing.T) {
 	b := newBehind(t)
 	b.lost = func(m vsr.Message) bool { return m.Kind == vsr.MessageChunk && uint64(m.Group) == b.group }
@@ -179,11 +179,10 @@ func TestPurgeDuringATransfer(t *testing.T) {
 	b.kill(2)
 	b.start(2, false)
 	b.caughtUp()
-	for _, name := range b.disks[2].Names() {
-		if strings.HasPrefix(name, "groups/") && strings.HasSuffix(name, "/00000000000000000000.log") {
-			t.Errorf("%s is of before the purge", name)
-		}
-	}
+	b.checkpoints()
+	b.until("the segment from before the purge is removed", func() bool {
+		return !slices.ContainsFunc(b.disks[2].Names(), named("groups/", "/00000000000000000000.log"))
+	})
 }
 
 // Nodes have several shards. Whichever node dies, the groups of all shards get a new primary.
@@ -287,10 +286,8 @@ func TestRotDoesNotTravel(t *testing.T) {
 	offers := map[uint8]int{}
 	rot := sync.OnceFunc(func() { b.disks[rotten].FlipBit(log, int64(len(sound))/2, 4) })
 	b.lost = func(m vsr.Message) bool {
-		if m.Kind == vsr.MessageSum && int(m.To) == rotten {
-			rot() // right after the node has examined the segment
-		}
 		if m.Kind == vsr.MessageOffer && uint64(m.Group) == b.group && m.Offer.Op > 0 {
+			rot()
 			offers[m.From]++
 		}
 		return false

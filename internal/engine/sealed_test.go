@@ -191,10 +191,10 @@ func TestSealedTransferTellsNothing(t *testing.T) {
 				c.tick()
 			}
 			for name, b := range c.disks[2].Files() {
-				if !strings.Contains(name, "transfer") && !strings.Contains(name, "snapshot") {
+				if !strings.Contains(name, "transfer") && !strings.Contains(name, "snapshot") && !strings.HasSuffix(name, ".staged") {
 					continue // TestSealedDirectoryTellsNothing covers these
 				}
-				if strings.HasSuffix(name, ".part") {
+				if strings.HasSuffix(name, ".staged") {
 					gathered = max(gathered, len(b))
 				}
 				told = told || bytes.Contains(b, []byte(secret))

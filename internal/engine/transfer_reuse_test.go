@@ -1,39 +1,38 @@
 package engine
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo/internal/batch"
+	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/vsr"
 )
 
-// A node that takes a checkpoint from a peer reuses the part of it that is on its own disk and
-// passes verification. It fetches the rest: what is missing, damaged or different.
+// A node that takes a checkpoint from a peer fetches only what is missing. Its own segments stay
+// unread, and the scrub repairs them like any others.
 func TestWhatIsHereIsNotFetched(t *testing.T) {
 	const size, before, after = 64 << 10, 80, 4
-	for name, c := range map[string]struct {
-		harm        func(d *memdisk.Disk, first string)
-		least, most int // bytes that come from peers
-	}{
-		"all of it is sound": {func(*memdisk.Disk, string) {}, after * size, (after + 8) * size},
-		"a record has rotted": {func(d *memdisk.Disk, first string) {
+	for name, harm := range map[string]func(d *memdisk.Disk, first string){
+		"all of it is sound": func(*memdisk.Disk, string) {},
+		"a record has rotted": func(d *memdisk.Disk, first string) {
 			b := d.Bytes(first)
 			b[len(b)/2] ^= 1
 			d.Put(first, b)
-		}, after * size, (after + 8 + 16) * size},
-		"a sound record is another": {func(d *memdisk.Disk, first string) {
+		},
+		"a sound record is another": func(d *memdisk.Disk, first string) {
 			b := d.Bytes(first)
 			other := batch.Batch(batchOf(strings.Repeat("y", size)))
-			at := 8 * len(other) // beyond the first piece, which is always fetched
+			at := 8 * len(other)
 			was := batch.Batch(b[at:])
 			other.Stamp(was.PartitionID(), was.BaseOffset(), was.BaseTimestamp())
 			copy(b[at:], other)
 			d.Put(first, b)
-		}, (before + after) * size, (before + 2*after + 8) * size},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newSegmented(t)
@@ -49,17 +48,21 @@ func TestWhatIsHereIsNotFetched(t *testing.T) {
 			n.all(g, before)
 			n.checkpoints()
 			n.kill(2)
-			c.harm(n.disks[2], fmt.Sprintf("groups/%020d/%020d.log", g, 0))
+			first := fmt.Sprintf("groups/%020d/%020d.log", g, 0)
+			harm(n.disks[2], first)
 			send(after)
 			n.checkpoints()
-			n.lost = func(m vsr.Message) bool { return m.Kind.AboutRange() } // or it is mended before the transfer
 			n.start(2, false)
 			n.all(g, before+after)
+			if n.bytes < after*size || n.bytes > (after+1)*size {
+				t.Errorf("%d KiB came from peers, want those of %d messages", n.bytes>>10, after)
+			}
+			n.until("the segment is like the others", func() bool {
+				n.nodes[2].engine.Scrub(shard.ScrubStep{Elapsed: time.Second, Period: time.Second})
+				return bytes.Equal(n.disks[2].Bytes(first), n.disks[0].Bytes(first))
+			})
 			if got := n.everything(2, g); !slices.Equal(got, want) {
 				t.Errorf("node 2 has %d messages, not the %d that were sent", len(got), len(want))
-			}
-			if n.bytes < c.least || n.bytes > c.most {
-				t.Errorf("%d KiB came from peers, want %d to %d", n.bytes>>10, c.least>>10, c.most>>10)
 			}
 		})
 	}

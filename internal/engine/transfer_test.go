@@ -74,16 +74,28 @@ func named(parts ...string) func(string) bool {
 // The disk fails at some step while a node takes a checkpoint from a peer. The node tries the step
 // again, or stops and completes the transfer after its next start. In the end it has everything.
 func TestTransferOverFaults(t *testing.T) {
+	var b *behind
 	const metadata, partition = "metadata/transfer/", "shards/0/transfer/"
+	isLog := func(name string) bool {
+		return strings.HasSuffix(name, ".log") && b.nodes[2] != nil && b.status(2, b.group).Transferring && b.data[vsr.MessageSum] > 0
+	}
 	type fault struct {
 		memdisk.Fault
 		stops int // how often the node stops
 	}
 	faults := map[string]fault{
-		"segment not made":        {memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named("groups/", ".log")}, 0},
-		"segment not written":     {memdisk.Fault{Class: memdisk.ShortWrite, Keep: 10, Match: named("groups/", ".log")}, 0},
-		"segment not cut":         {memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpTruncate, Match: named("groups/")}, 0},
-		"segment not synced":      {memdisk.Fault{Class: memdisk.SyncFailure, Match: named("groups/", ".log")}, 1},
+		"segment not made":        {memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(".log", ".staged"), Times: 2}, 0},
+		"segment not counted":     {memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRename, Match: named(".log", ".staged")}, 0},
+		"segment not copied":      {memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: isLog, Keep: 10}, 0},
+		"copy not synced":         {memdisk.Fault{Class: memdisk.SyncFailure, Match: isLog}, 1},
+		"staged not read":         {memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(".staged")}, 0},
+		"index not written":       {memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(".index", ".staged")}, 0},
+		"install not written":     {memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: named(partition, ".install"), Times: 2}, 0},
+		"install not synced":      {memdisk.Fault{Class: memdisk.SyncFailure, Match: named(partition, ".install")}, 0},
+		"install not renamed":     {memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRename, Match: named(partition, ".install")}, 0},
+		"install not in dir":      {memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named("shards/0/transfer")}, 0},
+		"segment not written":     {memdisk.Fault{Class: memdisk.ShortWrite, Keep: 10, Match: named(".log", ".staged")}, 0},
+		"segment not synced":      {memdisk.Fault{Class: memdisk.SyncFailure, Match: named(".log", ".staged")}, 1},
 		"segments not in dir":     {memdisk.Fault{Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named("groups/")}, 1},
 		"log not synced":          {memdisk.Fault{Class: memdisk.SyncFailure, Match: named("shards/0/wal"), At: 2}, 1},
 		"snapshot not named":      {memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRename, Match: named(metadata, ".part")}, 0},
@@ -93,29 +105,27 @@ func TestTransferOverFaults(t *testing.T) {
 		"checkpoint not written":  {memdisk.Fault{Class: memdisk.NoSpace, Match: named(".ckpt"), Times: 3}, 0},
 		"log of metadata refused": {memdisk.Fault{Class: memdisk.SyncFailure, Match: named("metadata/wal"), At: 2}, 1},
 	}
-	for plane, dir := range map[string]string{"metadata": metadata, "partition": partition} {
-		for name, f := range map[string]memdisk.Fault{
-			"no directory":       {Class: memdisk.NoSpace, Ops: memdisk.OpMkdirAll, Match: named(strings.TrimSuffix(dir, "/"))},
-			"offer not made":     {Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(dir, ".offer"), Times: 2},
-			"offer not written":  {Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: named(dir, ".offer")},
-			"offer not synced":   {Class: memdisk.SyncFailure, Match: named(dir, ".offer")},
-			"offer not renamed":  {Class: memdisk.Fail, Ops: memdisk.OpRename, Match: named(dir, ".offer")},
-			"offer not in dir":   {Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named(strings.TrimSuffix(dir, "/"))},
-			"part not made":      {Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(dir, ".part"), Times: 2},
-			"part not opened":    {Class: memdisk.Fail, Ops: memdisk.OpOpen, Match: named(dir, ".part"), Times: 2},
-			"piece not written":  {Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: named(dir, ".part"), Keep: 100, Times: 3},
-			"piece lost":         {Class: memdisk.LostWrite, Match: named(dir, ".part")},
-			"part not read":      {Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(dir, ".part")},
-			"part not read late": {Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(dir, ".part"), At: 2},
-			"part not sized":     {Class: memdisk.Fail, Ops: memdisk.OpSize, Match: named(dir, ".part")},
-			"part not synced":    {Class: memdisk.SyncFailure, Match: named(dir, ".part")},
-		} {
-			faults[plane+", "+name] = fault{f, 0}
-		}
+	for name, f := range map[string]memdisk.Fault{
+		"no directory":       {Class: memdisk.NoSpace, Ops: memdisk.OpMkdirAll, Match: named(strings.TrimSuffix(metadata, "/"))},
+		"offer not made":     {Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(metadata, ".offer"), Times: 2},
+		"offer not written":  {Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: named(metadata, ".offer")},
+		"offer not synced":   {Class: memdisk.SyncFailure, Match: named(metadata, ".offer")},
+		"offer not renamed":  {Class: memdisk.Fail, Ops: memdisk.OpRename, Match: named(metadata, ".offer")},
+		"offer not in dir":   {Class: memdisk.SyncFailure, Ops: memdisk.OpSyncDir, Match: named(strings.TrimSuffix(metadata, "/"))},
+		"part not made":      {Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(metadata, ".part"), Times: 2},
+		"part not opened":    {Class: memdisk.Fail, Ops: memdisk.OpOpen, Match: named(metadata, ".part"), Times: 2},
+		"piece not written":  {Class: memdisk.NoSpace, Ops: memdisk.OpWrite, Match: named(metadata, ".part"), Keep: 100, Times: 3},
+		"piece lost":         {Class: memdisk.LostWrite, Match: named(metadata, ".part")},
+		"part not read":      {Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(metadata, ".part")},
+		"part not read late": {Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(metadata, ".part"), At: 2},
+		"part not sized":     {Class: memdisk.Fail, Ops: memdisk.OpSize, Match: named(metadata, ".part")},
+		"part not synced":    {Class: memdisk.SyncFailure, Match: named(metadata, ".part")},
+	} {
+		faults["metadata, "+name] = fault{f, 0}
 	}
 	for name, f := range faults {
 		t.Run(name, func(t *testing.T) {
-			b := newBehind(t)
+			b = newBehind(t)
 			b.start(2, false)
 			b.disks[2].Inject(f.Fault)
 			b.restarts = true
@@ -138,7 +148,7 @@ func TestTransferOverFaults(t *testing.T) {
 // offer must not replace it, also after a restart: the node has nothing else to start from.
 func TestNextTransferWaitsForTheTable(t *testing.T) {
 	b := newBehind(t)
-	b.disks[2].Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named("groups/"), Times: memdisk.Forever})
+	b.disks[2].Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: named(".staged"), Times: memdisk.Forever}) // at the installation
 	b.start(2, false)
 	b.until("the files are refused", func() bool { return b.disks[2].Fired() > 0 })
 	b.kill(2)
@@ -149,11 +159,14 @@ func TestNextTransferWaitsForTheTable(t *testing.T) {
 	asked := false
 	b.lost = func(m vsr.Message) bool {
 		asked = asked || m.From == 2 && m.Kind == vsr.MessageRequestOffer && uint64(m.Group) == b.group
-		return m.Kind == vsr.MessageChunk
+		if m.From == 2 && m.Kind == vsr.MessageRequestChunk && uint64(m.Group) == b.group {
+			t.Error("the next transfer has begun")
+		}
+		return false
 	}
 	b.until("the node asks for the next", func() bool { return asked })
 	for range 10 {
-		b.round() // it gets the offer, but no part of the checkpoint
+		b.round()
 	}
 	b.kill(2)
 	b.lost = func(vsr.Message) bool { return false }
@@ -266,9 +279,9 @@ func TestGroupRemovedDuringATransfer(t *testing.T) {
 	}
 }
 
-// gathering reports whether node 2 has received a part of the partition's checkpoint.
+// gathering reports whether node 2 is fetching or installing the partition's checkpoint.
 func (b *behind) gathering() bool {
-	return b.disks[2].Bytes(fmt.Sprintf("shards/0/transfer/%020d.offer", b.group)) != nil
+	return b.status(2, b.group).Transferring || b.disks[2].Bytes(fmt.Sprintf("shards/0/transfer/%020d.install", b.group)) != nil
 }
 
 // untilGathering runs single steps until node 2 begins to take the checkpoint of the partition.

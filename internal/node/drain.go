@@ -25,15 +25,22 @@ func (n *Node) drain(ctx context.Context) {
 
 // lastCheckpoint requests a checkpoint twice, because the first request may only wait for a
 // checkpoint that began before the last ops. The second request does nothing if nothing has
-// changed.
+// changed. Checkpoints from peers are installed first, because a checkpoint skips their groups.
 func lastCheckpoint(d engine.Driver, done func(error)) {
-	d.Checkpoint(func(err error) {
-		if err != nil {
-			done(err)
-			return
-		}
-		d.Checkpoint(done)
-	})
+	twice := func() {
+		d.Checkpoint(func(err error) {
+			if err != nil {
+				done(err)
+				return
+			}
+			d.Checkpoint(done)
+		})
+	}
+	if data, ok := d.(interface{ FinishInstalls(done func()) }); ok {
+		data.FinishInstalls(twice)
+	} else {
+		twice()
+	}
 }
 
 // logCheckpointed logs whether ops remain outside the checkpoints, because an earlier release may

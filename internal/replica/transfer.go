@@ -23,6 +23,7 @@ type Transfer struct {
 	// offers holds the last offer to each replica, so that two transfers do not end each other. It
 	// is nil until the first offer.
 	offers []offered
+	usedAt uint64 // tick at which one of them was last made or read
 	// requesters lists the requests that wait while an offer is being prepared, which takes a state
 	// comparison and perhaps a checksum.
 	requesters []vsr.Transfer
@@ -56,6 +57,13 @@ func (c *Transfer) Staging() Staging { return c.staging }
 
 // ForgetOffer drops the cached offers. Call it when the files of the checkpoint have changed or may be corrupt.
 func (c *Transfer) ForgetOffer() { c.offers = nil }
+
+// ExpireOffers drops the cached offers if no peer has used one for the given number of ticks.
+func (c *Transfer) ExpireOffers(ticks uint64) {
+	if c.host.now-c.usedAt > ticks {
+		c.offers = nil
+	}
+}
 
 func (c *Transfer) do(t vsr.Transfer) {
 	switch t.Action {
@@ -155,7 +163,7 @@ func (c *Transfer) respond(to uint8, o offered) {
 		if c.offers == nil {
 			c.offers = make([]offered, c.host.cfg.Replicas)
 		}
-		c.offers[to] = o
+		c.offers[to], c.usedAt = o, c.host.now
 	}
 	c.of.Core().Offered(to, o.Offer)
 	c.of.Touch()
@@ -171,6 +179,7 @@ func (c *Transfer) read(t vsr.Transfer) {
 		return
 	}
 	p := c.offers[i].parts
+	c.usedAt = c.host.now
 	data := make([]byte, min(uint64(t.Length), t.Offer.Size-t.Offset))
 	c.Run(func() error {
 		r := p.Open(c.host.cfg.Disk)

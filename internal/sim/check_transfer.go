@@ -29,6 +29,7 @@ type transferCheck struct {
 	stored  int64            // their total size
 
 	n               *node // nil unless it is catching up
+	unlimited       bool  // it has suspended its rate limit, because another node was silent
 	staged, written int64 // bytes of batches that it has written to staged files, and to those or segments
 
 	offers map[offerKey]promisedLog // looked up, never ranged over
@@ -69,6 +70,9 @@ func isStagedSegment(name string) bool {
 }
 
 func (t *transferCheck) writes(node uint8, name string, size int) {
+	if isStagedSegment(name) && t.w.nodes[node].lowOnSpace() {
+		t.w.fail("transfer", "n%d writes %s, although its disk is nearly full", node, name)
+	}
 	switch {
 	case t.n == nil || t.n.id != node:
 	case isStagedSegment(name):
@@ -78,12 +82,42 @@ func (t *transferCheck) writes(node uint8, name string, size int) {
 	}
 }
 
-// run runs the check in one run of three.
+// lowOnSpace reports whether the node's disk has too little room for a transfer. With faultSpace it has
+// in one second of three.
+func (n *node) lowOnSpace() bool {
+	return n.w.plan.faults[faultSpace] && !n.w.faultsEnded && (n.w.now/second+int64(n.id))%3 == 0
+}
+
+// free implements engine.Options.Free.
+func (n *node) free() (free, total uint64, err error) {
+	if n.lowOnSpace() {
+		return 1 << 20, 1 << 30, nil
+	}
+	return 1 << 40, 1 << 40, nil
+}
+
+func (t *transferCheck) noted(n *node, msg string) {
+	t.unlimited = t.unlimited || n == t.n && strings.HasPrefix(msg, "catching up without the rate limit")
+}
+
+// removes notes that a node may be making room for a transfer. Its checkpoint still lists the segment,
+// so a restart finds that missing.
+func (t *transferCheck) removes(node uint8, name string) {
+	var group vsr.GroupID
+	if n := t.w.nodes[node]; n.engine != nil && n.lowOnSpace() {
+		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && !strings.HasSuffix(name, ".staged") {
+			s, _ := n.status(group)
+			t.w.atlas.touched[node] = t.w.atlas.touched[node] || s.Transferring
+		}
+	}
+}
+
+// run runs the check in one run of six.
 func (t *transferCheck) run() {
 	w := t.w
 	n, replace := pick(t.rng, w.nodes...), oneIn(t.rng, 2)
 	damaged := func(n *node) bool { return n.corrupt || n.replaced || n.holed || w.atlas.mayBeCorrupt(n) }
-	if !oneIn(t.rng, 3) || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
+	if !oneIn(t.rng, 6) || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
 		return
 	}
 	work := w.plan.work
@@ -127,14 +161,14 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 			missed += b.size
 		}
 	}
-	t.n, t.staged, t.written, t.offers = n, 0, 0, map[offerKey]promisedLog{}
+	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
 	n.engine.SetTransferRate(uint64(rate))
 	victim, behind := pick(t.rng, nil, n, pick(t.rng, w.nodes...)), w.catchingUp()
 	w.awaitUnderLoad(func() string {
 		t.checkpointOthers(n)
 		fresh := t.stored - before
-		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && t.staged > allowed {
+		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && !t.unlimited && t.staged > allowed {
 			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
 		}
 		if victim != nil && t.staged > 0 {

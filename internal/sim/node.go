@@ -210,7 +210,7 @@ func (n *node) start() {
 			n.loops = append(n.loops, l)
 			return l
 		},
-		Refused: w.net.refused,
+		Refused: w.net.refused, Free: n.free,
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
@@ -219,6 +219,7 @@ func (n *node) start() {
 		Note: func(msg string, args ...any) {
 			w.logf("n%d notes: %s %v", n.id, msg, args)
 			w.atlas.noted(n, msg, args)
+			w.transfers.noted(n, msg)
 		},
 	})
 	if err != nil {

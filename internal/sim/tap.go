@@ -108,6 +108,7 @@ func (t *tap) Rename(from, to string) error {
 }
 
 func (t *tap) Remove(name string) error {
+	t.w.transfers.removes(t.node, name)
 	if err := t.call(memdisk.OpRemove, name, 0); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package data
 
 import (
 	"fmt"
+	"slices"
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
@@ -54,12 +55,16 @@ type checkpointer struct {
 	done    []func(error)
 
 	backoff sched.Backoff
+
+	retaining  []*dataGroup // groups whose WAL is kept below their checkpoint for a peer
+	reclaiming bool         // releaseRetained is freeing files
 }
 
 // tick advances the timers. The countdown to a planned checkpoint stops while another one is
 // running.
 func (k *checkpointer) tick() {
 	k.backoff.Tick()
+	k.releaseRetained()
 	if k.dueIn > 0 && !k.running {
 		k.dueIn--
 		k.wanted = k.wanted || k.dueIn == 0
@@ -269,7 +274,7 @@ func (k *checkpointer) pair(number uint64, sum snapshot.Sum, rows []tableRow) {
 func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	k.number = number
 	k.bytes -= k.began
-	retaining := false
+	k.retaining = nil
 	for _, row := range rows {
 		g := k.groups.byID[row.id]
 		if g == nil { // it was removed, and the WAL is about to forget it
@@ -277,16 +282,13 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 			continue
 		}
 		k.release(g, row.head)
-		retaining = retaining || g.replica.Retention().Retaining()
+		g.transfer.ExpireOffers(offerTicks)
 		if g.saved.head.Op < row.head.Op {
 			g.saved = row.groupCheckpoint
 			g.replica.Core().CheckpointDone(row.head.Op, row.head.Identity)
 			k.onSaved(g)
 			k.groups.activate(g)
 		}
-	}
-	if retaining { // no other write may come to start the next checkpoint
-		k.bytes, k.dueIn = k.bytes+1, dropCheckpointTicks
 	}
 	k.writer.Reclaim(func(err error) {
 		if err != nil {
@@ -301,20 +303,53 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 // With the checkpoints before and after that part, the WAL stays within logLimitFactor.
 const retainedFactor = logLimitFactor - 2
 
+// offerTicks is how long an offer is kept without a request: an hour, because a peer with many
+// partitions fetches only a few at a time.
+const offerTicks = 360_000
+
+func (k *checkpointer) retentionLimit() int64 {
+	if k.writer.Full() || k.writer.LacksSpare() || k.segments.failing() {
+		return 0
+	}
+	return retainedFactor * k.walLimit
+}
+
 // release frees the WAL of a group, and the segments that it has dropped, as far as no peer needs them.
 func (k *checkpointer) release(g *dataGroup, newest vsr.Header) {
-	limit, retention := retainedFactor*k.walLimit, g.replica.Retention()
-	if k.writer.Full() || k.writer.LacksSpare() || k.segments.failing() {
-		limit = 0
-	}
+	retention := g.replica.Retention()
 	if retention.Retaining() {
 		k.groups.activate(g)
 	}
-	if head, ok := retention.Release(newest, k.total, limit); ok {
+	if head, ok := retention.Release(newest, k.total, k.retentionLimit()); ok {
 		k.log.Release(g.spec.ID, head.Op)
 		k.log.KeepFloor(head)
 		g.machine.CheckpointDurable(uint64(head.Op))
 	}
+	if retention.Retaining() {
+		k.retaining = append(k.retaining, g)
+	}
+}
+
+// releaseRetained frees what peers have stopped needing since the last checkpoint. The next one may
+// be far off, or may have no room.
+func (k *checkpointer) releaseRetained() {
+	limit := k.retentionLimit()
+	due := func(g *dataGroup) bool { return g.replica.Retention().Due(k.total, limit) }
+	if k.running || k.reclaiming || !slices.ContainsFunc(k.retaining, due) {
+		return
+	}
+	groups := k.retaining
+	k.retaining, k.reclaiming = nil, true
+	for _, g := range groups {
+		if !g.gone {
+			k.release(g, g.saved.head)
+		}
+	}
+	k.writer.Reclaim(func(err error) {
+		if k.reclaiming = false; err != nil {
+			k.force() // a checkpoint retries it, and reports the error
+		}
+	})
 }
 
 func (k *checkpointer) finish(err error) {

@@ -78,7 +78,7 @@ func (f *fetch) requestNext() bool {
 	r := &f.todo[0]
 	c := &chunk{segment: r.segment, at: r.from.Pos, size: int(min(r.size, vsr.ChunkMax)), requested: f.fr.host.Now()}
 	if r.segment != nil {
-		if r.from.Before(*f.g.catchUp.newFrom) && !f.fr.meter.Allow(c.size) {
+		if r.from.Before(*f.g.catchUp.newFrom) && !f.fr.allow(c.size) {
 			return false
 		}
 		c.at += f.ckpt.files + r.segment.At
@@ -185,7 +185,9 @@ func (f *fetch) readTable() {
 func (f *fetch) plan() {
 	fr, g, want := f.fr, f.g, &f.ckpt.Manifest
 	cfg, saved := fr.cfg.machineConfig(g.spec).Config, g.saved.blob
-	extend := g.replica.Verdict().Sound() && g.catchUp.rejections < rejectionsMax // a wrong state may have misplaced batches
+	g.catchUp.distrusts = g.catchUp.distrusts || !g.replica.Verdict().Sound() // a wrong state may have misplaced batches
+	extend, old := !g.catchUp.distrusts, g.transfer.Staging()
+	g.install.leftovers, g.repair.droppedBelow = true, segment.Position{Generation: want.Generation, Base: want.Low}
 	if g.catchUp.newFrom == nil {
 		g.catchUp.newFrom = endOf(want)
 	}
@@ -195,6 +197,9 @@ func (f *fetch) plan() {
 	g.stage(fr.env, func() (err error) {
 		if c, err := partition.DecodeCheckpoint(saved); err == nil {
 			local = c.Manifest
+		}
+		if err := old.Discard(); err != nil { // what an earlier release has fetched may take the room that is needed
+			return err
 		}
 		if t, err = segment.PlanTransfer(cfg, &local, want, extend); err != nil {
 			return err
@@ -206,7 +211,6 @@ func (f *fetch) plan() {
 		return errors.Join(err, fr.cfg.checkSpace(space))
 	}, func(err error) {
 		if removed > 0 {
-			g.repair.removedBelow = segment.Position{Generation: want.Generation, Base: want.Low}
 			fr.note("removed segments that the other replicas have dropped, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
 		}
 		if !f.ended {
@@ -227,6 +231,14 @@ func (f *fetch) planned(t *segment.Transfer, err error) {
 	}
 	f.fr.count(f.g, shard.TransferCounts{NoSpace: -counted.NoSpace})
 	f.transfer = t
+	if c := f.g.catchUp; !c.planned {
+		c.planned = true
+		for _, in := range t.Staged {
+			if in.Resumed() {
+				c.noteUncompared(in.First())
+			}
+		}
+	}
 	for _, in := range t.Missing {
 		f.todo = append(f.todo, fetchRange{in, in.Next(), in.Left()})
 	}
@@ -291,28 +303,16 @@ func (f *fetch) verify() {
 	})
 }
 
-// compare requests the hash of a run from the replicas other than the source. A wrong batch can have
-// valid checksums, and its copy would be a second vote for it.
+// compare lets a run be written unless a replica other than the source contradicts it.
 func (f *fetch) compare(r *run) {
 	f.runs = append(f.runs, r)
 	f.buffer(len(r.Batches))
-	where := rangeOf(r.From, r.End())
-	f.fr.peers.request(vsr.MessageRequestSum, where, &rangeRequest{
-		g: f.g, wanted: vsr.MessageSum, except: 1 << f.source,
-		done: func(responses []vsr.Message, _ bool) {
-			i := slices.IndexFunc(responses, func(m vsr.Message) bool {
-				return m.Range.End > 0 && !r.Matches(segment.RangeSum{End: m.Range.End, Sum: m.Range.Sum})
-			})
-			switch {
-			case f.ended:
-			case i >= 0:
-				f.fr.peers.sendRangeToAll(f.g, vsr.MessageRecheck, where)
-				f.fr.reject(f, nil, fmt.Errorf("replica %d has other messages from offset %d on", responses[i].From, r.From.Offset))
-			default:
-				r.compared = true
-				f.advance()
-			}
-		},
+	f.requestSums(r.Run, r.segment, 1<<f.source, func(confirmed bool) {
+		if !confirmed {
+			f.g.catchUp.noteUncompared(r.From)
+		}
+		r.compared = true
+		f.advance()
 	})
 }
 
@@ -352,10 +352,13 @@ func (f *fetch) write() {
 		case err != nil:
 			f.fr.diskFailed(f, err)
 		default:
-			f.writing, f.left, f.g.catchUp.rejections = false, f.left-uint64(size), 0
+			if c := f.g.catchUp; in != nil && runs[0].From.SameSegment(c.rejected) {
+				c.rejections = 0
+			}
+			f.writing, f.left = last, f.left-uint64(size) // nothing follows the last write
 			f.buffer(-size)
 			if last {
-				f.fr.complete(f)
+				f.compareAgain(t.Staged)
 			}
 			f.advance()
 		}

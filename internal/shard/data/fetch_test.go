@@ -15,12 +15,13 @@ import (
 // fetchRig is replica 0 of three, which fetches the checkpoint of sourceOfOne from replica 1.
 type fetchRig struct {
 	*Shard
-	exec    *manual
-	network *sent
-	offer   vsr.Offer
-	bytes   []byte
-	free    uint64
-	third   func(vsr.Range) vsr.Range // the response of replica 2 to request_sum
+	exec      *manual
+	network   *sent
+	offer     vsr.Offer
+	bytes     []byte
+	free      uint64
+	beforeJob func()
+	third     func(vsr.Range) vsr.Range // the response of replica 2 to request_sum
 }
 
 func newFetchRig(t *testing.T) *fetchRig {
@@ -60,8 +61,14 @@ func (r *fetchRig) fetch() (kinds []vsr.MessageKind) {
 }
 
 func (r *fetchRig) settle() {
-	drive(r.Shard, r.exec)
-	drive(r.Shard, r.exec) // a fetch starts in the turn after its offer
+	for range 2 { // a fetch starts in the turn after its offer
+		for r.Turn(); len(r.exec.jobs) > 0; r.Turn() {
+			if r.beforeJob != nil {
+				r.beforeJob()
+			}
+			r.exec.run(0)
+		}
+	}
 }
 
 func (r *fetchRig) wantNothingStored(t *testing.T) {
@@ -112,4 +119,57 @@ func TestFetchWaitsForDiskSpace(t *testing.T) {
 	if s := r.cfg.Transfers.Status(); s.NoSpace != 0 || s.Left != 0 || s.Done == 0 {
 		t.Errorf("the status is %+v", s)
 	}
+}
+
+// The third replica cannot confirm a run when it arrives, and contradicts it before the installation.
+func TestFetchComparesUnconfirmedBytesAgain(t *testing.T) {
+	r, requests := newFetchRig(t), 0
+	r.third = func(q vsr.Range) vsr.Range {
+		if requests++; requests == 1 {
+			return vsr.Range{Question: q.Question}
+		}
+		return vsr.Range{Question: q.Question, End: q.End, Sum: [16]byte{1}}
+	}
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 0)
+	for _, name := range r.cfg.Disk.(*memdisk.Disk).Names() {
+		if strings.Contains(name, ".log") {
+			t.Errorf("%s is kept", name)
+		}
+	}
+}
+
+// What an earlier release has fetched may be the reason why the disk has no room.
+func TestFetchRemovesTheStagingOfAnEarlierRelease(t *testing.T) {
+	r := newFetchRig(t)
+	old := stage(t, r.cfg.Disk, 1, r.offer, r.bytes)
+	r.free = 0
+	r.fetch()
+	if r.cfg.Disk.(*memdisk.Disk).Bytes(old.DataFile()) != nil {
+		t.Error("it is kept")
+	}
+}
+
+// After FinishInstalls and a checkpoint no installation is left, whenever the stop comes.
+func TestStopLeavesNoInstallation(t *testing.T) {
+	for jobs, installed := 0, false; !installed; jobs++ {
+		r, stopped := newFetchRig(t), false
+		left := jobs
+		r.beforeJob = func() {
+			if left--; left == -1 {
+				r.FinishInstalls(func() { r.Checkpoint(func(error) { r.Checkpoint(func(error) { stopped = r.wantNoInstallation(t) }) }) })
+			}
+		}
+		r.fetch()
+		if installed = left >= 0; !installed && !stopped {
+			t.Fatalf("a stop before job %d does not end", jobs)
+		}
+	}
+}
+
+func (r *fetchRig) wantNoInstallation(t *testing.T) bool {
+	if g := r.groups.byID[1]; g.install.active || g.install.unsaved != 0 {
+		t.Errorf("left is %+v", g.install)
+	}
+	return true
 }

@@ -2,6 +2,7 @@ package data
 
 import (
 	"errors"
+	"math/bits"
 	"slices"
 
 	"galgo/internal/replica/sched"
@@ -11,14 +12,17 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Limits on the groups of a shard that fetch at the same time. A group that has fetched before and is
-// still behind may exceed fetchingMax. It needs few bytes, and its source keeps the log only briefly.
+// Limits on the groups of a shard that fetch at the same time. Small groups have further places, so
+// that they do not wait for hours behind large ones. So has a group that has fetched before and is
+// still behind: it needs few bytes, and its source keeps the log only briefly.
 const (
 	fetchingMax      = sched.StagingQueues
+	fetchingSmallMax = fetchingMax + 2
 	fetchingAgainMax = fetchingMax + 4
+	smallBytes       = 16 << 20
 )
 
-// rejectionsMax is the number of consecutive fetches that find a corrupt batch after which the bytes
+// rejectionsMax is the number of consecutive fetches that find a corrupt batch in one segment after which the bytes
 // on this node are suspected: a batch that does not continue them looks corrupt too.
 const rejectionsMax = 3
 
@@ -31,10 +35,11 @@ type fetcher struct {
 	ckpt  *checkpointer
 	peers *rangeClient
 
-	catching     int      // groups with a catchUp
-	first, again []*fetch // waiting for their turn
-	running      []*fetch
-	due          bool // a fetch may be able to start or to request more
+	catching            int      // groups with a catchUp
+	large, small, again []*fetch // waiting for their turn
+	running             []*fetch
+	short               int  // ticks for which too few peers have responded to make a quorum without this node
+	due                 bool // a fetch may be able to start or to request more
 
 	// window shrinks when responses are late, and grows up to Config.TransferWindow otherwise. On a
 	// slow link, a full window would queue up until requests time out and are repeated.
@@ -53,6 +58,29 @@ type catchUp struct {
 	counted    shard.TransferCounts // its part of the meter
 	failures   int                  // consecutive fetches that this node's disk has failed
 	rejections int                  // see rejectionsMax
+	rejected   segment.Position     // in the segment that they are about
+	distrusts  bool                 // the replica's own segments may be wrong, so none is continued
+
+	// uncompared has the first position in each staged segment from which no third replica has
+	// confirmed the batches, by the segment's start. planned is set once it includes the files that were
+	// staged before this catchUp.
+	uncompared map[segment.Position]segment.Position
+	planned    bool
+}
+
+func (c *catchUp) installed() { c.distrusts, c.uncompared = false, nil }
+
+func startOf(at segment.Position) segment.Position {
+	return segment.Position{Generation: at.Generation, Base: at.Base}
+}
+
+func (c *catchUp) noteUncompared(at segment.Position) {
+	if c.uncompared == nil {
+		c.uncompared = map[segment.Position]segment.Position{}
+	}
+	if first, ok := c.uncompared[startOf(at)]; !ok || at.Before(first) {
+		c.uncompared[startOf(at)] = at
+	}
 }
 
 // caughtUp reports whether a group needs nothing more from its peers than the primary's next op.
@@ -65,7 +93,7 @@ func (g *dataGroup) caughtUp() bool {
 func (fr *fetcher) begin(g *dataGroup, source uint8, o vsr.Offer) {
 	f := &fetch{fr: fr, g: g, source: source, offer: o, todo: []fetchRange{{size: min(o.Size, firstChunk)}}}
 	if g.catchUp == nil {
-		g.catchUp, g.install.leftovers = &catchUp{}, true
+		g.catchUp = &catchUp{}
 		fr.catching++
 		left := o.Size - min(o.Size, g.machine.Store().Bytes()) // an estimate, until the fetch has its list of segments
 		fr.count(g, shard.TransferCounts{Partitions: 1, Left: int64(left)})
@@ -84,12 +112,13 @@ func (fr *fetcher) enqueueWhenSaved(f *fetch) {
 	switch {
 	case f.ended:
 	case g.install.unsaved == 0 && (f.checkpoints >= 2 || g.saved.head.Op == g.head.Op): // the first one may have been running already
-		if g.catchUp.newFrom == nil {
-			fr.first = append(fr.first, f)
-		} else {
-			fr.again = append(fr.again, f)
+		queue := &fr.large
+		if g.catchUp.newFrom != nil {
+			queue = &fr.again
+		} else if g.catchUp.counted.Left <= smallBytes {
+			queue = &fr.small
 		}
-		fr.due = true
+		*queue, fr.due = append(*queue, f), true
 	default:
 		f.checkpoints++
 		fr.ckpt.start(func(err error) {
@@ -123,7 +152,8 @@ func (fr *fetcher) turn() {
 	}
 	fr.due = false
 	fr.admit(&fr.again, fetchingAgainMax)
-	fr.admit(&fr.first, fetchingMax)
+	fr.admit(&fr.small, fetchingSmallMax)
+	fr.admit(&fr.large, fetchingMax)
 	for refused := 0; refused < len(fr.running) && fr.buffered < max(fr.window, vsr.ChunkMax); {
 		f := fr.running[0]
 		fr.running = append(fr.running[1:], f)
@@ -152,8 +182,10 @@ func (fr *fetcher) adjustWindow(n int, ticks uint64) {
 
 func (fr *fetcher) tick() {
 	if fr.catching == 0 {
+		fr.short = 0
 		return
 	}
+	fr.watchQuorum()
 	fr.due = true // the rate limit may allow more
 	for _, f := range slices.Clone(fr.running) {
 		f.tick()
@@ -167,9 +199,25 @@ func (fr *fetcher) tick() {
 	}
 }
 
+// watchQuorum suspends the rate limit while the other nodes cannot commit without this one. The limit
+// would then only prolong the outage of the clients that it is meant to spare.
+func (fr *fetcher) watchQuorum() {
+	responding := fr.cfg.Replicas - 1 - bits.OnesCount8(fr.peers.silent)
+	if responding >= vsr.QuorumsOf(fr.cfg.Replicas).Replication || fr.peers.silent == 0 {
+		fr.short = 0
+	} else if fr.short++; fr.short == fr.cfg.Timing.Transfer() && fr.meter.Status().Limit > 0 {
+		fr.note("catching up without the rate limit: another node does not respond, so writes wait for this one", "shard", fr.cfg.Shard)
+	}
+}
+
+// allow reports whether n old bytes may be requested now.
+func (fr *fetcher) allow(n int) bool {
+	return fr.short >= fr.cfg.Timing.Transfer() || fr.meter.Allow(n)
+}
+
 // sourceLost ends all fetches from a replica, so that the waiting ones need not time out one by one.
 func (fr *fetcher) sourceLost(source uint8) {
-	for _, f := range slices.Concat(fr.running, fr.again, fr.first) {
+	for _, f := range slices.Concat(fr.running, fr.again, fr.small, fr.large) {
 		if f.source == source {
 			fr.abandon(f)
 		}
@@ -201,15 +249,19 @@ func (f *fetch) giveUp() {
 	}
 }
 
-// reject ends a fetch whose source has sent something unusable. in is the affected segment, or nil.
+// reject ends a fetch whose source has sent something unusable. in is the segment in which a batch is
+// corrupt, or nil.
 func (fr *fetcher) reject(f *fetch, in *segment.Incoming, why error) {
-	g := f.g
+	g, c := f.g, f.g.catchUp
 	fr.abandon(f)
-	g.catchUp.rejections++
-	if sched.ShouldLog(g.catchUp.rejections) {
+	if in != nil && !in.Next().SameSegment(c.rejected) {
+		c.rejected, c.rejections = in.Next(), 0
+	}
+	if c.rejections++; sched.ShouldLog(c.rejections) {
 		fr.note("a checkpoint from a peer is unusable and was discarded before it changed this replica; requesting another", "group", g.spec.ID, "op", f.offer.Op, "replica", f.source, "err", why)
 	}
-	if in != nil && g.catchUp.rejections >= rejectionsMax {
+	if in != nil && c.rejections >= rejectionsMax {
+		c.distrusts = true
 		g.stage(fr.env, in.Discard, func(error) {})
 	}
 }

@@ -2,6 +2,7 @@ package data
 
 import (
 	"errors"
+	"slices"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
@@ -50,6 +51,9 @@ type installer struct {
 	ckpt        *checkpointer
 	repairer    *repairer
 	fullScanner *fullScanner
+
+	active  []*dataGroup // groups whose installation has begun
+	drained func()       // see FinishInstalls; nil before that call
 }
 
 // stage runs a job on the group's staging queue, which orders all changes of its staged files. Unless
@@ -71,15 +75,41 @@ func (g *dataGroup) stage(e *env, job func() error, done func(error)) {
 	})
 }
 
-// begin does steps 1 and 2.
+// FinishInstalls starts no more installations, and calls done when the running ones have ended. After
+// the next checkpoint the directory then has none that a start must complete, which an earlier release
+// could not.
+func (d *Shard) FinishInstalls(done func()) {
+	d.installer.drained = done
+	d.installer.ended(nil)
+}
+
+// ended notes that the installation of a group has ended, or that the group was removed.
+func (in *installer) ended(g *dataGroup) {
+	in.active = slices.DeleteFunc(in.active, func(o *dataGroup) bool { return o == g })
+	if done := in.drained; done != nil && len(in.active) == 0 {
+		in.drained = func() {}
+		done()
+	}
+}
+
+// begin starts an installation.
 func (in *installer) begin(g *dataGroup, o vsr.Offer, reset bool, c peerCheckpoint) {
+	if in.drained == nil {
+		g.install.active, g.install.installation = true, &installation{offer: o, reset: reset, ckpt: c}
+		in.active = append(in.active, g)
+		in.record(g)
+	}
+}
+
+// record does steps 1 and 2.
+func (in *installer) record(g *dataGroup) {
 	k := &g.install
-	k.active, k.installation = true, &installation{offer: o, reset: reset, ckpt: c}
+	o, reset, c := k.offer, k.reset, k.ckpt
 	file := installFileOf(in.cfg, g.spec.ID)
 	g.stage(in.env, func() error { return file.write(c.row) }, func(err error) {
 		switch {
 		case err != nil:
-			g.transfer.Retry("cannot record a checkpoint from a peer", err, func() { in.begin(g, o, reset, c) })
+			g.transfer.Retry("cannot record a checkpoint from a peer", err, func() { in.record(g) })
 		case reset:
 			g.replica.Append(wal.Record{Kind: wal.KindReset, Group: g.spec.ID, Header: &c.row.head}, true, func() {
 				k.unsaved, k.ready = o.Op, true
@@ -145,9 +175,13 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	for _, at := range machine.Store().Missing() {
 		in.repairer.suspect(g, at)
 	}
-	if patched { // the patches were lost with the old store, and their segments may have stayed
+	if c := g.catchUp; patched || c != nil && c.distrusts { // the segments that have stayed may be corrupt or wrong
 		in.fullScanner.rescan(g)
 	}
+	if g.catchUp != nil {
+		g.catchUp.installed()
+	}
+	in.ended(g)
 }
 
 // noteSaved removes the files of an installation once the current checkpoint table contains its

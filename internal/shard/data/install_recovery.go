@@ -62,6 +62,9 @@ func (f installFile) read(s shard.GroupSpec) (c peerCheckpoint, err error) {
 	}
 	if v := f.cfg.Vault; v != nil {
 		if b, err = v.Decrypt(nil, b, cipher.KindOffer, uint64(f.group)); err != nil {
+			if errors.Is(err, cipher.ErrKeyUnknown) {
+				return c, fmt.Errorf("%s: %w; add that key to system.encryption.older_keys", f.name, err)
+			}
 			return c, badOffer("%s: %v", f.name, err)
 		}
 	}
@@ -85,12 +88,14 @@ func (f installFile) remove() error {
 func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error) {
 	file := installFileOf(rc.cfg, s.ID)
 	c, err := file.read(s)
-	if errors.Is(err, disk.ErrNotExist) {
-		if c, err = rc.convertStaging(s, row.head.Op); c.Checkpoint == nil && err == nil {
+	absent := errors.Is(err, disk.ErrNotExist)
+	begun := err == nil && rc.continues(s.ID, row.head.Op, c.row.head.Op, c.row.head.Identity)
+	if !begun && (err == nil || absent || errors.Is(err, replica.ErrStaged)) { // an earlier release may have run since, and ignores the file
+		c, err = rc.convertStaging(s, row.head.Op)
+		if begun = err == nil && c.Checkpoint != nil; absent && !begun && err == nil {
 			return false, nil
 		}
 	}
-	begun := err == nil && rc.continues(s.ID, row.head.Op, c.row.head.Op, c.row.head.Identity)
 	cfg := rc.bodies.configAbove(s, c.row.head.Op).Config
 	reset := rc.log.First(s.ID) > row.head.Op+1
 	if begun && !reset {

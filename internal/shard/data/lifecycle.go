@@ -89,6 +89,9 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	d.forgetInLog(g)
 	transferred := g.catchUp != nil || g.install.leftovers || g.install.unsaved != 0
 	d.fetcher.endCatchUp(g)
+	if g.install.active {
+		d.installer.ended(g)
+	}
 	if transferred {
 		g.discardStaged(d.env, d.cfg)
 	}

@@ -54,7 +54,7 @@ type groupRepair struct {
 	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
 	verifiedUntil uint64           // tick until which the last full scan is valid
-	removedBelow  segment.Position // the files before it were removed to make room for a transfer
+	droppedBelow  segment.Position // a peer's checkpoint has dropped the segments before it, and a fetch may remove their files
 }
 
 // corruptRange is a range of a segment that is known or suspected to be corrupt.
@@ -110,7 +110,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 			return w
 		}
 	}
-	if g.scan(at) == nil || at.Before(g.repair.removedBelow) || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
+	if g.scan(at) == nil || at.Before(g.repair.droppedBelow) || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
 		return nil
 	}
 	w := &corruptRange{g: g, from: at, until: at.Pos + 1}
@@ -149,7 +149,7 @@ func (m *repairer) turn() {
 	for m.due && !m.busy {
 		m.due = false
 		for _, w := range slices.Clone(m.ranges) {
-			if w.g.scan(w.from) == nil && !w.g.installing() || w.from.Before(w.g.repair.removedBelow) {
+			if w.g.scan(w.from) == nil && !w.g.installing() || w.from.Before(w.g.repair.droppedBelow) {
 				m.closeRange(w)
 			}
 		}
@@ -190,7 +190,7 @@ func (m *repairer) resolveFile(s corruptSegment) bool {
 	switch x := s.g.scan(s.at); {
 	case s.g.installing():
 		return false
-	case x == nil:
+	case x == nil || s.at.Before(s.g.repair.droppedBelow):
 		m.findings.Forget(s.Same)
 	case x.Patched() || m.hasRange(s.g, s.at):
 		return false

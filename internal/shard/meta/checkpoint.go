@@ -65,7 +65,11 @@ func (m *Shard) maybeCheckpoint() {
 		k.running = true
 		m.release(func(error) {})
 	}
+	m.transfer.ExpireOffers(offerTicks)
 }
+
+// offerTicks is how long an offered snapshot stays in memory without a request: a minute.
+const offerTicks = 6000
 
 // retentionLimit is the limit for replica.LogRetention.
 func (m *Shard) retentionLimit() int64 {
@@ -142,9 +146,6 @@ func (m *Shard) release(done func(error)) {
 	if head, ok := m.group.Retention().Release(m.ckpt.paired, m.ckpt.total, m.retentionLimit()); ok {
 		m.log.Release(vsr.MetadataGroup, head.Op)
 		m.log.KeepFloor(head)
-	}
-	if !m.group.Retention().Retaining() { // no peer is fetching an older snapshot, which is in memory
-		m.transfer.ForgetOffer()
 	}
 	m.writer.Reclaim(func(err error) {
 		if err != nil {

@@ -22,8 +22,10 @@ type Incoming struct {
 	// At is the position of the segment in the peer's bytes: those of Manifest.Files, back to back.
 	At uint64
 
-	cfg  *Config
-	want Info
+	cfg     *Config
+	want    Info
+	first   Position // see First
+	resumed bool
 
 	// These fields belong to Verify.
 	seg  *segment // the batches up to the last verified one
@@ -72,6 +74,42 @@ func (in *Incoming) Next() Position {
 		return in.seg.position(0, in.seg.base)
 	}
 	return in.seg.position(in.seg.size, in.seg.last+1)
+}
+
+// First returns the position of the first batch that the replica's own file lacks.
+func (in *Incoming) First() Position { return in.first }
+
+// Resumed reports whether an earlier transfer has staged some of the segment.
+func (in *Incoming) Resumed() bool { return in.resumed }
+
+// Reread reads a run from the complete staged file, and returns the position after it. The run is empty
+// at the end.
+func (in *Incoming) Reread(at Position) (*Run, Position, error) {
+	if at.Before(in.first) {
+		at = in.first
+	}
+	r := &Run{From: at}
+	file, err := in.cfg.Disk.Open(in.log.name())
+	if err != nil {
+		return nil, at, err
+	}
+	defer file.Close()
+	w := walker{
+		seg: in.seg, file: shifted{file, int64(in.log.from)}, partition: uint64(in.cfg.Partition), pos: at.Pos, end: in.want.Size, next: at.Offset,
+		encryptor: in.cfg.encryptor(at.Generation), readSize: windowMax, buffer: reusedBuffer(),
+	}
+	for w.pos < w.end && len(r.Batches) < runMax {
+		b, _, err := w.record()
+		if err == nil {
+			b, err = w.decrypt(b)
+		}
+		if err != nil {
+			return nil, at, err
+		}
+		r.Batches = append(r.Batches, b...)
+	}
+	r.sum = xxh3.Hash128(r.Batches).Bytes()
+	return r, in.seg.position(w.pos, w.next), nil
 }
 
 // Left returns the bytes from Next to the end of the segment.

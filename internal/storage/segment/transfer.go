@@ -17,9 +17,10 @@ type Transfer struct {
 	// Missing lists the segments that need bytes from the peer. The newest is first, because
 	// retention may drop the oldest before their turn comes.
 	Missing []*Incoming
+	// Staged lists all segments of which the installation needs a staged file, complete or not.
+	Staged []*Incoming
 
-	cfg    *Config
-	staged bool // the installation needs a staged file
+	cfg *Config
 }
 
 // PlanTransfer finds out which bytes of want are neither in the files of local, the manifest of the
@@ -61,7 +62,7 @@ func PlanTransfer(cfg Config, local, want *Manifest, extend bool) (*Transfer, er
 		}
 	}
 	slices.Reverse(t.Missing)
-	if t.staged {
+	if len(t.Staged) > 0 {
 		err = cfg.Disk.MkdirAll(cfg.Dir)
 	}
 	return t, err
@@ -70,12 +71,14 @@ func PlanTransfer(cfg Config, local, want *Manifest, extend bool) (*Transfer, er
 // add plans a segment of which the replica's own file has the part that have describes. It notes in
 // used the staged files that it relies on.
 func (t *Transfer) add(in *Incoming, have Info, l *listing, used map[stagedFile]bool) error {
-	t.staged = true
+	t.Staged = append(t.Staged, in)
 	in.startAfter(have)
+	in.first = in.Next()
 	log, logDone := l.complete(in.log.target, in.want.Size)
 	index, indexDone := l.complete(in.index.target, in.index.to)
 	if logDone && indexDone && log.from <= in.log.from && index.from <= in.index.from {
 		used[log], used[index] = true, true
+		in.log, in.resumed = log, true
 		return errors.Join(t.renew(log), t.renew(index))
 	}
 	for _, f := range l.of[in.log.target] {
@@ -84,7 +87,7 @@ func (t *Transfer) add(in *Incoming, have Info, l *listing, used map[stagedFile]
 			if err := in.resume(f, l.sizes[f.name()]); err != nil {
 				return err
 			}
-			used[in.log] = true
+			used[in.log], in.resumed = true, true
 			break
 		}
 	}
@@ -133,7 +136,7 @@ func (t *Transfer) Left() (bytes, space uint64) {
 
 // Finish makes the names of the staged files durable, once all segments are complete.
 func (t *Transfer) Finish() error {
-	if !t.staged {
+	if len(t.Staged) == 0 {
 		return nil
 	}
 	return syncDir(t.cfg)

@@ -18,7 +18,7 @@ const limitAdvice = "look up the limit by its name in docs/limits.md, which says
 var advices = []advice{
 	{limitAdvice, false, []string{"a limit is nearly reached", "a limit was reached"}},
 	{"free disk space, or check the device; the node recovers by itself", true,
-		[]string{"checkpoint failed", "cannot write a segment", "cannot write the write-ahead log", "cannot write the superblock"}},
+		[]string{"checkpoint failed", "cannot write a segment", "cannot write the write-ahead log", "cannot write the superblock", "cannot store a checkpoint from a peer"}},
 	{"stored data may be corrupt: stop this node and run galgo verify on its directory", true,
 		[]string{"cannot read messages for a poll", "cannot read an op that a peer"}},
 	{"galgo cluster status shows whether everything is repaired; check the node's disk and memory", false,
@@ -30,7 +30,7 @@ var advices = []advice{
 	{"nothing, if a node was restarted or stepped down; otherwise check the network and the disks for pauses", false,
 		[]string{"view change started", "view change completed", "stepping down as the primary", "moving the primary", "replication events are not logged"}},
 	{"nothing: this node is catching up with the others", false,
-		[]string{"log repair started", "log repair completed", "checkpoint transfer started", "checkpoint transfer ended"}},
+		[]string{"log repair started", "log repair completed", "checkpoint transfer started", "checkpoint transfer ended", "catching up from other nodes"}},
 	{"raise limits.connections and the limit of open files, or find the client that keeps so many: galgo client list", false,
 		[]string{"connection refused: limits.connections", "lowered limits.connections"}},
 	{"check the port, the TLS settings and the credentials of the client at this address", false,

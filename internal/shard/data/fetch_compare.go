@@ -1,0 +1,89 @@
+package data
+
+import (
+	"fmt"
+
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+// requestSums compares a run with the copies of the other replicas, except those with a bit in except.
+// A wrong batch can have valid checksums, and its copy would be a second vote for it. A difference
+// ends the fetch. Otherwise then learns whether a replica other than the source has the whole run.
+func (f *fetch) requestSums(r *segment.Run, in *segment.Incoming, except uint8, then func(confirmed bool)) {
+	where := rangeOf(r.From, r.End())
+	f.fr.peers.request(vsr.MessageRequestSum, where, &rangeRequest{
+		g: f.g, wanted: vsr.MessageSum, except: except,
+		done: func(responses []vsr.Message, _ bool) {
+			if f.ended {
+				return
+			}
+			confirmed := false
+			for _, m := range responses {
+				if m.Range.End > 0 && !r.Matches(segment.RangeSum{End: m.Range.End, Sum: m.Range.Sum}) {
+					f.fr.peers.sendRangeToAll(f.g, vsr.MessageRecheck, where)
+					f.fr.reject(f, nil, fmt.Errorf("replica %d has other messages from offset %d on", m.From, r.From.Offset))
+					f.g.stage(f.fr.env, in.Discard, func(error) {})
+					return
+				}
+				confirmed = confirmed || m.From != f.source && m.Range.End == r.End()
+			}
+			then(confirmed)
+		},
+	})
+}
+
+// compareAgain completes a fetch whose segments are all staged. It first reads those bytes again that
+// no third replica has confirmed, and compares them with all replicas.
+//
+// The third replica may restart during a transfer of hours, and miss gigabytes of it. If the source has
+// a wrong batch there, the source and this replica would later outvote the only correct copy. The bytes
+// stay unconfirmed if no third replica responds now either, because two nodes of three must be able to
+// go on.
+func (f *fetch) compareAgain(staged []*segment.Incoming) {
+	for uncompared := f.g.catchUp.uncompared; len(staged) > 0 && f.hasThird(); staged = staged[1:] {
+		if at, ok := uncompared[startOf(staged[0].First())]; ok {
+			f.compareStaged(staged, at)
+			return
+		}
+	}
+	f.fr.complete(f)
+}
+
+// hasThird reports whether a replica other than the source responds.
+func (f *fetch) hasThird() bool {
+	for r := range f.g.replica.Members().Others() {
+		if r != f.source && f.fr.peers.silent&(1<<r) == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// compareStaged compares the first of the segments from a position on, and then goes on with the others.
+func (f *fetch) compareStaged(staged []*segment.Incoming, at segment.Position) {
+	in, uncompared := staged[0], f.g.catchUp.uncompared
+	var r *segment.Run
+	var next segment.Position
+	f.g.stage(f.fr.env, func() (err error) {
+		r, next, err = in.Reread(at)
+		return err
+	}, func(err error) {
+		switch {
+		case f.ended:
+		case err != nil:
+			f.fr.diskFailed(f, err)
+			if isCorruption(err) {
+				f.g.stage(f.fr.env, in.Discard, func(error) {})
+			}
+		case len(r.Batches) == 0:
+			delete(uncompared, startOf(at))
+			f.compareAgain(staged[1:])
+		default:
+			f.requestSums(r, in, 0, func(bool) {
+				uncompared[startOf(at)] = next
+				f.compareAgain(staged)
+			})
+		}
+	})
+}
