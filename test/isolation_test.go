@@ -112,6 +112,29 @@ func TestOneLinkIsCut(t *testing.T) {
 	}
 }
 
+// The other two nodes have stopped, so there is nowhere to go. The third keeps a request until they are back.
+func TestRequestOutlastsAStoppedMajority(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.start()
+	f.dial(0)
+	f[1].kill()
+	f[2].kill()
+	time.Sleep(2500 * time.Millisecond) // A node that is cut off would send its clients away by now.
+	sent := make(chan error, 1)
+	go func() {
+		raw, err := dialRaw(f[0].address) // It does not retry its login.
+		if err == nil {
+			raw.conn.Close()
+		}
+		sent <- err
+	}()
+	f[1].start()
+	if err := <-sent; err != nil {
+		t.Error(err)
+	}
+}
+
 // gapWindow is how long BenchmarkFailoverGaps lets a fault last.
 const gapWindow = 15 * time.Second
 

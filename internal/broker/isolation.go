@@ -2,11 +2,11 @@ package broker
 
 import "time"
 
-// isolationLinger is how long an isolated node keeps a connection open after it has refused a request. The
-// requests that wait on the connection get their responses meanwhile.
-const isolationLinger = 100 * time.Millisecond
+// isolationLinger is how long an isolated node keeps a connection open after it has refused a request. The other
+// requests that wait on the connection get their responses meanwhile: each checks for isolation every 200 ms.
+const isolationLinger = 350 * time.Millisecond
 
-// Isolated reports whether this node has no contact with a quorum. Requests then fail without waiting.
+// Isolated reports whether this node is cut off from a quorum. Requests then fail without waiting.
 func (b *Broker) Isolated() bool { return b.options.Isolated() }
 
 // CloseIfIsolated closes the connection shortly, if this node is isolated. A protocol calls it after it has
@@ -16,6 +16,10 @@ func (b *Broker) Isolated() bool { return b.options.Isolated() }
 // closed connection makes them try another address, as they do when a node has died.
 func (c *Conn) CloseIfIsolated() {
 	if c.broker.Isolated() && !c.closing.Swap(true) {
-		c.broker.clock.AfterFunc(isolationLinger, c.link.Close)
+		c.broker.clock.AfterFunc(isolationLinger, func() {
+			if c.closing.Store(false); c.broker.Isolated() {
+				c.link.Close()
+			}
+		})
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -101,9 +102,9 @@ func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, 
 		replica uint8
 		groups  []backend.GroupStatus
 	}
-	reply, ok := Await(q.ctx, q.conn, func(done func(response)) {
+	reply, ok := await.Local(q.ctx, &q.conn.waiter, func(done func(response)) {
 		q.conn.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(response{replica, groups}) })
-	}, nil)
+	})
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
@@ -118,7 +119,7 @@ func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code 
 	if !q.allows(metadata.RuleManageServer, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	reply, ok := Await(q.ctx, q.conn, func(done func([]backend.SteppedDown)) { q.conn.broker.backend.StepDown(which, done) }, nil)
+	reply, ok := await.Local(q.ctx, &q.conn.waiter, func(done func([]backend.SteppedDown)) { q.conn.broker.backend.StepDown(which, done) })
 	if !ok {
 		return nil, galgo.CodeTransientNotCommitted
 	}
@@ -153,7 +154,7 @@ func (q *Query) Corruption() (backend.Corruption, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Corruption{}, galgo.CodeUnauthorized
 	}
-	damage, ok := Await(q.ctx, q.conn, func(done func(backend.Corruption)) { q.conn.broker.backend.Corruption(done) }, nil)
+	damage, ok := await.Local(q.ctx, &q.conn.waiter, func(done func(backend.Corruption)) { q.conn.broker.backend.Corruption(done) })
 	if !ok {
 		return backend.Corruption{}, galgo.CodeTransientNotAccepted
 	}

@@ -157,6 +157,31 @@ func TestPrimariesMoveBack(t *testing.T) {
 	}
 }
 
+// A primary does not move back while too few replicas are heard to elect its successor.
+func TestPrimaryStaysWithoutAQuorumOfVoters(t *testing.T) {
+	c := newCluster(t, 5, worldConfig())
+	admin, group := c.begin()
+	c.createTopic(admin, "t")
+	g := group("t", 0)
+	preferred := int(g % 5)
+	c.send(g, "first")
+	c.kill(preferred)
+	c.send(g, "second")
+	c.start(preferred, false)
+	c.all(g, 2)
+	primary := c.leader(g)
+	c.lost = func(m vsr.Message) bool { return int(m.From) != preferred && int(m.From) != primary }
+	for range 2*clusterTiming.HeartbeatTicks + 2 {
+		c.round()
+	}
+	before, _ := c.nodes[primary].engine.Status(vsr.GroupID(g))
+	c.nodes[primary].engine.Replicas().Rebalance(&replica.Placement{Healthy: 0b11111, ViewAge: make([]uint64, 5), Steps: 1, Take: func() bool { return true }})
+	c.round()
+	if after, _ := c.nodes[primary].engine.Status(vsr.GroupID(g)); !before.Primary || after.State != before.State {
+		t.Errorf("before: %+v\nafter: %+v", before, after)
+	}
+}
+
 // A node reports the state of each of its groups.
 func TestGroupsOfANode(t *testing.T) {
 	c, _, g := topicOf(t)

@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
 // Errors of connections.
 var (
-	ErrRefused = errors.New("memnet: connection refused")
+	ErrRefused = fmt.Errorf("memnet: %w", syscall.ECONNREFUSED)
 	ErrReset   = errors.New("memnet: connection reset")
 	ErrInUse   = errors.New("memnet: address in use")
 )

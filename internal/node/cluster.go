@@ -390,7 +390,7 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([]byte)) {
 	if subject == router.SubjectSurvey {
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
-	} else if subject == connectivity.Subject {
+	} else if subject == peer.SubjectProbe {
 		answer(c.handleProbe(from))
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
@@ -411,6 +411,9 @@ func (c *cluster) StatusChanged(replica uint8) {
 func (c *cluster) LinkDown(replica uint8) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected {
 		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.name(int(replica)))
+	}
+	if m := c.monitor.Load(); m != nil {
+		m.LinkDown(replica)
 	}
 	if e := c.engine.Load(); e != nil {
 		e.LinkDown(replica)

@@ -44,18 +44,19 @@ func (g *Group[R]) readyToLead() uint32 {
 	return caughtUp
 }
 
-// Evacuate hands the role of primary to the first of the given replicas that can take over now, if there
-// is one.
-func (g *Group[R]) Evacuate(to uint32) {
+// Evacuate hands the role of primary to the first of the given replicas that can take over now, and
+// reports whether there was one.
+func (g *Group[R]) Evacuate(to uint32) bool {
 	if g.rawCore.Primary() != g.members.Self {
-		return
+		return false
 	}
 	to &= g.readyToLead()
 	for r := range vsr.Ranking(g.id, g.members.Count) {
 		if to>>r&1 != 0 && g.StepDownFor(r) == nil {
-			return
+			return true
 		}
 	}
+	return false
 }
 
 // StepDown hands the role of primary to another replica and returns that replica. It fails with vsr.ErrNotPrimary

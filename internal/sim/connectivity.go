@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
 	"galgo/internal/vsr"
 )
@@ -51,9 +52,32 @@ func (p *plan) balancerPeriods() balancer.Periods {
 	return balancer.Periods{Healthy: 3 * timeout, Settled: 14 * timeout, Pass: timeout}
 }
 
+// linkDown reports to a running node that its connection to another broke.
+func (n *node) linkDown(replica uint8) {
+	n.monitor.LinkDown(replica)
+	n.engine.LinkDown(replica)
+}
+
+// Probe implements connectivity.Peers.
+func (r *rpc) Probe(to uint8, done func([]byte, error)) (cancel func()) {
+	w := r.from.w
+	if other := w.nodes[to]; other.engine == nil && !w.net.isCut(r.from, other) && !w.net.isCut(other, r.from) {
+		done(nil, peer.ErrStopped)
+		return func() {}
+	}
+	if !w.faultsEnded && oneIn(w.net.calls, 50) { // The response is dropped, and the connection stays.
+		return func() {}
+	}
+	return r.Call(to, peer.Control, peer.SubjectProbe, nil, nil, done)
+}
+
+// Reset implements connectivity.Peers. It does nothing, because the end of a connection would fail the requests that
+// the router must give up by itself, and no request is delivered after a cut.
+func (r *rpc) Reset(uint8) {}
+
 // handleCall serves a request of another node.
 func (n *node) handleCall(from, subject uint8, request []byte, respond func([]byte)) {
-	if subject == connectivity.Subject && !n.isReleased() {
+	if subject == peer.SubjectProbe && !n.isReleased() {
 		respond(n.monitor.HandleProbe(from))
 		return
 	}

@@ -22,7 +22,7 @@ func (p *plan) drawFailover(o Options) {
 	rng := stream(o.Seed, partFailover)
 	p.failover.released = pick(rng, 0, 0, rng.Uint32(), ^uint32(0))
 	if len(o.Faults) == 0 {
-		p.faults[faultFailover] = oneIn(rng, 5)
+		p.faults[faultFailover] = oneIn(rng, 8)
 	}
 	p.faults[faultFailover] = p.faults[faultFailover] && p.replicas >= 3
 }
@@ -53,10 +53,10 @@ func (w *world) failOver() {
 	a, b := w.nodes[order[0]], w.nodes[order[1]]
 	f.load = startFailoverLoad(w)
 	f.run(between(rng, 1, 2*f.timeout), nil)
-	switch rng.IntN(6) {
-	case 0, 1:
+	switch rng.IntN(3) {
+	case 0:
 		f.killAndRestart(a, b, oneIn(rng, 2))
-	case 2:
+	case 1:
 		f.cutLink(a, b)
 	default:
 		direction := rng.IntN(3)

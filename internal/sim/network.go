@@ -129,7 +129,7 @@ func (t *network) down(n *node) {
 		}
 		t.w.after(between(t.rng, 0, 50*millisecond), func() {
 			if other.engine != nil && !t.cut[[2]uint8{n.id, other.id}] {
-				other.engine.LinkDown(n.id)
+				other.linkDown(n.id)
 			}
 		})
 	}
@@ -140,7 +140,7 @@ func (t *network) sever(from, to uint8) {
 	t.cut[[2]uint8{from, to}] = true
 	for _, pair := range [][2]uint8{{from, to}, {to, from}} {
 		if n := t.w.nodes[pair[0]]; n.engine != nil && oneIn(t.rng, 3) {
-			n.engine.LinkDown(pair[1])
+			n.linkDown(pair[1])
 		}
 	}
 }

@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 
-	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 )
 
@@ -44,7 +43,7 @@ func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []b
 		call.finish(nil, peer.ErrNotSent)
 		return func() {}
 	}
-	if subject != connectivity.Subject {
+	if subject != peer.SubjectProbe {
 		w.cover.Forwarded++
 	}
 	request := slices.Concat(head, body)

@@ -574,7 +574,7 @@ func (d *scenario) sever(a, b uint8, silentCut bool) {
 	}
 	for _, pair := range [][2]uint8{{a, b}, {b, a}} {
 		if n := w.nodes[pair[0]]; n.engine != nil && !silentCut && oneIn(d.rng, 2) {
-			n.engine.LinkDown(pair[1])
+			n.linkDown(pair[1])
 		}
 	}
 }

@@ -56,15 +56,16 @@ func (c *Core) viewAfterSuspicion(latest View, suspecters uint32) View {
 	if live.Responsive == 0 {
 		return latest + 1
 	}
-	if c.status == StatusRecovering { // The replicas have restarted together, so the last primary is as good as any.
-		return c.nextViewOf(c.firstOf(live.Responsive|suspecters|c.probers()), latest)
-	}
 	failed := c.primaryOf(latest)
 	candidates := c.candidates(live.Responsive&^(1<<failed), suspecters) &^ (1 << failed)
+	down := live.Responsive>>failed&1 == 0 || c.election.cause == CauseLinkDown || c.election.cause == CauseRestarted
+	if restarted := c.self() | c.probers(); c.status == StatusRecovering && restarted>>failed&1 != 0 {
+		candidates, down = candidates|restarted, true // Replicas that restart together are all as good as each other.
+	}
 	if fit := candidates &^ live.Unfit; fit != 0 {
 		candidates = fit
 	}
-	if live.Responsive>>failed&1 == 0 || c.election.cause == CauseLinkDown || c.election.cause == CauseRestarted {
+	if down {
 		return c.nextViewOf(c.firstOf(candidates), latest)
 	}
 	return c.nextViewOf(c.nextOf(candidates, failed), latest)
@@ -88,6 +89,13 @@ func (c *Core) viewAfterTimeout() View {
 		return c.view + 1
 	}
 	return c.nextViewOf(c.nextOf(c.candidates(live.Responsive, c.election.leaving), c.Primary()), c.view)
+}
+
+// electIsDown reports whether the election has chosen a node that is now known to be down, because two nodes have
+// died together. It holds only for the first view of an election, so cut links cannot end view after view.
+func (c *Core) electIsDown() bool {
+	up := c.liveness().Responsive
+	return c.election.tries == 1 && (up|c.election.leaving)>>c.Primary()&1 == 0 && bits.OnesCount32(up) >= c.quorums.ViewChange
 }
 
 // firstOf returns the first replica of the ranking that is in a set, or this replica if the set is empty.

@@ -67,6 +67,24 @@ func TestChoiceOfTheNextPrimary(t *testing.T) {
 	}
 }
 
+// Two nodes die together, and the election has chosen the second before it knew.
+func TestElectionSkipsANodeThatDiedMeanwhile(t *testing.T) {
+	live := Liveness{Responsive: 0b11110}
+	cfg := config(4, 5)
+	cfg.Liveness = func() Liveness { return live }
+	c := New(cfg, Recovered{Fresh: true})
+	c.enterViewChange(1)
+	c.StateDurable(*c.Ready().Persist)
+	c.election.leaving = 0b11100
+	if c.Tick(); c.view != 1 {
+		t.Fatalf("view %d, although its primary is up", c.view)
+	}
+	live.Responsive = 0b11100
+	if c.Tick(); c.view == 1 || c.Primary() < 2 {
+		t.Errorf("view %d", c.view)
+	}
+}
+
 // When views do not start, each replica that is up gets its turn, even an unfit one.
 func TestViewsThatDoNotStartRotate(t *testing.T) {
 	cfg := config(0, 5)

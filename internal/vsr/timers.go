@@ -330,7 +330,7 @@ func (c *Core) tickViewChange() {
 	}
 	c.tickProbe()
 	c.clocks.status++
-	if c.clocks.status < c.clocks.statusMax {
+	if c.clocks.status < c.clocks.statusMax && !c.electIsDown() {
 		return
 	}
 	if c.leavers() >= c.quorums.ViewChange && !c.needsPersist() {

@@ -80,6 +80,15 @@ func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 // Call starts an asynchronous operation and waits for its result. It returns false if the request times out, ctx ends or
 // the node is isolated first; the outcome is then unknown, and late, unless it is nil, gets the result when it arrives.
 func Call[T any](ctx context.Context, w *Waiter, start func(done func(T)), late func(T)) (result T, ok bool) {
+	return await(ctx, w, start, late, w.isolated)
+}
+
+// Local is Call for an operation that needs no other node, and so goes on while this one is isolated.
+func Local[T any](ctx context.Context, w *Waiter, start func(done func(T))) (result T, ok bool) {
+	return await(ctx, w, start, nil, func() bool { return false })
+}
+
+func await[T any](ctx context.Context, w *Waiter, start func(done func(T)), late func(T), hopeless func() bool) (result T, ok bool) {
 	c := &call[T]{ready: make(chan struct{}), late: late}
 	start(c.complete)
 	select {
@@ -88,20 +97,20 @@ func Call[T any](ctx context.Context, w *Waiter, start func(done func(T)), late 
 	default:
 	}
 	w.Flush()
-	if w.wait(ctx, c.ready) {
+	if w.wait(ctx, c.ready, hopeless) {
 		return c.result, true
 	}
 	return c.abandon()
 }
 
 // wait reports whether the signal has arrived before the request had to end.
-func (w *Waiter) wait(ctx context.Context, signal <-chan struct{}) bool {
+func (w *Waiter) wait(ctx context.Context, signal <-chan struct{}, hopeless func() bool) bool {
 	for deadline := w.begun.Add(w.timeout); ; {
 		next := w.clock.Now().Add(isolationInterval)
 		if !next.Before(deadline) {
 			return w.clock.Wait(ctx, signal, deadline)
 		}
-		if arrived := w.clock.Wait(ctx, signal, next); arrived || ctx.Err() != nil || w.isolated() {
+		if arrived := w.clock.Wait(ctx, signal, next); arrived || ctx.Err() != nil || hopeless() {
 			return arrived
 		}
 	}

@@ -68,11 +68,13 @@ type history struct {
 	required   time.Duration // healthyFor from which it gets primaries
 	outages    int           // recent ones
 	upFor      time.Duration // since it was last down
+	unwellFor  time.Duration // since it was last healthy
+	returned   bool          // It has had an outage, or has lagged, since this node started.
 }
 
-// upMin is how long a node must be up for the next outage to count as another. The connections to a node
-// that returns may break several times.
-const upMin = time.Second
+// lastingMin is how long a node must be up for the next outage to count as another, because the connections to
+// a node that returns may break several times. Nor is it an outage if a node responds this soon after the start.
+const lastingMin = time.Second
 
 // New returns a balancer that knows no node as healthy yet.
 func New(o Options) *Balancer {
@@ -103,13 +105,19 @@ func (b *Balancer) Step(s connectivity.State) {
 
 // record adds one round to the history of a node.
 func (b *Balancer) record(h *history, down, unfit bool) {
-	if down && h.upFor >= min(upMin, b.o.Healthy/4) {
+	lasting := min(lastingMin, b.o.Healthy/4)
+	if down && h.upFor >= lasting {
+		h.returned = true
 		h.required = min(b.o.Healthy<<h.outages, b.o.Settled)
 		if h.required < b.o.Settled {
 			h.outages++
 		}
 	}
 	h.upFor, h.healthyFor = h.upFor+b.o.Interval, h.healthyFor+b.o.Interval
+	if h.unwellFor += b.o.Interval; !down && !unfit {
+		h.unwellFor = 0
+	}
+	h.returned = h.returned || h.unwellFor > lasting
 	switch {
 	case down:
 		h.upFor, h.healthyFor = 0, 0
@@ -128,7 +136,11 @@ func (b *Balancer) placement(s connectivity.State) *replica.Placement {
 		if h.healthyFor >= h.required && s.Responsive>>r&1 != 0 {
 			p.Healthy |= 1 << r
 		}
-		p.ViewAge[r] = uint64(min(max(h.healthyFor-b.o.Healthy, b.o.Healthy), b.o.Settled) / engine.Tick)
+		age := b.o.Settled
+		if h.returned {
+			age = min(max(h.healthyFor-b.o.Healthy, b.o.Healthy), age)
+		}
+		p.ViewAge[r] = uint64(age / engine.Tick)
 	}
 	return p
 }

@@ -79,8 +79,13 @@ func TestNodeThatLagsWaitsUntilItHasCaughtUp(t *testing.T) {
 
 func TestStepDownLastsLongerThanAFailover(t *testing.T) {
 	r := newRig(true, 0, 0)
-	if r.run(healthy, time.Hour); r.viewAge() != 5*time.Minute {
+	r.run(down, interval) // This node has just started, as in a rolling restart.
+	if r.run(healthy, 10*time.Second); r.viewAge() != 5*time.Minute {
 		t.Errorf("a view must last %v", r.viewAge())
+	}
+	r.run(down, time.Second)
+	if r.run(healthy, time.Hour); r.viewAge() != 5*time.Minute {
+		t.Errorf("long after an outage, a view must last %v", r.viewAge())
 	}
 }
 

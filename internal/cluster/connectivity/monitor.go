@@ -12,7 +12,9 @@ package connectivity
 
 import (
 	"context"
+	"errors"
 	"math/bits"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,9 +32,10 @@ const (
 	responsiveRounds = 2
 )
 
-// Peers sends requests to other nodes. See peer.Links.
+// Peers are the links to the other nodes. See peer.Links.
 type Peers interface {
-	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Probe(to uint8, done func(response []byte, err error)) (cancel func())
+	Reset(to uint8)
 }
 
 // Local is what the monitor needs from the replicas of this node. See engine.Replicas.
@@ -86,11 +89,13 @@ type Monitor struct {
 
 // node is what the monitor knows about one node.
 type node struct {
-	report  report
-	probing bool // A probe is in flight.
-	up      bool // The last probe that has ended got a response from a running node.
-	silent  int  // rounds since that response
-	missed  int  // consecutive rounds in which it was not responsive, but another node reached it
+	report     report
+	probes     []func() // These cancel the latest probes, oldest first.
+	probedBack bool     // In this round, HandleProbe has sent one.
+	up         bool     // The last probe that has ended got a response from a running node.
+	silent     int      // rounds since that response
+	unheard    int      // rounds since that response, or since the last sign that it is stopped or starting
+	missed     int      // consecutive rounds in which it was not responsive, but another node reached it
 }
 
 // New returns a monitor. Run starts it.
@@ -104,8 +109,8 @@ func New(o Options) *Monitor {
 // Interval returns the time between two rounds.
 func (m *Monitor) Interval() time.Duration { return m.interval }
 
-// Isolated reports whether this node has had no contact with a quorum for an election timeout. Its
-// clients should go to another node.
+// Isolated reports whether this node has been cut off from a quorum for an election timeout. Its clients
+// should go to another node.
 func (m *Monitor) Isolated() bool { return m.isolated.Load() }
 
 // Responsive reports whether a node has responded recently.
@@ -135,7 +140,9 @@ func (m *Monitor) Run(ctx context.Context, observe func(State)) {
 // so that the end of an outage does not wait for the next round.
 func (m *Monitor) HandleProbe(from uint8) []byte {
 	m.mu.Lock()
-	own, back := m.nodes[m.o.Self].report, int(from) < len(m.nodes) && !m.nodes[from].up
+	n := &m.nodes[from]
+	own, back := m.nodes[m.o.Self].report, !n.up && !n.probedBack
+	n.probedBack = n.probedBack || back
 	m.mu.Unlock()
 	if back {
 		m.probe(from)
@@ -143,26 +150,41 @@ func (m *Monitor) HandleProbe(from uint8) []byte {
 	return own.append(nil)
 }
 
-// probe sends a probe, unless one is in flight. That one ends with its connection at the latest.
+// LinkDown reports that the connection to a node broke. Call it before the groups learn of that, so that
+// their elections know.
+func (m *Monitor) LinkDown(replica uint8) { m.record(replica, nil, peer.ErrLost) }
+
+// probe sends a probe. It does not wait for the previous one, whose response may have been dropped, and
+// gives up on those that are several timeouts old.
 func (m *Monitor) probe(to uint8) {
-	m.mu.Lock()
-	n := &m.nodes[to]
-	skip := n.probing || to == m.o.Self
-	n.probing = true
-	m.mu.Unlock()
-	if skip {
+	if to == m.o.Self {
 		return
 	}
-	m.o.Peers.Call(to, peer.Control, Subject, nil, nil, func(response []byte, err error) {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		n.probing, n.report = false, decodeReport(response, len(m.nodes))
-		n.up = err == nil && n.report.flags&flagStarting == 0
-		if n.up {
-			n.silent = 0
-		}
-		m.publish()
-	})
+	cancel := m.o.Peers.Probe(to, func(response []byte, err error) { m.record(to, response, err) })
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := &m.nodes[to]
+	if len(n.probes) == 4*m.timeout {
+		n.probes[0]()
+		n.probes = slices.Delete(n.probes, 0, 1)
+	}
+	n.probes = append(n.probes, cancel)
+}
+
+// record takes the result of a probe.
+func (m *Monitor) record(from uint8, response []byte, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := &m.nodes[from]
+	n.report = decodeReport(response, len(m.nodes))
+	n.up = err == nil && n.report.flags&flagStarting == 0
+	if n.up {
+		n.silent = 0
+	}
+	if err == nil || errors.Is(err, peer.ErrStopped) {
+		n.unheard = 0
+	}
+	m.publish()
 }
 
 // endRound advances the counts of rounds.
@@ -171,7 +193,9 @@ func (m *Monitor) endRound() State {
 	defer m.mu.Unlock()
 	m.lagging = countIf(m.o.Local.Lagging(), m.lagging)
 	for r := range m.nodes {
-		m.nodes[r].silent = countIf(uint8(r) != m.o.Self, m.nodes[r].silent)
+		if n := &m.nodes[r]; uint8(r) != m.o.Self {
+			n.silent, n.unheard, n.probedBack = n.silent+1, n.unheard+1, false
+		}
 	}
 	responsive, reached := m.where(isResponsive), uint32(0)
 	for r := range m.nodes {
@@ -220,12 +244,16 @@ func (m *Monitor) publish() {
 	m.unreachable.Store(silent | m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 }))
 	m.o.Local.SetLiveness(m.state.Liveness)
 	switch {
-	case m.isolated.Swap(isolated) == isolated:
+	case m.Isolated() == isolated:
 	case isolated:
+		for _, r := range members(silent) {
+			m.o.Peers.Reset(uint8(r))
+		}
 		m.o.Note("this node has no contact with a quorum; it refuses requests and disconnects their clients until it has. Check the network and the other nodes", "silent replicas", members(silent))
 	default:
 		m.o.Note("this node has contact with a quorum again")
 	}
+	m.isolated.Store(isolated)
 }
 
 // reportSelf updates this node's own report. A link counts as cut, and the node as lagging, only after a
@@ -249,17 +277,15 @@ func (m *Monitor) reportSelf(responsive uint32, isolated bool) {
 	m.cutNoted = own.cut != 0
 }
 
-// unfit returns the nodes that lag, and both ends of each cut link. A node in a minority misses nearly
+// unfit returns the nodes that lag or are isolated, and both ends of each cut link. A node in a minority misses nearly
 // all others, which says nothing about them.
 func (m *Monitor) unfit(responsive uint32) (set uint32) {
 	for r := range m.nodes {
 		switch n := &m.nodes[r]; {
 		case responsive>>r&1 == 0:
-		case inMinority(n):
-			set |= 1 << r
-		case n.report.cut != 0:
+		case n.report.cut != 0 && !inMinority(n):
 			set |= 1<<r | n.report.cut
-		case n.report.flags&flagLagging != 0:
+		case n.report.flags&(flagLagging|flagIsolated) != 0:
 			set |= 1 << r
 		}
 	}
@@ -278,7 +304,13 @@ func (m *Monitor) better(responsive uint32) uint32 {
 // isIsolated decides whether this node is isolated. While its metadata is current, it hears the primary of
 // the metadata, and the probes may merely be stuck behind other messages. It then waits twice as long,
 // and counts as isolated only if it could not even commit.
+//
+// A node whose peers have merely stopped is not isolated. Its clients have nowhere to go, and do better to
+// wait here for a restart.
 func (m *Monitor) isIsolated() bool {
+	if elsewhere := m.where(func(n *node) bool { return n.unheard > m.timeout }); bits.OnesCount32(elsewhere) < m.quorums.Replication {
+		return false
+	}
 	heardWithin := func(rounds int) int {
 		return bits.OnesCount32(m.where(func(n *node) bool { return n.silent <= rounds }))
 	}

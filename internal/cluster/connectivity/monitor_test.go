@@ -22,6 +22,8 @@ type testNode struct {
 	c                *cluster
 	current, lagging bool
 	response         []byte // replaces that of its monitor, unless it is nil
+	stopped          bool
+	resets           int
 	last             State
 }
 
@@ -29,10 +31,13 @@ func (n *testNode) Current() bool            { return n.current }
 func (n *testNode) Lagging() bool            { return n.lagging }
 func (n *testNode) SetLiveness(vsr.Liveness) {}
 func (n *testNode) AbandonRequests()         {}
+func (n *testNode) Reset(uint8)              { n.resets++ }
 
-func (n *testNode) Call(to uint8, _ peer.Channel, _ uint8, _, _ []byte, done func([]byte, error)) func() {
+func (n *testNode) Probe(to uint8, done func([]byte, error)) func() {
 	deliver := func() {
-		if other := n.c.nodes[to]; other.response != nil {
+		if other := n.c.nodes[to]; other.stopped {
+			done(nil, peer.ErrStopped)
+		} else if other.response != nil {
 			done(other.response, nil)
 		} else {
 			done(other.HandleProbe(n.o.Self), nil)
@@ -101,7 +106,7 @@ func TestNodeInAMinority(t *testing.T) {
 				}
 			}
 		})
-		if !c.nodes[0].Isolated() || !c.nodes[1].Unreachable(0) || !c.nodes[4].Unreachable(0) {
+		if !c.nodes[0].Isolated() || c.nodes[0].resets != len(others) || !c.nodes[1].Unreachable(0) || !c.nodes[4].Unreachable(0) {
 			t.Errorf("cut from %v: node 0 is not taken for isolated", others)
 		}
 		if c.heal(); c.nodes[0].Isolated() {
@@ -119,6 +124,27 @@ func TestCurrentMetadataDelaysIsolation(t *testing.T) {
 	}
 	if c.run(2, nil); !c.nodes[0].Isolated() {
 		t.Error("not isolated")
+	}
+}
+
+func TestNodeWhosePeersHaveStoppedIsNotIsolated(t *testing.T) {
+	c := newCluster(3)
+	c.nodes[1].stopped = true
+	c.sever(0, 2)
+	if c.run(4*roundsPerTimeout, nil); c.nodes[0].Isolated() || !c.nodes[0].Unreachable(1) {
+		t.Errorf("%+v", c.nodes[0].last)
+	}
+}
+
+// A peer drops its responses until it has dialed this node.
+func TestProbesGoOnAfterDroppedResponses(t *testing.T) {
+	c := newCluster(3)
+	c.sever(0, 1, 2)
+	c.run(6*roundsPerTimeout, nil)
+	c.held = nil
+	c.heal()
+	if c.run(1, nil); c.nodes[0].Isolated() || c.nodes[0].last.Responsive != 0b111 {
+		t.Errorf("%+v", c.nodes[0].last)
 	}
 }
 

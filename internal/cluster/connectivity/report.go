@@ -2,12 +2,9 @@ package connectivity
 
 import "encoding/binary"
 
-// Subject is the subject of a probe, which is an empty request. The response is a report. Releases
-// that do not know the subject respond with no bytes, which shows only that they are reachable.
-const Subject uint8 = 33
-
-// report is what a node says about itself. The sets have a bit for each node. Later releases may
-// append more.
+// report is the response to a probe: what a node says about itself. The sets have a bit for each node.
+// Later releases may append more. Earlier ones respond with no bytes, which shows only that they are
+// reachable.
 //
 //	off  size  field
 //	  0     4  reaches  the nodes that respond to it and are in no minority, and itself

@@ -274,6 +274,10 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 // empty response instead.
 func (in *incoming) handleRequest(body []byte) {
 	id, subject := binary.LittleEndian.Uint64(body), body[8]
+	if subject == SubjectProbe {
+		in.link.links.handler.HandleCall(in.link.id, subject, nil, func(response []byte) { in.link.respond(id, response) })
+		return
+	}
 	if !in.requests.tryAcquire(requestOverhead + len(body)) {
 		in.link.respond(id, nil)
 		return

@@ -53,6 +53,15 @@ func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, 
 	return c.next, true
 }
 
+// beginUnlimited registers a request that counts towards no limit of bytes.
+func (c *calls) beginUnlimited(to uint8, done func([]byte, error)) (id uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.next++
+	c.pending[c.next] = call{to: to, done: done}
+	return c.next
+}
+
 // remove deletes a pending request. The caller holds c.mu.
 func (c *calls) remove(id uint64, q call) {
 	delete(c.pending, id)

@@ -9,6 +9,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"galgo/internal/socket"
@@ -34,6 +36,7 @@ type outgoing struct {
 	channel Channel
 	queue   *queue
 	retry   chan struct{} // Signaled when the peer has just connected to this node, to skip the backoff.
+	refused atomic.Bool   // The peer's machine has refused the last connection.
 	logged  string        // The kind of the last logged failure, to suppress repeats.
 
 	version uint16 // The protocol version of the current connection.
@@ -50,6 +53,7 @@ func (o *outgoing) run(ctx context.Context) {
 	pause := backoffMin
 	for ctx.Err() == nil {
 		conn, process, err := o.connect(ctx)
+		o.refused.Store(errors.Is(err, syscall.ECONNREFUSED))
 		if err == nil {
 			began := time.Now()
 			err = o.serve(ctx, conn, process)
@@ -163,7 +167,13 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	closed := context.AfterFunc(ctx, func() { conn.Close() })
+	end := func() {
+		if context.Cause(ctx) == errReset {
+			socket.Reset(conn)
+		}
+		conn.Close()
+	}
+	closed := context.AfterFunc(ctx, end)
 	defer closed()
 	gone := make(chan struct{})
 	go func() { // The peer never writes to this connection, so the read returns when it closes.
@@ -178,7 +188,7 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 	}
 	err := o.write(ctx, conn)
 	o.queue.reopen(false)
-	conn.Close()
+	end()
 	<-gone
 	o.link.closed(o.channel)
 	return err

@@ -92,13 +92,15 @@ func (q *queue) put(e entry, r priority) bool {
 	return true
 }
 
-// force queues an entry regardless of the limits. The caller must limit such entries itself.
-func (q *queue) force(e entry, r priority) {
+// force queues an entry regardless of the limits. The caller must limit such entries itself. It returns
+// false if there is no connection.
+func (q *queue) force(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.open {
 		q.add(e, r)
 	}
+	return q.open
 }
 
 func (q *queue) add(e entry, r priority) {

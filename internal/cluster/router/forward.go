@@ -2,6 +2,7 @@ package router
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/clock"
@@ -30,7 +31,7 @@ type forwarded[T any] struct {
 	timer    clock.Timer
 	cancel   func()
 	checks   int
-	replaced int // checks at which the group had another primary
+	replaced atomic.Int32 // checks at which the group had another primary
 }
 
 // forward sends the request to another node.
@@ -61,30 +62,77 @@ func (f *forwarded[T]) end() bool {
 	return first
 }
 
-// check gives up on the response, or schedules the next check.
+// check gives up on the response if it is overdue or can no longer be expected.
 func (f *forwarded[T]) check() {
 	r := f.req.router
-	r.Leader(f.req.group, func(leader uint8, known bool) {
-		f.mu.Lock()
-		f.checks++
-		replaced := known && leader != f.to
-		if replaced {
-			f.replaced++
-		}
-		timedOut := time.Duration(f.checks)*checkInterval >= responseTimeout
-		lost := r.connectivity.Isolated() || replaced && (f.req.idempotent || f.replaced > formerPrimaryChecks || !r.connectivity.Responsive(f.to))
-		if !f.over && !timedOut && !lost {
-			f.timer.Reset(checkInterval)
-		}
-		f.mu.Unlock()
-		if !timedOut && !lost || !f.end() {
-			return
-		}
+	f.mu.Lock()
+	f.checks++
+	timedOut := time.Duration(f.checks)*checkInterval >= responseTimeout
+	if !f.over {
+		f.timer.Reset(checkInterval)
+	}
+	f.mu.Unlock()
+	switch {
+	case timedOut && f.giveUp():
+		f.req.failUnknown()
+	case r.connectivity.Isolated():
+		f.lose()
+	default:
+		f.req.queue.recentLeader(f.leaderIs)
+	}
+}
+
+func (f *forwarded[T]) leaderIs(leader uint8, known bool) {
+	if !known || leader == f.to {
+		return
+	}
+	if f.req.idempotent || f.replaced.Add(1) > formerPrimaryChecks || !f.req.router.connectivity.Responsive(f.to) {
+		f.lose()
+	}
+}
+
+// lose ends the request as a broken connection does.
+func (f *forwarded[T]) lose() {
+	if f.giveUp() {
+		f.req.onResponse(nil, peer.ErrLost)
+	}
+}
+
+// giveUp is end for a caller that has no response.
+func (f *forwarded[T]) giveUp() bool {
+	first := f.end()
+	if first {
 		f.cancel()
-		if timedOut {
-			f.req.failUnknown()
-		} else {
-			f.req.onResponse(nil, peer.ErrLost)
-		}
+	}
+	return first
+}
+
+// leaderLookup is the last lookup of a queue's primary for its forwarded requests.
+type leaderLookup struct {
+	at     time.Time
+	leader uint8
+	known  bool
+}
+
+// recentLeader is Backend.Leader for the group of the queue. The requests of a queue share a result, because an
+// overloaded node may have many thousands waiting, and each lookup is work for an event loop.
+func (q *queue) recentLeader(done func(leader uint8, known bool)) {
+	now := q.router.clock.Now()
+	q.mu.Lock()
+	last := q.lookup
+	recent := now.Sub(last.at) < checkInterval/2
+	if !recent {
+		q.lookup.at = now
+	}
+	q.mu.Unlock()
+	if recent {
+		done(last.leader, last.known)
+		return
+	}
+	q.router.Leader(q.key.group, func(leader uint8, known bool) {
+		q.mu.Lock()
+		q.lookup.leader, q.lookup.known = leader, known
+		q.mu.Unlock()
+		done(leader, known)
 	})
 }

@@ -69,6 +69,8 @@ type queue struct {
 	sending  bool  // sendWaiting is running, on another goroutine or further up the stack.
 	paused   bool  // A lookup of the primary or a backoff is in progress.
 
+	lookup leaderLookup
+
 	refusedBy      uint8 // This node gets no request before notBefore.
 	notBefore      time.Time
 	refusalBackoff time.Duration // The last backoff after a refusal.
@@ -267,7 +269,7 @@ func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
 // resume ends the pause and sends the waiting requests to the given node.
 func (q *queue) resume(to uint8) {
 	q.mu.Lock()
-	q.to, q.paused = to, false
+	q.to, q.paused, q.lookup = to, false, leaderLookup{}
 	q.mu.Unlock()
 	q.sendWaiting()
 }

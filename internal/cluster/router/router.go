@@ -24,6 +24,7 @@
 package router
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -153,7 +154,8 @@ func refusedMetadata(v *metadata.Response) bool {
 // Send implements backend.Backend.
 func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	seen := r.View().Op()
-	fwd := &request[partition.SendReply]{
+	var fwd *request[partition.SendReply]
+	fwd = &request[partition.SendReply]{
 		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendSend(appendAttempt(nil, r.process, attempt), &req, seen), req.Batch
@@ -161,6 +163,9 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 		execute: func(gate partition.Gate, done func(partition.SendReply)) {
 			req := req
 			req.Gate = gate
+			if fwd.unknownOutcome { // The primary changes the batch, and the queue of a connection may still hold it.
+				req.Batch = slices.Clone(req.Batch)
+			}
 			r.Local.Send(req, done)
 		},
 		decode:  decodeSendReply,

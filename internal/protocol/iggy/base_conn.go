@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata/schema"
@@ -148,13 +147,6 @@ func (l *baseConn) waitUntil(ctx context.Context, holds func() bool) bool {
 		}
 	}
 	return true
-}
-
-// refusedWith is called after a response with an error code. It sends the client to another node if this one is isolated.
-func (l *baseConn) refusedWith(code galgo.Code) {
-	if code.Retriable() {
-		l.CloseIfIsolated()
-	}
 }
 
 func (l *baseConn) ignored(why string) {

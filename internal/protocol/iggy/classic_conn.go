@@ -196,7 +196,6 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 		c.response = nil
 	}
 	r.drop()
-	c.refusedWith(code)
 	switch {
 	case ctx.Err() != nil:
 		return errStopped

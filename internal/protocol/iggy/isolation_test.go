@@ -12,8 +12,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// A node that becomes isolated tells a waiting change that its outcome is unknown, refuses a read, and closes both
-// connections. A connection that is refused nothing stays.
+// A node that becomes isolated tells a waiting change that its outcome is unknown, refuses a read, and closes its
+// connection. A connection that is refused nothing stays. So does a classic one, whose client may never log in again.
 func TestIsolatedNodeSendsClientsAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isolated atomic.Bool
@@ -25,12 +25,12 @@ func TestIsolatedNodeSendsClientsAway(t *testing.T) {
 		began := time.Now()
 		time.AfterFunc(time.Second, func() { isolated.Store(true); r.node.Stale.Store(true) })
 		writer.wantStatus(wire.CommandCreateStream, codec.AppendBytes8(nil, "s"), galgo.CodeError) // the classic status for an unknown outcome
-		writer.wantClosed()
 		if _, code := reader.read(wire.CommandGetStreams, nil); code != galgo.CodeTransientNotAccepted {
 			t.Errorf("a read gets %v", code)
 		}
 		reader.wantClosed()
 		pinger.alive()
+		writer.alive()
 		if took := time.Since(began); took > 2*time.Second {
 			t.Errorf("the clients waited %v", took)
 		}

@@ -71,6 +71,13 @@ func (c *conn) reject(r *request, code galgo.Code) {
 	c.refusedWith(code)
 }
 
+// refusedWith is called after a response with an error code. It sends the client to another node if this one is isolated.
+func (c *conn) refusedWith(code galgo.Code) {
+	if code.Retriable() {
+		c.CloseIfIsolated()
+	}
+}
+
 // refuseSession responds to a request with an eviction.
 func (c *conn) refuseSession(r *request, client galgo.ClientID, reason wire.EvictionReason) {
 	r.code = reason.Code()

@@ -47,29 +47,24 @@ func QuickAck(conn Conn) {
 }
 
 func (s stream) quickAck() {
-	if tcp, ok := s.underlying().(syscall.Conn); ok {
+	underlying := s.Conn
+	if secured, ok := underlying.(*tls.Conn); ok {
+		underlying = secured.NetConn()
+	}
+	if tcp, ok := underlying.(syscall.Conn); ok {
 		setQuickAck(tcp)
 	}
 }
 
-// underlying returns the connection beneath TLS.
-func (s stream) underlying() net.Conn {
-	if secured, ok := s.Conn.(*tls.Conn); ok {
-		return secured.NetConn()
-	}
-	return s.Conn
-}
-
-// Reset closes a connection. Over TCP, the peer reads an error instead of the end of the stream, and may lose data
-// that it has not read yet.
+// Reset closes a connection. Over TCP it does so with socket.Reset.
 func Reset(conn Conn) {
-	if s, ok := conn.(interface{ underlying() net.Conn }); ok {
-		if tcp, ok := s.underlying().(interface{ SetLinger(int) error }); ok && tcp.SetLinger(0) == nil {
-			s.underlying().Close()
-		}
+	if s, ok := conn.(interface{ reset() }); ok {
+		s.reset()
 	}
 	conn.Close()
 }
+
+func (s stream) reset() { socket.Reset(s.Conn) }
 
 // Drop returns false: on a byte stream the next frame cannot be found without reading this one to
 // its end.

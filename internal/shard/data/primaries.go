@@ -62,9 +62,15 @@ func (d *Shard) Rebalance(p *replica.Placement) {
 	}
 }
 
-// Evacuate moves all primaries to the given nodes, as far as those are caught up.
+// evacuationsMax limits the view changes that one call of Evacuate starts.
+const evacuationsMax = 512
+
+// Evacuate moves primaries to the given nodes, as far as those are caught up. The caller repeats it.
 func (d *Shard) Evacuate(to uint32) {
+	moved := 0
 	for _, g := range d.groups.sorted {
-		g.replica.Evacuate(to)
+		if moved < evacuationsMax && g.replica.Evacuate(to) {
+			moved++
+		}
 	}
 }
