@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -8,6 +9,8 @@ import (
 	"strings"
 
 	"galgo/internal/batch"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -80,6 +83,49 @@ func (t *transferCheck) writes(node uint8, name string, size int) {
 	case isSegment(name):
 		t.written += int64(size)
 	}
+}
+
+// renamed checks that the staged files of a group are durable when its installation begins.
+func (t *transferCheck) renamed(n *node, to string) {
+	var group vsr.GroupID
+	if _, err := fmt.Sscanf(path.Base(to), "%d.install", &group); err != nil || n.engine == nil {
+		return
+	}
+	if s, _ := n.status(group); !s.Transferring { // It is a late recovery.
+		return
+	}
+	durable := n.disk.Clone().PowerLoss(nil)
+	for _, name := range stagedOf(n.disk, group) {
+		if size := syncedBytes(name); !bytes.HasPrefix(durable.Bytes(name), n.disk.Bytes(name)[:size]) {
+			t.w.fail("transfer", "%v begins an installation, but a power loss would take bytes of %s", n, name)
+		}
+	}
+}
+
+// installed checks that a power loss would not undo the renaming of a group's staged files.
+func (t *transferCheck) installed(n *node, group vsr.GroupID) {
+	if t.w.plan.faults[faultSyncDir] { // A failed sync may have left names that no longer matter.
+		return
+	}
+	for _, name := range stagedOf(n.disk.Clone().PowerLoss(nil), group) {
+		if n.disk.Bytes(name) == nil {
+			t.w.fail("transfer", "%v has installed a checkpoint, but a power loss would bring back %s", n, name)
+		}
+	}
+}
+
+// stagedOf lists the staged segments of a group.
+func stagedOf(d *memdisk.Disk, group vsr.GroupID) []string {
+	dir := segment.Dir(uint64(group))
+	return slices.DeleteFunc(d.Names(), func(name string) bool { return path.Dir(name) != dir || !isStagedSegment(name) })
+}
+
+// syncedBytes returns the number of bytes that the name of a staged segment counts.
+func syncedBytes(name string) int {
+	var from, to int
+	_, rest, _ := strings.Cut(name, ".log.")
+	_, _ = fmt.Sscanf(rest, "%d-%d", &from, &to)
+	return to - from
 }
 
 // lowOnSpace reports whether the node's disk has too little room for a transfer. With faultSpace it has
@@ -155,11 +201,10 @@ func (t *transferCheck) checkpointOthers(n *node) {
 // One node may be killed on the way.
 func (t *transferCheck) catchUp(n *node, replaced bool) {
 	w := t.w
-	var missed, lost int64
-	for _, b := range t.batches {
-		if w.model.exists(b.group) && b.op > n.commitMin(b.group) {
-			missed += b.size
-		}
+	missed, replayed := t.notInSegments(n)
+	lost, copies := int64(0), int64(2) // The rest of a segment is staged, and then copied to its place.
+	if replaced {
+		copies = 1
 	}
 	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
@@ -172,15 +217,17 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
 		}
 		if victim != nil && t.staged > 0 {
-			lost, t.offers = t.restart(victim), nil
+			if lost, t.offers = t.restart(victim), nil; w.failure != nil {
+				return "a node has not started"
+			}
+			if victim == n { // Its start may also repeat the copying.
+				_, again := t.notInSegments(n)
+				replayed, copies = replayed+again, 2*copies-1
+			}
 			n.engine.SetTransferRate(uint64(rate))
 			victim = nil
 		}
-		copies := int64(2) // The rest of a segment is staged, and then copied to its place.
-		if replaced {
-			copies = 1
-		}
-		if t.staged > missed+lost+2*fresh || t.written > copies*(missed+lost)+4*fresh {
+		if t.staged > missed+lost+2*fresh || t.written > copies*(missed+lost)+replayed+4*fresh {
 			w.fail("transfer", "%v has staged %d bytes and written %d in all, but it had missed %d, has lost %d in a restart, and %d are new", n, t.staged, t.written, missed, lost, fresh)
 		}
 		return behind()
@@ -191,14 +238,27 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	w.cover.CaughtUpUnderLoad++
 }
 
+// notInSegments returns the bytes of the batches that a node lacks at its start, and of those that it
+// has replayed from its log, and so writes to its segments again.
+func (t *transferCheck) notInSegments(n *node) (missed, replayed int64) {
+	for _, b := range t.batches {
+		switch s, _ := n.status(b.group); {
+		case !t.w.model.exists(b.group):
+		case b.op > s.CommitMin:
+			missed += b.size
+		case b.op > s.Saved:
+			replayed += b.size
+		}
+	}
+	return missed, replayed
+}
+
 // restart kills a node and starts it again. It returns the staged bytes that were not synced.
 func (t *transferCheck) restart(n *node) (lost int64) {
 	n.crash(endKill)
 	for _, name := range n.disk.Names() {
-		var from, to int64
-		if _, rest, _ := strings.Cut(path.Base(name), ".log."); isStagedSegment(name) {
-			_, _ = fmt.Sscanf(rest, "%d-%d", &from, &to)
-			lost += int64(len(n.disk.Bytes(name))) - (to - from)
+		if isStagedSegment(name) {
+			lost += int64(len(n.disk.Bytes(name)) - syncedBytes(name))
 		}
 	}
 	t.w.guard(n.start)

@@ -132,6 +132,7 @@ func (k *checks) turned(n *node, loop int) {
 		if s.CommitMin > n.applied[s.Group] { // The replica skipped ops, so it has installed a checkpoint.
 			k.w.cover.Transfers++
 			k.w.memoryFaults.installed(n, s.Group)
+			k.w.transfers.installed(n, s.Group)
 			n.applied[s.Group] = s.CommitMin
 		}
 		if s.CommitMin != was.CommitMin && loop == 0 {

@@ -102,6 +102,7 @@ func (t *tap) Rename(from, to string) error {
 	}
 	err := t.d.Rename(from, to)
 	if err == nil {
+		t.w.transfers.renamed(t.w.nodes[t.node], to)
 		t.w.nemesis.doubtName(t, to)
 	}
 	return err

@@ -173,3 +173,33 @@ func (r *fetchRig) wantNoInstallation(t *testing.T) bool {
 	}
 	return true
 }
+
+// The rate limit holds back only the bytes of the first offer, and none while the cluster has no quorum
+// without this node.
+func TestRateLimitHasExceptions(t *testing.T) {
+	r := newFetchRig(t)
+	r.cfg.Transfers.SetLimit(1)
+	r.cfg.Transfers.Allow(1 << 20) // the clock stands still, so this is all
+	r.fetch()
+	r.wantNothingStored(t)
+	r.peers.silent = 1 << 2
+	for range r.cfg.Timing.Transfer() {
+		r.fetcher.tick()
+	}
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 2)
+
+	r.peers.silent = 0
+	r.fetcher.tick()
+	source, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	source.Create(spec(1))
+	for _, size := range []int{10, 20, 30} {
+		stored(t, source, exec, 1, size)
+	}
+	if err := checkpointed(t, source, exec); err != nil {
+		t.Fatal(err)
+	}
+	r.offer, r.bytes = offerOf(t, source, 1)
+	r.fetch()
+	wantMessages(t, r.Shard, 1, 3)
+}
