@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"math"
 
 	"galgo"
 	"galgo/internal/storage/wal"
@@ -83,6 +84,7 @@ type Group[R any] struct {
 	writing   int       // records given to the log and not yet completed
 	beginning bool      // the group neither sends nor receives yet; see begin
 	lags      bool      // it is counted in Replication.Lagging
+	dormant   bool      // the core gets no ticks before the first Resume, so that thousands of groups do not start at once
 	gone      bool      // the group was removed, and its core gets no more input
 
 	transfer  Transfer
@@ -123,7 +125,9 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 	if from.Fresh {
 		g.begin()
 	}
-	g.Touch()
+	g.quiescer.position.Head = g.rawCore.Head()
+	g.dormant = g.later != nil && !g.members.Single()
+	g.resumeLater()
 }
 
 // Members returns the membership of the group.
@@ -228,7 +232,7 @@ func (g *Group[R]) Core() *vsr.Core {
 func (g *Group[R]) advanced() *vsr.Core {
 	g.quiescer.noteHeartbeats(g.rawCore, g.coreTick)
 	if now := g.host.now; now != g.coreTick {
-		if !g.beginning {
+		if !g.beginning && !g.dormant {
 			g.rawCore.Advance(now - g.coreTick)
 		}
 		g.coreTick = now
@@ -239,6 +243,9 @@ func (g *Group[R]) advanced() *vsr.Core {
 // Tick requests a turn if a timeout of the VSR core has expired. The shard may skip ticks; see
 // SleepUntil.
 func (g *Group[R]) Tick() {
+	if g.quiescer.waking {
+		return
+	}
 	g.comparer.tick()
 	c := g.Core()
 	g.quiescer.review(c)
@@ -250,7 +257,7 @@ func (g *Group[R]) Tick() {
 
 // SendHeartbeat makes a primary send its next heartbeat now; see Host.Tick.
 func (g *Group[R]) SendHeartbeat() {
-	if g.rawCore.Quiesced() {
+	if g.Stopped() {
 		return
 	}
 	c := g.Core()
@@ -262,6 +269,9 @@ func (g *Group[R]) SendHeartbeat() {
 // SleepUntil returns the tick at which Tick must be called again if the group gets no input. It returns 0 if the
 // group needs every tick.
 func (g *Group[R]) SleepUntil() uint64 {
+	if g.quiescer.waking {
+		return math.MaxUint64
+	}
 	idle := g.rawCore.IdleTicks()
 	if idle == 0 || g.comparer.needsTicks() {
 		return 0
@@ -453,7 +463,7 @@ func (g *Group[R]) Remove(code galgo.Code) {
 // notePauses passes new process pauses to the VSR core. That includes pauses from before the group
 // was created, because the messages that it receives may be as old as the op that created it.
 func (g *Group[R]) notePauses() {
-	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) {
+	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) && !g.quiescer.waking {
 		g.Touch()
 	}
 }

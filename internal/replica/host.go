@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math/bits"
 	"sync/atomic"
 
 	"galgo/internal/replica/corruption"
@@ -147,6 +148,20 @@ func (h *Host) valid(m *vsr.Message, err error) bool {
 		h.cfg.Refused(m.From, err)
 	}
 	return err == nil
+}
+
+// LinkDown reports that the connection to a node broke. It counts as silent until its next message.
+func (h *Host) LinkDown(replica uint8) {
+	if int(replica) < len(h.links.nodes) {
+		h.links.nodes[replica].heardAt = 0
+	}
+}
+
+// HearsQuorum reports whether enough nodes for an election have sent a message to this event loop within the election
+// timeout.
+func (h *Host) HearsQuorum() bool {
+	silent := bits.OnesCount32(h.links.silent &^ (1 << h.cfg.Replica))
+	return h.cfg.Replicas-silent >= vsr.QuorumsOf(h.cfg.Replicas).ViewChange
 }
 
 // Paused ends the quiescence of all groups after a pause of the event loop. They may have lost their views meanwhile,

@@ -16,7 +16,7 @@ type quiescer struct {
 	of    quiescible
 
 	position  vsr.Position // at the last check
-	checkAt   uint64       // tick of the next check whether the group can quiesce
+	writtenAt uint64       // tick at which the primary last saw a new head; 0: never
 	peers     []agreement  // by replica; nil if there is none
 	linksDown uint32       // a bit for each broken connection that the core has not been told yet
 	patient   bool         // the core has yet to be told to wait for its primary
@@ -27,7 +27,10 @@ type quiescer struct {
 type agreement struct {
 	link           *shardLink // nil if there is no promise
 	sent, received uint64     // received is 0 until the other replica has promised too
+	retryAt        uint64     // tick at which the primary sends quiesce again
 }
+
+func (a *agreement) needsRequest(now uint64) bool { return a.received == 0 && now >= a.retryAt }
 
 // quiescible is the part of a Group that its quiescer uses.
 type quiescible interface {
@@ -51,26 +54,27 @@ func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
 	}
 }
 
-// tick makes a primary send quiesce if the group has been idle for a heartbeat interval. It repeats that at the same
+// tick makes an idle primary send quiesce if it has had no new op for a heartbeat interval. It repeats that at the same
 // interval for the backups that have not responded.
 func (q *quiescer) tick(c *vsr.Core, members Members) {
-	now := *q.links.now
-	if now < q.checkAt || q.links.cfg.Shards == 0 || !c.IsPrimary() {
+	if q.links.cfg.Shards == 0 || !c.IsPrimary() {
 		return
 	}
-	q.checkAt = now + q.links.interval
-	q.review(c)
-	was := q.position
+	now := *q.links.now
 	position, idle := c.Idle()
-	if q.position = position; !idle || position != was {
+	if position.Head != q.position.Head {
+		q.writtenAt = now
+	}
+	if q.position = position; !idle || q.writtenAt > 0 && now-q.writtenAt < q.links.interval {
 		return
 	}
 	for to := range members.Others() {
-		if q.peers != nil && q.peers[to].received > 0 || !c.Acknowledged(to) {
+		if q.peers != nil && !q.peers[to].needsRequest(now) || !c.Acknowledged(to) {
 			continue
 		}
 		if l := q.links.linkOf(to, q.id); l != nil {
 			q.promise(c, vsr.MessageQuiesce, l)
+			q.peers[to].retryAt = now + q.links.interval
 		}
 	}
 }
@@ -117,9 +121,7 @@ func (q *quiescer) review(c *vsr.Core) {
 	}
 	if position, idle := c.Idle(); !idle || position != q.position {
 		q.revokeAll(c)
-		if !q.waking {
-			c.Wake()
-		}
+		c.Wake()
 	}
 }
 
@@ -169,14 +171,15 @@ func (q *quiescer) forget(replica uint8) *vsr.Core {
 }
 
 // Resume wakes a group that has asked for it with GroupConfig.ResumeLater. The shard calls it early if a request
-// needs the group. It does nothing for any other group.
-func (g *Group[R]) Resume() {
+// needs the group. For any other group it does nothing, and returns false.
+func (g *Group[R]) Resume() bool {
 	q := &g.quiescer
 	if !q.waking {
-		return
+		return false
 	}
 	q.waking = false
 	c := g.Core()
+	g.dormant = false
 	c.Wake()
 	if q.patient {
 		c.AwaitPrimary()
@@ -188,6 +191,7 @@ func (g *Group[R]) Resume() {
 	}
 	q.patient, q.linksDown = false, 0
 	g.Touch()
+	return true
 }
 
 // resumeLater implements quiescible. A group whose timers are running resumes at once, because they must not wait.
@@ -196,12 +200,15 @@ func (g *Group[R]) resumeLater() {
 	asked := q.waking
 	q.waking = true
 	switch {
-	case !g.rawCore.Quiesced():
+	case !g.Stopped():
 		g.Resume()
 	case !asked:
 		g.later()
 	}
 }
+
+// Stopped reports whether the group needs no ticks until it is resumed or gets input.
+func (g *Group[R]) Stopped() bool { return g.dormant || g.rawCore.Quiesced() }
 
 // Paused wakes the group after a pause of the event loop, now or later; see Host.Paused.
 func (g *Group[R]) Paused() { g.resumeLater() }

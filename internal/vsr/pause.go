@@ -47,13 +47,15 @@ func (c *Core) NotePauses(pauses uint64) bool {
 	if pauses == c.quorumCheck.pause {
 		return false
 	}
-	c.Wake()
 	c.quorumCheck = quorumCheck{pause: pauses, open: true, view: c.view}
 	c.out.Send = emptied(c.out.Send)
 	for i := range c.peers { // these expire by ticks, and there were none during the pause
 		c.peers[i].suspectAt, c.peers[i].probedAt = 0, 0
 	}
-	c.tickQuorumCheck()
+	if !c.Quiesced() { // otherwise the check begins when the host wakes the group
+		c.Wake()
+		c.tickQuorumCheck()
+	}
 	return true
 }
 

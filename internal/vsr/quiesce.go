@@ -54,12 +54,13 @@ func (c *Core) NoteHeartbeat(replica uint8, ago int) {
 // primary or requests the view, which wakes the group.
 func (c *Core) NoteSilent(replicas uint32) { c.idle.silent = replicas }
 
-// AwaitPrimary gives the primary one more election timeout before this backup suspects it. The host
-// calls it if the primary's node is alive, but has many groups to wake. It does not permit reads
-// for longer.
+// AwaitPrimary makes a backup wake its primary with an acknowledgement, and gives the primary one
+// more election timeout to respond. The host calls it if the primary's node is alive, but may have
+// many groups to wake. It does not permit reads for longer.
 func (c *Core) AwaitPrimary() {
 	if !c.leads() {
 		c.clocks.electionTimeout = max(c.clocks.electionTimeout, c.clocks.silent+c.timing.ElectionTicks)
+		c.ack()
 	}
 }
 

@@ -116,7 +116,9 @@ func (d *Shard) ForgetGroup(id vsr.GroupID, key uint32, done func()) {
 func (d *Shard) Sweep() {
 	for _, g := range d.groups.sorted {
 		g.sweeping = true
-		d.groups.activate(g)
+		if g.replica.Core().IsPrimary() { // any other group gets a turn when it becomes the primary
+			d.groups.activate(g)
+		}
 	}
 }
 

@@ -15,10 +15,7 @@ type groupSet struct {
 	schedule tickSchedule // in the order of sorted
 	// active lists the groups that have had input since their last turn. A turn visits only these, so idle groups cost
 	// nothing.
-	active []*dataGroup
-	// backlog lists the quiesced groups that wait to be resumed, and resumed counts those that were since the last tick.
-	backlog    []*dataGroup
-	resumed    int
+	active     []*dataGroup
 	queueMax   int  // of the requests that wait in one group
 	recovering bool // the groups on disk are not in the set yet
 }
@@ -38,7 +35,7 @@ func (gs *groupSet) remove(g *dataGroup) {
 
 func (gs *groupSet) clear() {
 	clear(gs.byID)
-	gs.sorted, gs.active, gs.backlog, gs.schedule = nil, nil, nil, tickSchedule{}
+	gs.sorted, gs.active, gs.schedule = nil, nil, tickSchedule{}
 }
 
 func (gs *groupSet) ids() []vsr.GroupID { return append([]vsr.GroupID{}, gs.schedule.ids...) }
@@ -58,25 +55,8 @@ func (gs *groupSet) activate(g *dataGroup) {
 	}
 }
 
-// resumesPerTick limits the rate at which quiesced groups wake when a node fails or pauses, which concerns thousands
-// at once. Without a limit, their messages would overflow the queues to the other nodes, and one turn would take so
-// long that it counted as another pause. A group that gets a request or a message does not wait.
-const resumesPerTick = 256
-
-func (gs *groupSet) resumeLater(g *dataGroup) { gs.backlog = append(gs.backlog, g) }
-
-// resumeNext resumes as many groups of the backlog as this tick allows.
-func (gs *groupSet) resumeNext() {
-	for ; len(gs.backlog) > 0 && gs.resumed < resumesPerTick; gs.resumed++ {
-		g := gs.backlog[0]
-		gs.backlog[0], gs.backlog = nil, gs.backlog[1:]
-		g.replica.Resume()
-	}
-}
-
 // tick calls f for each group that needs the tick now, by ascending id.
 func (gs *groupSet) tick(now uint64, f func(*dataGroup)) {
-	gs.resumed = 0
 	s := &gs.schedule
 	if s.earliest > now {
 		return

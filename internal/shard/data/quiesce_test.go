@@ -108,15 +108,15 @@ func (c *idleCluster) elections() (n uint64) {
 // The groups of a failed node wake over several ticks, but one with a request goes first. They quiesce again without
 // that node.
 func TestQuiescedGroupsFailOver(t *testing.T) {
-	const led = 3 * resumesPerTick
+	const led = 2*resumedMax + 10
 	c := newIdleCluster(t, 3*led)
 	c.stopped[0] = true
 	c.shards[1].LinkDown(0)
 	c.shards[2].LinkDown(0)
 	c.shards[1].Primary(3 * led)
 	c.run(1)
-	if n := c.elections(); n != resumesPerTick+1 {
-		t.Errorf("%d elections in the first tick, want %d", n, resumesPerTick+1)
+	if n := c.elections(); n != 2*resumedMax+1 {
+		t.Errorf("%d elections in the first tick, want %d", n, 2*resumedMax+1)
 	}
 	if s, _ := c.shards[1].Status(3 * led); s.Leader == 0 {
 		t.Error("the last group has a request, but no new primary yet")
@@ -128,9 +128,9 @@ func TestQuiescedGroupsFailOver(t *testing.T) {
 	}
 }
 
-// A pause below the election timeout causes no election, even if the groups take longer than that to wake.
+// A pause below the election timeout causes no election, although the groups wake in turn.
 func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
-	c := newIdleCluster(t, idleElection/2*resumesPerTick)
+	c := newIdleCluster(t, 3*resumedMax)
 	c.stopped[0] = true
 	c.run(idleElection * 2 / 3)
 	c.stopped[0] = false
@@ -138,6 +138,28 @@ func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
 	if c.wantQuiesced(); c.elections() > 0 || c.shards[0].pauses.Count() != 1 {
 		t.Errorf("%d elections after %d pauses, want none after one", c.elections(), c.shards[0].pauses.Count())
 	}
+}
+
+// Without a quorum, most groups stay asleep and only stop serving reads. All of them recover when the quorum is back.
+func TestGroupsWithoutAQuorumDoNotAllWake(t *testing.T) {
+	c := newIdleCluster(t, 2*resumedMax)
+	c.lost = func(*vsr.Message) bool { return true }
+	c.run(5 * idleElection)
+	awake := 0
+	for _, g := range c.shards[0].groups.sorted {
+		if c.shards[0].status(g).Readable {
+			t.Fatalf("group %d is readable", g.spec.ID)
+		}
+		if !g.replica.Stopped() {
+			awake++
+		}
+	}
+	if awake != resumedMax {
+		t.Errorf("%d groups are awake, want %d", awake, resumedMax)
+	}
+	c.lost = nil
+	c.run(5 * idleElection)
+	c.wantQuiesced()
 }
 
 // A backup that misses all messages of a group stops serving it, although the shard's heartbeats arrive.

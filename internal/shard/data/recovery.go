@@ -83,7 +83,7 @@ type recovery struct {
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
 		d.groups.clear() // the last group may be only partly created
-		d.direct.recent = nil
+		d.direct.recent, d.resumer.backlog = nil, nil
 		return err
 	}
 	d.recovery, d.groups.recovering = nil, false

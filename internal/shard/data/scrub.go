@@ -32,6 +32,9 @@ type scrubber struct {
 	bytes   uint64
 	reading bool
 
+	total     uint64 // see measure
+	stepsLeft int    // until total is measured again
+
 	loaded  bool // the groups are recovered and the saved progress has been read
 	saving  bool // the progress is being written
 	saved   scrubProgress
@@ -62,11 +65,7 @@ func (s *scrubber) pace(step shard.ScrubStep) {
 	if s.group == 0 && s.began > 0 && now-s.began < uint64(step.Period.Microseconds()/2) { // if the clock went back, the difference wraps around and a round starts
 		return
 	}
-	total := uint64(0)
-	for _, g := range s.groups.sorted {
-		segments, size := g.machine.Store().Len(), g.machine.Store().Bytes()
-		total += size + uint64(segments)*fileCost
-	}
+	total := s.measure()
 	if s.group == 0 {
 		if total == 0 && s.began == 0 { // the first round waits for the first message
 			return
@@ -75,6 +74,20 @@ func (s *scrubber) pace(step shard.ScrubStep) {
 	}
 	s.budget.Earn(step, total)
 	s.advance()
+}
+
+// measuresPerStep limits the average number of groups whose size a step adds up.
+const measuresPerStep = 100
+
+// measure returns the cost of a round. With many groups, the result of an earlier step must do.
+func (s *scrubber) measure() uint64 {
+	if s.stepsLeft--; s.stepsLeft < 0 {
+		s.total, s.stepsLeft = 0, len(s.groups.sorted)/measuresPerStep
+		for _, g := range s.groups.sorted {
+			s.total += g.machine.Store().Bytes() + uint64(g.machine.Store().Len())*fileCost
+		}
+	}
+	return s.total
 }
 
 func (s *scrubber) advance() {

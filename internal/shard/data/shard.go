@@ -32,6 +32,7 @@ type Shard struct {
 	*env
 	cfg      *Config
 	pauses   *sched.PauseDetector
+	resumer  *resumer
 	recovery *recovery // nil once the groups are recovered
 
 	// Admission of requests, and the ops that a primary proposes by itself.
@@ -71,6 +72,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d := &Shard{env: e, cfg: cfg, pauses: host.Pauses(), bodies: bodies}
 	replicated := cfg.Replicas > 1
 
+	d.resumer = &resumer{host: host, timeout: uint64(cfg.Timing.Election())}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
@@ -104,7 +106,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 // batch of inputs.
 func (d *Shard) Turn() {
 	d.watchPauses(0)
-	d.groups.resumeNext()
+	d.resumer.turn()
 	d.throttle.unblock()
 	d.repairer.turn()
 	d.surplus.forget()
@@ -203,6 +205,7 @@ func (d *Shard) Tick() {
 			g.replica.SendHeartbeat()
 		}
 	}
+	d.resumer.tick()
 	d.groups.tick(d.host.Now(), d.tickGroup)
 }
 
@@ -227,7 +230,7 @@ func (d *Shard) writing() bool {
 
 // IdleTicks returns the number of ticks that the event loop may defer until its next input.
 func (d *Shard) IdleTicks() int {
-	if d.cfg.Replicas == 1 || d.writing() || len(d.groups.backlog) > 0 || len(d.peers.open) > 0 {
+	if d.cfg.Replicas == 1 || d.writing() || d.resumer.ticking() || len(d.peers.open) > 0 {
 		return 0
 	}
 	return d.host.IdleTicks(d.groups.schedule.earliest)
@@ -256,6 +259,7 @@ func (d *Shard) Deliver(msg vsr.Message) {
 
 // LinkDown reports that the connection to a replica broke.
 func (d *Shard) LinkDown(replica uint8) {
+	d.host.LinkDown(replica)
 	d.fetcher.sourceLost(replica)
 	for _, g := range d.groups.sorted {
 		g.replica.LinkDown(replica)
