@@ -87,6 +87,10 @@ type Options struct {
 	// SegmentFiles is how many idle segment files stay open. UnsyncedGroups is how many partitions
 	// may keep unsynced segment files open until a checkpoint.
 	SegmentFiles, UnsyncedGroups int
+	// LeastElectionTicks: see vsr.Config.
+	LeastElectionTicks func(primary uint8) int
+	// ResumedMax: see data.Config.
+	ResumedMax int
 	// SyncApart: see data.Config.
 	SyncApart int
 	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
@@ -203,7 +207,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	var sh *data.Shard
 	var err error
 	sh, err = data.OpenLog(data.Config{
-		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), ResumedMax: o.ResumedMax, Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
@@ -267,7 +271,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 // replication returns the options that the shards pass to each vsr.Core.
 func (o *Options) replication(r *Replicas) replica.Replication {
 	return replica.Replication{
-		Liveness: r.loadLiveness, Lagging: &r.lagging,
+		Liveness: r.loadLiveness, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
 		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

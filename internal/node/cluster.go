@@ -101,9 +101,26 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Refused = c.logInvalid
+	o.Refused, o.LeastElectionTicks = c.logInvalid, c.leastElectionTicks
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
+}
+
+// The default and the minimum of cluster.heartbeat_timeout in releases below peer.VersionQuiesce.
+const (
+	earlierTimeout    = 5 * time.Second
+	earlierTimeoutMin = 2 * time.Second
+)
+
+// leastElectionTicks gives a primary of an earlier release the timeout that it expects, unless this node is configured
+// with one that such a release could have too. Its heartbeats are rarer and fall behind under load, and it misses
+// pauses of up to a second, after which it would serve stale reads if it had been replaced.
+func (c *cluster) leastElectionTicks(primary uint8) int {
+	version := c.links.Status(primary).Version
+	if version == 0 || version >= peer.VersionQuiesce || c.node.cfg.Cluster.Timing.HeartbeatTimeout >= earlierTimeoutMin {
+		return 0
+	}
+	return int(earlierTimeout / engine.Tick)
 }
 
 // home identifies this node and its boot number, so it is valid only after the node has joined. The

@@ -121,7 +121,9 @@ func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	if c.of.Core().Transferring() {
 		keep |= Unconfirmed // the flag may be meant for the state that is being received
 	}
-	c.setVerdict(c.verdict&keep, "the state is confirmed: "+r.String())
+	if c.verdict&^keep != 0 { // otherwise nothing changes, and the text would be most of a round's cost
+		c.setVerdict(c.verdict&keep, "the state is confirmed: "+r.String())
+	}
 	c.deferNextRound()
 	if r.op >= c.offer.op {
 		c.endOffer(true)

@@ -115,7 +115,7 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 	g.reporter.startFrom(from.State)
 	g.rawCore = vsr.New(vsr.Config{
 		Cluster: cfg.Cluster, Group: g.id, Incarnation: g.incarnation, Replica: g.members.Self, Replicas: g.members.Count,
-		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Liveness: cfg.Liveness,
+		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Liveness: cfg.Liveness, LeastElectionTicks: cfg.LeastElectionTicks,
 	}, log.recovered(from))
 	if len(log.holes) > 0 {
 		g.holes = &logHoles{files: log.holes}

@@ -28,6 +28,8 @@ type Replication struct {
 	// HeartbeatLimit is the longest time between two heartbeats, in µs of the monotonic clock of Pauses, however slow
 	// the ticks are. 0 means no limit.
 	HeartbeatLimit int64
+	// LeastElectionTicks extends the election timeout for some primaries; see vsr.Config. It may be nil.
+	LeastElectionTicks func(primary uint8) int
 	// Liveness guides elections; see vsr.Config. It may be nil.
 	Liveness func() vsr.Liveness
 	// Lagging, unless it is nil, counts the groups that are far behind; see vsr.Core.FarBehind.
@@ -119,16 +121,19 @@ func (h *Host) Tick() (late bool) {
 	return late
 }
 
-// idleShare limits the ticks that an event loop defers to this fraction of the election timeout. That is well below
-// the delay that counts as a pause.
-const idleShare = 15
+// An event loop defers at most deferredMax ticks, and at most the fraction idleShare of the election timeout. Either is
+// a fifth of the delay that counts as a pause, or less. Retries may be that much late.
+const (
+	deferredMax = 10
+	idleShare   = 15
+)
 
 // IdleTicks returns the number of ticks that the event loop may defer, if no group needs a tick before the tick due.
 func (h *Host) IdleTicks(due uint64) int {
 	if due <= h.now {
 		return 0
 	}
-	ticks := int(min(due-h.now-1, h.links.timeout/idleShare))
+	ticks := int(min(due-h.now-1, h.links.timeout/idleShare, deferredMax))
 	if len(h.links.all) > 0 {
 		ticks = h.links.idleTicks(min(ticks, h.interval.Left()-1))
 	}
@@ -137,7 +142,8 @@ func (h *Host) IdleTicks(due uint64) int {
 
 // StepHeartbeat handles a heartbeat from a shard of another node.
 func (h *Host) StepHeartbeat(m *vsr.Message) {
-	if h.valid(m, vsr.CheckShardHeartbeat(m, &vsr.Config{Replica: h.cfg.Replica, Replicas: h.cfg.Replicas, Boot: h.cfg.Boot})) {
+	self := vsr.Config{Replica: h.cfg.Replica, Replicas: h.cfg.Replicas, Boot: h.cfg.Boot}
+	if h.valid(m, vsr.CheckShardHeartbeat(m, &self, h.links.beat)) {
 		h.links.onHeartbeat(m)
 	}
 }

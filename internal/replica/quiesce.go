@@ -5,35 +5,35 @@ import "galgo/internal/vsr"
 // quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/protocol.md.
 //
 // The primary sends quiesce to a backup that has its whole log, and the backup responds with quiesce_ok. Each of the two
-// messages is a promise: "until I revoke this, every heartbeat of my shard means that I am still idle at this position".
+// messages is a declaration: "until I revoke this, every heartbeat of my shard means that I am still idle at this position".
 // So the receiver may count those heartbeats like the commit or prepare_ok messages that they replace.
 //
 // The quiescer does not watch the inputs of the group. After each turn it checks that the replica is still idle at the
-// same position, and otherwise revokes its promises. The shard sends heartbeats only between turns.
+// same position, and otherwise revokes its declarations. The shard sends heartbeats only between turns.
 type quiescer struct {
 	links *shardLinks
 	id    vsr.GroupID
-	of    quiescible
+	of    quiescerGroup
 
-	position  vsr.Position // at the last check
-	writtenAt uint64       // tick at which the primary last saw a new head; 0: never
-	peers     []agreement  // by replica; nil if there is none
-	linksDown uint32       // a bit for each broken connection that the core has not been told yet
-	patient   bool         // the core has yet to be told to wait for its primary
-	waking    bool         // the group waits for Group.Resume
+	position      vsr.Position // at the last check
+	writtenAt     uint64       // tick at which the primary last saw a new head; 0: never
+	peers         []agreement  // by replica; nil if there is none
+	linksDown     uint32       // a bit for each broken connection that the core has not been told yet
+	awaitsPrimary bool         // the core has yet to be told to wait for its primary
+	waking        bool         // the group waits for Group.Resume
 }
 
-// agreement holds the promises between this replica and another, by the numbers of their messages.
+// agreement holds the declarations between this replica and another, by the numbers of their messages.
 type agreement struct {
-	link           *shardLink // nil if there is no promise
-	sent, received uint64     // received is 0 until the other replica has promised too
+	link           *shardLink // nil if there is no declaration
+	sent, received uint64     // received is 0 until the other replica has declared too
 	retryAt        uint64     // tick at which the primary sends quiesce again
 }
 
 func (a *agreement) needsRequest(now uint64) bool { return a.received == 0 && now >= a.retryAt }
 
-// quiescible is the part of a Group that its quiescer uses.
-type quiescible interface {
+// quiescerGroup is the part of a Group that its quiescer uses.
+type quiescerGroup interface {
 	owner
 	// advanced returns the core after passing it the ticks that it has missed, but no pause.
 	advanced() *vsr.Core
@@ -73,13 +73,13 @@ func (q *quiescer) tick(c *vsr.Core, members Members) {
 			continue
 		}
 		if l := q.links.linkOf(to, q.id); l != nil {
-			q.promise(c, vsr.MessageQuiesce, l)
+			q.declare(c, vsr.MessageQuiesce, l)
 			q.peers[to].retryAt = now + q.links.interval
 		}
 	}
 }
 
-func (q *quiescer) promise(c *vsr.Core, kind vsr.MessageKind, l *shardLink) {
+func (q *quiescer) declare(c *vsr.Core, kind vsr.MessageKind, l *shardLink) {
 	if q.peers == nil {
 		q.peers = make([]agreement, len(q.links.nodes))
 	}
@@ -105,7 +105,7 @@ func (q *quiescer) step(m *vsr.Message) {
 	}
 	if m.Kind == vsr.MessageQuiesce {
 		q.position = position
-		q.promise(c, vsr.MessageQuiesceOk, l)
+		q.declare(c, vsr.MessageQuiesceOk, l)
 	}
 	q.peers[m.From].received = max(q.peers[m.From].received, m.Beat)
 	c.SetQuiesced(m.From, true)
@@ -114,7 +114,7 @@ func (q *quiescer) step(m *vsr.Message) {
 	q.of.Touch()
 }
 
-// review revokes all promises unless the replica is still idle at the same position.
+// review revokes all declarations unless the replica is still idle at the same position.
 func (q *quiescer) review(c *vsr.Core) {
 	if q.peers == nil {
 		return
@@ -137,7 +137,7 @@ func (q *quiescer) revokeAll(c *vsr.Core) {
 
 // revoked handles a revocation from another replica, and wakes the group.
 //
-// A revocation that is older than the last promise of that replica is ignored. It is repeated until it is acknowledged,
+// A revocation that is older than the last declaration of that replica is ignored. It is repeated until it is acknowledged,
 // and the group may have quiesced again meanwhile.
 func (q *quiescer) revoked(from uint8, beat uint64) {
 	if a := q.peers[from]; a.received > 0 && a.received <= beat {
@@ -152,13 +152,13 @@ func (q *quiescer) revoked(from uint8, beat uint64) {
 // the shard has the time. If the other shard is alive, it is waking its groups too, and a backup waits for that.
 func (q *quiescer) linkEnded(replica uint8, alive bool) {
 	q.forget(replica)
-	q.patient = alive
+	q.awaitsPrimary = alive
 	q.of.resumeLater()
 }
 
 // forget stops counting the heartbeats of another replica's shard.
 //
-// A primary that is left without a quorum revokes its other promises now. It may not wake for a while, and its shard's
+// A primary that is left without a quorum revokes its other declarations now. It may not wake for a while, and its shard's
 // heartbeats would meanwhile let a backup serve reads from a view that the others have left.
 func (q *quiescer) forget(replica uint8) *vsr.Core {
 	c := q.of.advanced()
@@ -181,7 +181,7 @@ func (g *Group[R]) Resume() bool {
 	c := g.Core()
 	g.dormant = false
 	c.Wake()
-	if q.patient {
+	if q.awaitsPrimary {
 		c.AwaitPrimary()
 	}
 	for r := range g.members.Others() {
@@ -189,12 +189,12 @@ func (g *Group[R]) Resume() bool {
 			c.LinkDown(r)
 		}
 	}
-	q.patient, q.linksDown = false, 0
+	q.awaitsPrimary, q.linksDown = false, 0
 	g.Touch()
 	return true
 }
 
-// resumeLater implements quiescible. A group whose timers are running resumes at once, because they must not wait.
+// resumeLater implements quiescerGroup. A group whose timers are running resumes at once, because they must not wait.
 func (g *Group[R]) resumeLater() {
 	q := &g.quiescer
 	asked := q.waking

@@ -156,7 +156,7 @@ func (l *shardLink) dropGroups(alive bool) {
 	clear(l.groups)
 }
 
-// revoke withdraws what a group has promised in its quiesce messages up to the one with this number.
+// revoke withdraws what a group has declared in its quiesce messages up to the one with this number.
 func (s *shardLinks) revoke(l *shardLink, id vsr.GroupID, beat uint64) {
 	delete(l.groups, id)
 	l.revoked = append(l.revoked, revocation{vsr.Revocation{Group: id, Beat: beat}, s.beat})

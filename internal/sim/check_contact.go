@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"strings"
+
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -144,13 +146,22 @@ func (c *contacts) inContact(n *node, s *replica.Status) int {
 func (c *contacts) ticked(n *node) {
 	key := groupInProcess{n.id, n.process, vsr.MetadataGroup}
 	_, now := n.clocks()
+	s := c.w.checks.seen[n.id][vsr.MetadataGroup]
 	switch last, ok := c.leading[key]; {
-	case c.w.plan.replicas == 1 || !c.w.checks.seen[n.id][vsr.MetadataGroup].Primary:
+	case c.w.plan.replicas == 1 || !s.Primary || !s.Led: // The primary of a new group first waits for its disk.
 		delete(c.leading, key)
 	case !ok:
 		c.leading[key] = now
 	case now-last > 4*int64(c.w.plan.timing.HeartbeatTicks)*10*millisecond:
 		c.w.fail("contact", "node %d is the primary of the metadata and ticks, but has sent no heartbeat for %s s", n.id, seconds(now-last))
+	}
+}
+
+// noted checks that a node reports a pause only if it may have had one.
+func (c *contacts) noted(n *node, msg string) {
+	f := c.w.plan.faults
+	if strings.Contains(msg, "was paused") && !f[faultPause] && !f[faultSlow] && !f[faultClock] && !f[faultFork] {
+		c.w.fail("contact", "node %d reports a pause, but has had none", n.id)
 	}
 }
 

@@ -17,8 +17,11 @@ type loop struct {
 	woken  bool
 	armed  bool // a tick is scheduled
 	ticks  int  // since the process started
-	dead   bool
-	stall  int64 // µs by which the next WAL write is delayed
+	// idle is the number of further ticks that the driver lets the loop defer, and deferred the
+	// number that it has not got yet.
+	idle, deferred int
+	dead           bool
+	stall          int64 // µs by which the next WAL write is delayed
 }
 
 type ioQueue struct {
@@ -70,6 +73,7 @@ func (l *loop) turn() {
 	posts := l.posts
 	l.posts = nil
 	l.node.w.mark(markTurn, uint64(l.node.id), uint64(l.index), uint64(len(posts)))
+	l.catchUp()
 	for _, f := range posts {
 		f()
 	}
@@ -80,10 +84,23 @@ func (l *loop) tick() {
 	l.armed = false
 	l.ticks++
 	l.node.w.mark(markTick, uint64(l.node.id), uint64(l.index))
+	if l.idle > 0 && l.node.slow == 1 { // A real loop sleeps by the clock, however slow it is.
+		l.idle, l.deferred, l.armed = l.idle-1, l.deferred+1, true
+		l.node.after(l.node.tickDelay(), l.tick)
+		return
+	}
+	l.catchUp()
 	l.driver.Tick()
 	l.finish()
 	if l.index == 0 && !l.dead {
 		l.node.w.checks.contacts.ticked(l.node)
+	}
+}
+
+// catchUp gives the driver the ticks that were deferred.
+func (l *loop) catchUp() {
+	for ; l.deferred > 0; l.deferred-- {
+		l.driver.Tick()
 	}
 }
 
@@ -99,6 +116,7 @@ func (l *loop) finish() {
 		l.node.giveUp()
 		return
 	}
+	l.idle = l.driver.IdleTicks()
 	if !l.armed && l.driver.Ticking() {
 		l.armed = true
 		l.node.after(l.node.tickDelay(), l.tick)

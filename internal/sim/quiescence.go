@@ -24,7 +24,8 @@ type quiescenceFaults struct {
 
 	// earlier has a bit for each boot number, modulo 64, in which node 0 runs a release that knows
 	// no quiescence.
-	earlier uint64
+	earlier    uint64
+	resumedMax int // see data.Config
 }
 
 func newQuiescenceFaults(w *world) *quiescenceFaults {
@@ -32,6 +33,7 @@ func newQuiescenceFaults(w *world) *quiescenceFaults {
 	if oneIn(q.rng, 6) {
 		q.earlier = q.rng.Uint64()
 	}
+	q.resumedMax = pick(q.rng, 0, 1, 2)
 	if w.plan.faults[faultMute] {
 		q.muteLater()
 	}

@@ -54,3 +54,42 @@ func TestStalledDisksCauseNoElection(t *testing.T) {
 		}
 	}
 }
+
+// Backups of an earlier release ignore a primary that suspects itself, and have a longer timeout.
+// The primary must not wait for that once its disk is back.
+func TestPrimaryResumesIfItIsNotReplaced(t *testing.T) {
+	g := newGroup(3)
+	primary := g.cores[0]
+	for _, c := range g.cores[1:] {
+		c.timing.ElectionTicks *= 10
+		c.restartElectionClock()
+	}
+	propose(t, primary, "x")
+	var stalled []*Prepare
+	run := func(ticks int) {
+		for range ticks {
+			for _, c := range g.cores {
+				c.Tick()
+			}
+			r := primary.Ready()
+			stalled = append(stalled, r.Append...)
+			for _, m := range r.Send {
+				if m.Kind != MessageSuspect {
+					g.cores[m.To].Step(m)
+				}
+			}
+			for _, c := range r.Commit {
+				primary.Applied(c.Op)
+			}
+			g.perform(1, true, nil)
+			g.perform(2, true, nil)
+		}
+	}
+	if run(2 * primary.timing.ElectionTicks); primary.IsPrimary() {
+		t.Fatal("the primary does not suspect itself")
+	}
+	primary.AppendDone(stalled[0].Op, stalled[0].Identity)
+	if run(2 * primary.timing.HeartbeatTicks); !primary.IsPrimary() {
+		t.Error("the primary does not resume")
+	}
+}

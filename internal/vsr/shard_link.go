@@ -24,7 +24,7 @@ type ShardLink struct {
 const (
 	shardLinkSize  = 24
 	revocationSize = 16
-	shardsMax      = 1 << 16
+	shardsMax      = 1024 // the most that a node can be configured with
 	// RevocationsMax is the most revocations in one shard_heartbeat.
 	RevocationsMax = ChunkMax / revocationSize
 )
@@ -62,12 +62,15 @@ func (m *Message) Revocations() iter.Seq[Revocation] {
 }
 
 // CheckShardHeartbeat is Core.Check for a shard_heartbeat, which belongs to no group. Of cfg it uses
-// Replica, Replicas and Boot.
-func CheckShardHeartbeat(m *Message, cfg *Config) error {
+// Replica, Replicas and Boot. beat is the last number that the receiving shard has sent. Each new
+// epoch takes a number from one of the two shards.
+func CheckShardHeartbeat(m *Message, cfg *Config, beat uint64) error {
+	possible := m.Echo != cfg.Boot || m.Link.Ack <= beat && m.Link.Epoch <= m.Beat+beat
 	flaw := cmp.Or(
 		flawOfSender(m, cfg),
 		unless(m.View == 0 && m.Commit == 0 && m.Incarnation == 0, "it has a view, a commit point or an incarnation"),
 		flawOfShardLink(m, cfg),
+		unless(possible, "it acknowledges a heartbeat that was not sent, or has an epoch that neither shard has begun"),
 		unless(len(m.Data)%revocationSize == 0, "a revocation is cut short"),
 	)
 	if flaw == "" {

@@ -184,6 +184,7 @@ func (c *Core) tickPrimary() {
 	c.clocks.heartbeat++
 	switch owes := c.owesCommit(); {
 	case c.election.suspecting:
+		c.requestAcks()
 	case c.clocks.heartbeat >= c.timing.HeartbeatTicks:
 		c.clocks.heartbeat = 0
 		c.sendHeartbeats(true)
@@ -191,6 +192,16 @@ func (c *Core) tickPrimary() {
 		c.sendHeartbeats(false)
 	}
 	c.tickRetransmit()
+}
+
+// requestAcks lets a primary that suspects itself find out that its quorum is back. Backups with a
+// longer election timeout would otherwise stay silent until it expires. These heartbeats have the
+// number 0, so they delay no election and permit no read.
+func (c *Core) requestAcks() {
+	if c.clocks.heartbeat >= c.timing.HeartbeatTicks {
+		c.clocks.heartbeat = 0
+		c.broadcast(&Message{Kind: MessageCommit, Op: c.log.head, Identity: c.log.headIdentity})
+	}
 }
 
 // SendHeartbeat makes a primary send its next heartbeat now. The host calls it when its ticks are
@@ -290,6 +301,9 @@ func (c *Core) tickBackup() {
 	c.tickBehind()
 	c.clocks.silent++
 	if c.clocks.silent < c.clocks.electionTimeout || c.doubt == DoubtAll {
+		return
+	}
+	if least := c.cfg.LeastElectionTicks; least != nil && c.clocks.silent < least(c.Primary()) {
 		return
 	}
 	if c.election.observed > c.view && c.clocks.probes < c.timing.ProbeAttempts {

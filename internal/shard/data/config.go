@@ -49,6 +49,10 @@ type Config struct {
 	// be nil.
 	Free func() (free, total uint64, err error)
 
+	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
+	// reaches it.
+	ResumedMax int
+
 	// GroupDeleted reports whether the metadata has deleted a consumer group of the partition's
 	// topic. It may be nil.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool

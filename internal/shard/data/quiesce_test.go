@@ -24,6 +24,7 @@ type idleCluster struct {
 	nets    [3]*sent
 	now     int64
 	stopped [3]bool
+	slow    [3]bool // it gets every fourth tick
 	lost    func(*vsr.Message) bool
 	frames  map[vsr.MessageKind]int // during the last call of run
 }
@@ -35,7 +36,7 @@ func newIdleCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
 		c.shards[i], c.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
 			cfg.Shards, cfg.WALFileSize = 1, 1<<20
 			cfg.Replication = replica.Replication{
-				Replicas: 3, Replica: uint8(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare,
+				Replicas: 3, Replica: uint8(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare, HeartbeatLimit: 2 * idleHeartbeat,
 				Timing:  vsr.Timing{HeartbeatTicks: idleHeartbeat, ElectionTicks: idleElection, CommitTicks: 1},
 				Pauses:  sched.PauseLimits{Clocks: func() (int64, int64) { return c.now, c.now }, Lag: idleElection / 3, Tick: idleElection / 6},
 				Refused: func(from uint8, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
@@ -55,7 +56,7 @@ func (c *idleCluster) run(ticks int) {
 	for range ticks {
 		c.now++
 		for i, d := range c.shards {
-			if !c.stopped[i] {
+			if !c.stopped[i] && (!c.slow[i] || c.now%4 == 0) {
 				d.Tick()
 			}
 		}
@@ -128,13 +129,19 @@ func TestQuiescedGroupsFailOver(t *testing.T) {
 	}
 }
 
-// A pause below the election timeout causes no election, although the groups wake in turn.
+// A pause below the election timeout causes no election, although the groups wake in turn and that node is slow.
 func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
 	c := newIdleCluster(t, 3*resumedMax)
 	c.stopped[0] = true
 	c.run(idleElection * 2 / 3)
 	c.stopped[0] = false
+	c.run(1)
+	if c.shards[0].Statuses(); len(c.shards[0].groups.active) > 0 {
+		t.Errorf("a query of the status wakes %d groups", len(c.shards[0].groups.active))
+	}
+	c.slow[0] = true
 	c.run(3 * idleElection)
+	c.slow[0] = false
 	if c.wantQuiesced(); c.elections() > 0 || c.shards[0].pauses.Count() != 1 {
 		t.Errorf("%d elections after %d pauses, want none after one", c.elections(), c.shards[0].pauses.Count())
 	}
@@ -160,6 +167,16 @@ func TestGroupsWithoutAQuorumDoNotAllWake(t *testing.T) {
 	c.lost = nil
 	c.run(5 * idleElection)
 	c.wantQuiesced()
+}
+
+// However long the election timeout is, an idle event loop must not sleep for so long that it sees a pause.
+func TestIdleTicksAreFew(t *testing.T) {
+	d, _ := newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
+		cfg.Replication = replica.Replication{Replicas: 3, Boot: 1, Network: &sent{}, Timing: vsr.Timing{HeartbeatTicks: 6000, ElectionTicks: 60000}}
+	})
+	if d.Tick(); d.IdleTicks() != 10 {
+		t.Errorf("%d ticks may be deferred, want 10", d.IdleTicks())
+	}
 }
 
 // A backup that misses all messages of a group stops serving it, although the shard's heartbeats arrive.

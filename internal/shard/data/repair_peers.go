@@ -9,12 +9,15 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Timeouts of a range request, in ticks, that apply in special cases instead of the election
-// timeout.
+// Timeouts of a range request, in ticks, that apply in special cases instead of rangeTimeout.
 const (
 	silentTicks  = 5  // only replicas that missed the last request are outstanding; they are down or run an older release
 	hurriedTicks = 20 // a poll is waiting, and one complete copy has arrived
 )
+
+// rangeTimeout returns the ticks after which a range request ends without all responses. A response may wait
+// behind others for the peer's disk and for the bulk channel, so a short election timeout is too little.
+func rangeTimeout(t vsr.Timing) int { return max(t.Election(), 5*t.Repair()) }
 
 // servingMax limits the range requests of peers that wait for this disk.
 const servingMax = 32

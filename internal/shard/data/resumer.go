@@ -17,6 +17,7 @@ const resumedMax = 1024
 // A group that gets a request or a message does not wait; see replica.Group.Resume.
 type resumer struct {
 	host    *replica.Host
+	limit   int    // of resumed
 	timeout uint64 // ticks after which a group no longer counts, because it may be busy or wait for a repair
 
 	backlog []*dataGroup
@@ -32,7 +33,7 @@ func (r *resumer) add(g *dataGroup) { r.backlog = append(r.backlog, g) }
 
 // turn resumes as many groups as the limit allows.
 func (r *resumer) turn() {
-	for len(r.backlog) > 0 && len(r.resumed) < resumedMax {
+	for len(r.backlog) > 0 && len(r.resumed) < r.limit {
 		g := r.backlog[0]
 		r.backlog[0], r.backlog = nil, r.backlog[1:]
 		if g.replica.Resume() {

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"errors"
 
 	"galgo/internal/partition"
@@ -72,7 +73,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d := &Shard{env: e, cfg: cfg, pauses: host.Pauses(), bodies: bodies}
 	replicated := cfg.Replicas > 1
 
-	d.resumer = &resumer{host: host, timeout: uint64(cfg.Timing.Election())}
+	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
@@ -86,7 +87,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
 
-	d.peers = &rangeClient{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: cfg.Timing.Election()}
+	d.peers = &rangeClient{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, peers: d.peers, replicated: replicated}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
