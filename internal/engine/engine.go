@@ -66,6 +66,7 @@ type Engine struct {
 	segmentSize uint64 // see Options
 
 	supports func(schema.Level) bool // see Options
+	revoking func()                  // see Options
 
 	replica        uint8
 	durable        bool          // partition.durability, for topics that do not set their own
@@ -108,6 +109,9 @@ func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 func (e *Engine) publish(v *metadata.View, op vsr.Op) {
 	e.view.Store(v)
 	e.commit.Store(uint64(op))
+	if e.revoking != nil && v.IsRevoking() {
+		e.revoking()
+	}
 }
 
 // applyChanges creates, removes and purges partition groups as the metadata log has decided, on the

@@ -108,6 +108,9 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also during WAL
 	// replay. It runs on the event loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
+	// Revoking, if set, is called on an event loop after each change of the metadata while a consumer
+	// group is moving a partition to another member. It must not block.
+	Revoking func()
 	// Refused, if set, is called on an event loop for each invalid message from a peer.
 	Refused func(from uint8, err error)
 	// Supports, if set, reports whether the operations of a feature level may be proposed. See
@@ -132,7 +135,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, supports: o.Supports, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{replica: o.Replica, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine = e

@@ -49,6 +49,7 @@ type cluster struct {
 	links    *peer.Links
 	running  sync.WaitGroup
 	invalid  invalidMessages
+	revoking chan struct{} // Wakes Node.handOver.
 
 	engine  atomic.Pointer[engine.Engine]
 	router  atomic.Pointer[router.Router]
@@ -72,6 +73,7 @@ func (n *Node) joinCluster(d disk.Disk) error {
 	}
 	n.cluster = &cluster{
 		node: n, disk: d, self: uint8(c.ReplicaID), replicas: len(c.Nodes), reported: make([]bool, len(c.Nodes)), wake: make(chan struct{}, 1),
+		revoking: make(chan struct{}, 1),
 	}
 	return n.cluster.makeLinks()
 }
@@ -101,7 +103,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
 		return
 	}
-	o.Refused, o.LeastElectionTicks = c.logInvalid, c.leastElectionTicks
+	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
@@ -465,9 +467,12 @@ func (c *cluster) NewerBootSeen(boot uint64, cause error) {
 	}
 }
 
-func (c *cluster) wakeUp() {
+func (c *cluster) wakeUp() { notify(c.wake) }
+
+// notify signals a channel with a buffer of one, unless a signal is pending.
+func notify(c chan<- struct{}) {
 	select {
-	case c.wake <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }

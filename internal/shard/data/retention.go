@@ -1,6 +1,8 @@
 package data
 
 import (
+	"slices"
+
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -34,7 +36,14 @@ type retention struct {
 	*env
 	ckpt   *checkpointer
 	limits Limits // may be nil
+
+	rule func(vsr.GroupID) partition.Retention // of the pass that is under way; nil if there is none
+	next vsr.GroupID                           // the lowest id that this pass has not visited
 }
+
+// retainedPerTick limits the groups that a pass visits at a time. A pass over 100,000 would hold up the event loop for
+// long enough to count as a pause.
+const retainedPerTick = 1024
 
 // groupLimits caches the retention rule of one group.
 type groupLimits struct {
@@ -44,14 +53,29 @@ type groupLimits struct {
 	sealing   bool   // sealEarly has queued a seal that is not applied yet
 }
 
-// Retain runs one pass of retention. Every partition records its current position for expiry by
+// Retain starts a pass of retention, or gives the running one a new rule. Every partition records its current position for expiry by
 // age. Partitions whose primary is this node also apply their rule, unless a truncation is in
 // flight.
-func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) { d.retention.pass(rule) }
+func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) {
+	d.retention.rule = rule
+	d.retention.tick()
+}
 
-func (rt *retention) pass(rule func(vsr.GroupID) partition.Retention) {
-	for _, id := range rt.groups.ids() {
-		g, r := rt.groups.byID[id], rule(id)
+func (rt *retention) ticking() bool { return rt.rule != nil }
+
+// tick continues the pass that is under way.
+func (rt *retention) tick() {
+	if !rt.ticking() {
+		return
+	}
+	rule, groups := rt.rule, rt.groups.sorted[rt.groups.schedule.index(rt.next):]
+	if len(groups) > retainedPerTick {
+		groups, rt.next = groups[:retainedPerTick], groups[retainedPerTick].spec.ID
+	} else {
+		rt.rule, rt.next = nil, 0
+	}
+	for _, g := range slices.Clone(groups) {
+		r := rule(g.spec.ID)
 		g.machine.Observe(r.Uptime)
 		rt.findUnread(g, &r)
 		g.machine.MeasureHeld(r)

@@ -158,3 +158,26 @@ func TestBusyGroupDoesNotStarveACheckpoint(t *testing.T) {
 		t.Error("the checkpoint still waits for the group")
 	}
 }
+
+// A pass over many groups takes several ticks, and visits each once even if the next pass is due meanwhile.
+func TestRetentionPassTakesSeveralTicks(t *testing.T) {
+	const groups = 2*retainedPerTick + 1
+	d, _ := newData(t, memdisk.New(memdisk.Options{}), nil)
+	for id := range vsr.GroupID(groups) {
+		d.Create(spec(id + 1))
+	}
+	var visited []vsr.GroupID
+	rule := func(id vsr.GroupID) partition.Retention {
+		visited = append(visited, id)
+		return partition.Retention{}
+	}
+	if d.Retain(rule); len(visited) != retainedPerTick {
+		t.Errorf("%d groups are visited at once, want %d", len(visited), retainedPerTick)
+	}
+	for d.Retain(rule); d.Ticking(); {
+		d.Tick()
+	}
+	if !slices.Equal(visited, d.Groups()) {
+		t.Errorf("%d visits of %d groups", len(visited), groups)
+	}
+}

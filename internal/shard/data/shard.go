@@ -194,6 +194,7 @@ func (d *Shard) Tick() {
 	d.direct.tick(d.throttle.failing() || d.writer.Full())
 	d.ckpt.tick()
 	d.segments.tick()
+	d.retention.tick()
 	if d.cfg.Replicas == 1 {
 		return
 	}
@@ -221,7 +222,7 @@ func (d *Shard) tickGroup(g *dataGroup) {
 
 // Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking()
+	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking() || d.retention.ticking()
 }
 
 // writing reports whether the timers of recent or failed writes are running.
@@ -231,7 +232,7 @@ func (d *Shard) writing() bool {
 
 // IdleTicks returns the number of ticks that the event loop may defer until its next input.
 func (d *Shard) IdleTicks() int {
-	if d.cfg.Replicas == 1 || d.writing() || d.resumer.ticking() || len(d.peers.open) > 0 {
+	if d.cfg.Replicas == 1 || d.writing() || d.resumer.ticking() || d.retention.ticking() || len(d.peers.open) > 0 {
 		return 0
 	}
 	return d.host.IdleTicks(d.groups.schedule.earliest)
