@@ -7,7 +7,7 @@ import (
 )
 
 // partQuiescence is the random stream for quiescenceFaults.
-const partQuiescence part = 1 << 43
+const partQuiescence part = 1 << 50
 
 // faultMute drops the frames of one group between some nodes, while the heartbeats of their shards
 // arrive. A full queue or a stalled bulk connection has that effect.
