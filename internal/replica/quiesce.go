@@ -210,8 +210,14 @@ func (g *Group[R]) resumeLater() {
 // Stopped reports whether the group needs no ticks until it is resumed or gets input.
 func (g *Group[R]) Stopped() bool { return g.dormant || g.rawCore.Quiesced() }
 
-// Paused wakes the group after a pause of the event loop, now or later; see Host.Paused.
-func (g *Group[R]) Paused() { g.resumeLater() }
+// Paused wakes the group after a pause of the event loop, now or later; see Host.Paused. Even a group that was awake
+// may have to wait, because too many groups that are awake cause one pause after another.
+func (g *Group[R]) Paused() {
+	if !g.Stopped() && !g.dirty {
+		g.advanced().StopTicks()
+	}
+	g.resumeLater()
+}
 
 // LinkDown reports that the connection to a replica broke.
 func (g *Group[R]) LinkDown(replica uint8) {

@@ -9,6 +9,11 @@ package vsr
 // quiescedTicks is the idle period of a group that needs no ticks until it gets input.
 const quiescedTicks = 1 << 30
 
+// unresponsiveTimeouts is the number of election timeouts for which an idle primary sends heartbeats
+// to a backup that does not respond although its node is alive. That node is probably overloaded,
+// and the heartbeats of thousands of groups would keep it so.
+const unresponsiveTimeouts = 4
+
 // Position is the state of an idle replica. Replicas at the same Position have the same log, and
 // have applied all of it.
 type Position struct {
@@ -20,9 +25,8 @@ type Position struct {
 // view, and has nothing to write, fetch or apply. Another heartbeat or acknowledgement would then
 // repeat the last one.
 func (c *Core) Idle() (Position, bool) {
-	applied := c.log.base == c.log.head && c.commitMax == c.log.head
 	busy := c.needsPersist() || c.target != nil || c.transferring() || c.frozen || c.election.observed > c.view
-	return Position{c.view, c.log.head}, applied && !busy && c.Hears()
+	return Position{c.view, c.log.head}, c.applied() && !busy && c.Hears()
 }
 
 // Acknowledged reports whether this replica is the primary, and a backup that has responded
@@ -37,6 +41,17 @@ func (c *Core) SetQuiesced(replica uint8, on bool) { c.peers[replica].quiesced =
 
 // Quiesced reports whether the group needs no ticks until it gets input.
 func (c *Core) Quiesced() bool { return c.idle.quiesced && c.idle.left > 0 }
+
+// StopTicks begins an idle period that lasts until an input arrives, unless the replica has ops to
+// write, fetch or apply in its view. No timer fires meanwhile, but silence is counted. A host that
+// is overloaded thus postpones the work of a group until it calls Wake.
+func (c *Core) StopTicks() {
+	if !c.Due() && !c.transferring() && (c.status != StatusNormal || c.target == nil && c.applied()) {
+		c.idle.left, c.idle.quiesced, c.idle.leads = quiescedTicks, true, c.leads()
+	}
+}
+
+func (c *Core) applied() bool { return c.log.base == c.log.head && c.commitMax == c.log.head }
 
 // NoteHeartbeat records the last heartbeat from the host of a replica towards which the group is
 // quiesced. It arrived ago ticks ago. ago is negative if it arrived during the deferred ticks that
@@ -73,7 +88,9 @@ func (c *Core) mayStopTicks() bool {
 		return c.peers[c.Primary()].quiesced
 	}
 	for i := range c.peers {
-		if uint8(i) != c.cfg.Replica && !c.peers[i].quiesced && c.idle.silent>>i&1 == 0 {
+		p := &c.peers[i]
+		silent := c.idle.silent>>i&1 != 0 || p.heardAt < c.ticksAgo(unresponsiveTimeouts*c.timing.ElectionTicks)
+		if uint8(i) != c.cfg.Replica && !p.quiesced && !silent {
 			return false
 		}
 	}

@@ -169,6 +169,21 @@ func TestGroupsWithoutAQuorumDoNotAllWake(t *testing.T) {
 	c.wantQuiesced()
 }
 
+// A pause also stops the groups that were awake, and they wake in turn like the others.
+func TestPauseLimitsTheGroupsThatAreAwake(t *testing.T) {
+	c := newIdleCluster(t, 2*resumedMax)
+	c.lost = func(m *vsr.Message) bool { return m.Kind == vsr.MessageShardHeartbeat }
+	c.run(5 * idleElection)
+	c.now += idleElection / 2
+	d := c.shards[0]
+	if d.Turn(); len(d.resumer.backlog) < resumedMax {
+		t.Errorf("%d groups wait, want at least %d", len(d.resumer.backlog), resumedMax)
+	}
+	c.lost = nil
+	c.run(5 * idleElection)
+	c.wantQuiesced()
+}
+
 // However long the election timeout is, an idle event loop must not sleep for so long that it sees a pause.
 func TestIdleTicksAreFew(t *testing.T) {
 	d, _ := newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
