@@ -58,7 +58,10 @@ func (b *balanced) shares() (shares []int) {
 			if err != nil {
 				b.t.Fatal(err)
 			}
-			led := slices.DeleteFunc(all.Groups, func(g client.GroupStatus) bool { return g.Group == 0 || g.Flags&client.GroupPrimary == 0 })
+			// The flag GroupPrimary would be missing after each pause of an overloaded machine.
+			led := slices.DeleteFunc(all.Groups, func(g client.GroupStatus) bool {
+				return g.Group == 0 || g.State != client.GroupNormal || g.Leader != all.Replica
+			})
 			shares, total = append(shares, len(led)), total+len(led)
 		}
 		time.Sleep(time.Duration(b.partitions) * 20 * time.Microsecond) // Long lists are a load of their own.
@@ -148,6 +151,7 @@ func BenchmarkRebalance(t *testing.B) {
 		}
 		latencies = nil
 	}
+	measure("after the creation", func() { time.Sleep(15 * time.Second) })
 	measure("no fault", func() { time.Sleep(10 * time.Second) })
 	measure("a node is killed", b.fleet[0].kill)
 	measure("it starts, catches up", func() { b.fleet[0].start(); time.Sleep(10 * time.Second) })
