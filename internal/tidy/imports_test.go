@@ -130,7 +130,7 @@ var table = map[string]row{
 
 	// Observation.
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
-	"internal/observe/metrics": {internal: own(". broker/... metadata protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+	"internal/observe/metrics": {internal: own(". backend broker/... metadata protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
 	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
