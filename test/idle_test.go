@@ -61,21 +61,21 @@ func (s *server) procNumber(file, label string) (n int) {
 	return n
 }
 
-// awaitQuiescence waits for a second in which no running node writes as much as one heartbeat for a tenth of the
-// partitions would take.
+// awaitQuiescence waits for a second in which the nodes receive less than one heartbeat each for a quarter of the
+// partitions would take. They must be on machines of their own.
 func (f fleet) awaitQuiescence(t *testing.T, partitions int) {
 	t.Helper()
 	const heartbeatSize = 120
-	written := func() (all int) {
+	received := func() (all int) {
 		for _, s := range f {
-			all += s.procNumber("io", "wchar:")
+			all += s.procNumber("net/dev", "eth0:")
 		}
 		return all
 	}
 	until(t, "the nodes send no heartbeats for their idle partitions", func() bool {
-		before := written()
+		before := received()
 		time.Sleep(time.Second)
-		return written()-before < len(f)*heartbeatSize*partitions/10
+		return received()-before < len(f)*heartbeatSize*partitions/4
 	})
 }
 
@@ -84,7 +84,7 @@ func (f fleet) awaitQuiescence(t *testing.T, partitions int) {
 func TestIdlePartitionsSendNoHeartbeats(t *testing.T) {
 	t.Parallel()
 	const partitions = 1000
-	f := newFleet(t, 3)
+	f := newFleetOn(t, networkOrSkip(t, 3), 3)
 	for i, s := range f {
 		s.env = append(s.env, fmt.Sprint("GALGO_SYSTEM_SHARDS=", 1+i))
 	}

@@ -106,7 +106,7 @@ func (s *sighting) Write(b []byte) (int, error) {
 // connections time out.
 func TestSilentPrimaryIsReplacedBeforeItsConnectionsBreak(t *testing.T) {
 	t.Parallel()
-	f, broken := newFleet(t, 3), &sighting{text: []byte("lost the connection to a peer")}
+	f, broken := newFleet(t, 3), &sighting{text: []byte("i/o timeout")}
 	f[2].tee = broken
 	f.start()
 	c := f[2].dial()
