@@ -36,7 +36,7 @@ const partAtlas part = 1 << 27
 
 // The streams of the layers above the engine. Each is the base of a range of streams.
 const (
-	partApps     part = 1 << 40
+	partApps     part = 1 << 39
 	partCalls    part = 1 << 41
 	partServices part = 1 << 42
 	partFailover part = 1 << 47
