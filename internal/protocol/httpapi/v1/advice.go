@@ -28,7 +28,7 @@ var advices = []advice{
 		[]string{"lost the connection to a peer", "no connection to a node", "connection of a peer ended"}},
 	{"compare cluster.name, cluster.nodes, the shared secret and the certificates of both nodes", false, []string{"refused a connection from another node"}},
 	{"nothing, if a node was restarted or stepped down; otherwise check the network and the disks for pauses", false,
-		[]string{"view change started", "view change completed", "stepping down as the primary", "moving the primary", "replication events are not logged"}},
+		[]string{"view change started", "view change completed", "stepping down as the primary", "moved primaries of partitions", "replication events are not logged"}},
 	{"nothing: this node is catching up with the others", false,
 		[]string{"log repair started", "log repair completed", "checkpoint transfer started", "checkpoint transfer ended", "catching up from other nodes"}},
 	{"raise limits.connections and the limit of open files, or find the client that keeps so many: galgo client list", false,
