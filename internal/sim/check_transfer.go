@@ -108,7 +108,8 @@ func (t *transferCheck) installed(n *node, group vsr.GroupID) {
 		return
 	}
 	for _, name := range stagedOf(n.disk.Clone().PowerLoss(nil), group) {
-		if n.disk.Bytes(name) == nil {
+		base, _, _ := strings.Cut(name, ".log.")
+		if n.disk.Bytes(name) == nil && n.disk.Bytes(base+".log") != nil { // The file of a dropped segment is removed, and not renamed.
 			t.w.fail("transfer", "%v has installed a checkpoint, but a power loss would bring back %s", n, name)
 		}
 	}

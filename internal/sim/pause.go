@@ -60,6 +60,7 @@ func (s *nemesis) pauseNode(n *node) {
 // earlier clock reading with which to detect the pause.
 func (n *node) resumed() {
 	w, took := n.w, n.w.now-n.pause.since
+	delete(w.checks.contacts.leading, groupInProcess{n.id, n.process, vsr.MetadataGroup}) // A paused node can send no heartbeat.
 	if n.pause.suspended {
 		n.pause.slept += took
 	}
