@@ -9,6 +9,7 @@ import (
 // Placement says to which nodes primaries may move back. It is not changed once it is shared.
 type Placement struct {
 	Healthy uint32   // a bit for each node that may get primaries
+	Soon    uint32   // a bit for each node that is about to become Healthy
 	ViewAge []uint64 // for each node, the ticks that a view must have lasted before its primary moves there
 	// Steps is the number of calls in which a shard visits each of its groups once.
 	Steps int
@@ -18,12 +19,16 @@ type Placement struct {
 
 // Target returns the replica to which this primary should move: the first healthy one of the group's
 // ranking, if that ranks above this replica and can take over now.
+//
+// It waits for a node that ranks higher still and is about to become healthy. Suppose that two nodes return together, and
+// the group moved to the lower one first. That node has not seen the outage of the other, and would keep the group for
+// minutes.
 func (g *Group[R]) Target(p *Placement) (to uint8, ok bool) {
 	if g.rawCore.Primary() != g.members.Self { // This test does not wake an idle group.
 		return 0, false
 	}
 	for r := range vsr.Ranking(g.id, g.members.Count) {
-		if r == g.members.Self {
+		if r == g.members.Self || p.Soon>>r&1 != 0 {
 			break
 		}
 		if p.Healthy>>r&1 != 0 {

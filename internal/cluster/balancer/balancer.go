@@ -133,8 +133,12 @@ func (b *Balancer) record(h *history, down, unfit bool) {
 func (b *Balancer) placement(s connectivity.State) *replica.Placement {
 	p := &replica.Placement{ViewAge: make([]uint64, len(b.nodes)), Steps: max(1, int(b.o.Pass/b.o.Interval)), Take: b.limit.take}
 	for r, h := range b.nodes {
-		if h.healthyFor >= h.required && s.Responsive>>r&1 != 0 {
+		switch {
+		case s.Responsive>>r&1 == 0:
+		case h.healthyFor >= h.required:
 			p.Healthy |= 1 << r
+		case h.healthyFor >= h.required-b.o.Healthy*2/3:
+			p.Soon |= 1 << r
 		}
 		age := b.o.Settled
 		if h.returned {

@@ -107,3 +107,18 @@ func TestSettingsKeepTheirMeaning(t *testing.T) {
 		t.Errorf("disabled: placement %+v, evacuated to %03b", r.placement, r.evacuated)
 	}
 }
+
+// Primaries wait for a node only during the last part of its own wait, so one that lags or flaps holds up no move.
+func TestNodeIsAboutToBecomeHealthy(t *testing.T) {
+	r := newRig(true, 0, 0)
+	r.run(healthy, time.Minute)
+	for _, step := range []struct {
+		state connectivity.State
+		d     time.Duration
+		soon  uint32
+	}{{down, time.Minute, 0}, {lagging, time.Minute, 0}, {healthy, 5 * time.Second, 0}, {healthy, 10 * time.Second, 0b010}, {healthy, 20 * time.Second, 0}} {
+		if r.run(step.state, step.d); r.placement.Soon != step.soon {
+			t.Errorf("after %v of %+v: %03b, want %03b", step.d, step.state, r.placement.Soon, step.soon)
+		}
+	}
+}
