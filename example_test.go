@@ -49,6 +49,12 @@ func ExampleTopicOptionCatalogue() {
 	// compression_algorithm
 	// message_expiry
 	// max_topic_size
+	// compaction
+	// compaction_min_lag
+	// compaction_max_lag
+	// compaction_dirty_ratio
+	// tombstone_retention
+	// segment_age
 }
 
 // A user header of a message has a typed key and a typed value.

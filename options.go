@@ -14,6 +14,17 @@ const (
 	OptionSizeOfMessagesRequiredToSave = "size_of_messages_required_to_save"
 )
 
+// The keys of the topic options for compaction. They need feature level 3; below it a server refuses
+// them with CodeUnsupportedOptionKey. All but OptionCompaction apply only to a compacted topic.
+const (
+	OptionCompaction           = "compaction"
+	OptionCompactionDirtyRatio = "compaction_dirty_ratio"
+	OptionCompactionMaxLag     = "compaction_max_lag"
+	OptionCompactionMinLag     = "compaction_min_lag"
+	OptionSegmentAge           = "segment_age"
+	OptionTombstoneRetention   = "tombstone_retention"
+)
+
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
 	DurabilityReplicated = "replicated" // the server's partition.durability applies
@@ -57,6 +68,7 @@ type TopicOption struct {
 
 // TopicOptionCatalogue returns all topic options.
 func TopicOptionCatalogue() []TopicOption {
+	const day = 24 * 60 * 60 * 1e6
 	return []TopicOption{
 		{OptionCompressionAlgorithm, StringValue("none"), true,
 			"how the server compresses the messages that it stores: none or gzip"},
@@ -78,5 +90,17 @@ func TopicOptionCatalogue() []TopicOption {
 			"reserve the space of a segment when it is opened; segment size times partitions may be 64 GiB"},
 		{OptionEnforceFsync, BoolValue(false), false,
 			"true: as durability=persisted; false: answer a send when it is in memory; without it durability holds"},
+		{OptionCompaction, BoolValue(false), true,
+			"true: keep only the last message of each key in a partition, and all messages without a key; needs level 3"},
+		{OptionCompactionMinLag, Uint64Value(0), true,
+			"with compaction: age in microseconds below which no message is removed; a duration such as \"1 hour\""},
+		{OptionCompactionMaxLag, Uint64Value(Never), true,
+			"with compaction: age in microseconds at which a message is compacted, whatever compaction_dirty_ratio says; a duration, or unlimited"},
+		{OptionCompactionDirtyRatio, StringValue("0.5"), true,
+			"with compaction: share of a partition's bytes, 0 to 1, that must be new for compaction to begin"},
+		{OptionTombstoneRetention, Uint64Value(day), true,
+			"with compaction: microseconds for which a tombstone stays after it has removed its key; a duration, or unlimited"},
+		{OptionSegmentAge, Uint64Value(7 * day), true,
+			"with compaction: age in microseconds at which the open segment is sealed, so that it can be compacted; a duration, or unlimited"},
 	}
 }

@@ -44,7 +44,7 @@ func TestCallsRoundTrip(t *testing.T) {
 			t.Errorf("cluster %+v, %v", v, err)
 		}
 		s.Script(wire.CommandDescribeOptions, clienttest.OK(wire.AppendOptionDescriptions(nil, wire.DescribeOptions(galgo.ScopeTopic))))
-		if v, err := c.DescribeOptions(ctx, galgo.ScopeTopic); err != nil || len(v) != 10 {
+		if v, err := c.DescribeOptions(ctx, galgo.ScopeTopic); err != nil || len(v) != len(galgo.TopicOptionCatalogue()) {
 			t.Errorf("options %+v, %v", v, err)
 		}
 		s.Script(wire.CommandGetMe, clienttest.OK(wire.ClientDetails{ClientInfo: wire.ClientInfo{ClientID: 4, Transport: wire.TransportTCP}}.Append(nil)))

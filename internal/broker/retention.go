@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/limits"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -83,6 +84,9 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	}
 	if t.Options.Compression == galgo.CompressionGzip && StoredCodec(q.view, t, compression.None) != compression.Gzip {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompressionAlgorithm)
+	}
+	if configs.Compacted() && q.view.Level() < schema.Level3 {
+		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompaction)
 	}
 	return r
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,7 +17,7 @@ import (
 // optionValue returns the value of a topic option. The server parses the text, except for expiry
 // formats that only this program prints, which are converted here.
 func optionValue(key, text string) galgo.Value {
-	if key == galgo.OptionMessageExpiry {
+	if isDuration(key) {
 		if _, err := schema.ParseExpiry(text); err != nil {
 			if µs, ok := printedExpiry(text); ok {
 				return galgo.Uint64Value(µs)
@@ -24,6 +25,14 @@ func optionValue(key, text string) galgo.Value {
 		}
 	}
 	return galgo.StringValue(text)
+}
+
+func isDuration(key string) bool {
+	switch key {
+	case galgo.OptionMessageExpiry, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag, galgo.OptionTombstoneRetention, galgo.OptionSegmentAge:
+		return true
+	}
+	return false
 }
 
 // printedExpiry parses the output of durationOf, in µs. It refuses other numbers without a unit: a
@@ -47,7 +56,7 @@ func shownOption(o galgo.Header) string {
 	switch key := o.Key.String(); {
 	case err == nil && n == galgo.ServerDefault && (key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize):
 		return "server_default"
-	case err == nil && key == galgo.OptionMessageExpiry:
+	case err == nil && isDuration(key):
 		return humanDuration(n)
 	case err == nil && (key == galgo.OptionMaxTopicSize || key == galgo.OptionSegmentSize || key == galgo.OptionSizeOfMessagesRequiredToSave):
 		return humanLimit(n)
@@ -67,7 +76,11 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	// option that, alone, gives the same error as all options together.
 	together := checkOptions(options, check)
 	for _, o := range options {
-		if wrong := checkOptions([]galgo.Header{o}, check); wrong != nil && errors.Is(together, wrong) {
+		alone := check
+		if schema.IsCompactionOption(o.Key.String()) { // Alone at creation, each would lack compaction=true.
+			alone = schema.CheckTopicUpdate
+		}
+		if wrong := checkOptions([]galgo.Header{o}, alone); wrong != nil && errors.Is(together, wrong) {
 			code, _ := galgo.CodeOf(wrong)
 			return fmt.Errorf("%w: %s=%s: %s", err, escape.Text(o.Key.String()), escape.Text(shownOption(o)), whyRefused(o.Key.String(), code))
 		}
@@ -75,10 +88,23 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	if wrong, ok := errors.AsType[*galgo.Error](together); ok {
 		return fmt.Errorf("%w: %s", err, wrong.Detail)
 	}
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidTopicSize { // an update; only the server knows the segment size
+	return explainByState(err, options)
+}
+
+// explainByState explains the refusal of options that are valid, but not for this topic or cluster.
+func explainByState(err error, options []galgo.Header) error {
+	code, _ := galgo.CodeOf(err)
+	compaction := slices.IndexFunc(options, func(o galgo.Header) bool { return schema.IsCompactionOption(o.Key.String()) })
+	switch {
+	case code == galgo.CodeInvalidTopicSize:
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
+	case compaction < 0:
+		return err
+	case code == galgo.CodeUnsupportedOptionKey:
+		return fmt.Errorf("%w: %s needs a cluster at level 3; galgo cluster status shows what holds the level back", err, options[compaction].Key)
 	}
-	return err
+	return fmt.Errorf("%w: %s: want a topic with %s=true, whose %s is not above its %s; see galgo topic get", err, options[compaction].Key,
+		galgo.OptionCompaction, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
 }
 
 func checkOptions(options []galgo.Header, check func(codec.Options) error) error {
@@ -101,7 +127,15 @@ var optionForms = map[string]string{
 	galgo.OptionSizeOfMessagesRequiredToSave: `bytes or a size such as "1 MiB", at most 1 GiB`,
 	galgo.OptionPreallocateSegments:          "true or false; with true, segment_size times the partitions is at most 64 GiB",
 	galgo.OptionEnforceFsync:                 "true or false",
+	galgo.OptionCompaction:                   "true or false",
+	galgo.OptionCompactionDirtyRatio:         "a number from 0 to 1 such as 0.5, or server_default",
+	galgo.OptionCompactionMinLag:             ageForms,
+	galgo.OptionTombstoneRetention:           ageForms,
+	galgo.OptionCompactionMaxLag:             ageForms + ", but not 0",
+	galgo.OptionSegmentAge:                   ageForms + ", but not 0",
 }
+
+const ageForms = `a time of whole milliseconds with its unit, such as "7 days" or 12h, or never, or server_default`
 
 // whyRefused describes the values that an option accepts, or why it cannot be set. code is the
 // result of its validation.

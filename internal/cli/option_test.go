@@ -2,6 +2,7 @@ package cli
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -76,5 +77,27 @@ func TestRefusedOptionsAreNamed(t *testing.T) {
 		"topic update shop invoices invoices --set segment_size=1MiB":                "segment_size=1MiB: it can only be set when a topic is created",
 	} {
 		wantExit(t, environ, line, ExitError, says)
+	}
+}
+
+func TestCompactionOptions(t *testing.T) {
+	environ := live(t, 1)
+	must(t, environ, "topic create orders table 1 --set compaction=true --set compaction_min_lag=1.5s --set tombstone_retention=0")
+	must(t, environ, "topic update orders table table --set compaction_max_lag=2h --set segment_age=never")
+	shown := must(t, environ, "topic get orders table --output words").stdout
+	for _, want := range []string{`compaction +true`, `compaction_min_lag +1 second 500`, `compaction_max_lag +2 hours`, `tombstone_retention +0 seconds`, `segment_age +never`} {
+		if !regexp.MustCompile(want).MatchString(shown) {
+			t.Errorf("no %s in:\n%s", want, shown)
+		}
+	}
+	for line, want := range map[string]string{
+		"create orders t 1 --set compaction_min_lag=1h":                                                   "only with compaction=true",
+		"create orders t 1 --set compaction=true --set segment_age=1h --set compaction_max_lag=5":         "compaction_max_lag=5: want a time",
+		"create orders t 1 --set compaction=true --set compaction_min_lag=1h --set compaction_max_lag=1s": "compaction_min_lag is above",
+		"update orders table table --set compaction_min_lag=3h":                                           "is not above its compaction_max_lag",
+	} {
+		if r := run(strings.Fields("topic "+line), environ, ""); r.status == 0 || !strings.Contains(r.stderr, want) {
+			t.Errorf("%s: status %d, %s", line, r.status, r.stderr)
+		}
 	}
 }

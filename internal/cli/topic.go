@@ -65,7 +65,7 @@ func topicCreateCommand() *command {
 		use: "create STREAM NAME PARTITIONS [COMPRESSION [EXPIRY...]]", aliases: []string{"c"},
 		short:    "Create a topic",
 		long:     "Create a topic. COMPRESSION is none or gzip; EXPIRY is the age at which messages are deleted, such as 7 days, or never.",
-		example:  "  galgo topic create orders events 3\n  galgo topic create orders audit 1 none 7 days --set durability=persisted",
+		example:  "  galgo topic create orders events 3\n  galgo topic create orders audit 1 none 7 days --set durability=persisted\n  galgo topic create orders customers 3 --set compaction=true --set compaction_max_lag=1h",
 		args:     atLeast(3),
 		connects: true,
 		flags:    s.register,

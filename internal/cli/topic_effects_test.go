@@ -14,6 +14,9 @@ func TestTopicMarksWhatHasNoEffect(t *testing.T) {
 	n.Topic("flat", 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1")
 	environ := []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_HOME=" + t.TempDir()}
 	must(t, environ, "topic create kafka packed 1 gzip")
+	if r := run(strings.Fields("topic create kafka table 1 --set compaction=true"), environ, ""); !strings.Contains(r.stderr, "compaction needs a cluster at level 3") {
+		t.Errorf("status %d, %s", r.status, r.stderr)
+	}
 	for _, test := range []struct{ topic, want string }{
 		{"packed", `gzip \(no effect\)`},
 		{"flat", `cleanup\.policy.*compact`},

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"errors"
 
 	"galgo"
@@ -11,8 +12,8 @@ import (
 // Admit turns a client's metadata request into the operation and body for the log. It rejects an
 // invalid request with a *galgo.Error, whose code is the status of the reply. The primary runs it
 // before proposing, so that Apply never sees a body that does not decode, exceeds a static limit or
-// has an unknown option. The checks depend only on the request, with one exception: the size limit
-// of an updated topic is compared with its segment size.
+// has an unknown option. The checks depend only on the request and the feature level, with one
+// exception: the options of an update are compared with the other options of the topic.
 //
 // CreateTopic and CreatePartitions become the operations 64 and 65. Trailing bytes after the last
 // field, which clients may send, are dropped.
@@ -53,7 +54,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationDeleteStream, schema.OperationPurgeStream:
 		return admitted(op, body, schema.DecodeStreamRequest, canonical[schema.StreamRequest])
 	case schema.OperationCreateTopic:
-		return admitted(schema.Logged(op), body, schema.DecodeCreateTopicRequest, admitCreateTopic)
+		return admitted(schema.Logged(op), body, schema.DecodeCreateTopicRequest, v.admitCreateTopic)
 	case schema.OperationCreateConfiguredTopic:
 		return admitted(op, body, decodeNewTopic, canonical[newTopic])
 	case schema.OperationAlterTopic:
@@ -71,7 +72,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationJoinConsumerGroup:
 		return admitted(op, body, schema.DecodeGroupRequest, admitJoin)
 	case schema.OperationBundle:
-		return admitted(op, body, schema.DecodeBundle, admitBundle)
+		return admitted(op, body, schema.DecodeBundle, v.admitBundle)
 	case schema.OperationDeleteSegments:
 		return admitted(schema.Logged(op), body, decodeTruncation, canonical[Truncation])
 	}
@@ -128,9 +129,12 @@ func admitPartitions(req schema.PartitionsRequest) ([]byte, error) {
 
 // admitCreateTopic resolves the topic's options. The log entry holds their effective values, so
 // that the defaults of the replica that applies it do not matter.
-func admitCreateTopic(req schema.CreateTopicRequest) ([]byte, error) {
+func (v *View) admitCreateTopic(req schema.CreateTopicRequest) ([]byte, error) {
 	if req.Partitions > PartitionsPerRequestMax {
 		return nil, galgo.Errorf(galgo.CodeTooManyPartitions, "the request is for %d partitions, at most %d are allowed in one request", req.Partitions, PartitionsPerRequestMax)
+	}
+	if err := schema.CheckOptionsLevel(req.Options, v.s.level); err != nil {
+		return nil, withCode(err)
 	}
 	options, err := schema.ParseTopicOptions(req.Options, req.Partitions)
 	if err != nil {
@@ -142,11 +146,11 @@ func admitCreateTopic(req schema.CreateTopicRequest) ([]byte, error) {
 // admitUpdateTopic checks the options against the topic in the view. Apply checks them again, and
 // refuses a topic that does not exist: the log may have changed since the view was taken.
 func (v *View) admitUpdateTopic(req schema.UpdateTopicRequest) ([]byte, error) {
-	if err := schema.CheckTopicUpdate(req.Options); err != nil {
+	if err := cmp.Or(schema.CheckOptionsLevel(req.Options, v.s.level), schema.CheckTopicUpdate(req.Options)); err != nil {
 		return nil, withCode(err)
 	}
 	if t, code := v.s.catalog.topic(req.Stream, req.Topic); code == galgo.CodeOK {
-		if _, err := t.Options.Update(req.Options); err != nil {
+		if _, err := t.Options.UpdateAtLevel(req.Options, v.s.level); err != nil {
 			return nil, withCode(err)
 		}
 	}

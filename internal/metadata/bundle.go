@@ -41,20 +41,23 @@ func decodeLoggedBundle(body []byte) (loggedBundle, error) {
 	return loggedBundle(parts), err
 }
 
-// noState is the empty view that the changes of a bundle are admitted against. The current view
-// would be wrong, because earlier changes of the bundle may alter what a later change refers to.
+// noState is the empty view that the changes of a bundle are admitted against, at the current feature
+// level. The current view would be wrong, because earlier changes of the bundle may alter what a later
+// change refers to.
 var noState = New().View()
 
 // admitBundle admits each change. A rejected change stays in the bundle with its error code. If one
 // change failed the whole request, a retry could be rejected although the first attempt has run.
-func admitBundle(parts schema.Bundle) ([]byte, error) {
+func (v *View) admitBundle(parts schema.Bundle) ([]byte, error) {
+	empty := *noState
+	empty.s.level = v.s.level
 	for i, p := range parts {
 		if !p.Operation.Bundles() || p.Code != galgo.CodeOK {
 			return nil, galgo.Errorf(galgo.CodeInvalidCommand, "part %d of a bundle is %v with code %d: the operation is not allowed in a bundle, or the code is not 0", i, p.Operation, p.Code)
 		}
 		parts[i].Operation = schema.Logged(p.Operation)
 		var err error
-		if _, parts[i].Body, err = Admit(noState, p.Operation, p.Body); err != nil {
+		if _, parts[i].Body, err = Admit(&empty, p.Operation, p.Body); err != nil {
 			parts[i].Code = codeOf(err)
 		}
 	}

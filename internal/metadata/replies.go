@@ -20,7 +20,7 @@ func TopicInfo(t *Topic) schema.TopicInfo {
 		ID: t.ID, CreatedAt: t.CreatedAt, PartitionsCount: t.Partitions,
 		MessageExpiry: t.Options.MessageExpiry, Compression: t.Options.Compression,
 		MaxTopicSize: t.Options.MaxTopicSize, Name: t.Name,
-		Options: t.Options.AppendExplicit(nil), DerivedOptions: t.Options.AppendDerived(nil),
+		Options: t.Options.ShownExplicit(), DerivedOptions: t.Options.AppendDerived(nil),
 	}
 }
 

@@ -48,12 +48,9 @@ func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
 	if owner, taken := s.catalog.topicNames.get(topicName(old.Stream, req.Name)); taken && owner != old.ID {
 		return rejected(galgo.CodeTopicNameAlreadyExists)
 	}
-	options, err := old.Options.Update(req.Options)
+	options, err := old.Options.UpdateAtLevel(req.Options, s.level)
 	if err != nil {
 		return rejected(codeOf(err))
-	}
-	if s.level >= schema.Level3 {
-		options = options.Overriding(&old.Options)
 	}
 	t := *old
 	t.Name, t.Options = req.Name, options

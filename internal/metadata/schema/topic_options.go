@@ -84,6 +84,10 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 	if err != nil {
 		return TopicOptions{}, err
 	}
+	compaction, entries, err := cutCompaction(entries)
+	if err != nil {
+		return TopicOptions{}, err
+	}
 	persisted := false
 	for _, e := range entries {
 		if isLaterSpelling(string(e.Key.Data)) {
@@ -111,24 +115,36 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 			return TopicOptions{}, err
 		}
 	}
+	if err := compaction.apply(&o, new(DefaultTopicOptions())); err != nil {
+		return TopicOptions{}, err
+	}
 	if err := o.checkSizes(partitions); err != nil {
 		return TopicOptions{}, err
 	}
 	return o, nil
 }
 
-// CheckTopicUpdate validates an update without knowing the topic. It returns the errors of Update,
-// except for CodeInvalidTopicSize.
+// CheckTopicUpdate validates an update without knowing the topic or the feature level. It returns
+// the errors of UpdateAtLevel that depend on neither.
 func CheckTopicUpdate(block codec.Options) error {
 	o := DefaultTopicOptions()
-	return o.update(block)
+	_, err := o.updateBesideCompaction(block)
+	return err
 }
 
-// Update returns the options after an update. Options in the block replace the current ones, except
-// that the "server default" value leaves the field unchanged. Only three keys are updatable. The
-// errors are those of ParseTopicOptions.
-func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
-	if err := o.update(block); err != nil {
+// UpdateAtLevel returns the options after a client's UpdateTopic at a feature level. From Level3 on,
+// it is Update with the compaction options, and it keeps the Kafka configs in agreement.
+func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOptions, error) {
+	if level < Level3 {
+		return o.Update(block)
+	}
+	old := o
+	compaction, err := o.updateBesideCompaction(block)
+	if err != nil {
+		return TopicOptions{}, err
+	}
+	o = o.overriding(&old)
+	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
 	}
 	if err := o.checkSizes(0); err != nil {
@@ -137,11 +153,37 @@ func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	return o, nil
 }
 
-func (o *TopicOptions) update(block codec.Options) error {
+// Update returns the options after an update that leaves the Kafka configs alone. Options in the block
+// replace the current ones, except that the "server default" value leaves the field unchanged. Only three
+// keys are updatable. The errors are those of ParseTopicOptions.
+func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	entries, err := block.Entries()
 	if err != nil {
-		return err
+		return TopicOptions{}, err
 	}
+	if err := o.update(entries); err != nil {
+		return TopicOptions{}, err
+	}
+	if err := o.checkSizes(0); err != nil {
+		return TopicOptions{}, err
+	}
+	return o, nil
+}
+
+// updateBesideCompaction applies all options but those for compaction, which it returns.
+func (o *TopicOptions) updateBesideCompaction(block codec.Options) (compactionChange, error) {
+	entries, err := block.Entries()
+	if err != nil {
+		return compactionChange{}, err
+	}
+	compaction, entries, err := cutCompaction(entries)
+	if err != nil {
+		return compaction, err
+	}
+	return compaction, o.update(entries)
+}
+
+func (o *TopicOptions) update(entries []galgo.Header) error {
 	for _, e := range entries {
 		i, ok := optionIndex(string(e.Key.Data))
 		if !ok || !optionSpecs[i].updatable {

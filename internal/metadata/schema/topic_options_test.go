@@ -37,11 +37,17 @@ func TestGoldenOptions(t *testing.T) {
 // TestCatalogueIsComplete holds the catalogue against what is parsed and derived.
 func TestCatalogueIsComplete(t *testing.T) {
 	catalogue := galgo.TopicOptionCatalogue()
-	if len(catalogue) != optionCount+len(laterSpellings) {
-		t.Fatalf("%d options described, %d parsed", len(catalogue), optionCount+len(laterSpellings))
+	if parsed := optionCount + len(laterSpellings) + 1 + len(tuningOptions); len(catalogue) != parsed {
+		t.Fatalf("%d options described, %d parsed", len(catalogue), parsed)
 	}
 	o := DefaultTopicOptions()
 	for _, c := range catalogue {
+		if IsCompactionOption(c.Key) {
+			if err := CheckTopicUpdate(appendOption(nil, c.Key, c.Default)); err != nil || !c.Updatable || c.Description == "" {
+				t.Errorf("option %+v: %v", c, err)
+			}
+			continue
+		}
 		if isLaterSpelling(c.Key) {
 			if persisted, err := decodeDurability(c.Default); persisted || err != nil || c.Updatable || c.Description == "" {
 				t.Errorf("option %+v: persisted %v, %v", c, persisted, err)

@@ -66,9 +66,9 @@ func (o TopicOptions) Resized(from, to uint32) TopicOptions {
 	return o
 }
 
-// Overriding takes the result of old.Update, and removes the Kafka configs that the update has
+// overriding takes the options after an update of old, and removes the Kafka configs that the update has
 // overridden. Otherwise they would take effect again if the values happened to agree later.
-func (o TopicOptions) Overriding(old *TopicOptions) TopicOptions {
+func (o TopicOptions) overriding(old *TopicOptions) TopicOptions {
 	configs := maps.Collect(o.Configs.All)
 	if o.MessageExpiry != old.MessageExpiry {
 		delete(configs, ConfigRetentionMs)

@@ -94,7 +94,6 @@ func TestCompactTopicKeepsAll(t *testing.T) {
 	n.Topic("t", 1, "cleanup.policy=compact,compact", "retention.ms=5", "retention.bytes=1")
 	n.Stop()
 	n = kafkatest.Start(t, sameDir)
-	n.Do("PUT /streams/kafka/topics/t", `{"name":"t","message_expiry":1000}`).Want(400)
 	wantConfigs(t, n, "t", "cleanup.policy=compact retention.bytes=1 retention.ms=5")
 	wantRetention(n, galgo.Never, galgo.Never)
 	alterConfig(t, n, "t", kmsg.IncrementalAlterConfigOpAppend, "cleanup.policy", "delete")

@@ -59,7 +59,7 @@ var topicConfigs = map[string]topicConfig{
 	"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList},
 	"local.retention.bytes":                   {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
 	"local.retention.ms":                      {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
-	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, defaultValue: longest, least: 1},
 	"max.decompressed.message.bytes":          {kind: kmsg.ConfigTypeInt, defaultValue: "2147483639"},
 	"message.downconversion.enable":           {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"message.format.version":                  {kind: kmsg.ConfigTypeString, defaultValue: "3.0-IV1"},
@@ -192,14 +192,18 @@ const setElsewhere = "set elsewhere"
 // withConfigs replaces all Kafka configs in a topic's options, and updates the retention options to
 // match.
 func withConfigs(o schema.TopicOptions, configs map[string]string, partitions uint32) (schema.TopicOptions, apiError) {
-	stored, deletedNothing := maps.Clone(configs), o.Configs.DeletesNothing()
+	stored, old := maps.Clone(configs), o.Configs
 	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
 	o.Configs = schema.NewTopicConfigs(stored)
 	if len(o.Configs) > schema.TopicConfigsMax {
 		return o, newAPIError(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Configs), schema.TopicConfigsMax)
 	}
+	if o.Configs.LagsConflict(old) {
+		return o, newAPIError(kerr.InvalidConfig, "%s=%s is above %s=%s", schema.ConfigMinCompactionLag, stored[schema.ConfigMinCompactionLag],
+			schema.ConfigMaxCompactionLag, stored[schema.ConfigMaxCompactionLag])
+	}
 	expiry, size := o.ConfiguredRetention(partitions)
-	if deletedNothing || !o.Configs.DeletesNothing() {
+	if old.DeletesNothing() || !o.Configs.DeletesNothing() {
 		if isSetElsewhere(configs, retentionMs) {
 			expiry = o.MessageExpiry
 		}

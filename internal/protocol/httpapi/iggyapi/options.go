@@ -79,6 +79,7 @@ func (p *params) options(values map[string]galgo.Value, sent sentOptions) codec.
 		return galgo.Header{Key: galgo.StringValue(key), Value: values[key]}
 	}))
 	p.fail(err)
+	p.fail(schema.CheckOptionsLevel(block, p.r.Conn.View().Level()))
 	return block
 }
 

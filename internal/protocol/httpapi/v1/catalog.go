@@ -116,12 +116,17 @@ func optionsOf(t *metadata.Topic) (map[string]string, error) {
 	explicit, also := info.Options.Entries()
 	all := map[string]string{}
 	for _, o := range append(derived, explicit...) {
-		all[o.Key.String()] = o.Value.String()
+		key := o.Key.String()
+		all[key] = o.Value.String()
+		if schema.IsCompactionOption(key) && o.Value.Kind == galgo.KindUint64 {
+			µs, _ := o.Value.Uint64() // The state machine has encoded it.
+			all[key] = limitText(µs, timeUnits)
+		}
 	}
 	if !t.Options.Explicit(galgo.OptionEnforceFsync) {
 		delete(all, galgo.OptionEnforceFsync) // an explicit false would turn syncs off
 	}
-	all[galgo.OptionMessageExpiry] = limitText(info.MessageExpiry, []unit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}})
+	all[galgo.OptionMessageExpiry] = limitText(info.MessageExpiry, timeUnits)
 	all[galgo.OptionMaxTopicSize] = limitText(info.MaxTopicSize, []unit{{1 << 30, " GiB"}, {1 << 20, " MiB"}, {1, " B"}})
 	return all, errors.Join(err, also)
 }
@@ -130,6 +135,8 @@ type unit struct {
 	size uint64
 	name string
 }
+
+var timeUnits = []unit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}}
 
 func limitText(n uint64, units []unit) string {
 	if n == galgo.Never {
@@ -172,6 +179,9 @@ func createTopic(r *request) error {
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
 	}
 	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
+	if err == nil {
+		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())
+	}
 	if err == nil {
 		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would return only a code, without details
 	}

@@ -1,0 +1,224 @@
+package schema
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo"
+	"galgo/internal/codec"
+)
+
+// Compaction has two spellings. A topic stores only Kafka's configs, and the options of the other
+// protocols are converted in requests and responses:
+//
+//	compaction=true, with neither message_expiry nor max_topic_size   cleanup.policy=compact
+//	compaction=true, with one of them                                 cleanup.policy=compact,delete
+//	the other options                                                 see tuningOptions
+
+// The Kafka configs that control compaction, beside ConfigSegmentMs.
+const (
+	ConfigCleanupPolicy    = "cleanup.policy"
+	ConfigMinCompactionLag = "min.compaction.lag.ms"
+	ConfigMaxCompactionLag = "max.compaction.lag.ms"
+	ConfigDeleteRetention  = "delete.retention.ms"
+	ConfigDirtyRatio       = "min.cleanable.dirty.ratio"
+)
+
+// Compacted reports whether the cleanup policy includes compact.
+func (k TopicConfigs) Compacted() bool {
+	return strings.Contains(k.Get(ConfigCleanupPolicy), "compact")
+}
+
+// LagsConflict reports whether a change from the configs old has put the minimum compaction lag above
+// the maximum. Earlier releases have stored such values, and those must not block other changes.
+func (k TopicConfigs) LagsConflict(old TopicConfigs) bool {
+	least, most := k.Get(ConfigMinCompactionLag), k.Get(ConfigMaxCompactionLag)
+	if least == "" || least == old.Get(ConfigMinCompactionLag) && most == old.Get(ConfigMaxCompactionLag) {
+		return false
+	}
+	return k.Scaled(ConfigMinCompactionLag, 1) > k.Scaled(ConfigMaxCompactionLag, 1)
+}
+
+// tuningOption is an option of a compacted topic that stands for one Kafka config.
+type tuningOption struct {
+	key, config string
+	parse       func(galgo.Value) (config string, err error)
+	show        func(k TopicConfigs, config string) galgo.Value
+}
+
+var tuningOptions = [...]tuningOption{
+	{galgo.OptionCompactionDirtyRatio, ConfigDirtyRatio, parseRatio, showRatio},
+	{galgo.OptionCompactionMaxLag, ConfigMaxCompactionLag, millisecondsFrom(1), showMicroseconds},
+	{galgo.OptionCompactionMinLag, ConfigMinCompactionLag, millisecondsFrom(0), showMicroseconds},
+	{galgo.OptionSegmentAge, ConfigSegmentMs, millisecondsFrom(1), showMicroseconds},
+	{galgo.OptionTombstoneRetention, ConfigDeleteRetention, millisecondsFrom(0), showMicroseconds},
+}
+
+func tuningIndex(key string) int {
+	return slices.IndexFunc(tuningOptions[:], func(t tuningOption) bool { return t.key == key })
+}
+
+// IsCompactionOption reports whether an option is stored as a Kafka config.
+func IsCompactionOption(key string) bool {
+	return key == galgo.OptionCompaction || tuningIndex(key) >= 0
+}
+
+// CheckOptionsLevel refuses the options that a feature level does not include, with the code with which
+// the release of that level refuses them. It leaves a malformed block to the other checks.
+func CheckOptionsLevel(block codec.Options, level Level) error {
+	entries, _ := block.Entries()
+	for _, e := range entries {
+		if level < Level3 && IsCompactionOption(string(e.Key.Data)) {
+			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q needs a cluster at level %d; galgo cluster status shows what holds the level back", e.Key.Data, Level3)
+		}
+	}
+	return nil
+}
+
+// compactionChange holds the compaction options of one request.
+type compactionChange struct {
+	on, off bool
+	configs map[string]string // an empty value restores the default
+}
+
+// cutCompaction parses the compaction options of a request, and returns the other options.
+func cutCompaction(entries []galgo.Header) (c compactionChange, others []galgo.Header, err error) {
+	c.configs = map[string]string{}
+	for _, e := range entries {
+		switch i := tuningIndex(string(e.Key.Data)); {
+		case string(e.Key.Data) == galgo.OptionCompaction:
+			_, err = setBool(&c.on, e.Value)
+			c.off = !c.on
+		case i < 0:
+			others = append(others, e)
+		case e.Value.Kind == galgo.KindString && strings.EqualFold(string(e.Value.Data), "server_default"):
+			c.configs[tuningOptions[i].config] = ""
+		default:
+			c.configs[tuningOptions[i].config], err = tuningOptions[i].parse(e.Value)
+		}
+		if err != nil {
+			return c, nil, invalidValue(e, err)
+		}
+	}
+	return c, others, nil
+}
+
+// apply updates the configs of o, which has the other options of the request already. old is the topic before
+// the request.
+func (c *compactionChange) apply(o, old *TopicOptions) error {
+	configs := maps.Collect(o.Configs.All)
+	compacted := c.on || !c.off && old.Configs.Compacted()
+	for _, t := range tuningOptions {
+		switch value, given := c.configs[t.config]; {
+		case !given:
+		case value == "":
+			delete(configs, t.config)
+		case !compacted:
+			return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q applies only with %s=true", t.key, galgo.OptionCompaction)
+		default:
+			configs[t.config] = value
+		}
+	}
+	// A policy that a Kafka client has chosen stays unless the request concerns it.
+	if compacted != old.Configs.Compacted() || compacted && (o.MessageExpiry != old.MessageExpiry || o.MaxTopicSize != old.MaxTopicSize) {
+		setPolicy(configs, compacted, o.MessageExpiry != galgo.Never || o.MaxTopicSize != galgo.Never)
+	}
+	o.Configs = NewTopicConfigs(configs)
+	if old.Configs.DeletesNothing() && !o.Configs.DeletesNothing() {
+		// The old policy has turned these configs off. They would now delete messages, though the request has not asked for it.
+		delete(configs, ConfigRetentionMs)
+		delete(configs, ConfigRetentionBytes)
+		o.Configs = NewTopicConfigs(configs)
+	}
+	switch {
+	case o.Configs.LagsConflict(old.Configs):
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s is above %s", galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
+	case len(o.Configs) > TopicConfigsMax:
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the Kafka configs of the topic would take %d bytes together, want at most %d", len(o.Configs), TopicConfigsMax)
+	}
+	return nil
+}
+
+func setPolicy(configs map[string]string, compacted, limited bool) {
+	switch {
+	case !compacted:
+		delete(configs, ConfigCleanupPolicy)
+	case limited:
+		configs[ConfigCleanupPolicy] = "compact,delete"
+	default:
+		configs[ConfigCleanupPolicy] = "compact"
+	}
+}
+
+// ShownExplicit returns the first options block of a response: the options that clients have set, sorted by key. Only a
+// compacted topic has compaction options there, so the responses about all others have the bytes that earlier releases
+// give them. The state machine caches such responses, and replicas compare their states.
+func (o *TopicOptions) ShownExplicit() codec.Options {
+	block := codec.Options(o.AppendExplicit(nil))
+	if !o.Configs.Compacted() {
+		return block
+	}
+	entries, _ := block.Entries() // AppendExplicit writes a well-formed block.
+	entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.BoolValue(true)})
+	for _, t := range tuningOptions {
+		if o.Configs.Get(t.config) != "" {
+			entries = append(entries, galgo.Header{Key: galgo.StringValue(t.key), Value: t.show(o.Configs, t.config)})
+		}
+	}
+	return encodeSorted(entries)
+}
+
+// millisecondsFrom returns the parser of a duration of at least so many ms. Unlike for message_expiry, 0 does not
+// stand for the default, because it is a valid lag.
+func millisecondsFrom(least uint64) func(galgo.Value) (string, error) {
+	return func(v galgo.Value) (string, error) {
+		µs, err := sized(v, parseAge)
+		switch {
+		case err != nil:
+			return "", err
+		case µs == galgo.Never:
+			return strconv.FormatInt(math.MaxInt64, 10), nil
+		case µs%1000 != 0 || µs/1000 < least:
+			return "", fmt.Errorf("%d µs, want whole milliseconds, at least %d", µs, least)
+		}
+		return strconv.FormatUint(µs/1000, 10), nil
+	}
+}
+
+func parseAge(text string) (µs uint64, err error) {
+	switch strings.ToLower(text) {
+	case "0":
+		return 0, nil
+	case "never", "unlimited":
+		return galgo.Never, nil
+	}
+	return galgo.ParseDuration(text)
+}
+
+func showMicroseconds(k TopicConfigs, config string) galgo.Value {
+	return galgo.Uint64Value(k.Scaled(config, 1000))
+}
+
+func parseRatio(v galgo.Value) (string, error) {
+	isFloat := (v.Kind == galgo.KindFloat32 || v.Kind == galgo.KindFloat64) && len(v.Data) == v.Kind.Width()
+	if v.Kind != galgo.KindString && !isFloat {
+		return "", wrongKind(v, "a float or text")
+	}
+	ratio, err := strconv.ParseFloat(v.String(), 64)
+	if err != nil || !(ratio >= 0 && ratio <= 1) { // also refuses NaN
+		return "", fmt.Errorf("%q, want a number from 0 to 1, such as 0.5", v)
+	}
+	return formatRatio(ratio), nil
+}
+
+// showRatio formats the number again, because a Kafka client may have sent more digits than a value holds.
+func showRatio(k TopicConfigs, config string) galgo.Value {
+	ratio, _ := strconv.ParseFloat(k.Get(config), 64) // It was validated when it was set.
+	return galgo.StringValue(formatRatio(ratio))
+}
+
+func formatRatio(ratio float64) string { return strconv.FormatFloat(ratio, 'g', -1, 64) }
