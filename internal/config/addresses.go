@@ -11,6 +11,7 @@ import (
 // means the configured one.
 type Bound struct {
 	TCP, HTTP, QUIC, WebSocket, Kafka string
+	KafkaExternal                     string // see kafka.external_addresses
 }
 
 // Names of a single node. Apache Iggy's clients expect them.
@@ -38,10 +39,14 @@ func (c Config) Listen() Bound {
 		return net.JoinHostPort(hostOf(t.Address), strconv.Itoa(port))
 	}
 	c.Kafka.Enabled = c.Kafka.Enabled && (!clustered || self.Ports.Kafka != 0)
+	external := ""
+	if port := c.externalPort(); port != 0 && c.Kafka.Enabled {
+		external = net.JoinHostPort(hostOf(c.Kafka.Address), strconv.Itoa(port))
+	}
 	return Bound{
 		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
-		Kafka: at(c.Kafka.Transport, self.Ports.Kafka),
+		Kafka: at(c.Kafka.Transport, self.Ports.Kafka), KafkaExternal: external,
 	}
 }
 
@@ -56,7 +61,7 @@ type Listener struct {
 const adminSetting = "admin.address"
 
 // Listeners returns all addresses that a server binds for clients, peers and operators. It omits
-// the Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
+// the first Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
 func (c Config) Listeners() []Listener {
 	at, peers := c.Listen(), ""
 	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {
@@ -68,6 +73,7 @@ func (c Config) Listeners() []Listener {
 		{Setting: "websocket.address", Network: "tcp", Address: at.WebSocket},
 		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
 		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
+		{Setting: externalSetting, Network: "tcp", Address: at.KafkaExternal},
 		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, because validation compares it with the earlier ones
 	}, func(l Listener) bool { return l.Address == "" })
 }

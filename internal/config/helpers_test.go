@@ -144,6 +144,7 @@ var others = map[string]string{
 	"kafka.enabled":                             "false",
 	"kafka.address":                             "127.0.0.1:9192",
 	"kafka.advertised_address":                  "example.com:9192",
+	"kafka.external_addresses":                  "[localhost:19092]",
 	"kafka.anonymous_user":                      "guest",
 	"kafka.auto_create_topics":                  "false",
 	"kafka.partitions":                          "3",

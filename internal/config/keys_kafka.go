@@ -9,8 +9,9 @@ import (
 // Kafka is the listener for clients of Apache Kafka's protocol.
 type Kafka struct {
 	Transport
-	AdvertisedAddress string // host or host:port that a single node advertises
-	AnonymousUser     string // the user of clients without SASL; empty: they are refused
+	AdvertisedAddress string   // host or host:port that a single node advertises
+	ExternalAddresses []string // host:port of each node by replica id, for the clients of a second listener
+	AnonymousUser     string   // the user of clients without SASL; empty: they are refused
 	AutoCreateTopics  bool
 	Partitions        int           // default partition count of a new topic
 	Retention         time.Duration // of a new topic without retention.ms; 0: for ever
@@ -24,6 +25,8 @@ var kafkaKeys = []key{
 		help: "host and port to bind for Kafka clients; port 0 picks a free port. If port 9092 is in use, a single node runs without this listener"},
 	{name: "kafka.advertised_address", def: "", check: optional(checkAdvertised), at: func(c *Config) any { return &c.Kafka.AdvertisedAddress },
 		help: "host or host:port that a single node advertises to Kafka clients; empty: the local address of the client's connection"},
+	{name: externalSetting, def: "[]", at: func(c *Config) any { return &c.Kafka.ExternalAddresses },
+		help: "host:port of each node, in the order of replica_id, for Kafka clients of a second network. A node also listens on the port of its entry, at the host of kafka.address, and advertises these addresses there"},
 	{name: "kafka.anonymous_user", def: "", at: func(c *Config) any { return &c.Kafka.AnonymousUser },
 		help: "the user that Kafka clients without SASL act as; empty: they are refused. Anyone who can reach the port gets this user's permissions"},
 	{name: "kafka.auto_create_topics", def: "true", at: func(c *Config) any { return &c.Kafka.AutoCreateTopics },
@@ -46,7 +49,7 @@ var kafkaKeys = []key{
 // use. That holds for a single node on the default port, so that a server that was set up next to a
 // Kafka broker keeps starting. An operator who has chosen a port gets an error instead.
 func (c *Config) KafkaOptional() bool {
-	return !c.Cluster.Enabled && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
+	return !c.Cluster.Enabled && len(c.Kafka.ExternalAddresses) == 0 && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
 }
 
 // KafkaEndpoint returns the address to advertise to a Kafka client for the node at index in
@@ -55,6 +58,8 @@ func (c *Config) KafkaOptional() bool {
 func (c *Config) KafkaEndpoint(index int, advertisedHost, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress
 	switch _, _, err := net.SplitHostPort(advertised); {
+	case c.isExternal(local):
+		return c.externalEndpoint(index)
 	case c.Cluster.Enabled:
 		return advertisedHost, c.Cluster.Nodes[index].Ports.Kafka
 	case err == nil:

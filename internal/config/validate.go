@@ -30,6 +30,7 @@ func (c *Config) problems() []*Problem {
 	v.sizes(c)
 	v.metadata(c)
 	v.listeners(c)
+	v.kafkaExternal(c)
 	v.certificates(c)
 	v.http(&c.HTTP)
 	v.cluster(&c.Cluster)
@@ -140,7 +141,7 @@ func (v *validation) listeners(c *Config) {
 	}
 	all := c.Listeners()
 	for i, l := range all {
-		if c.Cluster.Enabled && l.Setting != adminSetting {
+		if c.Cluster.Enabled && l.Setting != adminSetting && l.Setting != externalSetting {
 			continue // its port is in cluster.nodes, and is checked there
 		}
 		for _, other := range all[:i] {

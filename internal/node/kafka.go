@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 
+	"golang.org/x/sync/errgroup"
+
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/protocol/listener"
 	"galgo/internal/protocol/transport"
 )
 
-// listenKafka opens the Kafka listener. It is opened last, because another listener may be
+// listenKafka opens the Kafka listeners. They are opened last, because another listener may be
 // configured with Kafka's default port.
 func (n *Node) listenKafka() error {
 	address := n.cfg.Listen().Kafka
@@ -28,7 +30,15 @@ func (n *Node) listenKafka() error {
 	case err != nil:
 		return fmt.Errorf("kafka.address: %w; is another server running?", err)
 	}
-	n.kafka, n.bound.Kafka = transport.ListenTCP(l, secure), l.Addr().String()
+	if external := n.cfg.Listen().KafkaExternal; external != "" {
+		second, err := n.listenStream(external)
+		if err != nil {
+			l.Close()
+			return fmt.Errorf("kafka.external_addresses: %w; is another server running?", err)
+		}
+		n.kafka, n.bound.KafkaExternal = append(n.kafka, transport.ListenTCP(second, secure)), second.Addr().String()
+	}
+	n.kafka, n.bound.Kafka = append(n.kafka, transport.ListenTCP(l, secure)), l.Addr().String()
 	n.warnOfKafka(address)
 	return nil
 }
@@ -43,14 +53,18 @@ func (n *Node) warnOfKafka(address string) {
 	}
 }
 
-// serveKafka serves until ctx ends or the listener fails.
+// serveKafka serves until ctx ends or a listener fails.
 func (n *Node) serveKafka(ctx context.Context) error {
 	if n.kafka == nil {
 		return nil
 	}
 	s := kafka.New(n.broker, &n.cfg, n.log)
 	defer s.Coordinate()()
-	return listener.Serve(ctx, n.kafka, n.broker, n.cfg.MessageBus.HandshakeGrace, s.Serve)
+	all, ctx := errgroup.WithContext(ctx)
+	for _, l := range n.kafka {
+		all.Go(func() error { return listener.Serve(ctx, l, n.broker, n.cfg.MessageBus.HandshakeGrace, s.Serve) })
+	}
+	return all.Wait()
 }
 
 // kafkaDisplay is the bound address as the log shows it.
@@ -58,5 +72,9 @@ func (n *Node) kafkaDisplay() string {
 	if n.cfg.Kafka.Enabled && n.cfg.Listen().Kafka == "" {
 		return "off (no ports.kafka in cluster.nodes)"
 	}
-	return displayAddress(n.bound.Kafka, n.cfg.Kafka.TLS.Enabled)
+	shown := displayAddress(n.bound.Kafka, n.cfg.Kafka.TLS.Enabled)
+	if n.bound.KafkaExternal != "" {
+		shown += ", external " + n.bound.KafkaExternal
+	}
+	return shown
 }

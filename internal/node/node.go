@@ -68,10 +68,10 @@ type Node struct {
 	loops   []*loop         // The event loop of the metadata, then one for each data shard.
 	broker  *broker.Broker
 	iggy    *iggy.Server
-	http    *httpListener      // nil without HTTP
-	kafka   transport.Listener // nil without Kafka's protocol
-	addr    net.Addr           // address of the first listener
-	bound   config.Bound       // addresses of all listeners
+	http    *httpListener        // nil without HTTP
+	kafka   []transport.Listener // none without Kafka's protocol
+	addr    net.Addr             // address of the first listener
+	bound   config.Bound         // addresses of all listeners
 
 	files        fileBudget
 	certificates certificateWatch
