@@ -226,7 +226,6 @@ func TestAppendRefuses(t *testing.T) {
 		"far apart":         {at(10, 10+1<<32), galgo.CodeInvalidMessageTimestampDelta},
 		"far apart, behind": {at(10+1<<32, 10), galgo.CodeInvalidMessageTimestampDelta},
 		"as far as can be":  {at(10, 10+1<<32-1), galgo.CodeOK},
-		"user headers":      {[]galgo.Message{{UserHeaders: make([]byte, codec.UserHeadersMax+1)}}, galgo.CodeTooBigUserHeaders},
 	} {
 		_, err := Append(nil, c.messages)
 		if code, _ := galgo.CodeOf(err); code != c.code {

@@ -7,7 +7,6 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
-	"galgo/internal/codec"
 )
 
 // Size returns the length in bytes of the batch that Append would encode.
@@ -51,8 +50,8 @@ func checkMessages(messages []galgo.Message) (origin uint64, err error) {
 		if uint64(len(m.Payload)) > math.MaxUint32 {
 			return 0, galgo.Errorf(galgo.CodeTooBigMessagePayload, "message %d: payload of %d bytes is too large", i, len(m.Payload))
 		}
-		if len(m.UserHeaders) > codec.UserHeadersMax {
-			return 0, galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: user headers of %d bytes, limit %d", i, len(m.UserHeaders), codec.UserHeadersMax)
+		if uint64(len(m.UserHeaders)) > math.MaxUint32 {
+			return 0, galgo.Errorf(galgo.CodeTooBigUserHeaders, "message %d: user headers of %d bytes are too large", i, len(m.UserHeaders))
 		}
 	}
 	if last-origin > math.MaxUint32 {

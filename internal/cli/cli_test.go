@@ -298,7 +298,7 @@ func TestUsageErrors(t *testing.T) {
 	lines := []string{
 		"nonsense", "strem list", "stream nonsense", "stream create", "stream create a b", "me --nonsense", "stream get orders -x",
 		"me -o xml", "client get x", "options nothing", "message poll orders events 0", "message poll orders events 0 -f -l",
-		"message poll orders events x -f", "message poll orders events -f", "message send orders events -p 0 -m k hello", "message send orders events -H nonsense hello",
+		"message poll orders events x -f", "message poll orders events -f", "message send orders events -H nonsense hello",
 		"topic create orders events many", "topic create orders events 1 --set nonsense", "offset get 1 orders events 0 -k nothing",
 		"ping -c 0", "bench producer --clients 0", "bench both -m 1000000 -b 1000", "me -u somebody -a 127.0.0.1:1", "me -a example.org:1",
 		"me -t x -u y -a 127.0.0.1:1", "server --nonsense", "config --set nonsense=1",

@@ -158,7 +158,7 @@ func (r *exportReader) decode(line []byte) (*inputMessage, error) {
 		return nil, err
 	case r.ended:
 		return nil, errors.New("the export has ended before this line; import one export at a time")
-	case l.exportMarker != exportMarker{} && l.Payload != nil:
+	case l.exportMarker != exportMarker{} && (l.Payload != nil || l.Tombstone):
 		return nil, errors.New("the line has both a message and an export marker; put each on its own line")
 	case l.exportMarker != exportMarker{}:
 		return nil, r.mark(l.exportMarker)

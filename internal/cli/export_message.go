@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/client"
+	"galgo/internal/codec"
 	"galgo/internal/record"
 	"galgo/internal/when"
 )
@@ -20,7 +20,7 @@ const exportTextMax = 16 << 20
 
 // messageLine is a message in an export. It has the fields that galgo tail prints, plus
 // OriginMicros and RawHeaders for values that the printed fields cannot represent. An import needs
-// only the payload.
+// only the payload, or Key and Tombstone.
 type messageLine struct {
 	Partition uint32   `json:"partition_id"`
 	Offset    uint64   `json:"offset"`
@@ -31,6 +31,7 @@ type messageLine struct {
 	Payload   *text    `json:"payload"`
 	Headers   []header `json:"headers,omitempty"`
 	Key       *text    `json:"key,omitempty"`
+	Tombstone bool     `json:"tombstone,omitempty"`
 	// OriginMicros replaces an Origin beyond the year 9999, such as that of a producer that sends
 	// nanoseconds.
 	OriginMicros uint64 `json:"origin_timestamp_us,omitempty,string"`
@@ -43,7 +44,7 @@ func messageLineOf(partition uint32, m galgo.Message) messageLine {
 	p := polledOf(m)
 	l := messageLine{
 		Partition: partition, Offset: p.Offset, Timestamp: p.Timestamp, Origin: p.Origin,
-		ID: p.ID, Length: &p.Length, Payload: &p.Payload, Headers: p.Headers, Key: p.Key,
+		ID: p.ID, Length: &p.Length, Payload: &p.Payload, Headers: p.Headers, Key: p.Key, Tombstone: p.Tombstone,
 	}
 	if len(m.Payload) > exportTextMax {
 		l.Payload = &text{Base64: m.Payload}
@@ -86,6 +87,12 @@ func (l *messageLine) message() (m inputMessage, err error) {
 }
 
 func (l *messageLine) payload() ([]byte, error) {
+	if l.Tombstone {
+		if len(l.Payload.bytes()) > 0 {
+			return nil, errors.New(`a tombstone has no payload; remove "payload" or "tombstone"`)
+		}
+		return nil, nil
+	}
 	if l.Payload == nil || l.Payload.Text != "" && len(l.Payload.Base64) > 0 {
 		return nil, errors.New(`want "payload" with either "text" or "base64"`)
 	}
@@ -109,12 +116,15 @@ func (l *messageLine) origin() (µs uint64, err error) {
 
 func (l *messageLine) userHeaders() ([]byte, error) {
 	headers, err := l.otherHeaders()
-	if err != nil || l.Key == nil {
+	switch {
+	case err == nil && l.Tombstone:
+		return record.AppendTombstone(nil, headers, l.Key.bytes())
+	case err != nil || l.Key == nil:
 		return headers, err
 	}
 	keyed := record.AppendKeyed(nil, headers, l.Key.bytes())
 	if len(keyed) == len(headers) {
-		return nil, errors.New(`"key" does not fit into the headers; shorten it, or remove it`)
+		return nil, errors.New(`"key" is stored among the headers, and these are not a list; remove one or the other`)
 	}
 	return keyed, nil
 }
@@ -126,18 +136,22 @@ func (l *messageLine) otherHeaders() ([]byte, error) {
 	case len(l.RawHeaders) > 0:
 		return nil, errors.New(`"headers" and "headers_base64" exclude each other`)
 	}
-	all := make([]galgo.Header, len(l.Headers))
-	for i, h := range l.Headers {
+	var encoded []byte
+	for _, h := range l.Headers {
 		v, err := printedValue(h.Kind, h.Value)
 		if err != nil {
 			return nil, fmt.Errorf("header %.40q: %v", h.Key, err)
 		}
-		if len(all) == 1 && h.Key == undecodableKey && v.Kind == galgo.KindRaw {
+		if len(l.Headers) == 1 && h.Key == undecodableKey && v.Kind == galgo.KindRaw {
 			return v.Data, nil
 		}
-		all[i] = galgo.Header{Key: galgo.StringValue(h.Key), Value: v}
+		// One at a time, because a Kafka record may have more headers than one call encodes.
+		encoded, err = codec.AppendUserHeaders(encoded, []galgo.Header{{Key: galgo.StringValue(h.Key), Value: v}})
+		if err != nil {
+			return nil, err
+		}
 	}
-	return client.EncodeHeaders(all...)
+	return encoded, nil
 }
 
 // printedValue parses the output of the String methods of a value and its kind.

@@ -19,3 +19,36 @@ func TestKeysAreKept(t *testing.T) {
 		t.Errorf("at a terminal:\n%s\nin a pipe:\n%s", words, pipe)
 	}
 }
+
+func TestTombstonesAreSentShownAndCopied(t *testing.T) {
+	x := newCopying(t)
+	x.must("topic create s keyed 1")
+	long := strings.Repeat("k", 150_000)
+	x.must("message send s keyed --message-key zoe --tombstone")
+	x.must("message send s keyed --message-key " + long + " --partition-id 0 --tombstone")
+	x.write(`{"key":{"text":"ada"},"tombstone":true}` + "\n" + `{"key":{"text":"bob"},"payload":{"text":""}}`)
+	x.must("topic create s typed 1")
+	x.must("topic import s typed " + x.file)
+	x.write(x.must("topic export s keyed").stdout)
+	x.must("topic import s to " + x.file)
+	for topic, keys := range map[string][]string{"to": {"zoe", long}, "typed": {"ada"}} {
+		poll := "message poll s " + topic + " 0 --first -m 9"
+		got := x.must(poll + " --output json").stdout
+		for _, key := range keys {
+			if !strings.Contains(got, `"key":{"text":"`+key+`"},"tombstone":true`) {
+				t.Errorf("topic %s has no tombstone of %.10s: %.500s", topic, key, got)
+			}
+		}
+		if words, pipe := x.must(poll+" --output words").stdout, x.must(poll).stdout; strings.Count(words, "(tombstone)") != len(keys) || strings.Contains(pipe, "tombstone") {
+			t.Errorf("at a terminal:\n%.500s\nin a pipe:\n%.500s", words, pipe)
+		}
+	}
+}
+
+func TestTombstoneNeedsAKeyAndHasNoPayload(t *testing.T) {
+	for line, want := range map[string]string{"--tombstone": "needs --message-key", "--tombstone --message-key k hello": "no payload"} {
+		if r := run(strings.Fields("message send s t "+line), []string{"GALGO_HOME=" + t.TempDir()}, ""); r.status != 2 || !strings.Contains(r.stderr, want) {
+			t.Errorf("%s: status %d, %s", line, r.status, r.stderr)
+		}
+	}
+}

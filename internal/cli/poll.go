@@ -216,6 +216,7 @@ type polled struct {
 	Payload   text     `json:"payload"`
 	Headers   []header `json:"headers,omitempty"`
 	Key       *text    `json:"key,omitempty"`
+	Tombstone bool     `json:"tombstone,omitempty"`
 }
 
 type header struct {
@@ -230,7 +231,7 @@ const undecodableKey = "(undecodable)"
 func polledOf(m galgo.Message) polled {
 	p := polled{
 		Offset: m.Offset, Timestamp: when.Timestamp(m.ServerTimestamp), Origin: when.Timestamp(m.Timestamp),
-		ID: idText(m.ID), Length: len(m.Payload), Payload: textOf(m.Payload),
+		ID: idText(m.ID), Length: len(m.Payload), Payload: textOf(m.Payload), Tombstone: client.IsTombstone(m),
 	}
 	if others, key := record.CutKey(m.UserHeaders); key != nil {
 		m.UserHeaders, p.Key = others, new(textOf(key))
@@ -265,6 +266,9 @@ func printMessages(e *env, batches []*client.Batch, withHeaders bool) error {
 		p := polledOf(m)
 		if p.Payload.Base64 != nil {
 			p.Payload.Text = string(m.Payload) // the table quotes it
+		}
+		if p.Tombstone && e.humanized() {
+			p.Payload.Text = "(tombstone)"
 		}
 		all = append(all, p)
 	}

@@ -26,6 +26,7 @@ type sendFlags struct {
 	key       string
 	headers   []string
 	file      string
+	tombstone bool
 }
 
 func messageSendCommand() *command {
@@ -37,14 +38,19 @@ message, or without either the lines of stdin. Without a partition or a key the
 batches go to the partitions in turn. Prints where the messages were stored.
 
 Every line of stdin is a message; a blank line has an empty payload. The line
-ending, LF or CRLF, is not part of the message.`,
-		example:          "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1",
+ending, LF or CRLF, is not part of the message.
+
+--tombstone deletes a key from a compacted topic. It must go to the partition
+that has the key. Kafka's clients hash keys differently, so for their messages
+give --partition-id too.`,
+		example:          "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1\n  galgo message send orders customers --message-key ada --tombstone",
 		args:             atLeast(2),
 		connects:         true,
 		legacyShorthands: map[string]string{"p": "partition-id"},
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
-			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message; its hash picks the partition")
+			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message; without --partition-id its hash picks the partition")
+			fs.BoolVar(&f.tombstone, "tombstone", false, "send one tombstone for --message-key, instead of messages")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY:KIND:VALUE, a user header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
 		},
@@ -77,8 +83,6 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 
 func (f *sendFlags) partitioning() (galgo.Partitioning, error) {
 	switch {
-	case f.partition >= 0 && f.key != "":
-		return galgo.Partitioning{}, usagef("--partition-id and --message-key exclude each other")
 	case f.partition > 1<<32-1 || f.partition < -1:
 		return galgo.Partitioning{}, usagef("--partition-id %d: want %s", f.partition, uint32Forms)
 	case f.partition >= 0:
@@ -102,7 +106,12 @@ func (f *sendFlags) encodeHeaders() ([]byte, error) {
 	if err != nil {
 		return nil, usagef("--headers: %v", err)
 	}
-	if f.key != "" {
+	switch {
+	case f.tombstone && f.key == "":
+		return nil, usagef("--tombstone needs --message-key")
+	case f.tombstone:
+		return record.AppendTombstone(nil, encoded, []byte(f.key))
+	case f.key != "":
 		encoded = record.AppendKeyed(nil, encoded, []byte(f.key))
 	}
 	return encoded, nil
@@ -111,6 +120,10 @@ func (f *sendFlags) encodeHeaders() ([]byte, error) {
 // source returns the payloads to send: of the file, the arguments or stdin.
 func (f *sendFlags) source(e *env, args []string) (*payloads, error) {
 	switch {
+	case f.tombstone && (f.file != "" || len(args) > 0):
+		return nil, usagef("a tombstone has no payload: leave out the messages and --input-file")
+	case f.tombstone:
+		return &payloads{fixed: [][]byte{nil}}, nil
 	case f.file != "" && len(args) > 0:
 		return nil, usagef("--input-file and messages exclude each other")
 	case f.file != "":

@@ -69,7 +69,7 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 }
 
 func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64) (err error) {
-	out := &tailPrinter{json: e.globals.output == outputJSON, grep: []byte(f.grep), out: bufio.NewWriter(e.program.Stdout)}
+	out := &tailPrinter{humanized: e.humanized(), json: e.globals.output == outputJSON, grep: []byte(f.grep), out: bufio.NewWriter(e.program.Stdout)}
 	m := merger{partitionRef: topic}
 	switch {
 	case f.since != "":
@@ -91,9 +91,10 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 
 // tailPrinter prints one message per line.
 type tailPrinter struct {
-	json bool
-	grep []byte
-	out  *bufio.Writer
+	json      bool
+	humanized bool
+	grep      []byte
+	out       *bufio.Writer
 }
 
 func (p *tailPrinter) print(m tailed) error {
@@ -101,7 +102,11 @@ func (p *tailPrinter) print(m tailed) error {
 		return nil
 	}
 	if !p.json {
-		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(string(m.Payload)))
+		shown := string(m.Payload)
+		if p.humanized && client.IsTombstone(m.Message) {
+			shown = fmt.Sprintf("(tombstone of %s)", client.Key(m.Message))
+		}
+		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(shown))
 		return err
 	}
 	enc := json.NewEncoder(escape.JSON(p.out))

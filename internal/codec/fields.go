@@ -9,7 +9,7 @@ import (
 
 // Bounds of user headers and of options.
 const (
-	UserHeadersMax    = 100_000 // bytes of a message's user headers
+	UserHeadersMax    = 100_000 // bytes of user headers that Iggy's clients may send; a stored message may have more
 	OptionsBytesMax   = 100_000 // bytes of an options block
 	OptionsEntriesMax = 1024    // entries of an options block
 )

@@ -17,16 +17,27 @@ type Encoded struct {
 }
 
 // Malformed reports whether the record is invalid, or has an offset delta other than its index. The
-// headers count only after AppendHeaders.
+// headers count only after AppendHeaders or MeasureHeaders.
 func (r *Encoded) Malformed() bool { return r.headers.bad }
 
-// HeadersSize returns the size of the encoded headers.
-func (r *Encoded) HeadersSize() int { return len(r.headers.rest) }
-
-// AppendHeaders appends the user headers of the message that the record becomes. It may be called only
-// once. timed adds the record's timestamp.
+// AppendHeaders appends the user headers of the message that the record becomes. timed adds the record's
+// timestamp. It consumes the record's headers, so only one call of it or of MeasureHeaders is allowed.
 func (r *Encoded) AppendHeaders(b []byte, timed bool) []byte {
-	w, c := Writer{Bytes: b}, &r.headers
+	w := Writer{Bytes: b}
+	r.writeHeaders(&w, timed)
+	return w.Bytes
+}
+
+// MeasureHeaders returns how many bytes AppendHeaders would append without a timestamp. It needs no
+// memory for them, which matters because empty headers grow to some 30 times their size.
+func (r *Encoded) MeasureHeaders() int {
+	w := Writer{measuring: true}
+	r.writeHeaders(&w, false)
+	return w.size
+}
+
+func (r *Encoded) writeHeaders(w *Writer, timed bool) {
+	c := &r.headers
 	n := c.int32()
 	for ; n > 0 && !c.bad; n-- {
 		name := c.bytes()
@@ -41,7 +52,6 @@ func (r *Encoded) AppendHeaders(b []byte, timed bool) []byte {
 		w.Time(r.Time)
 	}
 	w.Key(r.Key)
-	return w.Bytes
 }
 
 // Scanner reads the records of one batch.

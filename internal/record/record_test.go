@@ -52,12 +52,15 @@ func TestGolden(t *testing.T) {
 
 // Whatever a client has stored reads as a record, and that can be stored again.
 func FuzzRead(f *testing.F) {
-	for _, n := range []int{0, 5, 38, len(golden) - 23, len(golden)} {
+	for _, n := range []int{0, 5, 38, 85, 86, len(golden) - 23, len(golden)} {
 		f.Add([]byte(golden[:n]))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		CutKey(b)
 		r := read(b)
+		if IsTombstone(nil, b) != r.Null || IsTombstone([]byte{0}, b) {
+			t.Fatalf("IsTombstone disagrees with %+v", r)
+		}
 		again := written(r)
 		if _, key := CutKey(again); !reflect.DeepEqual(read(again), r) || !reflect.DeepEqual(key, r.Key) {
 			t.Fatalf("%+v comes back as %+v with key %q", r, read(again), key)
@@ -75,9 +78,30 @@ func TestNumbersAreText(t *testing.T) {
 }
 
 func TestKeySpoilsNoHeaders(t *testing.T) {
-	for _, headers := range []string{"opaque", strings.Repeat(golden[:12], codec.UserHeadersMax/12)} {
-		if got := AppendKeyed([]byte("x"), []byte(headers), []byte("k")); string(got) != "x"+headers {
-			t.Errorf("%d bytes became %d", len(headers), len(got)-1)
+	if got := AppendKeyed([]byte("x"), []byte("opaque"), []byte("k")); string(got) != "xopaque" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestKeyIsKeptBesideLargeHeaders(t *testing.T) {
+	headers := strings.Repeat(golden[:12], codec.UserHeadersMax/12)
+	if others, key := CutKey(AppendKeyed(nil, []byte(headers), []byte("k"))); string(others) != headers || string(key) != "k" {
+		t.Errorf("%d bytes of headers, and the key %q", len(others), key)
+	}
+}
+
+func TestTombstoneIsWrittenAsKafkasIs(t *testing.T) {
+	want := written(Record{Key: []byte("k"), Headers: []Header{{[]byte("a"), []byte{0xff}}}, Null: true})
+	marked, key := CutKey(want)
+	for _, headers := range []string{golden[:12], string(marked)} {
+		if got, err := AppendTombstone([]byte("x"), []byte(headers), key); err != nil || string(got) != "x"+string(want) {
+			t.Errorf("%q: %q, %v", headers, got, err)
 		}
+	}
+	if _, err := AppendTombstone(nil, nil, nil); err != ErrNoKey {
+		t.Errorf("without a key: %v", err)
+	}
+	if _, err := AppendTombstone(nil, []byte("opaque"), key); err != ErrNotList {
+		t.Errorf("with opaque headers: %v", err)
 	}
 }

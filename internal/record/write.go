@@ -26,8 +26,11 @@ const (
 	nameRaw  = reserved + "headers" // never stored: see Record.Read
 )
 
+// entryOverhead is the size of the kinds and lengths of an entry's name and value.
+const entryOverhead = 2 * 5
+
 // TimeSize is how many bytes Writer.Time adds.
-const TimeSize = 5 + len(nameTime) + 5 + 8
+const TimeSize = entryOverhead + len(nameTime) + 8
 
 var le = binary.LittleEndian
 
@@ -35,12 +38,16 @@ var le = binary.LittleEndian
 type Writer struct {
 	Bytes  []byte
 	suffix int64 // the last number appended to a reserved name
+
+	// A measuring writer appends nothing, and adds to size instead.
+	measuring bool
+	size      int
 }
 
 // Header adds a header. A nil value is null.
 func (w *Writer) Header(name, value []byte) {
 	if fits(name) && fits(value) && utf8.Valid(name) && !isReserved(name) {
-		w.Bytes = codec.AppendField(codec.AppendField(w.Bytes, galgo.Value{Kind: galgo.KindString, Data: name}), valueOf(value))
+		w.add(name, valueOf(value))
 		return
 	}
 	w.field(nameName, name)
@@ -86,7 +93,15 @@ func (w *Writer) entry(name string, value galgo.Value) {
 		w.suffix++
 		text = strconv.AppendInt(text, w.suffix, 10)
 	}
-	w.Bytes = codec.AppendField(codec.AppendField(w.Bytes, galgo.Value{Kind: galgo.KindString, Data: text}), value)
+	w.add(text, value)
+}
+
+func (w *Writer) add(name []byte, value galgo.Value) {
+	if w.measuring {
+		w.size += entryOverhead + len(name) + len(value.Data)
+		return
+	}
+	w.Bytes = codec.AppendField(codec.AppendField(w.Bytes, galgo.Value{Kind: galgo.KindString, Data: name}), value)
 }
 
 func fits(data []byte) bool { return len(data) >= galgo.ValueMin && len(data) <= galgo.ValueMax }
@@ -101,7 +116,7 @@ func valueOf(data []byte) galgo.Value {
 }
 
 // AppendKeyed appends user headers followed by a key. It omits the key if the headers are not a
-// valid list, or if the key would make them exceed their size limit.
+// valid list.
 func AppendKeyed(b, headers, key []byte) []byte {
 	w := Writer{Bytes: append(b, headers...)}
 	for rest, ok := headers, true; len(rest) > 0; {
@@ -110,8 +125,5 @@ func AppendKeyed(b, headers, key []byte) []byte {
 		}
 	}
 	w.Key(key)
-	if len(w.Bytes)-len(b) > codec.UserHeadersMax {
-		return w.Bytes[:len(b)+len(headers)]
-	}
 	return w.Bytes
 }

@@ -144,7 +144,7 @@ var table = map[string]row{
 	"internal/cli": {internal: own(server + "client bookmark freeport node/... position record sim verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
-	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport"),
+	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport record"),
 		why: "a client must not link the server"},
 	"client/galgotest": {internal: own(". client node config storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},

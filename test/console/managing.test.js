@@ -14,6 +14,7 @@ test('a new server leads to a first topic; purging and deleting name the loss an
   await tab.click('New topic');
   await tab.field('Keep messages for').fill('7 days');
   await tab.field('Keep at most').fill('10 GiB');
+  await tab.field('Compaction').selectOption('true');
   await tab.field('Name').fill('by-command');
   await node.shell((await tab.commands())[0]);
   await tab.click('Create');
@@ -23,6 +24,7 @@ test('a new server leads to a first topic; purging and deleting name the loss an
   await tab.follow('Details');
   const get = (name) => node.ask('GET', `/v1/streams/first/topics/${name}`);
   assert.deepEqual((await get('events')).options, (await get('by-command')).options);
+  assert.equal((await get('events')).options.compaction, 'true');
 
   await tab.click('Purge…');
   await node.galgo('message', 'send', 'first', 'events', 'a', 'b');

@@ -212,6 +212,25 @@ test('a key is shown, and a copy keeps it', async (t) => {
   assert.equal(messages.map((m) => m.key).join(), 'zoe,zoe');
 });
 
+test('a tombstone is sent, shown and copied as one', async (t) => {
+  const topic = await node.topic('s', 'deleted', 1);
+  const tab = await visit(t, topic.address);
+  await tab.click('Send…');
+  await tab.field('Written as').selectOption('Tombstone');
+  await tab.field('Key').fill('zoe');
+  await tab.click('Send');
+  await tab.sees('This is a tombstone');
+  await tab.click('Send a copy…');
+  for (const line of await tab.commands()) await node.shell(line);
+  await tab.click('Send');
+  await tab.sees('Partition 0, offset 3');
+  const { messages } = await topic.ask('GET', '/messages');
+  assert.deepEqual(
+    messages.map((m) => [m.key, m.tombstone, m.headers.length]),
+    range(4, () => ['zoe', true, 1]),
+  );
+});
+
 test('the commands of searches find what the page shows', async (t) => {
   const topic = await node.topic('s', 'commands', 2);
   await topic.send([{ text: 'a needle', partition: 0 }]);

@@ -28,10 +28,18 @@ func withTopic(n *kafkatest.Node, partitions int32, configs ...string) *kafkates
 
 // rawBatch has a record for each time.
 func rawBatch(producer int64, epoch int16, sequence int32, times ...int64) []byte {
-	n := int32(len(times))
-	batch := kmsg.RecordBatch{Magic: 2, ProducerID: producer, ProducerEpoch: epoch, FirstSequence: sequence, NumRecords: n, LastOffsetDelta: n - 1}
+	all := make([]kmsg.Record, len(times))
 	for i, time := range times {
-		r := kmsg.Record{TimestampDelta64: time, OffsetDelta: int32(i), Value: []byte("v")}
+		all[i] = kmsg.Record{TimestampDelta64: time, Value: []byte("v")}
+	}
+	return producedBy(producer, epoch, sequence, all)
+}
+
+func producedBy(producer int64, epoch int16, sequence int32, all []kmsg.Record) []byte {
+	n := int32(len(all))
+	batch := kmsg.RecordBatch{Magic: 2, ProducerID: producer, ProducerEpoch: epoch, FirstSequence: sequence, NumRecords: n, LastOffsetDelta: n - 1}
+	for i, r := range all {
+		r.OffsetDelta = int32(i)
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		batch.Records = r.AppendTo(batch.Records)
 	}
@@ -40,6 +48,8 @@ func rawBatch(producer int64, epoch int16, sequence int32, times ...int64) []byt
 	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }
+
+func batchOf(all ...kmsg.Record) []byte { return producedBy(-1, -1, -1, all) }
 
 func plainBatch(times ...int64) []byte { return rawBatch(-1, -1, -1, times...) }
 
@@ -221,7 +231,7 @@ func TestOneMessageEveryProtocol(t *testing.T) {
 func TestRecordsFollowTheirTopic(t *testing.T) {
 	n := withTopic(kafkatest.Start(t), 1, "compression.type=zstd", "message.timestamp.type=LogAppendTime", "max.message.bytes=1000", "cleanup.policy=compact")
 	c := n.Dial()
-	stored := producedIn(c.Ask(produceOf(0, plainBatch(1)))).LogAppendTime
+	stored := producedIn(c.Ask(produceOf(0, batchOf(kmsg.Record{Key: []byte("k")})))).LogAppendTime
 	if r := readRecords(t, n, 1)[0]; r.Attrs.CompressionType() != 4 || r.Attrs.TimestampType() != 1 || r.Timestamp.UnixMilli() != stored || listed(c, 2) != [3]int64{0, stored} {
 		t.Errorf("stored at %d: %+v", stored, r)
 	}

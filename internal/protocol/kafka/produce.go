@@ -108,7 +108,7 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 		b.Records, charge, err = r.convert(ctx, p)
 	}
 	if err != nil {
-		d.refuse(r, errorOfRecords(err), err.Error())
+		d.refuseRecords(r, err)
 		return
 	}
 	d.send(ctx, r, session, b, charge, checked)
@@ -143,7 +143,7 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	if after := span("message.timestamp.after.max.ms"); after < uint64(math.MaxInt64-now) {
 		b.Latest = now + int64(after)
 	}
-	b.Timed = !l.style().AppendTime
+	b.Timed, b.Keyed = !l.style().AppendTime, configs.Compacted()
 	return b
 }
 
@@ -161,6 +161,20 @@ func (r *request) convert(ctx context.Context, p records.Produced) (_ batch.Batc
 		return nil, 0, errNoCapacity
 	}
 	return decoder.Build(rand.Uint64(), time.Now().UnixMilli()), charge, nil
+}
+
+// refuseRecords responds to a batch that was not converted, and names the record that is at fault, if one is.
+func (d *delivery) refuseRecords(r *request, err error) {
+	code := errorOfRecords(err)
+	if fault, ok := errors.AsType[*records.RecordError](err); ok {
+		d.response.ErrorRecords = []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: fault.Index, ErrorMessage: new(fault.Error())}}
+		// Java's producer answers MESSAGE_TOO_LARGE by splitting the batch and sending it again, and counts no retry.
+		// That cannot help a single record, and holds up the partition until the producer times out.
+		if code == kerr.MessageTooLarge {
+			code = kerr.InvalidRecord
+		}
+	}
+	d.refuse(r, code, err.Error())
 }
 
 func errorOfRecords(err error) *kerr.Error {

@@ -20,7 +20,7 @@ const (
 )
 
 // details lists the members of responses and messages whose size no parameter of /v1 limits.
-var details = []string{"partitions", "members", "problems", "log", "gaps", "headers", "headers_base64"}
+var details = []string{"partitions", "members", "problems", "log", "gaps", "headers", "headers_base64", "key", "key_base64"}
 
 // object is a JSON object whose values stay as they are written, so that numbers keep their digits.
 type object map[string]json.RawMessage

@@ -83,7 +83,7 @@ func readingTools() []tool {
 			"/v1/groups", listing.and(properties{"stream": inStream, "topic": text("Only this topic; needs stream."), "sort": word("lag: furthest behind first.", "name", "lag")})},
 		{"get_group", "Show a consumer group", "Shows the members of a consumer group, and its offset and lag in each partition.",
 			topicPath + "/groups/{group}", details.and(properties{"group": text("Name of the group.")})},
-		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64." + continued + untrusted, topicPath + "/messages", reading},
+		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64. A message with tombstone deletes its key." + continued + untrusted, topicPath + "/messages", reading},
 		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit." + continued + untrusted,
 			topicPath + "/messages", reading.and(properties{
 				"contains": text("Text in payload or headers, in any case."),
@@ -108,6 +108,7 @@ func sendingTool() tool {
 				"text":      text("The payload, also if it is JSON."),
 				"base64":    text("A binary payload, in place of text."),
 				"key":       text("The message key. It is stored, and chooses the partition."),
+				"tombstone": {"type": "boolean", "description": "Deletes the key from a compacted topic, in place of a payload. Give the partition that has the key."},
 				"partition": number("Overrides key."),
 				"headers":   listOf(header),
 			})),

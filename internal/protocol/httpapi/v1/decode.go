@@ -10,7 +10,6 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
-	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/record"
@@ -117,34 +116,41 @@ func (s *sending) decodeMessage() error {
 		}
 	}
 	switch {
-	case n.payloads != 1:
-		return httpapi.Invalid("", "want exactly one of json, text and base64").Advise("correct the message; " + toPayloads)
+	case m.tombstone && len(m.payload) > 0:
+		return httpapi.Invalid("tombstone", "a tombstone has no payload").Advise("leave out json, text and base64")
+	case n.payloads > 1, n.payloads == 0 && !m.tombstone:
+		return httpapi.Invalid("", "want exactly one of json, text and base64, or a tombstone").Advise("correct the message; " + toPayloads)
 	case n.headers > 1:
 		return httpapi.Invalid("headers", "want only one of headers and headers_base64")
 	case n.keys > 1:
 		return httpapi.Invalid("key", "want only one of key and key_base64")
 	case n.partitions > 1:
 		return httpapi.Invalid("partition", "want only one partition")
-	case len(m.headers) > codec.UserHeadersMax:
-		return httpapi.Invalid("headers", "the headers have %d bytes, want at most %d", len(m.headers), codec.UserHeadersMax)
 	}
 	return s.addKeyed(m)
 }
 
-// addKeyed stores the key with the headers. The key chooses the partition, unless the message names one.
-func (s *sending) addKeyed(m outgoing) error {
+// addKeyed stores the key and the mark of a tombstone with the headers. The key chooses the partition, unless the
+// message names one.
+func (s *sending) addKeyed(m outgoing) (err error) {
 	if s.to.Kind == galgo.PartitioningKey {
 		m.key = s.to.Key
 	}
-	if start := len(s.arena); m.key != nil {
-		s.arena = record.AppendKeyed(s.arena, m.headers, m.key)
-		if len(s.arena)-start == len(m.headers) && len(m.key) > galgo.KeyMax {
-			return httpapi.Invalid("key", "the headers leave no space for a key of %d bytes", len(m.key))
+	switch start := len(s.arena); {
+	case m.tombstone:
+		if s.arena, err = record.AppendTombstone(s.arena, m.headers, m.key); err != nil {
+			return httpapi.Invalid("tombstone", "%v", err)
 		}
 		m.headers = s.arena[start:]
-		if m.to.Kind == 0 {
-			m.to = galgo.ByKey(m.key)
+	case m.key != nil:
+		s.arena = record.AppendKeyed(s.arena, m.headers, m.key)
+		if len(s.arena)-start == len(m.headers) && len(m.key) > galgo.KeyMax {
+			return httpapi.Invalid("key", "a key of %d bytes is stored among the headers, and headers_base64 is not a list", len(m.key))
 		}
+		m.headers = s.arena[start:]
+	}
+	if m.key != nil && m.to.Kind == 0 {
+		m.to = galgo.ByKey(m.key)
 	}
 	return s.add(m)
 }
@@ -172,6 +178,10 @@ func (s *sending) decodeMember(name []byte, m *outgoing, n *given) (err error) {
 	case "key_base64":
 		m.key, err = s.base64()
 		n.keys++
+	case "tombstone":
+		if m.tombstone, err = s.parser.Bool(); err != nil {
+			err = errors.New("want true or false")
+		}
 	case "partition":
 		m.to, err = s.decodePartition()
 		n.partitions++

@@ -85,6 +85,9 @@ func (e *encoder) message(partition uint32, m *galgo.Message, s style) {
 	e.number(`","size":`, uint64(len(m.Payload)))
 	headers, key := record.CutKey(m.UserHeaders)
 	e.key(key)
+	if record.IsTombstone(m.Payload, m.UserHeaders) {
+		e.RawStr(`,"tombstone":true`)
+	}
 	if start := len(e.Buf); len(headers) > 0 && !e.headers(headers) {
 		e.Buf = append(e.Buf[:start], `,"headers_base64":`...)
 		e.Base64(headers)

@@ -65,6 +65,11 @@ func TestWhatIsReadCanBeSentAgain(t *testing.T) {
 func TestBadSendsNameTheirCauseAndStoreNothing(t *testing.T) {
 	n := start(t)
 	for line, want := range map[string]string{
+		`{"tombstone":true}`:                                   "needs a key",
+		`{"tombstone":false,"key":"k"}`:                        "exactly one of",
+		`{"tombstone":"true","key":"k"}`:                       "true or false",
+		`{"tombstone":true,"key":"k","json":null}`:             "no payload",
+		`{"tombstone":true,"key":"k","headers_base64":"AA=="}`: "must be a list",
 		`{"order":1}`:                          "/payloads",
 		`{}`:                                   "exactly one of",
 		`[]`:                                   "not an object",

@@ -33,7 +33,8 @@ type sending struct {
 type outgoing struct {
 	id               galgo.MessageID
 	payload, headers []byte
-	key              []byte             // nil: none
+	key              []byte // nil: none
+	tombstone        bool
 	to               galgo.Partitioning // the kind is 0 for any partition
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"galgo/internal/batch"
-	"galgo/internal/codec"
 	"galgo/internal/compression"
 	"galgo/internal/record"
 )
@@ -36,9 +35,12 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 	portable := false
 	if d.compressed = p.records; p.Codec != compression.None {
 		d.plain, portable, err = p.Codec.DecompressProduced(d.plain[:0], p.records, limit)
-		if errors.Is(err, compression.ErrTooLarge) {
+		switch {
+		case errors.Is(err, compression.ErrTooLarge) && p.Count == 1:
+			return 0, recordTooLarge(0, limit)
+		case errors.Is(err, compression.ErrTooLarge):
 			return 0, tooLarge(limit)
-		} else if err != nil {
+		case err != nil:
 			return 0, invalid("%v", err)
 		}
 		p.records = d.plain
@@ -61,9 +63,9 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 func (d *Decoder) measureRecords(limit int) error {
 	d.size, d.oldest, d.newest, d.maxTime = batch.HeaderSize, timeMax, 0, math.MinInt64
 	all, earliest := record.NewScanner(d.from.records, d.from.baseTime), int64(math.MaxInt64)
-	for i := int32(0); i < d.from.Count && d.size <= limit; i++ {
+	for i := range d.from.Count { // also beyond the limit, because a later record may be too large by itself
 		r := all.Next()
-		if err := d.measureRecord(&r, i); err != nil {
+		if err := d.measureRecord(&r, i, limit); err != nil {
 			return err
 		}
 		earliest, d.maxTime = min(earliest, r.Time), max(d.maxTime, r.Time)
@@ -85,27 +87,26 @@ func tooLarge(limit int) error {
 	return fmt.Errorf("%w: without compression it takes more than %d bytes; send less at a time, or raise message_bus.max_message_size", ErrTooLarge, limit)
 }
 
-// headersMax limits the stored size of key and headers. It leaves space for a timestamp header.
-const headersMax = codec.UserHeadersMax - record.TimeSize
+func recordTooLarge(index int32, limit int) error {
+	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size", limit)
+}
 
-func (d *Decoder) measureRecord(r *record.Encoded, index int32) error {
-	size := len(r.Key) + r.HeadersSize() // a lower bound of the stored size
-	if size <= headersMax {
-		d.scratch = r.AppendHeaders(d.scratch[:0], false)
-		size = len(d.scratch)
-	}
+// measureRecord sets no limit for key and headers beside that of the batch. Iggy's SDKs refuse to send more than
+// codec.UserHeadersMax bytes of user headers, but they and all releases of galgo read any amount.
+func (d *Decoder) measureRecord(r *record.Encoded, index int32, limit int) error {
+	size := batch.FrameHeaderSize + len(r.Value) + r.MeasureHeaders()
 	switch {
 	case r.Malformed():
-		return invalid("record %d is malformed, or has a wrong offset delta", index)
-	case size > headersMax:
-		return fmt.Errorf("%w: key and headers of record %d take more than %d bytes; move some into the value", ErrTooLarge, index, headersMax)
+		return refuseRecord(ErrInvalid, index, "is malformed, or has a wrong offset delta")
+	case batch.HeaderSize+size+record.TimeSize > limit:
+		return recordTooLarge(index, limit)
 	case r.Time >= timeMin && r.Time <= timeMax:
 		d.oldest, d.newest = min(d.oldest, r.Time), max(d.newest, r.Time)
 	}
 	if r.Attributes != 0 { // Python's clients read this byte as a varint, so they must not get it.
 		d.from.StoredCodec = compression.None
 	}
-	d.size += batch.FrameHeaderSize + len(r.Value) + size
+	d.size += size
 	return d.from.Bounds.check(r, index, d.from.Codec)
 }
 

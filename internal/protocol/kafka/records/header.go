@@ -24,6 +24,23 @@ func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalid, fmt.Sprintf(format, args...))
 }
 
+// RecordError is the fault of one record, for which its whole batch is refused.
+type RecordError struct {
+	Index  int32 // of the record in its batch
+	kind   error
+	reason string
+}
+
+func (e *RecordError) Error() string {
+	return fmt.Sprintf("%v: record %d %s", e.kind, e.Index, e.reason)
+}
+
+func (e *RecordError) Unwrap() error { return e.kind }
+
+func refuseRecord(kind error, index int32, format string, args ...any) error {
+	return &RecordError{index, kind, fmt.Sprintf(format, args...)}
+}
+
 // Positions in the header, which is big-endian. The base offset is at 0.
 const (
 	atLength      = 8 // counts the bytes from atLeaderEpoch on
@@ -72,6 +89,7 @@ type Produced struct {
 
 // Bounds are a topic's limits for each record. The zero value sets no limits.
 type Bounds struct {
+	Keyed            bool // each record must have a key, which may be empty
 	Timed            bool
 	Earliest, Latest int64 // ms, if Timed
 	Size             int   // maximum for a record in a compressed batch; 0 is unlimited
@@ -82,13 +100,15 @@ const noTime = -1
 
 func (b *Bounds) check(r *record.Encoded, index int32, codec compression.Codec) error {
 	switch {
+	case b.Keyed && r.Key == nil:
+		return refuseRecord(ErrInvalid, index, "has no key, and the topic is compacted; give it a key, or take compact out of cleanup.policy")
 	case b.Size > 0 && codec != compression.None && r.Size > b.Size:
-		return invalid("record %d has %d bytes, and max.decompressed.message.bytes of the topic is %d", index, r.Size, b.Size)
+		return refuseRecord(ErrInvalid, index, "has %d bytes, and max.decompressed.message.bytes of the topic is %d", r.Size, b.Size)
 	case !b.Timed || r.Time == noTime:
 	case r.Time < b.Earliest:
-		return fmt.Errorf("%w: record %d has the timestamp %d, and message.timestamp.before.max.ms allows none before %d", ErrTime, index, r.Time, b.Earliest)
+		return refuseRecord(ErrTime, index, "has the timestamp %d, and message.timestamp.before.max.ms allows none before %d", r.Time, b.Earliest)
 	case r.Time > b.Latest:
-		return fmt.Errorf("%w: record %d has the timestamp %d, and message.timestamp.after.max.ms allows none after %d", ErrTime, index, r.Time, b.Latest)
+		return refuseRecord(ErrTime, index, "has the timestamp %d, and message.timestamp.after.max.ms allows none after %d", r.Time, b.Latest)
 	}
 	return nil
 }

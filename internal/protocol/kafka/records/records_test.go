@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"hash/crc32"
 	"math"
@@ -14,6 +15,7 @@ import (
 
 	"galgo/internal/batch"
 	"galgo/internal/compression"
+	"galgo/internal/record"
 )
 
 const testLimit = 1 << 20
@@ -152,7 +154,7 @@ func TestRefusals(t *testing.T) {
 			wrap(5, 1, 0, one), wrap(compression.None, 0, 0, nil), wrap(compression.None, math.MaxInt32, 0, one), wrap(compression.None, 1, 0, slices.Concat(one, one)),
 			wrap(compression.None, 1, 0, encoded(kmsg.Record{OffsetDelta: 1})), wrap(compression.Gzip, 1, 0, one), wrap(compression.Snappy, 1, 0, one), wrap(compression.LZ4, 1, 0, one), wrap(compression.Zstd, 1, 0, one),
 		},
-		ErrTooLarge: {wrap(compression.None, 1, 0, bomb), wrap(compression.None, 1, 0, encoded(kmsg.Record{Key: make([]byte, 95_000)}))},
+		ErrTooLarge: {wrap(compression.None, 1, 0, bomb)},
 	} {
 		for i, b := range batches {
 			if _, err := store(new(Decoder), b); !errors.Is(err, want) {
@@ -163,6 +165,58 @@ func TestRefusals(t *testing.T) {
 	for c := compression.Gzip; c <= compression.Zstd; c++ {
 		if _, err := store(new(Decoder), wrap(c, 1, 0, c.Compress(nil, bomb))); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%v: %v", c, err)
+		}
+	}
+}
+
+func TestFaultOfOneRecordNamesIt(t *testing.T) {
+	keyed, half := kmsg.Record{Key: []byte{}}, kmsg.Record{Key: []byte("k"), Value: make([]byte, testLimit/2)}
+	for name, test := range map[string]struct {
+		bounds Bounds
+		last   kmsg.Record
+		want   error
+	}{
+		"no key":        {Bounds{Keyed: true}, kmsg.Record{}, ErrInvalid},
+		"offset delta":  {Bounds{}, kmsg.Record{OffsetDelta: 1}, ErrInvalid},
+		"time":          {Bounds{Timed: true, Latest: 1000}, kmsg.Record{TimestampDelta64: 1}, ErrTime},
+		"key":           {Bounds{}, kmsg.Record{Key: make([]byte, testLimit-1000)}, ErrTooLarge},
+		"empty headers": {Bounds{}, kmsg.Record{Headers: make([]kmsg.Header, testLimit/50)}, ErrTooLarge},
+	} {
+		p, _ := Parse(wrap(compression.None, 4, 0, encoded(keyed, half, half, test.last)))
+		p.Bounds = test.bounds
+		_, err := new(Decoder).Measure(p, testLimit)
+		if fault, ok := errors.AsType[*RecordError](err); !ok || fault.Index != 3 || !errors.Is(err, test.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	_, err := store(new(Decoder), wrap(compression.None, 2, 0, encoded(half, half)))
+	if _, ok := errors.AsType[*RecordError](err); ok || !errors.Is(err, ErrTooLarge) {
+		t.Errorf("a batch that splitting would help: %v", err)
+	}
+}
+
+// The bound is that of docs/kafka-records.md. By it, the default limit has space for every record that Kafka takes by default.
+func TestStoredSizeIsMeasuredExactlyAndIsWithinItsDocumentedBound(t *testing.T) {
+	const kafkaMax, limit = 1 << 20, 64<<20 - 1<<10
+	long := kmsg.Header{Key: string(make([]byte, 256)), Value: make([]byte, 256)}
+	for i, r := range []kmsg.Record{
+		{}, odd[0], {Key: make([]byte, 256)}, {Key: make([]byte, kafkaMax)}, {Headers: []kmsg.Header{{Value: make([]byte, kafkaMax)}}},
+		{Headers: slices.Repeat([]kmsg.Header{long}, kafkaMax/512)}, {Headers: make([]kmsg.Header, kafkaMax/2)},
+	} {
+		fields := len(r.Key)
+		for _, h := range r.Headers {
+			fields += len(h.Key) + len(h.Value)
+		}
+		bound := batch.HeaderSize + len(r.Value) + fields + fields/8 + 120*len(r.Headers) + 150
+		body := r.AppendTo(nil)[1:]
+		p, _ := Parse(wrap(compression.None, 1, 0, append(binary.AppendVarint(nil, int64(len(body))), body...)))
+		d := new(Decoder)
+		size, err := d.Measure(p, limit)
+		if err != nil {
+			t.Fatalf("record %d: %v", i, err)
+		}
+		if stored := len(d.Build(7, 5)); stored != size || size+record.TimeSize > bound || bound > limit {
+			t.Errorf("record %d: stored in %d bytes, measured %d, bound %d", i, stored, size, bound)
 		}
 	}
 }

@@ -37,9 +37,10 @@ export const groupLag = (group) => ({ path: groupPath(group), command: galgo('gr
 export const createStream = (name) => post(['streams'], { name }, galgo('stream create', [name]));
 export const createGroup = (topic, name) => post([...topicPath(topic), 'groups'], { name }, galgo('group create', [...topicArgs(topic), name]));
 
-export function createTopic(stream, { name, partitions, expiry, size }) {
-  const options = { message_expiry: expiry || undefined, max_topic_size: size || undefined };
-  const command = galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], { 'max-topic-size': size });
+export function createTopic(stream, { name, partitions, expiry, size, compaction }) {
+  const options = { message_expiry: expiry || undefined, max_topic_size: size || undefined, compaction: compaction || undefined };
+  const flags = { 'max-topic-size': size, set: compaction && `compaction=${compaction}` };
+  const command = galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], flags);
   return post([...streamPath(stream), 'topics'], { name, partition_count: partitions, options }, command);
 }
 
@@ -75,10 +76,11 @@ export function follow(topic, { partition, contains, field, header }) {
 const fitsFlag = ({ key, key_type = 'string', type, value }) =>
   key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
 
-function sendCommand(topic, { text, base64, key, key_base64, partition, headers = [], headers_base64 }) {
+function sendCommand(topic, { text, base64, tombstone, key, key_base64, partition, headers = [], headers_base64 }) {
   if (headers_base64 || !headers.every(fitsFlag)) return undefined;
-  if (key_base64 !== undefined || (key && partition !== undefined)) return undefined;
+  if (key_base64 !== undefined) return undefined;
   const flags = { 'message-key': key, 'partition-id': partition, headers: headers.map((h) => `${h.key}:${h.type}:${h.value}`) };
+  if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone });
   if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
   const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });
   return `echo ${quote(base64 ?? toBase64(fromText(text)))} | base64 -d | ${command}`;

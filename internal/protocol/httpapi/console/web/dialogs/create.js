@@ -22,10 +22,15 @@ export function NewGroup({ topic }) {
   return html`<${Create} title="New group of ${label(topic.name)}" below=${[...topicPath(topic), 'groups']} build=${build} />`;
 }
 
+const compactions = [
+  ['', 'Off'],
+  ['true', 'Keep only the last message of each key'],
+];
+
 export function NewTopic({ stream }) {
-  const [{ partitions, expiry, size }, bind] = useForm({ partitions: '1', expiry: '', size: '' });
-  const build = (name) =>
-    createTopic(stream, { name, partitions: parseWhole(partitions, 'a number of partitions'), expiry: expiry.trim(), size: size.trim() });
+  const [{ partitions, expiry, size, compaction }, bind] = useForm({ partitions: '1', expiry: '', size: '', compaction: '' });
+  const options = { expiry: expiry.trim(), size: size.trim(), compaction };
+  const build = (name) => createTopic(stream, { name, partitions: parseWhole(partitions, 'a number of partitions'), ...options });
   return html`
     <${Create} title="New topic in ${label(stream.name)}" below=${[...streamPath(stream), 'topics']} build=${build}>
       <div class="row">
@@ -33,5 +38,6 @@ export function NewTopic({ stream }) {
         <${Field} label="Keep messages for" placeholder="optional, as 7 days" ...${bind('expiry')} />
         <${Field} label="Keep at most" placeholder="optional, as 10 GiB" ...${bind('size')} />
       </div>
+      <${Field} label="Compaction" options=${compactions} ...${bind('compaction')} />
     <//>`;
 }

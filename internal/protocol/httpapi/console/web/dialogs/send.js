@@ -2,34 +2,41 @@ import { sendMessage } from '../api/actions.js';
 import { address, go, href, placeOf, topicPath } from '../lib/address.js';
 import { label } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
-import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
+import { fromBase64, fromHex, ownHeaders, recognise, toBase64, toHex } from '../lib/payload.js';
 import { html } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { tell } from '../ui/notice.js';
 
-const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex' });
+const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex', tombstone: 'Tombstone' });
 const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
 const types = ['string', 'bool', ...integers, 'float32', 'float64', 'raw'].map((type) => [type, type]);
 
-function draftOf({ base64 = '', partition = '', key = '', key_base64, headers = [], headers_base64 }) {
+function draftOf(original) {
+  const { base64 = '', tombstone, partition = '', key = '', key_base64, headers_base64 } = original;
   const bytes = fromBase64(base64);
   const { text } = recognise(bytes);
+  const encoding = text === undefined ? 'hex' : 'text';
   return {
     payload: text ?? toHex(bytes),
-    encoding: text === undefined ? 'hex' : 'text',
+    encoding: tombstone ? 'tombstone' : encoding,
     partition: String(partition),
     key,
     key_base64,
-    headers: headers.map((header) => ({ type: 'string', ...header })),
+    headers: (ownHeaders(original) ?? []).map((header) => ({ type: 'string', ...header })),
     headers_base64,
   };
+}
+
+function payloadOf(payload, encoding) {
+  if (encoding === 'tombstone') return { tombstone: true };
+  return encoding === 'hex' ? { base64: toBase64(fromHex(payload)) } : { text: payload };
 }
 
 function messageOf({ payload, encoding, partition, key, key_base64, headers, headers_base64 }) {
   const filled = headers.filter((header) => header.key || header.value);
   return {
-    ...(encoding === 'hex' ? { base64: toBase64(fromHex(payload)) } : { text: payload }),
+    ...payloadOf(payload, encoding),
     ...(partition && { partition: Number(partition) }),
     ...(key ? { key } : { key_base64 }),
     ...(filled.length > 0 ? { headers: filled } : { headers_base64 }),
@@ -62,10 +69,12 @@ export function SendMessage({ topic, original = {} }) {
     tell(`Stored in partition ${stored.partition} at offset ${stored.offset}.`);
     if (topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
   };
-  const doubtful = /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
+  const tombstone = draft.encoding === 'tombstone';
+  const doubtful = !tombstone && /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
   return html`
     <${ActionDialog} title="Send a message to ${label(topic.name)}" verb="Send" build=${() => sendMessage(topic, messageOf(draft))} done=${done}>
-      <${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />
+      ${!tombstone && html`<${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />`}
+      ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic. Send it to the partition that has the key.</p>`}
       ${doubtful && html`<p class="warning toned">This is not valid JSON. It would be sent as it is.</p>`}
       <div class="row">
         <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />

@@ -77,3 +77,9 @@ export function recognise(bytes, cut = false) {
   const structured = cut ? /^[\s[]*\{\s*"/.test(text) : isJSON(text);
   return structured ? { format: 'JSON', text, json: text } : { format: 'Text', text };
 }
+
+/** The headers of a message without the one that marks a tombstone; undefined if there are none. */
+export function ownHeaders({ headers, tombstone }) {
+  const own = tombstone ? headers?.filter((header) => header.key !== 'galgo.null') : headers;
+  return own?.length > 0 ? own : undefined;
+}

@@ -7,7 +7,7 @@ import { absolute, go, here, href, placeOf, topicPath } from '../lib/address.js'
 import { save } from '../lib/export.js';
 import { label, localTime, sentence, size } from '../lib/format.js';
 import { indented } from '../lib/json.js';
-import { fromBase64, hexDump, recognise, toHex } from '../lib/payload.js';
+import { fromBase64, hexDump, ownHeaders, recognise, toHex } from '../lib/payload.js';
 import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
 import { Button, Choice, Copy } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
@@ -59,7 +59,8 @@ function Payload({ topic, message, needle }) {
     </div>`;
 }
 
-function Headers({ topic, message: { headers, headers_base64 }, needle }) {
+function Headers({ topic, message, needle }) {
+  const [headers, { headers_base64 }] = [ownHeaders(message), message];
   if (!headers && !headers_base64) return undefined;
   const pair = ({ key, value, type = 'string' }) => {
     const same = href(topicPath(topic), { header: `${key}=${value}` });
@@ -87,7 +88,8 @@ function Message({ topic, message, needle }) {
   const time = (text) => html`<span title=${text}>${localTime(text)}</span>`;
   const facts = { Stored: time(message.time), Sent: time(message.sent_at), Size: size(message.size), Id: html`<code>${message.id}</code>` };
   return html`
-    <${Payload} topic=${topic} message=${message} needle=${needle} />
+    ${message.tombstone && html`<${Notice}>This is a tombstone. It has no payload, and deletes its key from a compacted topic.<//>`}
+    ${!message.tombstone && html`<${Payload} topic=${topic} message=${message} needle=${needle} />`}
     <${Key} message=${message} needle=${needle} />
     <${Headers} topic=${topic} message=${message} needle=${needle} />
     <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>

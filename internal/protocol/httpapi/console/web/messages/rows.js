@@ -1,7 +1,7 @@
 import { here, placeOf } from '../lib/address.js';
 import { shortTime, size } from '../lib/format.js';
 import { oneLine } from '../lib/json.js';
-import { fromBase64, recognise, toHex } from '../lib/payload.js';
+import { fromBase64, ownHeaders, recognise, toHex } from '../lib/payload.js';
 import { html, useMemo } from '../lib/view.js';
 import { followRow } from '../ui/table.js';
 import { coloured, joined, marked, patternOf } from './text.js';
@@ -26,7 +26,7 @@ function excerpt(tokens, needle) {
 }
 
 function content(message, needle) {
-  if (message.size === 0) return html`<span class="badge">empty</span>`;
+  if (message.size === 0) return html`<span class="badge">${message.tombstone ? 'tombstone' : 'empty'}</span>`;
   const bytes = fromBase64(message.base64);
   const { format, text, json } = recognise(bytes, message.truncated);
   const tokens = json ? oneLine(json) : [{ kind: 'text', text: text ?? toHex(bytes.subarray(0, lettersMax / 3)) }];
@@ -36,7 +36,7 @@ function content(message, needle) {
 function headers(message, needle) {
   const pair = ({ key, value, type = 'string' }) => html`
     <span title=${type}><span class="dim">${marked(key, needle)}=</span>${marked(value, needle)} </span>`;
-  return message.headers?.slice(0, headersMax).map(pair);
+  return ownHeaders(message)?.slice(0, headersMax).map(pair);
 }
 
 function keyOf({ key }, needle) {
@@ -68,7 +68,7 @@ function Row({ message, opened, needle, withHeaders }) {
 
 export function Rows({ rows, opened, needle, empty }) {
   if (rows.length === 0) return html`<p class="empty">${empty}</p>`;
-  const withHeaders = rows.some((message) => message.headers);
+  const withHeaders = rows.some(ownHeaders);
   const row = (message) => html`
     <${Row} key=${message.serial} message=${message} opened=${placeOf(message) === opened} needle=${needle} withHeaders=${withHeaders} />`;
   return html`
