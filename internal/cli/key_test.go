@@ -1,8 +1,12 @@
 package cli
 
 import (
+	"bufio"
+	"errors"
 	"strings"
 	"testing"
+
+	"galgo/client"
 )
 
 func TestKeysAreKept(t *testing.T) {
@@ -49,6 +53,17 @@ func TestTombstoneNeedsAKeyAndHasNoPayload(t *testing.T) {
 	for line, want := range map[string]string{"--tombstone": "needs --message-key", "--tombstone --message-key k hello": "no payload"} {
 		if r := run(strings.Fields("message send s t "+line), []string{"GALGO_HOME=" + t.TempDir()}, ""); r.status != 2 || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: status %d, %s", line, r.status, r.stderr)
+		}
+	}
+}
+
+func TestTailNamesTheKeyOfATombstoneAtATerminal(t *testing.T) {
+	m, _ := client.Tombstone([]byte("zoe"))
+	for humanized, want := range map[bool]string{true: "0/0  (tombstone of zoe)\n", false: "0/0  \n"} {
+		var b strings.Builder
+		p := tailPrinter{humanized: humanized, out: bufio.NewWriter(&b)}
+		if err := errors.Join(p.print(tailed{Message: m}), p.out.Flush()); err != nil || !strings.HasSuffix(b.String(), want) {
+			t.Errorf("%q, want %q: %v", b.String(), want, err)
 		}
 	}
 }
