@@ -68,7 +68,7 @@ func TestReadsOfThePastAreRefused(t *testing.T) {
 
 func TestDescribeOptions(t *testing.T) {
 	p := newRig(t).signedIn()
-	for scope, want := range map[byte]int{1: 10, 2: 0, 3: 0} {
+	for scope, want := range map[byte]int{1: len(galgo.TopicOptionCatalogue()), 2: 0, 3: 0} {
 		got, err := wire.DecodeOptionDescriptions(p.mustRead(wire.CommandDescribeOptions, []byte{scope}))
 		if err != nil || len(got) != want {
 			t.Errorf("scope %d: %d options, %v, want %d", scope, len(got), err, want)
