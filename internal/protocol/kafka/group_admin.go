@@ -109,12 +109,15 @@ func consumerGroupDescribe(r *request, q *kmsg.ConsumerGroupDescribeRequest) kms
 }
 
 func (s *groupReader) describeConsumers(g *coordinator.Group, result *kmsg.ConsumerGroupDescribeResponseGroup) {
-	const ofConsumerProtocol = 1
 	result.State, result.Epoch, result.AssignmentEpoch, result.AssignorName = string(g.State), g.Generation, g.Generation, g.Protocol
 	for _, m := range g.Members {
+		memberType := int8(1) // the protocol "consumer"
+		if m.Classic() {
+			memberType = 0
+		}
 		result.Members = append(result.Members, kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.ID, InstanceID: m.Instance, RackID: m.Rack, MemberEpoch: m.Epoch, ClientID: m.Name, ClientHost: clientHost(m),
-			SubscribedTopics: m.Topics, SubscribedTopicRegex: &m.Regex, MemberType: ofConsumerProtocol,
+			SubscribedTopics: m.Topics, SubscribedTopicRegex: &m.Regex, MemberType: memberType,
 			Assignment: s.assignment(m.Assigned), TargetAssignment: s.assignment(m.Target),
 		})
 	}

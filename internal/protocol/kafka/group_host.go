@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -26,8 +27,18 @@ type hostedGroup struct {
 
 func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *hostedGroup {
 	g := &hostedGroup{host: h, server: s, conn: s.broker.NewRequestConn(0, "")}
-	g.Group = coordinator.Restore(coordinator.Env{Now: h.Now, NewID: rand.Text, Topics: g.topicsOf}, int32(generation), state)
+	env := coordinator.Env{
+		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, MayMix: g.mayMix, Refused: g.logRefusal,
+	}
+	g.Group = coordinator.Restore(env, int32(generation), state)
 	return g
+}
+
+// mayMix waits for level 3, because a coordinator of level 2 would turn the classic members away after a failover.
+func (g *hostedGroup) mayMix() bool { return g.host.View().Level() >= schema.Level3 }
+
+func (g *hostedGroup) logRefusal(why string) {
+	g.server.broker.Warn("a Kafka client cannot join its consumer group", slog.String("group", g.host.Name()), slog.String("reason", why))
 }
 
 func (g *hostedGroup) Snapshot() (uint32, []byte) { return uint32(g.Generation), g.Encode() }

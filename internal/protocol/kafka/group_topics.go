@@ -42,6 +42,22 @@ func (g *hostedGroup) topicsOf(m *coordinator.Member) map[coordinator.TopicID]in
 	return topics
 }
 
+// topicID is coordinator.Env.TopicID.
+func (g *hostedGroup) topicID(m *coordinator.Member, name string) (id coordinator.TopicID, ok bool) {
+	if t := g.as(m).polled(g.host.View(), name, [16]byte{}); t != nil {
+		return topicID(t), true
+	}
+	return id, false
+}
+
+// topicName is coordinator.Env.TopicName.
+func (g *hostedGroup) topicName(m *coordinator.Member, id coordinator.TopicID) (string, bool) {
+	if e, code := g.as(m).lookUpID(id); code == galgo.CodeOK {
+		return topicName(e), true
+	}
+	return "", false
+}
+
 // matching lists the names of topics that an expression matches as a whole.
 func (r *request) matching(expression string) (names []string) {
 	re, err := regexp.Compile(expression)
@@ -59,15 +75,19 @@ func (r *request) matching(expression string) (names []string) {
 
 // eachRead calls do with each topic that a member subscribes to, and the member's partitions of it.
 func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, []int32)) {
-	r, assigned := g.as(m), coordinator.PartitionsIn(m.Assignment)
+	r := g.as(m)
+	if g.Assigns {
+		for _, id := range coordinator.SortedIDs(m.Reads) {
+			if t := r.polled(g.host.View(), "", id); t != nil {
+				do(t, slices.Concat(m.Assigned[id], m.Revoked[id]))
+			}
+		}
+		return
+	}
+	assigned := coordinator.PartitionsIn(m.Assignment)
 	for _, name := range g.Subscribed(m) {
 		if t := r.polled(g.host.View(), name, [16]byte{}); t != nil && !groups.IsForbidden(g.host.View(), m.Actor(), t, g.host.Name()) {
 			do(t, assigned[name])
-		}
-	}
-	for _, id := range coordinator.SortedIDs(m.Reads) {
-		if t := r.polled(g.host.View(), "", id); t != nil {
-			do(t, slices.Concat(m.Assigned[id], m.Revoked[id]))
 		}
 	}
 }

@@ -66,6 +66,15 @@ func (s Assignment) without(other Assignment) Assignment {
 	return rest
 }
 
+func (s Assignment) with(other Assignment) Assignment {
+	all := Assignment{}
+	maps.Copy(all, s)
+	for id, list := range other {
+		all[id] = slices.Compact(slices.Sorted(slices.Values(slices.Concat(s[id], list))))
+	}
+	return all
+}
+
 // topicPlan is a topic whose partitions are being assigned.
 type topicPlan struct {
 	id      TopicID

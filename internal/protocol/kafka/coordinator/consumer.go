@@ -27,7 +27,7 @@ const (
 	epochStaticLeave = -2 // a static member keeps its partitions for its successor
 )
 
-// Subscription is what a member of the protocol "consumer" has asked for.
+// Subscription is what a member has asked for, in a group that assigns the partitions.
 type Subscription struct {
 	Topics   []string `json:"topics,omitempty"`
 	Regex    string   `json:"regex,omitempty"`
@@ -82,8 +82,10 @@ func (g *Group) checkHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Cons
 		return RefusedHeartbeat(kerr.InvalidRequest, "a member joins with a rebalance timeout, a subscription and an empty list of partitions")
 	case q.ServerAssignor != nil && *q.ServerAssignor != uniformAssignor && *q.ServerAssignor != rangeAssignor:
 		return RefusedHeartbeat(kerr.UnsupportedAssignor, "set group.remote.assignor to uniform or range")
-	case !g.Assigns && len(g.Members) > 0:
-		return RefusedHeartbeat(kerr.GroupIDNotFound, "the group has members of the classic protocol: stop them first, or set group.protocol=classic")
+	case joins && !g.Assigns && len(g.Members) > 0:
+		if err, why := g.checkUpgrade(); err != nil {
+			return RefusedHeartbeat(err, why)
+		}
 	}
 	return nil
 }
@@ -93,12 +95,16 @@ func (g *Group) checkHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Cons
 func (g *Group) heartbeatSender(q *kmsg.ConsumerGroupHeartbeatRequest, owned Assignment) (*Member, *kerr.Error) {
 	if q.MemberEpoch == epochJoin {
 		m, holder := g.member(q.MemberID), g.static(q.InstanceID)
-		if holder != nil && holder != m && (holder.Epoch != epochStaticLeave || m != nil) {
+		// A classic static member does not announce that it stops, so its successor need not wait for that.
+		if holder != nil && holder != m && (holder.Epoch != epochStaticLeave && !holder.Classic() || m != nil) {
 			return nil, kerr.UnreleasedInstanceID
 		}
 		return cmp.Or(m, holder), nil
 	}
 	m, err := g.identify(q.MemberID, q.InstanceID)
+	if err == nil && m.Classic() {
+		return nil, kerr.UnknownMemberID
+	}
 	if err != nil || q.MemberEpoch < 0 || q.MemberEpoch == m.Epoch {
 		return m, err
 	}
@@ -129,40 +135,58 @@ func (g *Group) depart(gone *Member, epoch int32) {
 
 // update replaces old, which may be nil, by a member with the fields of the heartbeat.
 func (g *Group) update(old *Member, from Client, q *kmsg.ConsumerGroupHeartbeatRequest) (*Member, *kerr.Error) {
-	was := cmp.Or(old, &Member{Session: consumerSession})
+	was := cmp.Or(old, new(Member))
 	m := was.updatedBy(from, q)
 	m.lastHeartbeat = g.env.Now()
 	if m.ID == "" {
 		m.ID = g.env.NewID()
 	}
 	resubscribes := q.MemberEpoch == epochJoin || !slices.Equal(m.Topics, was.Topics) || m.Regex != was.Regex || m.Assignor != was.Assignor || text(m.Rack) != text(was.Rack)
-	switch {
-	case resubscribes && !g.fits(m, old):
+	if resubscribes && !g.fits(m, old) {
 		return nil, kerr.GroupMaxSizeReached
-	case old == nil:
-		g.Members, g.Type, g.Assigns = append(g.Members, m), ConsumerType, true
-	default:
-		g.Members[slices.Index(g.Members, old)] = m
 	}
-	g.changed = g.changed || resubscribes
-	m.Reads = g.env.Topics(m)
-	if old != nil && m.Assignor == was.Assignor && maps.Equal(m.Reads, was.Reads) {
+	upgrades := !g.Assigns
+	if upgrades {
+		g.upgrade()
+	}
+	if old == nil {
+		g.Members, g.Type = append(g.Members, m), ConsumerType
+	} else {
+		old.refuseWaiting(kerr.FencedInstanceID)
+		g.Members[slices.Index(g.Members, old)], m.Target = m, old.Target
+	}
+	if !resubscribes {
+		g.followTopics(m)
 		return m, nil
 	}
-	if !resubscribes { // The topics have changed, which affects the other members too.
-		for _, other := range g.Members {
-			other.Reads = g.env.Topics(other)
-		}
+	m.Reads, g.changed = g.env.Topics(m), true
+	if old == nil || upgrades || !m.assignedLike(old) {
+		g.retarget()
+	}
+	g.completeMixedJoins()
+	return m, nil
+}
+
+// assignedLike reports whether the target assignment stays valid if m replaces old.
+func (m *Member) assignedLike(old *Member) bool {
+	return m.Assignor == old.Assignor && maps.Equal(m.Reads, old.Reads)
+}
+
+// followTopics starts a rebalance if the topics that a member reads have changed, which may affect the others too.
+func (g *Group) followTopics(m *Member) {
+	if maps.Equal(g.env.Topics(m), m.Reads) {
+		return
+	}
+	for _, m := range g.Members {
+		m.Reads = g.env.Topics(m)
 	}
 	g.retarget()
-	return m, nil
 }
 
 // updatedBy returns a copy of the member with the fields that a heartbeat has.
 func (m Member) updatedBy(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
 	if q.MemberEpoch == epochJoin { // A joining member has revoked all its partitions.
-		m.ID, m.Instance, m.Client, m.Subscription = q.MemberID, q.InstanceID, from, Subscription{}
-		m.Epoch, m.Assigned, m.Revoked = epochJoin, nil, nil
+		m = Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: consumerSession}
 	}
 	if q.RebalanceTimeoutMillis >= 0 {
 		m.Rebalance = millis(q.RebalanceTimeoutMillis)
@@ -199,13 +223,13 @@ func (g *Group) reconcile(m *Member, owned Assignment) {
 	}
 }
 
-// freeFor returns the target of a member without the partitions that other members still own.
+// freeFor returns the target of a member without the partitions that it has to wait for.
 func (g *Group) freeFor(m *Member) Assignment {
-	free := m.Target
+	free := m.Target.without(m.Assigned)
 	for _, other := range g.Members {
 		if other != m {
 			free = free.without(other.Assigned).without(other.Revoked)
 		}
 	}
-	return free
+	return m.Assigned.with(free)
 }

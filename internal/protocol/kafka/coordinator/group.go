@@ -40,9 +40,15 @@ type Env struct {
 	Now func() time.Time
 	// NewID returns a string that is unique across all nodes.
 	NewID func() string
-	// Topics returns the topics that a member of the protocol "consumer" reads, with their
-	// partition counts.
+	// Topics returns the topics that a member's Subscription reads, with their partition counts.
 	Topics func(*Member) map[TopicID]int32
+	// TopicID and TopicName look up a topic that the member may read.
+	TopicID   func(*Member, string) (TopicID, bool)
+	TopicName func(*Member, TopicID) (string, bool)
+	// MayMix reports whether every node can coordinate a group with members of both protocols.
+	MayMix func() bool
+	// Refused logs why a client cannot join the members of the other protocol.
+	Refused func(why string)
 }
 
 // Summary is a group without its members.
@@ -50,7 +56,7 @@ type Summary struct {
 	State    State  `json:"state"`
 	Type     string `json:"type,omitempty"`
 	Protocol string `json:"protocol,omitempty"` // the selected protocol, or the server-side assignor
-	Assigns  bool   `json:"assigns,omitempty"`  // the protocol is "consumer"
+	Assigns  bool   `json:"assigns,omitempty"`  // the protocol is "consumer", though members may be classic
 }
 
 // Group is the membership of one group. Callers must not write its fields.
@@ -98,6 +104,7 @@ type Member struct {
 
 	lastHeartbeat time.Time
 	revokedAt     time.Time
+	rejoinBy      time.Time // see requestRejoin
 	joining       func(*kmsg.JoinGroupResponse)
 	syncing       func(*kmsg.SyncGroupResponse)
 }
@@ -122,7 +129,7 @@ func (g *Group) Tick() {
 		switch {
 		case m.joining != nil, m.syncing != nil:
 			return false
-		case len(m.Revoked) > 0 && now.Sub(m.revokedAt) > m.Rebalance:
+		case len(m.Revoked) > 0 && now.Sub(m.revokedAt) > m.Rebalance, !m.rejoinBy.IsZero() && now.After(m.rejoinBy):
 			return true
 		case late && (m.Instance == nil || g.State == Completing): // A static member may miss a rebalance.
 			return true
@@ -191,7 +198,7 @@ func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
 	if q.Generation < 0 && len(g.Members) == 0 {
 		return nil
 	}
-	if !g.Assigns {
+	if m := g.member(q.MemberID); !g.Assigns || m != nil && m.Classic() {
 		_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
 		if err == nil && g.State == Completing {
 			return kerr.RebalanceInProgress

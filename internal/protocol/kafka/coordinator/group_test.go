@@ -18,6 +18,8 @@ type rig struct {
 	partitions map[string]int32
 	state      []byte
 	stored     int32 // generation
+	level2     bool
+	refusals   int
 }
 
 func newRig(t *testing.T) *rig {
@@ -43,6 +45,10 @@ func (r *rig) failOver() {
 			}
 			return topics
 		},
+		TopicID:   func(_ *Member, name string) (TopicID, bool) { return TopicID{name[0]}, true },
+		TopicName: func(_ *Member, id TopicID) (string, bool) { return string(id[:1]), true },
+		MayMix:    func() bool { return !r.level2 },
+		Refused:   func(string) { r.refusals++ },
 	}, r.stored, r.state)
 }
 
@@ -228,6 +234,7 @@ func FuzzMemoAndConsumerBytes(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		TopicsIn(b)
 		PartitionsIn(b)
+		subscriptionIn(b)
 		r := newRig(t)
 		r.state = b
 		r.failOver()

@@ -62,6 +62,11 @@ func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.J
 		return
 	}
 	delete(g.pendingIDs, m.ID)
+	if g.Assigns && len(g.Members) > 0 {
+		m.joining = respond
+		g.joinMixed(old, m)
+		return
+	}
 	if old == nil {
 		if len(g.Members) == 0 || now.Before(g.initialDelayEnds) {
 			g.initialDelayEnds = now.Add(initialRebalanceDelay)
@@ -94,22 +99,27 @@ func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *ke
 		old = g.static(q.InstanceID)
 	} else if old, err = g.identify(m.ID, q.InstanceID); err != nil {
 		return nil, err
+	} else if !old.Classic() {
+		return nil, kerr.UnknownMemberID
 	}
 	shared := func(p Protocol) bool { return g.allKnow(p.Name, old) }
 	switch {
 	case m.Session < sessionMin || m.Session > sessionMax:
 		return nil, kerr.InvalidSessionTimeout
-	case q.ProtocolType == "", len(g.Members) > 0 && (g.Assigns || q.ProtocolType != g.Type),
+	case q.ProtocolType == "", len(g.Members) > 0 && q.ProtocolType != g.Type,
 		len(m.Protocols) > protocolsMax, !slices.ContainsFunc(m.Protocols, shared):
 		return nil, kerr.InconsistentGroupProtocol
 	case !g.fits(m, old), q.MemberID == "" && len(g.pendingIDs) >= metadata.SubscribersMax:
 		return nil, kerr.GroupMaxSizeReached
+	case g.Assigns && len(g.Members) > 0:
+		err, _ = g.checkMixed(m.assignable(), kerr.InconsistentGroupProtocol)
 	}
-	return old, nil
+	return old, err
 }
 
+// allKnow reports whether all classic members but one support a protocol.
 func (g *Group) allKnow(protocol string, except *Member) bool {
-	return g.find(func(m *Member) bool { _, knows := m.Metadata(protocol); return !knows && m != except }) == nil
+	return g.find(func(m *Member) bool { _, knows := m.Metadata(protocol); return !knows && m.Classic() && m != except }) == nil
 }
 
 // rejoin replaces the old entry of a member. It returns a response if no rebalance is needed.

@@ -14,9 +14,9 @@ func (g *Group) current(id string, instance *string, generation int32) (*Member,
 	switch {
 	case err != nil:
 		return nil, err
-	case g.Assigns:
+	case !m.Classic():
 		return nil, kerr.UnknownMemberID
-	case generation != g.Generation || m.Epoch != generation:
+	case generation != m.Epoch, generation != g.Generation && !g.Assigns:
 		return nil, kerr.IllegalGeneration
 	}
 	m.lastHeartbeat = g.env.Now()
@@ -29,10 +29,13 @@ func (g *Group) Sync(q *kmsg.SyncGroupRequest, respond func(*kmsg.SyncGroupRespo
 	m, err := g.current(q.MemberID, q.InstanceID, q.Generation)
 	switch {
 	case err != nil:
-	case q.ProtocolType != nil && *q.ProtocolType != g.Type, q.Protocol != nil && *q.Protocol != g.Protocol:
-		err = kerr.InconsistentGroupProtocol
+	case g.Assigns:
+		respond(g.syncMixed(m, q))
+		return
 	case g.State == Preparing:
 		err = kerr.RebalanceInProgress
+	case q.ProtocolType != nil && *q.ProtocolType != g.Type, q.Protocol != nil && *q.Protocol != g.Protocol:
+		err = kerr.InconsistentGroupProtocol
 	case g.State == Completing && m == g.Members[0]:
 		err = g.assign(q.GroupAssignment)
 	}
@@ -70,11 +73,15 @@ func (g *Group) assign(list []kmsg.SyncGroupRequestGroupAssignment) *kerr.Error 
 
 // Heartbeat serves the Heartbeat of the classic protocol.
 func (g *Group) Heartbeat(q *kmsg.HeartbeatRequest) *kerr.Error {
-	_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
-	if err == nil && g.State == Preparing {
+	switch m, err := g.current(q.MemberID, q.InstanceID, q.Generation); {
+	case err != nil:
+		return err
+	case g.Assigns:
+		return g.heartbeatMixed(m)
+	case g.State == Preparing:
 		return kerr.RebalanceInProgress
 	}
-	return err
+	return nil
 }
 
 // Leave removes a member of either protocol. Admin tools name a static member only by its instance
@@ -116,8 +123,13 @@ func TopicsIn(metadata []byte) (names []string) {
 
 // PartitionsIn reads a consumer's assignment, as far as it can be read.
 func PartitionsIn(assignment []byte) map[string][]int32 {
-	r, topics := kbin.Reader{Src: assignment}, map[string][]int32{}
+	r := kbin.Reader{Src: assignment}
 	r.Int16() // version
+	return readPartitions(&r)
+}
+
+func readPartitions(r *kbin.Reader) map[string][]int32 {
+	topics := map[string][]int32{}
 	for range r.ArrayLen() {
 		name := r.String()
 		for range r.ArrayLen() {
