@@ -44,12 +44,6 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	return response
 }
 
-// listReassignments returns an empty list, because partitions never move. Kafka's tools call it
-// whenever they describe a topic.
-func listReassignments(*request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
-	return kmsg.NewPtrListPartitionReassignmentsResponse()
-}
-
 func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeLogDirsResponse()
 	if !r.mayReadServer() {

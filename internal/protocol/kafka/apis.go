@@ -50,12 +50,18 @@ func frontAPIs() []api {
 		handle(0, 1, broker.KindChange, incrementalAlterConfigs),
 		handle(0, 2, broker.KindRead, describeCluster),
 		handle(0, 4, broker.KindRead, describeLogDirs),
+		handle(0, 1, broker.KindRead, alterReassignments),
 		handle(0, 0, broker.KindRead, listReassignments),
+		handle(0, 2, broker.KindRead, electLeaders),
+		handle(0, 2, broker.KindRead, describeQuorum),
 		handle(0, 3, broker.KindRead, describeACLs),
 		handle(0, 3, broker.KindRead, createACLs),
 		handle(0, 3, broker.KindRead, deleteACLs),
 	}
 }
+
+// groupFeature is the only one of Kafka's features that galgo has. Its version 1 is the protocol "consumer".
+const groupFeature = "group.version"
 
 func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
 	response := kmsg.NewPtrApiVersionsResponse()
@@ -63,6 +69,9 @@ func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
 		a := r.server.apis[key]
 		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.oldest, MaxVersion: a.newest})
 	}
+	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: groupFeature, MinVersion: 1, MaxVersion: 1}}
+	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: groupFeature, MinVersionLevel: 1, MaxVersionLevel: 1}}
+	response.FinalizedFeaturesEpoch = 0
 	if r.version > r.api.newest { // the client retries with a version from this response
 		r.version, response.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		response.ApiKeys = slices.DeleteFunc(response.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })

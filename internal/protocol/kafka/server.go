@@ -40,6 +40,7 @@ func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
 	s.add(dataAPIs())
 	s.groups = groups.NewCoordinator(b.Groups(), s.restoreGroup)
 	s.add(groupAPIs())
+	s.add(unsupportedAPIs())
 	return s
 }
 
