@@ -38,6 +38,9 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if owner, taken := s.catalog.streamNames.get(req.Name); taken && owner != old.ID {
 		return rejected(galgo.CodeStreamNameAlreadyExists)
 	}
+	if req.Name != old.Name && s.isReserved(req.Name, OffsetsTopic) && s.catalog.topicNames.has(topicName(old.ID, OffsetsTopic)) {
+		return rejected(galgo.CodeInvalidStreamName)
+	}
 	renamed := *old
 	renamed.Name = req.Name
 	s.catalog.putStream(&renamed)

@@ -18,6 +18,8 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 		return rejected(galgo.CodeUnauthorized)
 	case s.catalog.topicNames.has(topicName(owner.ID, req.Name)):
 		return rejected(galgo.CodeTopicNameAlreadyExists)
+	case s.isReserved(owner.Name, req.Name):
+		return rejected(galgo.CodeInvalidTopicName)
 	case owner.Topics >= s.limits().topics:
 		return rejected(galgo.CodeTooManyTopics)
 	case req.Partitions > PartitionsPerRequestMax:
@@ -47,6 +49,9 @@ func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
 	}
 	if owner, taken := s.catalog.topicNames.get(topicName(old.Stream, req.Name)); taken && owner != old.ID {
 		return rejected(galgo.CodeTopicNameAlreadyExists)
+	}
+	if stream, _ := s.catalog.streams.get(old.Stream); req.Name != old.Name && s.isReserved(stream.Name, req.Name) {
+		return rejected(galgo.CodeInvalidTopicName)
 	}
 	options, err := old.Options.UpdateAtLevel(req.Options, s.level)
 	if err != nil {

@@ -94,7 +94,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 // createTopic creates a topic, and its stream if the stream does not exist.
 func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	path, ok := pathOf(plan.name)
-	if !ok {
+	if !ok || isOffsetsTopic(r, plan.name, [16]byte{}) {
 		return topicError(kerr.InvalidTopicException.Code, plan.name)
 	}
 	hasStream, code := r.conn.CanCreate(r.session, path)

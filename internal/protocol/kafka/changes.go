@@ -44,6 +44,9 @@ func topicError(code int16, name string) apiError {
 	case kerr.TopicAuthorizationFailed:
 		return newAPIError(e, "the user lacks the permission for this operation on topic %.249q: see galgo user get", name)
 	case kerr.InvalidTopicException:
+		if name == metadata.OffsetsTopic {
+			return newAPIError(e, "%s shows the consumer groups, and can only be fetched", name)
+		}
 		return newAPIError(e, "%.249q is not a valid topic name: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
 	default:
 		return newAPIError(e, "topic %.249q: %s", name, e.Description)

@@ -44,6 +44,9 @@ func (r *request) listOffset(n partitionName, time int64) (timedOffset, int16) {
 	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
 		return notFound, kerr.UnsupportedVersion.Code
 	}
+	if isOffsetsTopic(r, n.topic, n.id) {
+		return listOffsetsTopic(r, n.index, time)
+	}
 	l, errorCode := r.describeLog(n)
 	if errorCode != 0 {
 		return notFound, errorCode

@@ -52,26 +52,33 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	return response
 }
 
-// requestedTopics looks up the topics of a request, and drops duplicates.
-func (r *request) requestedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, refused []kmsg.MetadataResponseTopic) {
+// requestedTopics looks up the topics of a request, and drops duplicates. It returns the responses for those that are
+// not stored topics.
+func (r *request) requestedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, others []kmsg.MetadataResponseTopic) {
 	creates := r.server.cfg.Kafka.AutoCreateTopics && (q.AllowAutoTopicCreation || q.Version < 4)
 	seen := map[[16]byte]bool{}
 	for _, item := range q.Topics {
+		if isOffsetsTopic(r, textOf(item.Topic), item.TopicID) {
+			if !seen[offsetsTopicID] {
+				seen[offsetsTopicID], others = true, append(others, describeOffsetsTopic(r))
+			}
+			continue
+		}
 		e, code := r.topic(textOf(item.Topic), item.TopicID)
 		if code == kerr.UnknownTopicOrPartition.Code && creates {
 			e, code = r.autoCreate(*item.Topic)
 		}
 		switch {
 		case code == kerr.NotLeaderForPartition.Code:
-			refused = append(refused, refusedTopic(item, kerr.LeaderNotAvailable.Code))
+			others = append(others, refusedTopic(item, kerr.LeaderNotAvailable.Code))
 		case code != 0:
-			refused = append(refused, refusedTopic(item, code))
+			others = append(others, refusedTopic(item, code))
 		case !seen[topicID(e.Topic)]:
 			seen[topicID(e.Topic)] = true
 			found = append(found, e)
 		}
 	}
-	return found, refused
+	return found, others
 }
 
 func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
@@ -83,18 +90,25 @@ func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataRespo
 func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
-	offline := slices.DeleteFunc(slices.Clone(c.replicas), func(id int32) bool { return slices.Contains(c.reachable, id) })
 	for i, leader := range leaders {
-		leader = c.orSelf(leader)
 		replicas := c.replicas
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {
 			replicas = c.replicasOf(p)
 		}
-		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{
-			Partition: int32(i), Leader: leader, LeaderEpoch: leaderEpoch, Replicas: replicas, ISR: c.inSyncWith(leader), OfflineReplicas: offline,
-		})
+		t.Partitions = append(t.Partitions, c.describePartition(int32(i), leader, replicas))
 	}
 	return t
+}
+
+func (c *cluster) describePartition(index, leader int32, replicas []int32) kmsg.MetadataResponseTopicPartition {
+	p := kmsg.MetadataResponseTopicPartition{Partition: index, Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: replicas}
+	p.ISR = c.inSyncWith(p.Leader)
+	for _, id := range c.replicas {
+		if !slices.Contains(c.reachable, id) {
+			p.OfflineReplicas = append(p.OfflineReplicas, id)
+		}
+	}
+	return p
 }
 
 func partitionsOf(topics []broker.Entry) (n int) {

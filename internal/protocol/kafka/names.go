@@ -14,8 +14,8 @@ import (
 // A Kafka name depends only on the topic, never on which other topics exist; see
 // docs/decisions/0030-kafka-names-and-logins.md.
 const (
-	homeStream  = "kafka" // holds the topics whose Kafka names have no stream prefix
-	escapedMark = "_x."   // prefix of the names that need escaping
+	homeStream  = metadata.UnprefixedStream
+	escapedMark = "_x." // prefix of the names that need escaping
 	nameMax     = 249
 )
 

@@ -18,6 +18,8 @@ type Server struct {
 	data   *dataState
 	groups *groups.Coordinator[*hostedGroup]
 
+	offsetsCursors offsetsCursors
+
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
 	// Both are separate from the broker's memory budget, because handlers wait for that budget
 	// while they hold their request.

@@ -19,6 +19,8 @@ func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 	}
 	errorCode := r.code(code)
 	switch {
+	case code != galgo.CodeOK && isOffsetsTopic(r, name, id): // The requests that may read it do not come here.
+		errorCode = kerr.InvalidTopicException.Code
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
 		errorCode = kerr.UnknownTopicID.Code
 	case code == galgo.CodeTopicIDNotFound && !isLegal(name):
