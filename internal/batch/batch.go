@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 
 	"github.com/zeebo/xxh3"
 
@@ -256,4 +257,17 @@ func Split(records []byte) (b Batch, rest []byte, err error) {
 		return nil, nil, headerFault("length, with bytes left", n, uint64(len(records)))
 	}
 	return Batch(records[:n:n]), records[n:], nil
+}
+
+// All iterates over concatenated batches whose lengths are known to be valid.
+func All(batches []byte) iter.Seq[Batch] {
+	return func(yield func(Batch) bool) {
+		for len(batches) > 0 {
+			n := Batch(batches).Length()
+			if !yield(batches[:n:n]) {
+				return
+			}
+			batches = batches[n:]
+		}
+	}
 }

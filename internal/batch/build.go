@@ -83,11 +83,16 @@ func (f Frame) WriteHeader(id [16]byte, offsetDelta, timestampDelta, userHeaders
 // WriteHeader writes the header of a batch as a producer does. b must already hold the finished frames.
 // origin is the time to which their timestamp deltas refer.
 func (b Batch) WriteHeader(origin uint64, messages uint32) {
+	b.WriteStampedHeader(0, 0, 0, origin, messages)
+}
+
+// WriteStampedHeader is WriteHeader followed by Stamp.
+func (b Batch) WriteStampedHeader(partition, baseOffset, baseTimestamp, origin uint64, messages uint32) {
 	clear(b[:HeaderSize])
 	le.PutUint64(b[offBatchOrigin:], origin)
 	le.PutUint64(b[offBatchLength:], uint64(len(b)))
 	le.PutUint32(b[offBatchCount:], messages)
-	le.PutUint64(b[offBatchChecksum:], b.checksum())
+	b.Stamp(partition, baseOffset, baseTimestamp)
 }
 
 // AppendMessages decodes a valid batch and appends its messages. Their payloads and user headers

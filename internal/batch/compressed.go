@@ -12,6 +12,8 @@ const (
 	EncodingFrames Encoding = 1
 	// EncodingRecords is the records of a Kafka record batch, which package record converts to frames.
 	EncodingRecords Encoding = 2
+	// EncodingBlock is the messages that compaction has kept of several batches; see package compression.
+	EncodingBlock Encoding = 3
 )
 
 // Compressed describes a batch that is stored compressed. Such a batch has the usual header, followed
@@ -27,7 +29,7 @@ const (
 //	 40     1  encoding    not 0, unlike this byte of a frame
 //	 41     1  codec
 //	 42     2  reserved
-//	 44     4  span
+//	 44     4  span, or the messages of a block
 //
 // Code that reads only batch headers, such as the index, encryption and repair, therefore treats both kinds
 // alike. Validate refuses a compressed batch, so clients can neither send nor receive one.
@@ -37,7 +39,9 @@ type Compressed struct {
 	PlainSize  uint32 // of the body after decompression
 	PolledSize uint32 // upper bound for the batch as a poll returns it
 
-	// The other fields are 0 for EncodingFrames. Times are in ms.
+	Messages uint32 // of EncodingBlock, whose count in the header is that of the offsets which it covers
+
+	// The other fields are for EncodingRecords. Times are in ms.
 	Seed     uint64 // of the message ids
 	BaseTime int64  // to which the timestamp deltas of the records refer
 	MaxTime  int64  // of all records
@@ -54,13 +58,29 @@ const (
 // IsCompressed reports whether the batch is stored compressed.
 func (b Batch) IsCompressed() bool { return len(b) >= CompressedHeaderSize && b[offEncoding] != 0 }
 
+// IsBlock reports whether the batch has EncodingBlock.
+func (b Batch) IsBlock() bool { return b.IsCompressed() && Encoding(b[offEncoding]) == EncodingBlock }
+
+// Messages returns the number of messages in a stored batch. Only in a block can it be less than MessageCount.
+func (b Batch) Messages() uint32 {
+	if !b.IsBlock() {
+		return b.MessageCount()
+	}
+	c, _ := b.Compressed()
+	return c.Messages
+}
+
 // Compressed returns the description and the compressed bytes of a batch for which IsCompressed is true.
 func (b Batch) Compressed() (Compressed, []byte) {
 	h := b[HeaderSize:CompressedHeaderSize]
-	return Compressed{
+	c := Compressed{
 		Seed: le.Uint64(h[8:]), BaseTime: int64(le.Uint64(h[16:])), MaxTime: int64(le.Uint64(h[24:])),
 		PolledSize: le.Uint32(h[32:]), PlainSize: le.Uint32(h[36:]), Encoding: Encoding(h[40]), Codec: h[41], Span: le.Uint32(h[44:]),
-	}, b[CompressedHeaderSize:]
+	}
+	if c.Encoding == EncodingBlock {
+		c.Messages, c.Span = c.Span, 0
+	}
+	return c, b[CompressedHeaderSize:]
 }
 
 // NewCompressed returns a compressed batch as a producer would send it. origin is its origin timestamp.
@@ -73,7 +93,7 @@ func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint
 	le.PutUint32(h[32:], c.PolledSize)
 	le.PutUint32(h[36:], c.PlainSize)
 	h[40], h[41] = uint8(c.Encoding), c.Codec
-	le.PutUint32(h[44:], c.Span)
+	le.PutUint32(h[44:], c.Span|c.Messages)
 	le.PutUint64(h, xxh3.Hash(h[8:]))
 	b.WriteHeader(origin, messages)
 	return b
@@ -113,8 +133,11 @@ func (b Batch) ValidateStoredLayout() error {
 	if err := b.validateHeader(); err != nil {
 		return err
 	}
-	if e := Encoding(b[offEncoding]); e > EncodingRecords {
-		return headerFault("encoding", uint64(e), uint64(EncodingRecords))
+	if e := Encoding(b[offEncoding]); e > EncodingBlock {
+		return headerFault("encoding", uint64(e), uint64(EncodingBlock))
+	}
+	if b.Messages() > b.MessageCount() {
+		return headerFault("messages in a block", uint64(b.Messages()), uint64(b.MessageCount()))
 	}
 	if reserved := le.Uint16(b[offEncoding+2:]); reserved != 0 {
 		return headerFault("reserved bytes are not zero", uint64(reserved), 0)

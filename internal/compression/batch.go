@@ -43,28 +43,37 @@ type Selection struct {
 // Append decompresses the selected messages of a batch that has passed ValidateStored, and appends them to dst as a
 // batch for a poll. It returns how many have fit. If none has, it appends nothing.
 func (p *Pool) Append(dst []byte, b batch.Batch, want Selection) (_ []byte, messages uint32, err error) {
-	c, compressed := b.Compressed()
+	err = p.withPlain(b, want.Group, func(plain []byte) (inPart bool, err error) {
+		dst, messages, err = appendSelected(dst, b, plain, want)
+		return want.From+messages < b.MessageCount(), err
+	})
+	return dst, messages, err
+}
+
+// withPlain calls read with the decompressed body of a batch. The body is cached if read has used it only in part.
+func (p *Pool) withPlain(b batch.Batch, group uint64, read func(plain []byte) (inPart bool, err error)) (err error) {
 	if p == nil {
-		plain, err := Codec(c.Codec).decompressExactly(nil, compressed, int(c.PlainSize))
-		if err != nil {
-			return dst, 0, err
+		plain, err := decompress(nil, b)
+		if err == nil {
+			_, err = read(plain)
 		}
-		return appendSelected(dst, b, plain, want)
+		return err
 	}
+	c, _ := b.Compressed()
 	p.with(p.decompressors, int(c.PlainSize), func(buffer *[]byte) {
-		key := cacheKey{want.Group, b.BaseTimestamp(), b.Checksum()}
+		key, inPart := cacheKey{group, b.BaseTimestamp(), b.Checksum()}, false
 		if plain := p.cache.get(key); plain != nil {
-			dst, messages, err = appendSelected(dst, b, plain, want)
+			_, err = read(plain)
 			return
 		}
-		if *buffer, err = Codec(c.Codec).decompressExactly(*buffer, compressed, int(c.PlainSize)); err != nil {
+		if *buffer, err = decompress(*buffer, b); err != nil {
 			return
 		}
-		if dst, messages, err = appendSelected(dst, b, *buffer, want); err == nil && want.From+messages < b.MessageCount() {
+		if inPart, err = read(*buffer); err == nil && inPart {
 			p.cache.put(key, *buffer)
 		}
 	})
-	return dst, messages, err
+	return err
 }
 
 // appendSelected is Append for a batch whose body is decompressed.
@@ -82,13 +91,19 @@ func appendSelected(dst []byte, b batch.Batch, plain []byte, want Selection) (_ 
 	return out.bytes, out.messages, nil
 }
 
-func (c Codec) decompressExactly(b, compressed []byte, size int) ([]byte, error) {
-	if c == None || c > Zstd {
-		return nil, fmt.Errorf("there is no codec %d", c)
+// decompress writes the body of a compressed batch into buffer, which must be empty.
+func decompress(buffer []byte, b batch.Batch) (plain []byte, err error) {
+	c, body := b.Compressed()
+	switch codec, size := Codec(c.Codec), int(c.PlainSize); {
+	case codec == None && b.IsBlock():
+		plain = append(buffer, body...)
+	case codec == None || codec > Zstd:
+		return nil, fmt.Errorf("there is no codec %d", codec)
+	default:
+		plain, err = codec.Decompress(slices.Grow(buffer, size+zstdSlack), body, size)
 	}
-	plain, err := c.Decompress(slices.Grow(b, size+zstdSlack), compressed, size)
-	if err == nil && len(plain) != size {
-		err = fmt.Errorf("it has %d bytes after decompression, want %d", len(plain), size)
+	if err == nil && len(plain) != int(c.PlainSize) {
+		err = fmt.Errorf("it has %d bytes after decompression, want %d", len(plain), c.PlainSize)
 	}
 	return plain, err
 }

@@ -25,7 +25,7 @@ type cache struct {
 }
 
 // cacheKey identifies a batch, because the timestamps of a group's batches ascend, even across purges. The
-// checksum tells a repaired batch from the wrong one that it has replaced.
+// checksum tells a repaired or compacted batch from the one that it has replaced.
 type cacheKey struct{ group, time, checksum uint64 }
 
 type cacheEntry struct {
