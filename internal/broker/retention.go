@@ -160,7 +160,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 			return list, galgo.CodeTransientNotAccepted
 		}
 		f := q.partitionStats(p)
-		end := f.FirstOffset + f.Messages
+		end := f.EndOffset
 		for _, c := range consumers {
 			switch name, ok := q.nameOf(t, &c); {
 			case !ok:

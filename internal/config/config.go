@@ -198,8 +198,14 @@ type Heartbeat struct {
 
 // DataMaintenance has the settings of the background jobs on stored messages.
 type DataMaintenance struct {
-	Messages Messages
-	Scrub    Cleaner // verifies all files once per interval
+	Messages   Messages
+	Compaction Compaction
+	Scrub      Cleaner // verifies all files once per interval
+}
+
+// Compaction has the resources for compacting topics.
+type Compaction struct {
+	Memory ByteSize // for the keys of the partition that is being compacted
 }
 
 // Messages is the job that applies message_expiry and max_topic_size.

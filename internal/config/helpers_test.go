@@ -194,6 +194,7 @@ var others = map[string]string{
 	"heartbeat.interval":                        "5s",
 	"data_maintenance.messages.cleaner_enabled": "false",
 	"data_maintenance.messages.interval":        "10s",
+	"data_maintenance.compaction.memory":        "16 MiB",
 	"data_maintenance.scrub.enabled":            "false",
 	"data_maintenance.scrub.interval":           "12h",
 	"data_maintenance.messages.keep_unread":     "false",

@@ -319,7 +319,7 @@ func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 }
 
 func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
-	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes}
+	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below}
 	refuse := func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) }
 	if req.Suspect != nil {
 		e.pollAfterRepair(req, r, done)

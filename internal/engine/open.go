@@ -99,6 +99,9 @@ type Options struct {
 	// Producers, unless 0, overrides the size of each partition's producer table, so that a
 	// simulation fills it.
 	Producers int
+	// CompactionConfigs, unless empty, override the configs for compaction of every topic, so that a
+	// simulation compacts.
+	CompactionConfigs schema.TopicConfigs
 	// Free returns the free and the total bytes of the disk, so that transfers do not fill it. It may
 	// be nil.
 	Free func() (free, total uint64, err error)
@@ -136,7 +139,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{replica: o.Replica, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
-		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold}}
+		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine = e
 	e.members.Attach(e.View, e.poll)
@@ -215,6 +218,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Free: o.Free,
+		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

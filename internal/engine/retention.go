@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/shard"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
@@ -18,13 +20,19 @@ const (
 	segmentsPerQuota = 8
 )
 
+// compactedSegmentBytes is the default of segment.bytes for a compacted topic. Its active segment is never compacted, and a
+// pass needs disk space for one segment.
+const compactedSegmentBytes = 128 << 20
+
 // defaultSegmentAge is the default of segment.ms, in µs.
 const defaultSegmentAge = 7 * 24 * 60 * 60 * 1e6
 
 // retention has the settings that decide how long messages are kept, and the clocks of the last pass.
 type retention struct {
-	enabled bool
-	hold    bool // keep messages that a consumer with a stored offset has not read
+	enabled  bool
+	configs  schema.TopicConfigs // see Options.CompactionConfigs
+	cleaners shard.CleanerQueue
+	hold     bool // keep messages that a consumer with a stored offset has not read
 
 	pass   atomic.Pointer[Pass] // nil before the first
 	passes atomic.Uint64
@@ -80,6 +88,9 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	if p, ok := view.PartitionOf(uint64(id)); ok && e.meta.Sound() {
 		if t, ok := view.TopicOf(p); ok && e.retention.enabled {
 			r = topicRetention(t, e.retention.hold)
+			if view.Level() >= schema.Level3 {
+				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
+			}
 		}
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
@@ -132,6 +143,29 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 		r.RollAge = defaultSegmentAge
 	}
 	return r
+}
+
+// addCompaction adds the rules of a compacted topic. Only sealed segments are compacted, so they include when to seal one.
+func addCompaction(r *partition.Retention, configs schema.TopicConfigs, segmentSize uint64) {
+	rules, ok := configs.CompactionRules()
+	if !ok {
+		return
+	}
+	r.Compaction = partition.Compaction{Enabled: true, DirtyRatio: rules.DirtyRatio, MinLag: rules.MinLag, TombstoneRetention: rules.TombstoneRetention}
+	age := uint64(defaultSegmentAge)
+	if configs.Get(schema.ConfigSegmentMs) != "" {
+		age = configs.Scaled(schema.ConfigSegmentMs, 1000)
+	}
+	if rules.MaxLag != galgo.Never {
+		r.Compaction.MaxLag = max(rules.MaxLag, 1)
+		age = min(age, r.Compaction.MaxLag)
+	}
+	if age != galgo.Never {
+		r.RollAge = age
+	}
+	if configs.Get(schema.ConfigSegmentBytes) == "" && cmp.Or(r.RollBytes, segmentSize) > compactedSegmentBytes {
+		r.RollBytes = compactedSegmentBytes
+	}
 }
 
 // Consumers implements backend.Backend.

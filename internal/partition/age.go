@@ -25,11 +25,15 @@ func (m *Machine) Recovered() {
 	for i := range m.log.ages {
 		m.log.ages[i] = age{inherited: true}
 	}
+	for i := range m.cleaned.marks {
+		m.cleaned.marks[i].inherited = true
+	}
 }
 
 // Observe records that all applied batches existed at the given uptime, in µs. The shard calls it
 // in every retention pass, on backups too, because any of them may become the primary.
 func (m *Machine) Observe(uptime uint64) {
+	m.cleaned.observe(uptime)
 	for i := len(m.log.ages) - 1; i >= 0; i-- {
 		a, size := &m.log.ages[i], m.log.store.At(i).Size
 		if a.size == size {

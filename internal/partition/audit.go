@@ -2,6 +2,7 @@ package partition
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 
 	"galgo"
@@ -18,8 +19,10 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return fmt.Sprintf("messages: offsets %d to %d and %d to %d", c.Low, c.Next, o.Low, o.Next)
 	case c.deleted != o.deleted:
 		return fmt.Sprintf("deleted records: %d and %d", c.deleted, o.deleted)
-	case !slices.Equal(c.Segments, o.Segments):
+	case !slices.Equal(c.Segments, o.Segments) || c.Replacement != o.Replacement || c.ReplacedLast != o.ReplacedLast:
 		return "the bounds of segments"
+	case !reflect.DeepEqual(c.cleaned, o.cleaned):
+		return "the progress of compaction"
 	case !slices.Equal(c.consumers, o.consumers):
 		return "stored offsets"
 	case !slices.Equal(c.ownerEpochs, o.ownerEpochs):

@@ -28,13 +28,14 @@ type Checkpoint struct {
 	ownerEpochs []ownerEpoch
 	deleted     uint64        // number of messages from Low on that OpDeleteRecords has deleted
 	retired     *retiredState // nil before OpRaise
+	cleaned     cleanerState
 }
 
 // Format of a checkpoint. The limits in config.go bound the counts.
 //
 //	off  size  field
 //	  0     4  magic         "GPCK"
-//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise
+//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -58,16 +59,21 @@ type Checkpoint struct {
 //	             { number u64, base offset u64 }
 //	           owner epochs, ascending, 12 bytes each:
 //	             key of a consumer group u32, owner epoch u64
-//	           versions 2 and 3: deleted u64, messages from low on that are deleted
-//	           version 3: for each consumer, when its offset was stored, µs, u64;
+//	           from version 2: deleted u64, messages from low on that are deleted
+//	           from version 3: for each consumer, when its offset was stored, µs, u64;
 //	             then two tables of retired producers, the sessionless ones second:
 //	             count u32, and each as a producer with its time of retirement, µs, u64
+//	           version 4: for each segment, edition u64, removed messages u64; the replacement, or
+//	             zeros, as a segment with these two; the last offset of its inputs u64;
+//	             cleaned below u64, tombstones below u64, time of the last pass u64, marks u64,
+//	             and each as { below u64, time u64 }
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic     = 0x4b435047 // "GPCK"
 	checkpointVersion   = 1
 	checkpointDeleted   = 2
 	checkpointRaised    = 3
+	checkpointCompacted = 4
 	checkpointHeader    = 88
 	checkpointTrailer   = 8
 	segmentStateSize    = 48
@@ -87,6 +93,7 @@ func (m *Machine) State() *Checkpoint {
 		ownerEpochs: slices.Clone(m.ownerEpochs.sorted),
 		deleted:     m.log.first() - m.log.store.Low(),
 		retired:     m.producers.retired.export(),
+		cleaned:     m.cleaned.export(),
 	}
 }
 
@@ -102,6 +109,8 @@ func (c *Checkpoint) Size() int {
 		n += deleteRecordsSize
 	case checkpointRaised:
 		n += c.raisedSize()
+	case checkpointCompacted:
+		n += c.raisedSize() + c.compactedSize()
 	}
 	return n
 }
@@ -138,6 +147,8 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = le.AppendUint64(b, c.deleted)
 	case checkpointRaised:
 		b = c.appendRaised(b)
+	case checkpointCompacted:
+		b = c.appendCompacted(c.appendRaised(b))
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -196,6 +207,9 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		c.deleted = d.deleted()
 	case checkpointRaised:
 		d.raised(c)
+	case checkpointCompacted:
+		d.raised(c)
+		d.compacted(c)
 	}
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
@@ -215,8 +229,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointRaised {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointRaised)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCompacted {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCompacted)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -342,6 +356,9 @@ func (c *Checkpoint) Validate() error {
 	if c.deleted > c.Next-c.Low {
 		return fmt.Errorf("%d of %d messages are deleted, which is more than the partition holds", c.deleted, c.Next-c.Low)
 	}
+	if err := c.validateCompacted(); err != nil {
+		return err
+	}
 	return c.validateTables()
 }
 
@@ -393,6 +410,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.retired != nil && c.compacted():
+		return checkpointCompacted
 	case c.retired != nil:
 		return checkpointRaised
 	case c.deleted > 0:

@@ -1,7 +1,7 @@
 // Package partition is the replicated state machine of a partition. It applies the committed operations of the
 // partition's consensus group in order, and keeps the state that they produce:
 //
-//   - the offsets and timestamps of the messages, and which of them retention has dropped;
+//   - the offsets and timestamps of the messages, and which of them retention and compaction have removed;
 //   - the stored offsets of consumers, and the owner epochs that fence former members of consumer groups;
 //   - the recent batches of producers, by which retries are deduplicated.
 //
@@ -24,6 +24,6 @@
 //     CheckpointDurable;
 //  5. frees only the part of its write-ahead log that a durable checkpoint covers.
 //
-// Decisions that depend on a clock or on local state, such as retention, are made by the primary alone. It appends the
+// Decisions that depend on a clock or on local state, such as retention and compaction, are made by the primary alone. It appends the
 // result to the log as an operation, so that applying the log stays deterministic.
 package partition

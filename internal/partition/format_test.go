@@ -77,9 +77,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 4
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 4") {
-		t.Fatalf("version 4: %v, want an error that says so", err)
+	future[4] = 5
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 5") {
+		t.Fatalf("version 5: %v, want an error that says so", err)
 	}
 }
 

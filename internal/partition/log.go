@@ -3,6 +3,7 @@ package partition
 import (
 	"slices"
 
+	"galgo/internal/batch"
 	"galgo/internal/storage/segment"
 )
 
@@ -21,6 +22,30 @@ func (l *messageLog) append(b segment.Batch) {
 		l.ages = append(l.ages, age{})
 	}
 	l.ages[len(l.ages)-1].appendedHere = true
+}
+
+// appendRewritten is segment.Rewriter.Append. A replacement gets the age of its newest input.
+func (l *messageLog) appendRewritten(edition uint64, b segment.Batch) (ok bool) {
+	var newest agedSegment
+	if i := l.store.Find(batch.Batch(b.Body).BaseOffset() + uint64(batch.Batch(b.Body).MessageCount()) - 1); i < l.store.Len() {
+		newest = l.at(i)
+	}
+	swap, ok := l.store.Rewriter().Append(edition, b)
+	if swap.To > 0 {
+		a := newest.age
+		if a.size = 0; newest.age.size == newest.Size { // otherwise the next Observe starts its age
+			a.size = l.store.At(swap.From).Size
+		}
+		l.ages = slices.Replace(l.ages, swap.From, swap.To, a)
+	}
+	return ok
+}
+
+// splits reports whether an offset that is not deleted yet is inside segment i, and compaction has written that segment.
+// The offset may then have been the start of a segment when a truncation was decided.
+func (l *messageLog) splits(i int, offset uint64) bool {
+	s := l.store.At(i)
+	return s.Edition > 0 && max(s.Base, l.deletedBelow) < offset && offset <= s.Last
 }
 
 // dropThrough drops the oldest sealed segments whose last offset is at most last.
@@ -94,9 +119,13 @@ func (l *messageLog) endOf(n int, barrier uint64) (below uint64) {
 }
 
 // within returns the offset after the sealed segments that b selects, or 0 if b selects no segment.
-// Like endOf, it stops before a segment with a message above barrier.
-func (l *messageLog) within(b Bound, barrier uint64) (below uint64) {
+// Like endOf, it stops before a segment with a message above barrier. With split, the result may be
+// b.Below inside a joined segment.
+func (l *messageLog) within(b Bound, barrier uint64, split bool) (below uint64) {
 	for i := range l.store.Len() {
+		if split && l.splits(i, b.Below) && b.Below-1 <= barrier {
+			return b.Below
+		}
 		s := l.store.At(i)
 		if !s.Sealed || s.Last >= b.Below || s.Time > b.Until || s.Last > barrier {
 			break

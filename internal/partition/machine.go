@@ -18,6 +18,7 @@ type Machine struct {
 	consumers   consumers
 	ownerEpochs ownerEpochs
 	producers   producers
+	cleaned     cleanerState
 
 	// These fields are local to the replica.
 	frontier Frontier
@@ -26,7 +27,7 @@ type Machine struct {
 }
 
 // Store returns the store of the partition's messages, for its jobs, its scrub and its memory limits. Only the machine
-// may call Append, Seal, DropThrough and Purge, since they change the replicated state.
+// may call Append, Seal, DropThrough and Purge, or change its Rewriter, since they change the replicated state.
 func (m *Machine) Store() *segment.Store { return m.log.store }
 
 // Entry is a committed operation of the group's log.
@@ -37,13 +38,13 @@ type Entry struct {
 	Client     galgo.ClientID
 	Request    uint64         // the client's request number
 	Idempotent bool           // the number is unique, so retries are deduplicated
-	Offset     uint64         // base offset of a batch; otherwise 0
+	Offset     uint64         // base offset of a batch, or the edition of OpRewritten; otherwise 0
 	Body       []byte         // the machine keeps it, so it must never change
 	BodySum    [16]byte       // see segment.Batch.Sum
 	Direct     segment.Extent // see segment.Batch.Direct
 }
 
-// Batch returns the batch of an OpSend in the form that the store takes.
+// Batch returns the batch of an OpSend or an OpRewritten in the form that the store takes.
 func (e Entry) Batch() segment.Batch {
 	return segment.Batch{Op: e.Op, Body: e.Body, Sum: e.BodySum, Direct: e.Direct}
 }
@@ -98,6 +99,12 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRaise(e)
 	case OpForget:
 		return m.applyForget(e)
+	case OpRewrite:
+		return m.applyRewrite(e)
+	case OpRewritten:
+		return m.applyRewritten(e)
+	case OpCleaned:
+		return m.applyCleaned(e)
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.group, e.Op, e.Operation))
 }
@@ -186,11 +193,15 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
 	m.producers.clear()
+	m.cleaned = cleanerState{}
 	return Result{}
 }
 
 func (m *Machine) applyTruncate(e *Entry) Result {
-	m.log.dropThrough(decoded(m, e, DecodeTruncate), e.Op)
+	last := decoded(m, e, DecodeTruncate)
+	if m.log.dropThrough(last, e.Op); m.log.store.Len() > 0 && m.log.splits(0, last+1) {
+		m.log.deletedBelow = last + 1
+	}
 	return Result{}
 }
 
@@ -199,6 +210,14 @@ func (m *Machine) Op() uint64 { return m.op }
 
 // NextOffset returns the offset that the next committed batch will start with.
 func (m *Machine) NextOffset() uint64 { return m.log.store.Next() }
+
+// SealedBelow returns the offset after the sealed segments.
+func (m *Machine) SealedBelow() uint64 {
+	if s, ok := m.log.active(); ok {
+		return s.Base
+	}
+	return m.NextOffset()
+}
 
 // Arrived returns the bytes of all batches appended since the node started. The value never
 // decreases.

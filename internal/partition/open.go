@@ -53,6 +53,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 		consumers:   consumers{sorted: slices.Clone(c.consumers), limit: cfg.Consumers},
 		ownerEpochs: ownerEpochs{sorted: slices.Clone(c.ownerEpochs)},
 		producers:   newProducers(cfg.Producers, cfg.ProducerRing),
+		cleaned:     c.cleaned.export(),
 		frontier:    Frontier{group: cfg.Group, partition: cfg.Partition, segmentSize: store.Config().SegmentSize},
 	}
 	m.log.deletedBelow = c.Low + c.deleted

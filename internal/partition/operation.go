@@ -22,6 +22,9 @@ const (
 	OpDeleteRecords uint8 = 165 // body: AppendDeleteRecords
 	OpRaise         uint8 = 166 // no body; see raise.go
 	OpForget        uint8 = 167 // body: Forget
+	OpRewrite       uint8 = 168 // body: Rewrite
+	OpRewritten     uint8 = 169 // body: the next record of a replacement, whose edition is the offset of the prepare
+	OpCleaned       uint8 = 170 // body: Cleaned
 )
 
 // Lengths in bytes of the encoded operations.
@@ -153,7 +156,8 @@ func DecodePurge(b []byte) (generation uint64, err error) {
 }
 
 // AppendTruncate appends the body of OpTruncate: an offset, u64. It drops the
-// sealed segments whose last message is at or below that offset.
+// sealed segments whose last message is at or below that offset. If compaction has joined such a
+// segment with the next one meanwhile, its messages are deleted as by OpDeleteRecords.
 func AppendTruncate(b []byte, upTo uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, upTo)
 }

@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/storage/segment"
 )
@@ -32,7 +34,8 @@ type PollRequest struct {
 	// Kind and Key identify the consumer. PollNext starts after its stored offset.
 	Kind    galgo.ConsumerKind
 	Key     uint32
-	Lenient bool // see segment.Query
+	Lenient bool   // see segment.Query
+	Below   uint64 // unless 0, PollLast selects the last messages below this offset
 }
 
 // Poll fills p with the locations of the requested committed messages. It does no I/O; Plan.Read does, and should run
@@ -48,7 +51,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 		q.From, q.ByTime = req.Strategy.Value, true
 	case galgo.PollFirst:
 	case galgo.PollLast:
-		q.From = m.NextOffset() - min(uint64(req.Count), m.NextOffset())
+		q.From, q.Last = cmp.Or(req.Below, m.NextOffset()), true
 	case galgo.PollNext:
 		if stored, ok := m.consumers.get(req.Kind, req.Key); ok {
 			q.From = stored + 1

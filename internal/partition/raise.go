@@ -11,7 +11,7 @@ import (
 // A partition cannot read the cluster's feature level, which is in the metadata. OpRaise records in
 // the partition's own log that every replica implements feature level 3. From that op on, stored
 // offsets have a timestamp, evicted producers are retired instead of forgotten, batches may be
-// compressed, and checkpoints have version 3. An earlier release refuses the op and such a checkpoint by
+// compressed or compacted, and checkpoints have version 3. An earlier release refuses the op and such a checkpoint by
 // name; it would take a compressed batch for corruption. The primary proposes OpRaise only when one of these changes makes a difference.
 
 func (m *Machine) raised() bool { return m.producers.retired != nil }
@@ -82,7 +82,7 @@ func (c *Checkpoint) raisedSize() int {
 	return n
 }
 
-// appendRaised appends the sections that only version 3 has.
+// appendRaised appends the sections that version 3 adds.
 func (c *Checkpoint) appendRaised(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, c.deleted)

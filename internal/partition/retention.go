@@ -33,6 +33,8 @@ type Retention struct {
 	// every consumer with a stored offset has processed it.
 	HoldExpiry, HoldBytes bool
 	Unread                uint64 // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
+
+	Compaction Compaction
 }
 
 // Disposable returns the offset below which the rules drop segments, or 0 if they drop none. The
@@ -163,11 +165,14 @@ func (m *Machine) Oldest(n int) (b Bound) {
 
 // Bounded returns the offset after the segments that b selects, or 0 if it selects none. It leaves
 // out segments that a consumer with a stored offset has not processed yet.
-func (m *Machine) Bounded(b Bound) (below uint64) {
-	if m.log.within(b, math.MaxUint64) == 0 {
+//
+// Compaction may have joined the last of them with a newer segment, whose time says nothing about it. It is then
+// selected only if the partition is durable, so that offsets are never assigned twice.
+func (m *Machine) Bounded(b Bound, durable bool) (below uint64) {
+	if m.log.within(b, math.MaxUint64, durable) == 0 {
 		return 0 // the common case, which avoids a scan of all stored offsets
 	}
-	return m.log.within(b, m.consumers.least())
+	return m.log.within(b, m.consumers.least(), durable)
 }
 
 // Before reports whether this replica has yet to fill or seal the last segment that b selects.
@@ -187,5 +192,5 @@ func (m *Machine) Droppable(below, forced, now uint64) uint64 {
 	for _, offset := range m.frontier.stores {
 		barrier = min(barrier, offset)
 	}
-	return max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64), m.log.within(Bound{below, math.MaxUint64}, barrier))
+	return max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64, true), m.log.within(Bound{below, math.MaxUint64}, barrier, true))
 }

@@ -72,7 +72,7 @@ func TestBounded(t *testing.T) {
 	for b, want := range map[Bound]uint64{
 		{}: 0, {9, 1000}: 0, {10, 99}: 0, {10, 100}: 10, {29, 1000}: 20, {1000, 250}: 20, {1000, 1000}: 40,
 	} {
-		if got := fiveSegments().Bounded(b); got != want {
+		if got := fiveSegments().Bounded(b, true); got != want {
 			t.Errorf("%+v: below %d, want %d", b, got, want)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // the last operation or job, but two values may be from different moments.
 type Stats struct {
 	size, messages, segments  atomic.Uint64
-	current, first            atomic.Uint64
+	end, first                atomic.Uint64
+	cleanedBelow, cleanedAt   atomic.Uint64
 	arrived                   atomic.Uint64
 	applied                   atomic.Uint64 // op
 	generation, offsets, held atomic.Uint64
@@ -33,10 +34,11 @@ type PurgedLog struct{ Generation, End uint64 }
 // Snapshot is a copy of the values in Stats.
 type Snapshot struct {
 	SizeBytes     uint64 // size of the retained batches, written or not
-	Messages      uint64 // retained
+	Messages      uint64 // retained; after compaction, fewer than EndOffset-FirstOffset
 	Segments      uint64 // at least 1, as clients expect
 	CurrentOffset uint64 // of the last message, 0 if there is none
 	FirstOffset   uint64 // first retained
+	EndOffset     uint64 // of the next message
 	Resident      uint64 // bytes of batches in memory
 	Unwritten     uint64 // the part of Resident that is not in a segment file yet
 	Obsolete      uint64 // segments whose files wait to be removed
@@ -44,6 +46,9 @@ type Snapshot struct {
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
+
+	CleanedBelow uint64 // each key has one message at most below this offset
+	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
 	Generation   uint64     // of the last purge
 	Offsets      uint64     // number of stored offsets, of single consumers and groups
@@ -60,9 +65,10 @@ func (s *Stats) Snapshot() Snapshot {
 	revalidating, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
 	catchingUp := s.CatchingUp.Load()
 	arrived := s.arrived.Load() // read early too, so that a fetch which waits for more bytes has seen these
+	first, end := s.first.Load(), s.end.Load()
 	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
-		CurrentOffset: s.current.Load(), FirstOffset: s.first.Load(),
+		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
@@ -75,13 +81,16 @@ func (s *Stats) Snapshot() Snapshot {
 func (m *Machine) publish() {
 	s := &m.stats
 	s.size.Store(m.log.store.Bytes())
-	s.messages.Store(segment.MessagesBetween(m.log.first(), m.NextOffset()))
+	s.messages.Store(m.log.store.Messages(m.log.first()))
 	s.segments.Store(max(1, uint64(m.log.store.Len())))
-	current, _ := m.CurrentOffset()
-	s.current.Store(current)
+	s.end.Store(m.NextOffset())
 	s.first.Store(m.log.first())
 	s.arrived.Store(m.arrived)
 	s.generation.Store(m.Generation())
 	s.offsets.Store(uint64(len(m.consumers.sorted)))
+	if s.cleanedAt.Load() != m.cleaned.time {
+		s.cleanedBelow.Store(m.cleaned.below)
+		s.cleanedAt.Store(m.cleaned.time)
+	}
 	s.applied.Store(m.op) // last, so that a reader that sees this op also sees its effects
 }

@@ -30,6 +30,8 @@ func (w *world) waitsFor() string {
 			return fmt.Sprintf("%v was replaced and has not recovered: %s", n, n.missing())
 		case n.backend.open > 0:
 			return fmt.Sprintf("the router of %v waits for %d responses", n, n.backend.open)
+		case n.compacting() != "":
+			return n.compacting()
 		}
 	}
 	w.memoryFaults.whenIdle()

@@ -22,6 +22,7 @@ func (w *world) progressUnderLoad() {
 	for _, check := range []func(){
 		w.replicasCatchUp,
 		w.transfers.run,
+		w.compacts,
 	} {
 		if w.failure == nil && !w.over {
 			check()

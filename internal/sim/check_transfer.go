@@ -63,10 +63,15 @@ func newTransferCheck(w *world) *transferCheck {
 
 func (t *transferCheck) committed(group vsr.GroupID, op vsr.Op, s *sendRecord) {
 	size := int64(batch.HeaderSize)
-	for _, n := range s.sizes {
-		size += int64(batch.FrameHeaderSize + n)
+	for i, n := range s.sizes {
+		size += int64(batch.FrameHeaderSize + n + len(s.headers(i)))
 	}
 	t.batches, t.stored = append(t.batches, committedBatch{group, op, size}), t.stored+size
+}
+
+// rewritten counts a record of compaction like a batch.
+func (t *transferCheck) rewritten(group vsr.GroupID, p *vsr.Prepare) {
+	t.batches, t.stored = append(t.batches, committedBatch{group, p.Op, int64(p.Size)}), t.stored+int64(p.Size)
 }
 
 func isStagedSegment(name string) bool {

@@ -21,11 +21,12 @@ type workPlan struct {
 	payloadMax   int   // bytes in a message
 	big          int   // one message in this many has up to 300 KiB
 	saved        uint32
-	seals        bool   // retention seals segments early, so few of them fill up
-	bundles      bool   // clients send several changes in one request
-	forwarded    bool   // the primary handles changes as if another node had forwarded them
-	raiseAt      int    // the step at which the cluster's level is raised
-	compression  bool   // see world.compresses
+	seals        bool // retention seals segments early, so few of them fill up
+	bundles      bool // clients send several changes in one request
+	forwarded    bool // the primary handles changes as if another node had forwarded them
+	raiseAt      int  // the step at which the cluster's level is raised
+	compression  bool // see world.compresses
+	compaction   compactionPlan
 	expiry       uint64 // µs, of all topics; 0: never
 	maxSize      uint64 // of all topics; 0: none
 	producers    int    // producers that a partition tracks before it evicts one; 0: enough for all
@@ -197,7 +198,7 @@ func (c *client) do(kind work) {
 	case workCoordinate:
 		c.coordinate()
 	case workRetain:
-		c.retain()
+		c.node.retain()
 	case workLogin:
 		c.login()
 	case workLogout:

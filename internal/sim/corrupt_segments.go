@@ -74,7 +74,7 @@ func batchesOf(n *node, file string) (all []corruptRange) {
 	d := n.disk.Clone() // The clone has no injected faults.
 	name, _ := segment.ParseName(path.Base(file))
 	_, _ = segment.Inspect(d, file, nil, func(r segment.RecordInfo) {
-		at := segment.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length}
+		at := segment.Extent{Generation: name.Generation, Base: name.Base, Pos: r.Pos, Size: r.Length, Edition: name.Edition}
 		b := storedBatch{group, file, at, r.Base, r.Base + uint64(r.Count)}
 		all = append(all, corruptRange{b, n, n.process, b.read(n, d)})
 	})

@@ -37,6 +37,7 @@ type groupModel struct {
 	id     vsr.GroupID
 	chosen []fingerprint // by op - 1
 
+	compaction  compactionModel
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
@@ -75,6 +76,7 @@ type storedSend struct {
 	generation uint64
 	base       uint64
 	taken      int64  // see takenAt
+	time       uint64 // the server's timestamp
 	size       uint64 // bytes
 	send       *sendRecord
 }
@@ -187,6 +189,10 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		err = m.learnDeleteRecords(g, p)
 	case partition.OpRaise:
 		m.learnRaise(g, p.Op)
+	case partition.OpRewrite:
+		err = m.learnRewrite(g, p)
+	case partition.OpRewritten:
+		err = m.learnRewritten(g, p)
 	case partition.OpSeal:
 		m.w.cover.Seals++
 		_, err = partition.DecodeSeal(p.Body)
@@ -267,7 +273,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 		m.w.fail("offsets", "op %d of group %d has timestamp %d, out of order after the previous batch's %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
-	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), size: uint64(len(p.Body)), send: s})
+	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), send: s})
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

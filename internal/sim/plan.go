@@ -207,6 +207,7 @@ func draw(o Options) (plan, error) {
 	if p.work.raiseAt == 0 && !p.faults[faultFork] { // Scenarios send before the level is raised.
 		p.work.producers = pick(level, 0, 1, 2)
 	}
+	p.drawCompaction(o)
 	return p, nil
 }
 
@@ -300,6 +301,9 @@ func (p *plan) String() string {
 	}
 	if len(on) == 0 {
 		on = []string{"none"}
+	}
+	if p.work.compaction.keys > 0 {
+		on[len(on)-1] += fmt.Sprintf("; %d keys with %s", p.work.compaction.keys, strings.Fields(string(p.work.compaction.configs)))
 	}
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",

@@ -26,6 +26,7 @@ const (
 	partChanges
 	partLevel
 	partCompression
+	partCompaction
 )
 
 // partKeys is the random stream that decides which nodes encrypt their disks, and their nonces. Its

@@ -7,11 +7,11 @@ import (
 	"galgo/internal/vsr"
 )
 
-// retain runs a retention pass on the client's node, as its maintenance job does. In runs with
+// retain runs a retention pass on a node, as its maintenance job does. In runs with
 // clock faults the pass gets no wall time, because a real node does not trust a clock that steps
 // every few seconds.
-func (c *client) retain() {
-	n, w := c.node, c.w
+func (n *node) retain() {
+	w := n.w
 	if n.engine == nil {
 		return
 	}

@@ -125,7 +125,9 @@ func (w *world) converge() {
 	}
 	w.logf("all agree")
 	w.guard(w.failOver)
-	if w.failure == nil {
-		w.guard(w.finish)
+	for _, phase := range []func(){w.compactsWhenIdle, w.finish} {
+		if w.failure == nil {
+			w.guard(phase)
+		}
 	}
 }

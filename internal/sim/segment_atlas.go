@@ -121,7 +121,7 @@ func (w *world) retains(b storedBatch, op vsr.Op) bool {
 	}
 	g := w.model.group(b.group)
 	_, next := g.at(op)
-	return g.generationAt(op) == b.Generation && g.lowAt(op) < b.end && b.end <= next
+	return g.generationAt(op) == b.Generation && g.lowAt(op) < b.end && b.end <= next && g.compaction.editionAt(op, b.Generation, b.Base) == b.Edition
 }
 
 func (b storedBatch) read(n *node, d *memdisk.Disk) []byte {
@@ -243,7 +243,7 @@ func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	})
 }
 
-// first returns the offset at which the response must begin.
+// first returns the offset at or after which the response must begin.
 func (q *pollCheck) first() uint64 {
 	g := q.n.w.model.group(q.group)
 	_, next := g.at(q.op)
@@ -259,6 +259,6 @@ func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 	if len(a.w.nodes) > 1 || q.n.corrupt || !q.plan.Lenient() {
 		return true
 	}
-	first := q.first()
-	return slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.group == q.group && s.first <= first && first < s.end }) || !a.w.model.exists(q.group)
+	first, wanted := q.first(), append(q.offsets(), 0)[0]
+	return slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.group == q.group && s.first <= max(first, wanted) && first < s.end }) || !a.w.model.exists(q.group)
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -27,8 +28,10 @@ func (s *sendRecord) compressed(b batch.Batch) batch.Batch {
 	for it := b.Frames(); it.Next(); {
 		value := it.Frame().Payload()
 		r := binary.AppendVarint([]byte{0, 0}, int64(it.Index())) // after the attributes and the timestamp delta
-		r = binary.AppendVarint(binary.AppendVarint(r, -1), int64(len(value)))
-		r = append(append(r, value...), 0)
+		for _, field := range [][]byte{s.key(it.Index()), value} {
+			r = append(binary.AppendVarint(r, int64(cmp.Or(len(field), -1))), field...)
+		}
+		r = append(r, 0)
 		records = append(binary.AppendVarint(records, int64(len(r))), r...)
 	}
 	return batch.NewCompressed(batch.Compressed{

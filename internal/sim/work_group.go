@@ -244,7 +244,11 @@ func (g *groupModel) wentBack(below uint64) bool {
 // still needs the segments.
 func (k *checks) truncated(change metadata.Change) {
 	id := vsr.GroupID(change.Group)
-	if g := k.w.model.group(id); g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.exists(id) {
+	g := k.w.model.group(id)
+	if g.volatile && len(k.w.nodes) == 1 && g.compaction.editionAt(g.head(), change.Generation, change.Below) > 0 {
+		return // See partition.Machine.Bounded.
+	}
+	if g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.exists(id) {
 		k.w.fail("truncated", "segments of group %d below offset %d are acknowledged as deleted, but no replica has deleted them", id, change.Below)
 	}
 }

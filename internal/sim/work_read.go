@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -30,10 +32,13 @@ func (c *client) pollOf(g *metadata.Partition) {
 	if oneIn(c.rng, 3) {
 		q.bytes = 1 + c.rng.IntN(20<<10)
 	}
+	if q.strategy.Kind == galgo.PollLast && w.plan.work.compaction.keys > 0 {
+		q.below = c.rng.Uint64N(w.model.group(q.group).next + 1)
+	}
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.process = n.process
 		e.Poll(backend.PollRequest{
-			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Plan: q.plan,
+			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Below: q.below, Plan: q.plan,
 		}, func(r backend.PollReply) {
 			q.op = n.commitMin(q.group)
 			if r.Code == galgo.CodeOK {
@@ -79,6 +84,7 @@ type pollCheck struct {
 	strategy galgo.PollingStrategy
 	count    uint32
 	bytes    int
+	below    uint64 // see partition.PollRequest
 	plan     *partition.Plan
 	op       vsr.Op // the last op that the node had applied
 	repeated bool   // it is a retry after corruption was found
@@ -91,13 +97,34 @@ func (q *pollCheck) from(next uint64) uint64 {
 	case galgo.PollFromOffset:
 		return q.strategy.Value
 	case galgo.PollLast:
-		return next - min(uint64(q.count), next)
+		g, from := q.n.w.model.group(q.group), q.end(next)
+		for left := q.count; left > 0 && from > 0; from-- {
+			if g.has(q.op, from-1) {
+				left--
+			}
+		}
+		return from
 	case galgo.PollNext:
 		if o := q.n.w.model.group(q.group).offsetAt(q.consumer, q.op); o.set {
 			return o.value + 1
 		}
 	}
 	return 0
+}
+
+// end returns the offset before which the response must end.
+func (q *pollCheck) end(next uint64) uint64 { return min(cmp.Or(q.below, next), next) }
+
+// offsets returns those of the messages that the poll selects.
+func (q *pollCheck) offsets() (all []uint64) {
+	g := q.n.w.model.group(q.group)
+	_, next := g.at(q.op)
+	for offset := q.first(); offset < q.end(next) && len(all) < int(q.count); offset++ {
+		if g.has(q.op, offset) {
+			all = append(all, offset)
+		}
+	}
+	return all
 }
 
 // read executes the poll's plan and checks the messages, unless the node has restarted.
@@ -123,8 +150,7 @@ func (q *pollCheck) read() {
 	}
 	q.readWithFault(reply.Count)
 	sends, next := w.model.group(q.group).at(q.op)
-	from := q.first()
-	got := uint64(0)
+	want, got := q.offsets(), 0
 	for rest := slices.Concat(reply.Chunks...); len(rest) > 0; {
 		record, tail, err := batch.Split(rest)
 		if err == nil {
@@ -135,27 +161,27 @@ func (q *pollCheck) read() {
 			return
 		}
 		for _, m := range batch.AppendMessages(nil, record) {
-			if !q.holds(sends, from+got, &m) {
+			switch {
+			case got == len(want) || m.Offset != want[got]:
+				w.fail("polls", "group %d at node %d returns offset %d as message %d, but as of op %d the poll selects %v", q.group, q.n.id, m.Offset, got, q.op, want)
+				return
+			case !isStored(sends, &m):
+				w.fail("polls", "group %d at node %d returns a message at offset %d that is not the one that was sent", q.group, q.n.id, m.Offset)
 				return
 			}
 			got++
 		}
 		rest = tail
 	}
-	w.cover.PolledMessages += int(got)
-	want := uint64(0)
-	if next > from {
-		want = min(uint64(q.count), next-from)
-	}
-	if got > want || got < want && (q.bytes == 0 && !q.plan.Lenient() || got == 0) {
-		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, from, got, want, next, q.op)
+	w.cover.PolledMessages += got
+	if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() || got == 0) {
+		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, want[0], got, len(want), next, q.op)
 	}
 }
 
-// holds reports whether a message is the one that the model has at its offset.
-func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) bool {
-	w := q.n.w
-	i, found := slices.BinarySearchFunc(sends, offset, func(s storedSend, offset uint64) int {
+// isStored reports whether a message is the one that the model has at its offset.
+func isStored(sends []storedSend, m *galgo.Message) bool {
+	i, found := slices.BinarySearchFunc(sends, m.Offset, func(s storedSend, offset uint64) int {
 		switch {
 		case s.base+uint64(s.send.count) <= offset:
 			return -1
@@ -164,15 +190,11 @@ func (q *pollCheck) holds(sends []storedSend, offset uint64, m *galgo.Message) b
 		}
 		return 0
 	})
-	switch {
-	case m.Offset != offset:
-		w.fail("polls", "group %d at node %d returns offset %d instead of offset %d", q.group, q.n.id, m.Offset, offset)
-	case !found:
-		w.fail("polls", "group %d at node %d returns offset %d, which is not committed as of op %d", q.group, q.n.id, offset, q.op)
-	case !sends[i].send.is(uint32(offset-sends[i].base), m.Payload):
-		w.fail("polls", "group %d at node %d returns a message at offset %d that is not the one from batch %d", q.group, q.n.id, offset, sends[i].send.serial)
+	if !found {
+		return false
 	}
-	return w.failure == nil
+	s, index := sends[i].send, m.Offset-sends[i].base
+	return s.is(uint32(index), m.Payload) && m.ServerTimestamp == sends[i].time && bytes.Equal(m.UserHeaders, s.headers(int(index)))
 }
 
 // readWithFault sometimes repeats a disk read with an injected read error. The nemesis's faults hit

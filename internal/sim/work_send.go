@@ -20,7 +20,8 @@ type sendRecord struct {
 	group    vsr.GroupID
 	number   uint64 // 0: not idempotent, so a retry may be stored again
 	count    uint32
-	sizes    []int
+	sizes    []int  // of the payloads; 0 for a tombstone
+	keys     []int  // nil unless the run compacts
 	floor    vsr.Op // acknowledged before the send began, so the batch must get a higher op
 	attempts int
 	refused  int // attempts that certainly stored nothing
@@ -85,6 +86,7 @@ func (c *client) record(s *sendRecord) {
 		}
 		s.sizes = append(s.sizes, max(size, payloadHead))
 	}
+	s.drawKeys(p.compaction.keys)
 	s.compress = c.w.compresses(s.serial)
 	c.clientSet.sends = append(c.clientSet.sends, s)
 	c.w.cover.Sends++
@@ -121,12 +123,14 @@ func (s *sendRecord) batch() []byte {
 	for i := range messages {
 		payload := make([]byte, s.sizes[i])
 		capacity += len(payload) + 128
-		binary.LittleEndian.PutUint64(payload, s.serial)
-		binary.LittleEndian.PutUint32(payload[8:], uint32(i))
+		if !s.isTombstone(i) {
+			binary.LittleEndian.PutUint64(payload, s.serial)
+			binary.LittleEndian.PutUint32(payload[8:], uint32(i))
+		}
 		for j := payloadHead; j < len(payload); j += 97 {
 			payload[j] = byte(s.serial) + byte(j)
 		}
-		messages[i] = galgo.Message{Payload: payload, Timestamp: s.serial}
+		messages[i] = galgo.Message{Payload: payload, UserHeaders: s.headers(i), Timestamp: s.serial}
 		messages[i].ID[0], messages[i].ID[1] = byte(i+1), 1
 	}
 	b, err := batch.Append(make([]byte, 0, capacity), messages)
@@ -163,7 +167,7 @@ func (c *clientSet) sendOf(b batch.Batch) (*sendRecord, uint32, error) {
 
 // is reports whether a payload belongs to message i of the batch.
 func (s *sendRecord) is(i uint32, payload []byte) bool {
-	return i < s.count && len(payload) == s.sizes[i] && binary.LittleEndian.Uint64(payload) == s.serial && binary.LittleEndian.Uint32(payload[8:]) == i
+	return i < s.count && len(payload) == s.sizes[i] && (len(payload) == 0 || binary.LittleEndian.Uint64(payload) == s.serial && binary.LittleEndian.Uint32(payload[8:]) == i)
 }
 
 func (s *sendRecord) attempt() {

@@ -226,6 +226,8 @@ var documented = []struct {
 	{formats, "partition.StoreOffset", layout("partition.StoreOffset")},
 	{formats, "partition.DeleteOffset", layout("partition.DeleteOffset")},
 	{formats, "partition.Fence", layout("partition.Fence")},
+	{formats, "partition.Rewrite", layout("partition.Rewrite")},
+	{formats, "partition.Cleaned", layout("partition.Cleaned")},
 	{formats, "batch.Batch", layout("batch.Batch")},
 	{formats, "batch.Frame", layout("batch.Frame")},
 	{formats, "batch.Compressed", layout("batch.Compressed")},

@@ -102,7 +102,7 @@ var table = map[string]row{
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". vsr storage/... replica/... backend batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
-	"internal/shard": {internal: own(". vsr storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
+	"internal/shard": {internal: own(". vsr storage/... replica/... batch compaction metadata/... partition shard/..."), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
 	"internal/replica": {internal: own(". vsr storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
@@ -113,6 +113,8 @@ var table = map[string]row{
 		why: "clients link the operations of the metadata, so they must not need the state machine"},
 	"internal/partition": {internal: own(". batch storage/segment"), external: []string{xxh3},
 		why: "the state machine of a partition leaves files to the segment store"},
+	"internal/compaction": {internal: own("batch compression partition record storage/disk storage/segment"), external: []string{xxh3},
+		why: "it turns segments into operations of a partition, and knows nothing of consensus"},
 	"internal/verify": {internal: own(". vsr storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
 		why: "it opens data directories as a shard does, on an overlay, and compares the results"},
 
@@ -139,7 +141,7 @@ var table = map[string]row{
 
 	// Programs.
 	"internal/node": {internal: own(server + "node/host"), external: []string{xsync, xsys}, why: "it assembles a server, so it knows every part"},
-	"internal/sim": {internal: own(server), external: []string{porcu, xxh3},
+	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
 	"internal/cli": {internal: own(server + "client bookmark freeport node/... position record sim verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},

@@ -18,7 +18,7 @@ var layers = [][]string{
 	{"internal/engine"},
 	{"internal/backend"},
 	{"internal/shard"},
-	{"internal/replica"},
+	{"internal/replica", "internal/compaction"},
 	{"internal/metadata", "internal/partition"},
 	{"internal/storage"},
 	{"internal/vsr", "internal/batch", "internal/codec", "internal/compression"},

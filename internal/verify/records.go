@@ -29,7 +29,7 @@ func (c *cursor) base() uint64 { return batch.Batch(c.record).BaseOffset() }
 func (c *cursor) step() {
 	if c.record != nil {
 		c.started = true
-		n := count{uint64(batch.Batch(c.record).MessageCount()), uint64(len(c.record))}
+		n := count{uint64(batch.Batch(c.record).Messages()), uint64(len(c.record))}
 		c.counted.messages += n.messages
 		c.counted.bytes += n.bytes
 	}
@@ -42,18 +42,32 @@ func (c *cursor) step() {
 	}
 }
 
-// compareRecords reads all messages of a partition from all directories in lockstep. Copies that
-// have applied different purges hold different messages, so it compares only copies of the same
-// generation. It returns the count of the newest generation.
-func (r *run) compareRecords(all []*groupCopy) (counted count) {
-	generations := map[uint64]bool{}
-	for _, m := range all {
-		generations[m.Machine.Generation()] = true
+// history identifies the last purge and the last swap of compaction that a copy has applied.
+type history struct{ generation, edition uint64 }
+
+func historyOf(m *groupCopy) history {
+	h := history{generation: m.Machine.Generation()}
+	for _, s := range m.Machine.Store().Manifest().Segments {
+		h.edition = max(h.edition, s.Edition)
 	}
-	for _, generation := range slices.Sorted(maps.Keys(generations)) {
+	return h
+}
+
+// compareRecords reads all messages of a partition from all directories in lockstep. Copies that
+// have applied different purges or swaps hold different messages, so it compares only copies with the
+// same history. It returns the count of the newest.
+func (r *run) compareRecords(all []*groupCopy) (counted count) {
+	histories := map[history]bool{}
+	for _, m := range all {
+		histories[historyOf(m)] = true
+	}
+	older := func(a, b history) int {
+		return cmp.Or(cmp.Compare(a.generation, b.generation), cmp.Compare(a.edition, b.edition))
+	}
+	for _, h := range slices.SortedFunc(maps.Keys(histories), older) {
 		var cursors []*cursor
 		for _, m := range all {
-			if m.Machine.Generation() == generation {
+			if historyOf(m) == h {
 				c := &cursor{groupCopy: m, reader: m.Machine.Store().Reader(func(err error) { m.problem("%v", err) })}
 				defer c.reader.Close()
 				c.step()
@@ -78,7 +92,7 @@ func (r *run) walk(cursors []*cursor) (counted count) {
 		if !r.agree(lowest, live) {
 			break
 		}
-		counted.messages += uint64(batch.Batch(lowest.record).MessageCount())
+		counted.messages += uint64(batch.Batch(lowest.record).Messages())
 		counted.bytes += uint64(len(lowest.record))
 		for _, c := range here {
 			c.step()

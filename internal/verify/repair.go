@@ -113,8 +113,9 @@ func (r *run) repairPartition(p *directory, id vsr.GroupID) error {
 	if a == nil {
 		return nil
 	}
-	for _, s := range a.Machine.Store().Manifest().Segments {
-		at := segment.Position{Generation: a.Machine.Generation(), Base: s.Base, Offset: s.Base}
+	manifest := a.Machine.Store().Manifest()
+	for _, s := range manifest.Stored() {
+		at := s.Start(manifest.Generation)
 		if err := r.repairSegment(p, a, at); err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ const (
 //	   8  offset
 //	   4  length
 //	  56  offer      op, identity, timestamp, sum, size
-//	  64  range      request id, generation, base, position, offset, end, sum
+//	  64  range      request id, generation, base, position, offset, end, sum or edition
 //	  24  link       4 shard, 4 shards, epoch, ack
 //	  16  data sum   XXH3-128 over the data
 //	 8 n  boots
@@ -212,7 +212,7 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 		b = le.AppendUint64(b, o.Size)
 	}
 	if fields&fieldRange != 0 {
-		b = m.Range.append(b)
+		b = m.Range.append(b, m.Kind)
 	}
 	if fields&fieldLink != 0 {
 		b = m.Link.append(b)
@@ -362,7 +362,7 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 		}
 	}
 	if f := take(fieldRange, rangeSize); f != nil {
-		m.Range = decodeRange(f)
+		m.Range = decodeRange(f, m.Kind)
 	}
 	if f := take(fieldLink, shardLinkSize); f != nil {
 		m.Link = decodeShardLink(f)

@@ -16,6 +16,8 @@ type Range struct {
 	Pos, Offset      uint64 // byte position of a batch, and offset of its first message
 	End              uint64
 	Sum              [16]byte
+	// Edition is that of the segment. A frame has it in the first half of the sum, which only the kind sum uses.
+	Edition uint64
 }
 
 const rangeSize = 64
@@ -23,14 +25,23 @@ const rangeSize = 64
 // AboutRange reports whether messages of this kind have a Range.
 func (k MessageKind) AboutRange() bool { return k >= MessageRequestCopy && k <= MessageRecheck }
 
-func (r *Range) append(b []byte) []byte {
+func (r *Range) append(b []byte, kind MessageKind) []byte {
+	le := binary.LittleEndian
 	for _, v := range [...]uint64{r.Question, r.Generation, r.Base, r.Pos, r.Offset, r.End} {
-		b = binary.LittleEndian.AppendUint64(b, v)
+		b = le.AppendUint64(b, v)
 	}
-	return append(b, r.Sum[:]...)
+	if kind == MessageSum {
+		return append(b, r.Sum[:]...)
+	}
+	return append(le.AppendUint64(b, r.Edition), r.Sum[8:]...)
 }
 
-func decodeRange(b []byte) Range {
+func decodeRange(b []byte, kind MessageKind) Range {
 	n := func(i int) uint64 { return binary.LittleEndian.Uint64(b[8*i:]) }
-	return Range{n(0), n(1), n(2), n(3), n(4), n(5), [16]byte(b[48:])}
+	r := Range{Question: n(0), Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4), End: n(5), Sum: [16]byte(b[48:])}
+	if kind != MessageSum {
+		r.Edition = n(6)
+		clear(r.Sum[:8])
+	}
+	return r
 }

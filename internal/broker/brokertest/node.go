@@ -494,7 +494,7 @@ func (n *Node) Read(req backend.PollRequest) backend.PollReply {
 		return backend.PollReply{Code: galgo.CodeTransientNotAccepted}
 	}
 	return backend.PollReply{Code: p.Poll(partition.PollRequest{
-		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key,
+		Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Kind: req.Kind, Key: req.Key, Below: req.Below,
 	}, req.Plan)}
 }
 

@@ -45,6 +45,7 @@ func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule
 	stats, _ := f.backend.Stats(p.Group)
 	stats.FirstOffset += p.EpochBase()
 	stats.CurrentOffset += p.EpochBase()
+	stats.EndOffset += p.EpochBase()
 	stats.Behind = stats.Behind || stats.Generation != p.PurgeGeneration
 	return Log{partition: p, actor: who, Stats: stats}, galgo.CodeOK
 }
@@ -85,7 +86,7 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 	}
 	span, code := f.scan(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, l.PassThrough, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
-			m.First, m.Last = m.First+base, m.Last+base
+			m.First, m.Last, m.Earliest = m.First+base, m.Last+base, m.plan.First+base
 			use(m)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 type Messages struct {
 	partition.Reply
 	Partition uint32
+	Earliest  uint64 // first retained offset of the partition; only ReadLog sets it
 	Current   uint64 // offset of the last message of the partition; 0 if it is empty
 
 	// Release frees the messages. It is a field, bound once for each pooled value, so that passing it on does not allocate.

@@ -111,7 +111,7 @@ func (r *Reader) resumedCursor(t *metadata.Topic, m Mark) *cursor {
 		return &cursor{Mark: Mark{Partition: m.Partition}} // It has no group, so follow replaces it and reports the gap.
 	}
 	f, _ := r.fetcher.backend.Stats(m.Group)
-	return &cursor{Mark: m, end: f.FirstOffset + f.Messages, arrived: math.MaxUint64}
+	return &cursor{Mark: m, end: f.EndOffset, arrived: math.MaxUint64}
 }
 
 func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
@@ -209,7 +209,7 @@ func (r *Reader) TakeGaps() (gaps []Gap) {
 	return gaps
 }
 
-// Remaining returns the number of unread messages, as of the last round.
+// Remaining returns the number of unread messages, as of the last round. It includes those that compaction has removed.
 func (r *Reader) Remaining() (n uint64) {
 	for _, l := range r.cursors {
 		n += r.left(l)

@@ -41,9 +41,8 @@ func (w *window) fill(m *Messages, capacity int) {
 	for _, chunk := range m.Chunks {
 		w.records = append(w.records, chunk...)
 	}
-	for rest := w.records; len(rest) > 0; {
-		length := batch.Batch(rest).Length()
-		w.messages, rest = batch.AppendMessages(w.messages, rest[:length]), rest[length:]
+	for b := range batch.All(w.records) {
+		w.messages = batch.AppendMessages(w.messages, b)
 	}
 }
 
@@ -171,18 +170,20 @@ func (o *round) visitNext(l *cursor, visit Visit) bool {
 func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)
-	// Polls only read forwards. To read backwards, estimate how many messages fit, and halve that
-	// until the poll reaches the mark.
+	// A poll returns the oldest of the messages that it selects. To read backwards, estimate how many
+	// messages fit, and halve that until the poll reaches the mark.
 	back := min(uint64(o.count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
 	for ; ; back /= 2 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
 		if o.reading.Backward {
-			n := min(max(back, 1), o.left(l))
-			request.Strategy, request.Count = galgo.FromOffset(l.Offset-n), uint32(n)
+			request.Strategy, request.Below, request.Count = galgo.FromLast(), l.Offset, uint32(min(max(back, 1), o.left(l)))
 		}
 		o.drop(l)
-		w := windows.Get().(*window)
-		e, code := o.fetcher.scan(o.ctx, l.partition, request, 0, func(m *Messages) { w.fill(m, o.capacity) })
+		w, short := windows.Get().(*window), false
+		e, code := o.fetcher.scan(o.ctx, l.partition, request, 0, func(m *Messages) {
+			w.fill(m, o.capacity)
+			short = o.reading.Backward && m.Count < m.plan.Selected()
+		})
 		l.window, o.held = w, o.held+len(w.records)
 		if code != galgo.CodeOK {
 			return code
@@ -191,8 +192,9 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 			return galgo.CodeTransientNotAccepted // The mark comes from a node that is ahead of this one.
 		}
 		l.arrived = f.Arrived
+		purged := e.Generation > l.Generation
 		o.passGap(l, e)
-		if o.left(l) == 0 || o.begins(l) {
+		if o.left(l) == 0 || !purged && !short && o.begins(l) {
 			return galgo.CodeOK
 		}
 		if o.ctx.Err() != nil {
@@ -214,17 +216,20 @@ func (r *Reader) passGap(l *cursor, e Span) {
 	}
 }
 
-// begins puts a new window into reading order, and reports whether it starts at the mark.
+// begins puts the window that follows the mark into reading order, and reports whether the cursor is ready.
 func (r *Reader) begins(l *cursor) bool {
-	messages, want := l.window.messages, l.Offset
+	messages := l.window.messages
 	if r.reading.Backward {
 		slices.Reverse(messages)
-		want--
 	}
-	if len(messages) == 0 || messages[0].Offset != want {
+	switch {
+	case len(messages) > 0:
+		l.nextTime = messages[0].ServerTimestamp
+	case r.reading.Backward: // Compaction has removed all before the mark.
+		l.Offset = l.first
+	default:
 		return false
 	}
-	l.nextTime = messages[0].ServerTimestamp
 	return true
 }
 

@@ -19,30 +19,6 @@ import (
 //	compaction=true, with one of them                                 cleanup.policy=compact,delete
 //	the other options                                                 see tuningOptions
 
-// The Kafka configs that control compaction, beside ConfigSegmentMs.
-const (
-	ConfigCleanupPolicy    = "cleanup.policy"
-	ConfigMinCompactionLag = "min.compaction.lag.ms"
-	ConfigMaxCompactionLag = "max.compaction.lag.ms"
-	ConfigDeleteRetention  = "delete.retention.ms"
-	ConfigDirtyRatio       = "min.cleanable.dirty.ratio"
-)
-
-// Compacted reports whether the cleanup policy includes compact.
-func (k TopicConfigs) Compacted() bool {
-	return strings.Contains(k.Get(ConfigCleanupPolicy), "compact")
-}
-
-// LagsConflict reports whether a change from the configs old has put the minimum compaction lag above
-// the maximum. Earlier releases have stored such values, and those must not block other changes.
-func (k TopicConfigs) LagsConflict(old TopicConfigs) bool {
-	least, most := k.Get(ConfigMinCompactionLag), k.Get(ConfigMaxCompactionLag)
-	if least == "" || least == old.Get(ConfigMinCompactionLag) && most == old.Get(ConfigMaxCompactionLag) {
-		return false
-	}
-	return k.Scaled(ConfigMinCompactionLag, 1) > k.Scaled(ConfigMaxCompactionLag, 1)
-}
-
 // tuningOption is an option of a compacted topic that stands for one Kafka config.
 type tuningOption struct {
 	key, config string

@@ -61,7 +61,11 @@ func (o *TopicOptions) checkRetention() error {
 
 // configEffects says what galgo does with the configs that it acts on.
 var configEffects = map[string]string{
-	"cleanup.policy":                      "without delete the topic keeps every message, whatever retention says; nothing is compacted",
+	"cleanup.policy":                      "compact keeps only the newest message of each key; without delete, age and size remove nothing",
+	ConfigDirtyRatio:                      "the share of bytes that are not compacted at which compaction starts",
+	ConfigMinCompactionLag:                "how long a message stays before it may be compacted",
+	ConfigMaxCompactionLag:                "how long a message may wait for compaction",
+	ConfigDeleteRetention:                 "how long a tombstone stays after the older messages of its key are gone",
 	ConfigCompression:                     "how batches are compressed, on disk and for Kafka consumers",
 	"flush.messages":                      "every batch is synced before it is acknowledged",
 	"flush.ms":                            "every batch is synced before it is acknowledged",
@@ -76,7 +80,7 @@ var configEffects = map[string]string{
 	ConfigRetentionBytes:                  "the least that each partition keeps",
 	ConfigRetentionMs:                     "the age at which segments are deleted",
 	ConfigSegmentBytes:                    "the largest size of a segment",
-	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention",
+	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention or is compacted",
 }
 
 // ConfigEffect describes what galgo does with a config. It is empty for a config that is only
@@ -86,8 +90,8 @@ func ConfigEffect(name string) string { return configEffects[name] }
 // HasEffect reports whether galgo honors the topic's value of a config.
 func (k TopicConfigs) HasEffect(name string) bool {
 	switch name {
-	case "cleanup.policy":
-		return !strings.Contains(k.Get(name), "compact")
+	case ConfigDirtyRatio, ConfigMinCompactionLag, ConfigMaxCompactionLag, ConfigDeleteRetention:
+		return k.Compacted()
 	case ConfigRetentionBytes, ConfigRetentionMs:
 		return !k.DeletesNothing()
 	}

@@ -125,7 +125,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 		if p.code == 0 {
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Stats
-			p.has = offsets{int64(stats.FirstOffset), int64(stats.FirstOffset + stats.Messages)}
+			p.has = offsets{int64(stats.FirstOffset), int64(stats.EndOffset)}
 			if p.hasNewRecords() {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
@@ -232,12 +232,12 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	}
 	span, code := f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *fetch.Messages) {
 		switch {
-		case m.First != uint64(p.offset), m.Bytes > limit && f.messages > 0: // the first record, or the first compressed batch, may have any size
+		case uint64(p.offset) < m.Earliest, m.Bytes > limit && f.messages > 0: // the first record, or the first compressed batch, may have any size
 		case m.Bytes > limit && f.awaited == 0 && !f.extend(m.Bytes):
 			f.lacking = m.Bytes
 		default:
 			f.take(p, m)
-			next += int64(m.Count)
+			next = int64(m.Last) + 1
 		}
 	})
 	p.has = offsets{int64(span.First), int64(span.End)}

@@ -127,7 +127,7 @@ func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 		if b.from > next { // another search has indexed a later state of the log
 			break
 		}
-		newestDeleted := s.time == listNewest && b.newest.offset < int64(next)
+		newestDeleted := s.time == listNewest && (b.newest.offset < int64(next) || s.log.Stats.Messages < span.End-span.First) // or compacted
 		if s.wants(b.newest) || newestDeleted {
 			b, _, code = s.read(next, b.to, math.MaxInt)
 		}

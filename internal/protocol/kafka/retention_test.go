@@ -25,7 +25,7 @@ func TestLagIsUnknownWithoutACommit(t *testing.T) {
 
 func TestGroupThatHoldsRetentionIsNamed(t *testing.T) {
 	n := kafkatest.Start(t, func(c *config.Config) { c.DataMaintenance.Messages.Interval = 100 * time.Millisecond })
-	n.Topic(crewTopic, 1, "keep.unread=true", "cleanup.policy=compact,delete")
+	n.Topic(crewTopic, 1, "keep.unread=true", "index.interval.bytes=8192")
 	c := crewAt(t, n)
 	c.send(0, 10)
 	c.code(c.commit(outsider, 0, 3, ""), nil)
@@ -34,7 +34,7 @@ func TestGroupThatHoldsRetentionIsNamed(t *testing.T) {
 	c.until("the topic names the group", func() bool {
 		return strings.Contains(string(n.Do(topic, "").Body), `"held_by":[{"kind":"group","name":"crew","held_bytes":`)
 	})
-	n.Do(topic, "").Want(200, `{"name":"cleanup.policy","value":"compact,delete","has_effect":false}`, `{"name":"retention.ms","value":"1","has_effect":true}`)
+	n.Do(topic, "").Want(200, `{"name":"index.interval.bytes","value":"8192","has_effect":false}`, `{"name":"retention.ms","value":"1","has_effect":true}`)
 	n.Do("GET /v1/overview", "").Want(200, `"code":"retention_held","reason":"group \"crew\" keeps `)
 	n.Do("GET /metrics", "").Want(200, `galgo_consumer_held_bytes{consumer="crew",kind="group",stream="shop",topic="orders"}`)
 }

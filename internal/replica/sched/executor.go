@@ -26,7 +26,9 @@ const (
 	QueueDirectWrite = QueueStaging + StagingQueues
 	// QueueDirectSync is the first of DirectQueues queues that sync those writes.
 	QueueDirectSync = QueueDirectWrite + DirectQueues
-	queueCount      = QueueDirectSync + DirectQueues
+	// QueueCleaner reads and rewrites segments for compaction.
+	QueueCleaner = QueueDirectSync + DirectQueues
+	queueCount   = QueueCleaner + 1
 )
 
 // DirectQueues is the number of direct writes, and of their syncs, that a shard runs concurrently.

@@ -64,6 +64,12 @@ type Config struct {
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.
 	Limits Limits
+	// Cleaners orders the passes of compaction of all shards; nil turns compaction off. CleanerMemory is
+	// compaction.Config.Memory. Post runs a function on the event loop, and Random is unguessable.
+	Cleaners      *shard.CleanerQueue
+	CleanerMemory int
+	Post          func(func()) bool
+	Random        func() uint64
 	// Producers is the size of each partition's deduplication table; see
 	// partition.Config.Producers.
 	Producers int

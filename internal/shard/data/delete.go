@@ -47,7 +47,7 @@ func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Boun
 		// A single node never lags. Messages that it lacks were lost in a power failure and will
 		// not arrive.
 		lags := d.cfg.Replicas > 1 && g.machine.Before(bound)
-		return !lags && g.machine.Bounded(bound) == 0
+		return !lags && g.machine.Bounded(bound, g.sync) == 0
 	}, done)
 }
 
@@ -57,7 +57,7 @@ func (dl *deleter) truncate(g *dataGroup) {
 	if g.spec.Deleted == (partition.Bound{}) {
 		return // the common case, which must be cheap
 	}
-	below, generation := g.machine.Bounded(g.spec.Deleted), g.spec.PurgeGeneration
+	below, generation := g.machine.Bounded(g.spec.Deleted, g.sync), g.spec.PurgeGeneration
 	if below <= g.truncated || g.machine.Generation() != generation || !dl.mayDelete(g) {
 		return
 	}

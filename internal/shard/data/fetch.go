@@ -78,7 +78,7 @@ func (f *fetch) requestNext() bool {
 	r := &f.todo[0]
 	c := &chunk{segment: r.segment, at: r.from.Pos, size: int(min(r.size, vsr.ChunkMax)), requested: f.fr.host.Now()}
 	if r.segment != nil {
-		if r.from.Before(*f.g.catchUp.newFrom) && !f.fr.allow(c.size) {
+		if f.g.catchUp.isOld(r.from) && !f.fr.allow(c.size) {
 			return false
 		}
 		c.at += f.ckpt.files + r.segment.At
@@ -189,7 +189,7 @@ func (f *fetch) plan() {
 	extend, old := !g.catchUp.distrusts, g.transfer.Staging()
 	g.install.leftovers, g.repair.droppedBelow = true, segment.Position{Generation: want.Generation, Base: want.Low}
 	if g.catchUp.newFrom == nil {
-		g.catchUp.newFrom = endOf(want)
+		g.catchUp.newFrom, g.catchUp.newAbove = endOf(want), f.offer.Op
 	}
 	var t *segment.Transfer
 	var local segment.Manifest
@@ -256,11 +256,19 @@ func endOf(m *segment.Manifest) *segment.Position {
 // checkSpace returns an error unless n more bytes leave a twentieth of the disk free, or 1 GiB. The
 // logs of all other groups need that room.
 func (c *Config) checkSpace(n uint64) error {
-	if c.Free == nil || n == 0 {
+	if n == 0 {
+		return nil
+	}
+	return c.checkReserve(n, 20, 1<<30)
+}
+
+// checkReserve returns an error unless n more bytes leave a fraction of the disk free, or the given bytes.
+func (c *Config) checkReserve(n, fraction, bytes uint64) error {
+	if c.Free == nil {
 		return nil
 	}
 	free, total, err := c.Free()
-	if reserve := min(total/20, 1<<30); err == nil && total > 0 && free < n+reserve {
+	if reserve := min(total/fraction, bytes); err == nil && total > 0 && free < n+reserve {
 		return fmt.Errorf("%w: it needs %d bytes, and %d must stay free, but the disk has %d", disk.ErrNoSpace, n, reserve, free)
 	}
 	return nil

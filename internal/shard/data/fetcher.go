@@ -52,9 +52,10 @@ type fetcher struct {
 type catchUp struct {
 	fetch   *fetch // nil between fetches
 	fetched peerCheckpoint
-	// newFrom is the end of the first checkpoint. The rate limit spares later bytes, because a
-	// transfer that is slower than the producers would never end.
-	newFrom *segment.Position
+	// newFrom is the end of the first checkpoint, and newAbove its op. The rate limit spares later
+	// bytes and later editions, because a transfer that is slower than the producers would never end.
+	newFrom  *segment.Position
+	newAbove vsr.Op
 
 	counted    shard.TransferCounts // its part of the meter
 	failures   int                  // consecutive fetches that this node's disk has failed
@@ -69,10 +70,15 @@ type catchUp struct {
 	planned    bool
 }
 
+// isOld reports whether the first checkpoint has had the byte at a position.
+func (c *catchUp) isOld(at segment.Position) bool {
+	return at.Before(*c.newFrom) && at.Edition <= uint64(c.newAbove)
+}
+
 func (c *catchUp) installed() { c.distrusts, c.uncompared = false, nil }
 
 func startOf(at segment.Position) segment.Position {
-	return segment.Position{Generation: at.Generation, Base: at.Base}
+	return segment.Position{Generation: at.Generation, Base: at.Base, Edition: at.Edition}
 }
 
 func (c *catchUp) noteUncompared(at segment.Position) {

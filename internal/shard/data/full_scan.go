@@ -45,6 +45,14 @@ func (fs *fullScanner) rescan(g *dataGroup) {
 	fs.begin(g)
 }
 
+// findMissing looks for the file of a group that a write has found missing. A full scan leaves out the replacement.
+func (fs *fullScanner) findMissing(g *dataGroup) {
+	fs.rescan(g)
+	if at, ok := g.machine.Store().Rewriter().Replacement(); ok {
+		fs.checker.repairer.suspect(g, at)
+	}
+}
+
 func (fs *fullScanner) begin(g *dataGroup, waiting ...func(bool)) {
 	if s := g.repair.fullScan; s != nil {
 		s.waiting = append(s.waiting, waiting...)

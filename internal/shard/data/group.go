@@ -51,6 +51,7 @@ type dataGroup struct {
 	waiting []waitingCall
 	deletions
 	limits   groupLimits
+	cleaning groupCleaning
 	surplus  int // its part of surplusProducers.count
 	transfer *replica.Transfer
 	catchUp  *catchUp // nil unless it is catching up by checkpoints

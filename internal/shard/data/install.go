@@ -75,11 +75,11 @@ func (g *dataGroup) stage(e *env, job func() error, done func(error)) {
 	})
 }
 
-// FinishInstalls starts no more installations, and calls done when the running ones have ended. After
-// the next checkpoint the directory then has none that a start must complete, which an earlier release
+// FinishInstalls starts no more installations or compaction, and calls done when the running installations have
+// ended. After the next checkpoint the directory then has none that a start must complete, which an earlier release
 // could not.
 func (d *Shard) FinishInstalls(done func()) {
-	d.installer.drained = done
+	d.installer.drained, d.cleaner.stopped = done, true
 	d.installer.ended(nil)
 }
 

@@ -45,17 +45,17 @@ func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, verify bool, done
 }
 
 // offerUnreadable starts a full scan after a file of an offered checkpoint could not be read,
-// unless a purge or retention has dropped the file.
+// unless a purge, retention or compaction has dropped one of them.
 func (of *offers) offerUnreadable(g *dataGroup, p replica.Parts) {
-	if len(p) < 2 {
-		return
+	for _, part := range p[min(len(p), 1):] {
+		if n, _ := segment.ParseName(path.Base(part.Name)); g.scan(segment.Position{Generation: n.Generation, Base: n.Base, Edition: n.Edition}) == nil {
+			of.ckpt.requestIfObsolete(g)
+			return
+		}
 	}
-	oldest, _ := segment.ParseName(path.Base(p[1].Name))
-	if g.scan(segment.Position{Generation: oldest.Generation, Base: oldest.Base}) == nil {
-		of.ckpt.requestIfObsolete(g)
-		return
+	if len(p) > 1 {
+		of.fullScanner.rescan(g)
 	}
-	of.fullScanner.rescan(g)
 }
 
 // partsOf returns the checkpoint of a group as it is sent to a peer, without the encryption of the
@@ -84,7 +84,7 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 //	  0     4  length  n
 //	  4     n  table   with one row, for this group
 //	4+n        files   with the sizes that the checkpoint gives: for each segment,
-//	                   oldest first, the log and then the index
+//	                   oldest first and a replacement last, the log and then the index
 type peerCheckpoint struct {
 	*partition.Checkpoint
 	row   tableRow

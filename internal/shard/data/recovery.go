@@ -117,6 +117,7 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 		}
 	}
 	d.scrub.load()
+	d.cleaner.removeSpill()
 	return nil
 }
 

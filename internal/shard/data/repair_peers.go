@@ -54,11 +54,11 @@ type rangeClient struct {
 }
 
 func rangeOf(at segment.Position, end uint64) vsr.Range {
-	return vsr.Range{Generation: at.Generation, Base: at.Base, Pos: at.Pos, Offset: at.Offset, End: end}
+	return vsr.Range{Generation: at.Generation, Base: at.Base, Pos: at.Pos, Offset: at.Offset, End: end, Edition: at.Edition}
 }
 
 func positionOf(r vsr.Range) segment.Position {
-	return segment.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset}
+	return segment.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset, Edition: r.Edition}
 }
 
 func (s *rangeClient) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {

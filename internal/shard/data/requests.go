@@ -18,8 +18,8 @@ type queuedRequest struct {
 	done  func(*vsr.Prepare, partition.Result)
 	// refuse responds if this replica will not see the request applied.
 	refuse func(galgo.Code)
-	// compressed is set for a compressed batch, which partition.OpRaise must precede.
-	compressed bool
+	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
+	needsRaise bool
 }
 
 // idempotentSum marks the header of an idempotent batch, so that backups and recovery treat it as
@@ -58,7 +58,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
-		refuse: refuse, compressed: batch.Batch(req.Batch).IsCompressed(),
+		refuse: refuse, needsRaise: batch.Batch(req.Batch).IsCompressed(),
 	})
 }
 

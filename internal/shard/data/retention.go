@@ -35,7 +35,8 @@ const (
 type retention struct {
 	*env
 	ckpt   *checkpointer
-	limits Limits // may be nil
+	limits Limits                                // may be nil
+	onPass func(*dataGroup, partition.Retention) // a pass has visited the group
 
 	rule func(vsr.GroupID) partition.Retention // of the pass that is under way; nil if there is none
 	next vsr.GroupID                           // the lowest id that this pass has not visited
@@ -85,6 +86,7 @@ func (rt *retention) tick() {
 			rt.sealEarly(g, r)
 			rt.raiseForConsumers(g, r)
 		}
+		rt.onPass(g, r)
 	}
 }
 
@@ -206,7 +208,7 @@ func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
 	switch base, roll := g.machine.Roll(r); {
 	case roll:
 		req = g.seal(base, g.replica.Core().NextTimestamp(now))
-	case r.Raise && g.machine.ProducersNeedRaise(), g.queue[0].compressed && !g.machine.Frontier().Raised():
+	case r.Raise && g.machine.ProducersNeedRaise(), g.queue[0].needsRaise && !g.machine.Frontier().Raised():
 		req = g.raise(g.replica.Core().NextTimestamp(now))
 	default:
 		return false

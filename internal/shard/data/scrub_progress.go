@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -17,7 +18,8 @@ import (
 // 8-byte values. It starts with the magic, began and ended. One row follows for the cursor, and
 // then one for each corrupt range. A row has group, generation, base, position, offset and a last
 // value, which is cursor.below for the cursor and 1 for a disputed range. The file ends with the
-// XXH3-64 of the preceding bytes.
+// XXH3-64 of the preceding bytes. If any position has an edition, the magic is scrubMagicEditions and
+// each row ends with one.
 type scrubProgress struct {
 	began, ended uint64      // times in µs of the last start and the last end of a round
 	group        vsr.GroupID // the group being scrubbed; 0 between rounds
@@ -32,19 +34,27 @@ type savedRange struct {
 }
 
 const (
-	scrubMagic = "GALGOSC1"
-	scrubHead  = 24
-	scrubRow   = 48
+	scrubMagic         = "GALGOSC1"
+	scrubMagicEditions = "GALGOSC2"
+	scrubHead          = 24
+	scrubRow           = 48
 )
 
 func (p *scrubProgress) append(b []byte) []byte {
 	le, start := binary.LittleEndian, len(b)
+	magic := scrubMagic
+	if p.cursor.Edition > 0 || slices.ContainsFunc(p.ranges, func(r savedRange) bool { return r.at.Edition > 0 }) {
+		magic = scrubMagicEditions
+	}
 	row := func(group vsr.GroupID, at segment.Position, more uint64) {
 		for _, v := range [...]uint64{uint64(group), at.Generation, at.Base, at.Pos, at.Offset, more} {
 			b = le.AppendUint64(b, v)
 		}
+		if magic == scrubMagicEditions {
+			b = le.AppendUint64(b, at.Edition)
+		}
 	}
-	b = le.AppendUint64(le.AppendUint64(append(b, scrubMagic...), p.began), p.ended)
+	b = le.AppendUint64(le.AppendUint64(append(b, magic...), p.began), p.ended)
 	row(p.group, p.cursor.Position, p.cursor.below)
 	for _, w := range p.ranges {
 		if w.disputed {
@@ -59,16 +69,24 @@ func (p *scrubProgress) append(b []byte) []byte {
 // decodeScrubProgress returns the zero value if the bytes are invalid.
 func decodeScrubProgress(b []byte) (p scrubProgress) {
 	le, end := binary.LittleEndian, len(b)-8
-	if end < scrubHead+scrubRow || (end-scrubHead)%scrubRow != 0 || !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
+	size, editions := scrubRow, bytes.HasPrefix(b, []byte(scrubMagicEditions))
+	if editions {
+		size += 8
+	}
+	if end < scrubHead+size || (end-scrubHead)%size != 0 || !editions && !bytes.HasPrefix(b, []byte(scrubMagic)) || xxh3.Hash(b[:end]) != le.Uint64(b[end:]) {
 		return p
 	}
 	row := func(at int) (vsr.GroupID, segment.Position, uint64) {
 		n := func(i int) uint64 { return le.Uint64(b[at+8*i:]) }
-		return vsr.GroupID(n(0)), segment.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}, n(5)
+		position := segment.Position{Generation: n(1), Base: n(2), Pos: n(3), Offset: n(4)}
+		if editions {
+			position.Edition = n(6)
+		}
+		return vsr.GroupID(n(0)), position, n(5)
 	}
 	p.began, p.ended = le.Uint64(b[8:]), le.Uint64(b[16:])
 	p.group, p.cursor.Position, p.cursor.below = row(scrubHead)
-	for at := scrubHead + scrubRow; at < end; at += scrubRow {
+	for at := scrubHead + size; at < end; at += size {
 		group, spot, disputed := row(at)
 		p.ranges = append(p.ranges, savedRange{group, spot, disputed != 0})
 	}
@@ -81,6 +99,6 @@ func readScrubProgress(d disk.Disk, shard uint32) scrubProgress {
 		return scrubProgress{}
 	}
 	defer f.Close()
-	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*scrubRow+8)) // a partial read fails to decode
+	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*(scrubRow+8)+8)) // a partial read fails to decode
 	return decodeScrubProgress(b)
 }

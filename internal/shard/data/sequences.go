@@ -46,6 +46,6 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(galgo.CodeTransientNotCommitted)
 			}
 		},
-		refuse: refuse, compressed: batch.Batch(req.Batch).IsCompressed(),
+		refuse: refuse, needsRaise: batch.Batch(req.Batch).IsCompressed(),
 	})
 }

@@ -41,6 +41,7 @@ type Shard struct {
 	surplus   *surplusProducers
 	deleter   *deleter
 	retention *retention
+	cleaner   *cleaner
 
 	rebalancing rebalancing
 
@@ -98,8 +99,10 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, repairer: d.repairer, fullScanner: d.fullScanner,
 	}
 
+	d.cleaner = &cleaner{env: e, cfg: cfg, retention: d.retention, peers: d.peers, repairer: d.repairer}
+	d.retention.onPass = d.cleaner.consider
 	d.ckpt.onSaved = d.installer.noteSaved
-	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.rescan
+	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.findMissing
 	return d
 }
 
@@ -140,6 +143,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 		g.runWaiting(false)
 	}
 	d.retention.enforceLimits(g)
+	d.cleaner.noteSealed(g)
 	d.fetcher.endCatchUp(g)
 	d.installer.turn(g)
 	g.runWaiting(false)
@@ -170,7 +174,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	case partition.OpPurge, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.ckpt.noteDropped(g)
-	case partition.OpTruncate:
+	case partition.OpTruncate, partition.OpRewrite, partition.OpRewritten:
 		d.ckpt.noteDropped(g)
 	}
 	return result
@@ -242,7 +246,9 @@ func (d *Shard) IdleTicks() int {
 
 // Close syncs the direct writes, marks the end of the WAL and closes the WAL. No job may be
 // running. Close does not flush the segments, because the WAL has every batch that they lack.
-func (d *Shard) Close() error { return errors.Join(d.fetcher.close(), d.direct.close(), d.log.Close()) }
+func (d *Shard) Close() error {
+	return errors.Join(d.fetcher.close(), d.cleaner.close(), d.direct.close(), d.log.Close())
+}
 
 // Deliver handles a message from another replica. It drops a consensus message for a group that
 // this node does not have, or not yet; the sender retries.

@@ -14,6 +14,7 @@ import (
 func (d *Shard) Stats() shard.Stats {
 	f := shard.Stats{Events: d.host.Events(), Findings: d.findings.Snapshot(), CheckpointFailures: d.ckpt.backoff.Failures(), Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
 	f.Scrub = shard.ScrubStats{Begun: d.scrub.began > 0, Ended: d.scrub.ended, Bytes: d.scrub.bytes}
+	f.Cleaner = d.cleaner.snapshot()
 	f.LogBytes, f.LogLive = d.log.Usage()
 	return f
 }

@@ -39,5 +39,8 @@ func ShardCheckpoints(i uint32) string { return Shard(i) + "/checkpoint" }
 // ShardScrub is the file in which a shard's scrub stores its progress.
 func ShardScrub(i uint32) string { return Shard(i) + "/SCRUB" }
 
+// ShardSpill is the temporary file of a pass of compaction whose keys exceed its memory.
+func ShardSpill(i uint32) string { return Shard(i) + "/compaction.tmp" }
+
 // Group is the directory of a partition, by the number of its consensus group.
 func Group(id uint64) string { return fmt.Sprintf("%s/%020d", Groups, id) }

@@ -302,7 +302,7 @@ func TestRefusals(t *testing.T) {
 			d.Put(name, d.Bytes(name)[:r.st.segments[1].size-1])
 		}},
 		{"segment between the segments", ErrUnexplained, "00000000000000000002.log", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
-			d.Put(r.st.cfg.Dir+"/"+fileName(0, 2, logSuffix), []byte("x"))
+			d.Put(r.st.cfg.Dir+"/"+fileName(0, 2, 0, logSuffix), []byte("x"))
 		}},
 		{"sound records behind the checkpoint, none in the log", ErrUnexplained, "valid batch", func(r *rig, d *memdisk.Disk, s *recoveryInput) {
 			r.send(1, 8)
@@ -360,7 +360,7 @@ func TestCutThatCannotBeSynced(t *testing.T) {
 		r, d := checkpointedRig(t)
 		active := r.st.segments[len(r.st.segments)-1]
 		d.Put(active.logName, append(d.Bytes(active.logName), "garbage"...))
-		d.Put(r.st.cfg.Dir+"/"+fileName(1, 0, logSuffix), nil)
+		d.Put(r.st.cfg.Dir+"/"+fileName(1, 0, 0, logSuffix), nil)
 		d.Inject(memdisk.Fault{Class: memdisk.SyncFailure, Ops: op})
 		if err := r.reopen(d); !errors.Is(err, ErrSync) || d.Fired() != 1 {
 			t.Errorf("open with a failed %v: %v, want ErrSync", op, err)
@@ -389,12 +389,12 @@ func TestOpenWithoutLog(t *testing.T) {
 		t.Fatal("nothing was truncated")
 	}
 	want := segmentFiles(d)
-	d.Put(dir+fileName(0, 0, logSuffix), old)                          // from before the purge
-	d.Put(dir+fileName(3, 0, logSuffix), []byte("to be removed"))      // below the first retained offset
-	d.Put(dir+fileName(3, 0, indexSuffix), nil)                        //
-	d.Put(dir+fileName(3, r.st.next, logSuffix), make([]byte, 4096))   // begun, preallocated, empty
-	d.Put(dir+fileName(3, r.st.next, indexSuffix), []byte("some"))     //
-	d.Put(dir+fileName(4, 0, logSuffix), []byte("garbage at the end")) // from after a purge that the log does not have
+	d.Put(dir+fileName(0, 0, 0, logSuffix), old)                          // from before the purge
+	d.Put(dir+fileName(3, 0, 0, logSuffix), []byte("to be removed"))      // below the first retained offset
+	d.Put(dir+fileName(3, 0, 0, indexSuffix), nil)                        //
+	d.Put(dir+fileName(3, r.st.next, 0, logSuffix), make([]byte, 4096))   // begun, preallocated, empty
+	d.Put(dir+fileName(3, r.st.next, 0, indexSuffix), []byte("some"))     //
+	d.Put(dir+fileName(4, 0, 0, logSuffix), []byte("garbage at the end")) // from after a purge that the log does not have
 	d.Put(dir+"notes.txt", []byte("not a partition's"))
 	cfg := r.cfg
 	cfg.Disk, cfg.Files = d, nil

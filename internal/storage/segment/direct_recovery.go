@@ -19,7 +19,7 @@ import (
 func (p Extent) File(group uint64) string { return p.file(&Config{Group: group}) }
 
 func (p Extent) file(cfg *Config) string {
-	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, logSuffix))
+	return path.Join(cmp.Or(cfg.Dir, Dir(cfg.Group)), fileName(p.Generation, p.Base, p.Edition, logSuffix))
 }
 
 // ReadExtent returns the decrypted batch in an extent. check compares it with the prepare's header

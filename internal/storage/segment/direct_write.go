@@ -12,10 +12,11 @@ import (
 // recovery.mayBeUnlogged.
 const DirectWriteFloor = 64 << 10
 
-// Extent is the range of a segment that holds a directly written batch.
+// Extent is the range of a segment that holds a batch.
 type Extent struct {
 	Generation, Base uint64 // of the segment
 	Pos, Size        uint64 // bytes
+	Edition          uint64 // of the segment; 0 for a direct write, which goes to the active segment
 }
 
 // WantsDirectWrite reports whether a batch of this size is large enough for a direct write.
@@ -27,9 +28,9 @@ func (c *Config) wantsDirectWrite(size int) bool {
 
 // directEnd returns the position at which the last extent of Config.DirectWrites in a segment ends,
 // or 0 if the segment has none.
-func (c *Config) directEnd(generation, base uint64) (end uint64) {
+func (c *Config) directEnd(generation, base, edition uint64) (end uint64) {
 	for _, p := range c.DirectWrites {
-		if p.Generation == generation && p.Base == base {
+		if p.Generation == generation && p.Base == base && p.Edition == edition {
 			end = max(end, p.Pos+p.Size)
 		}
 	}
@@ -79,7 +80,7 @@ func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	}
 	s.directEnd = pos + uint64(len(body))
 	st.directInFlight++
-	return &DirectWriteJob{Extent: Extent{s.generation, s.base, pos, uint64(len(body))}, cfg: &st.cfg, name: s.logName, body: body}
+	return &DirectWriteJob{Extent: s.extent(pos, len(body)), cfg: &st.cfg, name: s.logName, body: body}
 }
 
 // Run writes the batch. Set writeBack if a sync follows immediately: Run then also reserves disk
@@ -132,10 +133,14 @@ func SyncDirectWrites(jobs []*DirectWriteJob) error {
 	return nil
 }
 
+func (s *segment) extent(pos uint64, size int) Extent {
+	return Extent{s.generation, s.base, pos, uint64(size), s.edition}
+}
+
 // checkExtent panics if a batch was written to another position than the one that Append assigns to
 // it.
 func (s *segment) checkExtent(b *Batch, pos uint64) {
-	if want := (Extent{s.generation, s.base, pos, uint64(len(b.Body))}); b.Direct != want {
+	if want := s.extent(pos, len(b.Body)); b.Direct != want {
 		panic(fmt.Sprintf("segment: group %d: op %d was written directly to %+v, but belongs at %+v; this is a bug in galgo", s.group, b.Op, b.Direct, want))
 	}
 }
@@ -151,7 +156,7 @@ func (st *Store) markDirectWritten() {
 		end := r.pos + uint64(len(r.body))
 		if n := len(st.directRanges); n > 0 && st.directRanges[n-1].seg == r.seg {
 			st.directRanges[n-1].end = end
-		} else {
+		} else if !r.seg.gone.Load() {
 			st.directRanges = append(st.directRanges, directRange{r.seg, r.pos, end})
 		}
 		st.tail.markWritten(st.tail.written + 1)

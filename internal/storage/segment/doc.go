@@ -3,8 +3,10 @@
 //
 // # Guarantees
 //
-//   - The position of every batch follows from the calls of Append, Seal, DropThrough and Purge alone. Replicas that
-//     make the same calls have the same Manifest and, after decryption, the same bytes in their files.
+//   - The position of every batch follows from the calls of Append, Seal, DropThrough, Purge and the Rewriter alone.
+//     Replicas that make the same calls have the same Manifest and, after decryption, the same bytes in their files.
+//   - The records of a segment cover all its offsets, so a missing or misplaced one is detected. Only the messages have
+//     gaps, within the blocks that compaction writes; see package compression.
 //   - A batch can be read as soon as Append returns, whether or not it has been written.
 //   - Every batch is verified before it is returned or written. Corruption is reported as an error; it never looks
 //     like the end of the partition.
@@ -33,6 +35,7 @@
 //	<base offset, 20 digits>.log            batches back to back, as polls return them or compressed
 //	<base offset, 20 digits>.index          sparse index, derived from the log file
 //	<generation, 20 digits>-<base, 20 digits>.log, .index
+//	<one of these stems>.<edition>.log, .index   a segment that compaction has rewritten; see Rewriter
 //	<one of these>.<from>-<to>.staged       bytes from a peer that are not installed yet; see Transfer
 //
 // After a purge, offsets start at 0 again, so file names then include the generation of the purge. A partition that was

@@ -33,7 +33,7 @@ func decrypted(t tb, r *rig, name string, content []byte) []byte {
 		return content
 	}
 	w := walker{
-		seg: newSegment(&r.st.cfg, n.Generation, n.Base), file: bytes.NewReader(content), partition: testPartition, end: uint64(len(content)), next: n.Base,
+		seg: newSegment(&r.st.cfg, n.Generation, n.Base, n.Edition), file: bytes.NewReader(content), partition: testPartition, end: uint64(len(content)), next: n.Base,
 		encryptor: r.cfg.encryptor(n.Generation), readSize: windowMin, buffer: func(n int) []byte { return make([]byte, n) },
 	}
 	var out []byte
@@ -266,7 +266,7 @@ func TestCheckpointsAreEqualWithAndWithoutEncryption(t *testing.T) {
 			}
 			if i == 45 { // points at no batch
 				name := strings.TrimSuffix(f.Name, logSuffix) + indexSuffix
-				s := r.st.segments[f.log-1]
+				s := r.st.segments[r.st.Find(f.log.Base)]
 				wrong := indexEntry{offset: s.base, time: s.time, pos: 3}.append(nil, s.indexIdentity(r.cfg.IndexInterval).seed(), 0)
 				d.Put(name, slices.Concat(d.Bytes(name)[:indexHeaderSize], wrong, d.Bytes(name)[indexHeaderSize+indexEntrySize:]))
 			}

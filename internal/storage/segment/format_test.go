@@ -118,12 +118,12 @@ func FuzzWalk(f *testing.F) {
 }
 
 func TestSegmentNames(t *testing.T) {
-	for _, n := range []Name{{0, 0, false}, {0, 17, true}, {3, 0, false}, {^uint64(0), ^uint64(0), true}} {
+	for _, n := range []Name{{0, 0, 0, false}, {0, 17, 0, true}, {3, 0, 0, false}, {0, 17, 9, false}, {3, 0, 9, true}, {^uint64(0), ^uint64(0), ^uint64(0), true}} {
 		suffix := logSuffix
 		if n.Index {
 			suffix = indexSuffix
 		}
-		name := fileName(n.Generation, n.Base, suffix)
+		name := fileName(n.Generation, n.Base, n.Edition, suffix)
 		if got, ok := ParseName(name); !ok || got != n {
 			t.Errorf("%s parses to %+v, %v; want %+v", name, got, ok, n)
 		}
@@ -131,6 +131,7 @@ func TestSegmentNames(t *testing.T) {
 	for _, name := range []string{
 		"", ".log", "0.log", "00000000000000000000", "00000000000000000000.idx", "00000000000000000000.log.tmp",
 		"00000000000000000000-00000000000000000001.log", "99999999999999999999.log", "+0000000000000000001.log", "1-2.index",
+		"00000000000000000001.0.log", "00000000000000000001.07.log", "00000000000000000001.x.log", "00000000000000000001.1.2.log",
 	} {
 		if got, ok := ParseName(name); ok {
 			t.Errorf("%q parses to %+v", name, got)

@@ -70,10 +70,7 @@ func (in *Incoming) startAfter(have Info) {
 
 // Next returns the position of the first batch that is not verified yet.
 func (in *Incoming) Next() Position {
-	if in.seg.size == 0 {
-		return in.seg.position(0, in.seg.base)
-	}
-	return in.seg.position(in.seg.size, in.seg.last+1)
+	return in.seg.position(in.seg.size, in.seg.next())
 }
 
 // First returns the position of the first batch that the replica's own file lacks.
@@ -132,7 +129,8 @@ func (in *Incoming) take(w *walker) error {
 // checkEnd fails if the segment is complete and is not what the manifest says.
 func (in *Incoming) checkEnd(w *walker) error {
 	got := in.seg.info()
-	if got.Sealed = in.want.Sealed; in.Left() == 0 && got != in.want {
+	got.Sealed, got.Removed = in.want.Sealed, in.want.Removed // batch headers show neither
+	if in.Left() == 0 && got != in.want {
 		return w.corruption(fmt.Sprintf("the batches make the segment %+v, but the checkpoint says %+v", got, in.want))
 	}
 	return nil
@@ -264,9 +262,8 @@ func (in *Incoming) write(r *Run) (err error) {
 }
 
 func splitBatches(b []byte) (batches [][]byte) {
-	for len(b) > 0 {
-		n := batch.Batch(b).Length()
-		batches, b = append(batches, b[:n]), b[n:]
+	for one := range batch.All(b) {
+		batches = append(batches, one)
 	}
 	return batches
 }

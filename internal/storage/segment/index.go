@@ -21,8 +21,9 @@ import (
 //	 12     4  interval    minimum bytes of log between entries
 //	 16     8  group
 //	 24     8  generation  of the last purge before the segment
-//	 32     8  base        offset of the segment's first message
-//	 40    20  reserved    zero
+//	 32     8  base        first offset of the segment
+//	 40     8  edition     see Info
+//	 48    12  reserved    zero
 //	 60     4  crc         CRC-32C of bytes 0..60
 //
 // Entry i, at byte 64 + 32·i:
@@ -61,10 +62,11 @@ type indexIdentity struct {
 	group      uint64
 	generation uint64
 	base       uint64
+	edition    uint64
 }
 
 func (s *segment) indexIdentity(interval uint32) indexIdentity {
-	return indexIdentity{interval, s.group, s.generation, s.base}
+	return indexIdentity{interval, s.group, s.generation, s.base, s.edition}
 }
 
 // appendHeader appends the file header.
@@ -76,7 +78,8 @@ func (id indexIdentity) appendHeader(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(b, id.group)
 	b = binary.LittleEndian.AppendUint64(b, id.generation)
 	b = binary.LittleEndian.AppendUint64(b, id.base)
-	b = append(b, make([]byte, 20)...)
+	b = binary.LittleEndian.AppendUint64(b, id.edition)
+	b = append(b, make([]byte, 12)...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 }
 
@@ -98,6 +101,7 @@ func decodeIndexHeader(b []byte) (indexIdentity, error) {
 		group:      binary.LittleEndian.Uint64(b[16:]),
 		generation: binary.LittleEndian.Uint64(b[24:]),
 		base:       binary.LittleEndian.Uint64(b[32:]),
+		edition:    binary.LittleEndian.Uint64(b[40:]),
 	}
 	var want [indexHeaderSize]byte
 	if string(id.appendHeader(want[:0])) != string(b[:indexHeaderSize]) {

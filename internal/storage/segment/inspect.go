@@ -21,7 +21,7 @@ type RecordInfo struct {
 	Pos    uint64 // byte position in the .log file
 	Length uint64 // bytes
 	Base   uint64 // offset of the first message
-	Count  uint32 // messages
+	Count  uint32 // offsets that it covers
 	Time   uint64 // µs, base timestamp
 }
 
@@ -36,7 +36,7 @@ type Report struct {
 	Zeros      bool   // only zeros follow that prefix: preallocated space
 	Partition  uint64
 	Records    uint64
-	Messages   uint64
+	Messages   uint64 // without the key, those that compaction has removed from encrypted records count too
 	Last       uint64 // offset of the last message, if there are any
 	FirstTime  uint64 // µs
 	LastTime   uint64
@@ -123,8 +123,11 @@ func (r *Report) walk(file io.ReaderAt, vault *cipher.Vault, each func(RecordInf
 		if b == nil {
 			return entries, nil
 		}
-		r.count(&head, w.pos)
-		r.noteKey(&w, b, vault != nil)
+		messages := head.count
+		if r.noteKey(&w, b, vault != nil); !encrypted || vault != nil && r.Problem == nil {
+			messages = batch.Batch(b).Messages()
+		}
+		r.count(&head, messages, w.pos)
 		entries = append(entries, indexEntry{offset: head.base, time: head.time, pos: pos})
 		if each != nil {
 			each(RecordInfo{Pos: pos, Length: head.length, Base: head.base, Count: head.count, Time: head.time})
@@ -161,12 +164,12 @@ func (r *Report) learnPartition(file io.ReaderAt) (encrypted bool, err error) {
 	return isEncrypted(buf[:]), nil
 }
 
-func (r *Report) count(h *recordHead, end uint64) {
+func (r *Report) count(h *recordHead, messages uint32, end uint64) {
 	if r.Records == 0 {
 		r.FirstTime = h.time
 	}
 	r.Records++
-	r.Messages += uint64(h.count)
+	r.Messages += uint64(messages)
 	r.Last, r.LastTime, r.ValidBytes = h.end()-1, h.time, end
 }
 
@@ -193,7 +196,7 @@ func (r *Report) checkRest(file io.ReaderAt, err error) error {
 
 // compareIndex counts the index entries that match their records, up to the first mismatch.
 func (r *Report) compareIndex(src source, records []indexEntry) error {
-	name := path.Join(path.Dir(r.File), fileName(r.Generation, r.Base, indexSuffix))
+	name := path.Join(path.Dir(r.File), fileName(r.Generation, r.Base, r.Edition, indexSuffix))
 	b, err := readAll(src, name)
 	if errors.Is(err, disk.ErrNotExist) {
 		r.IndexProblem = "there is no index"
@@ -203,7 +206,7 @@ func (r *Report) compareIndex(src source, records []indexEntry) error {
 		return err
 	}
 	id, err := decodeIndexHeader(b)
-	if err != nil || id.base != r.Base || id.generation != r.Generation {
+	if err != nil || id.base != r.Base || id.generation != r.Generation || id.edition != r.Edition {
 		r.IndexProblem = "the header is corrupt or belongs to another segment"
 		return nil
 	}

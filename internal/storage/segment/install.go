@@ -31,7 +31,7 @@ func Installable(cfg Config, m *Manifest) (bool, error) {
 		return false, err
 	}
 	for _, f := range m.Files(cfg.Dir) {
-		if _, staged := l.complete(f.Name, uint64(f.Size)); f.log > 0 && !staged && l.sizes[f.Name] < uint64(f.Size) {
+		if _, staged := l.complete(f.Name, uint64(f.Size)); f.log != nil && !staged && l.sizes[f.Name] < uint64(f.Size) {
 			return false, nil
 		}
 	}
@@ -61,8 +61,8 @@ func install(cfg Config, m *Manifest, resumed bool) error {
 
 func (m *Manifest) installFile(cfg *Config, l *listing, f ManifestFile, resumed bool) (err error) {
 	d, size, kept := cfg.Disk, uint64(f.Size), uint64(f.Size)
-	if f.log > 0 { // direct writes of later ops may follow
-		kept = max(size, cfg.directEnd(m.Generation, m.Segments[f.log-1].Base))
+	if f.log != nil { // direct writes of later ops may follow
+		kept = max(size, cfg.directEnd(m.Generation, f.log.Base, f.log.Edition))
 	}
 	s, staged := l.complete(f.Name, size)
 	have, exists := l.sizes[f.Name]

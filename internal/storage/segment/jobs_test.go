@@ -201,7 +201,7 @@ func TestRemovalThatFails(t *testing.T) {
 	}
 	d := newDisk()
 	r := newRig(t, smallConfig(d))
-	odd := r.st.cfg.Dir + "/" + fileName(0, 0, logSuffix)
+	odd := r.st.cfg.Dir + "/" + fileName(0, 0, 0, logSuffix)
 	r.must(d.MkdirAll(odd))
 	if err := RemoveDir(d, r.st.cfg.Dir); err == nil || !strings.Contains(err.Error(), "which is not a segment file") {
 		t.Errorf("removal beside the directory %s: %v", odd, err)

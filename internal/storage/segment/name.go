@@ -12,7 +12,10 @@ import (
 func Dir(group uint64) string { return layout.Group(group) }
 
 // fileName is the name of a segment's file in the directory of its group.
-func fileName(generation, base uint64, suffix string) string {
+func fileName(generation, base, edition uint64, suffix string) string {
+	if edition > 0 {
+		suffix = fmt.Sprintf(".%d%s", edition, suffix)
+	}
 	if generation == 0 {
 		return fmt.Sprintf("%020d%s", base, suffix)
 	}
@@ -22,7 +25,8 @@ func fileName(generation, base uint64, suffix string) string {
 // Name is the parsed name of a segment's file.
 type Name struct {
 	Generation uint64 // of the last purge before the segment was started; 0 if none
-	Base       uint64 // offset of its first message
+	Base       uint64 // its first offset
+	Edition    uint64 // see Info
 	Index      bool   // the file is the index, not the .log file
 }
 
@@ -34,6 +38,10 @@ func ParseName(name string) (n Name, ok bool) {
 		stem, suffix = strings.TrimSuffix(name, indexSuffix), indexSuffix
 	}
 	n.Index = suffix == indexSuffix
+	if rest, edition, found := strings.Cut(stem, "."); found {
+		n.Edition, _ = strconv.ParseUint(edition, 10, 64) // the comparison below refuses what is not a number
+		stem = rest
+	}
 	if generation, base, found := strings.Cut(stem, "-"); found {
 		g, err := strconv.ParseUint(generation, 10, 64)
 		if err != nil {
@@ -43,7 +51,7 @@ func ParseName(name string) (n Name, ok bool) {
 	}
 	base, err := strconv.ParseUint(stem, 10, 64)
 	n.Base = base
-	if err != nil || fileName(n.Generation, n.Base, suffix) != name {
+	if err != nil || fileName(n.Generation, n.Base, n.Edition, suffix) != name {
 		return Name{}, false
 	}
 	return n, true

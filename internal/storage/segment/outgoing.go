@@ -12,27 +12,27 @@ import (
 type ManifestFile struct {
 	Name string
 	Size int64 // bytes
-	log  int   // for a .log file, the index of its segment plus 1; 0 for an index file
+	log  *Info // the segment of a .log file; nil for an index file
 }
 
-// Files lists the files of a manifest in the group's directory dir: for each segment, the .log file
+// Files lists the files of a manifest in the group's directory dir: for each of Stored, the .log file
 // and then the index.
 func (m *Manifest) Files(dir string) []ManifestFile {
-	files := make([]ManifestFile, 0, 2*len(m.Segments))
-	for i := range m.Segments {
-		s := &m.Segments[i]
+	stored := m.Stored()
+	files := make([]ManifestFile, 0, 2*len(stored))
+	for i := range stored {
+		s := &stored[i]
 		files = append(files,
-			ManifestFile{path.Join(dir, fileName(m.Generation, s.Base, logSuffix)), int64(s.Size), i + 1},
-			ManifestFile{path.Join(dir, fileName(m.Generation, s.Base, indexSuffix)), indexPos(s.Entries), 0})
+			ManifestFile{path.Join(dir, fileName(m.Generation, s.Base, s.Edition, logSuffix)), int64(s.Size), s},
+			ManifestFile{path.Join(dir, fileName(m.Generation, s.Base, s.Edition, indexSuffix)), indexPos(s.Entries), nil})
 	}
 	return files
 }
 
-// walker returns a walker at the start of segment i of the manifest.
-func (m *Manifest) walker(cfg *Config, i int, file io.ReaderAt, encryptor *encryptor) *walker {
-	s := &m.Segments[i]
+// walker returns a walker at the start of a segment of the manifest.
+func (m *Manifest) walker(cfg *Config, s *Info, file io.ReaderAt, encryptor *encryptor) *walker {
 	return &walker{
-		seg: newSegment(cfg, m.Generation, s.Base), file: file, partition: uint64(cfg.Partition),
+		seg: newSegment(cfg, m.Generation, s.Base, s.Edition), file: file, partition: uint64(cfg.Partition),
 		end: s.Size, next: s.Base, encryptor: encryptor, readSize: windowMax, buffer: reusedBuffer(),
 	}
 }
@@ -43,23 +43,23 @@ func (m *Manifest) walker(cfg *Config, i int, file io.ReaderAt, encryptor *encry
 func (m *Manifest) Decrypted(cfg Config, f ManifestFile) (io.ReaderAt, error) {
 	cfg, err := cfg.withDefaults()
 	encryptor := cfg.encryptor(m.Generation)
-	if err != nil || encryptor == nil || f.log == 0 {
+	if err != nil || encryptor == nil || f.log == nil {
 		return nil, err
 	}
-	return &decryptedLog{cfg: &cfg, manifest: m, at: f.log - 1, encryptor: encryptor}, nil
+	return &decryptedLog{cfg: &cfg, manifest: m, info: f.log, encryptor: encryptor}, nil
 }
 
 // decryptedLog is the reader that Manifest.Decrypted returns.
 type decryptedLog struct {
 	cfg       *Config
 	manifest  *Manifest
-	at        int // index of the segment
+	info      *Info
 	encryptor *encryptor
 }
 
 // ReadAt implements io.ReaderAt.
 func (o *decryptedLog) ReadAt(b []byte, off int64) (int, error) {
-	w := o.manifest.walker(o.cfg, o.at, nil, o.encryptor)
+	w := o.manifest.walker(o.cfg, o.info, nil, o.encryptor)
 	file, err := o.cfg.source(byName).open(w.seg.logName)
 	if err != nil {
 		return 0, fmt.Errorf("segment: open %s: %w", w.seg.logName, err)
@@ -108,6 +108,6 @@ func (o *decryptedLog) entry(s *segment, off uint64) (e indexEntry, found bool) 
 		return indexEntry{}, false
 	}
 	defer f.Close()
-	e, found, err = searchIndexFile(f, s.indexIdentity(o.cfg.IndexInterval).seed(), o.manifest.Segments[o.at].Entries, target{byPosition: true, value: off})
+	e, found, err = searchIndexFile(f, s.indexIdentity(o.cfg.IndexInterval).seed(), o.info.Entries, target{byPosition: true, value: off})
 	return e, found && err == nil
 }

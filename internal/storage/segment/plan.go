@@ -15,6 +15,7 @@ type Plan struct {
 
 	cfg    *Config
 	want   target
+	search backSearch // completes want and count, before the read
 	count  uint32
 	bytes  int
 	spans  []span      // on disk, in order
@@ -36,10 +37,29 @@ type span struct {
 	memIndex []indexEntry
 	size     uint64 // average size of a message, in bytes
 	patches  []Patch
+	// unwritten holds the records after end that are only in memory. For a plan, it leaves out those that the tail
+	// serves, so it is empty except shortly after a swap.
+	unwritten []tailBatch
 }
 
-func (s *segment) span(end uint64) span {
-	return span{seg: s, end: end, onDisk: s.onDisk, memIndex: s.memIndex[:len(s.memIndex):len(s.memIndex)], size: s.size / s.messages(), patches: s.patches}
+// span returns the part of the segment before position end. It moves that end back to the first of the unwritten
+// batches that belong to the segment.
+func (s *segment) span(end uint64, sent, rewritten []tailBatch) span {
+	part := span{seg: s, end: end, onDisk: s.onDisk, size: s.size / max(s.messages(), 1), patches: s.patches}
+	if s.edition > 0 {
+		sent = rewritten
+	}
+	for _, b := range sent {
+		if b.seg == s {
+			part.end, part.unwritten = min(part.end, b.pos), append(part.unwritten, b)
+		}
+	}
+	n := len(s.memIndex)
+	for len(part.unwritten) > 0 && n > 0 && s.memIndex[n-1].pos >= part.end {
+		n--
+	}
+	part.memIndex = s.memIndex[:n:n]
+	return part
 }
 
 // Query selects the messages of a poll.
@@ -47,6 +67,7 @@ type Query struct {
 	// From is the first wanted offset or, with ByTime, the earliest wanted timestamp in µs.
 	From   uint64
 	ByTime bool
+	Last   bool   // select the last Count messages below the offset From
 	First  uint64 // messages below this offset are deleted, although a segment may still hold them
 	Count  uint32 // maximum number of messages
 	Bytes  int    // maximum size of the batches, except that the first message is always returned; 0 means ReplyMax
@@ -71,14 +92,20 @@ func (st *Store) Plan(q Query, p *Plan) {
 	if q.ByTime {
 		want = target{byTime: true, value: q.From, least: q.First}
 	}
-	if q.Count == 0 || want.offset() >= st.next || q.ByTime && q.From > st.time {
+	if q.Last {
+		want.value, p.search = st.segments.countBack(max(min(q.From, st.next), q.First), q.First, q.Count)
+		if want.value == p.search.below { // no message precedes those that were counted
+			p.count, p.search = p.count-p.search.wanted, backSearch{}
+		}
+	}
+	if p.count == 0 || want.offset() >= st.next || q.ByTime && q.From > st.time {
 		return
 	}
 	p.want = want
 	if i, ok := st.tail.find(want); ok {
-		p.takeMemory(st.tail.live()[i:])
-	} else if p.takeSpans(st.segments, &st.tail) {
-		p.takeMemory(st.tail.live())
+		p.takeMemory(st.tail.served()[i:])
+	} else if p.takeSpans(st) {
+		p.takeMemory(st.tail.served())
 	}
 }
 
@@ -101,22 +128,22 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 
 // takeSpans adds segments from the target up to the tail. It returns false if they satisfy
 // the request without the tail.
-func (p *Plan) takeSpans(segments segmentList, tail *tail) bool {
+func (p *Plan) takeSpans(st *Store) bool {
 	messages, bytes := uint64(0), uint64(0)
-	for _, s := range segments[segments.find(p.want):] {
-		end := tail.fileEnd(s)
+	for _, s := range st.segments[st.segments.find(p.want):] {
+		end := st.tail.fileEnd(s)
 		if end == 0 {
 			return true
 		}
-		p.spans = append(p.spans, s.span(end))
-		if len(p.spans) > 1 { // the first span may contribute as little as one message
+		p.spans = append(p.spans, s.span(end, st.tail.hiddenUnwritten(), st.rewriter.tail.unwritten()))
+		if len(p.spans) > 1 && s.base >= p.search.below { // the first span may contribute no message, and so may those that are searched
 			messages += s.messages()
 			bytes += end
 		}
 		if end < s.size {
 			return true
 		}
-		if messages >= uint64(p.count) || bytes >= uint64(p.bytes) {
+		if messages >= uint64(p.count) || messages > 0 && bytes >= uint64(p.bytes) {
 			return false
 		}
 	}
@@ -125,6 +152,10 @@ func (p *Plan) takeSpans(segments segmentList, tail *tail) bool {
 
 // Empty reports whether there is nothing to read.
 func (p *Plan) Empty() bool { return len(p.spans) == 0 && len(p.memory) == 0 }
+
+// Selected returns the number of messages that a Query with Last has selected, once the plan has been read. The reply
+// has fewer if they exceed its size.
+func (p *Plan) Selected() uint32 { return p.count }
 
 // OnDisk reports whether Read will do file I/O.
 func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }

@@ -40,32 +40,48 @@ type Reply struct {
 // the partition.
 func (p *Plan) Read(r *Reply) error {
 	r.reset()
-	for i := range p.spans {
-		full, err := p.readSpan(i, r)
-		if err != nil {
-			r.reset()
-			return err
+	err := p.read(r)
+	if err != nil {
+		r.reset()
+	}
+	return err
+}
+
+func (p *Plan) read(r *Reply) (err error) {
+	if p.search.wanted > 0 {
+		err = p.searchBack()
+	}
+	full := p.count == 0
+	for i := 0; i < len(p.spans) && !full && err == nil; i++ {
+		if p.spans[i].end > 0 {
+			full, err = p.readSpan(i, r)
 		}
-		if full {
-			return nil
+		if !full && err == nil {
+			full, err = p.readMemory(p.spans[i].unwritten, r)
 		}
 	}
-	for i := range p.memory {
-		b := p.memory[i].body
-		head, err := peekRecord(b)
-		if err != nil || !p.intact(&p.memory[i]) {
-			p.tailSuspect.Store(true)
-			r.reset()
-			return ErrStale
-		}
-		if full, err := r.add(p, b, &head); err != nil {
-			r.reset()
-			return err
-		} else if full {
-			return nil
-		}
+	if !full && err == nil {
+		_, err = p.readMemory(p.memory, r)
 	}
-	return nil
+	return err
+}
+
+// readMemory adds the wanted messages of batches in memory.
+func (p *Plan) readMemory(batches []tailBatch, r *Reply) (full bool, err error) {
+	for i := 0; i < len(batches) && !full && err == nil; i++ {
+		head, short := peekRecord(batches[i].body)
+		if short != nil || !p.intact(&batches[i]) {
+			return false, p.corruptInMemory()
+		}
+		full, err = r.add(p, batches[i].body, &head)
+	}
+	return full, err
+}
+
+// corruptInMemory makes the store check its batches in memory, and returns the error for the read.
+func (p *Plan) corruptInMemory() error {
+	p.tailSuspect.Store(true)
+	return ErrStale
 }
 
 func (r *Reply) reset() {
@@ -104,6 +120,9 @@ func (r *Reply) add(p *Plan, b batch.Batch, h *recordHead) (full bool, err error
 	if !p.wants(h) {
 		return false, nil
 	}
+	if b.IsBlock() {
+		return r.appendBlock(p, b)
+	}
 	from := uint32(0)
 	if p.want.offset() > h.base {
 		from = uint32(p.want.offset() - h.base)
@@ -114,17 +133,22 @@ func (r *Reply) add(p *Plan, b batch.Batch, h *recordHead) (full bool, err error
 	} else {
 		to = r.appendFrames(p, b, from, to)
 	}
-	switch first := h.base + uint64(from); {
-	case to == from:
+	if to == from {
 		return true, err
+	}
+	r.count(to-from, h.base+uint64(from), h.base+uint64(to)-1)
+	return to < h.count || r.Count >= p.count, nil
+}
+
+// count records that messages with offsets from first to last were appended.
+func (r *Reply) count(messages uint32, first, last uint64) {
+	switch {
 	case r.Count == 0:
 		r.First = first
-	case !continues(r.Last+1, first):
-		panic(fmt.Sprintf("segment: reply goes from offset %d to offset %d, but its offsets must be consecutive; this is a bug in galgo", r.Last, first))
+	case first <= r.Last:
+		panic(fmt.Sprintf("segment: reply goes from offset %d to offset %d, but its offsets must ascend; this is a bug in galgo", r.Last, first))
 	}
-	r.Count += to - from
-	r.Last = h.base + uint64(to) - 1
-	return to < h.count || r.Count >= p.count, nil
+	r.Count, r.Last = r.Count+messages, last
 }
 
 // appendFrames appends the messages from..to-1 of a batch without a copy, and returns the end of those that fit.

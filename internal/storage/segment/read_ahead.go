@@ -18,7 +18,7 @@ func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	a.Reset()
 	next := r.Last + 1
 	switch {
-	case r.Count == 0, len(p.spans) == 0, !p.plain(&p.spans[0]):
+	case r.Count == 0, len(p.spans) == 0, !p.plain(&p.spans[0]), len(p.spans[0].unwritten) > 0:
 		return false
 	case len(p.spans) > 1 && next >= p.spans[1].seg.base, len(p.memory) > 0 && next >= p.memory[0].base:
 		return false
@@ -43,7 +43,7 @@ func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	if !a.whole || len(p.spans) == 0 || p.spans[0].seg != a.plan.spans[0].seg || !p.plain(&p.spans[0]) {
 		return false
 	}
-	if p.want != a.plan.want || p.count != a.plan.count || p.bytes != a.bytes {
+	if p.want != a.plan.want || p.search.wanted > 0 || p.count != a.plan.count || p.bytes != a.bytes {
 		return false
 	}
 	*r, a.reply, a.whole = a.reply, *r, false

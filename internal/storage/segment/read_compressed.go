@@ -47,22 +47,58 @@ func (r *Reply) appendCompressed(p *Plan, b batch.Batch, from, to uint32) (uint3
 		r.append(b)
 		return b.MessageCount(), nil
 	}
-	space := min(b.PolledSize(), p.bytes-r.Bytes)
+	space := r.reserve(p, b, to-from)
+	out, n, err := p.Decompression.Pool.Append(r.decompressed, b, compression.Selection{Group: p.cfg.Group, From: from, To: to, Bytes: space, AtLeastOne: r.Count == 0})
+	if err != nil {
+		return from, p.undecodable(b, err)
+	}
+	r.appendDecompressed(out)
+	return from + n, nil
+}
+
+// appendBlock appends the wanted messages of a block, and reports whether the reply is full.
+func (r *Reply) appendBlock(p *Plan, b batch.Batch) (full bool, err error) {
+	if b.Messages() == 0 {
+		return false, nil
+	}
+	want := compression.BlockSelection{Group: p.cfg.Group, Offset: p.want.offset(), Count: p.count - r.Count, AtLeastOne: r.Count == 0}
+	if want.Bytes = r.reserve(p, b, min(want.Count, b.Messages())); p.want.byTime {
+		want.Time = p.want.value
+	}
+	out, got, err := p.Decompression.Pool.AppendBlock(r.decompressed, b, want)
+	if got.Messages > 0 {
+		r.appendDecompressed(out)
+		r.count(got.Messages, got.First, got.Last)
+	}
+	return got.More || r.Count >= p.count, p.undecodable(b, err)
+}
+
+// reserve prepares Reply.decompressed for some messages of a compressed batch, and returns the bytes that they may take.
+func (r *Reply) reserve(p *Plan, b batch.Batch, messages uint32) (space int) {
+	space = min(b.PolledSize(), p.bytes-r.Bytes)
 	// The buffer has room for twice the mean size of the wanted messages, and grows if they are larger.
-	likely := min(space, 2*batch.HeaderSize+int(2*uint64(b.PolledSize())*uint64(to-from)/uint64(b.MessageCount())))
+	likely := min(space, 2*batch.HeaderSize+int(2*uint64(b.PolledSize())*uint64(messages)/uint64(b.Messages())))
 	if memory := p.Decompression.Memory; memory != nil {
 		space = min(space, memory.Reserve(r.Bytes+space)-r.Bytes)
 	}
 	if likely = min(likely, space); cap(r.decompressed) < likely {
 		r.decompressed = r.buffer(max(likely, min(r.Bytes, decompressedMin)))[:0]
 	}
-	out, n, err := p.Decompression.Pool.Append(r.decompressed, b, compression.Selection{Group: p.cfg.Group, From: from, To: to, Bytes: space, AtLeastOne: r.Count == 0})
-	if err != nil {
-		return from, &CorruptionError{Kind: errUndecodable, Group: p.cfg.Group, File: Dir(p.cfg.Group), Reason: fmt.Sprintf("offset %d: %v", b.BaseOffset(), err)}
+	return space
+}
+
+// appendDecompressed appends the batches that were written to Reply.decompressed.
+func (r *Reply) appendDecompressed(out []byte) {
+	for b := range batch.All(out) {
+		r.append(b)
 	}
-	if n > 0 {
-		r.append(out[:len(out):len(out)])
-		r.decompressed = out[len(out):]
+	r.decompressed = out[len(out):]
+}
+
+// undecodable converts an error of the decompression of a batch, which may be nil.
+func (p *Plan) undecodable(b batch.Batch, err error) error {
+	if err == nil {
+		return nil
 	}
-	return from + n, nil
+	return &CorruptionError{Kind: errUndecodable, Group: p.cfg.Group, File: Dir(p.cfg.Group), Reason: fmt.Sprintf("offset %d: %v", b.BaseOffset(), err)}
 }

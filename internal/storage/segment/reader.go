@@ -26,14 +26,14 @@ type Reader struct {
 	file    readable
 	buffer  func(n int) []byte
 	entries []indexEntry // the entries that the current segment's index must have
-	memory  []tailBatch  // batches to read after those in files
+	memory  []tailBatch  // the batches of the current segment that follow those in its file
 	problem func(error)
 }
 
 // Reader returns a reader at the first retained message. It calls problem for every index that does
 // not match its .log file. Such an index loses no data, because the server rebuilds it.
 func (st *Store) Reader(problem func(error)) *Reader {
-	return &Reader{st: st, buffer: reusedBuffer(), memory: st.tail.live(), problem: problem}
+	return &Reader{st: st, buffer: reusedBuffer(), problem: problem}
 }
 
 // Next returns the next batch, decrypted, and its location. The batch is nil at the end, and valid
@@ -41,11 +41,16 @@ func (st *Store) Reader(problem func(error)) *Reader {
 func (r *Reader) Next() ([]byte, Location, error) {
 	for {
 		if r.w == nil {
-			if more, err := r.openSegment(); err != nil {
-				return nil, Location{}, err
-			} else if !more {
+			if len(r.memory) > 0 {
 				return r.nextInMemory()
 			}
+			if r.next == len(r.st.segments) {
+				return nil, Location{}, nil
+			}
+			if err := r.openSegment(); err != nil {
+				return nil, Location{}, err
+			}
+			continue
 		}
 		at := Location{r.w.seg.logName, r.w.pos}
 		b, head, err := r.w.record()
@@ -75,35 +80,32 @@ func (r *Reader) Close() {
 	r.file, r.w = nil, nil
 }
 
-// openSegment opens the next segment. more is false if all remaining batches are in memory.
-func (r *Reader) openSegment() (more bool, err error) {
-	if r.next == len(r.st.segments) {
-		return false, nil
-	}
+// openSegment moves to the next segment, and opens its file unless all its batches are in memory.
+func (r *Reader) openSegment() (err error) {
 	s := r.st.segments[r.next]
-	end := r.st.tail.fileEnd(s)
-	if end == 0 {
-		return false, nil
+	part := s.span(s.size, r.st.tail.unwritten(), r.st.rewriter.tail.unwritten())
+	r.next, r.memory = r.next+1, part.unwritten
+	if part.end == 0 {
+		return nil
 	}
-	r.next++
 	if r.file, err = r.st.cfg.source(cached).open(s.logName); err != nil {
-		return false, err
+		return err
 	}
 	r.entries = r.entries[:0]
 	r.w = &walker{
-		seg: s, file: r.file, partition: uint64(r.st.cfg.Partition), end: end, next: s.base,
+		seg: s, file: r.file, partition: uint64(r.st.cfg.Partition), end: part.end, next: s.base,
 		encryptor: r.st.cfg.encryptor(s.generation), readSize: windowMax, buffer: r.buffer,
 	}
-	return true, nil
+	return nil
 }
 
 // endSegment closes the current segment, and compares its index and its last offset with the
 // records that were read.
 func (r *Reader) endSegment() error {
-	s, end := r.w.seg, r.w.next
+	s, end, whole := r.w.seg, r.w.next, r.w.end == r.w.seg.size
 	err := r.compareIndex(s)
 	r.Close()
-	if err == nil && r.st.tail.fileEnd(s) == s.size && !continues(end, s.last+1) {
+	if err == nil && whole && end != s.last+1 {
 		err = &CorruptionError{Kind: ErrCorrupt, Group: s.group, File: s.logName, Pos: s.size,
 			Reason: fmt.Sprintf("the segment ends at offset %d, but the checkpoint says %d", end, s.last+1)}
 	}
@@ -138,12 +140,9 @@ func (r *Reader) compareIndex(s *segment) error {
 	return nil
 }
 
-// nextInMemory returns the next batch of the tail. Right after recovery, these are the batches that
+// nextInMemory returns the next unwritten batch. Right after recovery, these are the batches that
 // only the write-ahead log holds.
 func (r *Reader) nextInMemory() ([]byte, Location, error) {
-	if len(r.memory) == 0 {
-		return nil, Location{}, nil
-	}
 	item := &r.memory[0]
 	r.memory = r.memory[1:]
 	at := Location{item.seg.logName, item.pos}

@@ -46,10 +46,10 @@ func (st *Store) Recover(op, logFrom uint64) error {
 // remove, and apply does it.
 type recovery struct {
 	st          *Store
-	op          uint64            // of the checkpoint
-	replayable  bool              // the write-ahead log holds every operation above the checkpoint
-	logs        map[uint64]uint64 // sizes of the .log files found, by base offset
-	indexed     map[Name]bool     // index files with more entries than the checkpoint lists
+	op          uint64              // of the checkpoint
+	replayable  bool                // the write-ahead log holds every operation above the checkpoint
+	logs        map[*segment]uint64 // sizes of the .log files found
+	indexed     map[Name]bool       // index files with more entries than the checkpoint lists
 	truncations []truncation
 	removals    []namedFile
 }
@@ -64,20 +64,20 @@ type truncation struct {
 // the write-ahead log accounts for. It changes nothing.
 func (r *recovery) inspect(entries []disk.Entry) error {
 	files, _ := sortNames(entries) // files with other names are left alone
-	r.logs = make(map[uint64]uint64, len(r.st.segments))
+	r.logs = make(map[*segment]uint64, len(r.st.segments))
 	r.indexed = make(map[Name]bool)
 	for _, f := range files {
 		if err := r.inspectFile(f); err != nil {
 			return err
 		}
 	}
-	for _, s := range r.st.segments {
-		size, ok := r.logs[s.base]
+	for _, s := range r.st.withFiles() {
+		size, ok := r.logs[s]
 		if size < s.size && r.st.cfg.AllowMissing {
 			r.st.missing = append(r.st.missing, s.position(size, 0))
 			continue
 		}
-		if !ok {
+		if !ok && s.size > 0 {
 			return r.corruption(ErrMissing, s.logName, 0, "the checkpoint lists the file, but it does not exist")
 		}
 		if size < s.size {
@@ -95,7 +95,7 @@ func (r *recovery) inspectFile(f namedFile) error {
 		r.truncateTo(f, uint64(indexPos(s.onDisk)))
 		return nil
 	case s != nil:
-		r.logs[s.base] = f.size
+		r.logs[s] = f.size
 		if f.size > s.size && !r.replayable {
 			if err := r.checkBeyond(f, s.size, s.last+1, s.time); err != nil {
 				return err
@@ -105,7 +105,7 @@ func (r *recovery) inspectFile(f namedFile) error {
 		return nil
 	case r.obsolete(f):
 	case r.newer(f):
-		if end := r.st.cfg.directEnd(f.Generation, f.Base); end > 0 && !f.Index {
+		if end := r.st.cfg.directEnd(f.Generation, f.Base, f.Edition); end > 0 && !f.Index {
 			r.truncateTo(f, end)
 			return nil
 		}
@@ -132,20 +132,39 @@ func (r *recovery) segmentOf(f namedFile) *segment {
 	if f.Generation != r.st.generation {
 		return nil
 	}
-	i := r.st.segments.find(target{value: f.Base})
-	if i == len(r.st.segments) || r.st.segments[i].base != f.Base {
-		return nil
+	for _, s := range [...]*segment{r.covering(f.Base), r.st.rewriter.seg} {
+		if s != nil && s.size > 0 && s.base == f.Base && s.edition == f.Edition {
+			return s
+		}
 	}
-	return r.st.segments[i]
+	return nil
 }
 
-// obsolete reports whether the segment of a file was dropped before the checkpoint.
+// covering returns the first segment of the checkpoint that ends at or after an offset, or nil.
+func (r *recovery) covering(offset uint64) *segment {
+	if i := r.st.Find(offset); i < len(r.st.segments) {
+		return r.st.segments[i]
+	}
+	return nil
+}
+
+// obsolete reports whether the segment of a file was dropped or replaced before the checkpoint.
 func (r *recovery) obsolete(f namedFile) bool {
-	return f.Generation < r.st.generation || f.Generation == r.st.generation && f.Base < r.st.low
+	switch s := r.covering(f.Base); {
+	case f.Edition > 0:
+		return !r.newer(f)
+	case f.Generation != r.st.generation:
+		return f.Generation < r.st.generation
+	default:
+		return f.Base < r.st.low || s != nil && s.edition > 0
+	}
 }
 
 // newer reports whether the segment of a file was started after the checkpoint.
 func (r *recovery) newer(f namedFile) bool {
+	if f.Edition > 0 {
+		return f.Edition > r.op || r.st.rewriter.seg != nil && r.st.rewriter.seg.edition == f.Edition
+	}
 	return f.Generation > r.st.generation || f.Base >= r.st.next
 }
 
@@ -165,7 +184,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 	}
 	defer file.Close()
 	w := walker{
-		seg: newSegment(&r.st.cfg, f.Generation, f.Base), file: file, partition: uint64(r.st.cfg.Partition), pos: pos, end: f.size, next: next, time: time,
+		seg: newSegment(&r.st.cfg, f.Generation, f.Base, f.Edition), file: file, partition: uint64(r.st.cfg.Partition), pos: pos, end: f.size, next: next, time: time,
 		encryptor: r.st.cfg.encryptor(f.Generation), readSize: batch.HeaderSize, buffer: func(n int) []byte { return make([]byte, n) },
 	}
 	b, _, err := w.record()
@@ -185,7 +204,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
-	return (reused || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
+	return f.Edition == 0 && (reused || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
 }
 
 func (r *recovery) corruption(kind error, file string, pos uint64, reason string) error {
@@ -230,17 +249,15 @@ func truncateFile(d disk.Disk, t truncation) error {
 	return nil
 }
 
-// recreateNewest creates an empty .log file for the active segment if its file is missing, so that
-// new batches can be written.
-func (r *recovery) recreateNewest() error {
-	s, cfg := r.st.segments.active(), &r.st.cfg
-	if s == nil {
-		return nil
+// recreateNewest creates an empty .log file for the active segment and for the replacement if theirs
+// is missing, so that new batches can be written.
+func (r *recovery) recreateNewest() (err error) {
+	for _, s := range [...]*segment{r.st.segments.active(), r.st.rewriter.seg} {
+		if _, there := r.logs[s]; s != nil && s.size > 0 && !there && err == nil {
+			err = (&RepairJob{File: s.logName, cfg: &r.st.cfg, seg: s}).Run()
+		}
 	}
-	if _, there := r.logs[s.base]; there {
-		return nil
-	}
-	return (&RepairJob{File: s.logName, cfg: cfg, seg: s}).Run()
+	return err
 }
 
 // FoundStaged reports whether Recover has found files of an unfinished Transfer.
@@ -251,7 +268,7 @@ func (st *Store) FoundStaged() bool { return st.staged }
 // brings back some of the files.
 func (st *Store) MissingBelow() Position {
 	for _, at := range slices.Backward(st.missing) {
-		if i := st.segments.find(target{value: at.Base}); at.Pos == 0 && i < len(st.segments) && st.segments[i].sealed {
+		if i := st.segments.find(target{value: at.Base}); at.Pos == 0 && i < len(st.segments) && st.segments[i].sealed && st.segments[i].edition == at.Edition {
 			return Position{Generation: at.Generation, Base: st.segments[i].last + 1}
 		}
 	}

@@ -44,7 +44,7 @@ func (st *Store) NextRemove() *RemoveJob {
 	for _, s := range st.obsolete[:n] {
 		s.release()
 	}
-	full := slices.DeleteFunc(slices.Clone(st.obsolete[:n]), st.cfg.short) // recovery recognises a reused file by its full size
+	full := slices.DeleteFunc(slices.Clone(st.obsolete[:n]), st.cfg.notReusable)
 	st.removing = &RemoveJob{cfg: &st.cfg, segments: st.obsolete[:n:n], kept: st.reuse.worthKeeping(full), spares: slices.Clone(st.reuse.dropped)}
 	return st.removing
 }
@@ -67,7 +67,7 @@ func (st *Store) Remove() *RemoveJob {
 		return nil
 	}
 	st.end()
-	st.removing = &RemoveJob{cfg: &st.cfg, segments: slices.Concat(st.obsolete, st.segments), whole: true}
+	st.removing = &RemoveJob{cfg: &st.cfg, segments: st.withFiles(), whole: true}
 	return st.removing
 }
 
@@ -81,11 +81,20 @@ func (st *Store) Close() error {
 	return nil
 }
 
+// withFiles returns all segments that may have files.
+func (st *Store) withFiles() []*segment {
+	all := slices.Concat(st.obsolete, st.segments)
+	if st.rewriter.seg != nil {
+		all = append(all, st.rewriter.seg)
+	}
+	return all
+}
+
 func (st *Store) inFlight() bool { return st.job != nil || st.removing != nil || st.directInFlight > 0 }
 
 func (st *Store) end() {
 	st.closed = true
-	for _, s := range slices.Concat(st.segments, st.obsolete) {
+	for _, s := range st.withFiles() {
 		s.gone.Store(true)
 		s.release()
 		st.cfg.Files.dropSegment(s)
@@ -194,7 +203,7 @@ func sortNames(entries []disk.Entry) (ours []namedFile, foreign []string) {
 		ours = append(ours, namedFile{n, e.Name, uint64(e.Size)})
 	}
 	slices.SortFunc(ours, func(a, b namedFile) int {
-		c := cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Base, b.Base))
+		c := cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Base, b.Base), cmp.Compare(a.Edition, b.Edition))
 		if c == 0 && a.Index != b.Index {
 			if a.Index {
 				return -1

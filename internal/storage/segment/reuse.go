@@ -53,6 +53,10 @@ func (st *Store) idleTruncation() *segment {
 // hasExcess reports whether the .log file may have bytes after the committed ones.
 func (s *segment) hasExcess() bool { return s.reused || s.directEnd > s.size }
 
+// notReusable reports whether the .log file of a dropped segment must be removed. Recovery recognises a reused file by
+// its full size. Compaction must not leave the values that it has removed in a file.
+func (c *Config) notReusable(s *segment) bool { return c.short(s) || s.replaced || s.edition > 0 }
+
 // worthKeeping picks the segments of a removal whose .log files become spares.
 func (r *reuse) worthKeeping(due []*segment) (kept []*segment) {
 	for _, s := range due {
@@ -80,7 +84,7 @@ func (r *reuse) addSpares(kept []*segment, generation uint64) {
 // spareFor assigns a spare to a segment that has no file yet. It returns nil if the segment needs
 // no spare, or if there is none.
 func (r *reuse) spareFor(s *segment) *segment {
-	if s.created || s.createTried || len(r.spares) == 0 {
+	if s.created || s.createTried || s.edition > 0 || len(r.spares) == 0 {
 		return nil
 	}
 	spare := r.spares[0]

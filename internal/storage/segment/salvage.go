@@ -88,8 +88,8 @@ func (r *salvageReader) skipBatch() {
 	if i := sort.Search(len(boundaries), func(i int) bool { return boundaries[i].pos > r.pos }); i < len(boundaries) {
 		limit = boundaries[i]
 	}
-	if h, ok := r.headAt(r.pos); ok && continues(r.next, h.base) && r.pos+h.length <= limit.pos {
-		if after, ok := r.headAt(r.pos + h.length); ok && continues(h.end(), after.base) {
+	if h, ok := r.headAt(r.pos); ok && h.base == r.next && r.pos+h.length <= limit.pos {
+		if after, ok := r.headAt(r.pos + h.length); ok && after.base == h.end() {
 			r.moveTo(r.pos+h.length, after.base)
 			return
 		}
@@ -128,12 +128,12 @@ func (r *salvageReader) scan(limit indexEntry) indexEntry {
 func (r *salvageReader) follow(pos uint64, h recordHead, limit indexEntry) (uint64, bool) {
 	for pos+h.length < limit.pos {
 		after, ok := r.headAt(pos + h.length)
-		if !ok || !continues(h.end(), after.base) || after.time <= h.time {
+		if !ok || after.base != h.end() || after.time <= h.time {
 			return pos, false
 		}
 		pos, h = pos+h.length, after
 	}
-	return pos, pos+h.length == limit.pos && (limit.pos == r.end || continues(h.end(), limit.offset))
+	return pos, pos+h.length == limit.pos && (limit.pos == r.end || limit.offset == h.end())
 }
 
 func (r *salvageReader) headAt(pos uint64) (recordHead, bool) {

@@ -22,11 +22,12 @@ type Position struct {
 	Generation, Base uint64 // of the segment
 	Pos              uint64 // bytes
 	Offset           uint64 // of the batch that starts at Pos; 0 if only the byte position is known
+	Edition          uint64 // of the segment
 }
 
 // SameSegment reports whether both positions are in the same segment.
 func (s Position) SameSegment(o Position) bool {
-	return s.Generation == o.Generation && s.Base == o.Base
+	return s.Generation == o.Generation && s.Base == o.Base && s.Edition == o.Edition
 }
 
 // Before reports whether s is in an older segment than o, or earlier in the same one.
@@ -35,7 +36,7 @@ func (s Position) Before(o Position) bool {
 }
 
 func (s *segment) position(pos, offset uint64) Position {
-	return Position{s.generation, s.base, pos, offset}
+	return Position{s.generation, s.base, pos, offset, s.edition}
 }
 
 // Scanner reads the batches that were committed in one segment when the scanner was made, for the
@@ -43,29 +44,29 @@ func (s *segment) position(pos, offset uint64) Position {
 // ErrStale if the segment has been dropped.
 type Scanner struct {
 	span
-	cfg       *Config
-	unwritten []tailBatch // batches in memory that follow the span
+	cfg *Config
 }
 
-// Scan returns a scanner for the segment of a position, or nil if there is no such segment.
+// Scan returns a scanner for the segment or the replacement at a position, or nil if there is none.
 func (st *Store) Scan(at Position) *Scanner {
-	s := st.segmentFrom(at)
-	if s == nil || s.base != at.Base {
-		return nil
-	}
-	x := &Scanner{span: s.span(s.size), cfg: &st.cfg}
-	for _, b := range st.tail.unwritten() {
-		if b.seg == s {
-			x.end, x.unwritten = min(x.end, b.pos), append(x.unwritten, b)
+	for _, s := range [...]*segment{st.segmentFrom(at), st.rewriter.seg} {
+		if s != nil && !st.closed && s.position(0, 0).SameSegment(at) {
+			return &Scanner{s.span(s.size, st.tail.unwritten(), st.rewriter.tail.unwritten()), &st.cfg}
 		}
 	}
-	return x
+	return nil
 }
 
 // Seek returns the position at if its segment is retained, and otherwise the start of the next
 // segment. It returns false if there is no next segment.
+//
+// A position within a segment that has been replaced leads past the replacement. A slow scrub would
+// otherwise never get beyond a segment that is compacted again and again.
 func (st *Store) Seek(at Position) (Position, bool) {
 	s := st.segmentFrom(at)
+	if s != nil && s.base == at.Base && s.edition != at.Edition && at.Pos > 0 {
+		s = st.segmentFrom(Position{Generation: at.Generation, Base: at.Base + 1})
+	}
 	if s != nil && (s.base != at.Base || at.Pos == 0) {
 		at = s.position(0, s.base)
 	}
@@ -87,7 +88,7 @@ func (st *Store) segmentFrom(at Position) *segment {
 func (x *Scanner) On(d disk.Disk) *Scanner {
 	cfg := *x.cfg
 	cfg.Disk = d
-	return &Scanner{x.span, &cfg, x.unwritten}
+	return &Scanner{x.span, &cfg}
 }
 
 // File returns the name of the segment's .log file.

@@ -20,14 +20,16 @@ const (
 type segment struct {
 	group      uint64
 	generation uint64
-	base       uint64 // offset of the first message
+	base       uint64 // first offset
+	edition    uint64 // see Info
 	logName    string
 	indexName  string
 
 	// The fields from size to droppedAt belong to the store's goroutine. Sizes and positions are in
 	// bytes of the .log file.
 	size    uint64 // of committed records, written or not
-	last    uint64 // offset of the last message
+	last    uint64 // last offset
+	removed uint64 // see Info
 	time    uint64 // timestamp of the last batch, in µs
 	sealed  bool   // takes no more batches
 	indexed uint64 // position of the last indexed record
@@ -44,6 +46,7 @@ type segment struct {
 	truncateDue     bool    // the .log file must be truncated after its last message; no direct writes until then
 	patches         []Patch // of the .log file, sorted; copy-on-write, so plans may keep the slice
 	newIndex        []Patch // the patch of the index, if any
+	replaced        bool    // a rewrite has dropped the segment
 	droppedAt       uint64  // op that dropped the segment
 
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
@@ -65,17 +68,25 @@ type segment struct {
 }
 
 // newSegment returns an empty segment. It does no I/O.
-func newSegment(cfg *Config, generation, base uint64) *segment {
+func newSegment(cfg *Config, generation, base, edition uint64) *segment {
 	return &segment{
-		group: cfg.Group, generation: generation, base: base,
-		logName:   path.Join(cfg.Dir, fileName(generation, base, logSuffix)),
-		indexName: path.Join(cfg.Dir, fileName(generation, base, indexSuffix)),
+		group: cfg.Group, generation: generation, base: base, edition: edition,
+		logName:   path.Join(cfg.Dir, fileName(generation, base, edition, logSuffix)),
+		indexName: path.Join(cfg.Dir, fileName(generation, base, edition, indexSuffix)),
 	}
 }
 
 func (s *segment) entries() uint32 { return s.onDisk + uint32(len(s.memIndex)) }
 
-func (s *segment) messages() uint64 { return MessagesBetween(s.base, s.last+1) }
+func (s *segment) messages() uint64 { return s.next() - s.base - s.removed }
+
+// next returns the offset with which the next record must start.
+func (s *segment) next() uint64 {
+	if s.size == 0 {
+		return s.base
+	}
+	return s.last + 1
+}
 
 // append adds a record of size bytes and returns its position in the .log file. The record gets an
 // index entry if the last one is interval bytes or more before it.

@@ -10,13 +10,15 @@ import (
 type Store struct {
 	cfg Config
 
-	// These fields depend only on the calls of Append, Seal, DropThrough and Purge. Manifest returns them.
+	// These fields depend only on the calls of Append, Seal, DropThrough, Purge and the Rewriter. Manifest returns them.
 	generation uint64 // of the last purge
 	low        uint64 // first retained offset; next if nothing is retained
 	next       uint64 // offset of the next message
 	time       uint64 // timestamp of the last batch in µs; it increases across purges too
 	bytes      uint64 // size of all segments
+	removed    uint64 // sum of Info.Removed
 	segments   segmentList
+	rewriter   Rewriter
 
 	tail    tail
 	suspect atomic.Bool // a batch in the tail failed its checksum; see CheckTail
@@ -54,16 +56,24 @@ func New(cfg Config, m Manifest) (*Store, error) {
 		return nil, err
 	}
 	st := &Store{cfg: cfg, generation: m.Generation, low: m.Low, next: m.Next, time: m.Time}
-	st.tail.before = m.Time
+	st.tail.before, st.rewriter.st = m.Time, st
 	for _, info := range m.Segments {
-		s := newSegment(&st.cfg, m.Generation, info.Base)
-		s.size, s.last, s.time, s.sealed = info.Size, info.Last, info.Time, info.Sealed
-		s.indexed, s.onDisk = info.Indexed, info.Entries
-		s.created, s.nameDurable, s.directEnd = true, true, cfg.directEnd(m.Generation, info.Base)
-		st.segments = append(st.segments, s)
-		st.bytes += info.Size
+		st.segments = append(st.segments, storedSegment(&st.cfg, m.Generation, info))
+		st.bytes, st.removed = st.bytes+info.Size, st.removed+info.Removed
+	}
+	if m.Replacement.Edition > 0 {
+		st.rewriter.seg, st.rewriter.last = storedSegment(&st.cfg, m.Generation, m.Replacement), m.ReplacedLast
 	}
 	return st, nil
+}
+
+// storedSegment returns a segment of a checkpoint. Only an empty replacement has no files.
+func storedSegment(cfg *Config, generation uint64, info Info) *segment {
+	s := newSegment(cfg, generation, info.Base, info.Edition)
+	s.size, s.last, s.removed, s.time, s.sealed = info.Size, info.Last, info.Removed, info.Time, info.Sealed
+	s.indexed, s.onDisk = info.Indexed, info.Entries
+	s.created, s.nameDurable, s.directEnd = s.size > 0, s.size > 0, cfg.directEnd(generation, s.base, s.edition)
+	return s
 }
 
 // Batch is a committed batch of messages.
@@ -108,7 +118,7 @@ func (st *Store) DropThrough(last, op uint64) (dropped int) {
 		if !s.sealed || s.last > last {
 			break
 		}
-		st.bytes -= s.size
+		st.bytes, st.removed = st.bytes-s.size, st.removed-s.removed
 		st.low = s.last + 1
 		dropped++
 	}
@@ -118,6 +128,9 @@ func (st *Store) DropThrough(last, op uint64) (dropped int) {
 	st.discard(st.segments[:dropped], op)
 	st.segments = append(segmentList(nil), st.segments[dropped:]...)
 	st.tail.dropBelow(st.low)
+	if r := st.rewriter.seg; r != nil && r.base < st.low {
+		st.rewriter.Abandon(op)
+	}
 	st.publish()
 	return dropped
 }
@@ -127,9 +140,10 @@ func (st *Store) DropThrough(last, op uint64) (dropped int) {
 func (st *Store) Purge(generation, op uint64) {
 	st.discard(st.segments, op)
 	st.segments = nil
+	st.rewriter.Abandon(op)
 	st.DropSpares()
 	st.tail.clear()
-	st.generation, st.next, st.low, st.bytes = generation, 0, 0, 0
+	st.generation, st.next, st.low, st.bytes, st.removed = generation, 0, 0, 0, 0
 	st.publish()
 }
 
@@ -142,8 +156,8 @@ func (st *Store) active(base uint64) *segment {
 	if s := st.segments.active(); s != nil {
 		return s
 	}
-	seg := newSegment(&st.cfg, st.generation, base)
-	seg.directEnd = st.cfg.directEnd(st.generation, base)
+	seg := newSegment(&st.cfg, st.generation, base, 0)
+	seg.directEnd = st.cfg.directEnd(st.generation, base, 0)
 	if seg.directEnd > 0 { // Recover has kept its file
 		seg.created, seg.nameDurable = true, true
 	}
@@ -164,7 +178,7 @@ func (st *Store) discard(segments []*segment, op uint64) {
 
 // Unwritten returns the size in bytes of the committed batches that are not written to a segment
 // file yet.
-func (st *Store) Unwritten() uint64 { return st.tail.unwrittenBytes }
+func (st *Store) Unwritten() uint64 { return st.tail.unwrittenBytes + st.rewriter.tail.unwrittenBytes }
 
 // WrittenBelow returns the offset below which all committed messages are in the files. Batches that
 // the files hold from that offset on may never be committed.
@@ -200,6 +214,17 @@ func (st *Store) Time() uint64 { return st.time }
 // Bytes returns the size of all segments, including batches that are not written yet.
 func (st *Store) Bytes() uint64 { return st.bytes }
 
+// Messages returns the number of messages from an offset of the oldest segment on. If that segment has gaps, the result
+// may include some before the offset.
+func (st *Store) Messages(first uint64) uint64 {
+	n := st.next - st.low - st.removed
+	if first > st.low {
+		oldest := st.segments[0]
+		n -= oldest.messages() - min(oldest.messages(), oldest.next()-first)
+	}
+	return n
+}
+
 // Len returns the number of segments.
 func (st *Store) Len() int { return len(st.segments) }
 
@@ -222,7 +247,7 @@ func (u *Usage) Load() (resident, unwritten, obsolete uint64) {
 func (st *Store) Usage() *Usage { return &st.usage }
 
 func (st *Store) publish() {
-	st.usage.resident.Store(uint64(st.tail.bytes))
-	st.usage.unwritten.Store(st.tail.unwrittenBytes)
+	st.usage.resident.Store(uint64(st.tail.bytes + st.rewriter.tail.bytes))
+	st.usage.unwritten.Store(st.Unwritten())
 	st.usage.obsolete.Store(uint64(len(st.obsolete)))
 }

@@ -33,13 +33,29 @@ type tail struct {
 	first   uint64 // number of items[head]
 	written uint64 // number of the first batch that is not written
 	bytes   int    // of all bodies
-	before  uint64 // timestamp of the batch before the front, in µs; 0 if there is none
+	hidden  uint64 // polls get no batch with a lower number from here; see hideThrough
+	before  uint64 // timestamp of the batch before those that are served, in µs; 0 if there is none
 
 	unwrittenBytes    uint64
 	unwrittenMessages uint64
 }
 
 func (t *tail) live() []tailBatch { return t.items[t.head:] }
+
+// served returns the batches that polls get from the tail.
+func (t *tail) served() []tailBatch { return t.live()[max(t.hidden, t.first)-t.first:] }
+
+// hiddenUnwritten returns the unwritten batches before those that are served.
+func (t *tail) hiddenUnwritten() []tailBatch {
+	return t.unwritten()[:max(t.hidden, t.written)-t.written]
+}
+
+// hideThrough stops serving the batches up to an offset, because a swap has replaced the newest of them. They cannot be
+// dropped, since those of older segments may still have to be written. time is the timestamp of the last one.
+func (t *tail) hideThrough(last, time uint64) {
+	t.hidden, t.before = max(t.hidden, t.first+uint64(findOffset(t.live(), last+1))), max(t.before, time)
+	t.evict(t.bytes)
+}
 
 func (t *tail) len() int { return len(t.items) - t.head }
 
@@ -86,9 +102,9 @@ func (t *tail) markWritten(end uint64) {
 	}
 }
 
-// evict drops written batches from the front until at most keep bytes are left.
+// evict drops written batches from the front until at most keep bytes are left, and no hidden one.
 func (t *tail) evict(keep int) {
-	for t.bytes > keep && t.first < t.written {
+	for (t.bytes > keep || t.first < t.hidden) && t.first < t.written {
 		t.pop()
 	}
 }
@@ -105,7 +121,7 @@ func (t *tail) dropBelow(offset uint64) {
 
 func (t *tail) pop() {
 	r := t.front()
-	t.before = r.time
+	t.before = max(t.before, r.time)
 	t.bytes -= len(r.body)
 	*r = tailBatch{}
 	t.head++
@@ -122,42 +138,41 @@ func (t *tail) clear() {
 	*t = tail{items: t.items[:0], first: end, written: end}
 }
 
-// findOffset returns the index in live() of the batch that holds offset, which
-// must not be below the front; len if it is beyond the newest.
-func (t *tail) findOffset(offset uint64) int {
-	live := t.live()
-	return sort.Search(len(live), func(i int) bool { return live[i].end() > offset })
+// findOffset returns the index of the batch that holds offset, which must not be below the first
+// batch; their number if it is beyond the newest.
+func findOffset(batches []tailBatch, offset uint64) int {
+	return sort.Search(len(batches), func(i int) bool { return batches[i].end() > offset })
 }
 
-// findTime returns the index in live() of the first batch stamped at µs or later.
-func (t *tail) findTime(µs uint64) int {
-	live := t.live()
-	return sort.Search(len(live), func(i int) bool { return live[i].time >= µs })
+// findTime returns the index of the first batch stamped at µs or later.
+func findTime(batches []tailBatch, µs uint64) int {
+	return sort.Search(len(batches), func(i int) bool { return batches[i].time >= µs })
 }
 
-// find returns the index of the target in the tail; ok is false if the target is, or
-// may be, before the tail.
+// find returns the index of the target in served; ok is false if the target is, or
+// may be, before those batches.
 func (t *tail) find(want target) (i int, ok bool) {
-	if t.len() == 0 {
+	served := t.served()
+	if len(served) == 0 {
 		return 0, false
 	}
-	front := t.front()
+	front := &served[0]
 	if want.byTime && want.least > front.base {
-		return max(t.findTime(want.value), t.findOffset(want.least)), true
+		return max(findTime(served, want.value), findOffset(served, want.least)), true
 	}
 	if want.byTime {
-		return t.findTime(want.value), front.base == want.least || want.value > t.before
+		return findTime(served, want.value), front.base == want.least || want.value > t.before
 	}
-	return t.findOffset(want.value), want.value >= front.base
+	return findOffset(served, want.value), want.value >= front.base
 }
 
-// fileEnd returns how many bytes of a segment are before the tail, and so must be read from its
-// file. All of them are written.
+// fileEnd returns how many bytes of a segment are before the batches that the tail serves.
 func (t *tail) fileEnd(s *segment) uint64 {
-	if t.len() == 0 {
+	served := t.served()
+	if len(served) == 0 {
 		return s.size
 	}
-	switch front := t.front(); {
+	switch front := &served[0]; {
 	case front.seg == s:
 		return front.pos
 	case s.base > front.base:

@@ -59,13 +59,15 @@ func (st *Store) CheckTail() (dropped int, ops []uint64) {
 		return 0, nil
 	}
 	st.suspect.Store(false)
-	for i, r := range st.tail.live() {
-		switch {
-		case !r.changed():
-		case st.tail.first+uint64(i) < st.tail.written:
-			dropped++
-		default:
-			ops = append(ops, r.op)
+	for _, t := range [...]*tail{&st.tail, &st.rewriter.tail} {
+		for i, r := range t.live() {
+			switch {
+			case !r.changed():
+			case t.first+uint64(i) < t.written:
+				dropped++
+			default:
+				ops = append(ops, r.op)
+			}
 		}
 	}
 	if dropped > 0 {
@@ -76,19 +78,25 @@ func (st *Store) CheckTail() (dropped int, ops []uint64) {
 
 // Refresh replaces a corrupt batch in memory with the copy that the caller has read from the write-ahead log.
 func (st *Store) Refresh(b Batch) {
-	live := st.tail.live()
-	if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op }); i >= 0 {
-		live[i].body, live[i].sum = b.Body, b.Sum
+	for _, t := range [...]*tail{&st.tail, &st.rewriter.tail} {
+		live := t.live()
+		if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op }); i >= 0 {
+			live[i].body, live[i].sum = b.Body, b.Sum
+		}
 	}
 }
 
 // CorruptBatch flips a bit of a batch in memory, for the simulator. It returns false if the tail is
 // empty. Both arguments wrap around.
 func (st *Store) CorruptBatch(which, bit int) bool {
-	if st.tail.len() == 0 {
+	t := &st.tail
+	if st.rewriter.tail.len() > 0 {
+		t = &st.rewriter.tail
+	}
+	if t.len() == 0 {
 		return false
 	}
-	r := &st.tail.live()[which%st.tail.len()]
+	r := &t.live()[which%t.len()]
 	r.body = slices.Clone(r.body) // the simulated client may still hold the original
 	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
 	return true

@@ -9,7 +9,7 @@ import (
 )
 
 // Transfer stages the segments that a replica lacks to reach the manifest of a peer's checkpoint.
-// Committed bytes never change, so whatever an earlier transfer has staged stays valid for any later
+// The committed bytes of a file never change, so whatever an earlier transfer has staged stays valid for any later
 // manifest and any source. The steps are PlanTransfer, Incoming.Verify and Incoming.Write for each
 // missing segment, Finish, and Install. Before Install, no file of the replica's own checkpoint is
 // changed.
@@ -42,10 +42,10 @@ func PlanTransfer(cfg Config, local, want *Manifest, extend bool) (*Transfer, er
 		return nil, fmt.Errorf("segment: group %d: resume a transfer: %w", cfg.Group, err)
 	}
 	t, used, at := &Transfer{cfg: &cfg}, map[stagedFile]bool{}, uint64(0)
-	for _, info := range want.Segments {
-		in := &Incoming{At: at, cfg: &cfg, want: info, seg: newSegment(&cfg, want.Generation, info.Base)}
+	for _, info := range want.Stored() {
+		in := &Incoming{At: at, cfg: &cfg, want: info, seg: newSegment(&cfg, want.Generation, info.Base, info.Edition)}
 		at += info.Size + uint64(indexPos(info.Entries))
-		have, found := local.find(want.Generation, info.Base)
+		have, found := local.find(want.Generation, info.Base, info.Edition)
 		found = found && l.sizes[in.seg.logName] >= have.Size
 		if have.Sealed = info.Sealed; found && have == info {
 			continue
@@ -112,10 +112,13 @@ func (t *Transfer) renew(f stagedFile) error {
 	return renew(t.cfg.Disk, f.name(), stagedFile{f.target, f.from, f.from}.name())
 }
 
-// find returns the segment that starts at an offset.
-func (m *Manifest) find(generation, base uint64) (Info, bool) {
+// find returns the one of Stored that has the given name.
+func (m *Manifest) find(generation, base, edition uint64) (Info, bool) {
+	if r := m.Replacement; r.Size > 0 && generation == m.Generation && r.Base == base && r.Edition == edition {
+		return r, true
+	}
 	i, found := m.search(base)
-	if !found || generation != m.Generation {
+	if !found || generation != m.Generation || m.Segments[i].Edition != edition {
 		return Info{}, false
 	}
 	return m.Segments[i], true
@@ -166,7 +169,7 @@ func RemoveDropped(cfg Config, local, want *Manifest) (removed int, err error) {
 		return 0, err
 	}
 	for _, f := range l.files {
-		if s, _ := local.find(f.Generation, f.Base); !s.Sealed || f.Generation == want.Generation && f.Base >= want.Low {
+		if s, _ := local.find(f.Generation, f.Base, f.Edition); !s.Sealed || f.Generation == want.Generation && f.Base >= want.Low {
 			continue
 		}
 		name := path.Join(cfg.Dir, f.file)

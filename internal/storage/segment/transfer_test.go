@@ -77,7 +77,7 @@ func (l *laggingReplica) wantInstalled(t *testing.T, d *memdisk.Disk) {
 	t.Helper()
 	d = d.PowerLoss(nil)
 	for _, f := range l.want.Files(Dir(l.cfg.Group)) {
-		if (testVault == nil || f.log == 0) && !bytes.Equal(d.Bytes(f.Name), l.peer.cfg.Disk.(*memdisk.Disk).Bytes(f.Name)) {
+		if (testVault == nil || f.log == nil) && !bytes.Equal(d.Bytes(f.Name), l.peer.cfg.Disk.(*memdisk.Disk).Bytes(f.Name)) {
 			t.Fatalf("%s differs from the file of the peer", f.Name)
 		}
 	}
@@ -188,7 +188,7 @@ func TestRemoveDroppedKeepsWhatThePeerRetains(t *testing.T) {
 
 func FuzzParseStaged(f *testing.F) {
 	const golden = "00000000000000000002-00000000000000000007.log.512-4096.staged"
-	if got := (stagedFile{fileName(2, 7, logSuffix), 512, 4096}).name(); got != golden {
+	if got := (stagedFile{fileName(2, 7, 0, logSuffix), 512, 4096}).name(); got != golden {
 		f.Errorf("the name is %s", got)
 	}
 	f.Add(golden)

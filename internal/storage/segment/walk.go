@@ -98,7 +98,7 @@ func (w *walker) checkHead(r *recordHead) error {
 	switch {
 	case r.length < batch.HeaderSize || r.length > RecordMax || r.length > w.end-w.pos:
 		return w.corruption(fmt.Sprintf("batch header gives a length of %d bytes, with %d bytes left", r.length, w.end-w.pos))
-	case !continues(w.next, r.base):
+	case r.base != w.next:
 		return w.corruption(fmt.Sprintf("batch at offset %d, want %d", r.base, w.next))
 	case r.partition != w.partition:
 		return w.corruption(fmt.Sprintf("batch of partition %d, want %d", r.partition, w.partition))

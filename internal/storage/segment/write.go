@@ -35,6 +35,7 @@ type WriteJob struct {
 	suspect    *atomic.Bool // points to Store.suspect
 	scratch    []byte       // encoded index entries
 	end        uint64       // tail number of the first batch that the job does not cover
+	rewriteEnd uint64       // the same for the tail of the Rewriter
 
 	triedDir, madeDir, madeFile bool // steps that Run has completed, even if a later step failed
 }
@@ -70,7 +71,7 @@ func (st *Store) NextWrite(force bool) *WriteJob {
 func (st *Store) busy() bool { return st.job != nil || st.failure != nil || st.closed }
 
 func (st *Store) writeDue(force bool) bool {
-	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() {
+	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
 		return true
 	}
 	unwritten := st.tail.unwritten()
@@ -88,26 +89,18 @@ func (st *Store) writeDue(force bool) bool {
 // whatever its size.
 func (j *WriteJob) collect(st *Store, limit int) {
 	*j = WriteJob{
-		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried, end: st.tail.written,
+		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried,
 		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
 	}
 	for _, r := range st.directRanges {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, directBytes: r.end - r.pos})
 	}
-	size := 0
-	for _, r := range st.tail.unwritten() {
-		if !r.direct {
-			if size > 0 && size+len(r.body) > limit {
-				break
-			}
-			size += len(r.body)
-		}
-		j.add(r)
-	}
+	j.end = j.addUnwritten(&st.tail, limit)
 	if s := st.idleTruncation(); s != nil && len(j.chunks) == 0 {
 		j.chunks = append(j.chunks, chunk{seg: s, pos: s.size, end: s.size})
 	}
 	j.addTruncations(st)
+	j.rewriteEnd = j.addUnwritten(&st.rewriter.tail, limit)
 	for i := range j.chunks {
 		c := &j.chunks[i]
 		c.spare = st.reuse.spareFor(c.seg)
@@ -115,6 +108,25 @@ func (j *WriteJob) collect(st *Store, limit int) {
 		c.truncate = c.last && c.seg.hasExcess() || c.seg.truncateDue && c.end == c.seg.size
 		c.takeEntries()
 	}
+}
+
+// addUnwritten adds unwritten batches of a tail, and returns the number of the first that it leaves. It passes over
+// those of dropped segments.
+func (j *WriteJob) addUnwritten(t *tail, limit int) (end uint64) {
+	size := 0
+	for i, r := range t.unwritten() {
+		if r.seg.gone.Load() {
+			continue
+		}
+		if !r.direct {
+			if size > 0 && size+len(r.body) > limit {
+				return t.written + uint64(i)
+			}
+			size += len(r.body)
+		}
+		j.add(r)
+	}
+	return t.end()
 }
 
 func (j *WriteJob) add(r tailBatch) {
@@ -128,8 +140,7 @@ func (j *WriteJob) add(r tailBatch) {
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
-	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && j.cfg.wantsDirectWrite(len(r.body))
-	j.end++
+	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && r.seg.edition == 0 && j.cfg.wantsDirectWrite(len(r.body))
 }
 
 // takeEntries picks the index entries of the records in the chunk.
@@ -185,7 +196,7 @@ func (j *WriteJob) writeChunk(c *chunk) error {
 			return fmt.Errorf("%w: %w", ErrSync, err)
 		}
 	}
-	if c.end-c.pos+c.directBytes >= reserveFrom && !j.cfg.Preallocate {
+	if c.end-c.pos+c.directBytes >= reserveFrom && !j.cfg.Preallocate && c.seg.edition == 0 {
 		disk.Reserve(c.seg.log.File, int64(c.end))
 	}
 	if err := j.writeBatches(c); err != nil {
@@ -239,7 +250,7 @@ func (j *WriteJob) openLog(s *segment) (err error) {
 		return err
 	}
 	size := int64(0)
-	if j.cfg.Preallocate {
+	if j.cfg.Preallocate && s.edition == 0 {
 		size = int64(j.cfg.SegmentSize)
 	}
 	again := s.createTried
@@ -335,6 +346,8 @@ func (st *Store) written(j *WriteJob, complete bool) {
 		st.tail.markWritten(j.end)
 		st.markDirectWritten()
 		st.tail.evict(st.cfg.TailBytes)
+		st.rewriter.tail.markWritten(j.rewriteEnd)
+		st.rewriter.tail.evict(0)
 	}
 	clear(j.bufs)
 	clear(j.unverified)

@@ -103,7 +103,7 @@ func getTopic(r *request) error {
 	}
 	t.TopicRetention, t.Partitions = q.Retention(e.Topic), []topicPartition{}
 	for f := range q.PartitionStats(e) {
-		t.Partitions = append(t.Partitions, topicPartition{len(t.Partitions), f.FirstOffset, f.FirstOffset + f.Messages, f.Messages, f.SizeBytes, f.Segments})
+		t.Partitions = append(t.Partitions, topicPartition{len(t.Partitions), f.FirstOffset, f.EndOffset, f.Messages, f.SizeBytes, f.Segments})
 	}
 	return r.JSON(http.StatusOK, t)
 }

@@ -28,14 +28,13 @@ type Encoder struct {
 	scratch []byte
 
 	// State of the record batch being written.
-	base, count       int64
+	base, last, count int64
 	baseTime, maxTime int64
 }
 
 // Append appends record batches with all messages of the chunks. plain is their size without compression; for
 // a batch that is stored compressed, it is the size of its messages.
 func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plain int) {
-	joins := style.Codec != compression.None && !style.AsProduced && !style.AppendTime
 	for len(chunks) > 0 {
 		start, s := len(b), style
 		if batch.Batch(chunks[0]).IsCompressed() {
@@ -49,7 +48,7 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		}
 		b, e.count = append(b, make([]byte, headerSize)...), 0
 		b, chunks = e.appendStored(b, chunks, s)
-		for len(chunks) > 0 && joins && len(b)-start < joinBelow && !batch.Batch(chunks[0]).IsCompressed() {
+		for len(chunks) > 0 && len(b)-start < joinBelow && e.joins(chunks, s) {
 			b, chunks = e.appendStored(b, chunks, s)
 		}
 		plain += len(b) - start
@@ -60,6 +59,16 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		e.writeHeader(b[start:], s)
 	}
 	return b, plain
+}
+
+// joins reports whether the next stored batch may be added to the record batch. To compress the few messages that
+// compaction leaves of each batch separately would cost much CPU, and save nothing.
+func (e *Encoder) joins(chunks [][]byte, s Style) bool {
+	if s.Codec == compression.None || s.AppendTime || batch.Batch(chunks[0]).IsCompressed() {
+		return false
+	}
+	header, frames, _ := batch.CutChunks(chunks)
+	return (!s.AsProduced || producedWith(frames) == s.Codec) && s.Base+int64(header.BaseOffset())-e.base < math.MaxInt32/2
 }
 
 func producedWith(f batch.Frame) compression.Codec {
@@ -73,6 +82,7 @@ func producedWith(f batch.Frame) compression.Codec {
 func (e *Encoder) appendCompressed(b []byte, stored batch.Batch, s Style) []byte {
 	c, compressed := stored.Compressed()
 	e.base, e.count, e.baseTime, e.maxTime = s.Base+int64(stored.BaseOffset()), int64(stored.MessageCount()), c.BaseTime, c.MaxTime
+	e.last = e.base + e.count - 1
 	if s.Codec = compression.Codec(c.Codec); s.AppendTime { // Clients then give every record the maximum time.
 		e.maxTime = int64(stored.BaseTimestamp() / 1000)
 	}
@@ -90,7 +100,7 @@ func (e *Encoder) appendStored(b []byte, chunks [][]byte, s Style) (_ []byte, re
 		if e.count == 0 {
 			e.base, e.baseTime, e.maxTime = offset, time, time
 		}
-		e.maxTime = max(e.maxTime, time)
+		e.last, e.maxTime = offset, max(e.maxTime, time)
 		b = e.appendRecord(b, time-e.baseTime, it.Frame().Payload())
 	}
 	return b, rest
@@ -126,12 +136,12 @@ func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
 	if r.Null && len(value) == 0 {
 		value = nil
 	}
-	size := 1 + numberSize(timeDelta) + numberSize(e.count) + bytesSize(r.Key) + bytesSize(value) + numberSize(int64(len(r.Headers)))
+	size := 1 + numberSize(timeDelta) + numberSize(e.last-e.base) + bytesSize(r.Key) + bytesSize(value) + numberSize(int64(len(r.Headers)))
 	for _, h := range r.Headers {
 		size += bytesSize(h.Name) + bytesSize(h.Value)
 	}
 	b = append(binary.AppendVarint(b, int64(size)), 0)
-	b = binary.AppendVarint(binary.AppendVarint(b, timeDelta), e.count)
+	b = binary.AppendVarint(binary.AppendVarint(b, timeDelta), e.last-e.base)
 	b = appendBytes(appendBytes(b, r.Key), value)
 	b = binary.AppendVarint(b, int64(len(r.Headers)))
 	for _, h := range r.Headers {
@@ -152,7 +162,7 @@ func (e *Encoder) writeHeader(b []byte, s Style) {
 	be.PutUint32(b[atLeaderEpoch:], math.MaxUint32)
 	b[atMagic] = magic
 	be.PutUint16(b[atAttributes:], attributes)
-	be.PutUint32(b[atLastDelta:], uint32(e.count-1))
+	be.PutUint32(b[atLastDelta:], uint32(e.last-e.base))
 	be.PutUint64(b[atBaseTime:], uint64(e.baseTime))
 	be.PutUint64(b[atMaxTime:], uint64(e.maxTime))
 	be.PutUint64(b[atProducer:], math.MaxUint64)

@@ -1,0 +1,122 @@
+package partition
+
+import (
+	"math"
+
+	"galgo/internal/storage/segment"
+)
+
+// Compaction holds the rules by which a partition keeps only the newest message of each key. They are those of Kafka's
+// topic configs. Times are in µs, and count like those of Retention.
+type Compaction struct {
+	Enabled    bool
+	DirtyRatio float64 // a pass is due when this share of the bytes has not been compacted
+	MinLag     uint64  // a message stays for at least this long
+	MaxLag     uint64  // a pass is due when a message has not been compacted for this long; 0 means never
+	// TombstoneRetention is how long a tombstone stays after the older messages of its key were removed. A consumer
+	// that has read one of them has this long to learn of the deletion.
+	TombstoneRetention uint64
+}
+
+// Cleaning is the work of one pass of compaction. Only the primary plans it.
+type Cleaning struct {
+	Generation uint64
+	// Segments are sealed and consecutive. The first Clean of them have been compacted, and the others are dirty.
+	Segments []segment.Info
+	Clean    int
+
+	TombstonesBelow uint64 // the tombstones below this offset have expired
+	Newest          uint64 // offset of the newest message of the partition
+
+	// Segments are joined up to SegmentSize. Unless JoinPeriod is 0, their last batches must be in the same period of
+	// that many µs: a joined segment has the age of its newest part, and would otherwise never expire.
+	SegmentSize, JoinPeriod uint64
+}
+
+const (
+	// dirtyMessagesMax ends a pass early, at the next segment, because it needs a bit of memory for each message.
+	dirtyMessagesMax = 1 << 28
+	// CleaningMessagesMax limits all messages of a pass, which numbers them with 32 bits.
+	CleaningMessagesMax = math.MaxUint32 - 1
+
+	joinPeriodsPerExpiry = 8
+)
+
+// Messages returns the number of messages in the segments.
+func (c *Cleaning) Messages() (n uint64) {
+	for _, s := range c.Segments {
+		n += s.Messages()
+	}
+	return n
+}
+
+// Done returns the operation that records the end of the pass. tombstones says whether the dirty segments had any.
+func (c *Cleaning) Done(tombstones bool) Cleaned {
+	done := Cleaned{Generation: c.Generation, TombstonesBelow: c.TombstonesBelow, Tombstones: tombstones}
+	if c.Clean < len(c.Segments) {
+		done.Below = c.Segments[len(c.Segments)-1].Last + 1
+	}
+	return done
+}
+
+// DueCleaning returns the pass that the rules call for now, if any.
+//
+// If only tombstones are due, the pass covers only their segments. To include the dirty ones would compact those however
+// few they are, and their tombstones would cause the next such pass.
+func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
+	if !r.Compaction.Enabled || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
+		return c, false
+	}
+	l, size := &m.log, m.log.store.Config().SegmentSize
+	c = Cleaning{
+		Generation: m.Generation(), TombstonesBelow: m.cleaned.expiredBelow(r), Newest: m.NextOffset() - 1,
+		SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry,
+	}
+	if r.RollBytes > 0 {
+		c.SegmentSize = min(size, r.RollBytes)
+	}
+	from, clean := 0, l.store.Find(m.cleaned.below)
+	to, due := l.dirtyEnd(clean, r)
+	if !due {
+		if c.TombstonesBelow == m.cleaned.tombstonesBelow {
+			return c, false
+		}
+		from, to = l.store.Find(m.cleaned.tombstonesBelow), min(l.store.Find(c.TombstonesBelow-1)+1, l.store.Len())
+		if to > from && l.store.At(to-1).Base >= c.TombstonesBelow { // retention has dropped them
+			to = from
+		}
+		clean = to
+	}
+	for i := from; i < to; i++ {
+		c.Segments = append(c.Segments, l.store.At(i))
+	}
+	c.Clean = clean - from
+	return c, true
+}
+
+// dirtyEnd returns the index after the dirty segments that a pass may take, given the first, and whether they make a
+// pass due.
+func (l *messageLog) dirtyEnd(first int, r Retention) (end int, due bool) {
+	after := func(µs uint64) Retention { return Retention{Now: r.Now, Uptime: r.Uptime, Expiry: µs} }
+	rule, dirty, messages := r.Compaction, uint64(0), uint64(0)
+	for end = first; end < l.store.Len() && messages < dirtyMessagesMax; end++ {
+		s := l.at(end)
+		if !s.Sealed || rule.MinLag > 0 && !s.expired(after(rule.MinLag)) {
+			break
+		}
+		dirty, messages = dirty+s.Size, messages+s.Messages()
+	}
+	if end == first {
+		return end, false
+	}
+	enough := messages >= dirtyMessagesMax || float64(dirty) >= rule.DirtyRatio*float64(dirty+l.bytesBefore(first))
+	return end, enough || l.at(first).mayHaveExpired(after(rule.MaxLag))
+}
+
+// bytesBefore returns the size of the first n segments.
+func (l *messageLog) bytesBefore(n int) (bytes uint64) {
+	for i := range n {
+		bytes += l.store.At(i).Size
+	}
+	return bytes
+}

@@ -1,0 +1,28 @@
+package shard
+
+import "sync"
+
+// CleanerQueue lets the shards of a node take turns at compaction, so that it takes one CPU and the memory of one pass
+// however many shards there are. The zero value is ready for use, and safe for concurrent use.
+type CleanerQueue struct {
+	mu      sync.Mutex
+	waiting []func() // the first has the turn
+}
+
+// Enter calls start when it is the caller's turn. start must not block, and Leave must follow it.
+func (q *CleanerQueue) Enter(start func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.waiting = append(q.waiting, start); len(q.waiting) == 1 {
+		start()
+	}
+}
+
+// Leave ends a turn.
+func (q *CleanerQueue) Leave() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.waiting = q.waiting[1:]; len(q.waiting) > 0 {
+		q.waiting[0]()
+	}
+}

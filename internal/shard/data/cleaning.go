@@ -1,0 +1,238 @@
+package data
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/compaction"
+	"galgo/internal/partition"
+	"galgo/internal/replica/sched"
+	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+// rewrittenInFlight limits the records of a pass that are queued or uncommitted, so that a send waits behind few of them.
+const rewrittenInFlight = 4
+
+// cleaning is one pass of compaction over a partition. It compares its segments with the other replicas, marks the
+// obsolete messages, rewrites the segments run by run, and records its end. Each step waits for the one before.
+//
+// A pass belongs to one view and one rule, and ends early if either changes. What it has swapped until then stays.
+type cleaning struct {
+	*cleaner
+	g       *dataGroup
+	machine *partition.Machine
+	view    vsr.View
+	rule    partition.Compaction
+	work    partition.Cleaning
+	marker  *compaction.Marker // nil until the segments are compared
+}
+
+func newCleaning(c *cleaner, g *dataGroup, work partition.Cleaning, rule partition.Compaction) *cleaning {
+	return &cleaning{cleaner: c, g: g, machine: g.machine, view: g.replica.Core().View().View, rule: rule, work: work}
+}
+
+func (p *cleaning) begin() {
+	if n := p.work.Messages(); n > partition.CleaningMessagesMax {
+		p.end(fmt.Errorf("it has %d messages, but a pass takes %d at most; use more partitions, or add a retention", n, uint64(partition.CleaningMessagesMax)))
+		return
+	}
+	p.compare(p.work.Segments, nil, p.mark)
+}
+
+var errUnderRepair = errors.New("a segment is corrupt or differs between the replicas, and must be repaired first; see galgo cluster status")
+
+// check returns an error if the pass must end.
+func (p *cleaning) check() error {
+	switch g := p.g; {
+	case !p.mayClean(g), g.machine != p.machine, g.replica.Core().View().View != p.view, g.machine.Generation() != p.work.Generation:
+		return errInterrupted
+	case p.retention.limitsOf(g).Compaction != p.rule:
+		return errInterrupted
+	case g.repair.ranges > 0:
+		return errUnderRepair
+	}
+	return nil
+}
+
+func (p *cleaning) end(err error) {
+	if corrupt, ok := errors.AsType[*compaction.CorruptError](err); ok {
+		p.repairer.suspect(p.g, corrupt.At)
+	}
+	if p.marker == nil {
+		p.ended(p.g, err)
+		return
+	}
+	p.exec.Go(sched.QueueCleaner, p.marker.Close, func(error) { p.ended(p.g, err) }) // the next spill removes what is left
+}
+
+// low returns the offset below which retention has dropped the segments.
+func (p *cleaning) low() uint64 { return p.machine.Store().Low() }
+
+// do runs a job, and then calls next unless the pass ends.
+func (p *cleaning) do(job func() error, next func()) {
+	if err := p.check(); err != nil {
+		p.end(err)
+		return
+	}
+	p.exec.Go(sched.QueueCleaner, job, func(err error) {
+		if err != nil {
+			p.end(err)
+		} else {
+			next()
+		}
+	})
+}
+
+// read is do for a job on the segment at a position. If retention drops that segment, it calls dropped instead of next.
+// To start over would never get through a partition whose oldest segments expire faster than a pass takes.
+func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) error, next, dropped func()) {
+	x, stale := p.g.scan(at), false
+	p.do(func() (err error) {
+		if x != nil {
+			err = job(x)
+		}
+		if stale = x == nil || errors.Is(err, segment.ErrStale); stale {
+			return nil
+		}
+		return err
+	}, func() {
+		switch {
+		case at.Base < p.low():
+			dropped()
+		case stale:
+			p.end(errInterrupted)
+		default:
+			next()
+		}
+	})
+}
+
+func (p *cleaning) mark() {
+	if p.marker == nil {
+		cfg := compaction.Config{Memory: p.cfg.CleanerMemory, Disk: p.cfg.Disk, Spill: layout.ShardSpill(p.cfg.Shard), CheckSpace: p.checkSpace}
+		binary.LittleEndian.PutUint64(cfg.Salt[:], p.cfg.Random())
+		binary.LittleEndian.PutUint64(cfg.Salt[8:], p.cfg.Random())
+		p.marker = compaction.NewMarker(p.work, cfg)
+	}
+	if at, ok := p.marker.Next(p.low()); ok {
+		p.read(at, func(x *segment.Scanner) error { return p.marker.Read(x) }, p.mark, p.mark)
+		return
+	}
+	complete := false
+	p.do(func() (err error) {
+		complete, err = p.marker.Merge()
+		return err
+	}, func() {
+		if !complete {
+			p.mark()
+			return
+		}
+		p.stats.BytesRead += p.marker.Bytes()
+		p.rewriteFrom(0)
+	})
+}
+
+// rewriteFrom begins the first run at or after an offset. After the last one it records the end of the pass.
+func (p *cleaning) rewriteFrom(offset uint64) {
+	run := p.marker.NextRun(max(offset, p.low()))
+	if run == nil {
+		p.propose([]vsr.Request{{Operation: partition.OpCleaned, Body: p.work.Done(p.marker.Tombstones).Append(nil)}}, func(_ vsr.Op, err error) {
+			if err == nil {
+				p.stats.Keyless += p.marker.Keyless
+			}
+			p.end(err)
+		})
+		return
+	}
+	begin := run.Begin()
+	p.propose([]vsr.Request{{Operation: partition.OpRewrite, Body: begin.Append(nil)}}, func(edition vsr.Op, err error) {
+		p.rewrite(run, begin.Base, edition, err)
+	})
+}
+
+// rewrite continues a run whose first offset is base, given the result of its last ops.
+func (p *cleaning) rewrite(run *compaction.Run, base uint64, edition vsr.Op, err error) {
+	at, more := run.Next()
+	switch {
+	case err == nil && !more:
+		p.stats.BytesRead, p.stats.Removed = p.stats.BytesRead+run.Bytes(), p.stats.Removed+run.Removed()
+		p.rewriteFrom(run.End())
+	case base < p.low() && p.check() == nil:
+		p.rewriteFrom(base)
+	case err != nil:
+		p.end(err)
+	default:
+		var records []batch.Batch
+		p.read(at, func(x *segment.Scanner) (err error) {
+			records, err = run.Read(x)
+			return err
+		}, func() {
+			requests := make([]vsr.Request, len(records))
+			for i, b := range records {
+				requests[i] = vsr.Request{Operation: partition.OpRewritten, Offset: uint64(edition), Body: b}
+				p.stats.BytesWritten += uint64(len(b))
+			}
+			p.propose(requests, func(_ vsr.Op, err error) { p.rewrite(run, base, edition, err) })
+		}, func() { p.rewriteFrom(base) })
+	}
+}
+
+// propose commits some ops in order, and calls done with the last one. After an error it proposes no more, and calls
+// done when the others have ended.
+func (p *cleaning) propose(requests []vsr.Request, done func(last vsr.Op, err error)) {
+	var (
+		inFlight int
+		last     vsr.Op
+		failure  error
+		fill     func()
+	)
+	over := func(err error) {
+		if inFlight--; failure == nil {
+			failure = err
+		}
+		fill()
+	}
+	fill = func() {
+		if failure == nil && len(requests) > 0 {
+			failure = p.check()
+		}
+		for ; failure == nil && len(requests) > 0 && inFlight < rewrittenInFlight; requests = requests[1:] {
+			inFlight++
+			p.enqueue(requests[0], &last, over)
+		}
+		if inFlight == 0 {
+			done(last, failure)
+		}
+	}
+	fill()
+}
+
+// enqueue queues an op even if the queue is full, because a busy partition needs compaction most.
+func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
+	p.g.takeOver()
+	p.g.queue = append(p.g.queue, queuedRequest{
+		admit: func(ts uint64) (vsr.Request, bool) {
+			if err := p.check(); err != nil {
+				over(err)
+				return vsr.Request{}, false
+			}
+			req.Timestamp = ts
+			return req, true
+		},
+		done: func(prepare *vsr.Prepare, r partition.Result) {
+			if *applied = prepare.Op; r.Code != galgo.CodeOK {
+				over(errInterrupted)
+			} else {
+				over(nil)
+			}
+		},
+		refuse:     func(galgo.Code) { over(errInterrupted) },
+		needsRaise: true,
+	})
+	p.groups.activate(p.g)
+}

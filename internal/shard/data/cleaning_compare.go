@@ -1,0 +1,106 @@
+package data
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo/internal/compaction"
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+// compare verifies some segments against the other replicas, and then calls next. from is the position in the last of
+// them, or nil for its start. The newest segment comes first, because a replica that is behind lacks that one.
+//
+// The primary alone decides what a pass removes, and a swap destroys the copies that could outvote a wrong batch with
+// valid checksums. So a majority must have all that the pass reads, and no replica may have anything else.
+func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next func()) {
+	if len(segments) == 0 || p.cfg.Replicas == 1 {
+		next()
+		return
+	}
+	s := segments[len(segments)-1]
+	at := s.Start(p.work.Generation)
+	if from != nil {
+		at = *from
+	}
+	var found segment.ScanResult
+	p.read(at, func(x *segment.Scanner) (err error) {
+		switch found, err = x.Check(at, at.Pos+fullScanBytes); {
+		case err == nil && found.Corrupt != nil:
+			return &compaction.CorruptError{At: *found.Corrupt}
+		case err == nil && len(found.Sums) == 0:
+			return fmt.Errorf("the batch at offset %d is corrupt in memory", at.Offset)
+		}
+		return err
+	}, func() {
+		p.peers.request(vsr.MessageRequestSum, rangeOf(at, found.Next.Pos), &rangeRequest{
+			g: p.g, wanted: vsr.MessageSum,
+			done: func(responses []vsr.Message, _ bool) {
+				if at.Base < p.low() { // and so are the older segments
+					next()
+				} else if err := p.judge(at, found.Sums, responses); err != nil {
+					p.end(err)
+				} else if found.Next.Pos < s.Size {
+					p.compare(segments, &found.Next, next)
+				} else {
+					p.compare(segments[:len(segments)-1], nil, next)
+				}
+			},
+		})
+	}, next)
+}
+
+var (
+	errPeerBehind = errors.New("another node is catching up, and would have to fetch the compacted segments again; compaction waits for it, for an hour at most")
+	errNoMajority = errors.New("too few nodes have its segments to confirm them; start all nodes")
+)
+
+// judge returns an error unless the responses allow the pass to use a range.
+func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, responses []vsr.Message) error {
+	end, equal := sums[len(sums)-1].End, 1
+	for _, m := range responses {
+		switch r := m.Range; {
+		case r.End > 0 && !slices.Contains(sums, segment.RangeSum{End: r.End, Sum: r.Sum}):
+			p.repairer.contest(p.g, from, end)
+			return errUnderRepair
+		case r.End == end:
+			equal++
+		}
+	}
+	switch {
+	case equal <= len(responses) && p.g.cleaning.wait.continues(p.view, p.host.Now(), p.machine.Store().Bytes()):
+		return errPeerBehind
+	case equal <= p.cfg.Replicas/2:
+		return errNoMajority
+	}
+	return nil
+}
+
+// peerWait is the time for which passes give way to a replica that responds but lacks their segments.
+//
+// Such a replica may be fetching a checkpoint. A swap would replace what it has fetched, and with frequent passes it would
+// never finish. But it may also be stuck, and must not fill the disks of the others.
+type peerWait struct {
+	view         vsr.View
+	since, bytes uint64 // the tick and the size of the partition at the first pass
+	tries        int
+}
+
+const (
+	// quickRetries is how often a pass is retried without a long pause. A backup applies a seal a little later than the
+	// primary.
+	quickRetries = 2
+	// The wait ends after offerTicks, or when the partition has grown by its own size and by waitBytes.
+	waitBytes = 256 << 20
+)
+
+// continues counts another pass that finds a replica behind, and reports whether it must give way.
+func (w *peerWait) continues(view vsr.View, now, bytes uint64) bool {
+	if w.tries == 0 || w.view != view {
+		*w = peerWait{view: view, since: now, bytes: bytes}
+	}
+	w.tries++
+	return now-w.since < offerTicks && bytes < 2*w.bytes+waitBytes
+}

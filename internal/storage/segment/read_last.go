@@ -1,0 +1,90 @@
+package segment
+
+import (
+	"slices"
+
+	"galgo/internal/batch"
+)
+
+// backSearch is the part of a Query with Last that needs I/O: to find the wanted-th message below an offset among
+// segments with gaps.
+type backSearch struct {
+	below  uint64
+	wanted uint32 // 0 if there is nothing to search for
+}
+
+// countBack counts messages backwards from an offset, as far as the segments have no gaps. It returns an offset at or
+// before the first of the wanted messages, and what is left to search for.
+func (l segmentList) countBack(below, first uint64, wanted uint32) (from uint64, left backSearch) {
+	i := l.find(target{value: below - 1})
+	for ; wanted > 0 && below > first && l[i].removed == 0; i-- {
+		n := min(uint64(wanted), below-max(l[i].base, first))
+		below, wanted = below-n, wanted-uint32(n)
+	}
+	from = below
+	for found := uint64(0); found < uint64(wanted) && from > first; i-- {
+		if l[i].last < below {
+			found += l[i].messages()
+		}
+		from = max(l[i].base, first)
+	}
+	return from, backSearch{below, wanted}
+}
+
+// searchBack makes the plan start at the message that its search selects, or at the first one if there are too few. It
+// goes back by one index entry at a time, so it reads little more than the wanted messages.
+func (p *Plan) searchBack() error {
+	search, start := p.search, p.search.below
+	for i, s := range slices.Backward(p.spans) {
+		for search.wanted > 0 && search.below > max(s.seg.base, p.First) {
+			offsets, from, err := p.offsetsBefore(&p.spans[i], search.below)
+			if err != nil {
+				return err
+			}
+			if n := min(len(offsets), int(search.wanted)); n > 0 {
+				start, search.wanted = offsets[len(offsets)-n], search.wanted-uint32(n)
+			}
+			search.below = from
+		}
+	}
+	p.want, p.count, p.search = target{value: start}, p.count-search.wanted, backSearch{}
+	p.spans = slices.DeleteFunc(p.spans, func(s span) bool { return s.seg.last < start })
+	return nil
+}
+
+// offsetsBefore returns the offsets of the messages of a span from the last index entry below an offset up to that
+// offset, and the offset of the entry.
+func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint64, err error) {
+	add := func(b batch.Batch) (err error) {
+		if b.IsBlock() {
+			offsets, err = p.Decompression.Pool.AppendOffsets(offsets, b, p.cfg.Group)
+			return p.undecodable(b, err)
+		}
+		for i := range uint64(b.MessageCount()) {
+			offsets = append(offsets, b.BaseOffset()+i)
+		}
+		return nil
+	}
+	x := Scanner{span: *s, cfg: p.cfg}
+	err = x.with(byName, Position{}, func(r *salvageReader) error {
+		r.seek(target{value: below - 1})
+		for from, r.readSize = r.next, windowMin; r.pos < r.end && r.next < below; {
+			p.suspect = r.position()
+			b, err := r.batch()
+			if err == nil {
+				err = add(b)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	for i := 0; err == nil && i < len(s.unwritten) && s.unwritten[i].base < below; i++ {
+		if s.unwritten[i].changed() {
+			return nil, 0, p.corruptInMemory()
+		}
+		err = add(s.unwritten[i].body)
+	}
+	return slices.DeleteFunc(offsets, func(o uint64) bool { return o < p.First || o >= below }), from, err
+}
