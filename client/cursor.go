@@ -48,7 +48,7 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 		if served, err := p.fetch(ctx, newer, b); !served {
 			return bookmark.Unsure, err
 		}
-		if p.bookmark.GotNewer(b.Len(), b.last) {
+		if p.bookmark.GotNewer(b.Len(), b.first(), b.last) {
 			return bookmark.Same, nil
 		}
 	}
@@ -61,8 +61,8 @@ func (p *cursor) pollChecked(ctx context.Context, from galgo.PollingStrategy, b 
 // classify reports whether a batch that was polled at from continues the messages that were read
 // before.
 func (p *cursor) classify(ctx context.Context, from galgo.PollingStrategy, b *Batch) (bookmark.Verdict, error) {
-	for first := range b.Messages() {
-		return p.bookmark.Got(p.peek(ctx), first, b.last)
+	if b.Len() > 0 {
+		return p.bookmark.Got(p.peek(ctx), b.first(), b.last)
 	}
 	if p.stored && p.bookmark.Covers(0) {
 		return p.bookmark.Confirm(p.peek(ctx))

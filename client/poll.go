@@ -40,7 +40,16 @@ type Batch struct {
 // Len is the number of messages.
 func (b *Batch) Len() int { return int(b.count) }
 
-// LastOffset is the offset of the last message. It is undefined for an empty Batch.
+// first returns the first message, or the zero value for an empty Batch.
+func (b *Batch) first() galgo.Message {
+	for m := range b.Messages() {
+		return m
+	}
+	return galgo.Message{}
+}
+
+// LastOffset is the offset of the last message. It is undefined for an empty Batch. The next poll
+// begins at LastOffset()+1. Adding Len to the first offset is wrong, because compaction leaves gaps.
 func (b *Batch) LastOffset() uint64 { return b.last.Offset }
 
 // Messages yields the messages in the order of their offsets. Their payloads and user headers are

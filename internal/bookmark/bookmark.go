@@ -96,13 +96,13 @@ func (b *Bookmark) newer() galgo.PollingStrategy {
 	return galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: b.last.time + 1}
 }
 
-// GotNewer reports whether the poll from Newer, which returned count messages up to last, continues
+// GotNewer reports whether the poll from Newer, which returned count messages from first to last, continues
 // what was read. If not, the reader discards them and polls by offset.
-func (b *Bookmark) GotNewer(count int, last galgo.Message) bool {
+func (b *Bookmark) GotNewer(count int, first, last galgo.Message) bool {
 	switch {
 	case count == 0 && b.atEnd():
 		b.seen(b.last)
-	case count > 0 && last.Offset == b.last.offset+uint64(count):
+	case count > 0 && first.Offset == b.last.offset+1:
 		b.seen(markOf(&last))
 	default:
 		b.checked = time.Time{}
@@ -184,16 +184,20 @@ func (b *Bookmark) GotNone(peek Peek, from galgo.PollingStrategy, current uint64
 // Covers reports whether the reader has read the message at offset or a later one.
 func (b *Bookmark) Covers(offset uint64) bool { return b.last.present && offset <= b.last.offset }
 
-// Check verifies that the last message that was read is still at its offset.
+// Check verifies that the last message that was read is still at its offset, or was deleted from the same partition.
 func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 	if !b.last.present {
 		return Same, nil
 	}
 	m, err := peek.at(galgo.FromOffset(b.last.offset))
+	same := m == b.last
+	if m.offset > b.last.offset {
+		same, err = b.nothingUnreadBefore(peek, m)
+	}
 	if err != nil {
 		return Unsure, err
 	}
-	if m == b.last || m.offset > b.last.offset { // or retention has deleted it and all before, so nothing can be skipped
+	if same {
 		b.seen(b.last)
 		return Same, nil
 	}
@@ -211,6 +215,17 @@ func (b *Bookmark) Check(peek Peek) (Verdict, error) {
 		return Changed, nil
 	}
 	return b.short(peek, b.last.offset)
+}
+
+// nothingUnreadBefore reports whether a reader whose last message is gone can continue with next. Retention deletes all
+// earlier messages too. Compaction does not, so the gap may also be in a new partition, after messages that are unread.
+func (b *Bookmark) nothingUnreadBefore(peek Peek, next mark) (bool, error) {
+	unread := b.newer()
+	if next.time < b.last.time { // The partition is new, and the clock was set back.
+		unread = galgo.FromFirst()
+	}
+	m, err := peek.at(unread)
+	return !m.present || m.offset > b.last.offset, err
 }
 
 // short classifies a partition that had no message at or after offset.

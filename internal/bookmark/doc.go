@@ -4,7 +4,8 @@
 //
 // So the reader remembers the last message that it received, and checks that this message is still
 // at its offset. It checks after a poll, so that the check covers what the poll returned. A check
-// is an ordinary poll, and works with any release of the server.
+// is an ordinary poll, and works with any release of the server. If retention or compaction has deleted
+// the message, no newer message may have a lower offset.
 //
 // Most polls need no check. Each batch has a later timestamp than the one before, and a new
 // partition has later timestamps than the old one, unless the clock was set back before it was
