@@ -36,7 +36,7 @@ func (r *Request) Poll(p groups.Poll) (*fetch.Messages, error) {
 		return nil, r.Refusal(code)
 	}
 	if m := r.messages; p.Commit && m.Count > 0 {
-		r.attempt.polled = polledRange{m.Last + 1 - uint64(m.Count), m.Count}
+		r.attempt.polled = polledRange{m.First, m.Count}
 	}
 	return r.messages, nil
 }

@@ -220,10 +220,10 @@ func (r *request) respondWithMessage(contentType string, write func(*encoder, ui
 		return err
 	}
 	defer reader.Close()
-	e, gone := newEncoder(), false
+	e, gone, offset := newEncoder(), false, r.number("offset", 0, 0, math.MaxInt64)
 	defer e.done(r.Server.Broker)
 	visit := func(partition uint32, m *galgo.Message) bool {
-		gone = len(reader.TakeGaps()) > 0
+		gone = len(reader.TakeGaps()) > 0 || m.Offset != offset
 		if !gone {
 			write(e, partition, m)
 		}
@@ -233,7 +233,7 @@ func (r *request) respondWithMessage(contentType string, write func(*encoder, ui
 		if gone || reader.Remaining() == 0 {
 			no := httpapi.Refuse(http.StatusNotFound, "partition %s of topic %q has no message at offset %s", r.PathValue("partition"), r.path.Topic, r.PathValue("offset"))
 			no.CodeName, no.Field = "message_not_found", "offset"
-			return no.Advise("GET of the topic shows which offsets it has; retention or a purge may have removed this one")
+			return no.Advise("GET of the topic shows which offsets it has; retention, compaction or a purge may have removed this one")
 		}
 		if err := tryReading(r.Request, func() galgo.Code { return reader.Read(r.Context(), 1, visit) }); err != nil {
 			return err
