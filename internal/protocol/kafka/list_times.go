@@ -24,7 +24,7 @@ const (
 	blocksMax  = 1 << 18 // of all partitions together
 )
 
-// block is the immutable range of records [from, to).
+// block is the range of records [from, to). Records may be deleted from it, but none are added.
 type block struct {
 	from, to uint64
 	newest   timedOffset
@@ -127,8 +127,7 @@ func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 		if b.from > next { // another search has indexed a later state of the log
 			break
 		}
-		newestDeleted := s.time == listNewest && (b.newest.offset < int64(next) || s.log.Stats.Messages < span.End-span.First) // or compacted
-		if s.wants(b.newest) || newestDeleted {
+		if s.wants(b.newest) || s.time == listNewest && b.newest.time > s.newest.time && s.mayBeDeleted(b.newest, next) {
 			b, _, code = s.read(next, b.to, math.MaxInt)
 		}
 		if code != galgo.CodeOK || s.found != notFound {
@@ -149,6 +148,19 @@ func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 	return galgo.CodeOK
 }
 
+// mayBeDeleted reports whether retention or compaction may have deleted a record since it was indexed. The part of its
+// block that is retained begins at from.
+func (s *timeSearch) mayBeDeleted(at timedOffset, from uint64) bool {
+	log, offset := s.log.Log, uint64(at.offset)
+	if offset < from || log.Stats.Messages >= log.Stats.EndOffset-log.Stats.FirstOffset {
+		return offset < from
+	}
+	found := false
+	log.PassThrough = compression.All
+	s.conn.Fetcher().ReadLog(s.ctx, &log, galgo.FromOffset(offset), 1, 0, func(m *fetch.Messages) { found = m.First == offset }) // After an error, the read of the block reports it.
+	return !found
+}
+
 // pass notes the newest record of a block, and returns the offset after the block.
 func (s *timeSearch) pass(b block) uint64 {
 	if b.newest.time > s.newest.time {
@@ -162,6 +174,9 @@ func (s *timeSearch) pass(b block) uint64 {
 func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
 	b = block{from, from, notFound}
 	visit := func(offset, time int64) {
+		if uint64(offset) >= end { // A read counts records, so gaps make it pass the end.
+			return
+		}
 		at := timedOffset{offset, time}
 		if s.found == notFound && s.wants(at) {
 			s.found = at
@@ -174,7 +189,7 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 		at := b.to
 		span, code := s.conn.Fetcher().ReadLog(s.ctx, &s.log.Log, galgo.FromOffset(at), uint32(min(end-at, math.MaxUint32)), searchRead, func(m *fetch.Messages) {
 			s.encoder.Times(m.Chunks, s.log.style(), visit)
-			b.to, bytes = m.Last+1, bytes-m.Bytes
+			b.to, bytes = min(m.Last+1, end), bytes-m.Bytes
 		})
 		if code != galgo.CodeOK {
 			return b, false, code

@@ -237,7 +237,9 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
 			d.log.PassThrough = compression.All
 			r.conn.Fetcher().ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
-				d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
+				if m.First == base { // The batch of a retry may have been deleted since.
+					d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
+				}
 			})
 		}
 	case partition.CodeGap:
