@@ -16,7 +16,7 @@ type Spot struct {
 }
 
 // Unread returns the number of messages from the spot to the end. Messages that retention has
-// deleted do not count.
+// deleted do not count, but those that compaction has removed do.
 func (s Spot) Unread() uint64 { return s.End - s.Offset }
 
 // Age returns how many seconds ago a message was stored. It is never negative, even if clocks

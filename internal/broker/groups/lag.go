@@ -53,8 +53,12 @@ type partitionKey struct {
 
 type cachedLag struct {
 	PartitionLag
-	applied, generation uint64
+	applied uint64
+	start   lagStart
 }
+
+// lagStart determines the first unread message of a group. It may follow a gap, and compaction may remove it.
+type lagStart struct{ offset, generation, cleanedAt uint64 }
 
 // movedIn reports whether the metadata has a newer commit, which the log of the partition does not show.
 func (k *cachedLag) movedIn(g *metadata.ConsumerGroup, p *metadata.Partition) bool {
@@ -126,12 +130,14 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadat
 		return PartitionLag{}
 	}
 	lag, span, code := c.position(ctx, p, g.ID)
+	start := lagStart{lag.Offset, span.Generation, stats.CleanedAt}
 	switch {
 	case code != galgo.CodeOK, lag.Unread() == 0:
-	case was.Time > 0 && was.Offset == lag.Offset && was.generation == span.Generation:
-		lag.Time = was.Time
+	case was.Time > 0 && was.start == start:
+		lag.Offset, lag.Time = was.Offset, was.Time
 	default:
 		lag.Spot, span, code = c.fetcher.Peek(ctx, p, galgo.FromOffset(lag.Offset), true)
+		start.generation = span.Generation
 	}
 	if code != galgo.CodeOK {
 		return PartitionLag{}
@@ -142,7 +148,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadat
 		m.cache = map[partitionKey]cachedLag{}
 	}
 	if cached || len(m.cache) < lagCacheMax {
-		m.cache[key] = cachedLag{lag, stats.Applied, span.Generation}
+		m.cache[key] = cachedLag{lag, stats.Applied, start}
 	}
 	return lag
 }
