@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -12,13 +13,31 @@ import (
 // Earlier releases refuse the calls of this file with CodeInvalidCommand.
 
 // TopicRetention describes which consumers keep a topic's messages from being deleted by retention,
-// and which topic settings have an effect.
+// which topic settings have an effect, and how far it is compacted.
 type TopicRetention struct {
 	HeldBytes    uint64        `json:"held_bytes,omitempty"` // beyond the retention, and kept because they are unread
 	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten consumers that hold the most
 	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
 	// WithoutEffect lists the options that request something that the server does not do.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
+	// Compaction is nil unless the topic is compacted.
+	Compaction *TopicCompaction `json:"compaction,omitempty"`
+}
+
+// TopicCompaction is the progress of compaction in a topic.
+type TopicCompaction struct {
+	Disabled    string                `json:"disabled_reason,omitempty"` // why the node does not compact; empty if it does
+	CompactedAt time.Time             `json:"compacted_at,omitzero"`     // the latest of the partitions
+	Uncompacted uint64                `json:"uncompacted_messages"`      // the sum of the partitions
+	Partitions  []PartitionCompaction `json:"partitions"`                // by id
+}
+
+// PartitionCompaction is the progress of compaction in a partition.
+type PartitionCompaction struct {
+	Partition   uint32    `json:"partition"`
+	FirstOffset uint64    `json:"first_offset"`          // retention has deleted the messages below it; later gaps are from compaction
+	CompactedAt time.Time `json:"compacted_at,omitzero"` // the end of the last pass; zero if there was none
+	Uncompacted uint64    `json:"uncompacted_messages"`  // messages that no pass has covered yet
 }
 
 // Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.
@@ -47,13 +66,13 @@ type TopicOffset struct {
 	Name      string `json:"name"`
 	Partition uint32 `json:"partition"`
 	Stored    uint64 `json:"stored_offset"`
-	Lag       uint64 `json:"lag"`
+	Lag       uint64 `json:"lag"` // counts offsets, so it is an upper bound after compaction
 	HeldBytes uint64 `json:"held_bytes"`
 	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
 }
 
-// TopicRetention reports which consumers keep messages of a topic beyond its retention, and which
-// settings have an effect.
+// TopicRetention reports which consumers keep messages of a topic beyond its retention, which
+// settings have an effect, and how far it is compacted.
 func (c *Client) TopicRetention(ctx context.Context, stream, topic galgo.Identifier) (TopicRetention, error) {
 	call := describe("get retention", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {

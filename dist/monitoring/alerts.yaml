@@ -96,6 +96,14 @@ groups:
         annotations:
           summary: 'Checkpoints fail, and the write-ahead log grows'
           description: 'The log record "checkpoint failed" has the error of the disk.'
+      - alert: GalgoCompactionFails
+        # A pass is retried every minute. Passes of other partitions may succeed meanwhile.
+        expr: sum without (shard) (increase(galgo_compaction_failures_total[10m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Compaction keeps failing, and a partition grows'
+          description: 'The log record "cannot compact a partition now" has the reason, and docs/compaction.md says what to do.'
       - alert: GalgoDamageNotMended
         expr: sum without (shard) (galgo_damage_waiting) > 0
         for: 5m

@@ -114,6 +114,14 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoCheckpointsFail",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_compaction_failures_total{shard="0",instance="bad"}', values: '0+1x60'}
+      - {series: 'galgo_compaction_failures_total{shard="0",instance="good"}', values: '0x35 1+1x4 5x20'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoCompactionFails",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'galgo_damage_waiting{shard="0",instance="bad"}', values: '1x60'}
       - {series: 'galgo_damage_waiting{shard="0",instance="good"}', values: '0x60'}
     promql_expr_test:

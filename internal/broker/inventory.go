@@ -6,6 +6,7 @@ import "galgo/internal/metadata"
 type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64
+	Uncompacted                        uint64 // has a meaning only for a compacted topic
 }
 
 // Inventory returns the counts of the metadata and the size of each topic, by path. It checks no
@@ -21,6 +22,7 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 			size.Bytes += f.SizeBytes
 			size.Segments += f.Segments
 			size.Arrived += f.Arrived
+			size.Uncompacted += uncompacted(&f)
 		}
 		all = append(all, size)
 		return true

@@ -59,6 +59,9 @@ type Options struct {
 	// LoginsUnthrottled disables the delays after wrong passwords.
 	LoginsUnthrottled bool
 
+	// CleanerDisabled says that the node compacts nothing. The broker only reports that.
+	CleanerDisabled bool
+
 	// ReplyTimeout is how long a request waits for the backend before its outcome is reported as
 	// unknown. Keep it below the 30 s after which clients give up. 0: 25 s.
 	ReplyTimeout time.Duration

@@ -57,6 +57,8 @@ type TopicRetention struct {
 	Configs []TopicConfig `json:"kafka_configs,omitempty"`
 	// WithoutEffect lists the options that are set but that the server does not implement.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
+	// Compaction is set only by RetentionOf.
+	Compaction *TopicCompaction `json:"compaction,omitempty"`
 }
 
 // StoredOffset is the offset of a consumer in a partition.
@@ -91,13 +93,17 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	return r
 }
 
-// RetentionOf is Retention for a topic that a client names.
+// RetentionOf is Retention and Compaction for a topic that a client names.
 func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, galgo.Code) {
 	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return TopicRetention{}, code
 	}
-	return q.Retention(t), galgo.CodeOK
+	r := q.Retention(t)
+	if r.Compaction = q.Compaction(t); r.Compaction != nil && !q.reserve(int(t.Partitions)*partitionCompactionSize) {
+		return TopicRetention{}, galgo.CodeTransientNotAccepted
+	}
+	return r, galgo.CodeOK
 }
 
 // Holds returns the consumers that hold back the retention of a topic that the query has found. It

@@ -125,7 +125,7 @@ func (n *Node) makeBroker() error {
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
-		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated,
+		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 	}, n.backend)
 	n.iggy = iggy.New(iggy.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,

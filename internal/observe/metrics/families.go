@@ -114,6 +114,18 @@ var (
 	syncsRunning       = define(gauge, "galgo_disk_syncs_in_progress", "Disk syncs that are in progress.")
 )
 
+// Compaction.
+var (
+	compactionPartitions = define(gauge, "galgo_compaction_partitions", "Partitions that this node leads and whose compaction is due or running.", "shard")
+	compactionPasses     = define(counter, "galgo_compaction_passes_total", "Passes of compaction that this node has completed.", "shard")
+	compactionFailures   = define(counter, "galgo_compaction_failures_total", "Passes of compaction that have failed, and are retried.", "shard")
+	compactionRead       = define(counter, "galgo_compaction_read_bytes_total", "Bytes of segments that compaction has read.", "shard")
+	compactionWritten    = define(counter, "galgo_compaction_written_bytes_total", "Bytes of new segments that compaction has proposed, and that every node writes.", "shard")
+	compactionRemoved    = define(counter, "galgo_compaction_removed_messages_total", "Messages that compaction has removed.", "shard")
+	compactionKeyless    = define(counter, "galgo_compaction_keyless_messages_total", "Messages that compaction has kept because they have no key.", "shard")
+	topicUncompacted     = define(gauge, "galgo_topic_uncompacted_messages", "Messages of a compacted topic that no pass has covered yet.", "stream", "topic")
+)
+
 // The process.
 var (
 	buildInfo      = define(gauge, "galgo_build_info", "Always 1.", "version")

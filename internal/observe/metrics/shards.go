@@ -51,7 +51,18 @@ func (s *samples) addShard(name string, f *shard.Stats) {
 		s.add(scrubBytes, float64(f.Scrub.Bytes), name)
 		s.add(tailBytes, float64(f.Tails), name)
 		s.add(tailMax, float64(f.TailsLimit), name)
+		s.addCleaner(name, &f.Cleaner)
 	}
+}
+
+func (s *samples) addCleaner(name string, c *shard.CleanerStats) {
+	s.add(compactionPartitions, float64(c.Partitions), name)
+	s.add(compactionPasses, float64(c.Passes), name)
+	s.add(compactionFailures, float64(c.Failures), name)
+	s.add(compactionRead, float64(c.BytesRead), name)
+	s.add(compactionWritten, float64(c.BytesWritten), name)
+	s.add(compactionRemoved, float64(c.Removed), name)
+	s.add(compactionKeyless, float64(c.Keyless), name)
 }
 
 // Peer is the state of another node.

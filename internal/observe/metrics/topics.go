@@ -54,6 +54,9 @@ func (t *topics) readSizes(s *samples) {
 		s.addOf(one.Topic, topicMessages, float64(one.Messages), p.Stream, p.Topic)
 		s.addOf(one.Topic, topicBytes, float64(one.Bytes), p.Stream, p.Topic)
 		s.addOf(one.Topic, topicAppended, float64(one.Arrived), p.Stream, p.Topic)
+		if one.Topic.Options.Configs.Compacted() {
+			s.addOf(one.Topic, topicUncompacted, float64(one.Uncompacted), p.Stream, p.Topic)
+		}
 	}
 }
 

@@ -112,10 +112,10 @@ class Node {
   }
 
   /** Creates a topic, and its stream if need be. */
-  async topic(stream, name, partitions = 1) {
+  async topic(stream, name, partitions = 1, options = undefined) {
     const inStream = `/v1/streams/${part(stream)}`;
     await this.ask('GET', inStream).catch(() => this.ask('POST', '/v1/streams', { name: stream }));
-    await this.ask('POST', `${inStream}/topics`, { name, partition_count: partitions });
+    await this.ask('POST', `${inStream}/topics`, { name, partition_count: partitions, options });
     const ask = (method, path = '', body = undefined) => this.ask(method, `${inStream}/topics/${part(name)}${path}`, body);
     return {
       address: `#/streams/${encodeURIComponent(stream)}/topics/${encodeURIComponent(name)}`,

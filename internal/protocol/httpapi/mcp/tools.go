@@ -78,7 +78,7 @@ func readingTools() []tool {
 		{"list_streams", "List streams", "Lists streams." + paged, "/v1/streams", listing},
 		{"list_topics", "List topics", "Lists topics with their message counts and sizes in bytes." + paged,
 			"/v1/topics", listing.and(properties{"stream": inStream})},
-		{"get_topic", "Show a topic", "Shows the options of a topic, and the offsets and sizes of its partitions.", topicPath, details},
+		{"get_topic", "Show a topic", "Shows the options of a topic, the offsets and sizes of its partitions, and how far they are compacted.", topicPath, details},
 		{"list_groups", "List consumer groups", "Lists consumer groups with their lag in messages and seconds." + paged,
 			"/v1/groups", listing.and(properties{"stream": inStream, "topic": text("Only this topic; needs stream."), "sort": word("lag: furthest behind first.", "name", "lag")})},
 		{"get_group", "Show a consumer group", "Shows the members of a consumer group, and its offset and lag in each partition.",

@@ -65,7 +65,8 @@ type topic struct {
 	Options        map[string]string `json:"options,omitzero"`
 	Partitions     []topicPartition  `json:"partitions,omitzero"`
 	broker.TopicRetention
-	Can rights `json:"can"`
+	Compaction *topicCompaction `json:"compaction,omitempty"` // hides that of TopicRetention
+	Can        rights           `json:"can"`
 }
 
 type topicPartition struct {
@@ -75,6 +76,21 @@ type topicPartition struct {
 	Messages  uint64 `json:"message_count"`
 	Size      uint64 `json:"size"`
 	Segments  uint64 `json:"segment_count"`
+	*compactionProgress
+}
+
+type compactionProgress struct {
+	CompactedAt timestamp `json:"compacted_at,omitzero"`
+	Uncompacted uint64    `json:"uncompacted_messages"`
+}
+
+func progressOf(p broker.CompactionProgress) *compactionProgress {
+	return &compactionProgress{timestamp(max(p.CompactedAt.UnixMicro(), 0)), p.Uncompacted}
+}
+
+type topicCompaction struct {
+	Disabled string `json:"disabled_reason,omitempty"`
+	*compactionProgress
 }
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
@@ -103,7 +119,13 @@ func getTopic(r *request) error {
 	}
 	t.TopicRetention, t.Partitions = q.Retention(e.Topic), []topicPartition{}
 	for f := range q.PartitionStats(e) {
-		t.Partitions = append(t.Partitions, topicPartition{len(t.Partitions), f.FirstOffset, f.EndOffset, f.Messages, f.SizeBytes, f.Segments})
+		t.Partitions = append(t.Partitions, topicPartition{len(t.Partitions), f.FirstOffset, f.EndOffset, f.Messages, f.SizeBytes, f.Segments, nil})
+	}
+	if c := q.Compaction(e.Topic); c != nil {
+		t.Compaction = &topicCompaction{c.Disabled, progressOf(c.CompactionProgress)}
+		for i, p := range c.Partitions {
+			t.Partitions[i].compactionProgress = progressOf(p.CompactionProgress)
+		}
 	}
 	return r.JSON(http.StatusOK, t)
 }

@@ -32,14 +32,16 @@ function useFeed(topic, search, live) {
   return [feed, { ...state, skipped: run.key === key && run.skipped }, restart];
 }
 
-function Progress({ feed, state: { rows, dropped, scanned, remaining, searching } }) {
+function Progress({ topic, feed, state: { rows, dropped, scanned, remaining, searching } }) {
   const found = rows.length + dropped;
-  const total = scanned + remaining;
+  // The server counts the remaining offsets, and compaction has removed the messages of some.
+  const estimated = remaining > 0 && topic.partitions?.some((p) => p.message_count < p.end_offset - p.first_offset);
+  const total = Math.min(scanned + remaining, estimated ? Math.max(topic.message_count, scanned) : Number.POSITIVE_INFINITY);
   const text = filterOf(feed.search) ? `${count(found, 'hit')} in ${number(scanned)}` : number(found);
   return html`
     <span class="dim">
       ${searching && scanned > 0 && html`<${Gauge} part=${scanned} whole=${total} />`}
-      ${remaining !== undefined && `${text} of ${count(total, 'message')}`}
+      ${remaining !== undefined && `${text} of ${estimated ? 'at most ' : ''}${count(total, 'message')}`}
     </span>
     ${searching && filterOf(feed.search) && html`<${Button} onClick=${() => feed.stop()}>Stop<//>`}`;
 }
@@ -106,7 +108,7 @@ export function Browser({ topic, query }) {
       <section class="card" aria-label="Messages" aria-busy=${state.searching}>
         <div class="top row">
           <${LiveControls} live=${live} state=${state} restart=${restart} />
-          <div class="grow row"><${Progress} feed=${feed} state=${state} /></div>
+          <div class="grow row"><${Progress} topic=${topic} feed=${feed} state=${state} /></div>
           <div class="row tight">
             <${Button} class="quiet" icon="download" name="Export" onClick=${opens(ExportHits, { topic, search })}>
               <span class="wide">Export</span>

@@ -4,7 +4,7 @@ import { NewGroup } from '../dialogs/create.js';
 import { DestroyButtons } from '../dialogs/destroy.js';
 import { SendMessage } from '../dialogs/send.js';
 import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
-import { contents, count, label, localTime, number, size } from '../lib/format.js';
+import { contents, count, label, localTime, number, sentence, shortTime, size } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Browser } from '../messages/browser.js';
 import { Button } from '../ui/controls.js';
@@ -26,6 +26,26 @@ function Groups({ topic, query }) {
     <//>`;
 }
 
+const compactedAt = ({ compacted_at: time }) => (time ? shortTime(time).slice(0, -4) : 'never');
+
+function Compaction({ topic: { compaction, partitions = [] } }) {
+  if (!compaction) return null;
+  const columns = [
+    ['Partition', (p) => p.partition],
+    ['Last compacted', compactedAt, 'num'],
+    ['Messages not yet compacted', (p) => number(p.uncompacted_messages), 'num'],
+  ];
+  const facts = [
+    ['last compacted', compactedAt(compaction)],
+    ['not yet compacted', count(compaction.uncompacted_messages, 'message')],
+  ];
+  return html`
+    <${Card} title="Compaction">
+      <div class="padded"><${Facts} pairs=${facts} /></div>
+      ${partitions.length > 1 && html`<${Table} columns=${columns} rows=${partitions} />`}
+    <//>`;
+}
+
 function Details({ topic }) {
   const columns = [
     ['Partition', ({ partition }) => html`<${RowLink} to=${href(topicPath(topic), { partition })} name=${String(partition)} />`],
@@ -43,7 +63,10 @@ function Details({ topic }) {
   const facts = [['id', `${topic.id} in stream ${topic.stream_id}`], ['created', localTime(topic.created_at).slice(0, 19)], ...options];
   return html`
     <div class="halves">
-      <${Card} title="Partitions"><${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." /><//>
+      <div class="stack">
+        <${Card} title="Partitions"><${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." /><//>
+        <${Compaction} topic=${topic} />
+      </div>
       <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />`}>
         <div class="padded"><${Facts} pairs=${facts} /></div>
         <div class="bottom row buttons"><${DestroyButtons} kind="topic" thing=${topic} /></div>
@@ -60,6 +83,11 @@ function Held({ topic }) {
     <//>`;
 }
 
+function NotCompacted({ topic }) {
+  const reason = topic.compaction?.disabled_reason;
+  return reason && html`<${Notice} tone="warning" title="Compaction does not run">${sentence(reason)}, so old values of keys stay.<//>`;
+}
+
 function Topic({ topic, tab, query }) {
   const link = (text, ...part) => [text, href([...topicPath(topic), ...part]), part[0] === tab];
   const links = [link('Messages'), link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'), link('Details', 'details')];
@@ -69,6 +97,7 @@ function Topic({ topic, tab, query }) {
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
     <//>
     <${Held} topic=${topic} />
+    <${NotCompacted} topic=${topic} />
     <${Links} class="tabs" name="Topic" links=${links} />
     <${{ groups: Groups, details: Details }[tab] ?? Messages} topic=${topic} query=${query} />`;
 }
