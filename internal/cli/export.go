@@ -28,6 +28,7 @@ func topicExportCommand() *command {
 		long: `Write the current messages of all partitions of a topic to a new FILE, or to
 stdout, one JSON object per line. The first and the last line let galgo topic import
 detect a truncated export. The command stores no offsets and joins no group.
+An export of a compacted topic may include later messages, so that it lacks no key.
 
 After any interruption, --resume completes the FILE.`,
 		example:  "  galgo topic export orders events events.ndjson\n  galgo topic export orders events | gzip > events.ndjson.gz",
@@ -205,7 +206,8 @@ var errPurged = errors.New("it was purged or recreated since the export began; s
 
 // writeSome writes the messages of one poll, and advances r past them.
 func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
-	b, err := x.topic.withPartition(r.Partition).read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
+	p := x.topic.withPartition(r.Partition)
+	b, err := p.read(ctx, galgo.FromOffset(r.First), uint32(min(exportPollCount, r.End-r.First)))
 	if err == nil {
 		err = b.Verify()
 	}
@@ -217,12 +219,26 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	case b.Len() == 0:
 		return x.skip(r, r.End)
 	}
+	if firstOffsetOf(b) > r.First {
+		if end, err := p.deletedFrom(ctx, r.First); err != nil {
+			return err
+		} else if end > r.First {
+			return x.skip(r, min(end, r.End))
+		}
+	}
+	if compacted := b.LastOffset()+1-r.First > uint64(b.Len()); compacted && b.CurrentOffset >= r.End {
+		if err := x.extend(ctx, r); err != nil {
+			return err
+		}
+	}
 	for m := range b.Messages() {
-		switch {
-		case m.Offset > r.First:
-			return x.skip(r, min(m.Offset, r.End))
-		case m.ServerTimestamp > r.LastStored:
-			return fmt.Errorf("partition %d has a newer message at offset %d: %w", r.Partition, m.Offset, errPurged)
+		if m.ServerTimestamp > r.LastStored {
+			return newerMessage(r, m.Offset)
+		}
+		if m.Offset > r.First {
+			if err := x.writeGap(r, m.Offset); err != nil {
+				return err
+			}
 		}
 		if err := x.out.Encode(messageLineOf(r.Partition, m)); err != nil {
 			return err
@@ -233,7 +249,35 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 	return nil
 }
 
-// skip handles messages of r below offset end that were deleted before they were exported. It fails
+func newerMessage(r *offsetRange, offset uint64) error {
+	return fmt.Errorf("partition %d has a newer message at offset %d: %w", r.Partition, offset, errPurged)
+}
+
+// extend moves the end of r to the current end of the partition. Compaction may have removed a message in favour of one
+// that arrived after the export began, and the export would otherwise lack that key altogether. The newest messages have
+// no gaps, so the export still ends.
+func (x *exporter) extend(ctx context.Context, r *offsetRange) error {
+	p := x.topic.withPartition(r.Partition)
+	last, err := p.find(ctx, galgo.FromLast())
+	if err != nil {
+		return err
+	}
+	newer, err := p.find(ctx, galgo.FromTimestamp(r.LastStored+1)) // Read second, so that it also detects a purge before the first poll.
+	switch {
+	case err != nil:
+		return err
+	case newer.Offset < r.End:
+		return newerMessage(r, newer.Offset)
+	case last.Unread() == 0 || last.Offset < r.End:
+		return fmt.Errorf("partition %d has lost its newest messages, or this node is behind or cannot read it", r.Partition)
+	}
+	more := offsetRange{r.Partition, r.End, last.Offset + 1, last.Time}
+	x.progress.total += more.End - more.First
+	r.End, r.LastStored = more.End, more.LastStored
+	return x.out.Encode(exportMarker{Extended: &more})
+}
+
+// skip handles messages of r below offset end that retention has deleted before they were exported. It fails
 // unless --skip-removed is set.
 func (x *exporter) skip(r *offsetRange, end uint64) error {
 	what := fmt.Sprintf("offsets %d to %d of partition %d were removed before they were exported", r.First, end-1, r.Partition)
@@ -241,6 +285,11 @@ func (x *exporter) skip(r *offsetRange, end uint64) error {
 		return errors.New(what + ": --skip-removed continues without these messages")
 	}
 	x.progress.e.say("warning: %s", what)
+	return x.writeGap(r, end)
+}
+
+// writeGap records that the offsets of r below end have no messages, and advances r past them.
+func (x *exporter) writeGap(r *offsetRange, end uint64) error {
 	gone := offsetRange{Partition: r.Partition, First: r.First, End: end}
 	x.progress.total -= end - r.First
 	r.First = end

@@ -18,12 +18,13 @@ const (
 )
 
 // exportMarker is a line of an export that is not a message; exactly one field is set. The first
-// line of an export is Begin, and the last is End. Between them, each offset that Begin announces
-// appears in order, as a messageLine or in a Removed range.
+// line of an export is Begin, and the last is End. Between them, each offset that Begin or Extended
+// announces appears in order, as a messageLine or in a Removed range.
 type exportMarker struct {
-	Begin   *exportPlan  `json:"galgo_export,omitempty"`
-	Removed *offsetRange `json:"galgo_export_removed,omitempty"`
-	End     bool         `json:"galgo_export_end,omitempty"`
+	Begin    *exportPlan  `json:"galgo_export,omitempty"`
+	Removed  *offsetRange `json:"galgo_export_removed,omitempty"`
+	Extended *offsetRange `json:"galgo_export_extended,omitempty"`
+	End      bool         `json:"galgo_export_end,omitempty"`
 }
 
 // exportPlan lists the offsets in an export. While an export is written or read, it lists the
@@ -46,6 +47,7 @@ type offsetRange struct {
 	LastStored uint64 `json:"last_timestamp_us,omitempty"`
 }
 
+// left counts offsets, so it is an upper bound for a compacted topic.
 func (p *exportPlan) left() (messages uint64) {
 	for _, r := range p.Partitions {
 		messages += r.End - r.First
@@ -77,6 +79,16 @@ func (p *exportPlan) take(got offsetRange) error {
 		return fmt.Errorf("offset %d of partition %d, want %d: lines are missing, repeated or out of order; %s", got.First, got.Partition, r.First, hintEdited)
 	}
 	r.First = got.End
+	return nil
+}
+
+// extend adds offsets, which must follow the announced ones of their partition.
+func (p *exportPlan) extend(more offsetRange) error {
+	if uint64(more.Partition) >= uint64(len(p.Partitions)) || more.First != p.Partitions[more.Partition].End || more.End <= more.First {
+		return fmt.Errorf("the export cannot continue at offset %d of partition %d: lines are missing, repeated or out of order; %s", more.First, more.Partition, hintEdited)
+	}
+	r := &p.Partitions[more.Partition]
+	r.End, r.LastStored = more.End, more.LastStored
 	return nil
 }
 
@@ -182,6 +194,8 @@ func (r *exportReader) mark(m exportMarker) error {
 		return errors.New("the beginning of this export is missing; " + hintEdited)
 	case m.Removed != nil:
 		return r.plan.take(*m.Removed)
+	case m.Extended != nil:
+		return r.plan.extend(*m.Extended)
 	case r.plan.left() > 0:
 		return fmt.Errorf("the export reaches its end marker, but lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
 	}

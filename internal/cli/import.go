@@ -106,7 +106,7 @@ func (m *importer) open(ctx context.Context) error {
 		case m.append:
 			stored.next = r.End
 		case !m.resume && r.End > 0:
-			return fmt.Errorf("topic %s has been written to, and holds %s: --resume completes an import of this input, --append adds all of it", argumentFor(m.topic.topic), count(has.left(), "message"))
+			return fmt.Errorf("topic %s has been written to: --resume completes an import of this input, --append adds all of it", argumentFor(m.topic.topic))
 		}
 		if stored.next > r.End {
 			return fmt.Errorf("--from-offsets: partition %d ends before offset %d; was it purged?", i, stored.next)
@@ -172,6 +172,9 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	})
 	if err == nil {
 		err = m.sendAll(ctx)
+	}
+	for i := 0; i < len(m.partitions) && err == nil; i++ {
+		err = m.partitions[i].stored.checkEnd()
 	}
 	sent := m.progress.done - m.passed
 	if _, final := errors.AsType[*hinted](err); final {

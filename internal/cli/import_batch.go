@@ -80,7 +80,7 @@ func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) er
 	if !p.first.identified() {
 		return nil
 	}
-	between := storedMessages{partitionRef: p.partitionRef, next: p.next, end: base, shared: true}
+	between := storedMessages{partitionRef: p.partitionRef, next: p.next, end: base, shared: true, ignoresGaps: true}
 	twice, err := between.pass(ctx, p.first)
 	if twice {
 		return withHint(fmt.Errorf("partition %d has the message of line %d twice, at offsets %d and %d: another import of this input has sent it meanwhile",

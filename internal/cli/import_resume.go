@@ -82,9 +82,16 @@ func (m *inputMessage) is(stored fingerprint) bool {
 // storedMessages are the messages [next, end) of a partition, which are compared with the input.
 type storedMessages struct {
 	partitionRef
-	next, end uint64
-	shared    bool // messages of other producers may be among them
-	ahead     []fingerprint
+	next, end   uint64
+	shared      bool // messages of other producers may be among them
+	ignoresGaps bool // a message that compaction has removed does not count as stored
+	ahead       []storedMessage
+	inGap       bool // the last input message was passed without a comparison
+}
+
+type storedMessage struct {
+	fingerprint
+	offset uint64
 }
 
 // pass reports whether the next input message is already stored, and advances past it.
@@ -96,16 +103,40 @@ func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error)
 			}
 		}
 		stored := s.ahead[0]
-		s.ahead, s.next = s.ahead[1:], s.next+1
+		switch {
+		case stored.offset == s.next:
+		case s.ignoresGaps:
+			s.next = stored.offset
+			continue
+		case s.shared:
+			return false, s.removed(s.next, "by compaction")
+		default: // Each offset belongs to one line, which the next message that compaction has kept confirms.
+			s.next, s.inGap = s.next+1, true
+			return true, nil
+		}
+		s.ahead, s.next, s.inGap = s.ahead[1:], s.next+1, false
 		switch {
 		case s.shared && m.identified() && stored.id != m.ID:
-		case m.is(stored):
+		case m.is(stored.fingerprint):
 			return true, nil
 		default:
 			return false, s.differs(m)
 		}
 	}
 	return false, nil
+}
+
+// checkEnd returns an error if the input has ended among removed messages, because nothing then shows that it is the
+// input which was imported.
+func (s *storedMessages) checkEnd() error {
+	if s.inGap {
+		return s.removed(s.next-1, "by compaction")
+	}
+	return nil
+}
+
+func (s *storedMessages) removed(offset uint64, how string) error {
+	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d was removed %s", offset, s.partition, how), hintNewTopic)
 }
 
 func (s *storedMessages) differs(m inputMessage) error {
@@ -123,11 +154,17 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if b.Len() == 0 || b.LastOffset()+1 != s.next+uint64(b.Len()) {
-		return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d was removed, as by retention, or cannot be read", s.next, s.partition), hintNewTopic)
+	deleted := s.next
+	if b.Len() > 0 && firstOffsetOf(b) > s.next {
+		if deleted, err = s.deletedFrom(ctx, s.next); err != nil {
+			return err
+		}
+	}
+	if b.Len() == 0 || deleted > s.next {
+		return s.removed(s.next, "by retention, or cannot be read")
 	}
 	for m := range b.Messages() {
-		s.ahead = append(s.ahead, fingerprintOf(m))
+		s.ahead = append(s.ahead, storedMessage{fingerprintOf(m), m.Offset})
 	}
 	return nil
 }

@@ -52,6 +52,28 @@ func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (pos
 	return position.Spot{Offset: end, End: end}, nil
 }
 
+// deletedFrom explains why there is no message at an offset. It returns the end of the offsets that retention has deleted
+// from there on, or the offset itself if compaction has removed the message.
+func (p partitionRef) deletedFrom(ctx context.Context, offset uint64) (end uint64, err error) {
+	first, err := p.find(ctx, galgo.FromFirst())
+	if err != nil || first.Offset <= offset { // Retention would have deleted the earlier messages too.
+		return offset, err
+	}
+	r, err := ignoreUnsupported(p.client.TopicRetention(ctx, p.stream, p.topic))
+	if c := r.Compaction; c != nil && int(p.partition) < len(c.Partitions) {
+		return max(offset, c.Partitions[p.partition].FirstOffset), nil
+	}
+	return first.Offset, err
+}
+
+// firstOffsetOf returns the offset of the first message of a batch that is not empty.
+func firstOffsetOf(b *client.Batch) (offset uint64) {
+	for m := range b.Messages() {
+		return m.Offset
+	}
+	return 0
+}
+
 // next returns the position of the first message that a consumer has not read. If the consumer has
 // no offset in this partition, stored is false and all messages are unread.
 func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s position.Spot, o client.Offset, stored bool, err error) {

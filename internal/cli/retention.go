@@ -46,6 +46,22 @@ func addRetention(t *table, r *client.TopicRetention) {
 	}
 }
 
+// addCompaction adds the progress of compaction to a topic's properties. c may be nil.
+func addCompaction(t *table, c *client.TopicCompaction) {
+	if c == nil {
+		return
+	}
+	if c.Disabled != "" {
+		t.add("Compaction does not run", c.Disabled)
+	}
+	last := any("never")
+	if !c.CompactedAt.IsZero() {
+		last = dateCell(uint64(c.CompactedAt.UnixMicro()))
+	}
+	t.add("Last compacted", last)
+	t.add("Messages not yet compacted", numberCell(c.Uncompacted))
+}
+
 func offsetListCommand() *command {
 	return &command{
 		use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the stored offsets of a topic",
@@ -96,7 +112,7 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 		after.SegmentsCount = 0
 	}
 	deleted := before.SegmentsCount - min(before.SegmentsCount, after.SegmentsCount)
-	messages := firstOffset(&after) - min(firstOffset(&after), firstOffset(&before))
+	messages := missingMessages(&after) - min(missingMessages(&after), missingMessages(&before))
 	if messages > 0 {
 		deleted = max(deleted, 1)
 	}
@@ -112,9 +128,9 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 	return nil
 }
 
-// firstOffset returns the offset of the oldest message, or else of the next one. It returns 1 for a
+// missingMessages returns how many messages were deleted from a partition. It returns 1 for a
 // partition that has never had a message.
-func firstOffset(p *client.Partition) uint64 {
+func missingMessages(p *client.Partition) uint64 {
 	return p.CurrentOffset + 1 - min(p.CurrentOffset+1, p.MessagesCount)
 }
 

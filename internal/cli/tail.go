@@ -155,23 +155,28 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 // openLast positions each partition at its current end, and prints the last messages before that
 // end.
 func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) error {
-	left := uint64(0) // existing messages that are still to be read
+	ends := map[uint32]uint64{} // of the partitions whose existing messages are still to be read
 	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {
 		end, err := p.find(ctx, galgo.FromLast())
 		if err != nil || last == 0 {
 			return galgo.FromOffset(end.End), err
 		}
-		begin, err := p.find(ctx, galgo.FromOffset(end.End-min(end.End, last)))
-		left += end.End - min(begin.Offset, end.End)
-		return galgo.FromOffset(begin.Offset), err
+		b, err := p.read(ctx, galgo.FromLast(), uint32(last)) // Only the server can count back over the gaps of compaction.
+		if err != nil || b.Len() == 0 || firstOffsetOf(b) >= end.End {
+			return galgo.FromOffset(end.End), err
+		}
+		ends[p.partition] = end.End
+		return galgo.FromOffset(firstOffsetOf(b)), nil
 	})
 	if err != nil {
 		return err
 	}
 	var held []tailed
-	for some := true; some && left > 0; {
+	for some := true; some && len(ends) > 0; {
 		some, err = m.round(ctx, func(t tailed) error {
-			left -= min(left, 1)
+			if t.Offset+1 >= ends[t.partition] {
+				delete(ends, t.partition)
+			}
 			held = append(held, t)
 			if uint64(len(held)) >= 2*last {
 				held = append(held[:0], held[uint64(len(held))-last:]...)

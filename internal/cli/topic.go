@@ -201,6 +201,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 			}
 		}
 		addRetention(&t, &v.TopicRetention)
+		addCompaction(&t, v.Compaction)
 		return e.print(v, t)
 	})
 }
