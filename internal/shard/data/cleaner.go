@@ -58,9 +58,13 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 	}
 }
 
-// mayClean reports whether this replica may propose the ops of compaction.
+// mayClean reports whether this replica may propose the ops of compaction. The cached rule of a group does not change
+// when the metadata comes into question, so that is checked here.
 func (c *cleaner) mayClean(g *dataGroup) bool {
-	return c.cfg.Cleaners != nil && !c.stopped && !g.gone && g.replica.Core().Serving() && g.replica.Verdict().Sound() && !g.replica.Contested()
+	if c.cfg.Cleaners == nil || c.stopped || c.cfg.MetadataSound != nil && !c.cfg.MetadataSound() {
+		return false
+	}
+	return !g.gone && g.replica.Core().Serving() && g.replica.Verdict().Sound() && !g.replica.Contested()
 }
 
 func (c *cleaner) dropReplacement(g *dataGroup) {

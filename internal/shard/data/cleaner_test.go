@@ -1,0 +1,161 @@
+package data
+
+import (
+	"slices"
+	"testing"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/partition"
+	keyed "galgo/internal/record"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
+	"galgo/internal/vsr"
+)
+
+// compactedShard has two partitions with 40 messages of one key each, in sealed segments. It is its own Limits.
+type compactedShard struct {
+	*Shard
+	t        *testing.T
+	exec     *manual
+	disk     *memdisk.Disk
+	revision uint64
+	enabled  bool
+	unsound  bool
+	full     bool
+	onRead   func() // is called before each read of a rewrite
+}
+
+func (s *compactedShard) Revision() uint64                         { return 1 + s.revision }
+func (s *compactedShard) Unread(vsr.GroupID, uint64) (uint64, int) { return 0, 0 }
+func (s *compactedShard) Rule(vsr.GroupID) partition.Retention {
+	return partition.Retention{Compaction: partition.Compaction{Enabled: s.enabled}}
+}
+
+func (s *compactedShard) setPolicy(enabled bool) { s.enabled, s.revision = enabled, s.revision+1 }
+
+func newCompactedShard(t *testing.T) *compactedShard {
+	s := &compactedShard{t: t, disk: memdisk.New(memdisk.Options{}), onRead: func() {}}
+	s.Shard, s.exec = newData(t, s.disk, func(c *Config) {
+		c.Limits, c.Cleaners, c.CleanerMemory, c.Random = s, new(shard.CleanerQueue), 1<<20, func() uint64 { return 1 }
+		c.MetadataSound = func() bool { return !s.unsound }
+		c.Post = func(f func()) bool {
+			s.exec.jobs = append(s.exec.jobs, f)
+			return true
+		}
+		c.Free = func() (free, total uint64, _ error) {
+			if s.onRead(); s.full {
+				return 0, 1 << 30, nil
+			}
+			return 1 << 30, 1 << 30, nil
+		}
+	})
+	for id := vsr.GroupID(1); id <= 2; id++ {
+		small := spec(id)
+		small.SegmentSize = 8 << 10
+		s.Create(small)
+		for range 40 {
+			b, _ := batch.Append(nil, []galgo.Message{{ID: galgo.MessageID{1}, Payload: make([]byte, 500), UserHeaders: keyed.AppendKeyed(nil, nil, []byte("k"))}})
+			s.Send(partition.SendRequest{Group: uint64(id), Batch: b}, func(partition.SendReply) {})
+			drive(s.Shard, s.exec)
+		}
+	}
+	s.setPolicy(true)
+	return s
+}
+
+func (s *compactedShard) retain() {
+	s.Retain(s.Rule)
+	drive(s.Shard, s.exec)
+}
+
+func (s *compactedShard) wantMessages(want ...uint64) {
+	s.t.Helper()
+	got := []uint64{s.PartitionStats(1).Snapshot().Messages, s.PartitionStats(2).Snapshot().Messages}
+	if stats := s.Stats().Cleaner; !slices.Equal(got, want) || stats.Partitions > 0 {
+		s.t.Fatalf("the partitions have %v messages, want %v; %+v", got, want, stats)
+	}
+}
+
+// A pass ends before its swap, and leaves nothing that keeps the next from succeeding.
+func TestPassIsInterrupted(t *testing.T) {
+	for name, set := range map[string]func(s *compactedShard, on bool){
+		"full disk":            func(s *compactedShard, on bool) { s.full = on },
+		"change of the policy": func(s *compactedShard, on bool) { s.setPolicy(!on) },
+		"metadata in question": func(s *compactedShard, on bool) { s.unsound = on },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, reads := newCompactedShard(t), 0
+			s.onRead = func() {
+				if reads++; reads == 2 {
+					set(s, true)
+				}
+			}
+			s.retain()
+			s.wantMessages(40, 40)
+			_, replacing := s.groups.byID[1].machine.Store().Rewriter().Replacement()
+			if failures := s.Stats().Cleaner.Failures; s.full != (failures > 0) || replacing && !s.unsound {
+				t.Errorf("%d passes have failed; a replacement is left: %t", failures, replacing)
+			}
+			stored(t, s.Shard, s.exec, 1, 10)
+			set(s, false)
+			s.retain()
+			s.wantMessages(2, 1)
+		})
+	}
+}
+
+func TestPartitionThatGoesAwayEndsItsPass(t *testing.T) {
+	for name, remove := range map[string]func(*compactedShard){
+		"purge": func(s *compactedShard) { s.Purge(1, 1, func() {}) },
+		"deleted records": func(s *compactedShard) {
+			s.DeleteRecords(partition.OffsetRequest{Group: 1, Offset: partition.DeleteAllRecords}, nil, func(partition.OffsetReply) {})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for jobs, busy := 0, true; busy; jobs++ {
+				s := newCompactedShard(t)
+				s.Retain(s.Rule)
+				for i := 0; i < jobs && len(s.exec.jobs) > 0; i++ {
+					s.exec.run(0)
+					s.Turn()
+				}
+				busy = s.Stats().Cleaner.Passes == 0
+				remove(s)
+				drive(s.Shard, s.exec)
+				if s.wantMessages(0, 1); s.Stats().Cleaner.Failures > 0 {
+					t.Fatalf("after %d jobs, that counts as a failure", jobs)
+				}
+			}
+		})
+	}
+}
+
+func TestStartRemovesASpill(t *testing.T) {
+	s := newCompactedShard(t)
+	s.disk.Put(layout.ShardSpill(0), []byte("hashes"))
+	after, one, two := s.disk.Kill(), s.groups.byID[1].spec, s.groups.byID[2].spec
+	if reopened(t, after, one, two); slices.Contains(after.Names(), layout.ShardSpill(0)) {
+		t.Error("the file is still there")
+	}
+}
+
+func TestWaitForAPeerIsBounded(t *testing.T) {
+	const size = 1 << 30
+	for name, c := range map[string]struct {
+		view       vsr.View
+		now, bytes uint64
+		continues  bool
+	}{
+		"within both limits": {1, offerTicks - 1, 2*size + waitBytes - 1, true},
+		"after an hour":      {1, offerTicks, size, false},
+		"after much growth":  {1, 1, 2*size + waitBytes, false},
+		"in a new view":      {2, offerTicks, 3 * size, true},
+	} {
+		var w peerWait
+		if !w.continues(1, 0, size) || w.continues(c.view, c.now, c.bytes) != c.continues {
+			t.Errorf("%s: the wait continues: %t", name, !c.continues)
+		}
+	}
+}
