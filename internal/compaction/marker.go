@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/batch"
+	"galgo/internal/compression"
 	"galgo/internal/partition"
 	"galgo/internal/record"
 	"galgo/internal/storage/disk"
@@ -132,9 +133,10 @@ func (m *Marker) Merge() (complete bool, err error) {
 	return false, m.spill.mergeNext(&m.table, m.obsolete)
 }
 
-// Close frees the table and removes the spill. The marks stay.
+// Close frees the table and the buffers, and removes the spill. The marks stay.
 func (m *Marker) Close() error {
 	s := m.spill
+	m.reader.expander = compression.Expander{}
 	if m.table, m.spill = (keyTable{}), nil; s == nil {
 		return nil
 	}

@@ -40,6 +40,9 @@ const (
 	CleaningMessagesMax = math.MaxUint32 - 1
 
 	joinPeriodsPerExpiry = 8
+	// joinedSizeMin is the size up to which segments are joined, however small Retention.RollBytes is. A segment without
+	// messages still has a header. If that did not count as small, such segments would pile up for ever.
+	joinedSizeMin = 8 << 10
 )
 
 // Messages returns the number of messages in the segments.
@@ -73,7 +76,7 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 		SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry,
 	}
 	if r.RollBytes > 0 {
-		c.SegmentSize = min(size, r.RollBytes)
+		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
 	from, clean := 0, l.store.Find(m.cleaned.below)
 	to, due := l.dirtyEnd(clean, r)
