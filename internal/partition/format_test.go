@@ -40,6 +40,10 @@ func TestGoldenBytes(t *testing.T) {
 		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
 		{"purge", AppendPurge(nil, 3), "0300000000000000"},
 		{"truncate", AppendTruncate(nil, 4), "0400000000000000"},
+		{"rewrite", Rewrite{1, 2, []segment.Input{{Last: 3}, {Last: 5, Edition: 258}}}.Append([]byte{OpRewrite}),
+			"a8 0100000000000000 0200000000000000 0300000000000000 0000000000000000 0500000000000000 0201000000000000"},
+		{"rewritten", []byte{OpRewritten}, "a9"},
+		{"cleaned", Cleaned{1, 258, 3, true}.Append([]byte{OpCleaned}), "aa 0100000000000000 0201000000000000 0300000000000000 01"},
 	}
 	for _, g := range golden {
 		if got := hex.EncodeToString(g.got); got != strings.Join(strings.Fields(g.want), "") {
@@ -151,6 +155,7 @@ func FuzzDecodeCheckpoint(f *testing.F) {
 	good := r.m.State().Append(nil)
 	f.Add(good)
 	f.Add(raisedCheckpoint().Append(nil))
+	f.Add(compactedCheckpoint().Append(nil))
 	f.Add(good[:len(good)-1])
 	f.Add(newRig(f, smallConfig(newDisk())).m.State().Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -176,7 +181,15 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(DeleteOffset{2, 2, 4}.Append(nil))
 	f.Add(Fence{2, 4}.Append(nil))
 	f.Add(AppendPurge(nil, 9))
+	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}}.Append(nil))
+	f.Add(Cleaned{1, 3, 2, true}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := DecodeRewrite(b); err == nil && !bytes.Equal(r.Append(nil), b) {
+			t.Fatalf("%x decodes to %+v", b, r)
+		}
+		if c, err := DecodeCleaned(b); err == nil && !bytes.Equal(c.Append(nil), b) {
+			t.Fatalf("%x decodes to %+v", b, c)
+		}
 		if c, err := DecodeFence(b); err == nil && !bytes.Equal(c.Append(nil), b) {
 			t.Fatalf("%x decodes to %+v", b, c)
 		}

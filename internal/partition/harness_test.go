@@ -14,6 +14,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/compression"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -30,6 +31,9 @@ var testDir = segment.Dir(testGroup)
 
 // testVault encrypts the segments of all rigs while it is set: see TestEncryptedSegments.
 var testVault *cipher.Vault
+
+// testPool spares the polls of compressed batches a new buffer each.
+var testPool = compression.NewPool(compression.Limits{Wait: func(string) func() { return func() {} }, Charge: func(int64) {}})
 
 // tb has the methods of a test that the rig needs. *rapid.T has them too.
 type tb interface {
@@ -252,6 +256,7 @@ func pollMachine(m *Machine, req PollRequest) ([]polled, error) {
 		return nil, fmt.Errorf("code %v", code)
 	}
 	var reply Reply
+	p.Decompression.Pool = testPool
 	if err := p.Read(&reply); err != nil {
 		return nil, err
 	}
