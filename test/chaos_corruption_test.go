@@ -198,6 +198,7 @@ func (c *chaos) awaitRepaired() {
 	defer func() { c.t.Logf("%d long pauses; rot: %v; not mended: %v", c.pauses, c.corrupted, c.spots) }()
 	until(c.t, "all rot is mended", func() bool {
 		c.checkAlive()
+		c.spots = slices.DeleteFunc(c.spots, func(s spot) bool { return slices.Contains(c.replacedFiles(s.node), s.name) })
 		return len(c.stillCorrupt()) == 0 || c.t.Failed()
 	})
 }

@@ -53,6 +53,10 @@ type chaosLoad struct {
 	history   map[string][]porcupine.Operation       // by stream
 	own       map[string]bool                        // streams that only one client changes: whether they exist
 	unknown   int
+
+	// Each of these belongs to the writer of its partition, until that has ended.
+	tables    [chaosTablePartitions]map[string]string // the last value of each key
+	tableEnds [chaosTablePartitions]int               // acknowledged messages
 }
 
 func newChaosLoad(t *testing.T, seed uint64) *chaosLoad {
@@ -102,6 +106,7 @@ func (l *chaosLoad) prepare(c *client.Client) {
 	if _, err := c.CreateConsumerGroup(ctx, chaosStream, chaosTopic, "g"); err != nil {
 		l.t.Fatal(err)
 	}
+	l.prepareTable(c)
 }
 
 // payload is the word, filled up to a random length.

@@ -49,7 +49,7 @@ type chaos struct {
 	said       []string // what was done, and when
 	active     []*fault
 	replaced   int // a node with a new disk that is not filled yet; -1: none
-	before     [chaosPartitions]int
+	before     chaosCounts
 	filledAt   time.Duration // since began: when the last new disk was filled
 	lostDisks  int
 	diskUnfit  [3]bool // its disk is full or failing now, so it cannot start
@@ -127,6 +127,7 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 	env := []string{
 		"GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s", "GALGO_CLUSTER_VIEW_CHANGE_STATUS_TIMEOUT=2s",
 		"GALGO_CONSUMER_GROUP_REBALANCING_TIMEOUT=2s", "GALGO_HEARTBEAT_INTERVAL=3s", "GALGO_DATA_MAINTENANCE_SCRUB_INTERVAL=10s",
+		"GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=250ms",
 		"GALGO_METADATA_JOURNAL_SLOTS=256", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_WAL_LIMIT=" + []string{"2 MiB", "4 MiB", "16 MiB"}[c.rng.IntN(3)],
 		"GALGO_SYSTEM_MEMORY_BUDGET=128 MiB", "GALGO_PARTITION_TAIL_BYTES=1 MiB", fmt.Sprintf("GALGO_SYSTEM_SHARDS=%d", 1+c.rng.IntN(2)),
 	}
@@ -206,6 +207,10 @@ func (c *chaos) load(l *chaosLoad, clients int) {
 	}
 	single := c.dial(c.rng.IntN(3))
 	l.writers.Go(func() { l.storeOffsets(single) })
+	for p := range uint32(chaosTablePartitions) {
+		writer := c.dial(c.rng.IntN(3))
+		l.writers.Go(func() { l.changeTable(writer, p) })
+	}
 }
 
 // between draws a duration.
@@ -367,7 +372,7 @@ func (c *chaos) replaceDisk(i int) *fault {
 	if c.replaced >= 0 || len(c.active) > 0 || len(c.stillCorrupt()) > 0 {
 		return nil
 	}
-	c.before = [chaosPartitions]int{}
+	c.before = chaosCounts{}
 	for k := range c.f {
 		has, ok := c.counts(k)
 		if !ok {
@@ -399,8 +404,11 @@ func (c *chaos) checkReplaced() {
 	}
 }
 
+// chaosCounts has the end offsets of the partitions with idempotent producers, those of the table last.
+type chaosCounts [chaosPartitions + chaosTablePartitions]int
+
 // counts returns how many messages a node has of each partition; false if it does not answer.
-func (c *chaos) counts(i int) (has [chaosPartitions]int, ok bool) {
+func (c *chaos) counts(i int) (has chaosCounts, ok bool) {
 	const patience = 4 * time.Second
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -410,8 +418,11 @@ func (c *chaos) counts(i int) (has [chaosPartitions]int, ok bool) {
 		return has, false
 	}
 	defer k.Close()
-	for p := range has {
+	for p := range chaosPartitions {
 		has[p] = count(c.t, k, chaosStream, chaosTopic, uint32(p))
+	}
+	for p := range chaosTablePartitions {
+		has[chaosPartitions+p] = count(c.t, k, chaosStream, chaosTable, uint32(p))
 	}
 	return has, true
 }
@@ -539,6 +550,9 @@ func (c *chaos) end(l *chaosLoad) {
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
+	for i := range c.f {
+		l.verifyTable(c.pinned(i), i)
+	}
 	c.awaitRepaired()
 	for i, s := range c.f {
 		l.verify(c.pinned(i), i)
@@ -558,6 +572,7 @@ func (c *chaos) end(l *chaosLoad) {
 	var dirs []string
 	for i, s := range c.f {
 		dirs = append(dirs, s.dir)
+		c.removeReplacedFiles(i)
 		for _, what := range []string{"superblock", "wal", "snapshot", "segment"} {
 			if out, status := run(c.t, os.Environ(), "inspect", what, s.dir); status != 0 {
 				c.t.Errorf("node %d, inspect %s: status %d\n%s", i, what, status, out[max(0, len(out)-2000):])
