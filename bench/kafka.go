@@ -38,14 +38,14 @@ func kafkaStages() []stage {
 	java := sends(1, 5, javaBatch, 1_000_000, false) // enough to amortize the start of the tool's JVM
 	java.tool = perfTest
 	return []stage{{
-		name: "a Kafka client beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large,
+		name: "a Kafka client beside galgo's", ours: galgoForKafka(1), theirs: galgoNodes(1), warm: large, warmed: large,
 		rows: []row{
 			{id: "K1", what: "kgo produces 1 KiB in its default batches of 1 MB, one node, synced", beside: own, must: 0.5, target: 0.8, ours: large, theirs: []job{large}},
 			{id: "K2", what: "the load of K1 in Java's default batches of 16 KiB", beside: own, must: 0.5, target: 0.8, ours: small, theirs: []job{small}},
 		},
 	}, {
 		// Many small requests warm up Java's JIT compiler before the measurement.
-		name: "beside Apache Kafka", ours: galgoForKafka, theirs: startKafka, warm: large, warmed: small.scaled(2), needs: []string{kafkaJars},
+		name: "beside Apache Kafka", ours: galgoForKafka(1), theirs: kafkaNodes(1, kafkaSynced), warm: large, warmed: small.scaled(2), needs: []string{kafkaJars},
 		rows: []row{
 			{id: "K3", what: "the load of K1", beside: apache, must: 3, target: 3, ours: large, theirs: []job{large}},
 			{id: "K4", what: "the load of K2", beside: apache, must: 3, target: 3, ours: small, theirs: []job{small}},
@@ -53,73 +53,111 @@ func kafkaStages() []stage {
 			{id: "K6", what: "kafka-producer-perf-test, 1 KiB in its default batches", beside: apache, must: 3, target: 3, ours: java, theirs: []job{java}},
 		},
 	}, {
-		name: "Kafka's own tool beside galgo's", ours: galgoForKafka, theirs: galgoNodes(1), warm: large, warmed: large, needs: []string{kafkaJars},
+		name: "Kafka's own tool beside galgo's", ours: galgoForKafka(1), theirs: galgoNodes(1), warm: large, warmed: large, needs: []string{kafkaJars},
 		rows: []row{{id: "K7", what: "the load of K6", beside: own, must: 0.5, target: 0.8, ours: java, theirs: []job{java}}},
 	}}
 }
 
-// kafkaServer is any server under the load of a Kafka client in this process.
+// kafkaServer is any server or cluster under the load of a Kafka client in this process.
 type kafkaServer struct {
-	server  *process
-	address string
-	jars    string // the class path
-	topics  int
-	stored  stored
+	all       []*process
+	addresses []string
+	jars      string // the class path
+	topics    int
+	stored    stored
 }
 
-func galgoForKafka(ctx context.Context, o *options, dir string) (system, error) {
-	ports, err := freeport.Take(1)
-	if err != nil {
-		return nil, err
+func galgoForKafka(n int) starter {
+	return func(ctx context.Context, o *options, dir string) (system, error) {
+		ports, err := freeport.Take(n)
+		if err != nil {
+			return nil, err
+		}
+		k := &kafkaServer{jars: classPath(o)}
+		settings := []string{"IGGY_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS=" + freeport.Loopback(ports[0]), "GALGO_KAFKA_ANONYMOUS_USER=iggy"}
+		for i, port := range ports {
+			if k.addresses = append(k.addresses, freeport.Loopback(port)); n > 1 {
+				settings = append(settings, fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_KAFKA=%d", i, port))
+			}
+		}
+		g, err := galgoNodes(n, settings...)(ctx, o, dir)
+		if err != nil {
+			return nil, err
+		}
+		k.all = g.servers()
+		return k, nil
 	}
-	address := freeport.Loopback(ports[0])
-	g, err := galgoNodes(1, "IGGY_KAFKA_ENABLED=true", "GALGO_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")(ctx, o, dir)
-	if err != nil {
-		return nil, err
-	}
-	return &kafkaServer{server: g.servers()[0], address: address, jars: classPath(o)}, nil
 }
 
 func classPath(o *options) string { return filepath.Join(o.bin, kafkaJars, "*") }
 
 const kafkaSettings = `process.roles=broker,controller
-node.id=1
-listeners=PLAINTEXT://%[1]s,CONTROLLER://%[2]s
+node.id=%d
+listeners=PLAINTEXT://%s,CONTROLLER://%s
 controller.listener.names=CONTROLLER
-controller.quorum.voters=1@%[2]s
-log.dirs=%[3]s
-log.flush.interval.messages=1
+controller.quorum.voters=%s
+log.dirs=%s
+offsets.topic.replication.factor=%d
+%s`
+
+// kafkaSynced makes Kafka sync each batch, and use the operating system's default socket buffer sizes, as galgo does.
+const kafkaSynced = `log.flush.interval.messages=1
 socket.receive.buffer.bytes=-1
 socket.send.buffer.bytes=-1
 `
 
-// startKafka starts one node in KRaft mode that syncs each batch. Like galgo, it uses the operating
-// system's default socket buffer sizes.
-func startKafka(ctx context.Context, o *options, dir string) (system, error) {
-	ports, err := freeport.Take(2)
-	if err != nil {
-		return nil, err
+// kafkaNodes starts n nodes in KRaft mode, with the heap of Kafka's own start script and some more settings.
+func kafkaNodes(n int, more string) starter {
+	return func(ctx context.Context, o *options, dir string) (system, error) {
+		k := &kafkaServer{jars: classPath(o)}
+		err := k.start(ctx, dir, n, more)
+		if err != nil {
+			k.stop()
+		}
+		return k, err
 	}
-	settings, jars := filepath.Join(dir, "server.properties"), classPath(o)
-	k := &kafkaServer{address: freeport.Loopback(ports[0]), jars: jars}
-	if err := os.WriteFile(settings, fmt.Appendf(nil, kafkaSettings, k.address, freeport.Loopback(ports[1]), filepath.Join(dir, "data")), 0o600); err != nil {
-		return nil, err
-	}
-	if _, _, err := tool(ctx, nil, "java", "-cp", jars, "kafka.tools.StorageTool", "format", "-t", "Z2FsZ28tYmVuY2gta2Fma2", "-c", settings); err != nil {
-		return nil, err
-	}
-	if k.server, err = launch(dir, "kafka", nil, "java", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-cp", jars, "kafka.Kafka", settings); err != nil {
-		return nil, err
-	}
-	if err = k.server.awaitPort(ctx, k.address); err != nil {
-		k.stop()
-	}
-	return k, err
 }
 
-func (k *kafkaServer) servers() []*process { return []*process{k.server} }
+func (k *kafkaServer) start(ctx context.Context, dir string, n int, more string) error {
+	ports, err := freeport.Take(2 * n)
+	if err != nil {
+		return err
+	}
+	var voters []string
+	for i := range n {
+		k.addresses, voters = append(k.addresses, freeport.Loopback(ports[i])), append(voters, fmt.Sprint(i, "@", freeport.Loopback(ports[n+i])))
+	}
+	for i, address := range k.addresses {
+		name := fmt.Sprint("kafka", i)
+		file := filepath.Join(dir, name+".properties")
+		settings := fmt.Appendf(nil, kafkaSettings, i, address, freeport.Loopback(ports[n+i]), strings.Join(voters, ","), filepath.Join(dir, name), n, more)
+		if err := os.WriteFile(file, settings, 0o600); err != nil {
+			return err
+		}
+		if _, _, err := tool(ctx, nil, "java", "-cp", k.jars, "kafka.tools.StorageTool", "format", "-t", "Z2FsZ28tYmVuY2gta2Fma2", "-c", file); err != nil {
+			return err
+		}
+		p, err := launch(dir, name, nil, "java", "-Xms1G", "-Xmx1G", "-XX:+UseG1GC", "-cp", k.jars, "kafka.Kafka", file)
+		if err != nil {
+			return err
+		}
+		k.all = append(k.all, p)
+	}
+	for i, p := range k.all {
+		if err := p.awaitPort(ctx, k.addresses[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
-func (k *kafkaServer) stop() { k.server.kill() }
+func (k *kafkaServer) servers() []*process { return k.all }
+
+func (k *kafkaServer) stop() {
+	for _, p := range k.all {
+		p.kill()
+	}
+}
 
 func (k *kafkaServer) prepare(ctx context.Context, j job) (err error) {
 	if j.kind == consume && k.stored.count < j.count {
@@ -145,7 +183,7 @@ func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error)
 	k.topics++
 	topic := fmt.Sprint("t", k.topics)
 	options := []kgo.Opt{
-		kgo.SeedBrokers(k.address), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100 * time.Millisecond),
+		kgo.SeedBrokers(k.addresses...), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(100 * time.Millisecond),
 	}
 	if j.batch == javaBatch {
 		options = append(options, kgo.ProducerBatchMaxBytes(16<<10))
@@ -177,7 +215,7 @@ func (k *kafkaServer) produce(ctx context.Context, j job) (time.Duration, error)
 func (k *kafkaServer) runPerfTest(ctx context.Context, j job) (load, error) {
 	k.topics++
 	out, cpu, err := tool(ctx, nil, "java", "-Xmx512M", "-cp", k.jars, perfTestClass, "--topic", fmt.Sprint("t", k.topics), "--num-records", fmt.Sprint(j.count),
-		"--record-size", fmt.Sprint(messageSize), "--throughput", "-1", "--producer-props", "bootstrap.servers="+k.address)
+		"--record-size", fmt.Sprint(messageSize), "--throughput", "-1", "--producer-props", "bootstrap.servers="+k.addresses[0])
 	if err != nil {
 		return load{}, err
 	}
@@ -196,7 +234,7 @@ func parsePerfTest(out string, want int) (rate float64, err error) {
 }
 
 func (k *kafkaServer) fetch(ctx context.Context, j job) (time.Duration, error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(k.address), kgo.ConsumeTopics(k.stored.topic))
+	c, err := kgo.NewClient(kgo.SeedBrokers(k.addresses...), kgo.ConsumeTopics(k.stored.topic))
 	if err != nil {
 		return 0, err
 	}

@@ -1,4 +1,4 @@
-// Command bench compares galgo with NATS JetStream, etcd, Apache Iggy and the bare disk on one machine.
+// Command bench compares galgo with NATS JetStream, etcd, Apache Iggy, Apache Kafka and the bare disk on one machine.
 // It runs the systems in turns, each time on fresh directories, and prints ratios. docs/benchmarks.md
 // says what is measured and how the other systems are installed.
 //
@@ -33,7 +33,7 @@ type options struct {
 }
 
 func (o *options) register(fs *flag.FlagSet) {
-	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd, etcd-benchmark and, for the R rows, iggy-server and iggy-bench; for K3 to K7, kafka/*.jar")
+	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd, etcd-benchmark and, for the R rows, iggy-server and iggy-bench; for K3 to K7 and the E rows, kafka/*.jar")
 	fs.StringVar(&o.galgo, "galgo", "", "the galgo binary (default: galgo in -bin)")
 	fs.StringVar(&o.dir, "dir", "", "directory for the data, emptied in the end; where it lies is the disk that is measured")
 	fs.StringVar(&o.rows, "rows", "", "rows to run, separated by commas (default: all); a prefix stands for all that begin with it")

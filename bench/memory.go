@@ -25,7 +25,9 @@ func supplyFor(j job, servers int) int64 {
 		return supplyLeast
 	}
 	payload := int64(j.count) * messageSize * int64(max(servers, 1))
-	if j.batch <= 1 {
+	if j.codec != "" {
+		payload /= 2 // events are smaller
+	} else if j.batch <= 1 {
 		payload *= 4
 	}
 	return supplyLeast + payload + payload/8

@@ -80,6 +80,14 @@ func (p *process) cpu() float64 {
 	return s.cpu
 }
 
+// written is the number of bytes that the process has written to disk, or to the page cache for it.
+func (p *process) written() (bytes float64) {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.cmd.Process.Pid))
+	_, field, _ := strings.Cut(string(text), "\nwrite_bytes:")
+	fmt.Sscan(field, &bytes) // 0 if the process has ended
+	return bytes
+}
+
 // resetPeak restarts the measurement of peak memory.
 func (p *process) resetPeak() error {
 	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte("5"), 0)

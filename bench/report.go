@@ -122,14 +122,16 @@ func lineOf(r row, res *result, value func(sample) float64, unit func(float64) s
 	return l
 }
 
-// derived returns extra rows from the runs of a row: its resource use, and its rate in wall-clock time.
-var derived = []struct {
+// derivedRow is an extra row from the runs of another: its resource use, or its rate in wall-clock time.
+type derivedRow struct {
 	id, of, what string
 	must, target float64
 	value        func(sample) float64
 	unit         func(float64) string
 	less         bool
-}{
+}
+
+var derived = append([]derivedRow{
 	{"R2t", "R2", "R2 as all messages in the time of the slowest client", 0, 2, carried, perSecond, false},
 	{"R5t", "R5", "R5 as all messages in the time of the slowest client", 0, 3, carried, perSecond, false},
 	{"U1", "P1", "CPU seconds a GB of the servers in P1", 0, 0.2, cost, processor, true},
@@ -139,7 +141,7 @@ var derived = []struct {
 	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes, true},
 	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes, true},
 	{"U4", "R2", "CPU seconds a GB of the server in R2", 1, 0.7, cost, processor, true},
-}
+}, eventCosts()...)
 
 func carried(s sample) float64 { return s.carried }
 

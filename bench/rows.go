@@ -32,6 +32,8 @@ type job struct {
 	count       int    // messages or operations in all
 	memory      bool   // acknowledged without a sync
 	limit       int    // bytes a second at half load; 0: half of what this system reaches
+	partitions  int    // of the topic, for events
+	codec       string // of the producer, for events
 }
 
 const messageSize = 1024
@@ -49,6 +51,8 @@ type load struct {
 	cpu      float64 // CPU seconds of the tool
 	carried  float64 // messages a second in all, where rate is a sum over clients that end at different times
 	limit    int     // bytes a second that the tool was limited to; 0: none
+	stored   float64 // bytes of the topic on all nodes, for events
+	written  float64 // bytes that all nodes have written to disk, for events
 }
 
 // system is a running system that is compared.
@@ -119,7 +123,7 @@ func stages() []stage {
 		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(), comparisonStage(),
 		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
-	all = append(all, kafkaStages()...)
+	all = append(append(all, kafkaStages()...), eventStage(1, 1), eventStage(3, 1+len(eventLoads)))
 	for i := range all {
 		for j := range all[i].rows {
 			r := &all[i].rows[j]
