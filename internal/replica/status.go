@@ -20,6 +20,7 @@ type Status struct {
 	Leader       uint8
 	Led          bool   // Leader is the primary, and has been heard from recently
 	Readable     bool   // the applied state is recent enough for reads
+	AwaitsResume bool   // it has not woken since a start or a pause, so an overloaded shard drops its messages
 	Barrier      vsr.Op // op that reads wait for after a start, or 0
 	Saved        vsr.Op // partitions only: op of the checkpoint from which a restart would recover
 	DiskFull     bool   // writes are refused because the disk is full
@@ -34,8 +35,8 @@ func (g *Group[R]) Status() Status {
 	s := Status{
 		Group: g.id, Incarnation: g.incarnation, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
 		CommitMin: c.CommitMin(), CommitMax: c.CommitMax(), Primary: c.IsPrimary(), Transferring: c.Transferring(), Nacked: c.Nacked(),
-		Retaining: g.retention.Retaining(),
-		Barrier:   c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
+		Retaining: g.retention.Retaining(), AwaitsResume: g.AwaitsResume(),
+		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
 	}
 	s.Holes, _ = c.Holes()
 	s.Leader, s.Led = g.Primary()

@@ -79,7 +79,9 @@ func (k *checks) receives(n *node, m *vsr.Message) {
 		return
 	case m.Kind == vsr.MessageStartView && !(m.View == s.State.View && follows(&s)): // A start_view of the current view is a duplicate.
 	case m.Kind == vsr.MessageCommit && m.View == s.State.View && (q.view != m.View || m.Beat > q.beat):
-		q.view, q.beat = m.View, m.Beat
+		if !s.AwaitsResume { // The shard may drop it, and an older heartbeat is then new to the replica.
+			q.view, q.beat = m.View, m.Beat
+		}
 		if s.Status == vsr.StatusNormal && k.silent(n, m.Group) {
 			q.owed = max(q.owed, m.Commit)
 			k.w.cover.Silences++
