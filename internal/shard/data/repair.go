@@ -54,7 +54,7 @@ type groupRepair struct {
 	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
 	verifiedUntil uint64           // tick until which the last full scan is valid
-	droppedBelow  segment.Position // a peer's checkpoint has dropped the segments before it, and a fetch may remove their files
+	droppedBelow  segment.Position // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
 }
 
 // corruptRange is a range of a segment that is known or suspected to be corrupt.

@@ -157,8 +157,18 @@ func (t *Transfer) Close() (err error) {
 	return err
 }
 
+// DroppedBelow returns the position before which retention or compaction may have dropped segments of an older manifest.
+func (m *Manifest) DroppedBelow() Position {
+	for _, s := range slices.Backward(m.Segments) {
+		if s.Edition > 0 {
+			return Position{Generation: m.Generation, Base: s.Last + 1}
+		}
+	}
+	return Position{Generation: m.Generation, Base: m.Low}
+}
+
 // RemoveDropped makes room for a transfer. It removes the files of the sealed segments of local that
-// want has dropped, and returns how many there were. The replica must not serve polls until it has
+// want has dropped or replaced, and returns how many there were. The replica must not serve polls until it has
 // caught up with want.
 func RemoveDropped(cfg Config, local, want *Manifest) (removed int, err error) {
 	if cfg, err = cfg.withDefaults(); err != nil {
@@ -169,7 +179,8 @@ func RemoveDropped(cfg Config, local, want *Manifest) (removed int, err error) {
 		return 0, err
 	}
 	for _, f := range l.files {
-		if s, _ := local.find(f.Generation, f.Base, f.Edition); !s.Sealed || f.Generation == want.Generation && f.Base >= want.Low {
+		s, _ := local.find(f.Generation, f.Base, f.Edition)
+		if _, kept := want.find(f.Generation, f.Base, f.Edition); kept || !s.Sealed {
 			continue
 		}
 		name := path.Join(cfg.Dir, f.file)

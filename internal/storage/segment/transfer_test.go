@@ -186,6 +186,25 @@ func TestRemoveDroppedKeepsWhatThePeerRetains(t *testing.T) {
 	}
 }
 
+// A node that was down during a pass needs no room for both editions.
+func TestRemoveDroppedTakesReplacedSegments(t *testing.T) {
+	l := newLaggingReplica(t)
+	want := *l.want
+	want.Segments = slices.Clone(want.Segments)
+	want.Segments[0].Edition = 7
+	if n, err := RemoveDropped(l.on(l.disk), l.local, &want); n != 1 || err != nil {
+		t.Fatalf("removed %d segments, %v", n, err)
+	}
+	for i, f := range l.local.Files(Dir(l.cfg.Group)) {
+		if removed := l.disk.Bytes(f.Name) == nil; removed != (i < 2) {
+			t.Errorf("%s: removed is %v", f.Name, removed)
+		}
+	}
+	if got := want.DroppedBelow(); got != (Position{Generation: want.Generation, Base: want.Segments[1].Base}) {
+		t.Errorf("the segments before %+v count as dropped, want only the first", got)
+	}
+}
+
 func FuzzParseStaged(f *testing.F) {
 	const golden = "00000000000000000002-00000000000000000007.log.512-4096.staged"
 	if got := (stagedFile{fileName(2, 7, 0, logSuffix), 512, 4096}).name(); got != golden {
