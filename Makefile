@@ -162,6 +162,10 @@ openapi: build ## a client that is generated from the OpenAPI document, and sche
 clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 selects some
 	@$(GO) run ./test/clients -clients "$(CLIENTS)"
 
+.PHONY: kafka-programs
+kafka-programs: ## Kafka's compaction tester, Streams, Connect and MirrorMaker; needs Maven and PostgreSQL: PROGRAMS=tester,streams,connect,rights,moving
+	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)"
+
 .PHONY: sample-clients
 sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
 	@$(GO) run ./test/clients -sample '$(KEY)'

@@ -18,7 +18,7 @@ func TestExamplesOfHTTP(t *testing.T) {
 	s.dial() // signs in when all listeners are open
 	p := readPage(t, "docs/http.md")
 	for i := range p {
-		p[i].text = strings.NewReplacer("localhost:3000", address, "127.0.0.1:3000", address, "curl ", "curl -sS --fail-with-body ").Replace(p[i].text)
+		p[i].Text = strings.NewReplacer("localhost:3000", address, "127.0.0.1:3000", address, "curl ", "curl -sS --fail-with-body ").Replace(p[i].Text)
 	}
 	printed, err := p.run(t, pageShell{dir: t.TempDir(), env: []string{"PATH=" + os.Getenv("PATH")}})
 	if err != nil {

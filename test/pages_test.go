@@ -13,16 +13,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"galgo/internal/markdown"
 )
 
 // page is the sh blocks of a Markdown file, in order.
-type page []pageBlock
-
-type pageBlock struct {
-	heading string // the last one above it
-	line    int    // of its first command
-	text    string
-}
+type page []markdown.Block
 
 // readPage reads a file by its path from the root of the tree.
 func readPage(t *testing.T, name string) page {
@@ -38,30 +34,11 @@ func readPage(t *testing.T, name string) page {
 	return p
 }
 
-func parsePage(text string) (p page) {
-	var heading, fence, indent string
-	for i, line := range strings.Split(text, "\n") {
-		switch bare := strings.TrimSpace(line); {
-		case fence != "" && bare == "```":
-			fence = ""
-		case fence == "```sh":
-			p[len(p)-1].text += strings.TrimPrefix(line, indent) + "\n"
-		case fence != "":
-		case strings.HasPrefix(bare, "```"):
-			fence, indent = bare, line[:strings.Index(line, "`")]
-			if fence == "```sh" {
-				p = append(p, pageBlock{heading: heading, line: i + 2})
-			}
-		case strings.HasPrefix(line, "#"):
-			heading = strings.TrimLeft(bare, "# ")
-		}
-	}
-	return p
-}
+func parsePage(text string) page { return markdown.ShellBlocks(text) }
 
 // without leaves out the blocks under these headings.
 func (p page) without(headings ...string) page {
-	return slices.DeleteFunc(slices.Clone(p), func(b pageBlock) bool { return slices.Contains(headings, b.heading) })
+	return slices.DeleteFunc(slices.Clone(p), func(b markdown.Block) bool { return slices.Contains(headings, b.Heading) })
 }
 
 // pageShell is where a page runs.
@@ -78,8 +55,8 @@ const pageMark = "\n=== under the heading "
 func (p page) script() string {
 	s := `set -euo pipefail; trap 'echo "line $LINENO of the page failed: $BASH_COMMAND"' ERR; `
 	for _, b := range p {
-		s += strings.Repeat("\n", b.line-2-strings.Count(s, "\n"))
-		s += fmt.Sprintf("echo; echo '%s'\n%s", strings.ReplaceAll(pageMark[1:]+b.heading, "'", `'\''`), b.text)
+		s += strings.Repeat("\n", b.Line-2-strings.Count(s, "\n"))
+		s += fmt.Sprintf("echo; echo '%s'\n%s", strings.ReplaceAll(pageMark[1:]+b.Heading, "'", `'\''`), b.Text)
 	}
 	return s
 }

@@ -155,9 +155,10 @@ var table = map[string]row{
 	"internal/freeport": {why: "it finds ports for servers"},
 	"internal/memnet":   {why: "it is a network in memory"},
 	"internal/tidy":     {why: "it reads sources and links none"},
-	"test":              {internal: own(server + "client node cli memnet"), why: "it tests whole processes, and whole nodes in virtual time"},
-	"test/clients": {internal: own(". client freeport"),
-		why: "it runs published clients against the binary, and checks the result with galgo's own"},
+	"test":              {internal: own(server + "client node cli memnet markdown"), why: "it tests whole processes, and whole nodes in virtual time"},
+	"test/clients": {internal: own(". client freeport markdown"), external: []string{franz},
+		why: "it runs published clients and Kafka's programs against the binary, and checks the result with galgo's client and franz-go"},
+	"internal/markdown": {why: "it reads pages of the manual"},
 	"test/corespeed": {internal: own("vsr storage/wal storage/disk"), external: []string{xsys},
 		why: "it measures the consensus core alone; x/sys reads the CPU time"},
 }

@@ -28,6 +28,8 @@ type published struct {
 	sizes      []int  // the cluster sizes to test
 }
 
+var mavenBuild = [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}}
+
 // catalog is all clients, in the order of the table.
 func catalog() (all []*published) {
 	add := func(p published, versions ...string) {
@@ -51,7 +53,7 @@ func catalog() (all []*published) {
 	add(python, "0.5.0")
 	add(published{
 		language: "Java", transports: "tcp tls http",
-		build: [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}},
+		build: mavenBuild,
 		run:   []string{"java", "-cp", "target/classes:target/dependency/*", "Client"},
 	}, "0.8.0", "0.7.0")
 	add(published{

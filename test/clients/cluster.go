@@ -42,12 +42,10 @@ var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "w
 func (n *node) address(transport string) string { return freeport.Loopback(n.ports[portOf[transport]]) }
 
 // startCluster starts nodes with their data below dir. The port of a TLS transport accepts
-// only TLS.
-func startCluster(ctx context.Context, program, dir string, size int, transport string, a *authority) (*cluster, error) {
+// only TLS. The settings are further variables of each node.
+func startCluster(ctx context.Context, program, dir string, size int, transport string, a *authority, settings ...string) (*cluster, error) {
 	c := &cluster{program: program}
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // of other servers
-	})
+	env := append(envWithoutSettings(), settings...)
 	env = append(env, "GALGO_DISPLAY_CONFIG=false", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false", fmt.Sprint("GALGO_HTTP_ENABLED=", transport == "http"),
 		fmt.Sprint("GALGO_CLUSTER_ENABLED=", size > 1), fmt.Sprint("GALGO_TCP_TLS_ENABLED=", transport == "tls"),
 		fmt.Sprint("GALGO_WEBSOCKET_TLS_ENABLED=", transport == "wss"), fmt.Sprint("GALGO_KAFKA_TLS_ENABLED=", transport == "sasl-tls"))
@@ -83,6 +81,11 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		return nil, fmt.Errorf("the cluster does not serve: %w", err)
 	}
 	return c, nil
+}
+
+// envWithoutSettings returns the environment without the variables that are meant for other servers.
+func envWithoutSettings() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") })
 }
 
 // dial connects galgo's own client, as soon as the nodes serve.

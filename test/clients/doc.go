@@ -41,4 +41,9 @@
 //
 // If a call fails, write and read reconnect and retry it, as an application would. They print
 // "failed" then.
+//
+// # Apache Kafka's programs
+//
+// With -programs, the runner instead installs Kafka's broker, tools, Streams, Connect and MirrorMaker, and Debezium, and
+// runs the scenarios of kafka_programs.go with them: make kafka-programs.
 package main

@@ -24,7 +24,7 @@ func kafkaCatalog() []*published {
 	java := func(version string) *published {
 		return &published{
 			language: "kafka-clients", version: version, transports: transports, kafka: "java",
-			build: [][]string{{"mvn", "--quiet", "--batch-mode", "compile", "dependency:copy-dependencies"}},
+			build: mavenBuild,
 			run:   []string{"java", "-XX:TieredStopAtLevel=1", "-cp", "target/classes:target/dependency/*", "Client"},
 		}
 	}

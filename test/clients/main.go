@@ -21,6 +21,8 @@ import (
 // runner runs the scenario with one client at a time.
 type runner struct {
 	dir         string // for data and logs
+	temporary   bool   // dir is removed at the end
+	cache       string // see cacheDir
 	galgo       string // the program
 	authority   *authority
 	iggy, kafka table
@@ -33,9 +35,15 @@ func main() {
 	sizes := flag.String("nodes", "1,3", "on how many nodes")
 	key := flag.String("sample", "", "test one client for each protocol, chosen by this text, such as a commit hash")
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
+	programs := flag.String("programs", "", "instead of clients, run these scenarios with Apache Kafka's programs: all, or some like streams,connect")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := run(ctx, list(*clients), list(*transports), list(*sizes), *key, *keep)
+	var err error
+	if *programs != "" {
+		err = runPrograms(ctx, list(*programs), *keep)
+	} else {
+		err = run(ctx, list(*clients), list(*transports), list(*sizes), *key, *keep)
+	}
 	stop()
 	if err != nil {
 		say("clients: %v", err)
@@ -56,24 +64,15 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 	if err != nil {
 		return err
 	}
-	cache, err := cacheDir()
+	r, err := newRunner(ctx, keep)
 	if err != nil {
 		return err
 	}
-	r := &runner{dir: keep, iggy: table{steps: scenario}, kafka: table{steps: kafkaScenario}}
-	if keep == "" {
-		if r.dir, err = os.MkdirTemp("", "galgo-clients-"); err != nil {
-			return err
-		}
-		defer os.RemoveAll(r.dir)
-	}
-	if err := r.prepare(ctx); err != nil {
-		return err
-	}
+	defer r.close()
 	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // prints partial results if the run is interrupted
 	for _, c := range chosen {
 		say("%s: installing", c.name())
-		if err := c.install(ctx, cache); err != nil {
+		if err := c.install(ctx, r.cache); err != nil {
 			say("%v", err)
 			r.tableOf(c).remark(c.name(), "not installed", remark{text: firstLine(err)})
 			if clients[0] != "" || key != "" { // only a run of all clients may skip one
@@ -139,6 +138,39 @@ func cacheDir() (string, error) {
 	return filepath.Join(dir, "galgo-clients"), err
 }
 
+// newRunner returns a runner that works in the directory keep, or in a temporary one if that is empty.
+func newRunner(ctx context.Context, keep string) (r *runner, err error) {
+	r = &runner{dir: keep, temporary: keep == "", iggy: table{steps: scenario}, kafka: table{steps: kafkaScenario}}
+	if r.cache, err = cacheDir(); err != nil {
+		return nil, err
+	}
+	if r.temporary {
+		if r.dir, err = os.MkdirTemp("", "galgo-clients-"); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.prepare(ctx); err != nil {
+		r.close()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *runner) close() {
+	if r.temporary {
+		os.RemoveAll(r.dir)
+	}
+}
+
+// emptyDir makes the directory of one cluster, without what an earlier run has kept there.
+func (r *runner) emptyDir(name string) (string, error) {
+	dir := filepath.Join(r.dir, name)
+	if err := os.RemoveAll(dir); err != nil {
+		return "", err
+	}
+	return dir, os.MkdirAll(dir, 0o755)
+}
+
 // prepare makes the directory, the certificates and galgo.
 func (r *runner) prepare(ctx context.Context) (err error) {
 	if r.dir, err = filepath.Abs(r.dir); err != nil {
@@ -165,11 +197,8 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	if size == 1 {
 		setup = transport + ", one node"
 	}
-	dir := filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d", c.folder(), transport, size))
-	if err := os.RemoveAll(dir); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	dir, err := r.emptyDir(fmt.Sprintf("%s-%s-%d", c.folder(), transport, size))
+	if err != nil {
 		return err
 	}
 	starting, cancel := context.WithTimeout(ctx, time.Minute)
