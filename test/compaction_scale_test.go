@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo"
+	"galgo/client"
 )
 
 // versions is the number of records that BenchmarkCompaction sends for each key.
@@ -55,13 +56,19 @@ func measureCompaction(b *testing.B, keys int) {
 	admin, native := kadm.NewClient(dial()), s.dial()
 	_, err := admin.CreateTopic(ctx, 1, 1, map[string]*string{"segment.bytes": new("134217728")}, "t")
 	must(err)
-	stored := func() (messages, megabytes uint64) {
+	stored := func() client.Partition {
 		t, err := native.Topic(ctx, galgo.NamedID("kafka"), galgo.NamedID("t"))
 		must(err)
-		return t.MessagesCount, t.Size / 1e6
+		return t.Partitions[0]
+	}
+	alter := func(name, value string) {
+		altered, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: name, Value: &value}}, "t")
+		must(err)
+		must(altered[0].Err)
 	}
 	must(sendVersions(ctx, dial(kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.MaxBufferedRecords(100_000)), keys))
-	_, sizeBefore := stored()
+	filled := stored()
+	alter("segment.ms", "1000") // A pass takes only sealed segments.
 
 	probe, probes := dial(kgo.ProducerLinger(0)), 0
 	latencies := func(done func() bool) (p99, most float64) {
@@ -75,21 +82,18 @@ func measureCompaction(b *testing.B, keys int) {
 		slices.Sort(all)
 		return all[len(all)*99/100].Seconds() * 1000, all[len(all)-1].Seconds() * 1000
 	}
-	before, _ := latencies(func() bool { return probes > 2000 })
+	before, _ := latencies(func() bool { return probes > 2000 && stored().SegmentsCount > filled.SegmentsCount })
 
 	must(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.cmd.Process.Pid), []byte("5"), 0)) // resets the peak
 	memoryBefore, began := peakMemory(s.cmd.Process.Pid), time.Now()
-	altered, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}, {Name: "segment.ms", Value: new("1000")}, {Name: "min.compaction.lag.ms", Value: new("0")}}, "t")
-	must(err)
-	must(altered[0].Err)
-	during, most := latencies(func() bool { n, _ := stored(); return n <= uint64(keys+probes) })
+	alter("cleanup.policy", "compact")
+	during, most := latencies(func() bool { return stored().MessagesCount <= uint64(keys+probes) })
 	b.ReportMetric(time.Since(began).Seconds(), "s-pass")
 	b.ReportMetric(float64(peakMemory(s.cmd.Process.Pid)>>20), "MiB")
 	b.ReportMetric(before, "ms-p99-before")
 	b.ReportMetric(during, "ms-p99")
 	b.ReportMetric(most, "ms-max")
-	_, sizeAfter := stored()
-	b.Logf("%d records of %d MB have become %d of %d MB; the node had %d MiB before", versions*keys, sizeBefore, keys, sizeAfter, memoryBefore>>20)
+	b.Logf("%d records of %d MB have become %d of %d MB; the node had %d MiB before", versions*keys, filled.Size/1e6, keys, stored().Size/1e6, memoryBefore>>20)
 
 	// The last records that were sent are the newest of all keys, so exactly those must be left.
 	consumer, next := dial(kgo.ConsumeTopics("t")), (versions-1)*keys
