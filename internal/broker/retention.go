@@ -82,7 +82,7 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t)}
 	configs := t.Options.Configs
 	for name, value := range configs.All {
-		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name)})
+		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name, q.view.Level())})
 	}
 	if t.Options.Compression == galgo.CompressionGzip && StoredCodec(q.view, t, compression.None) != compression.Gzip {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompressionAlgorithm)

@@ -87,11 +87,13 @@ var configEffects = map[string]string{
 // stored.
 func ConfigEffect(name string) string { return configEffects[name] }
 
-// HasEffect reports whether galgo honors the topic's value of a config.
-func (k TopicConfigs) HasEffect(name string) bool {
+// HasEffect reports whether galgo honors the topic's value of a config at a feature level.
+func (k TopicConfigs) HasEffect(name string, level Level) bool {
 	switch name {
+	case ConfigCleanupPolicy:
+		return !k.Compacted() || level >= Level3
 	case ConfigDirtyRatio, ConfigMinCompactionLag, ConfigMaxCompactionLag, ConfigDeleteRetention:
-		return k.Compacted()
+		return k.Compacted() && level >= Level3
 	case ConfigRetentionBytes, ConfigRetentionMs:
 		return !k.DeletesNothing()
 	}
