@@ -84,11 +84,11 @@ func (d *Decoder) measureRecords(limit int) error {
 }
 
 func tooLarge(limit int) error {
-	return fmt.Errorf("%w: without compression it takes more than %d bytes; send less at a time, or raise message_bus.max_message_size", ErrTooLarge, limit)
+	return fmt.Errorf("%w: without compression it takes more than %d bytes; send less at a time, or raise message_bus.max_message_size if it is below 64 MiB", ErrTooLarge, limit)
 }
 
 func recordTooLarge(index int32, limit int) error {
-	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size", limit)
+	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size if it is below 64 MiB", limit)
 }
 
 // measureRecord sets no limit for key and headers beside that of the batch. Iggy's SDKs refuse to send more than
