@@ -17,10 +17,13 @@ type Config struct {
 	Memory int            // bytes for the hashes of keys
 	Salt   [saltSize]byte // of the hashes; unguessable
 	Disk   disk.Disk
-	Spill  string // name of the temporary file for the hashes that exceed Memory
+	Spill  string // name of the temporary file for the hashes that exceed Memory; if empty, they cause ErrNeedsSpill
 	// CheckSpace returns an error unless the disk has room for this many more bytes.
 	CheckSpace func(bytes uint64) error
 }
+
+// ErrNeedsSpill means that a pass has more keys than its memory takes, and no temporary file.
+var ErrNeedsSpill = errors.New("the keys do not fit into memory")
 
 // Marker finds the obsolete messages of a pass.
 //
@@ -106,6 +109,9 @@ func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) er
 }
 
 func (m *Marker) spillTable() (err error) {
+	if m.cfg.Spill == "" {
+		return ErrNeedsSpill
+	}
 	messages := m.inputs[len(m.inputs)-1].end
 	if m.spill == nil {
 		if err := m.cfg.CheckSpace(uint64(messages) * entrySize); err != nil {

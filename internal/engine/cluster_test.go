@@ -72,7 +72,7 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 	e, err := Open(d, Options{
 		Members: groups.NewMembers(metadata.Home{}, c.cfg.ConsumerGroup.RebalancingTimeout),
 		Keys:    keysOf(i),
-		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
+		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
 		Replica: uint8(i), Replicas: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming,
 		Loop: func() Loop {
 			l := &inlineLoop{}

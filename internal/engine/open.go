@@ -84,9 +84,9 @@ type Options struct {
 	// Tails limits the total size in bytes of the recent batches that all partitions keep in
 	// memory.
 	Tails int64
-	// SegmentFiles is how many idle segment files stay open. UnsyncedGroups is how many partitions
-	// may keep unsynced segment files open until a checkpoint.
-	SegmentFiles, UnsyncedGroups int
+	// SegmentFiles is how many idle segment files stay open. UnsyncedSegments is how many segments
+	// may keep unsynced files open until a checkpoint.
+	SegmentFiles, UnsyncedSegments int
 	// LeastElectionTicks: see vsr.Config.
 	LeastElectionTicks func(primary uint8) int
 	// ResumedMax: see data.Config.
@@ -220,7 +220,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Free: o.Free,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
-		UnsyncedMax:  max(1, o.UnsyncedGroups/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
 		return err

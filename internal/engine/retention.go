@@ -31,7 +31,7 @@ const defaultSegmentAge = 7 * 24 * 60 * 60 * 1e6
 type retention struct {
 	enabled  bool
 	configs  schema.TopicConfigs // see Options.CompactionConfigs
-	cleaners shard.CleanerQueue
+	cleaners shard.CleanerQueues
 	hold     bool // keep messages that a consumer with a stored offset has not read
 
 	pass   atomic.Pointer[Pass] // nil before the first

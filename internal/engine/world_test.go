@@ -94,7 +94,7 @@ func start(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) 
 	w := &world{t: t, disk: d, rng: rand.New(rand.NewPCG(seed, 1)), now: now, patience: 4}
 	e, err := Open(d, Options{
 		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
-		Keys:    worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedGroups: 64, SyncApart: worldApart,
+		Keys:    worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)

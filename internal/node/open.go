@@ -63,7 +63,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
-		SegmentFiles: n.files.segments, UnsyncedGroups: n.files.unsynced,
+		SegmentFiles: n.files.segments, UnsyncedSegments: n.files.unsynced,
 		Loop: func() engine.Loop {
 			l := newLoop()
 			n.loops = append(n.loops, l)

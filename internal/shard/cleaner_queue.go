@@ -2,8 +2,11 @@ package shard
 
 import "sync"
 
-// CleanerQueue lets the shards of a node take turns at compaction, so that it takes one CPU and the memory of one pass
-// however many shards there are. The zero value is ready for use, and safe for concurrent use.
+// CleanerQueues bounds the CPU and memory of compaction on a node, however many shards it has. One short and one long
+// pass run at a time, so that a small partition does not grow while a large one takes hours.
+type CleanerQueues struct{ Short, Long CleanerQueue }
+
+// CleanerQueue lets shards take turns. The zero value is ready for use, and safe for concurrent use.
 type CleanerQueue struct {
 	mu      sync.Mutex
 	waiting []func() // the first has the turn

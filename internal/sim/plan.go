@@ -24,7 +24,7 @@ type plan struct {
 	timing    vsr.Timing
 	tails     int64
 	files     int    // segment files held open
-	unsynced  int    // Options.UnsyncedGroups of the engine
+	unsynced  int    // Options.UnsyncedSegments of the engine
 	apart     int    // WAL writes of at least this many bytes are synced by a separate call
 	segments  uint64 // the segment size in bytes; 0: the topic's
 	encrypted int    // number of nodes, from the first on, whose disks are encrypted

@@ -148,7 +148,7 @@ func (k *checkpointer) start(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted, k.dueIn = true, nil, k.bytes, false, 0
 	for _, g := range k.groups.sorted {
-		if (g.synced.head.Op < g.head.Op || g.unsynced) && !g.install.active { // quiescing changes files without an op
+		if (g.synced.head.Op < g.head.Op || g.unsynced > 0) && !g.install.active { // quiescing changes files without an op
 			if k.mayInclude(g) {
 				k.todo = append(k.todo, g)
 			} else {
@@ -224,7 +224,7 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 			k.err = fmt.Errorf("group %d: %w", g.spec.ID, err)
 			return
 		}
-		k.segments.countUnsynced(g, false)
+		k.segments.countUnsynced(g, 0)
 		if k.mayInclude(g) { // a state comparison may have found a difference meanwhile
 			g.synced = groupCheckpoint{head: head, blob: j.Checkpoint().Append(nil)}
 			g.pinned = 0

@@ -12,8 +12,10 @@ import (
 	"galgo/internal/vsr"
 )
 
-// cleaner schedules the compaction of the partitions whose primary is this node, one pass at a time; see "Compaction"
-// in docs/protocol.md.
+// cleaner schedules the compaction of the partitions whose primary is this node; see "Compaction" in docs/protocol.md.
+//
+// A pass first counts as short. If it exceeds the time or the memory of a short pass, it starts again as a long one. Sizes
+// would not tell the two apart, because the work depends on the uncompressed bytes.
 type cleaner struct {
 	*env
 	cfg       *Config
@@ -21,16 +23,29 @@ type cleaner struct {
 	peers     *rangeClient
 	repairer  *repairer
 
-	waiting []*dataGroup // groups with a pass that is due, oldest first
-	entered bool         // the shard waits in Config.Cleaners, or has the turn
-	running *cleaning
-	stopped bool
-	stats   shard.CleanerStats
+	short, long cleanerLane
+	stopped     bool
+	stats       shard.CleanerStats
 }
+
+// cleanerLane holds the passes of a shard for one queue of Config.Cleaners.
+type cleanerLane struct {
+	long    bool
+	waiting []*dataGroup // groups with a pass that is due, oldest first
+	entered bool         // the shard waits in the queue, or has the turn
+	running *cleaning
+}
+
+// A short pass takes two seconds at most, and a quarter of the memory.
+const (
+	shortPassTicks         = 200
+	shortPassMemoryDivisor = 4
+)
 
 // groupCleaning is the cleaner's state for one group.
 type groupCleaning struct {
 	listed   bool   // it is waiting or running
+	long     bool   // its next pass is a long one
 	sealed   uint64 // offset after the sealed segments at the last look
 	failures int    // consecutive passes
 	wait     peerWait
@@ -53,8 +68,12 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 	}
 	c.dropReplacement(g)
 	if _, due := g.machine.DueCleaning(r); due {
-		g.cleaning.listed, c.waiting = true, append(c.waiting, g)
-		c.enter()
+		l := &c.short
+		if g.cleaning.long {
+			l = &c.long
+		}
+		g.cleaning.listed, l.waiting = true, append(l.waiting, g)
+		c.enter(l)
 	}
 }
 
@@ -79,48 +98,71 @@ func (c *cleaner) dropReplacement(g *dataGroup) {
 	}
 }
 
-func (c *cleaner) enter() {
-	if !c.entered && len(c.waiting) > 0 {
-		c.entered = true
-		c.cfg.Cleaners.Enter(func() { c.cfg.Post(c.begin) })
+func (c *cleaner) queueOf(l *cleanerLane) *shard.CleanerQueue {
+	if l.long {
+		return &c.cfg.Cleaners.Long
+	}
+	return &c.cfg.Cleaners.Short
+}
+
+func (c *cleaner) enter(l *cleanerLane) {
+	if !l.entered && len(l.waiting) > 0 {
+		l.entered = true
+		c.queueOf(l).Enter(func() { c.cfg.Post(func() { c.begin(l) }) })
 	}
 }
 
 // begin starts the first pass that is still due, now that the shard has the turn.
-func (c *cleaner) begin() {
-	for len(c.waiting) > 0 {
-		g := c.waiting[0]
-		c.waiting[0], c.waiting = nil, c.waiting[1:]
+func (c *cleaner) begin(l *cleanerLane) {
+	for len(l.waiting) > 0 {
+		g := l.waiting[0]
+		l.waiting[0], l.waiting = nil, l.waiting[1:]
 		if c.mayClean(g) {
 			r := *c.retention.limitsOf(g)
 			if work, due := g.machine.DueCleaning(r); due {
-				c.running = newCleaning(c, g, work, r.Compaction)
-				c.running.begin()
+				l.running = newCleaning(c, l, g, work, r.Compaction)
+				l.running.begin()
 				return
 			}
 		}
 		g.cleaning.listed = false
 	}
-	c.leave()
+	c.leave(l)
 }
 
-func (c *cleaner) leave() {
-	c.entered, c.running = false, nil
-	c.cfg.Cleaners.Leave()
-	c.enter()
+func (c *cleaner) leave(l *cleanerLane) {
+	l.entered, l.running = false, nil
+	c.queueOf(l).Leave()
+	c.enter(l)
 }
+
+func (c *cleaner) ticking() bool { return c.short.running != nil || c.long.running != nil }
+
+func (c *cleaner) tick() {
+	for _, p := range [...]*cleaning{c.short.running, c.long.running} {
+		if p != nil {
+			p.ticks++
+		}
+	}
+}
+
+// errNotShort ends a short pass that has used up its time.
+var errNotShort = errors.New("the pass is not short")
 
 // errInterrupted ends a pass for a reason that is no failure, such as a view change or a purge.
 var errInterrupted = errors.New("the pass was interrupted")
 
 // ended is called once for each pass, when none of its jobs is running.
-func (c *cleaner) ended(g *dataGroup, err error) {
-	k := &g.cleaning
+func (c *cleaner) ended(p *cleaning, err error) {
+	g, k := p.g, &p.g.cleaning
 	k.listed = false
 	switch {
 	case err == nil:
 		c.stats.Passes++
-		k.failures, k.wait = 0, peerWait{}
+		k.failures, k.wait, k.long = 0, peerWait{}, p.ticks > shortPassTicks/2
+		c.consider(g, *c.retention.limitsOf(g))
+	case errors.Is(err, errNotShort), errors.Is(err, compaction.ErrNeedsSpill):
+		k.long = true
 		c.consider(g, *c.retention.limitsOf(g))
 	case errors.Is(err, errPeerBehind) && k.wait.tries <= quickRetries:
 		c.host.Retries().Add(func() { c.consider(g, *c.retention.limitsOf(g)) })
@@ -130,10 +172,10 @@ func (c *cleaner) ended(g *dataGroup, err error) {
 			c.note("cannot compact a partition now; it keeps its old messages, and the node retries after data_maintenance.messages.interval", "group", g.spec.ID, "attempt", k.failures, "err", err)
 		}
 	}
-	if err != nil {
+	if err != nil && !k.listed {
 		c.dropReplacement(g)
 	}
-	c.leave()
+	c.leave(p.lane)
 }
 
 // checkSpace returns an error unless n more bytes leave a hundredth of the disk free, or 256 MiB. That is less than a
@@ -147,18 +189,20 @@ func (c *cleaner) removeSpill() {
 	}
 }
 
-// close frees what the running pass holds, when the node stops. It blocks.
+// close removes the spill of a running pass, when the node stops. It blocks.
 func (c *cleaner) close() error {
-	if c.running == nil || c.running.marker == nil {
-		return nil
+	if p := c.long.running; p != nil && p.marker != nil {
+		return p.marker.Close()
 	}
-	return c.running.marker.Close()
+	return nil
 }
 
 func (c *cleaner) snapshot() shard.CleanerStats {
 	s := c.stats
-	if s.Partitions = len(c.waiting); c.running != nil {
-		s.Partitions++
+	for _, l := range [...]*cleanerLane{&c.short, &c.long} {
+		if s.Partitions += len(l.waiting); l.running != nil {
+			s.Partitions++
+		}
 	}
 	return s
 }

@@ -38,7 +38,7 @@ func (s *compactedShard) setPolicy(enabled bool) { s.enabled, s.revision = enabl
 func newCompactedShard(t *testing.T) *compactedShard {
 	s := &compactedShard{t: t, disk: memdisk.New(memdisk.Options{}), onRead: func() {}}
 	s.Shard, s.exec = newData(t, s.disk, func(c *Config) {
-		c.Limits, c.Cleaners, c.CleanerMemory, c.Random = s, new(shard.CleanerQueue), 1<<20, func() uint64 { return 1 }
+		c.Limits, c.Cleaners, c.CleanerMemory, c.Random = s, new(shard.CleanerQueues), 1<<20, func() uint64 { return 1 }
 		c.MetadataSound = func() bool { return !s.unsound }
 		c.Post = func(f func()) bool {
 			s.exec.jobs = append(s.exec.jobs, f)
@@ -129,6 +129,50 @@ func TestPartitionThatGoesAwayEndsItsPass(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Another shard has a long pass, and the first partition turns out to need one too. The second waits for neither.
+func TestShortPassWaitsForNoLongOne(t *testing.T) {
+	s := newCompactedShard(t)
+	long := &s.cleaner.cfg.Cleaners.Long
+	long.Enter(func() {})
+	s.Retain(s.Rule)
+	for s.cleaner.short.running == nil {
+		s.exec.run(0)
+	}
+	for range shortPassTicks + 1 {
+		s.Tick()
+	}
+	drive(s.Shard, s.exec)
+	if first, second := s.PartitionStats(1).Snapshot().Messages, s.PartitionStats(2).Snapshot().Messages; first != 40 || second != 1 {
+		t.Fatalf("the partitions have %d and %d messages, want 40 and 1", first, second)
+	}
+	long.Leave()
+	drive(s.Shard, s.exec)
+	if s.wantMessages(1, 1); s.Stats().Cleaner.Failures > 0 || s.groups.byID[1].cleaning.long {
+		t.Errorf("%+v; the next pass is long: %t", s.Stats().Cleaner, s.groups.byID[1].cleaning.long)
+	}
+}
+
+// Replaced segments are removed only after a later checkpoint, and must not keep their files open until then.
+func TestSyncClosesReplacedSegments(t *testing.T) {
+	s := newCompactedShard(t)
+	for _, g := range s.groups.sorted {
+		s.segments.write(g, true)
+	}
+	drive(s.Shard, s.exec)
+	files := s.groups.byID[1].machine.Store().Config().Files
+	if inUse, _ := files.Open(); inUse <= 4 || inUse != 2*s.groups.byID[1].unsynced {
+		t.Fatalf("%d files are in use, and the shard counts %d unsynced segments", inUse, s.groups.byID[1].unsynced)
+	}
+	s.retain()
+	for _, g := range s.groups.sorted {
+		j := g.machine.Store().BeginSync()
+		g.machine.Store().SyncDone(j, j.Run())
+	}
+	if inUse, _ := files.Open(); inUse > 0 {
+		t.Errorf("%d files are in use after the sync", inUse)
 	}
 }
 

@@ -24,6 +24,8 @@ const rewrittenInFlight = 4
 // A pass belongs to one view and one rule, and ends early if either changes. What it has swapped until then stays.
 type cleaning struct {
 	*cleaner
+	lane    *cleanerLane
+	ticks   int // since it began
 	g       *dataGroup
 	machine *partition.Machine
 	view    vsr.View
@@ -32,8 +34,8 @@ type cleaning struct {
 	marker  *compaction.Marker // nil until the segments are compared
 }
 
-func newCleaning(c *cleaner, g *dataGroup, work partition.Cleaning, rule partition.Compaction) *cleaning {
-	return &cleaning{cleaner: c, g: g, machine: g.machine, view: g.replica.Core().View().View, rule: rule, work: work}
+func newCleaning(c *cleaner, l *cleanerLane, g *dataGroup, work partition.Cleaning, rule partition.Compaction) *cleaning {
+	return &cleaning{cleaner: c, lane: l, g: g, machine: g.machine, view: g.replica.Core().View().View, rule: rule, work: work}
 }
 
 func (p *cleaning) begin() {
@@ -55,6 +57,8 @@ func (p *cleaning) check() error {
 		return errInterrupted
 	case g.repair.ranges > 0:
 		return errUnderRepair
+	case !p.lane.long && p.ticks > shortPassTicks:
+		return errNotShort
 	}
 	return nil
 }
@@ -64,10 +68,10 @@ func (p *cleaning) end(err error) {
 		p.repairer.suspect(p.g, corrupt.At)
 	}
 	if p.marker == nil {
-		p.ended(p.g, err)
+		p.ended(p, err)
 		return
 	}
-	p.exec.Go(sched.QueueCleaner, p.marker.Close, func(error) { p.ended(p.g, err) }) // the next spill removes what is left
+	p.exec.Go(sched.QueueCleaner, p.marker.Close, func(error) { p.ended(p, err) }) // the next spill removes what is left
 }
 
 // low returns the offset below which retention has dropped the segments.
@@ -114,7 +118,10 @@ func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) error, n
 
 func (p *cleaning) mark() {
 	if p.marker == nil {
-		cfg := compaction.Config{Memory: p.cfg.CleanerMemory, Disk: p.cfg.Disk, Spill: layout.ShardSpill(p.cfg.Shard), CheckSpace: p.checkSpace}
+		cfg := compaction.Config{Memory: p.cfg.CleanerMemory / shortPassMemoryDivisor, Disk: p.cfg.Disk, CheckSpace: p.checkSpace}
+		if p.lane.long {
+			cfg.Memory, cfg.Spill = p.cfg.CleanerMemory, layout.ShardSpill(p.cfg.Shard)
+		}
 		binary.LittleEndian.PutUint64(cfg.Salt[:], p.cfg.Random())
 		binary.LittleEndian.PutUint64(cfg.Salt[8:], p.cfg.Random())
 		p.marker = compaction.NewMarker(p.work, cfg)

@@ -37,7 +37,7 @@ type Config struct {
 	TailBytes  int
 	TailsBytes int64
 	Files      *segment.FileCache
-	// UnsyncedMax is the number of groups with unsynced segment writes above which a checkpoint is
+	// UnsyncedMax is the number of segments with unsynced writes above which a checkpoint is
 	// due. Such groups keep their files open. 0 means no limit.
 	UnsyncedMax int
 
@@ -66,7 +66,7 @@ type Config struct {
 	Limits Limits
 	// Cleaners orders the passes of compaction of all shards; nil turns compaction off. CleanerMemory is
 	// compaction.Config.Memory. Post runs a function on the event loop, and Random is unguessable.
-	Cleaners      *shard.CleanerQueue
+	Cleaners      *shard.CleanerQueues
 	CleanerMemory int
 	Post          func(func()) bool
 	Random        func() uint64

@@ -29,7 +29,7 @@ type dataGroup struct {
 	gone         bool // it was removed; the completions of running jobs check this
 	pause        int  // ticks until its failed segment job is retried
 	failures     int  // consecutive failed segment jobs
-	unsynced     bool // it is counted in segmentWriter.unsynced
+	unsynced     int  // its part of segmentWriter.unsynced
 	// anchored means that the first op after the newest checkpoint is durable in the WAL, or will
 	// be before the pending segment write starts. See segmentWriter.runAnchored.
 	anchored bool

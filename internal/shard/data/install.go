@@ -166,7 +166,7 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.endWatches(true)
 	g.head, g.synced = k.ckpt.row.head, k.ckpt.row.groupCheckpoint
 	g.anchored = g.spec.Sync
-	in.segments.countUnsynced(g, false)
+	in.segments.countUnsynced(g, 0)
 	in.memory.measure(g)
 	g.publishCatchingUp()
 	if in.cfg.Moved != nil {

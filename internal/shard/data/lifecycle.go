@@ -86,7 +86,7 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	d.memory.remove(g)
 	d.surplus.measure(&g.surplus, 0)
 	d.findings.Forget(func(f corruption.Finding) bool { return f.Group == id })
-	d.segments.countUnsynced(g, false)
+	d.segments.countUnsynced(g, 0)
 	d.forgetInLog(g)
 	transferred := g.catchUp != nil || g.install.leftovers || g.install.unsaved != 0
 	d.fetcher.endCatchUp(g)

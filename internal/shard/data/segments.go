@@ -19,7 +19,7 @@ type segmentWriter struct {
 	onMissing func(*dataGroup) // a segment file of the group has disappeared
 
 	paused   []*dataGroup // groups whose last job failed
-	unsynced int          // number of groups with segment writes since their last sync
+	unsynced int          // number of segments with writes since their last sync
 	diskFull bool         // the last failure of a segment job or a checkpoint was a full disk
 }
 
@@ -50,19 +50,17 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	if j == nil {
 		return
 	}
-	sw.countUnsynced(g, true)
-	sw.runAnchored(g, j.Run, func(err error) { g.machine.Store().WriteDone(j, err) })
+	sw.countUnsynced(g, max(g.unsynced, 1))
+	sw.runAnchored(g, j.Run, func(err error) {
+		if g.machine.Store().WriteDone(j, err); g.unsynced > 0 { // Otherwise the group was removed meanwhile.
+			sw.countUnsynced(g, max(g.unsynced, j.Unsynced()))
+		}
+	})
 }
 
-// countUnsynced records whether a group has unsynced writes, which keep its segment files open.
-func (sw *segmentWriter) countUnsynced(g *dataGroup, unsynced bool) {
-	switch {
-	case unsynced && !g.unsynced:
-		sw.unsynced++
-	case !unsynced && g.unsynced:
-		sw.unsynced--
-	}
-	g.unsynced = unsynced
+// countUnsynced records how many segments of a group have unsynced writes, which keep their files open.
+func (sw *segmentWriter) countUnsynced(g *dataGroup, segments int) {
+	sw.unsynced, g.unsynced = sw.unsynced+segments-g.unsynced, segments
 }
 
 // runAnchored runs a job that writes segments, if necessary after a sync of the WAL.

@@ -99,7 +99,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, repairer: d.repairer, fullScanner: d.fullScanner,
 	}
 
-	d.cleaner = &cleaner{env: e, cfg: cfg, retention: d.retention, peers: d.peers, repairer: d.repairer}
+	d.cleaner = &cleaner{env: e, cfg: cfg, retention: d.retention, peers: d.peers, repairer: d.repairer, long: cleanerLane{long: true}}
 	d.retention.onPass = d.cleaner.consider
 	d.ckpt.onSaved = d.installer.noteSaved
 	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.findMissing
@@ -200,6 +200,7 @@ func (d *Shard) Tick() {
 	d.ckpt.tick()
 	d.segments.tick()
 	d.retention.tick()
+	d.cleaner.tick()
 	if d.cfg.Replicas == 1 {
 		return
 	}
@@ -228,7 +229,7 @@ func (d *Shard) tickGroup(g *dataGroup) {
 
 // Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking() || d.retention.ticking()
+	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking() || d.retention.ticking() || d.cleaner.ticking()
 }
 
 // writing reports whether the timers of recent or failed writes are running.

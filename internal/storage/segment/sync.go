@@ -81,7 +81,10 @@ func (st *Store) synced(j *SyncJob) {
 		s.forgetSynced()
 	}
 	st.newNames = false
-	clear(st.unsynced) // no write ran during the job, and the segments that it skipped are dropped
+	for _, s := range st.unsynced { // no write ran during the job, and the segments that it skipped are dropped
+		s.release()
+	}
+	clear(st.unsynced)
 	st.unsynced = st.unsynced[:0]
 }
 

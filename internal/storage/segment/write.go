@@ -38,7 +38,11 @@ type WriteJob struct {
 	rewriteEnd uint64       // the same for the tail of the Rewriter
 
 	triedDir, madeDir, madeFile bool // steps that Run has completed, even if a later step failed
+	unsynced                    int
 }
+
+// Unsynced returns the number of the store's segments that have unsynced writes, as of WriteDone.
+func (j *WriteJob) Unsynced() int { return j.unsynced }
 
 // chunk is the part of a write that goes to one segment.
 type chunk struct {
@@ -316,6 +320,7 @@ func (st *Store) WriteDone(j *WriteJob, err error) {
 	}
 	st.job = nil
 	st.written(j, err == nil)
+	j.unsynced = len(st.unsynced)
 	st.stopOn(err)
 	st.publish()
 }
