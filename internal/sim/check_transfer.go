@@ -38,6 +38,10 @@ type transferCheck struct {
 
 	offers map[offerKey]promisedLog // looked up, never ranged over
 	logged [vsr.ReplicasMax]int64   // bytes of the ops that each node has applied
+
+	// proposed counts the bytes that n has prepared as a primary. It writes large batches before they are committed.
+	proposed     int64
+	lastProposed map[vsr.GroupID]vsr.Op
 }
 
 type committedBatch struct {
@@ -219,6 +223,7 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	missed, replayed := t.notInSegments(n)
 	lost, copies := int64(0), int64(1) // The rest of a segment is staged, and then copied to its place.
 	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
+	t.proposed, t.lastProposed = 0, map[vsr.GroupID]vsr.Op{}
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
 	n.engine.SetTransferRate(uint64(rate))
 	victim, behind := pick(t.rng, nil, n, pick(t.rng, w.nodes...)), w.catchingUp()
@@ -243,7 +248,7 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 		if replaced { // An empty disk has only the segments that a log repair or an earlier transfer has begun since.
 			rests = t.continued
 		}
-		if t.staged > missed+lost+2*fresh || t.written > missed+lost+copies*rests+replayed+4*fresh {
+		if t.staged > missed+lost+2*fresh || t.written > missed+lost+copies*rests+replayed+4*fresh+t.proposed {
 			w.fail("transfer", "%v has staged %d bytes, %d of them to continue segments, and written %d in all, but it had missed %d, has lost %d in a restart, and %d are new",
 				n, t.staged, t.continued, t.written, missed, lost, fresh)
 		}
@@ -275,6 +280,8 @@ func (t *transferCheck) notInSegments(n *node) (missed, replayed int64) {
 			replayed += b.size
 		case t.w.model.exists(b.group) || slices.ContainsFunc(t.w.nodes, offers):
 			missed += b.size
+		case b.op <= s.Head:
+			replayed += b.size
 		}
 	}
 	return missed, replayed
@@ -306,6 +313,9 @@ func (t *transferCheck) watches(node uint8) bool {
 }
 
 func (t *transferCheck) sends(source *node, m *vsr.Message) {
+	if source == t.n && m.Kind == vsr.MessagePrepare && m.Op > t.lastProposed[m.Group] {
+		t.proposed, t.lastProposed[m.Group] = t.proposed+int64(m.Prepare.Size), m.Op
+	}
 	if !t.watches(m.To) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
 		return
 	}
