@@ -15,6 +15,10 @@ func (w *world) mayCompact() bool {
 	return w.plan.work.compaction.keys > 0 && w.model.metadata.View().Level() >= schema.Level3 && (len(w.nodes) > 1 || !w.atlas.mayBeCorrupt(w.nodes[0]))
 }
 
+// viewChangesMax is the number of view changes after which a group need not get compacted. A pass ends with its view, and
+// under load the slowest disks of some runs cause a view change every second. Such a group is checked when it is idle.
+const viewChangesMax = 10
+
 // compacts checks that compaction removes all that is obsolete now, whether or not the load goes on.
 func (w *world) compacts() {
 	if !w.mayCompact() {
@@ -23,12 +27,13 @@ func (w *world) compacts() {
 	type goal struct {
 		g          *groupModel
 		generation uint64
+		views      int
 		offsets    []uint64
 	}
 	var goals []goal
 	for _, g := range w.model.order {
 		all, newest := g.keyedMessages()
-		one := goal{g: g, generation: g.generation()}
+		one := goal{g: g, generation: g.generation(), views: len(g.viewStarts)}
 		for _, m := range all {
 			if m.key != noKey && (m.offset < newest[m.key] || m.tombstone && m.offset+1 < g.next) {
 				one.offsets = append(one.offsets, m.offset)
@@ -45,7 +50,7 @@ func (w *world) compacts() {
 			remains := func(offset uint64) bool {
 				return offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset)
 			}
-			if i := slices.IndexFunc(one.offsets, remains); i >= 0 && w.model.exists(g.id) && g.generation() == one.generation {
+			if i := slices.IndexFunc(one.offsets, remains); i >= 0 && w.model.exists(g.id) && g.generation() == one.generation && len(g.viewStarts) <= one.views+viewChangesMax {
 				return fmt.Sprintf("compaction has not removed offset %d of group %d", one.offsets[i], g.id)
 			}
 		}

@@ -41,7 +41,7 @@ type groupModel struct {
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
-	deletions   map[uint64]vsr.Op // the head when a deletion of segments was requested, by its offset
+	deletions   map[uint64]vsr.Op // the oldest state of a replica when a deletion of segments was requested, by its offset
 	offsets     map[consumerKey][]storedOffset
 	fences      map[uint32][]ownerFence // by consumer group
 	next        uint64                  // offset of the next message
@@ -223,7 +223,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 			m.groupMade(change.Group)
 			m.partitionsMax = max(m.partitionsMax, change.Partition+1)
 		case metadata.GroupTruncated:
-			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below)
+			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below, m.w.nodes)
 		}
 	}
 	if p.Operation == uint8(schema.OperationCompleteGroupRevocation) {

@@ -214,8 +214,9 @@ func (k *checks) delivered(req backend.PollRequest) {
 	k.w.fail("members", "%v is given messages of partition %d, which is not assigned to it in consumer group %d", req.Member, p.ID, req.Key)
 }
 
-// requestDeletion records that a client has requested the deletion of the segments below an offset.
-func (g *groupModel) requestDeletion(below uint64) {
+// requestDeletion records that a client has requested the deletion of the segments below an offset. A node responds
+// by the stored offsets in its own replica, so the request counts from the state of the replica that is furthest behind.
+func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 	if _, known := g.deletions[below]; known {
 		return
 	}
@@ -223,6 +224,11 @@ func (g *groupModel) requestDeletion(below uint64) {
 		g.deletions = map[uint64]vsr.Op{}
 	}
 	g.deletions[below] = g.head()
+	for _, n := range nodes {
+		if op, ok := n.applied[g.id]; ok && n.engine != nil {
+			g.deletions[below] = min(g.deletions[below], op)
+		}
+	}
 }
 
 // wentBack reports whether a consumer still had unread messages below an offset when the deletion
