@@ -68,7 +68,9 @@ func measureCompaction(b *testing.B, keys int) {
 	}
 	must(sendVersions(ctx, dial(kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.MaxBufferedRecords(100_000)), keys))
 	filled := stored()
-	alter("segment.ms", "1000") // A pass takes only sealed segments.
+	alter("min.compaction.lag.ms", "86400000") // The pass must wait until the last segment is sealed.
+	alter("cleanup.policy", "compact")
+	alter("segment.ms", "1000")
 
 	probe, probes := dial(kgo.ProducerLinger(0)), 0
 	latencies := func(done func() bool) (p99, most float64) {
@@ -86,7 +88,7 @@ func measureCompaction(b *testing.B, keys int) {
 
 	must(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", s.cmd.Process.Pid), []byte("5"), 0)) // resets the peak
 	memoryBefore, began := peakMemory(s.cmd.Process.Pid), time.Now()
-	alter("cleanup.policy", "compact")
+	alter("min.compaction.lag.ms", "0")
 	during, most := latencies(func() bool { return stored().MessagesCount <= uint64(keys+probes) })
 	b.ReportMetric(time.Since(began).Seconds(), "s-pass")
 	b.ReportMetric(float64(peakMemory(s.cmd.Process.Pid)>>20), "MiB")
