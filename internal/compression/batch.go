@@ -43,46 +43,62 @@ type Selection struct {
 // Append decompresses the selected messages of a batch that has passed ValidateStored, and appends them to dst as a
 // batch for a poll. It returns how many have fit. If none has, it appends nothing.
 func (p *Pool) Append(dst []byte, b batch.Batch, want Selection) (_ []byte, messages uint32, err error) {
-	err = p.withPlain(b, want.Group, func(plain []byte) (inPart bool, err error) {
-		dst, messages, err = appendSelected(dst, b, plain, want)
+	err = p.withBody(b, want.Group, b.BaseOffset()+uint64(want.From), func(y body) (inPart bool, err error) {
+		dst, messages, err = appendSelected(dst, b, y, want)
 		return want.From+messages < b.MessageCount(), err
 	})
 	return dst, messages, err
 }
 
-// withPlain calls read with the decompressed body of a batch. The body is cached if read has used it only in part.
-func (p *Pool) withPlain(b batch.Batch, group uint64, read func(plain []byte) (inPart bool, err error)) (err error) {
+// withBody calls read with the decompressed body of a batch, which may lack the messages before an offset. If the body is
+// cut, read must fail and leave no result unless it has found all that it wants; it is then called again with the whole
+// body. That is cached if read has used it only in part.
+func (p *Pool) withBody(b batch.Batch, group, offset uint64, read func(body) (inPart bool, err error)) (err error) {
 	if p == nil {
 		plain, err := decompress(nil, b)
 		if err == nil {
-			_, err = read(plain)
+			_, err = read(bodyOf(b, plain))
 		}
+		return err
+	}
+	key := cacheKey{group, b.BaseTimestamp(), b.Checksum()}
+	isServed := func() bool {
+		y, ok := p.cache.get(key, offset)
+		if ok {
+			_, err = read(y)
+		}
+		return ok && (err == nil || !y.cut)
+	}
+	if isServed() {
 		return err
 	}
 	c, _ := b.Compressed()
 	p.with(p.decompressors, int(c.PlainSize), func(buffer *[]byte) {
-		key, inPart := cacheKey{group, b.BaseTimestamp(), b.Checksum()}, false
-		if plain := p.cache.get(key); plain != nil {
-			_, err = read(plain)
+		if isServed() { // Readers of the same messages often wait for a slot together.
 			return
 		}
 		if *buffer, err = decompress(*buffer, b); err != nil {
 			return
 		}
-		if inPart, err = read(*buffer); err == nil && inPart {
-			p.cache.put(key, *buffer)
+		y, inPart := bodyOf(b, *buffer), false
+		if inPart, err = read(y); err != nil || !inPart {
+			return
 		}
+		if len(y.bytes) > entryBytesMax {
+			y.skipTo(b, offset)
+		}
+		p.cache.put(key, y)
 	})
 	return err
 }
 
 // appendSelected is Append for a batch whose body is decompressed.
-func appendSelected(dst []byte, b batch.Batch, plain []byte, want Selection) (_ []byte, messages uint32, err error) {
+func appendSelected(dst []byte, b batch.Batch, y body, want Selection) (_ []byte, messages uint32, err error) {
 	out := output{Selection: want, start: len(dst), bytes: append(dst, b[:batch.HeaderSize]...)}
 	if c, _ := b.Compressed(); c.Encoding == batch.EncodingFrames {
-		err = out.copyFrames(plain)
+		err = out.copyFrames(y)
 	} else {
-		err = out.convertRecords(plain, c, int64(b.OriginTimestamp()/1000))
+		err = out.convertRecords(y, c, int64(b.OriginTimestamp()/1000))
 	}
 	if err != nil || out.messages == 0 {
 		return dst, 0, err
@@ -124,12 +140,12 @@ func (o *output) fits(frame int) bool {
 	return len(o.bytes)-o.start+frame <= o.Bytes || o.AtLeastOne && o.messages == 0
 }
 
-func (o *output) copyFrames(frames []byte) error {
-	for it := batch.FramesIn(frames); !o.complete(); {
+func (o *output) copyFrames(y body) error {
+	for it := batch.FramesIn(y.bytes); !o.complete(); {
 		switch {
 		case !it.Next():
 			return errMalformed
-		case uint32(it.Index()) < o.From:
+		case y.index+uint32(it.Index()) < o.From:
 		case !o.fits(len(it.Frame())):
 			return nil
 		default:
@@ -139,11 +155,14 @@ func (o *output) copyFrames(frames []byte) error {
 	return nil
 }
 
-func (o *output) convertRecords(records []byte, c batch.Compressed, oldest int64) error {
+func (o *output) convertRecords(y body, c batch.Compressed, oldest int64) error {
 	converter := record.Converter{Seed: c.Seed, Codec: c.Codec, Oldest: oldest, Newest: oldest + int64(c.Span)}
-	all := record.NewScanner(records, c.BaseTime)
-	for all.Skip(o.From); !o.complete(); o.messages++ {
+	all := record.NewScannerAt(y.index, y.bytes, c.BaseTime)
+	for all.Skip(o.From - y.index); !o.complete(); o.messages++ {
 		r := all.Next()
+		if r.Size == 0 {
+			return errMalformed
+		}
 		if !o.fits(batch.FrameHeaderSize + len(r.Value)) { // This spares the buffer a large value that is removed again.
 			break
 		}

@@ -2,10 +2,12 @@ package compression
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"sync"
 	"testing"
 
@@ -96,9 +98,50 @@ func TestSmallPollsDecompressABatchOnce(t *testing.T) {
 	if poll(1) != nil || poll(2) == nil {
 		t.Error("the cache lacks the batch, or serves it to another partition")
 	}
-	p.cache.recent.Front().Value.(*cacheEntry).plain[300] ^= 1
+	p.cache.recent.Front().Value.(*cacheEntry).body.bytes[300] ^= 1
 	if poll(1) == nil {
 		t.Error("the cache serves bytes that have changed in memory")
+	}
+}
+
+func TestSmallPollsOfALargeBatchDecompressItFewTimes(t *testing.T) {
+	const count, size = 600, 20_000 // three times entryBytesMax
+	plain := textBatch(t, count, size)
+	var records []byte
+	for i := range int64(count) {
+		r := append(binary.AppendVarint([]byte{0, 0}, i), 1) // It has no key.
+		r = append(fmt.Appendf(binary.AppendVarint(r, size), "%0*d", size, i), 0)
+		records = append(binary.AppendVarint(records, int64(len(r))), r...)
+	}
+	ofRecords := batch.NewCompressed(batch.Compressed{Encoding: batch.EncodingRecords, Codec: uint8(Zstd), PlainSize: uint32(len(records))}, Zstd.Compress(nil, records), 0, count)
+	ofFrames := testPool().Compress(plain, Zstd)
+	stamped(7, plain, ofFrames, ofRecords)
+	var k BlockBuilder
+	k.Add(plain, func(i uint32) bool { return i%50 != 7 })
+	block, err := k.Finish(3, 100, count, 7)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, b := range map[string]batch.Batch{"frames": ofFrames, "records": ofRecords, "block": block} {
+		whole, _ := new(Expander).Expand(b)
+		want, decompressions := messagesIn(t, whole), 0
+		p := NewPool(Limits{Charge: func(n int64) { decompressions += int(min(max(n, 0), 1)) }})
+		for len(want) > 0 {
+			var polled []byte
+			if from := uint32(want[0].Offset - 100); b.IsBlock() {
+				polled, _, err = p.AppendBlock(nil, b, BlockSelection{Offset: want[0].Offset, Count: 7, Bytes: math.MaxInt})
+			} else {
+				polled, _, err = p.Append(nil, b, Selection{From: from, To: min(from+7, count), Bytes: math.MaxInt})
+			}
+			n := min(7, len(want))
+			if err != nil || !reflect.DeepEqual(messagesIn(t, polled), want[:n]) {
+				t.Fatalf("%s: the poll at offset %d has other messages: %v", name, want[0].Offset, err)
+			}
+			want = want[n:]
+		}
+		if decompressions > 4 {
+			t.Errorf("%s: %d decompressions", name, decompressions)
+		}
 	}
 }
 

@@ -123,10 +123,6 @@ type blockReader struct {
 	data                                 []byte // payload and user headers
 }
 
-func newBlockReader(b batch.Batch, plain []byte) blockReader {
-	return blockReader{rest: plain, next: b.BaseOffset(), end: b.BaseOffset() + uint64(b.MessageCount())}
-}
-
 func (r *blockReader) offset() uint64 { return r.base + uint64(r.offsetDelta) }
 
 // scan moves to the next message, and reports whether there is one. After false, call err.
@@ -190,15 +186,15 @@ type BlockResult struct {
 
 // AppendBlock appends the selected messages of a block that has passed ValidateStored to dst, as batches for a poll.
 func (p *Pool) AppendBlock(dst []byte, b batch.Batch, want BlockSelection) (_ []byte, got BlockResult, err error) {
-	err = p.withPlain(b, want.Group, func(plain []byte) (inPart bool, err error) {
-		dst, got, err = appendBlock(dst, b, plain, want)
+	err = p.withBody(b, want.Group, max(want.Offset, b.BaseOffset()), func(y body) (inPart bool, err error) {
+		dst, got, err = appendBlock(dst, b, y, want)
 		return got.More, err
 	})
 	return dst, got, err
 }
 
-func appendBlock(dst []byte, b batch.Batch, plain []byte, want BlockSelection) (_ []byte, got BlockResult, _ error) {
-	r, begin := newBlockReader(b, plain), len(dst)
+func appendBlock(dst []byte, b batch.Batch, y body, want BlockSelection) (_ []byte, got BlockResult, _ error) {
+	r, begin := y.blockReader(), len(dst)
 	var open batchFields // of the batch that is being appended, at dst[start:]
 	start, messages := 0, uint32(0)
 	finish := func() {
@@ -233,14 +229,20 @@ func appendBlock(dst []byte, b batch.Batch, plain []byte, want BlockSelection) (
 	if err := r.err(); err != nil {
 		return dst[:begin], BlockResult{}, err
 	}
+	if y.cut && !got.More {
+		return dst[:begin], BlockResult{}, errCut
+	}
 	finish()
 	return dst, got, nil
 }
 
 // AppendOffsets appends the offsets of the messages in a block that has passed ValidateStored.
 func (p *Pool) AppendOffsets(offsets []uint64, b batch.Batch, group uint64) ([]uint64, error) {
-	err := p.withPlain(b, group, func(plain []byte) (inPart bool, _ error) {
-		r := newBlockReader(b, plain)
+	err := p.withBody(b, group, b.BaseOffset(), func(y body) (inPart bool, _ error) {
+		if y.cut {
+			return false, errCut
+		}
+		r := y.blockReader()
 		for r.scan() {
 			offsets = append(offsets, r.offset())
 		}

@@ -9,17 +9,19 @@ import (
 )
 
 const (
-	// cacheBytesMax bounds the cache. One batch may take half of it.
 	cacheBytesMax = 32 << 20
+	// entryBytesMax keeps one large batch from evicting all others. Each of its readers gets an entry with the part that it
+	// reads next.
+	entryBytesMax = SmallMax
 	// entryOverhead is the memory of an entry besides its bytes.
-	entryOverhead = 256
+	entryOverhead = 384
 )
 
 // cache holds the decompressed bodies of the batches that were last read in part. Without it, a consumer
 // that polls few messages at a time would decompress a large batch again for each poll.
 type cache struct {
 	mu      sync.Mutex
-	entries map[cacheKey]*list.Element
+	entries map[cacheKey][]*cacheEntry
 	recent  list.List // of *cacheEntry, most recently used first
 	bytes   int
 }
@@ -29,50 +31,56 @@ type cache struct {
 type cacheKey struct{ group, time, checksum uint64 }
 
 type cacheEntry struct {
-	key   cacheKey
-	plain []byte // never modified
-	sum   uint64
+	key     cacheKey
+	body    body // never modified
+	sum     uint64
+	element *list.Element
 }
 
-// get returns nil if the batch is not cached. An entry may stay for days, so it is verified like a batch from a disk.
-func (c *cache) get(key cacheKey) []byte {
+// get returns the part of a batch that begins closest before an offset. An entry may stay for days, so it is verified
+// like a batch from a disk.
+func (c *cache) get(key cacheKey, offset uint64) (_ body, ok bool) {
+	var best *cacheEntry
 	c.mu.Lock()
-	element := c.entries[key]
-	if element != nil {
-		c.recent.MoveToFront(element)
+	for _, e := range c.entries[key] {
+		if e.body.from <= offset && (best == nil || e.body.from > best.body.from) {
+			best = e
+		}
+	}
+	if best != nil {
+		c.recent.MoveToFront(best.element)
 	}
 	c.mu.Unlock()
-	if element == nil {
-		return nil
+	if best == nil || xxh3.Hash(best.body.bytes) != best.sum {
+		return body{}, false
 	}
-	if e := element.Value.(*cacheEntry); xxh3.Hash(e.plain) == e.sum {
-		return e.plain
-	}
-	return nil
+	return best.body, true
 }
 
-// put stores a copy of a body.
-func (c *cache) put(key cacheKey, plain []byte) {
-	if len(plain) > cacheBytesMax/2 {
-		return
-	}
-	e := &cacheEntry{key, slices.Clone(plain), xxh3.Hash(plain)}
+// put stores a copy of a body, or of its beginning.
+func (c *cache) put(key cacheKey, y body) {
+	e := &cacheEntry{key: key, body: y.clone(entryBytesMax)}
+	e.sum = xxh3.Hash(e.body.bytes)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.entries == nil {
-		c.entries = map[cacheKey]*list.Element{}
+		c.entries = map[cacheKey][]*cacheEntry{}
 	}
-	if old := c.entries[key]; old != nil {
-		c.remove(old)
+	if i := slices.IndexFunc(c.entries[key], func(old *cacheEntry) bool { return old.body.from == y.from }); i >= 0 {
+		c.remove(c.entries[key][i])
 	}
-	c.entries[key], c.bytes = c.recent.PushFront(e), c.bytes+len(plain)+entryOverhead
+	e.element = c.recent.PushFront(e)
+	c.entries[key], c.bytes = append(c.entries[key], e), c.bytes+len(e.body.bytes)+entryOverhead
 	for c.bytes > cacheBytesMax {
-		c.remove(c.recent.Back())
+		c.remove(c.recent.Back().Value.(*cacheEntry))
 	}
 }
 
-func (c *cache) remove(element *list.Element) {
-	e := c.recent.Remove(element).(*cacheEntry)
-	delete(c.entries, e.key)
-	c.bytes -= len(e.plain) + entryOverhead
+func (c *cache) remove(e *cacheEntry) {
+	c.recent.Remove(e.element)
+	c.entries[e.key] = slices.DeleteFunc(c.entries[e.key], func(other *cacheEntry) bool { return other == e })
+	if len(c.entries[e.key]) == 0 {
+		delete(c.entries, e.key)
+	}
+	c.bytes -= len(e.body.bytes) + entryOverhead
 }

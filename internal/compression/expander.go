@@ -19,9 +19,9 @@ func (e *Expander) Expand(b batch.Batch) (batches []byte, err error) {
 		return nil, err
 	}
 	if b.IsBlock() {
-		e.out, _, err = appendBlock(e.out[:0], b, e.plain, BlockSelection{Count: math.MaxUint32, Bytes: math.MaxInt})
+		e.out, _, err = appendBlock(e.out[:0], b, bodyOf(b, e.plain), BlockSelection{Count: math.MaxUint32, Bytes: math.MaxInt})
 	} else {
-		e.out, _, err = appendSelected(e.out[:0], b, e.plain, Selection{To: b.MessageCount(), Bytes: math.MaxInt})
+		e.out, _, err = appendSelected(e.out[:0], b, bodyOf(b, e.plain), Selection{To: b.MessageCount(), Bytes: math.MaxInt})
 	}
 	return e.out, err
 }

@@ -63,7 +63,12 @@ type Scanner struct {
 
 // NewScanner returns a scanner at the first of the uncompressed records.
 func NewScanner(records []byte, baseTime int64) Scanner {
-	return Scanner{records: cursor{rest: records}, baseTime: baseTime}
+	return NewScannerAt(0, records, baseTime)
+}
+
+// NewScannerAt is NewScanner for the records of a batch from an index on.
+func NewScannerAt(index uint32, records []byte, baseTime int64) Scanner {
+	return Scanner{records: cursor{rest: records}, baseTime: baseTime, index: index}
 }
 
 // Next returns the next record. After the last one, it returns a malformed record.
