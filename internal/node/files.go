@@ -8,7 +8,7 @@ const filesOpen = 512
 type fileBudget struct {
 	connections int // client connections
 	segments    int // idle segment files that stay open
-	unsynced    int // partitions that keep two files open until a checkpoint
+	unsynced    int // segments with unsynced writes at which a checkpoint is due; twice as many may keep two files open each
 }
 
 // divideFiles gives client connections at most half of the allowed files, unsynced segments a
@@ -18,6 +18,6 @@ func divideFiles(allowed, connections int) fileBudget {
 	return fileBudget{
 		connections: max(1, min(connections, allowed/2)),
 		segments:    max(1, min(filesOpen, allowed/8)),
-		unsynced:    max(1, allowed/8),
+		unsynced:    max(1, allowed/16),
 	}
 }

@@ -37,8 +37,7 @@ type checkpointer struct {
 	tables                tableStore
 	shard                 uint32
 	replicated            bool
-	walLimit, walFileSize int64 // see Config
-	unsyncedMax           int
+	walLimit, walFileSize int64            // see Config
 	onSaved               func(*dataGroup) // the group has a newer checkpoint in the current table
 
 	number  uint64 // of the current checkpoint table; 0 if there is none
@@ -127,7 +126,7 @@ type groupCheckpoint struct {
 // turn starts a checkpoint if one is due, and advances the running one.
 func (k *checkpointer) turn() {
 	due := k.wanted || k.bytes > k.walLimit || k.writer.LacksSpare() && k.bytes > k.walFileSize || k.writer.Full() && k.bytes > 0 ||
-		k.unsyncedMax > 0 && k.segments.unsynced > k.unsyncedMax
+		k.segments.manyUnsynced()
 	if due && !k.running && !k.backoff.Waiting() {
 		k.start(func(error) {})
 	}

@@ -264,6 +264,26 @@ func TestUnsyncedGroupsAreBounded(t *testing.T) {
 	}
 }
 
+func TestOpenFilesAreBoundedWhileACheckpointLags(t *testing.T) {
+	const groups, most = 100, 5
+	disk := memdisk.New(memdisk.Options{})
+	files := segment.NewFileCache(disk, 1)
+	exec := &holding{holds: func(q sched.Queue) bool { return q == sched.QueueCheckpoint }}
+	d, _ := newData(t, disk, func(c *Config) { c.Files, c.UnsyncedMax, c.Executor = files, most, exec })
+	for id := vsr.GroupID(1); id <= groups; id++ {
+		s := spec(id)
+		s.MessagesToSave = 1
+		d.Create(s)
+		stored(t, d, &exec.now, id, 10)
+		if inUse, _ := files.Open(); inUse > 2*unsyncedFactor*most || d.PartitionStats(id).Snapshot().Unwritten > 0 {
+			t.Fatalf("after %d groups, %d files are in use, or the batch is not written", id, inUse)
+		}
+	}
+	if !d.ckpt.running {
+		t.Error("the checkpoint does not lag")
+	}
+}
+
 // While checkpoints fail the log grows to a bound, and no further.
 func TestLogIsBoundedWhileCheckpointsFail(t *testing.T) {
 	disk := memdisk.New(memdisk.Options{})

@@ -38,7 +38,7 @@ type Config struct {
 	TailsBytes int64
 	Files      *segment.FileCache
 	// UnsyncedMax is the number of segments with unsynced writes above which a checkpoint is
-	// due. Such groups keep their files open. 0 means no limit.
+	// due, because each keeps two files open. At twice as many, every write is synced. 0 means no limit.
 	UnsyncedMax int
 
 	// Transfers measures and throttles the transfers to all shards. TransferWindow limits the bytes

@@ -15,8 +15,9 @@ const segmentRetryTicks = 50
 // paused and retried.
 type segmentWriter struct {
 	*env
-	onIdle    func()           // a job has succeeded, so its group is free for a checkpoint's sync
-	onMissing func(*dataGroup) // a segment file of the group has disappeared
+	onIdle      func()           // a job has succeeded, so its group is free for a checkpoint's sync
+	onMissing   func(*dataGroup) // a segment file of the group has disappeared
+	unsyncedMax int              // see Config
 
 	paused   []*dataGroup // groups whose last job failed
 	unsynced int          // number of segments with writes since their last sync
@@ -41,21 +42,41 @@ func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 	sw.write(g, force)
 }
 
+// unsyncedFactor limits the segments with unsynced writes to a multiple of Config.UnsyncedMax.
+const unsyncedFactor = 2
+
 // write starts the next segment write of a group if one is due or forced.
+//
+// A checkpoint syncs few groups at a time, so thousands of busy partitions can open files faster than it closes them.
+// At the limit, each write therefore syncs and closes the files of its group. That slows down the groups that need
+// files, and the node does not run out of them.
 func (sw *segmentWriter) write(g *dataGroup, force bool) {
-	if g.replica.Verdict().NeedsReplacement() { // a wrong state may give wrong positions in the segment
+	store := g.machine.Store()
+	if g.replica.Verdict().NeedsReplacement() || !store.WriteDue(force) { // a wrong state may give wrong positions in the segment
 		return
 	}
-	j := g.machine.Store().NextWrite(force)
-	if j == nil {
-		return
-	}
+	atLimit := sw.unsyncedMax > 0 && sw.unsynced >= unsyncedFactor*sw.unsyncedMax
 	sw.countUnsynced(g, max(g.unsynced, 1))
+	if atLimit {
+		j := store.BeginSync()
+		sw.runAnchored(g, j.Run, func(err error) {
+			if store.SyncDone(j, err); err == nil {
+				sw.countUnsynced(g, 0)
+			}
+		})
+		return
+	}
+	j := store.NextWrite(force)
 	sw.runAnchored(g, j.Run, func(err error) {
-		if g.machine.Store().WriteDone(j, err); g.unsynced > 0 { // Otherwise the group was removed meanwhile.
-			sw.countUnsynced(g, max(g.unsynced, j.Unsynced()))
+		if store.WriteDone(j, err); !g.gone {
+			sw.countUnsynced(g, max(g.unsynced, store.Usage().Unsynced()))
 		}
 	})
+}
+
+// manyUnsynced reports whether a checkpoint is due, to close files.
+func (sw *segmentWriter) manyUnsynced() bool {
+	return sw.unsyncedMax > 0 && sw.unsynced > sw.unsyncedMax
 }
 
 // countUnsynced records how many segments of a group have unsynced writes, which keep their files open.

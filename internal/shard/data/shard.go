@@ -76,11 +76,11 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.direct = &directWrites{env: e, bodies: bodies}
-	d.segments = &segmentWriter{env: e}
+	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
 	d.ckpt = &checkpointer{
 		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, replicated: replicated,
-		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize, unsyncedMax: cfg.UnsyncedMax,
+		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize,
 	}
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}

@@ -235,7 +235,10 @@ func (st *Store) At(i int) Info { return st.segments[i].info() }
 func (st *Store) Find(offset uint64) int { return st.segments.find(target{value: offset}) }
 
 // Usage holds the gauges of a store. Any goroutine may read them.
-type Usage struct{ resident, unwritten, obsolete atomic.Uint64 }
+type Usage struct{ resident, unwritten, obsolete, unsynced atomic.Uint64 }
+
+// Unsynced returns the number of segments with unsynced writes. Each keeps two files open.
+func (u *Usage) Unsynced() int { return int(u.unsynced.Load()) }
 
 // Load returns the bytes of batches in memory, how many of these bytes are not written yet, and the number of dropped
 // segments whose files still exist.
@@ -250,4 +253,5 @@ func (st *Store) publish() {
 	st.usage.resident.Store(uint64(st.tail.bytes + st.rewriter.tail.bytes))
 	st.usage.unwritten.Store(st.Unwritten())
 	st.usage.obsolete.Store(uint64(len(st.obsolete)))
+	st.usage.unsynced.Store(uint64(len(st.unsynced)))
 }

@@ -38,11 +38,7 @@ type WriteJob struct {
 	rewriteEnd uint64       // the same for the tail of the Rewriter
 
 	triedDir, madeDir, madeFile bool // steps that Run has completed, even if a later step failed
-	unsynced                    int
 }
-
-// Unsynced returns the number of the store's segments that have unsynced writes, as of WriteDone.
-func (j *WriteJob) Unsynced() int { return j.unsynced }
 
 // chunk is the part of a write that goes to one segment.
 type chunk struct {
@@ -59,11 +55,9 @@ type chunk struct {
 	directBytes uint64   // directly written bytes before pos; see markDirectWritten
 }
 
-// NextWrite returns the next write, or nil if none is due or a job is in flight. A write is due
-// when the unwritten messages or bytes reach their thresholds, when they fill a segment, when
-// direct writes need index entries, when a file needs a truncation, or when force is set.
+// NextWrite returns the next write, or nil unless WriteDue.
 func (st *Store) NextWrite(force bool) *WriteJob {
-	if st.busy() || !st.writeDue(force) {
+	if !st.WriteDue(force) {
 		return nil
 	}
 	st.write.collect(st, WriteMax)
@@ -74,7 +68,13 @@ func (st *Store) NextWrite(force bool) *WriteJob {
 // busy reports whether no job may start.
 func (st *Store) busy() bool { return st.job != nil || st.failure != nil || st.closed }
 
-func (st *Store) writeDue(force bool) bool {
+// WriteDue reports whether a write is due and may start. A write is due when the unwritten messages or bytes reach their
+// thresholds, when they fill a segment, when direct writes need index entries, when a file needs a truncation, or when
+// force is set.
+func (st *Store) WriteDue(force bool) bool {
+	if st.busy() {
+		return false
+	}
 	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
 		return true
 	}
@@ -320,7 +320,6 @@ func (st *Store) WriteDone(j *WriteJob, err error) {
 	}
 	st.job = nil
 	st.written(j, err == nil)
-	j.unsynced = len(st.unsynced)
 	st.stopOn(err)
 	st.publish()
 }
