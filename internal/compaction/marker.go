@@ -83,6 +83,10 @@ func (m *Marker) Read(from Source) error {
 }
 
 func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) error {
+	if offset < m.work.DeletedBelow && offset != m.work.Newest {
+		m.obsolete.add(number)
+		return nil
+	}
 	if m.record.Read(f.UserHeaders()); m.record.Key == nil {
 		if dirty {
 			m.Keyless++

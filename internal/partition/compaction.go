@@ -25,6 +25,7 @@ type Cleaning struct {
 	Segments []segment.Info
 	Clean    int
 
+	DeletedBelow    uint64 // the messages below this offset are deleted, and only take space
 	TombstonesBelow uint64 // the tombstones below this offset have expired
 	Newest          uint64 // offset of the newest message of the partition
 
@@ -72,7 +73,7 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	}
 	l, size := &m.log, m.log.store.Config().SegmentSize
 	c = Cleaning{
-		Generation: m.Generation(), TombstonesBelow: m.cleaned.expiredBelow(r), Newest: m.NextOffset() - 1,
+		Generation: m.Generation(), DeletedBelow: l.deletedBelow, TombstonesBelow: m.cleaned.expiredBelow(r), Newest: m.NextOffset() - 1,
 		SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry,
 	}
 	if r.RollBytes > 0 {

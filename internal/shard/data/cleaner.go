@@ -49,6 +49,7 @@ type groupCleaning struct {
 	sealed   uint64 // offset after the sealed segments at the last look
 	failures int    // consecutive passes
 	wait     peerWait
+	lost     lostPasses
 }
 
 // noteSealed looks at a group as soon as it has another sealed segment. A busy partition would otherwise grow until the
@@ -152,10 +153,33 @@ var errNotShort = errors.New("the pass is not short")
 // errInterrupted ends a pass for a reason that is no failure, such as a view change or a purge.
 var errInterrupted = errors.New("the pass was interrupted")
 
+var errViewChanges = errors.New("its primary changes more often than a pass takes; find the cause of the view changes in the log")
+
+// lostPasses counts the passes that a view change has ended since any primary last completed one.
+type lostPasses struct {
+	cleanedAt uint64
+	count     int
+}
+
+// lostPassesMax is the number of such passes that maintenance or a failure of a node can explain.
+const lostPassesMax = 2
+
+// add counts another pass, and reports whether there are too many.
+func (l *lostPasses) add(cleanedAt uint64) bool {
+	if l.cleanedAt != cleanedAt {
+		*l = lostPasses{cleanedAt: cleanedAt}
+	}
+	l.count++
+	return l.count > lostPassesMax
+}
+
 // ended is called once for each pass, when none of its jobs is running.
 func (c *cleaner) ended(p *cleaning, err error) {
 	g, k := p.g, &p.g.cleaning
 	k.listed = false
+	if errors.Is(err, errInterrupted) && p.lostView() && k.lost.add(g.machine.Stats().Snapshot().CleanedAt) {
+		err = errViewChanges
+	}
 	switch {
 	case err == nil:
 		c.stats.Passes++

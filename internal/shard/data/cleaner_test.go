@@ -176,6 +176,38 @@ func TestSyncClosesReplacedSegments(t *testing.T) {
 	}
 }
 
+func TestViewChangesThatStarveCompactionAreAFailure(t *testing.T) {
+	var lost lostPasses
+	for i, c := range []struct {
+		cleanedAt uint64
+		failure   bool
+	}{{0, false}, {0, false}, {0, true}, {0, true}, {7, false}, {7, false}, {9, false}} {
+		if lost.add(c.cleanedAt) != c.failure {
+			t.Errorf("pass %d: a failure: %t", i, !c.failure)
+		}
+	}
+}
+
+func TestPassRemovesDeletedRecords(t *testing.T) {
+	s := newCompactedShard(t)
+	for i := range 40 { // Compaction keeps messages without a key, and every other one has none.
+		m := galgo.Message{ID: galgo.MessageID{1}, Payload: make([]byte, 500)}
+		if i%2 == 0 {
+			m.UserHeaders = keyed.AppendKeyed(nil, nil, []byte("k"))
+		}
+		b, _ := batch.Append(nil, []galgo.Message{m})
+		s.Send(partition.SendRequest{Group: 1, Batch: b}, func(partition.SendReply) {})
+		drive(s.Shard, s.exec)
+	}
+	stored(t, s.Shard, s.exec, 1, 9000) // It seals the segment.
+	s.retain()
+	s.wantMessages(22, 1)
+	s.DeleteRecords(partition.OffsetRequest{Group: 1, Offset: 44}, nil, func(partition.OffsetReply) {})
+	stored(t, s.Shard, s.exec, 1, 9000)
+	s.retain()
+	s.wantMessages(22-2+1, 1)
+}
+
 func TestStartRemovesASpill(t *testing.T) {
 	s := newCompactedShard(t)
 	s.disk.Put(layout.ShardSpill(0), []byte("hashes"))

@@ -51,7 +51,7 @@ var errUnderRepair = errors.New("a segment is corrupt or differs between the rep
 // check returns an error if the pass must end.
 func (p *cleaning) check() error {
 	switch g := p.g; {
-	case !p.mayClean(g), g.machine != p.machine, g.replica.Core().View().View != p.view, g.machine.Generation() != p.work.Generation:
+	case !p.mayClean(g), g.machine != p.machine, p.lostView(), g.machine.Generation() != p.work.Generation:
 		return errInterrupted
 	case p.retention.limitsOf(g).Compaction != p.rule:
 		return errInterrupted
@@ -62,6 +62,8 @@ func (p *cleaning) check() error {
 	}
 	return nil
 }
+
+func (p *cleaning) lostView() bool { return p.g.replica.Core().View().View != p.view }
 
 func (p *cleaning) end(err error) {
 	if corrupt, ok := errors.AsType[*compaction.CorruptError](err); ok {
