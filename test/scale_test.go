@@ -4,8 +4,10 @@ package test
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -22,7 +24,7 @@ var defaultLog = []string{"GALGO_WAL_FILE_SIZE=64 MiB", "GALGO_WAL_LIMIT=512 MiB
 //   - s-failover: from the kill of one node until the others can read all partitions again.
 //   - s-restart: from the start of that node until it can read all partitions.
 //   - s-stop: until all nodes have stopped, with a checkpoint that creates the files of every partition.
-//   - s-start: from the start of all nodes until they can read all partitions.
+//   - s-start: from the start of all nodes until they can read all partitions, with nothing in the page cache.
 func BenchmarkIdleCluster(b *testing.B) {
 	for _, partitions := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprint("partitions=", partitions), func(b *testing.B) {
@@ -65,9 +67,19 @@ func measureIdleCluster(b *testing.B, partitions int) {
 		}
 		stopping.Wait()
 	})
+	emptySystemCaches(b)
 	timed("s-start", func() { f.start(); awaitReadable(b, partitions, -1, f[0].dial(), f[1].dial(), f[2].dial()) })
 	for _, s := range f {
 		s.kill()
+	}
+}
+
+// emptySystemCaches empties the caches of the file system, as a reboot does. Otherwise the system may have evicted the
+// directories of a large cluster and kept those of a small one, and the times of their starts could not be compared.
+func emptySystemCaches(b *testing.B) {
+	syscall.Sync()
+	if err := os.WriteFile("/proc/sys/vm/drop_caches", []byte("3"), 0); err != nil {
+		b.Logf("the start depends on what is cached; run as root to empty the caches: %v", err)
 	}
 }
 
@@ -82,7 +94,7 @@ func awaitReadable(b *testing.B, partitions, failed int, clients ...*client.Clie
 			if err == nil && len(node.Groups) > partitions && !slices.ContainsFunc(node.Groups, unready) {
 				break
 			}
-			time.Sleep(min(4*time.Since(began), time.Second))
+			time.Sleep(4 * time.Since(began))
 		}
 	}
 }

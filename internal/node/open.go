@@ -80,6 +80,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		return n.inDirectory(err)
 	}
 	n.cluster.setOptions(&o)
+	if n.owned != nil {
+		defer prefetchDirectories(n.owned)()
+	}
 	var e *engine.Engine
 	err = n.retryOnFullDisk(ctx, work, func() (err error) {
 		n.loops = nil // The event loops of a failed attempt have never run, so they have sent nothing.
