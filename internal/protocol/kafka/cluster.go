@@ -17,14 +17,14 @@ type node struct {
 
 // cluster is the membership as it is reported to this client.
 type cluster struct {
-	id        string // the cluster's name below feature level 3
-	self      node
-	live      []node  // reachable nodes with a Kafka listener
-	replicas  []int32 // all nodes
-	twice     []int32 // replicas, repeated, so that each rotation of them is a slice
-	reachable []int32
-	inSync    []int32 // reachable nodes that are not catching up
-	primary   int32   // of the metadata; -1 if none is known
+	id       string // the cluster's name below feature level 3
+	self     node
+	live     []node  // reachable nodes with a Kafka listener
+	replicas []int32 // all nodes
+	twice    []int32 // replicas, repeated, so that each rotation of them is a slice
+	offline  []int32 // unreachable nodes
+	inSync   []int32 // reachable nodes that are not catching up
+	primary  int32   // of the metadata; -1 if none is known
 }
 
 func (r *request) cluster() cluster {
@@ -37,9 +37,9 @@ func (r *request) cluster() cluster {
 		if i == membership.Self {
 			c.self = n
 		} else if m.Status != backend.NodeHealthy {
+			c.offline = append(c.offline, n.id)
 			continue
 		}
-		c.reachable = append(c.reachable, n.id)
 		if !m.CatchingUp {
 			c.inSync = append(c.inSync, n.id)
 		}

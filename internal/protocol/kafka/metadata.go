@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -102,12 +101,7 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 
 func (c *cluster) describePartition(index, leader int32, replicas []int32) kmsg.MetadataResponseTopicPartition {
 	p := kmsg.MetadataResponseTopicPartition{Partition: index, Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: replicas}
-	p.ISR = c.inSyncWith(p.Leader)
-	for _, id := range c.replicas {
-		if !slices.Contains(c.reachable, id) {
-			p.OfflineReplicas = append(p.OfflineReplicas, id)
-		}
-	}
+	p.ISR, p.OfflineReplicas = c.inSyncWith(p.Leader), c.offline
 	return p
 }
 
