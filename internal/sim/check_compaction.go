@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -19,11 +20,21 @@ func (w *world) mayCompact() bool {
 // under load the slowest disks of some runs cause a view change every second. Such a group is checked when it is idle.
 const viewChangesMax = 10
 
-// compacts checks that compaction removes all that is obsolete now, whether or not the load goes on.
+// compacts checks that compaction removes all that is obsolete now, while the load goes on.
 func (w *world) compacts() {
 	if !w.mayCompact() {
 		return
 	}
+	remaining := w.obsoleteMessages(viewChangesMax)
+	w.awaitUnderLoad(func() string {
+		_, first := remaining()
+		return first
+	})
+}
+
+// obsoleteMessages returns a function that runs retention, counts the messages that are obsolete now and still remain,
+// and describes the first. It leaves out the groups with more view changes than given.
+func (w *world) obsoleteMessages(viewChanges int) func() (count int, first string) {
 	type goal struct {
 		g          *groupModel
 		generation uint64
@@ -41,29 +52,47 @@ func (w *world) compacts() {
 		}
 		goals = append(goals, one)
 	}
-	w.awaitUnderLoad(func() string {
+	return func() (count int, first string) {
 		for _, n := range w.nodes {
 			n.retain()
 		}
 		for _, one := range goals {
 			g := one.g
-			remains := func(offset uint64) bool {
-				return offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset)
+			if !w.model.exists(g.id) || g.generation() != one.generation || len(g.viewStarts)-one.views > viewChanges {
+				continue
 			}
-			if i := slices.IndexFunc(one.offsets, remains); i >= 0 && w.model.exists(g.id) && g.generation() == one.generation && len(g.viewStarts) <= one.views+viewChangesMax {
-				return fmt.Sprintf("compaction has not removed offset %d of group %d", one.offsets[i], g.id)
+			for _, offset := range one.offsets {
+				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
+					if count++; first == "" {
+						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)
+					}
+				}
 			}
 		}
-		return ""
-	})
+		return count, first
+	}
 }
 
 // compactsWhenIdle checks that idle partitions shrink to one message for each key, and that no pass leaves a file behind.
+//
+// No number of view changes excuses a group here, because the passes themselves may cause them. A pass over hundreds of
+// segments on a slow disk takes long, though, so the timeout starts again whenever a message is removed.
 func (w *world) compactsWhenIdle() {
 	if w.plan.work.compaction.keys == 0 {
 		return
 	}
-	w.compacts()
+	remaining, left := w.obsoleteMessages(math.MaxInt), math.MaxInt
+	shrinks := func() string {
+		count, first := remaining()
+		if count >= left {
+			return first
+		}
+		left = count
+		return ""
+	}
+	for running := w.mayCompact(); running && left > 0; {
+		running = w.awaitUnderLoad(shrinks)
+	}
 	for _, n := range w.nodes {
 		n.retain()
 	}
