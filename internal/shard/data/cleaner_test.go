@@ -208,6 +208,19 @@ func TestPassRemovesDeletedRecords(t *testing.T) {
 	s.wantMessages(22-2+1, 1)
 }
 
+// The peer has compacted a newer segment, and still has the older one.
+func TestSegmentThatATransferKeepsIsRepaired(t *testing.T) {
+	s := newCompactedShard(t)
+	g := s.groups.byID[1]
+	want := g.machine.Store().Manifest()
+	kept, replaced := want.Segments[0].Start(0), want.Segments[1].Start(0)
+	want.Segments[1].Edition = 99
+	g.repair.droppedBelow, g.repair.wanted = want.DroppedBelow(), &want
+	if s.repairer.suspect(g, kept) == nil || s.repairer.suspect(g, replaced) != nil {
+		t.Error("the kept segment is not repaired, or the replaced one is")
+	}
+}
+
 func TestStartRemovesASpill(t *testing.T) {
 	s := newCompactedShard(t)
 	s.disk.Put(layout.ShardSpill(0), []byte("hashes"))

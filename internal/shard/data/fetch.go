@@ -187,7 +187,7 @@ func (f *fetch) plan() {
 	cfg, saved := fr.cfg.machineConfig(g.spec).Config, g.saved.blob
 	g.catchUp.distrusts = g.catchUp.distrusts || !g.replica.Verdict().Sound() // a wrong state may have misplaced batches
 	extend, old := !g.catchUp.distrusts, g.transfer.Staging()
-	g.install.leftovers, g.repair.droppedBelow = true, want.DroppedBelow()
+	g.install.leftovers, g.repair.droppedBelow, g.repair.wanted = true, want.DroppedBelow(), want
 	if g.catchUp.newFrom == nil {
 		g.catchUp.newFrom, g.catchUp.newAbove = endOf(want), f.offer.Op
 	}

@@ -53,8 +53,15 @@ type groupRepair struct {
 	failures      int  // consecutive failures to write patches
 	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
-	verifiedUntil uint64           // tick until which the last full scan is valid
-	droppedBelow  segment.Position // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
+	verifiedUntil uint64            // tick until which the last full scan is valid
+	droppedBelow  segment.Position  // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
+	wanted        *segment.Manifest // of that checkpoint; nil if it is not known
+}
+
+// isDropped reports whether the segment of a position needs no repair, because a transfer is about to replace it. A
+// segment that the peer's checkpoint lists stays, and its corruption with it.
+func (r *groupRepair) isDropped(at segment.Position) bool {
+	return at.Before(r.droppedBelow) && (r.wanted == nil || !r.wanted.Lists(at))
 }
 
 // corruptRange is a range of a segment that is known or suspected to be corrupt.
@@ -110,7 +117,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 			return w
 		}
 	}
-	if g.scan(at) == nil || at.Before(g.repair.droppedBelow) || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
+	if g.scan(at) == nil || g.repair.isDropped(at) || len(m.ranges) >= rangesMax || g.repair.ranges >= groupRangesMax {
 		return nil
 	}
 	w := &corruptRange{g: g, from: at, until: at.Pos + 1}
@@ -136,7 +143,8 @@ func (m *repairer) suspectMissing(g *dataGroup) {
 // has now that it has caught up.
 func (m *repairer) suspectKept(g *dataGroup) {
 	below := g.repair.droppedBelow
-	g.repair.droppedBelow = segment.Position{}
+	g.repair.droppedBelow, g.repair.wanted = segment.Position{}, nil
+	g.repair.verifiedUntil = 0 // A scan has ignored what it found in those segments.
 	for _, at := range g.machine.Store().Missing() {
 		if at.Before(below) {
 			m.suspect(g, at)
@@ -174,7 +182,7 @@ func (m *repairer) turn() {
 	for m.due && !m.busy {
 		m.due = false
 		for _, w := range slices.Clone(m.ranges) {
-			if w.g.scan(w.from) == nil && !w.g.installing() || w.from.Before(w.g.repair.droppedBelow) {
+			if w.g.scan(w.from) == nil && !w.g.installing() || w.g.repair.isDropped(w.from) {
 				m.closeRange(w)
 			}
 		}
@@ -215,7 +223,7 @@ func (m *repairer) resolveFile(s corruptSegment) bool {
 	switch x := s.g.scan(s.at); {
 	case s.g.installing():
 		return false
-	case x == nil || s.at.Before(s.g.repair.droppedBelow):
+	case x == nil || s.g.repair.isDropped(s.at):
 		m.findings.Forget(s.Same)
 	case x.Patched() || m.hasRange(s.g, s.at):
 		return false

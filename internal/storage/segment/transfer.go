@@ -167,6 +167,12 @@ func (m *Manifest) DroppedBelow() Position {
 	return Position{Generation: m.Generation, Base: m.Low}
 }
 
+// Lists reports whether the manifest has the segment of a position.
+func (m *Manifest) Lists(at Position) bool {
+	_, ok := m.find(at.Generation, at.Base, at.Edition)
+	return ok
+}
+
 // RemoveDropped makes room for a transfer. It removes the files of the sealed segments of local that
 // want has dropped or replaced, and returns how many there were. The replica must not serve polls until it has
 // caught up with want.
