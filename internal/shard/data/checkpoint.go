@@ -15,7 +15,8 @@ import (
 const tablesKept = 2
 
 // syncsAtOnce limits the groups that a checkpoint syncs concurrently, so that the segment writes of
-// other groups can run in between.
+// other groups can run in between. It does not apply while those writes are syncs too, because the checkpoint would then
+// wait for a sync of every busy group before each of its own.
 const syncsAtOnce = 2
 
 // pairingGroup is the reserved group id of the WAL record that names the current checkpoint table;
@@ -181,7 +182,7 @@ func (k *checkpointer) syncNext() {
 	if !k.running {
 		return
 	}
-	for left := len(k.todo); left > 0 && k.syncing < syncsAtOnce && k.err == nil; left-- {
+	for left := len(k.todo); left > 0 && (k.syncing < syncsAtOnce || k.segments.atLimit()) && k.err == nil; left-- {
 		g := k.todo[0]
 		if k.todo = k.todo[1:]; !g.gone && k.mayInclude(g) && !k.syncGroup(g) {
 			k.todo = append(k.todo, g)

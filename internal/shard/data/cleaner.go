@@ -177,7 +177,7 @@ func (l *lostPasses) add(cleanedAt uint64) bool {
 func (c *cleaner) ended(p *cleaning, err error) {
 	g, k := p.g, &p.g.cleaning
 	k.listed = false
-	if errors.Is(err, errInterrupted) && p.lostView() && k.lost.add(g.machine.Stats().Snapshot().CleanedAt) {
+	if errors.Is(err, errInterrupted) && !g.gone && (p.lostView() || !g.replica.Core().IsPrimary()) && k.lost.add(g.machine.Stats().Snapshot().CleanedAt) {
 		err = errViewChanges
 	}
 	switch {

@@ -55,7 +55,7 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	if g.replica.Verdict().NeedsReplacement() || !store.WriteDue(force) { // a wrong state may give wrong positions in the segment
 		return
 	}
-	atLimit := sw.unsyncedMax > 0 && sw.unsynced >= unsyncedFactor*sw.unsyncedMax
+	atLimit := sw.atLimit()
 	sw.countUnsynced(g, max(g.unsynced, 1))
 	if atLimit {
 		j := store.BeginSync()
@@ -72,6 +72,10 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 			sw.countUnsynced(g, max(g.unsynced, store.Usage().Unsynced()))
 		}
 	})
+}
+
+func (sw *segmentWriter) atLimit() bool {
+	return sw.unsyncedMax > 0 && sw.unsynced >= unsyncedFactor*sw.unsyncedMax
 }
 
 // manyUnsynced reports whether a checkpoint is due, to close files.
