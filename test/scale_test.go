@@ -38,11 +38,14 @@ func BenchmarkIdleCluster(b *testing.B) {
 
 func measureIdleCluster(b *testing.B, partitions int) {
 	f := newFleet(b, 3, append(defaultLog, "GALGO_SHUTDOWN_TIMEOUT=15m")...) // The start follows a complete checkpoint at every size.
+	report := func(n float64, unit string) {
+		b.ReportMetric(n, unit)
+		b.Logf("%.2f %s", n, unit) // A large cluster takes minutes.
+	}
 	timed := func(unit string, do func()) {
 		began := time.Now()
 		do()
-		b.ReportMetric(time.Since(began).Seconds(), unit)
-		b.Logf("%.2f %s", time.Since(began).Seconds(), unit) // A large cluster takes minutes.
+		report(time.Since(began).Seconds(), unit)
 	}
 	f.start()
 	c := f.dial(0)
@@ -50,12 +53,12 @@ func measureIdleCluster(b *testing.B, partitions int) {
 	timed("s-fill", func() { sendToEvery(b, c, partitions, 1) })
 	c.Close()
 
-	b.ReportMetric(slices.Max(idle(b, time.Minute, f[0].cmd, f[1].cmd, f[2].cmd)), "%core")
+	report(slices.Max(idle(b, time.Minute, f[0].cmd, f[1].cmd, f[2].cmd)), "%core")
 	memory := 0
 	for _, s := range f {
 		memory = max(memory, s.procNumber("status", "VmRSS:"))
 	}
-	b.ReportMetric(float64(memory>>10), "MiB")
+	report(float64(memory>>10), "MiB")
 
 	survivors := []*client.Client{f[0].dial(), f[1].dial()}
 	timed("s-failover", func() { f[2].kill(); awaitReadable(b, partitions, 2, survivors...) })
@@ -84,17 +87,16 @@ func emptySystemCaches(b *testing.B) {
 }
 
 // awaitReadable waits until the nodes of the clients can read all partitions, and none has the given primary. Listing
-// the partitions takes CPU time from the nodes, so it pauses for four times as long in between.
+// the partitions takes CPU time from the nodes, so the pauses in between grow with their number.
 func awaitReadable(b *testing.B, partitions, failed int, clients ...*client.Client) {
 	unready := func(g client.GroupStatus) bool { return g.Flags&client.GroupReadable == 0 || int(g.Leader) == failed }
 	for _, c := range clients {
 		for {
-			began := time.Now()
 			node, err := c.Groups(b.Context())
 			if err == nil && len(node.Groups) > partitions && !slices.ContainsFunc(node.Groups, unready) {
 				break
 			}
-			time.Sleep(4 * time.Since(began))
+			time.Sleep(time.Duration(partitions) * 10 * time.Microsecond)
 		}
 	}
 }
