@@ -138,11 +138,11 @@ func TestShareFiles(t *testing.T) {
 		allowed, connections int
 		want                 fileBudget
 	}{
-		{1 << 20, 8192, fileBudget{8192, filesOpen, 1 << 17}},
-		{16384, 8192, fileBudget{8192, filesOpen, 2048}},
-		{4096, 8192, fileBudget{2048, filesOpen, 512}},
-		{1024, 8192, fileBudget{512, 128, 128}},
-		{1024, 10, fileBudget{10, 128, 128}},
+		{1 << 20, 8192, fileBudget{8192, filesOpen, 65536}},
+		{16384, 8192, fileBudget{8192, filesOpen, 1024}},
+		{4096, 8192, fileBudget{2048, filesOpen, 256}},
+		{1024, 8192, fileBudget{512, 128, 64}},
+		{1024, 10, fileBudget{10, 128, 64}},
 		{1, 8192, fileBudget{1, 1, 1}},
 	} {
 		if got := divideFiles(c.allowed, c.connections); got != c.want {
