@@ -19,7 +19,7 @@ type contacts struct {
 	newest  map[heartbeatSource]uint64       // the highest heartbeat number that has arrived
 	heard   map[groupInProcess]*heardBy
 	leading map[groupInProcess]int64 // monotonic time of the metadata primary's last heartbeat
-	active  int64                    // time of the last heartbeat of any partition group, or of the last start of a view change
+	active  int64                    // time of the last heartbeat of any partition group, or of the last step of a view change
 }
 
 type heartbeatID struct {
@@ -60,7 +60,7 @@ func (c *contacts) sends(n *node, m *vsr.Message) {
 		c.sent[heartbeatID{m.From, m.Link.Shard, m.Boot, m.Beat}] = groups
 	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessageCommit || m.Kind == vsr.MessageStartView):
 		delete(c.leading, groupInProcess{n.id, n.process, m.Group})
-	case m.Kind == vsr.MessageCommit:
+	case m.Kind == vsr.MessageCommit, m.Kind == vsr.MessageStartView: // A backup with a slow disk confirms a new view late.
 		c.active = c.w.now
 	}
 }
