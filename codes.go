@@ -76,6 +76,16 @@ const (
 	CodeInvalidNumberEncoding                      Code = 82
 	CodeInvalidBooleanValue                        Code = 83
 	CodeInvalidNumberValue                         Code = 84
+	CodeRequestTooOld                              Code = 85
+	CodeHistoryUnavailable                         Code = 87
+	CodeLifecycleBusy                              Code = 88
+	CodeNotPrimary                                 Code = 89
+	CodeDeferredPollCapacityExceeded               Code = 90
+	CodeProducerIDsExhausted                       Code = 91
+	CodeProducerSequenceOutOfOrder                 Code = 92
+	CodeProducerEpochFenced                        Code = 93
+	CodeProducerUnknown                            Code = 94
+	CodeProducerPartitionRequired                  Code = 95
 	CodeClientNotFound                             Code = 100
 	CodeInvalidClientID                            Code = 101
 	CodeConnectionClosed                           Code = 206
@@ -131,6 +141,8 @@ const (
 	CodeInvalidPartitionsCount                     Code = 2019
 	CodeTopicDirectoryNotFound                     Code = 2020
 	CodeTooManyTopics                              Code = 2021
+	CodePartitionsLimitReached                     Code = 2022
+	CodePartitionResizeDisabled                    Code = 2023
 	CodeCannotCreatePartition                      Code = 3000
 	CodeCannotCreatePartitionsDirectory            Code = 3001
 	CodeCannotCreatePartitionDirectory             Code = 3002
@@ -145,6 +157,7 @@ const (
 	CodeCannotDeleteConsumerOffsetFile             Code = 3011
 	CodeCannotCreateConsumerOffsetsDirectory       Code = 3012
 	CodePartitionIDSpaceExhausted                  Code = 3013
+	CodePartitionHistoryChanged                    Code = 3014
 	CodeCannotReadConsumerOffsets                  Code = 3020
 	CodeConsumerOffsetNotFound                     Code = 3021
 	CodeNotResolvedConsumer                        Code = 3022
@@ -205,6 +218,12 @@ const (
 	CodeInvalidOffset                              Code = 4100
 	CodeInvalidReservedField                       Code = 4101
 	CodeSegmentSizeMismatchAtOpen                  Code = 4102
+	CodeOptionNotUpdatable                         Code = 4103
+	CodeOptionNotResettable                        Code = 4104
+	CodeReadOnlyOption                             Code = 4105
+	CodeStreamEncryptionUnavailable                Code = 4106
+	CodeUnsupportedCriticalOption                  Code = 4107
+	CodeCannotModifyRootUser                       Code = 4108
 	CodeConsumerGroupIDNotFound                    Code = 5000
 	CodeInvalidConsumerGroupID                     Code = 5002
 	CodeConsumerGroupNameNotFound                  Code = 5003
@@ -214,6 +233,7 @@ const (
 	CodeCannotCreateConsumerGroupInfo              Code = 5007
 	CodeCannotDeleteConsumerGroupInfo              Code = 5008
 	CodeConsumerGroupPartitionNotOwned             Code = 5009
+	CodeTooManyConsumerGroups                      Code = 5010
 	CodeMissingBaseOffsetRetainedMessageBatch      Code = 6000
 	CodeMissingLastOffsetDeltaRetainedMessageBatch Code = 6001
 	CodeMissingMaxTimestampRetainedMessageBatch    Code = 6002
