@@ -165,6 +165,9 @@ type Metadata struct {
 	CheckpointBytes   ByteSize // a checkpoint is due after this many bytes of operations, too
 	ClientsTableMax   int      // capacity of the client table, in sessions
 	PartitionsMax     int      // of all topics together; 0: no limit
+	// ChangeLogResources and ChangeLogActivity are the records that this node keeps for clients that
+	// follow the metadata: of streams, topics, groups, users and tokens, and of sessions and members.
+	ChangeLogResources, ChangeLogActivity int
 }
 
 // Partition has the settings of each partition.

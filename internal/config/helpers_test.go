@@ -74,6 +74,8 @@ func wantText(t *testing.T, err error, parts ...string) {
 var others = map[string]string{
 	"kafka.retention":                           "7d",
 	"metadata.partitions_max":                   "1000",
+	"metadata.change_log_resource_capacity":     "8",
+	"metadata.change_log_activity_capacity":     "4",
 	"system.logging.audit":                      "false",
 	"cluster.transfer_rate":                     "50 MiB",
 	"cluster.level_max":                         "2",

@@ -16,7 +16,6 @@ const (
 	partCallout    = "authentication by a call to another service; see http.jwt.trusted_issuers"
 	partOwnPolls   = "long-poll limits that galgo sets itself; see system.memory_budget"
 	partOwnLog     = "a log for each partition, which galgo does not have; see wal.limit"
-	partChanges    = "a change log for clients; galgo has an audit log"
 )
 
 var inactiveKeys = []key{
@@ -81,8 +80,6 @@ var inactiveKeys = []key{
 	{name: "sharding.poll_completion_capacity", def: "1024", at: noInt, class: ignored, part: partOwnShards},
 	{name: "sharding.partition_io_capacity", def: "16", at: noInt, class: ignored, part: partOwnShards},
 	{name: "sharding.partition_io_bytes_max", def: "", at: noString, class: ignored, part: partOwnShards},
-	{name: "metadata.change_log_resource_capacity", def: "65536", at: noInt, class: ignored, part: partChanges},
-	{name: "metadata.change_log_activity_capacity", def: "16384", at: noInt, class: ignored, part: partChanges},
 	{name: "partition.wal_bytes_max", def: "256 MiB", at: noSize, class: ignored, part: partOwnLog},
 	{name: "partition.wal_group_commit_delay_micros", def: "0", at: noInt, class: ignored, part: partOwnLog},
 	{name: "partition.repair_memory_bytes_max", def: "1 GiB", at: noSize, class: ignored, part: partOwnRepair},
