@@ -3,7 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"runtime"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -33,7 +36,7 @@ func (s *serverInput) register(fs *flagSet) {
 }
 
 func (s *serverInput) load(e *env) config.LoadInput {
-	in := config.LoadInput{Env: e.program.Environ, Flags: make(map[string]string), Set: s.set, OtherEnv: otherEnv}
+	in := config.LoadInput{Env: e.program.Environ, Flags: make(map[string]string), Set: s.set, OtherEnv: otherEnv, CPUs: runtime.NumCPU()}
 	in.Hostname, _ = os.Hostname() // without a host name, a cluster node needs an explicit replica_id
 	described := make(map[string]config.Flag)
 	for _, f := range config.ServerFlags() {
@@ -54,6 +57,7 @@ func (s *serverInput) load(e *env) config.LoadInput {
 
 func serverCommand() *command {
 	var s serverInput
+	listVariables := false
 	return &command{
 		use: "server", short: "Run a server", args: exactly(0), plain: true,
 		long: `Run a server until it is interrupted. Without a configuration it listens on
@@ -61,8 +65,15 @@ func serverCommand() *command {
 galgo config prints what is in effect; SIGINT and SIGTERM stop the server gracefully.
 SIGHUP reloads the certificates and reopens a log file that was rotated.`,
 		example: "  galgo server --with-default-root-credentials\n  galgo server --config galgo.toml --set tcp.address=0.0.0.0:8090",
-		flags:   s.register,
+		flags: func(fs *flagSet) {
+			s.register(fs)
+			fs.BoolVar(&listVariables, "list-config-env-vars", false, "print the names of all variables that configure a server, instead")
+		},
 		run: func(ctx context.Context, e *env, _ []string) error {
+			if listVariables {
+				_, err := fmt.Fprintln(e.program.Stdout, strings.Join(config.VariableNames(), "\n"))
+				return err
+			}
 			if e.program.Server == nil {
 				return errors.New("this program was built without a server")
 			}

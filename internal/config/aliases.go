@@ -1,7 +1,9 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -9,12 +11,16 @@ import (
 // dropped the TOML table named system.
 var aliases = func() map[string]*key {
 	m := map[string]*key{
-		"path":                        byName[dataPathKey],
-		"node.advertised_address":     byName["tcp.advertised_address"],
-		"partition.validate_checksum": byName["system.partition.validate_checksum"],
-		"partition.path":              byName["system.partition.path"],
-		"message_bus.connections_max": byName["limits.connections"],
-		previousKeysAlias:             byName["system.encryption.older_keys"],
+		"path":                            byName[dataPathKey],
+		"node.advertised_address":         byName["tcp.advertised_address"],
+		"partition.validate_checksum":     byName["system.partition.validate_checksum"],
+		"partition.path":                  byName["system.partition.path"],
+		connectionsAlias:                  byName["limits.connections"],
+		"sharding.deferred_poll_max_wait": byName["limits.poll_wait"],
+		pendingPollsAlias:                 byName["limits.waiting_polls"],
+		"sharding.deferred_poll_max_pending_per_session": byName["limits.waiting_polls_per_session"],
+		"sharding.deferred_poll_max_read_bytes":          byName["limits.poll_bytes"],
+		previousKeysAlias:                                byName["system.encryption.older_keys"],
 	}
 	for i := range keys {
 		switch section(keys[i].name) {
@@ -25,8 +31,12 @@ var aliases = func() map[string]*key {
 	return m
 }()
 
-// previousKeysAlias is a list, while the key that it maps to is a comma-separated string.
-const previousKeysAlias = "encryption.previous_keys"
+// These aliases have values of another form than their keys; see loader.converted.
+const (
+	previousKeysAlias = "encryption.previous_keys"
+	connectionsAlias  = "message_bus.connections_max"
+	pendingPollsAlias = "sharding.deferred_poll_max_pending"
+)
 
 // aliasByEnv finds an alias by the part of a variable after its prefix.
 var aliasByEnv = func() map[string]string {
@@ -54,9 +64,7 @@ type assignment struct {
 // setNamed stores a value that was given under the name or the alias of a key.
 func (l *loader) setNamed(name, shown string, source Source, assign func(p any) error) {
 	k, problems := lookup(name), len(l.problems)
-	if name == previousKeysAlias {
-		assign = joinedList(assign)
-	}
+	assign = l.converted(name, assign)
 	if k.name == dataPathKey && name != k.name && strings.HasPrefix(source.Where, referencePrefix) {
 		l.formerDataPath = l.cfg.System.Path
 	}
@@ -65,6 +73,30 @@ func (l *loader) setNamed(name, shown string, source Source, assign func(p any) 
 	l.setKey(k, shown, source, assign)
 	if len(l.problems) == problems && assign(value) == nil {
 		l.assigned[name] = assignment{valueText(value), source}
+	}
+}
+
+// converted extends assign, which reads a value given under name, to store it in the form of its key.
+func (l *loader) converted(name string, assign func(p any) error) func(p any) error {
+	switch name {
+	case previousKeysAlias:
+		return joinedList(assign)
+	case connectionsAlias: // Iggy takes 0 for no limit.
+		return mappedCount(assign, func(n int) int { return cmp.Or(n, connectionsMax) })
+	case pendingPollsAlias: // Iggy's limit is for each shard, and by default it runs a shard on each CPU.
+		return mappedCount(assign, func(n int) int { return min(min(n, waitingPollsMax)*l.cpus, waitingPollsMax) })
+	}
+	return assign
+}
+
+// mappedCount reads a count, and stores what convert makes of it.
+func mappedCount(assign func(p any) error, convert func(int) int) func(p any) error {
+	return func(p any) error {
+		var n int
+		if err := assign(&n); err != nil {
+			return err
+		}
+		return setText(p, strconv.Itoa(convert(n)))
 	}
 }
 

@@ -123,7 +123,7 @@ type Logging struct {
 	MaxFileSize           ByteSize // a file is rotated beyond this; 0: never
 	MaxTotalSize          ByteSize // the oldest rotated files are removed beyond this; 0: never
 	RotationCheckInterval time.Duration
-	Retention             time.Duration // rotated files whose newest record is older are removed
+	Retention             time.Duration // rotated files whose newest record is older are removed; 0: never
 }
 
 // LevelTrace and LevelOff extend the levels of slog at both ends.
@@ -231,6 +231,15 @@ type Limits struct {
 	BytesPerConnection    ByteSize // bytes of these requests
 	LoginConcurrency      int      // password hashes computed at a time
 	LoginSlowdown         bool     // throttle addresses with repeated failed logins
+	Polls                 Polls
+}
+
+// Polls has the limits of polls that wait for messages.
+type Polls struct {
+	WaitMax           time.Duration // a longer wait is shortened to this
+	Waiting           int           // on this node
+	WaitingPerSession int
+	BytesMax          ByteSize // of one reply
 }
 
 // Cluster is the membership of the cluster, and this node's identity in it.
@@ -239,8 +248,11 @@ type Cluster struct {
 	Name      string // stored in the data directory; cannot change
 	ReplicaID int    // this node's entry in Nodes
 	LevelMax  int    // highest feature level; 0: no limit. It applies to a single node too
-	Nodes     []Node
-	Timing    ClusterTiming
+	// ReplicationFactor is "all", or the number of copies that the operator requires. Every node has
+	// every partition, so it is only compared with the number of nodes.
+	ReplicationFactor string
+	Nodes             []Node
+	Timing            ClusterTiming
 	// TransferRate limits the bytes per second that this node fetches to catch up; 0: no limit.
 	TransferRate ByteSize
 	Rebalance    ClusterRebalance

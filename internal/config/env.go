@@ -222,7 +222,7 @@ func knownVariables(prefix string) []string {
 // applyLevelVariable reads the level from a filter such as "info,hyper=debug". A filter without
 // a level is only a warning, as it may be meant for another program.
 func (l *loader) applyLevelVariable(text string) {
-	level, _ := simpleLevel(text)
+	level, _ := splitFilter(text)
 	if !slices.Contains(levels, level) {
 		l.warn(levelVariable, " was ignored: it names none of the levels ", orList(levels))
 		return

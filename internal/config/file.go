@@ -141,12 +141,26 @@ func (f *file) setValue(name string, value any) {
 	f.setNamed(name, fmt.Sprint(value), source, func(p any) error { return setTOML(p, value) })
 }
 
+// tablesOf returns the tables of an array, which may be written as [[name]] or as name = [{...}].
+func tablesOf(value any) (tables []map[string]any, ok bool) {
+	list, ok := value.([]any)
+	if !ok {
+		tables, ok = value.([]map[string]any)
+		return tables, ok
+	}
+	for _, element := range list {
+		table, ok := element.(map[string]any)
+		if !ok {
+			return nil, false
+		}
+		tables = append(tables, table)
+	}
+	return tables, true
+}
+
 // nodes stores the entries of cluster.nodes from the file.
 func (f *file) nodes(value any) {
-	if list, ok := value.([]any); ok && len(list) == 0 {
-		return // nodes = []
-	}
-	tables, ok := value.([]map[string]any)
+	tables, ok := tablesOf(value)
 	if !ok {
 		f.fail(ErrInvalid, nodesKey, fmt.Sprint(value), f.source(nodesKey).Where, "want [[cluster.nodes]], one table a node")
 		return
@@ -160,14 +174,14 @@ func (f *file) nodes(value any) {
 func (f *file) nodeFields(path string, table map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(table)) {
 		at := joinKey(path, name)
-		switch value := table[name].(type) {
-		case map[string]any:
-			f.nodeFields(at, value)
-		case []map[string]any:
-			for i, sub := range value {
+		value := table[name]
+		if sub, ok := value.(map[string]any); ok {
+			f.nodeFields(at, sub)
+		} else if subs, ok := tablesOf(value); ok && name == advertisedName {
+			for i, sub := range subs {
 				f.nodeFields(at+"."+strconv.Itoa(i), sub)
 			}
-		default:
+		} else {
 			f.setNode(at, fmt.Sprint(value), f.source(nodesKey+"."+at), func(p any) error { return setTOML(p, value) })
 		}
 	}

@@ -73,10 +73,7 @@ func (l *loader) setIssuerFromEnv(suffix, text string, source Source) bool {
 }
 
 func (f *file) issuers(value any) {
-	if list, ok := value.([]any); ok && len(list) == 0 {
-		return
-	}
-	tables, ok := value.([]map[string]any)
+	tables, ok := tablesOf(value)
 	if !ok {
 		f.fail(ErrInvalid, issuersKey, fmt.Sprint(value), f.source(issuersKey).Where, "want [["+issuersKey+"]], one table an issuer")
 	}

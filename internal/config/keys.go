@@ -18,14 +18,16 @@ const (
 
 // key is a row of the table.
 type key struct {
-	name  string            // dotted, as in the file
-	def   string            // default, as a person would write it
-	at    func(*Config) any // pointer to the value, whose type says what is accepted
-	help  string            // one sentence without a full stop, for people
-	min   string            // bounds, in the form of def; empty: none
-	max   string
-	oneOf []string // the only values of a string key
-	check func(text string) error
+	name string // dotted, as in the file
+	def  string // default, as a person would write it
+	// formerDef is the default that a key without effect had in earlier releases of Apache Iggy.
+	formerDef string
+	at        func(*Config) any // pointer to the value, whose type says what is accepted
+	help      string            // one sentence without a full stop, for people
+	min       string            // bounds, in the form of def; empty: none
+	max       string
+	oneOf     []string // the only values of a string key
+	check     func(text string) error
 	// simplify splits a value into the part that galgo supports, and the rest.
 	simplify func(text string) (simple, dropped string)
 	class    class
@@ -118,10 +120,17 @@ func (k *key) mask(text string) string {
 }
 
 // canonical returns the default in the form of valueText, so that it can be compared.
-func (k *key) canonical() string {
+func (k *key) canonical() string { return k.canonicalOf(k.def) }
+
+// isDefault reports whether text, in the form of valueText, is the default or the former one.
+func (k *key) isDefault(text string) bool {
+	return text == k.canonical() || k.formerDef != "" && text == k.canonicalOf(k.formerDef)
+}
+
+func (k *key) canonicalOf(def string) string {
 	var c Config
 	p := k.at(&c)
-	if err := setText(p, k.def); err != nil {
+	if err := setText(p, def); err != nil {
 		panic(fmt.Sprintf("config: default of %s: %v", k.name, err))
 	}
 	return valueText(p)
@@ -200,6 +209,7 @@ func orList(words []string) string {
 // Scratch values for the keys without effect, which have no field in Config.
 func noBool(*Config) any     { return new(bool) }
 func noInt(*Config) any      { return new(int) }
+func noNumber(*Config) any   { return new(float64) }
 func noString(*Config) any   { return new(string) }
 func noList(*Config) any     { return new([]string) }
 func noSize(*Config) any     { return new(ByteSize) }

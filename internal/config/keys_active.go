@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"galgo/internal/storage/layout"
 )
@@ -48,8 +49,8 @@ var transportKeys = []key{
 		help: "accept clients over QUIC, which is always encrypted"},
 	{name: "quic.address", def: "127.0.0.1:8080", check: checkAddress, at: func(c *Config) any { return &c.QUIC.Address },
 		help: "host and UDP port to bind for QUIC; port 0 picks a free port"},
-	{name: "quic.max_concurrent_bidi_streams", def: "1", min: "1", max: "65536", at: func(c *Config) any { return &c.QUIC.Streams },
-		help: "maximum requests in flight per connection; the server handles them sequentially"},
+	{name: "quic.max_concurrent_bidi_streams", def: "128", min: "1", max: "65536", at: func(c *Config) any { return &c.QUIC.Streams },
+		help: "maximum requests in flight per connection; those of clients before protocol 0.12 are handled sequentially"},
 	{name: "quic.initial_mtu", def: "1200 B", min: "1200 B", max: "65535 B", at: func(c *Config) any { return &c.QUIC.InitialMTU },
 		help: "packet size until path MTU discovery finds a better one; values above 1452 B count as 1452 B"},
 	{name: "quic.receive_window", def: "64 MiB", min: "1 B", max: "4294967295 B", at: func(c *Config) any { return &c.QUIC.ReceiveWindow },
@@ -80,12 +81,20 @@ var transportKeys = []key{
 		help: certHelp},
 	{name: "websocket.tls.key_file", def: "", at: func(c *Config) any { return &c.WebSocket.TLS.KeyFile },
 		help: keyHelp},
-	{name: "limits.connections", def: "8192", min: "1", max: "1000000", at: func(c *Config) any { return &c.Limits.Connections },
+	{name: "limits.connections", def: "8192", min: "1", max: strconv.Itoa(connectionsMax), at: func(c *Config) any { return &c.Limits.Connections },
 		help: "maximum open client connections; further ones are closed immediately"},
 	{name: "limits.requests_per_connection", def: "256", min: "1", max: "65536", at: func(c *Config) any { return &c.Limits.RequestsPerConnection },
 		help: "maximum sends and offset writes in flight per connection; at the limit the server stops reading the socket"},
 	{name: "limits.bytes_per_connection", def: "128 MiB", min: "64 KiB", max: "16 GiB", at: func(c *Config) any { return &c.Limits.BytesPerConnection },
 		help: "maximum bytes of sends and offset writes in flight per connection; at least message_bus.max_message_size"},
+	{name: "limits.poll_wait", def: "30s", min: "1ms", max: "10m", at: func(c *Config) any { return &c.Limits.Polls.WaitMax },
+		help: "longest time that a poll of Iggy's protocol 0.12 waits for messages; a longer wait is shortened to it"},
+	{name: "limits.waiting_polls", def: "8192", min: "1", max: strconv.Itoa(waitingPollsMax), at: func(c *Config) any { return &c.Limits.Polls.Waiting },
+		help: "maximum such polls waiting on this node; further ones are refused, and clients retry"},
+	{name: "limits.waiting_polls_per_session", def: "64", min: "1", max: strconv.Itoa(waitingPollsMax), at: func(c *Config) any { return &c.Limits.Polls.WaitingPerSession },
+		help: "maximum such polls waiting for one session"},
+	{name: "limits.poll_bytes", def: "16 MiB", min: "1 KiB", max: "1 GiB", at: func(c *Config) any { return &c.Limits.Polls.BytesMax },
+		help: "maximum size of the reply to such a poll, unless its first message is larger; message_bus.max_message_size applies too"},
 	{name: "limits.login_concurrency", def: "2", min: "1", max: "256", at: func(c *Config) any { return &c.Limits.LoginConcurrency },
 		help: "maximum password hashes computed concurrently; each needs memory and a CPU core"},
 	{name: "limits.login_slowdown", def: "true", at: func(c *Config) any { return &c.Limits.LoginSlowdown },
@@ -95,6 +104,12 @@ var transportKeys = []key{
 	{name: "message_bus.handshake_grace", def: "10s", min: "100ms", max: "5m", at: func(c *Config) any { return &c.MessageBus.HandshakeGrace },
 		help: "timeout of the TLS handshake, the WebSocket upgrade and the QUIC handshake"},
 }
+
+// Upper bounds that the conversions of aliases need too.
+const (
+	connectionsMax  = 1_000_000
+	waitingPollsMax = 1_000_000
+)
 
 // The descriptions of all certificate and key files.
 const (
@@ -123,7 +138,7 @@ var systemKeys = []key{
 		help: "directory for current_config.toml, below system.path"},
 	{name: "system.logging.path", def: "logs", check: checkLogs, at: func(c *Config) any { return &c.System.Logging.Path },
 		help: "directory of the log files, below system.path"},
-	{name: "system.logging.level", def: "info", oneOf: levels, simplify: simpleLevel, at: func(c *Config) any { return &c.System.Logging.Level },
+	{name: "system.logging.level", def: defaultLevel, oneOf: levels, simplify: simpleLevel, at: func(c *Config) any { return &c.System.Logging.Level },
 		help: "minimum level that is logged"},
 	{name: "system.logging.audit", def: "true", at: func(c *Config) any { return &c.System.Logging.Audit },
 		help: "log who changes streams, topics, users, permissions and offsets, regardless of system.logging.level"},
@@ -135,8 +150,8 @@ var systemKeys = []key{
 		help: "total size of the log files above which the oldest rotated ones are deleted; 0: never"},
 	{name: "system.logging.rotation_check_interval", def: "1h", min: "1s", at: func(c *Config) any { return &c.System.Logging.RotationCheckInterval },
 		help: "how often the age and size of the log files are checked"},
-	{name: "system.logging.retention", def: "7 days", min: "1s", at: func(c *Config) any { return &c.System.Logging.Retention },
-		help: "a rotated log file is deleted when its newest record is this old"},
+	{name: "system.logging.retention", def: "7 days", check: checkLogRetention, at: func(c *Config) any { return &c.System.Logging.Retention },
+		help: "a rotated log file is deleted when its newest record is this old, at least 1s; 0: never"},
 }
 
 var storageKeys = []key{
@@ -191,27 +206,6 @@ var maintenanceKeys = []key{
 		help: "verify all files in the background, compare segments with other nodes, and repair corruption"},
 	{name: "data_maintenance.scrub.interval", def: "168h", min: "1s", at: func(c *Config) any { return &c.DataMaintenance.Scrub.Interval },
 		help: "the time in which the scrub verifies all files once"},
-}
-
-// levels are the values of system.logging.level, least output first.
-var levels = []string{"off", "error", "warn", "info", "debug", "trace"}
-
-// simpleLevel returns the level of a filter such as "info,galgo.vsr=debug", and the parts with a
-// target. galgo has only one level.
-func simpleLevel(text string) (level, dropped string) {
-	var rest []string
-	for part := range strings.SplitSeq(text, ",") {
-		part = strings.TrimSpace(part)
-		if strings.Contains(part, "=") {
-			rest = append(rest, part)
-		} else if part != "" {
-			level = strings.ToLower(part)
-		}
-	}
-	if level == "none" {
-		level = "off"
-	}
-	return level, strings.Join(rest, ",")
 }
 
 const addressWant = "want host:port, such as 127.0.0.1:8090, [::1]:8090 or 0.0.0.0:8090"
@@ -282,6 +276,13 @@ func checkLogs(text string) error {
 	first, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(text)), "/")
 	if slices.Contains(stateNames, first) {
 		return errors.New("want a directory other than " + orList(stateNames) + ", which are the server's own")
+	}
+	return nil
+}
+
+func checkLogRetention(text string) error {
+	if d, err := ParseDuration(text); err != nil || d != 0 && d < time.Second {
+		return errors.New("want at least 1s, or 0 to keep log files of any age")
 	}
 	return nil
 }

@@ -7,6 +7,8 @@ var clusterKeys = []key{
 		help: "name of the cluster; it is stored in the data directory and cannot change"},
 	{name: "cluster.level_max", def: "0", check: checkLevelMax, at: func(c *Config) any { return &c.Cluster.LevelMax },
 		help: "highest feature level to which the cluster upgrades; 0: the highest that all nodes support. 2 keeps a downgrade possible"},
+	{name: "cluster.default_replication_factor", def: allNodes, at: func(c *Config) any { return &c.Cluster.ReplicationFactor },
+		help: "all, or the least number of nodes that must have each partition. Every node has every partition, so a number only has to be at most the number of nodes"},
 
 	{name: "cluster.heartbeat_timeout", def: "1.5s", min: "1.5s", max: "10m", at: func(c *Config) any { return &c.Cluster.Timing.HeartbeatTimeout },
 		help: "time without a message from the primary after which a view change starts; a broken connection starts one immediately. If it is not set, it is at least 4 times commit_broadcast_interval"},

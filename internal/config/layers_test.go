@@ -198,6 +198,9 @@ func TestLevelVariable(t *testing.T) {
 		{"filter with a level", []string{"RUST_LOG=debug,hyper=off"}, "debug", true},
 		{"filter without", []string{"RUST_LOG=hyper=off"}, "info", true},
 		{"another language", []string{"RUST_LOG=chatty"}, "info", true},
+		{"only targets in the key", []string{"IGGY_LOGGING_LEVEL=server=debug,iggy=trace"}, "info", true},
+		{"only targets do not replace the key", []string{"IGGY_LOGGING_LEVEL=warn", "RUST_LOG=hyper=off"}, "warn", true},
+		{"two bare words", []string{"IGGY_LOGGING_LEVEL=server,debug"}, "debug", true},
 		{"filter in the key", []string{"IGGY_SYSTEM_LOGGING_LEVEL=trace,iggy.consensus.diag=debug"}, "trace", true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

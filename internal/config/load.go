@@ -23,6 +23,8 @@ type LoadInput struct {
 	OtherEnv []string
 	// Hostname is the name of this machine; empty if it is not known.
 	Hostname string
+	// CPUs is the number of CPUs that the process may use; 0 counts as 1.
+	CPUs int
 }
 
 // Layer is where a value came from.
@@ -74,7 +76,7 @@ func Load(in LoadInput) (Config, Sources, error) {
 
 // applyLayers applies all layers in rising order of precedence. It does not validate the result.
 func applyLayers(in LoadInput) *loader {
-	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env}
+	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env, cpus: max(1, in.CPUs)}
 	l.sources.of = map[string]Source{}
 	env := l.readEnvironment(in)
 	l.applyFile(l.choosePath(in, env))
@@ -94,6 +96,7 @@ type loader struct {
 	variables map[string]string
 	assigned  map[string]assignment // by the name or alias that was used
 	environ   []string
+	cpus      int
 	// formerDataPath is the data directory of releases that did not know IGGY_PATH; empty unless that is set.
 	formerDataPath string
 }
@@ -162,7 +165,7 @@ func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) 
 	l.sources.of[k.name] = source
 	if k.class != active {
 		text := valueText(p)
-		l.given[k] = given{text, text != k.canonical(), source}
+		l.given[k] = given{text, !k.isDefault(text), source}
 	}
 }
 

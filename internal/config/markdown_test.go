@@ -39,6 +39,7 @@ Flags override variables, variables override the file, and the file overrides th
 - **Flags** are ^--set key=value^ for any key, and those [below](#flags-of-galgo-server). ^galgo config^ accepts them too.
 - **Variables** are ^GALGO_^ and the key in upper case, with ^_^ for each dot. The prefix ^IGGY_^ also works, and ^GALGO_^ overrides it.
   ^GALGO_ENV_PATH^ (or ^IGGY_ENV_PATH^) names a file of ^NAME=value^ lines, which the process's own variables override.
+  ^galgo server --list-config-env-vars^ prints all their names.
   Quotes around a whole value, and a trailing newline, are removed. Empty variables are ignored, and so are those that Kubernetes sets for a
   Service named ^galgo^ (^GALGO_PORT=tcp://…^).
 - **The file** is TOML. ^--config^, ^GALGO_CONFIG_PATH^ or ^IGGY_CONFIG_PATH^ names it, in this order, and it must then
@@ -77,6 +78,7 @@ const markdownValues = `
 | --- | --- |
 | bool | ^true^, ^false^ |
 | count | a whole number |
+| number | a number, with or without a fraction |
 | size | bytes, or a number with ^B^; ^KB^ ^MB^ ^GB^ ^TB^ (powers of 1000); ^KiB^ ^MiB^ ^GiB^ ^TiB^ (powers of 1024). ^0^, ^unlimited^ and ^none^ are 0 |
 | duration | numbers with units: ^500ms^, ^10 s^, ^1h 30m^, ^7 days^. ^0^, ^disabled^, ^unlimited^ and ^none^ are 0 |
 | expiry | a duration of up to 2³²−1 seconds; ^never_expire^, ^unlimited^ or ^none^; ^server_default^, ^default^ or ^0^ |
@@ -95,6 +97,8 @@ user is ^iggy^. Its password is ^iggy^ if only loopback addresses are bound, and
 ## The log level
 
 ^GALGO_SYSTEM_LOGGING_LEVEL^ sets ^system.logging.level^. If it is not set, ^RUST_LOG^ does, provided that it names a plain level.
+galgo has one level for all components. Of a filter such as ^warn,server=debug^ it takes the plain level, and warns of the rest.
+If the key's filter has no plain level, the level is ^info^.
 
 ## Advertised addresses
 
@@ -277,11 +281,14 @@ the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 
 func markdownAliases() string {
 	var b strings.Builder
-	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nThese work in files, variables (^IGGY_PATH^) and flags. Different values under the two names of a key are an error.\n" +
+	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nA configuration file of these releases works as it is: ^galgo server --config config.toml^. galgo also opens [Kafka's port](kafka.md#addresses),\nunless ^kafka.enabled^ is false, and cannot read a data directory that Iggy wrote.\n\n" +
+		"These names work in files, variables (^IGGY_PATH^) and flags. Different values under the two names of a key are an error.\n" +
 		"A source of higher precedence may override the other name; for the data directory and encryption, only its default.\n\n| Name | Key |\n| --- | --- |\n")
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {
 		fmt.Fprintf(&b, "| ^%s^ | ^%s^ |\n", name, aliases[name].name)
 	}
+	b.WriteString("\n^" + pendingPollsAlias + "^ is multiplied by the number of CPUs, because Iggy applies it to each of them.\n" +
+		"^" + connectionsAlias + " = 0^ is the highest value of its key. ^" + previousKeysAlias + "^ is a list.\n")
 	return b.String()
 }
 
@@ -294,7 +301,7 @@ func markdownInactive() string {
 		intro string
 	}{
 		{defaultOnly, "These keys accept only their default, because galgo lacks the feature:"},
-		{ignored, "These keys accept any well-formed value, with a warning, and are ignored:"},
+		{ignored, "These keys accept any well-formed value, and are ignored. A value other than the default causes a warning:"},
 	} {
 		b.WriteString("\n" + table.intro + "\n\n| Key | Type | Default | Belongs to |\n| --- | --- | --- | --- |\n")
 		previous := ""
@@ -335,6 +342,8 @@ func kindName(p any) string {
 		return "bool"
 	case *int:
 		return "count"
+	case *float64:
+		return "number"
 	case *ByteSize:
 		return "size"
 	case *time.Duration:

@@ -76,7 +76,7 @@ replica_read_buffer_size = "32 KiB"
 heartbeat_interval = "5 s"
 session_timeout = "30 s"
 [cluster]
-default_replication_factor = 3
+default_replication_factor = 1
 repair_gap_debounce_interval = "1 s"
 coordinator.replica_connections_per_peer = 1
 [[cluster.nodes]]

@@ -79,10 +79,13 @@ var advertisedFields = []struct {
 // advertisedName is the name of the array of tables in an entry.
 const advertisedName = "advertised_addresses"
 
+// rackName is a field of an entry that has no effect.
+const rackName = "rack"
+
 // setNode stores a value of cluster.nodes. path is the rest of the key, such as 0.ports.tcp.
 func (l *loader) setNode(path, shown string, source Source, assign func(p any) error) {
 	name := nodesKey + "." + path
-	if _, field, _ := strings.Cut(path, "."); field == "rack" {
+	if _, field, _ := strings.Cut(path, "."); field == rackName {
 		l.warn(source.Where, ": ", name, " has no effect: it belongs to ", partPlacement)
 		return
 	}

@@ -205,7 +205,18 @@ func (v *validation) cluster(c *Cluster) {
 	if !c.Enabled && c.ReplicaID != 0 {
 		v.add("replica_id", strconv.Itoa(c.ReplicaID), "want 0 unless cluster.enabled is true")
 	}
+	nodes := 1
+	if c.Enabled {
+		nodes = max(1, len(c.Nodes))
+	}
+	if n, err := parseInt(c.ReplicationFactor); !isWord(c.ReplicationFactor, allNodes) && (err != nil || n < 1 || n > nodes) {
+		v.add("cluster.default_replication_factor", c.ReplicationFactor,
+			fmt.Sprintf("want %s, or a number from 1 to the number of nodes, which is %d", allNodes, nodes))
+	}
 }
+
+// allNodes is the replication factor that keeps each partition on every node.
+const allNodes = "all"
 
 // checkLevelMax refuses a limit below 2, because every cluster has at least feature level 2. 0
 // means no limit.

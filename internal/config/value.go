@@ -15,8 +15,9 @@ func errWant(want string) error { return errors.New(want) }
 const intMax = 1<<31 - 1
 
 const (
-	boolWant = "want true or false"
-	intWant  = "want a whole number"
+	boolWant   = "want true or false"
+	numberWant = "want a number, such as 90 or 92.5"
+	intWant    = "want a whole number"
 )
 
 // setText parses text, such as a variable, a flag or a default from the table, and stores it in the
@@ -34,6 +35,8 @@ func setText(p any, text string) error {
 		return store(p, parseBool, text)
 	case *int:
 		return store(p, parseInt, text)
+	case *float64:
+		return store(p, parseNumber, text)
 	case *ByteSize:
 		return store(p, ParseSize, text)
 	case *time.Duration:
@@ -69,6 +72,10 @@ func setTOML(p any, value any) error {
 		}
 	case int64:
 		return setTOMLInt(p, v)
+	case float64:
+		if _, ok := p.(*float64); ok {
+			return setText(p, valueText(&v))
+		}
 	case []any:
 		if list, ok := p.(*[]string); ok {
 			return setTOMLList(list, v)
@@ -80,7 +87,7 @@ func setTOML(p any, value any) error {
 // setTOMLInt stores a number without a unit: a count, a size in bytes, or the duration 0.
 func setTOMLInt(p any, v int64) error {
 	switch p := p.(type) {
-	case *int, *ByteSize, *time.Duration, *Expiry:
+	case *int, *float64, *ByteSize, *time.Duration, *Expiry:
 		return setText(p, strconv.FormatInt(v, 10))
 	case *string: // system.sharding.cpu_allocation is a number or a string
 		if v >= 0 {
@@ -111,6 +118,8 @@ func wantOf(p any) string {
 		return boolWant
 	case *int:
 		return intWant
+	case *float64:
+		return numberWant
 	case *ByteSize:
 		return sizeWant
 	case *time.Duration:
@@ -140,6 +149,14 @@ func parseInt(text string) (int, error) {
 		return 0, errWant(intWant + " of at most " + strconv.Itoa(intMax))
 	}
 	return int(n), nil
+}
+
+func parseNumber(text string) (float64, error) {
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	if err != nil {
+		return 0, errWant(numberWant)
+	}
+	return n, nil
 }
 
 // parseList reads "[a, b]", "['a', 'b']" or "a,b"; elements hold no comma.
@@ -172,6 +189,8 @@ func valueText(p any) string {
 		return strconv.FormatBool(*p)
 	case *int:
 		return strconv.Itoa(*p)
+	case *float64:
+		return strconv.FormatFloat(*p, 'f', -1, 64)
 	case *ByteSize:
 		return p.String()
 	case *time.Duration:
@@ -187,7 +206,7 @@ func valueText(p any) string {
 // valueTOML returns the value that p points to as it is written in a file.
 func valueTOML(p any) string {
 	switch p := p.(type) {
-	case *bool, *int:
+	case *bool, *int, *float64:
 		return valueText(p)
 	case *[]string:
 		quoted := make([]string, len(*p))

@@ -77,8 +77,8 @@ func check(c config.Logging) error {
 		return fmt.Errorf("logging: system.logging.path %q: want a path inside system.path", c.Path)
 	case c.RotationCheckInterval <= 0:
 		return fmt.Errorf("logging: system.logging.rotation_check_interval %v: want more than 0", c.RotationCheckInterval)
-	case c.Retention <= 0:
-		return fmt.Errorf("logging: system.logging.retention %v: want more than 0", c.Retention)
+	case c.Retention < 0:
+		return fmt.Errorf("logging: system.logging.retention %v: want at least 0", c.Retention)
 	}
 	return nil
 }

@@ -133,7 +133,7 @@ func (f *file) prune(n int64) error {
 	now := f.clock()
 	f.kept = sizeOf(files)
 	for _, r := range slices.Backward(files) {
-		if f.kept+f.size+n <= f.totalMax && now.Sub(r.modified) <= f.retention {
+		if f.kept+f.size+n <= f.totalMax && (f.retention == 0 || now.Sub(r.modified) <= f.retention) {
 			continue
 		}
 		if err := os.Remove(f.numbered(r.number)); err != nil && !errors.Is(err, fs.ErrNotExist) {

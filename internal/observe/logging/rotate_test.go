@@ -122,6 +122,17 @@ func TestRetention(t *testing.T) {
 	}
 }
 
+func TestRetentionOfZeroKeepsOldFiles(t *testing.T) {
+	b := start(t, t.TempDir(), func(c *config.Logging) { c.Retention = 0 })
+	b.Open()
+	b.write(".1", "{}\n")
+	must(t, os.Chtimes(b.path(".1"), b.now, b.now.Add(-48*time.Hour)))
+	b.file.check()
+	if !b.exists(".1") {
+		t.Errorf("%s.1 was removed", FileName)
+	}
+}
+
 // Files of other programs beside the log are not touched.
 func TestForeignFiles(t *testing.T) {
 	b := start(t, t.TempDir(), func(c *config.Logging) { c.MaxFileSize, c.MaxTotalSize, c.Retention = 200, 400, time.Second })
