@@ -14,6 +14,18 @@ const (
 	OptionSizeOfMessagesRequiredToSave = "size_of_messages_required_to_save"
 )
 
+// The keys of the topic options about partitions. They are set at creation, and need feature level 3.
+const (
+	OptionPartitionResizePolicy = "partition_resize_policy"
+	OptionReplicationFactor     = "replication_factor"
+)
+
+// The values of OptionPartitionResizePolicy.
+const (
+	ResizeMutable = "mutable" // partitions can be added and removed
+	ResizeFixed   = "fixed"   // the topic keeps the partitions with which it was created
+)
+
 // The keys of the topic options for compaction. They need feature level 3; below it a server refuses
 // them with CodeUnsupportedOptionKey. All but OptionCompaction apply only to a compacted topic.
 const (
@@ -46,6 +58,8 @@ const (
 	SizeOfMessagesRequiredToSaveDefault = 1 << 20
 
 	PreallocatedMax = 64 << 30 // segment size times partitions
+
+	ReplicationFactorMax = 32 // the number of nodes limits it too
 )
 
 // OptionScope selects the options of topics, streams or users.
@@ -61,7 +75,7 @@ const (
 // TopicOption describes a topic option.
 type TopicOption struct {
 	Key         string
-	Default     Value // of the kind in which the option is stored
+	Default     Value // of the kind in which the option is stored; without data if the cluster decides
 	Updatable   bool  // it can change after the topic was created
 	Description string
 }
@@ -82,12 +96,16 @@ func TopicOptionCatalogue() []TopicOption {
 			"persisted: answer a send when a quorum has it on stable storage; replicated: as the server is set, which by default is the same"},
 		{OptionConsumerOffsetDurability, StringValue(DurabilityReplicated), false,
 			"the same for stored offsets; a partition keeps them in one log with its messages, so persisted holds for both"},
+		{OptionPartitionResizePolicy, StringValue(ResizeMutable), false,
+			"fixed: refuse to add or remove partitions, so that a key stays in its partition; mutable: allow it; needs level 3"},
 		{OptionMessagesRequiredToSave, Uint32Value(MessagesRequiredToSaveDefault), false,
 			"messages that gather in memory before they are written, 1 to 16777216; kept for clients"},
 		{OptionSizeOfMessagesRequiredToSave, Uint64Value(SizeOfMessagesRequiredToSaveDefault), false,
 			"bytes that gather in memory before they are written, at most 1 GiB; kept for clients"},
 		{OptionPreallocateSegments, BoolValue(false), false,
 			"reserve the space of a segment when it is opened; segment size times partitions may be 64 GiB"},
+		{OptionReplicationFactor, Value{Kind: KindUint32}, false,
+			"copies that each partition needs at least, 1 to the number of nodes; every node has a copy anyway; needs level 3"},
 		{OptionEnforceFsync, BoolValue(false), false,
 			"true: as durability=persisted; false: answer a send when it is in memory; without it durability holds"},
 		{OptionCompaction, BoolValue(false), true,

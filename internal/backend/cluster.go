@@ -51,6 +51,18 @@ type Membership struct {
 	Levels Levels
 }
 
+// Replicas returns the replica ids of the nodes that store a partition, which are all, and of those among them that this
+// node can reach and that are not catching up.
+func (r Membership) Replicas() (all, inSync []uint8) {
+	for _, n := range r.Nodes {
+		all = append(all, n.Replica)
+		if n.Status == NodeHealthy && !n.CatchingUp {
+			inSync = append(inSync, n.Replica)
+		}
+	}
+	return all, inSync
+}
+
 // Lacking returns the names of the nodes whose release keeps the cluster from supporting a feature level.
 func (r Membership) Lacking(level schema.Level) (names []string) {
 	if r.Levels.Supports(level) {

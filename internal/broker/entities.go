@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -87,6 +88,9 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 	}
 	return details, galgo.CodeOK
 }
+
+// StreamOptions returns the options that this node fills in for every stream.
+func (c *Conn) StreamOptions() codec.Options { return schema.StreamOptions(c.broker.options.Encrypted) }
 
 // Streams lists the streams by id. The list has no place to mark counts that are too low, so it is refused while this
 // node catches up.

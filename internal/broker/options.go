@@ -59,6 +59,9 @@ type Options struct {
 	// LoginsUnthrottled disables the delays after wrong passwords.
 	LoginsUnthrottled bool
 
+	// Encrypted says that the node encrypts its data. The broker only reports that.
+	Encrypted bool
+
 	// CleanerDisabled says that the node compacts nothing. The broker only reports that.
 	CleanerDisabled bool
 

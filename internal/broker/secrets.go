@@ -27,12 +27,14 @@ type NewUser struct {
 	Password    string
 	Active      bool
 	Permissions *galgo.Permissions
+	// ExistingOnly refuses permissions on a stream or topic that does not exist. It needs feature level 3.
+	ExistingOnly bool
 }
 
 // CreateUser creates a user. A successful response holds schema.UserDetails.
 func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
-	user := metadata.NewUser{Username: u.Name, Active: u.Active}
+	user := metadata.NewUser{Username: u.Name, Active: u.Active, ExistingOnly: u.ExistingOnly}
 	view := c.broker.backend.View()
 	if !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) || isRetry(view, s, r) {
 		// A refusal must not cost a hash.
@@ -69,15 +71,27 @@ func isRetry(view *metadata.View, s *Session, r RequestID) bool {
 
 // SetPermissions replaces the permissions of a user; nil removes them all.
 func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
+	return c.Grant(ctx, s, r, Grant{User: user, Permissions: to})
+}
+
+// Grant describes the new permissions of a user.
+type Grant struct {
+	User         galgo.Identifier
+	Permissions  *galgo.Permissions // nil removes them all
+	ExistingOnly bool               // as in NewUser
+}
+
+// Grant replaces the permissions of a user.
+func (c *Conn) Grant(ctx context.Context, s *Session, r RequestID, g Grant) metadata.Response {
 	view := c.broker.backend.View()
-	change := metadata.NewPermissions{User: user}
-	switch _, known := view.User(user); {
+	change := metadata.NewPermissions{User: g.User, ExistingOnly: g.ExistingOnly}
+	switch _, known := view.User(g.User); {
 	case !known:
 		change.Refusal = galgo.CodeResourceNotFound
 	case !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0):
 		change.Refusal = galgo.CodeUnauthorized
 	default:
-		change.Permissions = to
+		change.Permissions = g.Permissions
 	}
 	return c.Change(ctx, s, r, ChangeOf(schema.OperationUpdatePermissions, change))
 }

@@ -127,6 +127,8 @@ var optionForms = map[string]string{
 	galgo.OptionSizeOfMessagesRequiredToSave: `bytes or a size such as "1 MiB", at most 1 GiB`,
 	galgo.OptionPreallocateSegments:          "true or false; with true, segment_size times the partitions is at most 64 GiB",
 	galgo.OptionEnforceFsync:                 "true or false",
+	galgo.OptionPartitionResizePolicy:        "mutable or fixed",
+	galgo.OptionReplicationFactor:            "a number from 1 to the number of nodes",
 	galgo.OptionCompaction:                   "true or false",
 	galgo.OptionCompactionDirtyRatio:         "a number from 0 to 1 such as 0.5, or server_default",
 	galgo.OptionCompactionMinLag:             ageForms,

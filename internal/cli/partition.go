@@ -75,7 +75,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeletePartitions(ctx, stream, topic, n); err != nil {
 				if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidPartitionsCount || code == galgo.CodeTooManyPartitions {
-					return withHint(err, "COUNT is how many of the last partitions to delete, not which one; galgo partition list shows them.")
+					return withHint(err, "COUNT is how many of the last partitions to delete, not which one; galgo partition list shows them. A topic with partition_resize_policy=fixed keeps all.")
 				}
 				return err
 			}

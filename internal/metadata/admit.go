@@ -34,7 +34,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationRegister:
 		return admitted(op, body, DecodeCredential, canonical[Credential])
 	case schema.OperationCreateUser:
-		return admitted(op, body, DecodeNewUser, canonical[NewUser])
+		return admitted(op, body, DecodeNewUser, func(n NewUser) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly) })
 	case schema.OperationUpdateUser:
 		return admitted(op, body, schema.DecodeUpdateUserRequest, admitUpdateUser)
 	case schema.OperationDeleteUser:
@@ -42,7 +42,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationChangePassword:
 		return admitted(op, body, DecodeNewPassword, canonical[NewPassword])
 	case schema.OperationUpdatePermissions:
-		return admitted(op, body, DecodeNewPermissions, canonical[NewPermissions])
+		return admitted(op, body, DecodeNewPermissions, func(n NewPermissions) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly) })
 	case schema.OperationCreateToken:
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:
@@ -61,6 +61,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
 	case schema.OperationUpdateTopic:
 		return admitted(op, body, schema.DecodeUpdateTopicRequest, v.admitUpdateTopic)
+	case schema.OperationUpdateResource:
+		return admitted(op, body, schema.DecodeUpdateResourceRequest, v.admitUpdateResource)
 	case schema.OperationDeleteTopic, schema.OperationPurgeTopic:
 		return admitted(op, body, schema.DecodeTopicRequest, canonical[schema.TopicRequest])
 	case schema.OperationCreatePartitions, schema.OperationDeletePartitions:
@@ -99,6 +101,14 @@ func admitted[T any](
 
 // canonical re-encodes a request, which drops any trailing bytes.
 func canonical[T schema.Body](req T) ([]byte, error) { return req.Append(nil), nil }
+
+// admitGrant admits a request that sets permissions.
+func (v *View) admitGrant(req schema.Body, existingOnly bool) ([]byte, error) {
+	if existingOnly && v.s.level < schema.Level3 {
+		return nil, needsLevel3("the check that permissions are on existing streams and topics")
+	}
+	return canonical(req)
+}
 
 func admitUpdateUser(req schema.UpdateUserRequest) ([]byte, error) {
 	return canonicalWithoutOptions(req, req.Options)

@@ -55,7 +55,7 @@ func DecodeCredential(body []byte) (Credential, error) {
 // NewUser is the body of CreateUser in the log.
 //
 //	off  size   field
-//	  0     1   version      1
+//	  0     1   version      1; 2 means ExistingOnly
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5   1+n   username
 //	        2+n password     encoded argon2id hash; empty with a refusal
@@ -70,11 +70,23 @@ type NewUser struct {
 	PasswordHash string
 	Active       bool
 	Permissions  *galgo.Permissions
+	// ExistingOnly refuses permissions on a stream or topic that does not exist. It needs Level3.
+	ExistingOnly bool
+}
+
+// grantVersionExisting is the version of a NewUser or NewPermissions with ExistingOnly.
+const grantVersionExisting = 2
+
+func grantVersion(existingOnly bool) byte {
+	if existingOnly {
+		return grantVersionExisting
+	}
+	return internalVersion
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewUser) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
+	b = le.AppendUint32(append(b, grantVersion(n.ExistingOnly)), uint32(n.Refusal))
 	b = appendName(b, n.Username)
 	b = appendHash(b, n.PasswordHash)
 	b = appendBool(b, n.Active)
@@ -84,8 +96,8 @@ func (n NewUser) Append(b []byte) []byte {
 // DecodeNewUser reads the body of CreateUser in the log.
 func DecodeNewUser(body []byte) (NewUser, error) {
 	r := reader{part: "create user body", b: body}
-	r.version(internalVersion)
-	n := NewUser{Refusal: r.refusal(galgo.CodeUnauthorized)}
+	n := NewUser{ExistingOnly: r.versionUpTo(grantVersionExisting) == grantVersionExisting}
+	n.Refusal = r.refusal(galgo.CodeUnauthorized)
 	n.Username = r.name(1, NameMax)
 	n.PasswordHash = r.hashUnless(n.Refusal)
 	n.Active = r.bool()
@@ -133,7 +145,7 @@ func DecodeNewPassword(body []byte) (NewPassword, error) {
 // request to leave the permissions out if the caller may not change them: they can be long.
 //
 //	off  size   field
-//	  0     1   version      1
+//	  0     1   version      1; 2 means ExistingOnly
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5     n   user         identifier as on the wire
 //	        1   permitted    1 if permissions follow; 0 with a refusal
@@ -142,14 +154,15 @@ type NewPermissions struct {
 	// Refusal is the result of the broker's check: no such user (galgo.CodeResourceNotFound), or no
 	// permission (galgo.CodeUnauthorized). Nil permissions without a refusal revoke all
 	// permissions.
-	Refusal     galgo.Code
-	User        galgo.Identifier
-	Permissions *galgo.Permissions
+	Refusal      galgo.Code
+	User         galgo.Identifier
+	Permissions  *galgo.Permissions
+	ExistingOnly bool // as in NewUser
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewPermissions) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
+	b = le.AppendUint32(append(b, grantVersion(n.ExistingOnly)), uint32(n.Refusal))
 	b = schema.UserRequest{User: n.User}.Append(b)
 	return appendPermissions(b, sorted(n.Permissions))
 }
@@ -157,8 +170,8 @@ func (n NewPermissions) Append(b []byte) []byte {
 // DecodeNewPermissions reads the body of UpdatePermissions in the log.
 func DecodeNewPermissions(body []byte) (NewPermissions, error) {
 	r := reader{part: "update permissions body", b: body}
-	r.version(internalVersion)
-	n := NewPermissions{Refusal: r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized)}
+	n := NewPermissions{ExistingOnly: r.versionUpTo(grantVersionExisting) == grantVersionExisting}
+	n.Refusal = r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized)
 	n.User = r.identifier()
 	n.Permissions = r.permissionsUnless(n.Refusal)
 	return n, r.end()

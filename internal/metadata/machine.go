@@ -260,6 +260,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.alterTopic(c, decoded(in, decodeTopicAlteration)) }
 	case schema.OperationUpdateTopic:
 		return func(c call) result { return m.updateTopic(c, decoded(in, schema.DecodeUpdateTopicRequest)) }
+	case schema.OperationUpdateResource:
+		return func(c call) result { return m.updateResource(c, decoded(in, schema.DecodeUpdateResourceRequest)) }
 	case schema.OperationDeleteTopic:
 		return func(c call) result { return m.deleteTopic(c, decoded(in, schema.DecodeTopicRequest)) }
 	case schema.OperationPurgeTopic:

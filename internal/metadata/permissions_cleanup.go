@@ -10,7 +10,7 @@ import (
 
 // Permissions refer to streams and topics by id, and ids are reused. So from Level3 on, deleting a
 // stream or topic also removes the permissions on it. Permissions on an unused id can still be
-// granted, as Iggy's clients expect, and then apply to the next stream or topic with that id.
+// granted, as Iggy's clients before protocol 0.12 expect, and then apply to the next stream or topic with that id.
 
 // anyTopic is a topic id that means the whole stream.
 const anyTopic = math.MaxUint32
@@ -37,6 +37,24 @@ func (s *state) removePermissionsOn(stream, topic uint32) {
 		streams[i].Topics = slices.Delete(slices.Clone(streams[i].Topics), j, j+1)
 		return streams
 	})
+}
+
+// checkGranted refuses permissions on a missing stream or topic, if the request asks for that.
+func (c *catalog) checkGranted(p *galgo.Permissions, existingOnly bool) galgo.Code {
+	if p == nil || !existingOnly {
+		return galgo.CodeOK
+	}
+	for _, in := range p.Streams {
+		if !c.streams.has(in.StreamID) {
+			return galgo.CodeStreamIDNotFound
+		}
+		for _, t := range in.Topics {
+			if _, ok := c.topicIn(in.StreamID, galgo.NumericID(t.TopicID)); !ok {
+				return galgo.CodeTopicIDNotFound
+			}
+		}
+	}
+	return galgo.CodeOK
 }
 
 // removeDanglingPermissions removes the permissions that deletions below Level3 have left behind.

@@ -106,6 +106,15 @@ func (r *reader) version(want uint8) {
 	}
 }
 
+// versionUpTo reads a version from 1 to newest.
+func (r *reader) versionUpTo(newest uint8) uint8 {
+	got := r.u8()
+	if r.err == nil && (got < 1 || got > newest) {
+		r.fail(ErrVersion, "%d, this release reads 1 to %d; start the version of galgo that wrote the data", got, newest)
+	}
+	return got
+}
+
 // name reads a length byte, min .. max, and that many bytes of UTF-8.
 func (r *reader) name(min, max int) string {
 	n := int(r.u8())

@@ -39,26 +39,35 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 }
 
 func (m *Machine) updateTopic(c call, req schema.UpdateTopicRequest) result {
+	return m.changeTopic(c, req.Stream, req.Topic, &req.Name, func(o schema.TopicOptions) (schema.TopicOptions, error) {
+		return o.UpdateAtLevel(req.Options, m.s.level)
+	})
+}
+
+// changeTopic updates the options of a topic, and renames it unless name is nil.
+func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *string, update func(schema.TopicOptions) (schema.TopicOptions, error)) result {
 	s := &m.s
-	old, code := s.catalog.topic(req.Stream, req.Topic)
+	old, code := s.catalog.topic(stream, topic)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
 	if !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	if owner, taken := s.catalog.topicNames.get(topicName(old.Stream, req.Name)); taken && owner != old.ID {
+	t := *old
+	if name != nil {
+		t.Name = *name
+	}
+	if owner, taken := s.catalog.topicNames.get(topicName(old.Stream, t.Name)); taken && owner != old.ID {
 		return rejected(galgo.CodeTopicNameAlreadyExists)
 	}
-	if stream, _ := s.catalog.streams.get(old.Stream); req.Name != old.Name && s.isReserved(stream.Name, req.Name) {
+	if owner, _ := s.catalog.streams.get(old.Stream); t.Name != old.Name && s.isReserved(owner.Name, t.Name) {
 		return rejected(galgo.CodeInvalidTopicName)
 	}
-	options, err := old.Options.UpdateAtLevel(req.Options, s.level)
-	if err != nil {
+	var err error
+	if t.Options, err = update(old.Options); err != nil {
 		return rejected(codeOf(err))
 	}
-	t := *old
-	t.Name, t.Options = req.Name, options
 	s.catalog.putTopic(&t)
 	return result{changes: []Change{{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID}}}
 }

@@ -115,18 +115,6 @@ func (ut *userTable) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	return ok && permits(u.Permissions, rule, stream, topic)
 }
 
-// managed finds the user that a request is to change, and checks that the caller may manage users.
-func (ut *userTable) managed(c call, id galgo.Identifier) (*User, galgo.Code) {
-	u, ok := ut.User(id)
-	if !ok {
-		return nil, galgo.CodeResourceNotFound
-	}
-	if !ut.allows(c.user, RuleManageUsers, 0, 0) {
-		return nil, galgo.CodeUnauthorized
-	}
-	return u, galgo.CodeOK
-}
-
 // editPermissions calls remove for each user, and stores the result if it has fewer entries. remove
 // must not modify its argument, which is shared with views.
 func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {

@@ -23,6 +23,9 @@ func (m *Machine) createUser(c call, req NewUser) result {
 	case s.users.len() >= UsersMax:
 		return rejected(galgo.CodeUsersLimitReached)
 	}
+	if code := s.catalog.checkGranted(req.Permissions, req.ExistingOnly); code != galgo.CodeOK {
+		return rejected(code)
+	}
 	u := &User{
 		ID: lowestFree(s.users.cow), Name: req.Username, CreatedAt: c.timestamp, Born: c.op,
 		PasswordHash: req.PasswordHash, PasswordOp: c.op, Active: req.Active, Permissions: req.Permissions,
@@ -33,7 +36,7 @@ func (m *Machine) createUser(c call, req NewUser) result {
 
 func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	s := &m.s
-	old, code := s.users.managed(c, req.User)
+	old, code := s.managedUser(c, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -70,7 +73,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 // inherit them.
 func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	s := &m.s
-	u, code := s.users.managed(c, req.User)
+	u, code := s.managedUser(c, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
@@ -91,7 +94,7 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	old, ok := s.users.User(req.User)
 	switch {
 	case !ok:
-		return rejected(galgo.CodeResourceNotFound)
+		return rejected(s.missingUser(c))
 	case old.ID != c.user && !s.users.allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case old.PasswordOp != req.Verified:
@@ -108,7 +111,7 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 
 func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	s := &m.s
-	old, code := s.users.managed(c, req.User)
+	old, code := s.managedUser(c, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
@@ -117,10 +120,34 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
 	}
+	if code := s.catalog.checkGranted(req.Permissions, req.ExistingOnly); code != galgo.CodeOK {
+		return rejected(code)
+	}
 	u := *old
 	u.Permissions = req.Permissions
 	s.users.put(&u)
 	return result{}
+}
+
+// managedUser finds a user that the caller may change.
+func (s *state) managedUser(c call, id galgo.Identifier) (*User, galgo.Code) {
+	u, ok := s.users.User(id)
+	switch {
+	case !ok:
+		return nil, s.missingUser(c)
+	case !s.users.allows(c.user, RuleManageUsers, 0, 0):
+		return nil, galgo.CodeUnauthorized
+	}
+	return u, galgo.CodeOK
+}
+
+// missingUser returns the code for a change of a user who does not exist. From Level3 on, a caller who may not change
+// other users gets the same code as for an existing one, and so cannot find out which names exist.
+func (s *state) missingUser(c call) galgo.Code {
+	if s.level >= schema.Level3 && !s.users.allows(c.user, RuleManageUsers, 0, 0) {
+		return galgo.CodeUnauthorized
+	}
+	return galgo.CodeResourceNotFound
 }
 
 func usernameFits(name string) bool { return len(name) >= UsernameMin && len(name) <= UsernameMax }

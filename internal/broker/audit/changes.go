@@ -59,6 +59,9 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 	o := &c.operation
 	record := c.log.Begin(c.view, c.who, c.address, "")
 	format := func(op schema.Operation, fields schema.Body, code galgo.Code) {
+		if update, ok := fields.(schema.UpdateResourceRequest); ok {
+			op = updateActions[update.Scope]
+		}
 		record.action, record.about = op.String(), names{c.view}.of(fields)
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))
@@ -86,6 +89,11 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 	}
 }
 
+// updateActions gives an update the same action whichever operation the client has used.
+var updateActions = map[galgo.OptionScope]schema.Operation{
+	galgo.ScopeStream: schema.OperationUpdateStream, galgo.ScopeTopic: schema.OperationUpdateTopic, galgo.ScopeUser: schema.OperationUpdateUser,
+}
+
 // fieldsOf decodes the body of a change that a client has encoded; nil if it is malformed.
 func fieldsOf(op schema.Operation, body []byte) schema.Body {
 	switch op {
@@ -111,6 +119,8 @@ func fieldsOf(op schema.Operation, body []byte) schema.Body {
 		return orNil(schema.DecodeGroupRequest(body))
 	case schema.OperationUpdateUser:
 		return orNil(schema.DecodeUpdateUserRequest(body))
+	case schema.OperationUpdateResource:
+		return orNil(schema.DecodeUpdateResourceRequest(body))
 	case schema.OperationDeleteUser:
 		return orNil(schema.DecodeUserRequest(body))
 	case schema.OperationDeleteToken:
@@ -168,6 +178,8 @@ func (n names) of(fields schema.Body) []slog.Attr {
 			about = append(about, slog.Bool("active", *f.Status != galgo.UserInactive))
 		}
 		return about
+	case schema.UpdateResourceRequest:
+		return n.update(f)
 	case schema.UserRequest:
 		return []slog.Attr{n.user(f.User)}
 	case metadata.NewPassword:
@@ -180,6 +192,21 @@ func (n names) of(fields schema.Body) []slog.Attr {
 		return []slog.Attr{slog.String("token_name", f.Name)}
 	}
 	return nil
+}
+
+func (n names) update(f schema.UpdateResourceRequest) []slog.Attr {
+	u, _ := f.Parse() // The record of an invalid request has no new values.
+	about := []slog.Attr{n.stream(f.Stream)}
+	switch f.Scope {
+	case galgo.ScopeUser:
+		return n.of(schema.UpdateUserRequest{User: f.User, Username: u.Name, Status: u.Status})
+	case galgo.ScopeTopic:
+		about = append(n.topic(f.Stream, f.Topic), listOf("options", topicOptions(f.Options)), listOf("reset", f.Reset))
+	}
+	if u.Name != nil {
+		about = append(about, slog.String("new_name", *u.Name))
+	}
+	return about
 }
 
 func number(key string, n uint32) slog.Attr { return slog.Uint64(key, uint64(n)) }

@@ -350,6 +350,10 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 		code, _ := galgo.CodeOf(err)
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
 	}
+	body, ok := metadata.AdmitReplication(op, body, len(n.Cluster(netip.Addr{}).Nodes))
+	if !ok {
+		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
+	}
 	in.Operation, in.Body = op, body
 	out := n.Apply(in)
 	return metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}

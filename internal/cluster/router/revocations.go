@@ -20,10 +20,13 @@ const subjectApplied uint8 = 32
 // revocationWait limits how long a connected but unresponsive node can delay a response.
 const revocationWait = time.Second
 
-// revokes reports whether an operation can take access away from a client. Bundles never contain
+// revokes reports whether a request can take access away from a client. Bundles never contain
 // such operations.
-func revokes(op schema.Operation) bool {
-	switch op {
+func revokes(req *metadata.Request) bool {
+	switch req.Operation {
+	case schema.OperationUpdateResource:
+		update, err := schema.DecodeUpdateResourceRequest(req.Body)
+		return err == nil && update.Scope == galgo.ScopeUser
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword,
 		schema.OperationUpdatePermissions, schema.OperationDeleteToken:
 		return true
@@ -34,8 +37,8 @@ func revokes(op schema.Operation) bool {
 // awaitRevocation delays the response to an operation that revokes access until the other nodes
 // have applied it. Each node checks requests against its own copy of the metadata, because a check
 // at the primary would slow down every produce request.
-func (r *Router) awaitRevocation(op schema.Operation, done func(metadata.Response)) func(metadata.Response) {
-	if !revokes(op) {
+func (r *Router) awaitRevocation(req *metadata.Request, done func(metadata.Response)) func(metadata.Response) {
+	if !revokes(req) {
 		return done
 	}
 	return func(v metadata.Response) {

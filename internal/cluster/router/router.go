@@ -119,7 +119,7 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 			return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
 		},
 		beforeResponse: r.awaitMetadata,
-		done:           r.awaitRevocation(req.Operation, done),
+		done:           r.awaitRevocation(&req, done),
 	}
 	fwd.start()
 }

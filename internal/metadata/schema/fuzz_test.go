@@ -21,6 +21,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("topic", DecodeTopicRequest, codectest.Prefix),
 	codectest.Body("create topic", DecodeCreateTopicRequest, codectest.Exact),
 	codectest.Body("update topic", DecodeUpdateTopicRequest, codectest.Exact),
+	codectest.Body("update resource", DecodeUpdateResourceRequest, codectest.Exact),
 	codectest.Body("partitions", DecodePartitionsRequest, codectest.Prefix),
 	codectest.Body("segments", DecodeDeleteSegmentsRequest, codectest.Prefix),
 	codectest.Body("group", DecodeGroupRequest, codectest.Prefix),

@@ -34,6 +34,7 @@ const (
 	OperationDeleteToken         Operation = 147
 	OperationJoinConsumerGroup   Operation = 148
 	OperationLeaveConsumerGroup  Operation = 149
+	OperationUpdateResource      Operation = 150 // needs Level3
 )
 
 // The operations that only galgo proposes.
@@ -83,7 +84,7 @@ func (o Operation) InSession() bool {
 
 // IsChange is InSession without the operations that only Kafka's protocol has.
 func (o Operation) IsChange() bool {
-	return o >= OperationCreateStream && o <= OperationLeaveConsumerGroup || o == OperationBundle
+	return o >= OperationCreateStream && o <= OperationUpdateResource || o == OperationBundle
 }
 
 // Logged returns the operation under which a request enters the log. If it differs, the logged body
@@ -112,7 +113,8 @@ var operationNames = map[Operation]string{
 	OperationJoinConsumerGroup: "join consumer group", OperationLeaveConsumerGroup: "leave consumer group",
 	OperationCreateUser: "create user", OperationUpdateUser: "update user", OperationDeleteUser: "delete user",
 	OperationChangePassword: "change password", OperationUpdatePermissions: "update permissions",
-	OperationCreateToken: "create token", OperationDeleteToken: "delete token",
+	OperationUpdateResource: "update resource",
+	OperationCreateToken:    "create token", OperationDeleteToken: "delete token",
 	OperationCreateTopicWithAssignments:      "create topic, resolved",
 	OperationCreatePartitionsWithAssignments: "create partitions, resolved",
 	OperationCompleteGroupRevocation:         "complete group revocation",

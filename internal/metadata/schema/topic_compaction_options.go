@@ -48,7 +48,7 @@ func IsCompactionOption(key string) bool {
 func CheckOptionsLevel(block codec.Options, level Level) error {
 	entries, _ := block.Entries()
 	for _, e := range entries {
-		if level < Level3 && IsCompactionOption(string(e.Key.Data)) {
+		if key := string(e.Key.Data); level < Level3 && (IsCompactionOption(key) || isPartitioningOption(key)) {
 			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q needs a cluster at level %d; galgo cluster status shows what holds the level back", e.Key.Data, Level3)
 		}
 	}

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -20,6 +21,8 @@ type TopicOptions struct {
 	MessagesRequiredToSave       uint32
 	SizeOfMessagesRequiredToSave uint64 // bytes
 	PreallocateSegments          bool
+	FixedPartitions              bool
+	ReplicationFactor            uint32 // 0 if no client has asked for one
 	Configs                      TopicConfigs
 
 	// sent holds the values that clients sent, in the order of optionSpecs; a zero kind means not
@@ -76,8 +79,8 @@ func (o *TopicOptions) Explicit(key string) bool {
 }
 
 // ParseTopicOptions resolves the options of a new topic with the given partition count. The error
-// is an Error with CodeUnsupportedOptionKey, CodeInvalidOptionValue, or CodeInvalidTopicSize for a
-// maximum below the segment size. For a malformed block it is an ErrUndecodable.
+// is an Error with CodeUnsupportedOptionKey, CodeInvalidOptionValue, CodeInvalidReplicationFactor, or
+// CodeInvalidTopicSize for a maximum below the segment size. For a malformed block it is an ErrUndecodable.
 func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, error) {
 	o := DefaultTopicOptions()
 	entries, err := block.Entries()
@@ -224,10 +227,10 @@ func (o *TopicOptions) AppendExplicit(b []byte) []byte {
 }
 
 // AppendDerived appends the block of the options that the server filled in, in the
-// order of keys, without a length.
+// order of keys, without a length. TopicInfo.ResolveOptions adds those of Level3.
 func (o *TopicOptions) AppendDerived(b []byte) []byte {
 	for i, s := range o.sent {
-		if s.kind == 0 {
+		if s.kind == 0 && !isPartitioningOption(optionSpecs[i].key) {
 			b = appendOption(b, optionSpecs[i].key, optionSpecs[i].get(o))
 		}
 	}
@@ -243,7 +246,11 @@ func unsupportedKey(key galgo.Value) error {
 }
 
 func invalidValue(e galgo.Header, err error) error {
-	return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q: %v", e.Key.Data, err)
+	code := galgo.CodeInvalidOptionValue
+	if errors.Is(err, errReplicationRange) {
+		code = galgo.CodeInvalidReplicationFactor
+	}
+	return galgo.Errorf(code, "option %q: %v", e.Key.Data, err)
 }
 
 // optionSpec defines how an option is parsed and reported.
@@ -257,7 +264,7 @@ type optionSpec struct {
 	get func(o *TopicOptions) galgo.Value
 }
 
-const optionCount = 8
+const optionCount = 10
 
 // optionSpecs is sorted by key, which is the order in which replies list the options.
 var optionSpecs = [optionCount]optionSpec{
@@ -272,9 +279,12 @@ var optionSpecs = [optionCount]optionSpec{
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MessageExpiry) }},
 	{galgo.OptionMessagesRequiredToSave, false, setMessagesRequired,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.MessagesRequiredToSave) }},
+	{galgo.OptionPartitionResizePolicy, false, setResizePolicy, getResizePolicy},
 	{galgo.OptionPreallocateSegments, false,
 		func(o *TopicOptions, v galgo.Value) (bool, error) { return setBool(&o.PreallocateSegments, v) },
 		func(o *TopicOptions) galgo.Value { return galgo.BoolValue(o.PreallocateSegments) }},
+	{galgo.OptionReplicationFactor, false, setReplicationFactor,
+		func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.ReplicationFactor) }},
 	{galgo.OptionSegmentSize, false, setSegmentSize,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.SegmentSize) }},
 	{galgo.OptionSizeOfMessagesRequiredToSave, false, setSizeOfMessagesRequired,
@@ -327,16 +337,7 @@ func setBool(field *bool, v galgo.Value) (bool, error) {
 }
 
 func setMessagesRequired(o *TopicOptions, v galgo.Value) (bool, error) {
-	n := uint64(0)
-	var err error
-	switch v.Kind {
-	case galgo.KindUint32:
-		n, err = v.Uint64()
-	case galgo.KindString:
-		n, err = strconv.ParseUint(string(v.Data), 10, 32)
-	default:
-		err = wrongKind(v, "a uint32 or digits")
-	}
+	n, err := counted(v)
 	if err != nil {
 		return false, err
 	}
@@ -345,6 +346,17 @@ func setMessagesRequired(o *TopicOptions, v galgo.Value) (bool, error) {
 	}
 	o.MessagesRequiredToSave = uint32(n)
 	return false, nil
+}
+
+// counted reads a uint32 value, or a string of digits.
+func counted(v galgo.Value) (uint64, error) {
+	switch v.Kind {
+	case galgo.KindUint32:
+		return v.Uint64()
+	case galgo.KindString:
+		return strconv.ParseUint(string(v.Data), 10, 32)
+	}
+	return 0, wrongKind(v, "a uint32 or digits")
 }
 
 // sized reads a uint64 value, or a string value with parse.

@@ -59,7 +59,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 			t.Errorf("option %s: parsed %v, updatable %v", c.Key, ok, c.Updatable)
 			continue
 		}
-		if got := optionSpecs[i].get(&o); got.Kind != c.Default.Kind || !bytes.Equal(got.Data, c.Default.Data) {
+		if got := optionSpecs[i].get(&o); got.Kind != c.Default.Kind || c.Default.Data != nil && !bytes.Equal(got.Data, c.Default.Data) {
 			t.Errorf("option %s defaults to %s %s, described as %s %s", c.Key, got.Kind, got, c.Default.Kind, c.Default)
 		}
 		if c.Description == "" {

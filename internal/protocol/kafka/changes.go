@@ -126,6 +126,9 @@ func (r *request) checkUpgraded() apiError {
 
 // alter replaces the configs of a topic and adds partitions to it.
 func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) apiError {
+	if added > 0 && e.Topic.Options.FixedPartitions {
+		return newAPIError(kerr.PolicyViolation, "topic %.249q was created with %s=%s, so it cannot get more partitions", topicName(e), galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
+	}
 	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
 	if d.failed() || added == 0 && to == e.Topic.Options {
 		return d

@@ -86,6 +86,10 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	if err != nil {
 		return req, statusOf(req.Operation, codeOf(err)), true
 	}
+	body, ok := metadata.AdmitReplication(op, body, m.cfg.Replicas)
+	if !ok {
+		return req, statusOf(req.Operation, galgo.CodeInvalidReplicationFactor), true
+	}
 	reply, final := responseOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
 		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)

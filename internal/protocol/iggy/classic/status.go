@@ -33,6 +33,9 @@ var statusTable = []struct {
 	// The request had no effect, so the client may retry.
 	{galgo.CodeTransientNotAccepted, galgo.CodeTransientNotAccepted, StatusDisconnected},
 
+	// A fixed topic allows no other partition count.
+	{galgo.CodePartitionResizeDisabled, galgo.CodePartitionResizeDisabled, Status(galgo.CodeInvalidPartitionsCount)},
+
 	// Clients do not know these codes. They include CodeTransientNotCommitted, whose outcome is
 	// unknown.
 	{galgo.CodeInvalidPersonalAccessTokenExpiry, galgo.CodeRequestAlreadyApplied, StatusError},

@@ -1,0 +1,72 @@
+package schema
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo"
+)
+
+// Two options of Level3 concern the partitions of a topic: whether their number is fixed, and how many copies they need
+// at least. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
+// give them, in snapshots and in cached responses.
+
+func isPartitioningOption(key string) bool {
+	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionReplicationFactor
+}
+
+func setResizePolicy(o *TopicOptions, v galgo.Value) (bool, error) {
+	fixed := strings.EqualFold(string(v.Data), galgo.ResizeFixed)
+	if v.Kind != galgo.KindString || !fixed && !strings.EqualFold(string(v.Data), galgo.ResizeMutable) {
+		return false, wrongKind(v, `"mutable" or "fixed"`)
+	}
+	o.FixedPartitions = fixed
+	return false, nil
+}
+
+func getResizePolicy(o *TopicOptions) galgo.Value {
+	if o.FixedPartitions {
+		return galgo.StringValue(galgo.ResizeFixed)
+	}
+	return galgo.StringValue(galgo.ResizeMutable)
+}
+
+// errReplicationRange is the one error of an option's value that has a code of its own.
+var errReplicationRange = errors.New("want 1 to " + strconv.Itoa(galgo.ReplicationFactorMax) + ", and at most the number of nodes")
+
+func setReplicationFactor(o *TopicOptions, v galgo.Value) (bool, error) {
+	n, err := counted(v)
+	if err != nil {
+		return false, err
+	}
+	if n < 1 || n > galgo.ReplicationFactorMax {
+		return false, errReplicationRange
+	}
+	o.ReplicationFactor = uint32(n)
+	return false, nil
+}
+
+// ResolveOptions completes the options for clients that read all settings of a topic from them. It replaces the values
+// that an UpdateTopicRequest has left as they were sent by the effective ones, and fills in the options of the partitions.
+func (t *TopicInfo) ResolveOptions(nodes int) {
+	explicit, err := t.Options.Entries()
+	derived, also := t.DerivedOptions.Entries()
+	if err != nil || also != nil {
+		return // not written by galgo: return it unchanged
+	}
+	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(nodes)}
+	for j, e := range explicit {
+		if i, ok := optionIndex(string(e.Key.Data)); ok && optionSpecs[i].updatable {
+			explicit[j].Value = optionSpecs[i].get(&effective)
+		}
+	}
+	set := keysOf(explicit)
+	for _, spec := range optionSpecs {
+		if isPartitioningOption(spec.key) && !slices.Contains(set, spec.key) {
+			derived = append(derived, galgo.Header{Key: galgo.StringValue(spec.key), Value: spec.get(&effective)})
+		}
+	}
+	t.Options, t.DerivedOptions = encodeSorted(explicit), encodeSorted(derived)
+}
