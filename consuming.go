@@ -9,6 +9,9 @@ type ConsumerKind uint8
 const (
 	ConsumerSingle ConsumerKind = 1
 	ConsumerGroup  ConsumerKind = 2
+	// ConsumerExternal is a group that another system manages, in Iggy's protocol 0.12. It only stores offsets, which
+	// may have any value and do not hold back retention.
+	ConsumerExternal ConsumerKind = 3
 )
 
 // String returns the name of the kind.
@@ -18,6 +21,8 @@ func (k ConsumerKind) String() string {
 		return "consumer"
 	case ConsumerGroup:
 		return "group"
+	case ConsumerExternal:
+		return "external group"
 	}
 	return fmt.Sprintf("consumer of kind %d", uint8(k))
 }
@@ -36,7 +41,7 @@ func (c Consumer) OffsetKey() (key uint32, ok bool) {
 	if c.ID.Kind == IdentifierNumeric {
 		return c.ID.ID, true
 	}
-	if c.Kind == ConsumerSingle && c.ID.Kind == IdentifierNamed {
+	if (c.Kind == ConsumerSingle || c.Kind == ConsumerExternal) && c.ID.Kind == IdentifierNamed {
 		return HashKey([]byte(c.ID.Name)), true
 	}
 	return 0, false

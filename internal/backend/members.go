@@ -12,9 +12,9 @@ import (
 // implements it, above the backend. Any goroutine may call a method unless its comment says otherwise. No method
 // blocks.
 type Members interface {
-	// Attach is called once, before all other methods. view returns the published metadata, and
-	// plan runs a poll without checking its member.
-	Attach(view func() *metadata.View, plan func(PollRequest, func(PollReply)))
+	// Attach is called once, before all other methods. view returns the published metadata,
+	// plan runs a poll without checking its member, and isPrimary reports whether this node leads a partition.
+	Attach(view func() *metadata.View, plan func(PollRequest, func(PollReply)), isPrimary func(group uint64) bool)
 
 	// Poll, Polled and Stored implement the methods of Backend for a consumer group.
 	Poll(req PollRequest, done func(PollReply))

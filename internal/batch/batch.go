@@ -178,11 +178,14 @@ func (b Batch) checksum() uint64 {
 
 // batchChecksum hashes a header and the checksums of its frames, which need not follow it in
 // memory. It does not allocate.
-func batchChecksum(header, frames []byte) uint64 {
+func batchChecksum(header, frames []byte) uint64 { return checksumWith(Producer{}, header, frames) }
+
+func checksumWith(p Producer, header, frames []byte) uint64 {
 	var h xxh3.Hasher
 	var chunk [8 * checksumChunk]byte
 	n := copy(chunk[:], header[:offBatchChecksum])
 	n += copy(chunk[n:], header[offBatchCount:offBatchReserved])
+	n = len(p.appendChecksummed(chunk[:n]))
 	if len(frames) >= FrameHeaderSize && frames[offEncoding-HeaderSize] != 0 { // see Compressed
 		n += copy(chunk[n:], frames[:8])
 	}

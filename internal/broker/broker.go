@@ -70,6 +70,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Memory: b.budget, Decompression: b.compression, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
+		Polls: o.Polls,
 	})
 	return b
 }
@@ -129,6 +130,12 @@ func (b *Broker) CommitOp() uint64 { return b.backend.CommitOp() }
 // AppliedOp returns the last metadata op that this node has applied.
 func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
+// PrimaryElsewhere returns the view of a partition, and whether another node is known to be its primary.
+func (b *Broker) PrimaryElsewhere(group uint64) (view uint32, elsewhere bool) {
+	stats, _ := b.backend.Stats(group)
+	return stats.Primary.View, stats.Primary.Known && stats.Primary.Replica != b.options.Home.Replica
+}
+
 // Open returns the number of open connections.
 func (b *Broker) Open() int { return b.registry.size() }
 
@@ -158,6 +165,7 @@ func (b *Broker) Serve() (done func()) {
 		b.detacher.reset()
 		c.running.Go(b.clock, b.detacher.run)
 		c.running.Go(b.clock, func() { b.watchSessions(ctx) })
+		c.running.Go(b.clock, func() { newSessionReporter(b).run(ctx) })
 	}
 	return b.served
 }

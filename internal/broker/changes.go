@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 
 	"galgo"
@@ -68,7 +69,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 		reply.Body = completeNewTopics(&reply)
 	case metadata.OutcomeEvict:
 		// The metadata has already ended the session, so there is nothing to detach.
-		c.broker.registry.unbind(c, s)
+		c.broker.registry.unbind(cmp.Or(s.conn, c), s)
 	}
 	return reply
 }

@@ -113,12 +113,8 @@ func (c *Conn) LogOutOnDisconnect() { c.logsOut = true }
 func (c *Conn) Disconnect() {
 	c.fetcher.DropReadAhead()
 	if lost := c.broker.registry.remove(c); lost != nil {
-		c.detach(lost)
+		lost.detach()
 	}
-}
-
-func (c *Conn) detach(s *Session) {
-	c.broker.detacher.add(s.end(c.endOperation()))
 }
 
 // endOperation returns the operation that ends a session whose connection is lost.
@@ -184,7 +180,7 @@ func (c *Conn) ClaimSlot(who *authn.Identity) { c.broker.slots.SignIn(c.Address,
 // EndSession unbinds and detaches a session. The caller notifies the client.
 func (c *Conn) EndSession(s *Session) {
 	if s != nil && c.broker.registry.unbind(c, s) {
-		c.detach(s)
+		s.detach()
 	}
 }
 

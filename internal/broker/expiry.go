@@ -39,14 +39,16 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 			}
 		case s.token.isRevoked(view, b.clock): // Check now: once the token has expired, a deletion looks like the expiry.
 			c.EndSession(s)
-		case c.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
-			c.detach(s)
+		case s.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
+			s.detach()
 			c.link.SessionEnded(schema.EndSilent)
 		}
 	}
 }
 
-func (c *Conn) isSilent(timeout time.Duration) bool {
+// isSilent reports whether the connection of a bound session has been silent for longer than the timeout.
+func (s *Session) isSilent(timeout time.Duration) bool {
+	c := s.conn
 	return !c.noIdleTimeout && !c.liveness.serving.Load() && !c.link.Writing() && c.liveness.silent() > timeout
 }
 

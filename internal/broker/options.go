@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
@@ -55,6 +56,9 @@ type Options struct {
 
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
+
+	// Polls limits the polls that wait for messages.
+	Polls groups.PollLimits
 
 	// LoginsUnthrottled disables the delays after wrong passwords.
 	LoginsUnthrottled bool

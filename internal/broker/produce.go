@@ -1,7 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"sync/atomic"
 
@@ -19,13 +22,20 @@ import (
 type PartitionRef struct {
 	Stream, Topic, Partition uint32
 	group                    uint64
+	incarnation              uint64
 	codec                    compression.Codec // with which Conn.Send compresses
 }
 
 // RefOf returns the reference to a partition.
 func RefOf(p *metadata.Partition) PartitionRef {
-	return PartitionRef{Stream: p.Stream, Topic: p.Topic, Partition: p.ID, group: p.Group}
+	return PartitionRef{Stream: p.Stream, Topic: p.Topic, Partition: p.ID, group: p.Group, incarnation: p.Incarnation()}
 }
+
+// Group returns the consensus group of the partition.
+func (p PartitionRef) Group() uint64 { return p.group }
+
+// Incarnation returns metadata.Partition.Incarnation.
+func (p PartitionRef) Incarnation() uint64 { return p.incarnation }
 
 // Destination is a topic to which a session may send.
 type Destination struct {
@@ -103,6 +113,20 @@ type Batch struct {
 	Follows    bool // see partition.SendRequest
 }
 
+// AsProducer returns the session and the number under which to send a batch of an idempotent producer that names
+// its own id. The ids of different users are unrelated, so nobody can fence the producer of another user.
+func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, number uint64, _ galgo.Code) {
+	if messages > partition.SequenceCountMax {
+		return nil, 0, galgo.CodeInvalidMessagesCount
+	}
+	var name [16]byte
+	binary.LittleEndian.PutUint64(name[:], s.Actor.Born)
+	binary.LittleEndian.PutUint64(name[8:], uint64(p.ID))
+	unique := sha256.Sum256(name[:])
+	as := &Session{Client: partition.NewProducer(partition.StrictProducer, unique[:]).ID, Actor: s.Actor}
+	return as, uint64(partition.NewSequence(p.Epoch, p.Sequence, int32(messages))), galgo.CodeOK
+}
+
 // Send passes a batch to the backend without waiting, for protocols that pipeline. done is called
 // once, on a goroutine of the node, and must not block.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
@@ -111,7 +135,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 	}
 	c.broker.backend.Send(partition.SendRequest{
-		Group: b.To.group, Batch: b.Records, Client: s.Client, Request: b.Number, Idempotent: b.Idempotent,
+		Group: b.To.group, Batch: b.Records, Client: cmp.Or(s.producer, s.Client), Request: b.Number, Idempotent: b.Idempotent,
 		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
 	}, done)
 }

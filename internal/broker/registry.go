@@ -11,7 +11,7 @@ import (
 )
 
 // registry tracks the open connections, and the connection that each client id is bound to. A client id has at most one
-// connection.
+// connection, unless its session is shared. Its owner is then the connection that was bound last.
 type registry struct {
 	mu     sync.Mutex
 	last   uint32
@@ -55,7 +55,7 @@ func (r *registry) remove(c *Conn) *Session {
 func (r *registry) bind(c *Conn, b *Session) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if owner := r.owners[b.Client]; owner != nil {
+	if owner := r.owners[b.Client]; owner != nil && !b.isShared() {
 		if owner.bound.Load().Epoch > b.Epoch {
 			return false
 		}
@@ -83,7 +83,9 @@ func (r *registry) release(c *Conn) *Session {
 	b := c.bound.Load()
 	if b != nil {
 		c.bound.Store(nil)
-		delete(r.owners, b.Client)
+		if r.owners[b.Client] == c {
+			delete(r.owners, b.Client)
+		}
 	}
 	return b
 }

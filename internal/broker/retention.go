@@ -198,7 +198,7 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 // nameOf returns false for a deleted group.
 func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool) {
 	if c.Kind != galgo.ConsumerGroup {
-		return Consumer{"consumer", strconv.FormatUint(uint64(c.Key), 10)}, true
+		return Consumer{c.Kind.String(), strconv.FormatUint(uint64(c.Key), 10)}, true
 	}
 	g, ok := q.view.ConsumerGroupAt(t.Stream, t.ID, c.Key)
 	if !ok {

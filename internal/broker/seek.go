@@ -69,7 +69,7 @@ func (c *Conn) Seek(ctx context.Context, who *authn.Identity, e Entry, moves []g
 	}
 	var s *Session
 	code = step(func() galgo.Code {
-		in, refusal := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, schema.OperationLogout)
+		in, refusal := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, metadata.SecretHash{}, schema.OperationLogout)
 		if refusal.End != 0 {
 			return galgo.CodeUnauthenticated
 		}

@@ -18,6 +18,17 @@ type Session struct {
 	conn   *Conn          // that logged in; nil unless SignIn created the session
 	fences *groups.Fences // shared with the connections that are attached to the session
 	token  *sessionToken  // nil after a login by password
+	// producer is zero unless the session is shared. Each of its connections then has a Session of its own.
+	producer galgo.ClientID
+}
+
+func (s *Session) isShared() bool { return !s.producer.IsZero() }
+
+// detach reports that a bound session has lost its connection. The sessionReporter does that for a shared one.
+func (s *Session) detach() {
+	if !s.isShared() {
+		s.conn.broker.detacher.add(s.end(s.conn.endOperation()))
+	}
 }
 
 // Caller identifies a request of the session.
@@ -27,6 +38,7 @@ func (s *Session) Caller(number uint64) groups.Caller { return s.CallerAs(s, num
 func (s *Session) CallerAs(other *Session, number uint64) groups.Caller {
 	return groups.Caller{
 		Actor: s.Actor, Login: s, Client: other.Client, Epoch: other.Epoch, Member: other.Client, Fences: other.fences, Number: number,
+		Producer: other.producer,
 	}
 }
 
@@ -42,7 +54,7 @@ func (s *Session) Revalidate() bool {
 		return true
 	}
 	switch view := c.broker.backend.View(); {
-	case !view.Holds(s.Actor, s.Epoch):
+	case !view.Holds(s.Actor, s.Epoch), s.isShared() && view.SharedSessionEnded(s.Epoch):
 		c.broker.registry.unbind(c, s)
 	case s.token.isRevoked(view, c.broker.clock):
 		c.EndSession(s) // The metadata does not record which sessions a token has opened, so it has not ended this one.
@@ -77,7 +89,7 @@ func (c *Conn) IsAlive(s *Session) bool {
 // another node.
 func (c *Conn) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
 	b := c.broker
-	if b.AppliedOp() < position && !c.Refresh(ctx) || b.AppliedOp() < position {
+	if !c.Reach(ctx, position) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	other := former

@@ -82,7 +82,7 @@ func (c *Conn) ChangeOnce(ctx context.Context, who *authn.Identity, key string, 
 	}
 	var a metadata.Response
 	for range changeOnceTries {
-		in, refusal := c.openSession(ctx, client, who, end)
+		in, refusal := c.openSession(ctx, client, who, metadata.SecretHash{}, end)
 		switch {
 		case refusal.End != 0:
 			return metadata.Response{Outcome: metadata.OutcomeEvict, Reason: refusal.End}
@@ -103,7 +103,7 @@ func (c *Conn) Forget(s *Session) { c.broker.detacher.add(s.end(schema.Operation
 
 // mark implements authn.Marker.
 func (c *Conn) mark(ctx context.Context, who *authn.Identity, id galgo.ClientID) galgo.Code {
-	in, refusal := c.openSession(ctx, id, who, schema.OperationDetach)
+	in, refusal := c.openSession(ctx, id, who, metadata.SecretHash{}, schema.OperationDetach)
 	if !refusal.Refused() {
 		c.broker.detacher.add(in.Session.end(schema.OperationDetach))
 	}

@@ -27,13 +27,18 @@ type SignedIn struct {
 // connection is logged out first, and a session of the client id on another connection ends.
 // software and version name the client's SDK.
 func (c *Conn) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, software, version string) (SignedIn, authn.Refusal) {
+	return c.Sessions().signIn(ctx, client, who, metadata.SecretHash{}, software, version)
+}
+
+func (s Sessions) signIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, secret metadata.SecretHash, software, version string) (SignedIn, authn.Refusal) {
+	c := s.conn
 	if partition.ProducerOf(client).Kind != partition.SessionProducer {
 		return SignedIn{}, authn.Refusal{End: schema.EndOtherUser}
 	}
 	if code := c.leaveFormerSession(ctx, client, who.Actor); code != galgo.CodeOK {
 		return SignedIn{}, authn.Refusal{Code: code}
 	}
-	in, refusal := c.openSession(ctx, client, who, c.endOperation())
+	in, refusal := c.openSession(ctx, client, who, secret, c.endOperation())
 	if refusal.Refused() {
 		return SignedIn{}, refusal
 	}
@@ -68,20 +73,23 @@ func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, ac
 }
 
 // openSession registers a session in the metadata. If that commits only after the request has timed out or the client
-// has gone, the operation in the argument end ends the session.
-func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *authn.Identity, end schema.Operation) (SignedIn, authn.Refusal) {
+// has gone, the operation in the argument end ends the session. With a secret the session is shared.
+func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *authn.Identity, secret metadata.SecretHash, end schema.Operation) (SignedIn, authn.Refusal) {
 	by := who.Credential()
-	by.Home = c.broker.options.Home
+	by.Home, by.Secret = c.broker.options.Home, secret
+	shared := secret != metadata.SecretHash{}
 	token := tokenOf(c.broker.backend.View(), who) // If the token is already deleted, the metadata refuses the login.
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
-		if late.Outcome == metadata.OutcomeReply {
+		if late.Outcome == metadata.OutcomeReply && !shared {
 			c.broker.detacher.add(detachRequest{client, late.Op, request.User, end})
 		}
 	})
 	switch {
 	case !ok:
 		return SignedIn{}, authn.Refusal{Code: galgo.CodeTransientNotCommitted}
+	case reply.Outcome == metadata.OutcomeReply && shared: // A repeated login has a later op than the session.
+		return SignedIn{newSharedSession(client, reply.Born, who.Actor), reply.Born}, authn.Refusal{}
 	case reply.Outcome == metadata.OutcomeReply:
 		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, fences: new(groups.Fences), token: token}, reply.Born}, authn.Refusal{}
 	case reply.Outcome == metadata.OutcomeEvict:

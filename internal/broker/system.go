@@ -52,7 +52,7 @@ type Client struct {
 }
 
 // Me describes the connection of the query.
-func (q *Query) Me() Client { return q.conn.client(q.view) }
+func (q *Query) Me() Client { return cmp.Or(q.by.conn, q.conn).client(q.view) }
 
 // Client describes a connection to this node, or returns CodeClientNotFound.
 func (q *Query) Client(id uint32) (Client, galgo.Code) {

@@ -23,6 +23,11 @@ func (c *Conn) Refresh(ctx context.Context) bool {
 	return await.True(ctx, &c.waiter, c.broker.backend.Fresh)
 }
 
+// Reach waits until this node has applied a metadata op that a client has seen, possibly at another node.
+func (c *Conn) Reach(ctx context.Context, op uint64) bool {
+	return c.broker.AppliedOp() >= op || c.Refresh(ctx) && c.broker.AppliedOp() >= op
+}
+
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.
 func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Response)) (metadata.Response, bool) {
 	return Await(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)

@@ -69,9 +69,12 @@ func AppendConsumer(b []byte, consumer galgo.Consumer) []byte {
 }
 
 // Consumer reads a kind and an identifier.
-func (c *Reader) Consumer() galgo.Consumer {
+func (c *Reader) Consumer() galgo.Consumer { return c.ConsumerUpTo(galgo.ConsumerGroup) }
+
+// ConsumerUpTo is Consumer for a protocol that knows the kinds up to last.
+func (c *Reader) ConsumerUpTo(last galgo.ConsumerKind) galgo.Consumer {
 	kind := galgo.ConsumerKind(c.Uint8("consumer kind"))
-	if kind != galgo.ConsumerSingle && kind != galgo.ConsumerGroup {
+	if kind < galgo.ConsumerSingle || kind > last {
 		c.Fail("consumer kind", kind.String())
 	}
 	return galgo.Consumer{Kind: kind, ID: c.Identifier("consumer")}

@@ -15,14 +15,15 @@ type clientTable struct {
 
 	slots    cow[string, uint32] // by client id
 	attached cow[string, uint32] // slots of the sessions that have a connection, by attachedKey
+	shared   cow[uint64, uint32] // slots of the shared sessions, by session number
 }
 
 func newClientTable() clientTable {
-	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32]()}
+	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32](), newCow[uint64, uint32]()}
 }
 
 func (ct *clientTable) copied() clientTable {
-	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied()}
+	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied(), ct.shared.copied()}
 }
 
 // remove removes a session. Use state.removeClient, which also ends its group memberships.
@@ -30,12 +31,16 @@ func (ct *clientTable) remove(c *Client) {
 	ct.delete(c.Slot)
 	ct.slots.delete(string(c.ID[:]))
 	ct.attached.delete(c.attachedKey())
+	ct.shared.delete(c.Epoch)
 }
 
-// detach records that a session has lost its connection.
-func (ct *clientTable) detach(c *Client) {
+// detach records that a session has lost its connection at an op.
+func (ct *clientTable) detach(c *Client, op uint64) {
 	detached := *c
 	detached.Detached = true
+	if c.IsShared() && !c.Detached {
+		detached.Sharing.DetachedAt = op
+	}
 	ct.put(&detached)
 }
 
@@ -73,6 +78,9 @@ func (ct *clientTable) put(c *Client) {
 	ct.slots.set(string(c.ID[:]), c.Slot)
 	if !c.Detached {
 		ct.attached.set(c.attachedKey(), c.Slot)
+	}
+	if c.IsShared() {
+		ct.shared.set(c.Epoch, c.Slot)
 	}
 }
 
@@ -150,10 +158,10 @@ func (ct *clientTable) IsAt(id galgo.ClientID, home Home) bool {
 	return ok && !c.Detached && c.Home == home
 }
 
-// IsDetached reports whether the session is the client's newest one and is marked as detached.
+// IsDetached reports whether the session is the client's newest one, and has ended with its connection.
 func (ct *clientTable) IsDetached(id galgo.ClientID, session uint64) bool {
 	c, ok := ct.Client(id)
-	return ok && c.Epoch == session && c.Detached
+	return ok && c.Epoch == session && c.isDisconnected()
 }
 
 // IsLatest reports whether the session is the client's newest one.

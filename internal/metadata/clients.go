@@ -35,6 +35,8 @@ type Client struct {
 	Detached bool
 	// Home is the node process that holds, or last held, the client's connection.
 	Home Home
+	// Sharing is zero unless the session is shared.
+	Sharing Sharing
 	// Replies are the latest RepliesMax replies, oldest first.
 	Replies []Reply
 }
@@ -193,7 +195,8 @@ func (s *state) evictDownTo(limit int) []galgo.ClientID {
 	return evicted
 }
 
-// evictionOrder sorts detached entries first, then by the last commit, then by slot.
+// evictionOrder sorts detached entries first, then by the last commit, then by slot. Detached shared sessions follow
+// the other detached ones, because they are still alive, and the one that was detached last is evicted last.
 func evictionOrder(a, b *Client) int {
 	switch {
 	case a.Detached != b.Detached && a.Detached:
@@ -201,5 +204,5 @@ func evictionOrder(a, b *Client) int {
 	case a.Detached != b.Detached:
 		return 1
 	}
-	return cmp.Or(cmp.Compare(a.LatestCommit, b.LatestCommit), cmp.Compare(a.Slot, b.Slot))
+	return cmp.Or(cmp.Compare(a.Sharing.DetachedAt, b.Sharing.DetachedAt), cmp.Compare(a.LatestCommit, b.LatestCommit), cmp.Compare(a.Slot, b.Slot))
 }

@@ -22,30 +22,41 @@ const (
 // replaced or deleted before the Register is applied, the login fails.
 //
 //	off  size  field
-//	  0     1  version  1
+//	  0     1  version  1; 2 for a shared session
 //	  1     1  kind     1 password, 2 token
 //	  2     8  op       that set the password, or made the token
 //	 10     1  replica  where the connection is
 //	 11     8  boot     boot number of that replica; 0 without a cluster
+//	 19    32  secret   only in version 2: see SecretHash; not zero
 type Credential struct {
-	Kind CredentialKind
-	Op   uint64
-	Home Home // node that has the connection
+	Kind   CredentialKind
+	Op     uint64
+	Home   Home       // node that has the connection
+	Secret SecretHash // zero unless the session is shared
 }
+
+// credentialVersionShared is the version of a Credential that has a secret.
+const credentialVersionShared = 2
 
 // PasswordOf returns the Credential for the user's current password.
 func PasswordOf(u *User) Credential { return Credential{Kind: CredentialPassword, Op: u.PasswordOp} }
 
 func (c Credential) Append(b []byte) []byte {
-	b = le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op)
-	return c.Home.append(b)
+	if c.Secret == (SecretHash{}) {
+		return c.Home.append(le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op))
+	}
+	b = c.Home.append(le.AppendUint64(append(b, credentialVersionShared, byte(c.Kind)), c.Op))
+	return append(b, c.Secret[:]...)
 }
 
 // DecodeCredential reads the body of Register.
 func DecodeCredential(body []byte) (Credential, error) {
 	r := reader{part: "register body", b: body}
-	r.version(internalVersion)
+	version := r.versionUpTo(credentialVersionShared)
 	c := Credential{Kind: CredentialKind(r.u8()), Op: r.u64(), Home: r.home()}
+	if version == credentialVersionShared {
+		c.Secret = r.secret()
+	}
 	if r.err == nil && c.Kind != CredentialPassword && c.Kind != CredentialToken {
 		r.fail(ErrCorrupt, "credential of unknown kind %d", c.Kind)
 	}

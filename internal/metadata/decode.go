@@ -238,7 +238,7 @@ func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 
 func (s *state) decodeClients(b []byte) error {
 	r := &reader{part: "clients", b: b}
-	r.version(clientsVersion)
+	version := r.versionUpTo(clientsVersionShared)
 	n := r.count(uint64(s.settings.ClientsMax), clientSizeMin)
 	var before uint32
 	for i := range n {
@@ -261,6 +261,9 @@ func (s *state) decodeClients(b []byte) error {
 		}
 		s.clients.put(c)
 		before = c.Slot
+	}
+	if version == clientsVersionShared {
+		s.decodeShared(r)
 	}
 	s.checkMembers(r)
 	return r.end()

@@ -61,8 +61,10 @@ func DecodeDeparture(body []byte) (Departure, error) {
 func (m *Machine) onDepart(in *Input) Output {
 	var gone []galgo.ClientID
 	for _, c := range m.s.departing(decoded(in, DecodeDeparture)) {
-		m.s.clients.detach(c)
-		gone = append(gone, c.ID)
+		m.s.clients.detach(c, in.Op)
+		if !c.IsShared() {
+			gone = append(gone, c.ID)
+		}
 	}
 	m.s.leaveAll(gone...)
 	return Output{Body: schema.AppendResultOK(nil)}

@@ -11,8 +11,9 @@ import (
 const (
 	stateVersion = 1
 	// stateVersionLevel is the snapshot version from feature level schema.Level3 on.
-	stateVersionLevel = 3
-	clientsVersion    = 1
+	stateVersionLevel    = 3
+	clientsVersion       = 1
+	clientsVersionShared = 2
 )
 
 // EncodeState returns the state without the client table. It is sorted by id and
@@ -177,7 +178,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 // all cached replies, so that a retry after a restart still gets the original reply.
 //
 //	size  field
-//	   1  version        1
+//	   1  version        1; 2 if any session is shared
 //	   4  clients        count; each, ascending by slot:
 //	   4    slot
 //	  16    client
@@ -198,11 +199,19 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 //	   1      operation
 //	   4      partitions  how many partition records follow the body when it is sent
 //	 4+n      body
+//	   4  shared         only in version 2: count, at least 1; each, ascending by epoch:
+//	   4    slot
+//	  32    secret       see SecretHash
+//	   8    token        op that made the access token of the login; 0 after a password
+//	   8    detached_at  op that detached the session; 0 while it is attached
 func (v *View) EncodeClients() []byte {
 	b := []byte{clientsVersion}
+	if v.s.clients.shared.len() > 0 {
+		b[0] = clientsVersionShared
+	}
 	b = le.AppendUint32(b, uint32(v.s.clients.len()))
 	v.s.clients.all(func(_ uint32, c *Client) bool { b = c.append(b); return true })
-	return b
+	return v.s.clients.appendShared(b)
 }
 
 func (c *Client) append(b []byte) []byte {

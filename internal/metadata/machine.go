@@ -121,6 +121,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onDetach(&in)
 	case schema.OperationDepart:
 		return m.onDepart(&in)
+	case schema.OperationReportSessions:
+		return m.onReportSessions(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
 	case schema.OperationRegister:

@@ -104,13 +104,13 @@ func (r *reader) targets(members []Member) {
 	}
 }
 
-// checkMembers checks that every member has a connected session, because no event would ever remove
+// checkMembers checks that every member has a connected or shared session, because no event would ever remove
 // any other member. It also builds the index of memberships.
 func (s *state) checkMembers(r *reader) {
 	s.groups.all(func(k groupKey, g *ConsumerGroup) bool {
 		for i := range g.Members {
 			id := g.Members[i].Client
-			if c, ok := s.clients.Client(id); !ok || c.Detached {
+			if c, ok := s.clients.Client(id); !ok || c.isDisconnected() {
 				r.fail(ErrCorrupt, "client %s is a member of consumer group %q without a session", id, g.Name)
 				return false
 			}

@@ -125,7 +125,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 	if s.groups.isMember(c.client, old) {
 		return result{}
 	}
-	if session, ok := s.clients.Client(c.client); !ok || session.Detached {
+	if session, ok := s.clients.Client(c.client); !ok || session.isDisconnected() {
 		// A lost connection ends a client's memberships. This client's connection is already lost,
 		// so nothing would remove the member.
 		return rejected(galgo.CodeConsumerGroupMemberNotFound)

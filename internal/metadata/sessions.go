@@ -16,7 +16,7 @@ const (
 	// LoginAccepted: there is a new session. It replaces any earlier session of the client id, and
 	// inherits its watermark and cached replies.
 	LoginAccepted Login = 1 + iota
-	// LoginOtherUser: the client id has a session of another user (Iggy's eviction code 12).
+	// LoginOtherUser: the client id has a session of another user, or with another secret (Iggy's eviction code 12).
 	LoginOtherUser
 	// LoginNoUser: the user was deleted or made inactive, or has another password by now (Iggy's eviction code 9).
 	LoginNoUser
@@ -59,14 +59,14 @@ func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now
 	case !ok || !u.Active || u.PasswordOp != by.Op:
 		return LoginNoUser
 	}
-	if c, ok := s.clients.Client(id); ok && c.User != user {
+	if c, ok := s.clients.Client(id); ok && (c.User != user || c.Sharing.Secret != by.Secret) {
 		return LoginOtherUser
 	}
 	return LoginAccepted
 }
 
 // onRegister creates or renews a session. The session number is the op of the Register, so it is
-// above all earlier ones.
+// above all earlier ones. A shared session is never renewed: a repeated Register changes nothing.
 func (m *Machine) onRegister(in *Input) Output {
 	if in.Client.IsZero() {
 		panic(fmt.Sprintf("metadata: bug: op %d registers client id zero", in.Op))
@@ -76,9 +76,12 @@ func (m *Machine) onRegister(in *Input) Output {
 	if login != LoginAccepted {
 		return Output{Login: login}
 	}
+	if old, ok := m.s.clients.Client(in.Client); ok && old.IsShared() {
+		return Output{Login: LoginAccepted, Session: old.Epoch, Born: old.Born, User: in.User}
+	}
 	reply := Reply{RequestSum: in.RequestSum, Op: in.Op, Timestamp: in.Timestamp, Operation: schema.OperationRegister}
 	var ended []galgo.ClientID
-	c := Client{ID: in.Client, User: in.User, Born: in.Op}
+	c := Client{ID: in.Client, User: in.User, Born: in.Op, Sharing: by.sharing()}
 	if old, ok := m.s.clients.Client(in.Client); ok {
 		c = *old
 		c.Detached = false
@@ -104,15 +107,17 @@ func (m *Machine) onLogout(in *Input) Output {
 	return Output{Ended: []galgo.ClientID{c.ID}}
 }
 
-// onDetach marks a session whose connection was lost, and ends its memberships. It changes nothing if
+// onDetach marks a session whose connection was lost, and ends its memberships unless it is shared. It changes nothing if
 // the client has signed in again meanwhile: the newer session has a connection.
 func (m *Machine) onDetach(in *Input) Output {
 	c, ok := m.s.clients.Client(in.Client)
 	if !ok || c.Epoch != in.Session {
 		return Output{Verdict: m.s.clients.CheckRequest(in.Client, in.Session, in.Request, in.RequestSum)}
 	}
-	m.s.clients.detach(c)
-	m.s.leaveAll(c.ID)
+	m.s.clients.detach(c, in.Op)
+	if !c.IsShared() {
+		m.s.leaveAll(c.ID)
+	}
 	return Output{}
 }
 

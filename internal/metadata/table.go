@@ -75,6 +75,9 @@ func (t *Topic) size() int {
 
 func (c *Client) size() int {
 	n := clientSizeMin
+	if c.IsShared() {
+		n += sharingSize
+	}
 	for i := range c.Replies {
 		n += replySizeMin + len(c.Replies[i].body)
 	}

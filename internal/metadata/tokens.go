@@ -46,7 +46,10 @@ func (m *Machine) deleteToken(c call, req schema.DeleteTokenRequest) result {
 		return rejected(galgo.CodeResourceNotFound)
 	}
 	s.users.revokeToken(t)
-	return result{}
+	if t.expiredAt(c.timestamp) {
+		return result{}
+	}
+	return result{ended: s.endSharedSessions(func(o *Client) bool { return o.User == t.User && o.Sharing.Token == t.Op && o.ID != c.client })}
 }
 
 // onSweepTokens removes tokens that have expired by now.

@@ -61,7 +61,7 @@ type Checkpoint struct {
 //	             key of a consumer group u32, owner epoch u64
 //	           from version 2: deleted u64, messages from low on that are deleted
 //	           from version 3: for each consumer, when its offset was stored, µs, u64;
-//	             then two tables of retired producers, the sessionless ones second:
+//	             then two tables of retired producers, the sessionless ones second, shared sessions first:
 //	             count u32, and each as a producer with its time of retirement, µs, u64
 //	           version 4: for each segment, edition u64, removed messages u64; the replacement, or
 //	             zeros, as a segment with these two; the last offset of its inputs u64;
@@ -367,7 +367,7 @@ func (c *Checkpoint) validateTables() error {
 		if i > 0 && compareConsumer(c.consumers[i-1], s) >= 0 {
 			return fmt.Errorf("stored offset %d is not sorted by consumer", i)
 		}
-		if s.offset >= c.Next {
+		if s.offset >= c.Next && s.kind != galgo.ConsumerExternal {
 			return fmt.Errorf("consumer %v %d is at offset %d, the partition ends at %d", s.kind, s.key, s.offset, c.Next)
 		}
 	}

@@ -69,11 +69,13 @@ func (c *consumers) remove(kind galgo.ConsumerKind, key uint32) bool {
 	return ok
 }
 
-// least returns the lowest stored offset, or the highest uint64 if none is stored.
+// least returns the lowest stored offset that protects messages, or the highest uint64 if there is none.
 func (c *consumers) least() uint64 {
 	least := uint64(math.MaxUint64)
 	for _, s := range c.sorted {
-		least = min(least, s.offset)
+		if s.kind != galgo.ConsumerExternal {
+			least = min(least, s.offset)
+		}
 	}
 	return least
 }

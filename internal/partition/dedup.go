@@ -66,6 +66,8 @@ const (
 	Fenced
 	// Reused means that other messages were stored under the same idempotency key.
 	Reused
+	// Unknown means that the partition does not know a StrictProducer whose batch is not its first.
+	Unknown
 )
 
 func newProducers(limit, ring int) producers {
@@ -212,7 +214,7 @@ func (t *producers) export() []producerState {
 	return out
 }
 
-// load fills an empty table with the result of export.
+// load appends the result of export to the table.
 func (t *producers) load(states []producerState) {
 	for _, s := range states {
 		p := &producerEntry{

@@ -56,7 +56,7 @@ type sendID struct {
 // applied state is ahead of it, as on a backup or during replay, where the batches were stamped
 // elsewhere.
 func (f *Frontier) applied(e *Entry, store *segment.Store) {
-	if e.Operation == OpSend && e.Idempotent {
+	if e.Idempotent {
 		delete(f.inFlight, sendOf(e.Client, e.Request))
 		if f.sequences[e.Client] == Sequence(e.Request) {
 			delete(f.sequences, e.Client)
@@ -94,7 +94,7 @@ func (f *Frontier) advance(b batch.Batch) {
 	f.open.add(b.BaseOffset(), b.Length(), f.segmentSize)
 }
 
-// NoteInFlight records that an idempotent batch was appended to the replicated log.
+// NoteInFlight records that an idempotent write was appended to the replicated log.
 func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
 	f.inFlight[sendOf(client, number)] = struct{}{}
 	if ProducerOf(client).Sequenced() {
@@ -130,6 +130,9 @@ func (f *Frontier) Generation() uint64 { return f.generation }
 // the replicated log. A new primary calls it for each such operation, in log order, before it
 // stamps any batch. Inherit does not modify the operation.
 func (f *Frontier) Inherit(e Entry) {
+	if e.Idempotent {
+		f.NoteInFlight(e.Client, e.Request)
+	}
 	switch e.Operation {
 	case OpSend:
 		b := batch.Batch(e.Body)
@@ -141,9 +144,6 @@ func (f *Frontier) Inherit(e Entry) {
 				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.next, f.time))
 		}
 		f.advance(b)
-		if e.Idempotent {
-			f.NoteInFlight(e.Client, e.Request)
-		}
 	case OpStoreOffset:
 		if s, err := DecodeStoreOffset(e.Body); err == nil {
 			f.NoteStore(s.Offset)
@@ -186,10 +186,10 @@ func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdi
 }
 
 // CheckStore reports whether an offset may be stored now. It returns CodeInvalidOffset if no
-// committed message has that offset or a higher one. It returns CodeTooManyConsumerOffsets if the
+// committed message has that offset or a higher one, except for an external group. It returns CodeTooManyConsumerOffsets if the
 // consumer is new and the table is full; the table stays full until an offset is deleted.
 func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset uint64) galgo.Code {
-	if offset >= m.NextOffset() {
+	if offset >= m.NextOffset() && kind != galgo.ConsumerExternal {
 		return galgo.CodeInvalidOffset
 	}
 	if len(m.consumers.sorted) >= m.consumers.limit {

@@ -70,6 +70,10 @@ func (m *Machine) Apply(e Entry) Result {
 	}
 	m.op = e.Op
 	result := m.dispatch(&e)
+	if e.Idempotent && result.Code == galgo.CodeOK {
+		m.producers.retired.expire(e.Timestamp)
+		m.producers.record(e.Op, e.Client, e.Request, result.Base)
+	}
 	m.frontier.applied(&e, m.log.store)
 	m.publish()
 	return result
@@ -99,6 +103,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRaise(e)
 	case OpForget:
 		return m.applyForget(e)
+	case OpForgetSessions:
+		return m.applyForgetSessions(e)
 	case OpRewrite:
 		return m.applyRewrite(e)
 	case OpRewritten:
@@ -116,9 +122,6 @@ func (m *Machine) applySend(e *Entry) Result {
 	m.log.append(e.Batch())
 	m.arrived += uint64(batch.Batch(e.Body).PolledSize())
 	m.producers.retired.expire(e.Timestamp)
-	if e.Idempotent {
-		m.producers.record(e.Op, e.Client, e.Request, e.Offset)
-	}
 	return Result{Base: e.Offset}
 }
 

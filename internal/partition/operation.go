@@ -11,20 +11,21 @@ import (
 // Operations in the replicated log of a partition. OpNone changes nothing; its commit proves that
 // the proposer is still the primary.
 const (
-	OpNone          uint8 = 0
-	OpTruncate      uint8 = 68  // body: AppendTruncate
-	OpPurge         uint8 = 112 // body: AppendPurge
-	OpSend          uint8 = 160 // body: the stamped batch record, as stored and polled
-	OpStoreOffset   uint8 = 161 // body: StoreOffset
-	OpDeleteOffset  uint8 = 162 // body: DeleteOffset
-	OpFence         uint8 = 163 // body: Fence
-	OpSeal          uint8 = 164 // body: AppendSeal
-	OpDeleteRecords uint8 = 165 // body: AppendDeleteRecords
-	OpRaise         uint8 = 166 // no body; see raise.go
-	OpForget        uint8 = 167 // body: Forget
-	OpRewrite       uint8 = 168 // body: Rewrite
-	OpRewritten     uint8 = 169 // body: the next record of a replacement, whose edition is the offset of the prepare
-	OpCleaned       uint8 = 170 // body: Cleaned
+	OpNone           uint8 = 0
+	OpTruncate       uint8 = 68  // body: AppendTruncate
+	OpPurge          uint8 = 112 // body: AppendPurge
+	OpSend           uint8 = 160 // body: the stamped batch record, as stored and polled
+	OpStoreOffset    uint8 = 161 // body: StoreOffset
+	OpDeleteOffset   uint8 = 162 // body: DeleteOffset
+	OpFence          uint8 = 163 // body: Fence
+	OpSeal           uint8 = 164 // body: AppendSeal
+	OpDeleteRecords  uint8 = 165 // body: AppendDeleteRecords
+	OpRaise          uint8 = 166 // no body; see raise.go
+	OpForget         uint8 = 167 // body: Forget
+	OpRewrite        uint8 = 168 // body: Rewrite
+	OpRewritten      uint8 = 169 // body: the next record of a replacement, whose edition is the offset of the prepare
+	OpCleaned        uint8 = 170 // body: Cleaned
+	OpForgetSessions uint8 = 171 // body: ForgetSessions
 )
 
 // Lengths in bytes of the encoded operations.
@@ -47,7 +48,7 @@ const flagMonotone = 1
 // StoreOffset is the body of OpStoreOffset.
 //
 //	off  size  field
-//	  0     1  kind         1 consumer, 2 group
+//	  0     1  kind         1 consumer, 2 group, 3 external group (after OpRaise)
 //	  1     1  flags        1: monotone, as in the auto-commit of a poll; else 0
 //	  2     4  key
 //	  6     8  offset       last processed message
@@ -93,7 +94,7 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 // DeleteOffset is the body of OpDeleteOffset.
 //
 //	off  size  field
-//	  0     1  kind         1 consumer, 2 group
+//	  0     1  kind         as in StoreOffset
 //	  1     4  key
 //	  5     8  owner epoch  as in StoreOffset; all ones if the group is deleted
 type DeleteOffset struct {
@@ -187,15 +188,15 @@ func DecodeSeal(b []byte) (base uint64, err error) {
 // checkOwnerEpoch rejects an owner epoch for a single consumer. Only members of consumer groups
 // take partitions over from each other.
 func checkOwnerEpoch(k galgo.ConsumerKind, epoch uint64) error {
-	if k == galgo.ConsumerSingle && epoch != 0 {
-		return fmt.Errorf("partition: single consumer with owner epoch %d; only members of consumer groups have one", epoch)
+	if (k == galgo.ConsumerSingle || k == galgo.ConsumerExternal) && epoch != 0 {
+		return fmt.Errorf("partition: %v with owner epoch %d; only members of consumer groups have one", k, epoch)
 	}
 	return checkKind(k)
 }
 
 func checkKind(k galgo.ConsumerKind) error {
-	if k != galgo.ConsumerSingle && k != galgo.ConsumerGroup {
-		return fmt.Errorf("partition: consumer kind %d, want 1 or 2", k)
+	if k < galgo.ConsumerSingle || k > galgo.ConsumerExternal {
+		return fmt.Errorf("partition: consumer kind %d, want 1 to 3", k)
 	}
 	return nil
 }

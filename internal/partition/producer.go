@@ -18,11 +18,20 @@ const (
 	SessionlessProducer
 	// SequencedProducer follows the rules of Kafka's idempotent producers. Its request numbers are of type Sequence.
 	SequencedProducer
+	// StrictProducer is a SequencedProducer that must start at sequence 0 in a partition that does not know it, as the
+	// idempotent producers of Iggy's protocol 0.12 must.
+	StrictProducer
+	// SharedProducer is a shared session of the metadata, by its number. Its client may repeat a write at any time, so the
+	// partition remembers it until the session has ended. Its offset writes are deduplicated too.
+	SharedProducer
 )
 
 // kindPrefixes holds the bytes with which the client ids of each kind start. They are stored in logs and checkpoints.
 // An id without one of these prefixes belongs to a SessionProducer, so the broker refuses logins that have one.
-var kindPrefixes = [...]string{SessionlessProducer: "guest\x00", SequencedProducer: "kafka\x00\x00\x00"}
+var kindPrefixes = [...]string{
+	SessionlessProducer: "guest\x00", SequencedProducer: "kafka\x00\x00\x00",
+	StrictProducer: "strict\x00\x00", SharedProducer: "session\x00",
+}
 
 // Producer identifies the sender of a batch. Only ID is sent and stored; its prefix encodes Kind.
 type Producer struct {
@@ -52,14 +61,25 @@ func NewProducer(kind ProducerKind, unique []byte) Producer {
 }
 
 // NewSequencedProducer returns the SequencedProducer with a numeric producer id.
-func NewSequencedProducer(id uint64) Producer {
+func NewSequencedProducer(id uint64) Producer { return numbered(SequencedProducer, id) }
+
+// NewSharedProducer returns the SharedProducer of a session.
+func NewSharedProducer(session uint64) Producer { return numbered(SharedProducer, session) }
+
+func numbered(kind ProducerKind, number uint64) Producer {
 	var unique [8]byte
-	binary.LittleEndian.PutUint64(unique[:], id)
-	return NewProducer(SequencedProducer, unique[:])
+	binary.LittleEndian.PutUint64(unique[:], number)
+	return NewProducer(kind, unique[:])
 }
+
+// session returns the session number of a SharedProducer.
+func (p Producer) session() uint64 { return binary.LittleEndian.Uint64(p.ID[8:]) }
+
+// Shared reports whether the producer is a SharedProducer.
+func (p Producer) Shared() bool { return p.Kind == SharedProducer }
 
 // Sessionless reports whether the producer is a SessionlessProducer.
 func (p Producer) Sessionless() bool { return p.Kind == SessionlessProducer }
 
-// Sequenced reports whether the producer is a SequencedProducer.
-func (p Producer) Sequenced() bool { return p.Kind == SequencedProducer }
+// Sequenced reports whether the producer is a SequencedProducer or a StrictProducer.
+func (p Producer) Sequenced() bool { return p.Kind == SequencedProducer || p.Kind == StrictProducer }

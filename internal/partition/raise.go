@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -50,14 +51,16 @@ func (m *Machine) ConsumersNeedRaise() bool {
 }
 
 // retiredState holds the two tables of retired producers in a checkpoint. The second has the
-// sessionless ones.
+// sessionless ones, and the first has the shared sessions among the others.
 type retiredState [2][]producerState
 
 func (r *retiredProducers) export() *retiredState {
 	if r == nil {
 		return nil
 	}
-	return &retiredState{r.clients.export(), r.sessionless.export()}
+	first := append(r.clients.export(), r.sessions.export()...)
+	slices.SortFunc(first, func(a, b producerState) int { return cmp.Compare(a.lastOp, b.lastOp) })
+	return &retiredState{first, r.sessionless.export()}
 }
 
 func (s *retiredState) load() *retiredProducers {
@@ -65,7 +68,9 @@ func (s *retiredState) load() *retiredProducers {
 		return nil
 	}
 	r := newRetiredProducers()
-	r.clients.load(s[0])
+	for i := range s[0] {
+		r.tableOf(s[0][i].client).load(s[0][i : i+1])
+	}
 	r.sessionless.load(s[1])
 	return r
 }
@@ -104,7 +109,7 @@ func (d *decoder) raised(c *Checkpoint) {
 	for i := range c.consumers {
 		c.consumers[i].stored = d.uint64()
 	}
-	for i, most := range [...]uint32{RetiredMax, retiredSessionlessMax} {
+	for i, most := range [...]uint32{2 * RetiredMax, retiredSessionlessMax} {
 		if !d.fits(1, 4) {
 			return
 		}

@@ -17,10 +17,11 @@ type SendRequest struct {
 	Follows bool
 }
 
-// Error codes for the verdicts Gap and Fenced.
+// Error codes for the verdicts Gap, Fenced and Unknown.
 const (
-	CodeGap    = galgo.CodeInvalidOffset
-	CodeFenced = galgo.CodeStaleClient
+	CodeGap     = galgo.CodeInvalidOffset
+	CodeFenced  = galgo.CodeStaleClient
+	CodeUnknown = galgo.CodeProducerUnknown
 )
 
 // Gate keeps the writes of a client in order. The shard calls Admit on its event loop, just before

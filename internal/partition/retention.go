@@ -74,8 +74,12 @@ func (m *Machine) barrier(r Retention) uint64 {
 }
 
 // abandoned reports whether a single consumer has left messages unread for offsetExpiry without
-// storing its offset. Time during which it had nothing to read does not count.
+// storing its offset. Time during which it had nothing to read does not count. An external group never
+// holds back retention.
 func (m *Machine) abandoned(s storedOffset, now uint64) bool {
+	if s.kind == galgo.ConsumerExternal {
+		return true
+	}
 	if s.kind != galgo.ConsumerSingle || s.stored == 0 || s.stored+offsetExpiry > now {
 		return false
 	}

@@ -39,21 +39,28 @@ const (
 // retiredProducers keeps the last few batches of the producers that were evicted from the
 // deduplication table. Without it, a burst of other clients could make the partition forget a batch
 // that is still being retried, and store it twice. Sessionless producers have their own table,
-// because there are far more of them and they retry only for a short time.
+// because there are far more of them and they retry only for a short time. Shared sessions have a third, which only
+// OpForgetSessions shrinks.
 //
 // A nil *retiredProducers keeps nothing.
 type retiredProducers struct {
-	clients, sessionless producers // each in the order of retirement, which is also the order of lastOp
-	now                  uint64    // timestamp of the batch that is being applied, in µs
+	clients, sessionless, sessions producers // each in the order of retirement, which is also the order of lastOp
+	now                            uint64    // timestamp of the batch that is being applied, in µs
 }
 
 func newRetiredProducers() *retiredProducers {
-	return &retiredProducers{clients: newProducers(RetiredMax, retiredRing), sessionless: newProducers(retiredSessionlessMax, retiredRing)}
+	return &retiredProducers{
+		clients: newProducers(RetiredMax, retiredRing), sessionless: newProducers(retiredSessionlessMax, retiredRing),
+		sessions: newProducers(RetiredMax, retiredRing),
+	}
 }
 
 func (r *retiredProducers) tableOf(client galgo.ClientID) *producers {
-	if ProducerOf(client).Sessionless() {
+	switch ProducerOf(client).Kind {
+	case SessionlessProducer:
 		return &r.sessionless
+	case SharedProducer:
+		return &r.sessions
 	}
 	return &r.clients
 }
@@ -111,24 +118,29 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 // AdmitsProducer reports whether an idempotent batch of a client may be stored at time now. A new
 // client must wait while the table of retired producers is full and its oldest entry is younger
 // than RetiredKeptLeast. crowded means that the shard has reached SurplusMax; the table then counts
-// as full above retiredSpared entries.
+// as full above retiredSpared entries. A new shared session waits until others have ended.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
 	if r == nil || ProducerOf(client).Sessionless() {
 		return true
+	}
+	if ProducerOf(client).Shared() {
+		// The margin is for the sessions in the main table and in flight, which are retired without being admitted again.
+		n := len(r.sessions.byClient)
+		return n < RetiredMax-2*ProducersMax && (!crowded || n <= retiredSpared) || m.producers.find(client) != nil
 	}
 	n := len(r.clients.byClient)
 	full := n >= RetiredMax || crowded && n > retiredSpared
 	return !full || r.clients.oldest.retiredAt+RetiredKeptLeast <= now || m.producers.find(client) != nil
 }
 
-// Surplus counts the retired producers that OpForget can remove.
+// Surplus counts the retired producers that OpForget and OpForgetSessions can remove.
 func (m *Machine) Surplus() int {
 	r := m.producers.retired
 	if r == nil {
 		return 0
 	}
-	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.sessionless.byClient)
+	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.sessionless.byClient) + len(r.sessions.byClient)
 }
 
 // Forget is the body of OpForget. It removes the producers that were retired up to a time, except

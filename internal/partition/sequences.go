@@ -54,8 +54,8 @@ func (s Sequence) verdictAfter(last Sequence) Verdict {
 }
 
 // CheckSequenced is CheckIdempotent for a sequenced batch. An unknown producer may have been
-// evicted, so it may start at any sequence number, unless the batch is known to follow another; see
-// SendRequest.Follows.
+// evicted, so it may start at any sequence number, unless the batch is known to follow another (see
+// SendRequest.Follows), or comes from a StrictProducer.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
 	v, base = m.CheckIdempotent(client, uint64(s))
 	if v != Fresh {
@@ -67,8 +67,11 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 	if p := m.producers.find(client); p != nil {
 		return s.verdictAfter(Sequence(p.last().number)), 0
 	}
-	if follows {
+	switch {
+	case follows:
 		return Gap, 0
+	case s.first() != 0 && ProducerOf(client).Kind == StrictProducer:
+		return Unknown, 0
 	}
 	return Fresh, 0
 }

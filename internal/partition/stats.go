@@ -26,6 +26,26 @@ type Stats struct {
 	Revalidating atomic.Bool
 	// CatchingUp means that the replica lacks much of the partition, and may do so for hours. The shard sets it.
 	CatchingUp atomic.Bool
+
+	primary atomic.Uint64 // see SetPrimary
+}
+
+// Primary is the primary of a partition, as one replica sees it.
+type Primary struct {
+	View    uint32
+	Replica uint8
+	Known   bool // the replica has heard from it recently
+}
+
+// SetPrimary publishes the primary. The shard calls it.
+func (s *Stats) SetPrimary(p Primary) {
+	packed := uint64(p.View)<<32 | uint64(p.Replica)<<1
+	if p.Known {
+		packed |= 1
+	}
+	if s.primary.Load() != packed {
+		s.primary.Store(packed)
+	}
 }
 
 // PurgedLog is the generation and the end offset that a partition had when it was purged.
@@ -46,6 +66,7 @@ type Snapshot struct {
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
+	Primary       Primary
 
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
@@ -72,6 +93,8 @@ func (s *Stats) Snapshot() Snapshot {
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
+	primary := s.primary.Load()
+	snapshot.Primary = Primary{View: uint32(primary >> 32), Replica: uint8(primary >> 1), Known: primary&1 != 0}
 	if s.usage != nil {
 		snapshot.Resident, snapshot.Unwritten, snapshot.Obsolete = s.usage.Load()
 	}

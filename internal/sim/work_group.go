@@ -59,9 +59,6 @@ func (m member) poll(ctx context.Context, conn *broker.Conn) (last uint64, uncom
 	w, rng := m.c.w, m.c.rng
 	p := groups.Poll{Strategy: galgo.FromNext(), Count: uint32(1 + rng.IntN(1<<rng.IntN(6))), Commit: oneIn(rng, 4)}
 	p.Consumer, p.Stream, p.Topic, p.Partition = m.names()
-	if oneIn(rng, 4) {
-		p.Wait.For = duration(between(rng, 1, w.plan.work.think))
-	}
 	messages, code := conn.Consumer().Poll(ctx, m.caller, &p)
 	if code == galgo.CodeConsumerGroupPartitionNotOwned {
 		w.cover.MembersFenced++

@@ -206,7 +206,9 @@ func (n *Node) Stats(group uint64) (partition.Snapshot, bool) {
 	if !ok {
 		return partition.Snapshot{}, false
 	}
-	return p.Stats().Snapshot(), true
+	stats := p.Stats().Snapshot()
+	stats.Primary.Known = true
+	return stats, true
 }
 
 func (n *Node) AwaitStats(_ uint64, done func(bool)) {
@@ -321,7 +323,8 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
-	case schema.OperationLogout, schema.OperationDetach:
+	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions:
+		in.Body = req.Body
 		n.Apply(in)
 		return metadata.Response{Outcome: metadata.OutcomeReply, Op: n.CommitOp()}
 	}

@@ -42,16 +42,20 @@ type Config struct {
 	Timeout time.Duration
 	// Isolated reports whether this node has no contact with a quorum.
 	Isolated func() bool
+	// Polls limits Consumer.Fetch.
+	Polls PollLimits
 }
 
 // Service holds the state that the consumers of a node share. It is safe for concurrent use.
 type Service struct {
 	cfg     Config
 	offsets *offsetStore
+	waiting *waitingPolls
 }
 
 func New(cfg Config) *Service {
-	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}}
+	cfg.Polls = cfg.Polls.withDefaults()
+	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that
@@ -59,6 +63,7 @@ func New(cfg Config) *Service {
 type Consumer struct {
 	cfg     *Config
 	offsets *offsetStore
+	waiting *waitingPolls
 	waiter  *await.Waiter
 	fetcher *fetch.Fetcher
 	address string // for the audit log
@@ -67,7 +72,7 @@ type Consumer struct {
 
 // NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
-	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiter: w, fetcher: f, address: address}
+	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, waiter: w, fetcher: f, address: address}
 }
 
 // newInternalConsumer returns a consumer for work of the node itself.
@@ -89,6 +94,8 @@ type Caller struct {
 	Member galgo.ClientID
 	Number uint64 // of the request
 	Login  Login
+	// Producer, unless it is zero, is the id under which the partition deduplicates the caller's offset writes.
+	Producer galgo.ClientID
 }
 
 // Login is the connection's own session, which can end while a request waits.

@@ -18,12 +18,14 @@ const handOverScanMax = 4096
 //
 // If a partition moved while its owner held uncommitted messages, the next owner would process them again. So a join
 // only revokes such a partition. It is handed over when the owner has committed what it received, or after the rebalance
-// timeout. Only the node to which a member is connected knows what the member has received.
+// timeout. Only the node to which a member is connected knows what the member has received. A member with a
+// shared session is connected to many nodes, and polls each partition at its primary.
 type Members struct {
 	home       metadata.Home
 	timeout    uint64 // µs
 	view       func() *metadata.View
 	plan       func(backend.PollRequest, func(backend.PollReply))
+	isPrimary  func(group uint64) bool
 	deliveries *deliveries
 	scanFrom   ID // where the next call of HandOvers begins
 }
@@ -34,8 +36,16 @@ func NewMembers(home metadata.Home, rebalanceTimeout time.Duration) *Members {
 }
 
 // Attach implements backend.Members.
-func (m *Members) Attach(view func() *metadata.View, plan func(backend.PollRequest, func(backend.PollReply))) {
-	m.view, m.plan = view, plan
+func (m *Members) Attach(view func() *metadata.View, plan func(backend.PollRequest, func(backend.PollReply)), isPrimary func(uint64) bool) {
+	m.view, m.plan, m.isPrimary = view, plan, isPrimary
+}
+
+// isLocal reports whether a member polls a partition at this node.
+func (m *Members) isLocal(view *metadata.View, member galgo.ClientID, p *metadata.Partition) bool {
+	if c, ok := view.Client(member); ok && c.IsShared() {
+		return m.isPrimary(p.Group)
+	}
+	return view.IsAt(member, m.home)
 }
 
 // BeginOperation implements backend.Members. It holds back the polls of a group while a join is being decided, because
@@ -61,9 +71,8 @@ func (m *Members) BeginOperation(view *metadata.View, req *metadata.Request, ret
 func (m *Members) Busy(view *metadata.View, g *metadata.ConsumerGroup) (busy []uint32) {
 	for i := range g.Members {
 		member := &g.Members[i]
-		local := view.IsAt(member.Client, m.home)
 		for _, id := range member.Partitions {
-			if p, ok := view.PartitionAt(g.Stream, g.Topic, id); ok && (!local || m.IsBusy(p.Group, g.ID, member.Client)) {
+			if p, ok := view.PartitionAt(g.Stream, g.Topic, id); ok && (!m.isLocal(view, member.Client, p) || m.IsBusy(p.Group, g.ID, member.Client)) {
 				busy = append(busy, id)
 			}
 		}
@@ -121,14 +130,13 @@ func (m *Members) scan(view *metadata.View, next *ID, timedOut func(*metadata.Re
 
 // scanMember adds the partitions of one member to c. A later scan finds those that do not fit.
 func (m *Members) scanMember(view *metadata.View, g *metadata.ConsumerGroup, member *metadata.Member, timedOut func(*metadata.Revocation) bool, c *metadata.Completion) {
-	local := view.IsAt(member.Client, m.home)
 	for i := range member.Revoked {
 		if len(c.HandOvers) == metadata.HandOversMax {
 			return
 		}
 		r := &member.Revoked[i]
 		p, ok := view.PartitionAt(g.Stream, g.Topic, r.Partition)
-		if timedOut(r) || local && ok && !m.IsBusy(p.Group, g.ID, member.Client) {
+		if timedOut(r) || ok && m.isLocal(view, member.Client, p) && !m.IsBusy(p.Group, g.ID, member.Client) {
 			c.HandOvers = append(c.HandOvers, metadata.HandOver{Client: member.Client, Partition: r.Partition, Since: r.Since})
 		}
 	}

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -11,6 +12,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -49,7 +51,11 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
+	if consumer.Kind == galgo.ConsumerExternal && view.Level() < schema.Level3 {
+		return OffsetTarget{}, galgo.CodeFeatureUnavailable
+	}
 	request := who.offsetRequest(p.Group, consumer.Kind, key)
+	request.Client = cmp.Or(who.Producer, who.Client)
 	request.Member = who.Member
 	stats, _ := c.cfg.Backend.Stats(p.Group) // The partition can apply a purge before the local metadata does.
 	fetch.GuardAgainstPurge(&request, view, max(p.PurgeGeneration, stats.Generation))
@@ -60,6 +66,26 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		request.OwnerEpoch = who.Fences.Epoch(group, who.Member, p)
 	}
 	return OffsetTarget{p, request, consumer, who.Login.IsBound()}, galgo.CodeOK
+}
+
+// Expect checks the position from which the caller has taken an offset. The write then fails if the partition is purged
+// or gets another owner before it commits.
+func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
+	var g *metadata.ConsumerGroup
+	if to.consumer.Kind == galgo.ConsumerGroup {
+		g, _ = groupAt(view, to.request.Group, to.request.Key)
+	}
+	epoch, owns := uint64(0), to.consumer.Kind != galgo.ConsumerGroup
+	if g != nil {
+		epoch, owns = g.OwnerEpoch(to.request.Member, to.Partition.ID)
+	}
+	if want.Incarnation != 0 {
+		to.request.Generation = to.Partition.PurgeGeneration
+	}
+	if want.OwnerEpoch != 0 {
+		to.request.OwnerEpoch = want.OwnerEpoch
+	}
+	return want.check(Position{to.Partition.Incarnation(), epoch}, owns)
 }
 
 // StoreOffset writes an offset. done is called once, on a goroutine of the node, and must not block.
@@ -107,10 +133,11 @@ func offsetKey(view *metadata.View, t *metadata.Topic, consumer galgo.Consumer) 
 
 // Offset is the stored offset of a consumer.
 type Offset struct {
-	Partition uint32
-	Current   uint64 // offset of the last message of the partition; 0 if it is empty
-	Stored    uint64
-	Found     bool // false if no offset is stored
+	Partition   uint32
+	Incarnation uint64 // see metadata.Partition.Incarnation
+	Current     uint64 // offset of the last message of the partition; 0 if it is empty
+	Stored      uint64
+	Found       bool // false if no offset is stored
 }
 
 // Offset reads the stored offset of a consumer or a group. Every user who may poll the topic may read it. An absent
@@ -137,7 +164,7 @@ func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galg
 	case !ok:
 		return Offset{}, galgo.CodeTransientNotAccepted
 	case reply.Code == galgo.CodeTransientNotAccepted && c.isStarting(p):
-		return Offset{Partition: p.ID}, galgo.CodeOK
+		return Offset{Partition: p.ID, Incarnation: p.Incarnation()}, galgo.CodeOK
 	}
-	return Offset{p.ID, reply.Current, reply.Stored, reply.Found}, reply.Code
+	return Offset{p.ID, p.Incarnation(), reply.Current, reply.Stored, reply.Found}, reply.Code
 }

@@ -2,13 +2,13 @@ package groups
 
 import (
 	"context"
-	"time"
 
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 )
 
 // Poll is a request for the messages of one partition.
@@ -23,13 +23,6 @@ type Poll struct {
 	Commit bool
 	// Copied doubles the memory that is charged, for a protocol that copies the messages.
 	Copied bool
-	Wait   Wait
-}
-
-// Wait makes a poll a long poll.
-type Wait struct {
-	For   time.Duration // the longest wait; 0 disables waiting
-	Bytes int           // ends the wait; with 0, any message does
 }
 
 // pollSource is the partition and the consumer that a poll names.
@@ -45,53 +38,41 @@ type pollSource struct {
 // CodeTooManyConsumerOffsets comes with messages: the partition has no capacity for the offset that was to be
 // committed, and the protocol decides whether to deliver them.
 func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messages, galgo.Code) {
-	var deadline time.Time
-	longPoll := p.Wait.For > 0
-	if longPoll {
-		deadline = c.cfg.Clock.Now().Add(p.Wait.For)
-	}
-	for {
-		m, next, code := c.pollOnce(ctx, &who, p, longPoll)
-		if m != nil || code != galgo.CodeOK {
-			return m, code
-		}
-		longPoll = c.fetcher.Await(ctx, next, deadline) // After the deadline, the poll returns what is available.
-		if !who.Login.Revalidate() {
-			return nil, galgo.CodeUnauthenticated
-		}
-	}
-}
-
-// pollOnce returns the same results as fetch.Fetcher.Poll.
-func (c *Consumer) pollOnce(ctx context.Context, who *Caller, p *Poll, longPoll bool) (m *fetch.Messages, next fetch.Arrival, code galgo.Code) {
 	view := c.cfg.Backend.View()
 	from, code := findSource(view, who.Actor, p)
 	if code != galgo.CodeOK {
-		return nil, next, c.notFound(code)
+		return nil, c.notFound(code)
 	}
-	request := backend.PollRequest{Group: from.partition.Group, Kind: p.Consumer.Kind, Key: from.key, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}
-	if from.group != nil {
-		request.Member = who.Member
-		request.OwnerEpoch, code = c.fence(ctx, who, view, from.group, from.partition)
+	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}, Copied: p.Copied}
+	m, code := c.read(ctx, &who, view, from, &request)
+	if m == nil || m.Count == 0 {
+		return m, code
 	}
-	if code == galgo.CodeOK {
-		r := fetch.Request{PollRequest: request, Resolver: c.offsets, Copied: p.Copied, LongPoll: longPoll, MinBytes: p.Wait.Bytes}
-		m, next, code = c.fetcher.Poll(ctx, from.partition, r)
-	}
-	switch {
-	case code == galgo.CodeTransientNotAccepted && c.isStarting(from.partition):
-		return c.fetcher.Empty(from.partition), next, galgo.CodeOK
-	case m == nil || m.Count == 0:
-		return m, next, code
-	case p.Commit:
-		code = c.autoCommit(ctx, who, &request, m)
+	if p.Commit {
+		code = c.autoCommit(ctx, &who, &request.PollRequest, m)
 	}
 	if code == galgo.CodeConsumerGroupPartitionNotOwned {
 		m.Release()
-		return nil, next, code
+		return nil, code
 	}
 	c.cfg.Delivered(int(m.Count), m.Bytes)
-	return m, next, code
+	return m, code
+}
+
+// read completes a request with the partition and the consumer, and returns the same results as fetch.Fetcher.Poll.
+func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, from pollSource, r *fetch.Request) (m *fetch.Messages, code galgo.Code) {
+	r.Group, r.Key, r.Resolver = from.partition.Group, from.key, c.offsets
+	if from.group != nil {
+		r.Member = who.Member
+		r.OwnerEpoch, code = c.fence(ctx, who, view, from.group, from.partition)
+	}
+	if code == galgo.CodeOK {
+		m, code = c.fetcher.Poll(ctx, from.partition, *r)
+	}
+	if code == galgo.CodeTransientNotAccepted && c.isStarting(from.partition) {
+		return c.fetcher.Empty(from.partition), galgo.CodeOK
+	}
+	return m, code
 }
 
 // CanPoll makes the lookups and the permission check of Poll, and reads nothing.
@@ -112,6 +93,8 @@ func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, g
 	found, exists := view.Partition(t, p.Partition.ID)
 	key, g, code := offsetKey(view, t, p.Consumer)
 	switch {
+	case p.Consumer.Kind == galgo.ConsumerExternal:
+		return pollSource{}, galgo.CodeFeatureUnavailable
 	case !exists && p.Consumer.Kind != galgo.ConsumerGroup:
 		return pollSource{}, galgo.CodePartitionNotFound
 	case !view.Allows(who, metadata.RulePoll, t.Stream, t.ID):
@@ -153,22 +136,32 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 // autoCommit stores the offset of the last message before the client receives it. If the write fails, the messages are
 // delivered anyway, and will be delivered again. They are withheld only if another member now owns the partition.
 func (c *Consumer) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRequest, m *fetch.Messages) galgo.Code {
-	isMember, view := poll.Kind == galgo.ConsumerGroup, c.cfg.Backend.View()
-	if isMember && (!who.Login.IsBound() || who.isSuperseded(view)) {
-		// The client may have joined again over another connection.
-		return galgo.CodeConsumerGroupPartitionNotOwned
-	}
-	request := who.offsetRequest(poll.Group, poll.Kind, poll.Key)
-	request.Offset, request.Monotone = m.Last, true
-	request.Member, request.OwnerEpoch = poll.Member, poll.OwnerEpoch
-	fetch.GuardAgainstPurge(&request, view, m.Generation())
-	code := c.write(ctx, backend.StoreOffset, request)
-	switch {
-	case isMember && code == galgo.CodeResourceNotFound:
-		return galgo.CodeConsumerGroupPartitionNotOwned
-	case code == galgo.CodeTooManyConsumerOffsets:
-		c.reportOffsetLimit(poll.Group)
+	code := c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.commitPolled(who, poll, m, done) }).Code
+	if code == galgo.CodeConsumerGroupPartitionNotOwned || code == galgo.CodeTooManyConsumerOffsets {
 		return code
 	}
 	return galgo.CodeOK
+}
+
+// commitPolled stores the offset of the last message of a poll. It calls done as the backend does.
+func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch.Messages, done func(partition.OffsetReply)) {
+	isMember, view, group := poll.Kind == galgo.ConsumerGroup, c.cfg.Backend.View(), poll.Group
+	if isMember && (!who.Login.IsBound() || who.isSuperseded(view)) {
+		// The client may have joined again over another connection.
+		done(partition.OffsetReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
+		return
+	}
+	request := who.offsetRequest(group, poll.Kind, poll.Key)
+	request.Offset, request.Monotone = m.Last, true
+	request.Member, request.OwnerEpoch = poll.Member, poll.OwnerEpoch
+	fetch.GuardAgainstPurge(&request, view, m.Generation())
+	c.offsets.write(backend.StoreOffset, request, func(r partition.OffsetReply) {
+		switch {
+		case isMember && r.Code == galgo.CodeResourceNotFound:
+			r.Code = galgo.CodeConsumerGroupPartitionNotOwned
+		case r.Code == galgo.CodeTooManyConsumerOffsets:
+			c.reportOffsetLimit(group)
+		}
+		done(r)
+	})
 }

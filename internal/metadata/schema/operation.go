@@ -60,6 +60,9 @@ const (
 	// OperationRaiseLevel raises the cluster's feature level. The first raise also sets the cluster
 	// id.
 	OperationRaiseLevel Operation = 101
+	// OperationReportSessions records which shared sessions are in use at a node, and ends those that no
+	// node has used for too long. It needs Level3.
+	OperationReportSessions Operation = 102
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -127,6 +130,7 @@ var operationNames = map[Operation]string{
 	OperationSweepTokens:                     "sweep tokens",
 	OperationDepart:                          "depart",
 	OperationRaiseLevel:                      "raise level",
+	OperationReportSessions:                  "report sessions",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -33,7 +33,8 @@ type baseConn struct {
 	// responseMax is the largest response that clients accept by default, in bytes, header
 	// included.
 	responseMax int
-	dialect     dialect // nil until the first bytes arrive; set before there is a session
+	dialect     dialect        // nil until the first bytes arrive; set before there is a session
+	running     sync.WaitGroup // the requests on other goroutines
 }
 
 // quicResponseMax is the largest response that clients accept over QUIC by default, in bytes.
@@ -91,6 +92,7 @@ func (l *baseConn) run(ctx context.Context, cancel context.CancelFunc) {
 	l.out.close()
 	l.socket.Close()
 	writer.Wait()
+	l.running.Wait()
 }
 
 // read serves frame after frame. The error is io.EOF when the peer ended the

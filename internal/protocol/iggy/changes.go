@@ -10,7 +10,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// serveChange runs a metadata change and waits for its result, because the connection's next
+// serveChange runs a metadata change and waits for its result, because in protocol 0.11 the connection's next
 // request may depend on it.
 func (c *conn) serveChange(ctx context.Context, r *request) {
 	if detached, ended := c.EndDetached(r.session); detached {
@@ -33,6 +33,10 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 	case metadata.OutcomeEvict:
 		c.refuseSession(r, r.session.Client, wire.EvictionReason(result.Reason))
 	case metadata.OutcomeDrop:
+		if c.v012 {
+			c.refuse(r, galgo.CodeInvalidCommand)
+			return
+		}
 		c.drop("the request differs from an earlier one with the same number, or its session never existed")
 	}
 }
@@ -40,7 +44,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 // change decodes a request and passes it to the broker. It reports false if it has already rejected
 // the request.
 func (c *conn) change(ctx context.Context, r *request) (result metadata.Response, ok bool) {
-	repeat := broker.RequestID{Number: r.Request, Sum: r.RequestChecksum}
+	repeat := c.id(r)
 	switch r.Operation {
 	case wire.OperationCreateUser:
 		m, err := wire.DecodeCreateUserRequest(r.body)
@@ -51,7 +55,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 			c.refuse(r, galgo.CodeUnsupportedOptionKey)
 			return result, false
 		}
-		return c.CreateUser(ctx, r.session, repeat, broker.NewUser{
+		return r.worker.CreateUser(ctx, r.session, repeat, broker.NewUser{
 			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions,
 		}), true
 	case wire.OperationChangePassword:
@@ -59,26 +63,26 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		if err != nil {
 			return c.undecodable(r)
 		}
-		return c.ChangePassword(ctx, r.session, repeat, m.User, m.Current, m.New), true
+		return r.worker.ChangePassword(ctx, r.session, repeat, m.User, m.Current, m.New), true
 	case wire.OperationUpdatePermissions:
 		m, err := wire.DecodeUpdatePermissionsRequest(r.body)
 		if err != nil {
 			return c.undecodable(r)
 		}
-		return c.SetPermissions(ctx, r.session, repeat, m.User, m.Permissions), true
+		return r.worker.SetPermissions(ctx, r.session, repeat, m.User, m.Permissions), true
 	case wire.OperationCreateToken:
 		m, err := wire.DecodeCreateTokenRequest(r.body)
 		if err != nil {
 			return c.undecodable(r)
 		}
-		result, token := c.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
+		result, token := r.worker.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
 		if token != "" {
 			result.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
 		}
 		return result, true
 	}
 	// The body needs no conversion: the metadata log stores changes in the encoding of this protocol.
-	return c.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
+	return r.worker.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
 }
 
 func (c *conn) undecodable(r *request) (metadata.Response, bool) {
@@ -93,6 +97,7 @@ func (c *conn) respondCommitted(r *request, result *metadata.Response) {
 	}
 	h.Client = r.session.Client
 	h.Op, h.Commit, h.Timestamp = result.Op, result.Op, result.Timestamp
+	h.Committed = c.v012 && result.Op != 0
 	if code, _, err := schema.SplitResult(result.Body); err == nil {
 		r.code = code
 	}

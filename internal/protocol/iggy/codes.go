@@ -10,7 +10,12 @@ func isGroupMissing(code galgo.Code) bool {
 	return code == galgo.CodeConsumerGroupIDNotFound || code == galgo.CodeConsumerGroupNameNotFound
 }
 
-// missingAtStore translates the code of a failed offset store, for all clients.
+// knows reports whether the protocol of the connection has the kind of a consumer.
+func (c *conn) knows(consumer galgo.Consumer) bool {
+	return c.v012 || consumer.Kind != galgo.ConsumerExternal
+}
+
+// missingAtStore translates the code of a failed offset store, for all clients before protocol 0.12.
 func missingAtStore(code galgo.Code) galgo.Code {
 	if isGroupMissing(code) {
 		return galgo.CodeResourceNotFound

@@ -2,6 +2,7 @@ package iggy
 
 import (
 	"context"
+	"io"
 	"math"
 
 	"galgo"
@@ -10,12 +11,18 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// conn is a connection of protocol 0.11, with the session that may be bound to it.
+// conn is a connection of protocol 0.11 or 0.12, with the session that may be bound to it.
 type conn struct {
 	*baseConn
 	sends *sends
 
-	// Used only by the reading goroutine.
+	// The first login or bind decides the protocol. These fields do not change afterwards.
+	decided bool
+	v012    bool
+	workers *workers // nil unless v012
+	routes  *routes  // nil unless v012
+
+	// Used only by the reading goroutine, unless v012.
 	stable   bool       // the client is of a stable release, see wire.ClientVersion
 	attached attachment // a second session that this connection serves
 	header   [wire.HeaderSize]byte
@@ -30,9 +37,11 @@ type request struct {
 	whole bool
 	// session is the connection's session when the request arrived, or nil.
 	session *broker.Session
+	// worker is the connection of the broker on which the request may wait.
+	worker *broker.Conn
 	// charge is the number of bytes reserved from the memory budget.
 	charge int64
-	// code is the result for metrics. If async is set, the request is a pending write, which is
+	// code is the result for metrics. If async is set, the request is a pending write or runs on a worker, and is
 	// counted when it completes.
 	code  galgo.Code
 	async bool
@@ -45,7 +54,7 @@ func newConn(l *baseConn) *conn {
 	return c
 }
 
-func (c *conn) idle() bool { return c.sends.idle() }
+func (c *conn) idle() bool { return c.sends.idle() && (!c.v012 || c.workers.idle()) }
 
 func (c *conn) sessionEnded(why schema.SessionEnd) {
 	c.evict(c.transportID(), wire.EvictionReason(why))
@@ -54,6 +63,9 @@ func (c *conn) sessionEnded(why schema.SessionEnd) {
 
 func (c *conn) readFrame(ctx context.Context) error {
 	if err := c.waitForFrame(c.header[:]); err != nil {
+		if c.v012 && err == io.EOF {
+			c.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.
+		}
 		return err
 	}
 	if err := wire.CheckFrame(c.header[:], c.server.options.FrameMax); err != nil {
@@ -78,7 +90,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 		return err
 	}
 	c.NoteRequest()
-	if size > r.bodyMax() || r.session == nil && r.Operation != wire.OperationRegister {
+	if size > r.bodyMax() || r.session == nil && !r.isLogin() || !r.Operation.Known() {
 		if err := c.discard(size); err != nil {
 			return err
 		}
@@ -95,6 +107,20 @@ func (c *conn) readRequest(ctx context.Context) error {
 		return err
 	}
 	return c.serve(ctx, r)
+}
+
+// isLogin reports whether the request gives the connection a session.
+func (r *request) isLogin() bool {
+	return r.Operation == wire.OperationRegister || r.Command == wire.CommandBindSession
+}
+
+// id identifies a change or a logout to the client table. In protocol 0.12 the number alone does, and only the operation
+// must be the same.
+func (c *conn) id(r *request) broker.RequestID {
+	if c.v012 {
+		return broker.RequestID{Number: r.Request, Sum: [16]byte{byte(r.Operation)}}
+	}
+	return broker.RequestID{Number: r.Request, Sum: r.RequestChecksum}
 }
 
 // bodyMax returns the size above which a body cannot be valid, and is discarded instead of buffered. Produce requests
@@ -119,7 +145,7 @@ func (c *conn) triage() (r *request, why string) {
 	switch {
 	case err != nil:
 		return nil, "header does not decode"
-	case !h.Operation.Known():
+	case !h.Operation.Known() && !c.v012:
 		return nil, "unknown operation"
 	case h.Client.IsZero():
 		return nil, "client id is zero"
@@ -128,7 +154,7 @@ func (c *conn) triage() (r *request, why string) {
 	case h.Operation.NeedsSession() && (h.Session == 0 || h.Request == 0):
 		return nil, "session or request number is missing"
 	}
-	return &request{RequestHeader: h, session: c.Session()}, ""
+	return &request{RequestHeader: h, session: c.Session(), worker: c.Conn}, ""
 }
 
 // reserve waits until the limits of the connection and the memory budget allow another body.
@@ -138,6 +164,9 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 		return false
 	}
 	if r.Operation.IsPartition() && !c.waitUntil(ctx, func() bool { return c.sends.fits(size) }) {
+		return false
+	}
+	if c.v012 && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.workers.available) {
 		return false
 	}
 	if r.Operation == wire.OperationNonReplicated {
@@ -151,11 +180,15 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 // readLocal reads the body of a non-replicated command into the scratch buffer and serves it. The
 // fields of every such command fit into that buffer, and trailing bytes are ignored.
 func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
-	if c.scratch == nil {
-		c.scratch = make([]byte, localBodyMax)
+	if c.v012 { // The request outlives the reading of the next one.
+		r.body = make([]byte, min(size, fetchBodyMax))
+	} else {
+		if c.scratch == nil {
+			c.scratch = make([]byte, localBodyMax)
+		}
+		r.body = c.scratch[:min(size, localBodyMax)]
 	}
-	r.body = c.scratch[:min(size, localBodyMax)]
-	r.whole = size <= localBodyMax
+	r.whole = size == len(r.body)
 	if err := c.fill(r.body, size); err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
-// dialect is one of the two versions of the protocol: conn or classicConn. Only the reading
+// dialect is one of the two framings of the protocol: conn or classicConn. Only the reading
 // goroutine calls it, except for sessionEnded.
 type dialect interface {
 	// readFrame reads a request and serves it. The error is io.EOF when the peer ended the stream between two
@@ -64,7 +64,7 @@ func hintFor(first []byte) string {
 }
 
 // supportedClients appears in the log line about an unsupported client.
-const supportedClients = "clients of Apache Iggy: for Rust 0.7 to 0.11, for Python 0.5 to 0.9, for other languages 0.5 to 0.8"
+const supportedClients = "clients of Apache Iggy: for Rust 0.7 to 0.12, for Node.js 0.5 to 0.11, for other languages up to 0.10"
 
 // refusedRelease logs that a client's release is not supported.
 func (l *baseConn) refusedRelease(software, version string, more ...slog.Attr) {

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // register signs a client in.
@@ -16,17 +17,18 @@ func (c *conn) register(ctx context.Context, r *request) {
 	version, rest, err := wire.DecodeClientVersion(r.body)
 	readable := r.whole && err == nil
 	switch {
-	case readable && !version.Protocol.Accepted():
-		// Checked before the checksum, which another protocol version may compute differently.
-		c.refusedRelease(version.SDKName, version.SDKVersion, slog.String("protocol", version.Protocol.String()))
-		c.refuseLogin(r, wire.EvictionIncompatibleProtocol)
+	case readable && !c.accepts(ctx, r, version): // Checked before the checksum, which another protocol version may compute differently.
 		return
-	case r.whole && !r.ChecksumMatches(r.body):
+	case r.whole && !version.Is012() && !r.ChecksumMatches(r.body):
 		c.refuse(r, galgo.CodeInvalidFormat)
 		return
 	case !readable:
 		c.refuseLogin(r, wire.EvictionMalformedLogin)
 		return
+	}
+	var secret [wire.SecretSize]byte
+	if version.Is012() {
+		secret, rest, _ = wire.CutSecret(rest)
 	}
 	by, ok := credentials(rest)
 	if !ok {
@@ -35,7 +37,11 @@ func (c *conn) register(ctx context.Context, r *request) {
 	}
 	who, no := c.Auth().Authenticate(ctx, by)
 	var in broker.SignedIn
-	if !no.Refused() {
+	switch {
+	case no.Refused():
+	case version.Is012():
+		in, no = c.Sessions().SignIn(ctx, r.Client, &who, secret, version.SDKName, version.SDKVersion)
+	default:
 		in, no = c.SignIn(ctx, r.Client, &who, version.SDKName, version.SDKVersion)
 	}
 	switch {
@@ -46,9 +52,52 @@ func (c *conn) register(ctx context.Context, r *request) {
 	case no.End != 0:
 		c.refuseLogin(r, wire.EvictionReason(no.End))
 	default:
-		c.stable = version.IsStable()
-		c.respondToLogin(r, &in)
+		c.respondToLogin(r, version, in, schema.AppendResultOK(nil))
 	}
+}
+
+// bind puts a session of protocol 0.12 on this connection too.
+func (c *conn) bind(ctx context.Context, r *request) {
+	m, err := wire.DecodeBindRequest(r.body)
+	switch {
+	case err != nil || !m.Version.Is012() && m.Version.Protocol.Accepted():
+		c.refuse(r, galgo.CodeInvalidCommand)
+	case c.accepts(ctx, r, m.Version):
+		session, code := c.Sessions().Bind(ctx, m.Client, m.Session, m.Position, m.Secret)
+		if code != galgo.CodeOK {
+			c.refuse(r, code)
+			return
+		}
+		c.respondToLogin(r, m.Version, broker.SignedIn{Session: session}, nil)
+	}
+}
+
+// accepts reports whether this connection can serve a client of the version. If not, it has responded.
+func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bool {
+	var why string
+	switch {
+	case !v.Protocol.Accepted():
+		why = "galgo does not know this protocol"
+	case v.HasInterimLayouts():
+		why = "this development build was made before the layouts of protocol 0.12 were final"
+	case c.decided && c.v012 != v.Is012():
+		why = "the connection has logged in with another protocol before"
+	case !v.Is012():
+		return true
+	default:
+		supported, code := c.Sessions().Supported(ctx)
+		if code != galgo.CodeOK {
+			c.refuse(r, code)
+			return false
+		}
+		if supported {
+			return true
+		}
+		why = "protocol 0.12 needs level 3 of the cluster: upgrade all nodes, and see galgo cluster status"
+	}
+	c.refusedRelease(v.SDKName, v.SDKVersion, slog.String("protocol", v.Protocol.String()), slog.String("reason", why))
+	c.refuseLogin(r, wire.EvictionIncompatibleProtocol)
+	return false
 }
 
 // credentials decodes a login. The encoding does not distinguish a password from a token, so both
@@ -71,20 +120,30 @@ func (c *conn) refuseLogin(r *request, reason wire.EvictionReason) {
 	c.refuseSession(r, r.Client, reason)
 }
 
-func (c *conn) respondToLogin(r *request, in *broker.SignedIn) {
+// respondToLogin completes a login or a bind. The body of the reply begins with prefix.
+func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.SignedIn, prefix []byte) {
+	switch {
+	case !v.Is012():
+		c.stable = v.IsStable()
+	case !c.decided:
+		c.v012, c.stable, c.workers, c.routes = true, true, newWorkers(c), new(routes)
+	}
+	c.decided = true
+	transport.SignedIn(c.socket, c.v012)
 	s := in.Session
-	reply := wire.RegisterReply{
-		UserID: s.Actor.User, Session: s.Epoch, Protocol: wire.VersionCurrent, ServerVersion: c.server.broker.Version(),
+	reply := wire.RegisterReply{UserID: s.Actor.User, Session: s.Epoch, Protocol: wire.VersionCurrent, ServerVersion: c.server.broker.Version()}
+	if c.v012 {
+		reply.Protocol = v.Protocol
 	}
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Context = in.Born
 	h.Op, h.Commit = s.Epoch, max(s.Epoch, c.server.broker.CommitOp())
-	c.push(&h, reply.Append(schema.AppendResultOK(nil)), nil, nil)
+	c.push(&h, reply.Append(prefix), nil, nil)
 }
 
 // logout ends the session of the connection. The connection stays open.
 func (c *conn) logout(ctx context.Context, r *request) {
-	op, code := c.SignOut(ctx, r.session, broker.RequestID{Number: r.Request, Sum: r.RequestChecksum})
+	op, code := c.SignOut(ctx, r.session, c.id(r))
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return

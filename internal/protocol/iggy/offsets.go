@@ -11,17 +11,19 @@ import (
 // Reading a group's offset takes only read access to the topic, not membership.
 func (c *conn) getOffset(ctx context.Context, r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
-	if err != nil {
+	if err != nil || !c.knows(m.Consumer) {
 		c.respond(r, nil)
 		return
 	}
-	o, code := c.Consumer().Offset(ctx, r.session.Actor, m.Consumer, m.Stream, m.Topic, m.Partition)
+	o, code := r.worker.Consumer().Offset(ctx, r.session.Actor, m.Consumer, m.Stream, m.Topic, m.Partition)
 	if isGroupMissing(code) || isTargetMissing(code) && code != galgo.CodePartitionNotFound {
 		code = c.missingAtGet(code)
 	}
 	switch {
 	case code != galgo.CodeOK:
 		c.refuse(r, code)
+	case c.v012 && r.Context.Incarnation != 0 && r.Context.Incarnation != o.Incarnation:
+		c.refuse(r, galgo.CodeHistoryUnavailable)
 	case !o.Found:
 		c.respond(r, nil)
 	default:

@@ -27,6 +27,8 @@ const (
 	readBufferSize = 4 << 10
 	// localBodyMax exceeds the fields of any non-replicated command.
 	localBodyMax = 2 << 10
+	// fetchBodyMax replaces it in protocol 0.12.
+	fetchBodyMax = localBodyMax + wire.FetchTargetsMax*wire.FetchTargetSize
 	// unboundFrameMax limits the body of any request before login, and of logins and logouts after
 	// it. No valid request needs more, so a longer body is discarded.
 	unboundFrameMax = 16 << 10
@@ -46,7 +48,7 @@ type Options struct {
 	// FrameMax is the largest frame in bytes, both ways, header included. 0: 64 MiB.
 	FrameMax uint32
 	// InflightSends and InflightBytes limit the pending produce requests and offset writes of one connection. A single
-	// request may exceed InflightBytes. 0: 256 requests and 128 MiB.
+	// request may exceed InflightBytes. In protocol 0.12, InflightSends also limits its other requests. 0: 256 requests and 128 MiB.
 	InflightSends int
 	InflightBytes int64
 	// ReplyQueueBytes is how many bytes of responses may queue up for a slow client before the

@@ -29,10 +29,11 @@ type outbox struct {
 
 	mu      sync.Mutex
 	pending frameBatch
-	spare   frameBatch // memory for the next pending
-	writing bool       // a goroutine is flushing
-	closed  bool       // further pushes are dropped
-	queued  int        // bytes pending and being written
+	spare   frameBatch    // memory for the next pending
+	writing bool          // a goroutine is flushing
+	closed  bool          // further pushes are dropped
+	queued  int           // bytes pending and being written
+	shrunk  chan struct{} // closed when queued has dropped; nil unless somebody waits for that
 
 	// Used only by the flushing goroutine.
 	vector  [][]byte
@@ -139,6 +140,10 @@ func (o *outbox) flush() {
 		o.writing = false
 		o.queued -= freed
 		o.spare = b
+		if o.shrunk != nil {
+			close(o.shrunk)
+			o.shrunk = nil
+		}
 		if err != nil {
 			o.mu.Unlock()
 			o.close()
@@ -202,6 +207,28 @@ func (o *outbox) backlog() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.queued
+}
+
+// awaitBacklog waits until at most n bytes are not yet written. It returns false if ctx ends first. The caller must not be
+// the goroutine that has to flush them.
+func (o *outbox) awaitBacklog(ctx context.Context, n int) bool {
+	for {
+		o.mu.Lock()
+		if o.queued <= n {
+			o.mu.Unlock()
+			return true
+		}
+		if o.shrunk == nil {
+			o.shrunk = make(chan struct{})
+		}
+		shrunk := o.shrunk
+		o.mu.Unlock()
+		select {
+		case <-shrunk:
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // close drops the unwritten frames and all later pushes.

@@ -12,7 +12,7 @@ import (
 func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	isMember := m.Consumer.Kind == galgo.ConsumerGroup
-	if err != nil || isMember && !m.Partition.Present {
+	if err != nil || !c.knows(m.Consumer) || isMember && !m.Partition.Present {
 		c.respondEmptyPoll(r, 0, 0)
 		return
 	}

@@ -113,9 +113,9 @@ func (c *conn) serveRead(ctx context.Context, r *request) {
 		c.refuse(r, refusal(r.Command))
 		return
 	}
-	q, code := c.QueryNode(ctx, r.session), galgo.CodeOK
+	q, code := r.worker.QueryNode(ctx, r.session), galgo.CodeOK
 	if !staleReads[r.Command] {
-		q, code = c.Query(ctx, r.session)
+		q, code = r.worker.Query(ctx, r.session)
 	}
 	if code != galgo.CodeOK {
 		c.refuse(r, code)

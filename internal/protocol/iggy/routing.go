@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// In a cluster, a stable release of the Rust SDK uses a second connection for polls with auto commit and for offset
+// In a cluster, a stable release of protocol 0.11 uses a second connection for polls with auto commit and for offset
 // writes. It asks which node to use, signs in there under another client id, and attaches its first session to that
 // connection, which then acts as that session.
 //
@@ -25,7 +25,7 @@ type attachment struct{ to, session *broker.Session }
 // same error as the poll would.
 func (c *conn) getPollRouting(r *request) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
-	if err != nil || !m.AutoCommit {
+	if err != nil || !c.knows(m.Consumer) || !m.AutoCommit {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
@@ -40,7 +40,7 @@ func (c *conn) getPollRouting(r *request) {
 // getOffsetRouting responds with the node for an offset write.
 func (c *conn) getOffsetRouting(r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
-	if err != nil {
+	if err != nil || !c.knows(m.Consumer) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}

@@ -255,6 +255,9 @@ func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
 	}
 	h := wire.ReplyTo(head, galgo.CodeOK)
 	h.Client, h.Op, h.Commit = c.transportID(), o.op, o.op
+	if c.v012 {
+		h.Client, h.Committed = head.Client, o.op != 0
+	}
 	var body [24]byte
 	if head.Operation == wire.OperationSendMessages {
 		c.push(&h, wire.AppendSendConfirmations(body[:0], wire.SendConfirmation{

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // serve responds to a request or passes it to the node. It returns an error only when the
@@ -37,6 +38,8 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 	switch {
 	case r.Operation == wire.OperationRegister:
 		c.register(ctx, r)
+	case r.Command == wire.CommandBindSession && (c.v012 || !c.decided):
+		c.bind(ctx, r)
 	case r.session == nil:
 		c.serveUnbound(r)
 	case !r.session.Revalidate():
@@ -46,7 +49,11 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.EndSession(r.session)
 		c.refuseSession(r, r.session.Client, wire.EvictionInvalidRequestOperation)
 	case !r.whole && r.Operation != wire.OperationNonReplicated:
-		c.refuse(r, galgo.CodeInvalidCommand) // the body was too long and has been discarded
+		c.refuse(r, galgo.CodeInvalidCommand) // the body was too long or the operation unknown, and it has been discarded
+	case c.v012:
+		c.dispatch012(ctx, r)
+	case r.Command.Since012(), r.Operation == wire.OperationUpdateResource:
+		c.refuse(r, galgo.CodeInvalidCommand)
 	case r.RequestChecksum != [16]byte{} && (!r.whole || !r.ChecksumMatches(r.body)):
 		c.refuse(r, galgo.CodeInvalidFormat)
 	case r.Operation == wire.OperationLogout:
@@ -62,10 +69,42 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 	}
 }
 
+// dispatch012 serves a request of a session of protocol 0.12. Whatever may wait runs on a worker, except that writes
+// to a partition keep their order.
+func (c *conn) dispatch012(ctx context.Context, r *request) {
+	switch {
+	case !r.Operation.IsPartition() && r.EffectiveCommand().RetiredIn012():
+		c.refuse(r, galgo.CodeInvalidCommand)
+	case r.Operation.NeedsSession() && (r.Client != r.session.Client || r.Session != r.session.Epoch):
+		c.refuse(r, galgo.CodeUnauthenticated) // Its number would be recorded for another session.
+	case r.Operation == wire.OperationLogout:
+		c.logout(ctx, r)
+	case r.Operation.IsPartition() && !c.Reach(ctx, r.Context.MetadataOp):
+		c.refuse(r, galgo.CodeTransientNotAccepted)
+	case r.Operation.IsPartition():
+		c.serveWrite(r)
+	case r.Operation.IsMetadata():
+		c.workers.run(ctx, r, c.serveChange)
+	case r.Command == wire.CommandPing:
+		c.respond(r, nil)
+	case r.Command == wire.CommandCancelDeferred:
+		c.workers.cancel(r.Request)
+		transport.Finish(c.socket)
+	case r.Command == wire.CommandPollMessages, r.Command == wire.CommandPollDeferred:
+		c.workers.runPoll(ctx, r, c.pollDeferred)
+	case r.Command == wire.CommandFetchMessages:
+		c.workers.runPoll(ctx, r, c.fetch)
+	case r.Command == wire.CommandGetPartitionRoute:
+		c.workers.run(ctx, r, c.getRoute)
+	default:
+		c.workers.runRead(ctx, r, c.serveLocal)
+	}
+}
+
 // kind returns the request's category in metrics.
 func (r *request) kind() broker.Kind {
 	switch {
-	case r.Operation == wire.OperationRegister:
+	case r.isLogin():
 		return broker.KindLogin
 	case r.Operation == wire.OperationLogout:
 		return broker.KindLogout
@@ -77,7 +116,7 @@ func (r *request) kind() broker.Kind {
 		return broker.KindChange
 	}
 	switch r.Command {
-	case wire.CommandPollMessages, wire.CommandPollOnPrimary:
+	case wire.CommandPollMessages, wire.CommandPollOnPrimary, wire.CommandPollDeferred, wire.CommandFetchMessages:
 		return broker.KindPoll
 	case wire.CommandGetConsumerOffset:
 		return broker.KindOffset

@@ -143,12 +143,12 @@ func snapshot(q *broker.Query, m *wire.GetSnapshotRequest) ([]byte, galgo.Code) 
 
 // getDamage responds with the corruption that this node has found and repaired.
 func (c *conn) getDamage(ctx context.Context, r *request) {
-	damage, code := c.QueryNode(ctx, r.session).Corruption()
+	damage, code := r.worker.QueryNode(ctx, r.session).Corruption()
 	c.respondJSON(ctx, r, damage, code)
 }
 
 func (c *conn) getLevel(ctx context.Context, r *request) {
-	level, code := c.QueryNode(ctx, r.session).LevelStatus()
+	level, code := r.worker.QueryNode(ctx, r.session).LevelStatus()
 	c.respondJSON(ctx, r, level, code)
 }
 
@@ -167,7 +167,7 @@ func (c *conn) respondJSON(ctx context.Context, r *request, value any, code galg
 
 // getGroups responds with this node's status in each of its consensus groups.
 func (c *conn) getGroups(ctx context.Context, r *request) {
-	replica, groups, code := c.QueryNode(ctx, r.session).ConsensusGroups()
+	replica, groups, code := r.worker.QueryNode(ctx, r.session).ConsensusGroups()
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
@@ -201,7 +201,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
-	groups, code := c.QueryNode(ctx, r.session).StepDown(backend.StepDown(m))
+	groups, code := r.worker.QueryNode(ctx, r.session).StepDown(backend.StepDown(m))
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
@@ -215,7 +215,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 
 // respondBounded reserves memory for a body that may be long, and responds with it.
 func (c *conn) respondBounded(ctx context.Context, r *request, body []byte) {
-	q, ok := c.Reserve(ctx, r.session, len(body))
+	q, ok := r.worker.Reserve(ctx, r.session, len(body))
 	if !ok {
 		return
 	}

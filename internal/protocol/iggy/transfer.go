@@ -8,7 +8,7 @@ import (
 )
 
 func (c *conn) getTransfers(ctx context.Context, r *request) {
-	status, code := c.QueryNode(ctx, r.session).Transfers()
+	status, code := r.worker.QueryNode(ctx, r.session).Transfers()
 	c.respondJSON(ctx, r, status, code)
 }
 
@@ -16,7 +16,7 @@ func (c *conn) setTransferRate(ctx context.Context, r *request) {
 	rate, err := wire.DecodeTransferRate(r.body)
 	code := galgo.CodeInvalidCommand
 	if err == nil {
-		code = c.QueryNode(ctx, r.session).SetTransferRate(uint64(rate))
+		code = r.worker.QueryNode(ctx, r.session).SetTransferRate(uint64(rate))
 	}
 	if code != galgo.CodeOK {
 		c.refuse(r, code)

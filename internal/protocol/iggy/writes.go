@@ -11,12 +11,16 @@ import (
 // write completes; meanwhile the connection serves the next request.
 func (c *conn) serveWrite(r *request) {
 	code := galgo.CodeInvalidCommand
-	switch r.Operation {
-	case wire.OperationSendMessages:
+	switch {
+	case c.v012 && r.Operation == wire.OperationSendMessages:
+		code = c.sendChecked(r)
+	case c.v012:
+		code = c.writeOffsetChecked(r)
+	case r.Operation == wire.OperationSendMessages:
 		code = c.send(r)
-	case wire.OperationStoreConsumerOffset:
+	case r.Operation == wire.OperationStoreConsumerOffset:
 		code = c.storeOffset(r)
-	case wire.OperationDeleteConsumerOffset:
+	case r.Operation == wire.OperationDeleteConsumerOffset:
 		code = c.deleteOffset(r)
 	}
 	if code != galgo.CodeOK {
@@ -69,7 +73,7 @@ func codeOf(err error, otherwise galgo.Code) galgo.Code {
 
 func (c *conn) storeOffset(r *request) galgo.Code {
 	m, err := wire.DecodeStoreOffsetRequest(r.body)
-	if err != nil {
+	if err != nil || !c.knows(m.Consumer) {
 		return galgo.CodeResourceNotFound
 	}
 	target, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)
@@ -83,7 +87,7 @@ func (c *conn) storeOffset(r *request) galgo.Code {
 
 func (c *conn) deleteOffset(r *request) galgo.Code {
 	m, err := wire.DecodeDeleteOffsetRequest(r.body)
-	if err != nil {
+	if err != nil || !c.knows(m.Consumer) {
 		return galgo.CodeResourceNotFound
 	}
 	target, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)

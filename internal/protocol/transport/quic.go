@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -26,26 +28,80 @@ const noReplyMax = time.Minute
 var errNoReply = errors.New("transport: a request on a QUIC stream got no response")
 
 // quicServerConn is the server's end of a QUIC connection. Each stream carries one request and its
-// response. The server accepts the next stream only after it has written the previous response.
+// response. The server reads the next stream only after it has written the previous response, unless the client has
+// signed in for concurrent requests.
 type quicServerConn struct {
-	conn *quic.Conn
+	conn     *quic.Conn
+	accepted chan *quic.Stream // the streams that are not read yet
+	accept   sync.Once
+	signedIn atomic.Bool
 
 	// Used only by the reading goroutine.
-	reading *quic.Stream // carries the frame being read; nil between frames
-	frame   frameReader
+	last       *quicRequest // the request that was read last, in whole or in part
+	reading    *quic.Stream // carries the frame being read; nil between frames
+	frame      frameReader
+	concurrent bool
 
-	free chan struct{} // holds a token while no request waits for its response
+	responded chan struct{} // holds a token after a request has left waiting
 
 	mu            sync.Mutex
-	stream        *quic.Stream // carries the request that waits for its response; nil if there is none
-	headerRead    bool         // the header of that request is complete
+	waiting       []*quicRequest // the requests with a complete header and no response, oldest first
 	writeDeadline time.Time
 }
 
+type quicRequest struct {
+	stream *quic.Stream
+	header [wire.HeaderSize]byte
+}
+
 func newQUICServerConn(conn *quic.Conn) *quicServerConn {
-	r := &quicServerConn{conn: conn, free: make(chan struct{}, 1)}
-	r.free <- struct{}{}
-	return r
+	return &quicServerConn{conn: conn, accepted: make(chan *quic.Stream, streamsAhead), responded: make(chan struct{}, 1)}
+}
+
+// acceptStreams closes the connection of a peer that opens many streams before it has signed in. Each could make the
+// server buffer its initial window.
+func (r *quicServerConn) acceptStreams() {
+	for {
+		stream, err := r.conn.AcceptStream(context.Background())
+		if err != nil {
+			return
+		}
+		if len(r.accepted) == cap(r.accepted) && !r.signedIn.Load() {
+			r.conn.CloseWithError(quicProtocolViolation, "too many requests before the login")
+			return
+		}
+		select {
+		case r.accepted <- stream:
+		case <-r.conn.Context().Done():
+			return
+		}
+	}
+}
+
+// SignedIn tells a connection that its client has a session. With concurrent, its requests no longer wait for each other's
+// responses. Only the reader calls it, before it responds to the login. It does nothing unless the transport is QUIC.
+func SignedIn(conn Conn, concurrent bool) {
+	if r, ok := conn.(*quicServerConn); ok {
+		r.signedIn.Store(true)
+		r.concurrent = concurrent
+	}
+}
+
+// Finish ends the request that was read last, which gets no response. Only the reader calls it. It does nothing unless the
+// transport is QUIC.
+func Finish(conn Conn) {
+	if r, ok := conn.(*quicServerConn); ok {
+		r.take(func(w *quicRequest) bool { return w == r.last })
+		r.last.stream.Close()
+	}
+}
+
+// OnAbandon calls f when the request that was read last can no longer get a response, because it has one or the client has
+// stopped waiting. Only the reader calls it. It does nothing unless the transport is QUIC.
+func OnAbandon(conn Conn, f func()) {
+	if r, ok := conn.(*quicServerConn); ok {
+		context.AfterFunc(r.last.stream.Context(), f)
+	}
 }
 
 // Read never returns io.EOF, which would mean a half-close: a peer that has closed a QUIC
@@ -59,8 +115,9 @@ func (r *quicServerConn) Read(p []byte) (int, error) {
 	known := r.frame.known()
 	n, whole, err := r.frame.read(r.reading, p)
 	if !known && r.frame.known() {
+		r.last.header = r.frame.header
 		r.mu.Lock()
-		r.headerRead = true
+		r.waiting = append(r.waiting, r.last)
 		r.mu.Unlock()
 	}
 	if whole {
@@ -69,42 +126,66 @@ func (r *quicServerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// nextStream waits for the response to the previous request, and then for the next stream.
+// nextStream waits for the response to the previous request if it has to, and then for the next stream.
 func (r *quicServerConn) nextStream() error {
-	late := time.NewTimer(noReplyMax)
-	defer late.Stop()
-	select {
-	case <-r.free:
-	case <-r.conn.Context().Done():
-		return context.Cause(r.conn.Context())
-	case <-late.C:
-		return errNoReply
-	}
-	stream, err := r.conn.AcceptStream(context.Background())
-	if err != nil {
+	r.accept.Do(func() { go r.acceptStreams() })
+	if err := r.awaitResponse(); err != nil {
 		return err
 	}
-	r.reading = stream
-	r.frame.begin()
-	r.mu.Lock()
-	r.stream, r.headerRead = stream, false
-	r.mu.Unlock()
-	return nil
+	select {
+	case r.reading = <-r.accepted:
+		r.last = &quicRequest{stream: r.reading}
+		r.frame.begin()
+		return nil
+	case <-r.conn.Context().Done():
+		return context.Cause(r.conn.Context())
+	}
 }
 
-// release lets the reader accept the next stream. Further calls for the same stream do nothing.
-func (r *quicServerConn) release(stream *quic.Stream) {
+func (r *quicServerConn) awaitResponse() error {
+	if r.concurrent {
+		return nil
+	}
+	late := time.NewTimer(noReplyMax)
+	defer late.Stop()
+	for {
+		r.mu.Lock()
+		waits := len(r.waiting) > 0
+		r.mu.Unlock()
+		if !waits {
+			return nil
+		}
+		select {
+		case <-r.responded:
+		case <-r.conn.Context().Done():
+			return context.Cause(r.conn.Context())
+		case <-late.C:
+			return errNoReply
+		}
+	}
+}
+
+// take removes the oldest waiting request that matches, and returns its stream; nil if there is none.
+func (r *quicServerConn) take(matches func(*quicRequest) bool) *quic.Stream {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if stream != nil && r.stream == stream {
-		r.stream = nil
-		r.free <- struct{}{} // cannot block: nextStream took the token for this stream
+	i := slices.IndexFunc(r.waiting, matches)
+	if i < 0 {
+		return nil
 	}
+	stream := r.waiting[i].stream
+	stream.SetWriteDeadline(r.writeDeadline)
+	r.waiting = slices.Delete(r.waiting, i, i+1)
+	select {
+	case r.responded <- struct{}{}:
+	default:
+	}
+	return stream
 }
 
 func (r *quicServerConn) Write(p []byte) (int, error) { return writeFrames(r, p) }
 
-// WriteFrames writes the response to the waiting request. It drops all other frames, because they
+// WriteFrames writes responses to their waiting requests. It drops all other frames, because they
 // have no stream.
 func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
 	err := r.frame.dialect.responses.each(*pieces, r.writeResponse)
@@ -113,15 +194,10 @@ func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
 }
 
 func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
-	r.mu.Lock()
-	stream, deadline := r.stream, r.writeDeadline
-	matches := r.headerRead && r.frame.dialect.matches(frame[0], r.frame.header[:])
-	r.mu.Unlock()
-	if stream == nil || !matches {
+	stream := r.take(func(w *quicRequest) bool { return r.frame.dialect.matches(frame[0], w.header[:]) })
+	if stream == nil {
 		return nil
 	}
-	defer r.release(stream)
-	stream.SetWriteDeadline(deadline)
 	for _, p := range frame {
 		if _, err := stream.Write(p); err != nil {
 			if _, gone := errors.AsType[*quic.StreamError](err); gone {
@@ -130,22 +206,18 @@ func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
 			return err
 		}
 	}
-	return stream.Close()
+	stream.Close() // It fails only if the peer has cancelled the stream meanwhile.
+	return nil
 }
 
-// Drop resets the stream of the frame that was read last. The connection stays open.
+// Drop resets the stream of the frame that was read last, unless that is complete and has its response. The connection
+// stays open.
 func (r *quicServerConn) Drop() bool {
-	r.mu.Lock()
-	stream := r.stream
-	r.mu.Unlock()
-	for _, s := range []*quic.Stream{stream, r.reading} {
-		if s != nil {
-			s.CancelRead(quicProtocolViolation)
-			s.CancelWrite(quicProtocolViolation)
-		}
+	if r.take(func(w *quicRequest) bool { return w == r.last }) != nil || r.reading != nil {
+		r.last.stream.CancelRead(quicProtocolViolation)
+		r.last.stream.CancelWrite(quicProtocolViolation)
 	}
 	r.reading = nil
-	r.release(stream)
 	return r.conn.Context().Err() == nil
 }
 

@@ -22,9 +22,11 @@ const (
 	// handshakesTrusted is the number of pending handshakes at or above which new peers must validate their address
 	// with a Retry packet, which costs them a round trip.
 	handshakesTrusted = 64
-	// initialWindow is the initial flow control window in bytes. It limits what an unauthenticated
-	// peer can make the server buffer. The window grows as the server reads.
+	// initialWindow is the largest initial flow control window of a stream, in bytes. The window grows as the server reads.
 	initialWindow = 64 << 10
+	// unreadMax limits the initial windows of all streams of a connection together, and so what a client can make the server
+	// buffer. The kernel allows a TCP connection about as much.
+	unreadMax = 4352 << 10
 	// datagramMax is the upper limit of the initial packet size.
 	datagramMax = 1452
 	// streamsAhead is how many streams a client may open beyond QUICOptions.Streams. A stream
@@ -51,16 +53,20 @@ func (o QUICOptions) config() *quic.Config {
 	if idle == 0 {
 		idle = never
 	}
+	// The server reads one stream at a time. The streams that wait must not use up the window of the connection, or the
+	// one that is read would never complete. quic-go extends a window when a quarter of it has been read.
+	streams := int64(o.Streams) + streamsAhead
+	streamWindow := max(min(initialWindow, o.StreamWindow, min(unreadMax, o.Window/4*3)/streams), 1)
 	return &quic.Config{
 		HandshakeIdleTimeout:           max(o.HandshakeTime/2, time.Millisecond), // quic-go allows a whole handshake twice this time
 		MaxIdleTimeout:                 idle,
 		KeepAlivePeriod:                o.KeepAlive,
-		MaxIncomingStreams:             int64(o.Streams) + streamsAhead,
+		MaxIncomingStreams:             streams,
 		MaxIncomingUniStreams:          -1,
 		InitialPacketSize:              uint16(min(o.InitialMTU, datagramMax)),
-		InitialStreamReceiveWindow:     uint64(min(initialWindow, o.StreamWindow)),
+		InitialStreamReceiveWindow:     uint64(streamWindow),
 		MaxStreamReceiveWindow:         uint64(o.StreamWindow),
-		InitialConnectionReceiveWindow: uint64(min(initialWindow, o.Window)),
+		InitialConnectionReceiveWindow: uint64(streams * streamWindow * 4 / 3),
 		MaxConnectionReceiveWindow:     uint64(o.Window),
 	}
 }

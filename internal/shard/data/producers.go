@@ -24,6 +24,7 @@ const (
 // surplusProducers limits the sum of partition.Machine.Surplus over the groups of a shard.
 type surplusProducers struct {
 	*env
+	sessionEnded func(session uint64) bool // see Config
 
 	count    atomic.Int64 // written only by the event loop
 	lookedAt uint64
@@ -42,7 +43,7 @@ func (s *surplusProducers) measure(counted *int, now int) {
 // concurrent use.
 func (d *Shard) SurplusProducers() uint64 { return uint64(d.surplus.count.Load()) }
 
-// forget queues partition.OpForget in the groups that have expired producers and whose primary is
+// forget queues partition.OpForget and OpForgetSessions in the groups that have expired producers and whose primary is
 // this node.
 func (s *surplusProducers) forget() {
 	count := s.count.Load()
@@ -61,21 +62,31 @@ func (s *surplusProducers) forget() {
 	}
 	s.lookedAt = now
 	for _, g := range s.groups.sorted {
-		if !g.machine.WouldForget(forget) || !g.replica.Core().Serving() {
+		if !g.replica.Core().Serving() || len(g.queue) > s.groups.queueMax { // An earlier op may still be queued.
 			continue
 		}
-		if len(g.queue) > s.groups.queueMax { // an earlier OpForget is still queued
+		if g.machine.WouldForget(forget) {
+			s.enqueue(g, partition.OpForget, forget.Append(nil))
+		}
+		if s.sessionEnded == nil {
 			continue
 		}
-		g.takeOver()
-		g.queue = append(g.queue, queuedRequest{ // even in a full queue, because busy groups gain the most producers
-			admit: func(ts uint64) (vsr.Request, bool) {
-				return vsr.Request{Operation: partition.OpForget, Timestamp: ts, Body: forget.Append(nil)}, true
-			},
-			refuse: func(galgo.Code) {}, // the next check retries
-		})
-		s.groups.activate(g)
+		if ended := g.machine.EndedSessions(now, s.sessionEnded); len(ended) > 0 {
+			s.enqueue(g, partition.OpForgetSessions, ended.Append(nil))
+		}
 	}
+}
+
+// enqueue queues an op even if the queue is full, because busy groups gain the most producers.
+func (s *surplusProducers) enqueue(g *dataGroup, operation uint8, body []byte) {
+	g.takeOver()
+	g.queue = append(g.queue, queuedRequest{
+		admit: func(ts uint64) (vsr.Request, bool) {
+			return vsr.Request{Operation: operation, Timestamp: ts, Body: body}, true
+		},
+		refuse: func(galgo.Code) {}, // the next check retries
+	})
+	s.groups.activate(g)
 }
 
 // admits reports whether the shard has the capacity to track the idempotent batches of a client.

@@ -45,6 +45,12 @@ func (g *dataGroup) publishCatchingUp() {
 	}
 }
 
+// publishPrimary tells the readers of the group's statistics which replica is the primary.
+func (g *dataGroup) publishPrimary() {
+	replica, known := g.replica.Primary()
+	g.machine.Stats().SetPrimary(partition.Primary{View: uint32(g.replica.Core().View().View), Replica: replica, Known: known})
+}
+
 // NoteReported records that a client of this node has got the result of an op from a primary on
 // another node. Reads on this node must include that op from now on.
 func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
@@ -65,9 +71,14 @@ func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	d.groups.wake(g)
 }
 
-// Primary returns the primary of a group, and whether this replica has heard from it recently.
+// Primary returns the primary of a group, and whether this replica has heard from it recently. The
+// statistics of the group are then at least as new.
 func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
-	return d.primaryOf(d.requested(id))
+	g := d.requested(id)
+	if g != nil {
+		g.publishPrimary()
+	}
+	return d.primaryOf(g)
 }
 
 func (d *Shard) primaryOf(g *dataGroup) (uint8, bool) {

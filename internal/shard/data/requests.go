@@ -22,7 +22,7 @@ type queuedRequest struct {
 	needsRaise bool
 }
 
-// idempotentSum marks the header of an idempotent batch, so that backups and recovery treat it as
+// idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
 // the primary did.
 var idempotentSum = [16]byte{1}
 
@@ -58,8 +58,13 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: batch.Batch(req.Batch).IsCompressed(),
+		refuse: refuse, needsRaise: sendNeedsRaise(&req),
 	})
+}
+
+func sendNeedsRaise(req *partition.SendRequest) bool {
+	kind := partition.ProducerOf(req.Client).Kind
+	return batch.Batch(req.Batch).IsCompressed() || kind == partition.SharedProducer || kind == partition.StrictProducer
 }
 
 // stamp assigns offsets to a batch, and returns the op that appends it.
@@ -67,13 +72,18 @@ func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
 	if req.Idempotent {
-		r.RequestSum = idempotentSum
-		g.machine.Frontier().NoteInFlight(req.Client, req.Request)
+		g.markIdempotent(&r)
 	}
 	return r
 }
 
-// respondIfDuplicate responds to a retry of an idempotent batch that is committed or in flight, and
+// markIdempotent makes the partition recognise retries of a request that is about to be proposed.
+func (g *dataGroup) markIdempotent(r *vsr.Request) {
+	r.RequestSum = idempotentSum
+	g.machine.Frontier().NoteInFlight(r.Client, r.Request)
+}
+
+// respondIfDuplicate responds to a retry of an idempotent write that is committed or in flight, and
 // reports whether it did.
 func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
@@ -133,8 +143,18 @@ func (d *Shard) writeOffset(
 	if !ok {
 		return
 	}
+	idempotent := partition.ProducerOf(req.Client).Shared()
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
+			if idempotent && g.respondIfDuplicate(partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
+				done(partition.OffsetReply{Code: r.Code, Op: r.Op})
+			}) {
+				return vsr.Request{}, false
+			}
+			if idempotent && !d.surplus.admits(g, req.Client, ts) {
+				refuse(galgo.CodeTransientNotAccepted)
+				return vsr.Request{}, false
+			}
 			if allowed != nil {
 				if code := allowed(); code != galgo.CodeOK {
 					refuse(code)
@@ -155,12 +175,16 @@ func (d *Shard) writeOffset(
 			if op == partition.OpStoreOffset {
 				g.machine.Frontier().NoteStore(req.Offset)
 			}
-			return vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: op, Timestamp: ts, Body: body}, true
+			r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: op, Timestamp: ts, Body: body}
+			if idempotent {
+				g.markIdempotent(&r)
+			}
+			return r, true
 		},
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse,
+		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal,
 	})
 }
 

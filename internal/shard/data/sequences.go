@@ -2,7 +2,6 @@ package data
 
 import (
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -42,10 +41,12 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(partition.CodeGap)
 			case verdict == partition.Fenced:
 				refuse(partition.CodeFenced)
+			case verdict == partition.Unknown:
+				refuse(partition.CodeUnknown)
 			case !g.respondIfDuplicate(req, done): // the original was in flight and has already been forgotten
 				refuse(galgo.CodeTransientNotCommitted)
 			}
 		},
-		refuse: refuse, needsRaise: batch.Batch(req.Batch).IsCompressed(),
+		refuse: refuse, needsRaise: sendNeedsRaise(&req),
 	})
 }

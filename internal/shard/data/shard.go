@@ -84,7 +84,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	}
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
-	d.surplus = &surplusProducers{env: e}
+	d.surplus = &surplusProducers{env: e, sessionEnded: cfg.SessionEnded}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
 
@@ -148,6 +148,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.installer.turn(g)
 	g.runWaiting(false)
 	g.publishCatchingUp()
+	g.publishPrimary()
 	g.runReaders(d.pauses)
 	g.endWatches(false)
 	d.repairer.writePatches(g)

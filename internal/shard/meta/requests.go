@@ -67,6 +67,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		if err != nil {
 			return req, statusOf(req.Operation, galgo.CodeInvalidCommand), true
 		}
+		if by.Secret != (metadata.SecretHash{}) && view.Level() < schema.Level3 {
+			return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
+		}
 		reply, refused := responseOfLogin(view.CheckRegister(req.Client, req.User, by))
 		return req, reply, refused
 	case schema.OperationLogout, schema.OperationDetach:
@@ -75,6 +78,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationGroupWrite, schema.OperationMemberCommit:
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
+	case schema.OperationReportSessions:
+		_, err := metadata.DecodeSessionReport(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || view.Level() < schema.Level3
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
@@ -202,7 +208,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	case schema.OperationRegister:
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
-		schema.OperationRaiseLevel:
+		schema.OperationRaiseLevel, schema.OperationReportSessions:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

@@ -17,6 +17,9 @@ const (
 	CommandGetClusterMetadata     Command = 12
 	CommandDescribeOptions        Command = 13
 	CommandAttachSession          Command = 14
+	CommandBindSession            Command = 15
+	CommandUpdateResource         Command = 16
+	CommandGetMetadataChanges     Command = 17
 	CommandGetMe                  Command = 20
 	CommandGetClient              Command = 21
 	CommandGetClients             Command = 22
@@ -40,6 +43,10 @@ const (
 	CommandFlushUnsavedBuffer     Command = 102 // always refused: code 5
 	CommandGetPollRouting         Command = 103
 	CommandPollOnPrimary          Command = 104
+	CommandGetPartitionRoute      Command = 105
+	CommandPollDeferred           Command = 106
+	CommandCancelDeferred         Command = 108
+	CommandFetchMessages          Command = 109
 	CommandGetConsumerOffset      Command = 120
 	CommandStoreConsumerOffset    Command = 121
 	CommandDeleteConsumerOffset   Command = 122
@@ -109,6 +116,9 @@ var commandTable = []commandInfo{
 	{CommandGetClusterMetadata, "cluster.metadata", OperationNonReplicated, PlaneLocal},
 	{CommandDescribeOptions, "options.describe", OperationNonReplicated, PlaneLocal},
 	{CommandAttachSession, "consumer_session.attach", OperationNonReplicated, PlaneLocal},
+	{CommandBindSession, "session.bind", OperationNonReplicated, PlaneLocal},
+	{CommandUpdateResource, "resource.update", OperationUpdateResource, PlaneMetadata},
+	{CommandGetMetadataChanges, "metadata.changes", OperationNonReplicated, PlaneLocal},
 	{CommandGetMe, "me", OperationNonReplicated, PlaneLocal},
 	{CommandGetClient, "client.get", OperationNonReplicated, PlaneLocal},
 	{CommandGetClients, "client.list", OperationNonReplicated, PlaneLocal},
@@ -132,6 +142,10 @@ var commandTable = []commandInfo{
 	{CommandFlushUnsavedBuffer, "message.flush_unsaved_buffer", OperationNonReplicated, PlaneLocal},
 	{CommandGetPollRouting, "message.poll_routing", OperationNonReplicated, PlaneLocal},
 	{CommandPollOnPrimary, "message.poll_primary", OperationNonReplicated, PlaneLocal},
+	{CommandGetPartitionRoute, "partition.route", OperationNonReplicated, PlaneLocal},
+	{CommandPollDeferred, "message.poll_deferred", OperationNonReplicated, PlaneLocal},
+	{CommandCancelDeferred, "message.cancel_deferred", OperationNonReplicated, PlaneLocal},
+	{CommandFetchMessages, "message.fetch", OperationNonReplicated, PlaneLocal},
 	{CommandGetConsumerOffset, "consumer_offset.get", OperationNonReplicated, PlaneLocal},
 	{CommandStoreConsumerOffset, "consumer_offset.store", OperationStoreConsumerOffset, PlanePartition},
 	{CommandDeleteConsumerOffset, "consumer_offset.delete", OperationDeleteConsumerOffset, PlanePartition},
@@ -183,6 +197,26 @@ func (c Command) info() (commandInfo, bool) {
 func (c Command) Known() bool {
 	_, ok := c.info()
 	return ok
+}
+
+// Since012 reports whether protocol 0.12 has added the command.
+func (c Command) Since012() bool {
+	switch c {
+	case CommandBindSession, CommandUpdateResource, CommandGetMetadataChanges,
+		CommandGetPartitionRoute, CommandPollDeferred, CommandCancelDeferred, CommandFetchMessages:
+		return true
+	}
+	return false
+}
+
+// RetiredIn012 reports whether protocol 0.12 has removed the command.
+func (c Command) RetiredIn012() bool {
+	switch c {
+	case CommandAttachSession, CommandFlushUnsavedBuffer, CommandGetPollRouting, CommandPollOnPrimary, CommandGetOffsetRouting,
+		CommandUpdateUser, CommandUpdateStream, CommandPurgeStream, CommandUpdateTopic, CommandPurgeTopic:
+		return true
+	}
+	return false
 }
 
 // Operation returns the operation under which a client sends the command. For an unknown command

@@ -1,4 +1,4 @@
-// Package wire encodes and decodes version 0.11 of Iggy's binary protocol, for clients and servers. It does no I/O
+// Package wire encodes and decodes versions 0.11 and 0.12 of Iggy's binary protocol, for clients and servers. It does no I/O
 // besides ReadFrame. Messages use the format of package batch. Metadata requests and responses use the format of
 // package schema, as does the metadata log.
 //

@@ -90,7 +90,7 @@ type EvictionHeader struct {
 func Eviction(client galgo.ClientID, reason EvictionReason) EvictionHeader {
 	h := EvictionHeader{Client: client, Reason: reason}
 	if reason == EvictionIncompatibleProtocol {
-		h.VersionMax, h.VersionMin = VersionCurrent, VersionMin
+		h.VersionMax, h.VersionMin = VersionMax, VersionMin
 	}
 	return h
 }

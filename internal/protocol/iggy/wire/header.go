@@ -6,6 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/codec"
 )
 
 // HeaderSize is the length in bytes of every header.
@@ -57,7 +58,7 @@ func FrameCommandOf(header []byte) FrameCommand { return FrameCommand(header[off
 //	 61     1  replica          0
 //	 62    66  reserved
 //	128    16  client           not zero
-//	144    16  request checksum XXH3-64 of the body in the low 8 bytes, or 0
+//	144    16  request checksum XXH3-64 of the body in the low 8 bytes, or 0; from 0.12 on a random id
 //	160     8  timestamp        0, echoed
 //	168     8  request          number of the request
 //	176     1  operation
@@ -65,7 +66,8 @@ func FrameCommandOf(header []byte) FrameCommand { return FrameCommand(header[off
 //	184     8  session          0 before the login
 //	192     4  user             0; never trusted
 //	196     4  command code     with OperationNonReplicated, else 0
-//	200    56  reserved
+//	200    24  context          from 0.12 on; see PartitionContext
+//	224    32  reserved
 type RequestHeader struct {
 	Size            uint32
 	Client          galgo.ClientID
@@ -76,6 +78,7 @@ type RequestHeader struct {
 	Session         uint64
 	UserID          uint32
 	Command         Command // only with OperationNonReplicated
+	Context         PartitionContext
 }
 
 // DecodeRequestHeader reads the header of a request. It checks the frame kind and that the size
@@ -92,6 +95,7 @@ func DecodeRequestHeader(b []byte) (RequestHeader, error) {
 		Operation: Operation(b[176]),
 		Session:   le.Uint64(b[184:]),
 		UserID:    le.Uint32(b[192:]),
+		Context:   PartitionContext{le.Uint64(b[200:]), le.Uint64(b[208:]), le.Uint64(b[216:])},
 	}
 	copy(h.Client[:], b[128:])
 	copy(h.RequestChecksum[:], b[144:])
@@ -111,6 +115,7 @@ func (h *RequestHeader) Put(b []byte) {
 	b[176] = byte(h.Operation)
 	le.PutUint64(b[184:], h.Session)
 	le.PutUint32(b[192:], h.UserID)
+	h.Context.Append(b[:200])
 	if h.Operation == OperationNonReplicated {
 		le.PutUint32(b[196:], uint32(h.Command))
 	}
@@ -165,7 +170,10 @@ func RequestChecksum(body []byte) (sum [16]byte) {
 //	208     1  operation        see OperationInReply
 //	209     7  padding
 //	216     4  status           0, or the code of a denial, and then no body
-//	220    36  reserved
+//	220     1  committed        from 0.12 on: 1 if this is the final result of a replicated operation
+//	221     3  reserved
+//	224     8  incarnation      from 0.12 on: of the request
+//	232    24  reserved
 type ReplyHeader struct {
 	Cluster         [16]byte
 	Size            uint32
@@ -181,6 +189,8 @@ type ReplyHeader struct {
 	Request         uint64
 	Operation       Operation
 	Status          galgo.Code
+	Committed       bool
+	Incarnation     uint64
 }
 
 // Offsets of the request number in requests and in replies.
@@ -203,6 +213,7 @@ func ReplyTo(h *RequestHeader, status galgo.Code) ReplyHeader {
 		Request:         h.Request,
 		Operation:       h.Operation,
 		Status:          status,
+		Incarnation:     h.Context.Incarnation,
 	}
 	if status == galgo.CodeOK {
 		r.Operation = OperationInReply(h.Operation)
@@ -216,17 +227,19 @@ func DecodeReplyHeader(b []byte) (ReplyHeader, error) {
 		return ReplyHeader{}, err
 	}
 	h := ReplyHeader{
-		Size:      le.Uint32(b[offSize:]),
-		View:      le.Uint32(b[offView:]),
-		Release:   le.Uint32(b[offRelease:]),
-		Replica:   b[offReplica],
-		Context:   le.Uint64(b[offReplyContext:]),
-		Op:        le.Uint64(b[176:]),
-		Commit:    le.Uint64(b[184:]),
-		Timestamp: le.Uint64(b[192:]),
-		Request:   le.Uint64(b[offReplyRequest:]),
-		Operation: Operation(b[208]),
-		Status:    galgo.Code(le.Uint32(b[216:])),
+		Size:        le.Uint32(b[offSize:]),
+		View:        le.Uint32(b[offView:]),
+		Release:     le.Uint32(b[offRelease:]),
+		Replica:     b[offReplica],
+		Context:     le.Uint64(b[offReplyContext:]),
+		Op:          le.Uint64(b[176:]),
+		Commit:      le.Uint64(b[184:]),
+		Timestamp:   le.Uint64(b[192:]),
+		Request:     le.Uint64(b[offReplyRequest:]),
+		Operation:   Operation(b[208]),
+		Status:      galgo.Code(le.Uint32(b[216:])),
+		Committed:   b[220] == 1,
+		Incarnation: le.Uint64(b[224:]),
 	}
 	copy(h.Cluster[:], b[offCluster:])
 	copy(h.RequestChecksum[:], b[128:])
@@ -250,6 +263,8 @@ func (h *ReplyHeader) Put(b []byte) {
 	le.PutUint64(b[offReplyRequest:], h.Request)
 	b[208] = byte(h.Operation)
 	le.PutUint32(b[216:], uint32(h.Status))
+	codec.AppendBool(b[:220], h.Committed)
+	le.PutUint64(b[224:], h.Incarnation)
 }
 
 func (h *ReplyHeader) Append(b []byte) []byte {

@@ -53,7 +53,7 @@ const PollPrefixSize = 16
 // frameMax bytes. Every protocol rejects a larger batch, because clients could not poll it.
 func PollBatchesMax(frameMax int) int { return frameMax - HeaderSize - PollPrefixSize }
 
-// PollPrefix starts the body of every poll; batches follow.
+// PollPrefix starts the body of every poll. From protocol 0.12 on a PartitionContext follows, and then the batches.
 //
 //	off  size  field
 //	  0     4  partition

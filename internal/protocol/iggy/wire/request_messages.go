@@ -94,8 +94,16 @@ func (r PollMessagesRequest) Append(b []byte) []byte {
 // poll of partition 0.
 func DecodePollMessagesRequest(body []byte) (PollMessagesRequest, error) {
 	c := codec.NewReader("poll messages", body)
-	r := PollMessagesRequest{
-		Consumer:   c.Consumer(),
+	r := readPoll(&c)
+	if c.Err() != nil {
+		return PollMessagesRequest{}, c.Err()
+	}
+	return r, nil
+}
+
+func readPoll(c *codec.Reader) PollMessagesRequest {
+	return PollMessagesRequest{
+		Consumer:   c.ConsumerUpTo(galgo.ConsumerExternal),
 		Stream:     c.Identifier("stream"),
 		Topic:      c.Identifier("topic"),
 		Partition:  c.OptionalPartition(),
@@ -103,10 +111,6 @@ func DecodePollMessagesRequest(body []byte) (PollMessagesRequest, error) {
 		Count:      c.Uint32("count"),
 		AutoCommit: c.Bool("auto commit"),
 	}
-	if c.Err() != nil {
-		return PollMessagesRequest{}, c.Err()
-	}
-	return r, nil
 }
 
 // FlushRequest asks for buffered messages to be written: [ident stream]

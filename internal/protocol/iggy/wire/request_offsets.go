@@ -30,7 +30,7 @@ func (r GetOffsetRequest) Append(b []byte) []byte {
 func DecodeGetOffsetRequest(body []byte) (GetOffsetRequest, error) {
 	c := codec.NewReader("get consumer offset", body)
 	r := GetOffsetRequest{
-		Consumer:  c.Consumer(),
+		Consumer:  c.ConsumerUpTo(galgo.ConsumerExternal),
 		Stream:    c.Identifier("stream"),
 		Topic:     c.Identifier("topic"),
 		Partition: c.OptionalPartition(),
@@ -62,7 +62,7 @@ func (r StoreOffsetRequest) Append(b []byte) []byte {
 func DecodeStoreOffsetRequest(body []byte) (StoreOffsetRequest, error) {
 	c := codec.NewReader("store consumer offset", body)
 	r := StoreOffsetRequest{
-		Consumer:  c.Consumer(),
+		Consumer:  c.ConsumerUpTo(galgo.ConsumerExternal),
 		Stream:    c.Identifier("stream"),
 		Topic:     c.Identifier("topic"),
 		Partition: c.OptionalPartition(),
@@ -93,7 +93,7 @@ func (r DeleteOffsetRequest) Append(b []byte) []byte {
 func DecodeDeleteOffsetRequest(body []byte) (DeleteOffsetRequest, error) {
 	c := codec.NewReader("delete consumer offset", body)
 	r := DeleteOffsetRequest{
-		Consumer:  c.Consumer(),
+		Consumer:  c.ConsumerUpTo(galgo.ConsumerExternal),
 		Stream:    c.Identifier("stream"),
 		Topic:     c.Identifier("topic"),
 		Partition: c.OptionalPartition(),

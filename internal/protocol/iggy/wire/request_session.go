@@ -30,19 +30,21 @@ type TokenLogin struct {
 // request holds each of them that parses: a server tries Password first, and Token if the password is refused. A
 // request to be sent holds exactly one.
 //
-//	u32 version, name SDK, name SDK version, then
+//	u32 version, name SDK, name SDK version, from 0.12 on 32 bytes of secret, then
 //	password form: name username, u8 length and password, u32 length and context
 //	token form:    u8 length and token, u32 length and context
 type RegisterRequest struct {
 	Client   ClientVersion
+	Secret   [SecretSize]byte
 	Password *PasswordLogin
 	Token    *TokenLogin
 }
 
 func (r RegisterRequest) Append(b []byte) []byte {
-	b = le.AppendUint32(b, uint32(r.Client.Protocol))
-	b = codec.AppendBytes8(b, r.Client.SDKName)
-	b = codec.AppendBytes8(b, r.Client.SDKVersion)
+	b = r.Client.Append(b)
+	if r.Client.Is012() {
+		b = append(b, r.Secret[:]...)
+	}
 	if r.Password != nil {
 		b = codec.AppendBytes8(b, r.Password.Username)
 		b = codec.AppendBytes8(b, r.Password.Password)
@@ -111,6 +113,9 @@ func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 		return RegisterRequest{}, err
 	}
 	r := RegisterRequest{Client: v}
+	if v.Is012() {
+		r.Secret, rest, _ = CutSecret(rest)
+	}
 	r.Password, r.Token = DecodeLogin(rest)
 	if r.Password == nil && r.Token == nil {
 		return RegisterRequest{}, &codec.DecodeError{Body: "sign-in", Field: "credentials", Offset: len(body) - len(rest), Reason: "neither password nor token"}
@@ -118,9 +123,58 @@ func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 	return r, nil
 }
 
-// IsStable reports whether the client is a stable release of the Rust SDK. Stable releases know more error codes than
-// earlier builds: which resource is missing when an offset is read or deleted, and that a partition has too many
-// consumer offsets.
-func (v ClientVersion) IsStable() bool {
-	return v.SDKName == "rust-sdk" && !strings.Contains(v.SDKVersion, "-")
+// IsStable reports whether the client is a stable release, and not a development build. Stable releases know more error
+// codes than earlier builds: which resource is missing when an offset is read or deleted, and that a partition has too
+// many consumer offsets.
+func (v ClientVersion) IsStable() bool { return !strings.Contains(v.SDKVersion, "-") }
+
+// Is012 reports whether the client speaks protocol 0.12.
+func (v ClientVersion) Is012() bool { return v.Protocol >= Version012 }
+
+// HasInterimLayouts reports whether the client is a development build that sends an accepted number, but was made
+// before the layouts of 0.12 were final.
+func (v ClientVersion) HasInterimLayouts() bool {
+	return v.Is012() && v.Protocol < VersionMax && strings.Contains(v.SDKVersion, "-edge")
+}
+
+func (v ClientVersion) Append(b []byte) []byte {
+	return codec.AppendBytes8(codec.AppendBytes8(le.AppendUint32(b, uint32(v.Protocol)), v.SDKName), v.SDKVersion)
+}
+
+// SecretSize is the length in bytes of the secret with which a client of 0.12 binds connections to its session.
+const SecretSize = 32
+
+// CutSecret splits what follows the client version in a login of 0.12 into the secret and the credentials.
+func CutSecret(rest []byte) (secret [SecretSize]byte, credentials []byte, ok bool) {
+	if len(rest) < SecretSize {
+		return secret, nil, false
+	}
+	return [SecretSize]byte(rest), rest[SecretSize:], true
+}
+
+// BindRequest puts a session on one more connection: the client version as in a login, [16 client][u64 session]
+// [u64 metadata op][32 secret].
+type BindRequest struct {
+	Version ClientVersion
+	SessionRef
+	Secret [SecretSize]byte
+}
+
+func (r BindRequest) Append(b []byte) []byte {
+	return append(r.SessionRef.Append(r.Version.Append(b)), r.Secret[:]...)
+}
+
+// DecodeBindRequest reads the body. The session may be 0.
+func DecodeBindRequest(body []byte) (BindRequest, error) {
+	v, rest, err := DecodeClientVersion(body)
+	if err != nil {
+		return BindRequest{}, err
+	}
+	c := codec.NewReader("bind session", rest)
+	r := BindRequest{Version: v, SessionRef: readSessionRef(&c)}
+	copy(r.Secret[:], c.Bytes("secret", SecretSize))
+	if c.Err() != nil {
+		return BindRequest{}, c.Err()
+	}
+	return r, nil
 }

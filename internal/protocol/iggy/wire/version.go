@@ -6,11 +6,16 @@ import "fmt"
 // bits each. Pre-release tags are not part of it.
 type Version uint32
 
-// The protocol versions that galgo supports. A client is accepted from VersionMin on, as long as its major and minor
-// version are not above those of VersionCurrent. The eviction of any other client carries both constants.
+// The protocol versions that galgo supports. A client is accepted from VersionMin to VersionMax. The eviction of any
+// other client carries both constants.
 const (
+	// VersionCurrent is what galgo's own client speaks.
 	VersionCurrent Version = 11 << versionPatchBits // 0.11.0
-	VersionMin     Version = VersionCurrent &^ versionPatchMask
+	VersionMin     Version = VersionCurrent
+	// Version012 is the first version with shared sessions and concurrent requests. The clients of one release send
+	// it or VersionMax, and mean the same layouts.
+	Version012 Version = 12 << versionPatchBits
+	VersionMax Version = Version012 + 2
 
 	versionPatchBits = 10
 	versionPatchMask = 1<<versionPatchBits - 1
@@ -25,9 +30,7 @@ func PackVersion(major, minor, patch uint32) Version {
 }
 
 // Accepted reports whether a client of version v may sign in.
-func (v Version) Accepted() bool {
-	return v >= VersionMin && v>>versionPatchBits <= VersionCurrent>>versionPatchBits
-}
+func (v Version) Accepted() bool { return v >= VersionMin && v <= VersionMax }
 
 // String is the version in digits and dots.
 func (v Version) String() string {

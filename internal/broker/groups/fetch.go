@@ -1,0 +1,289 @@
+package groups
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/batch"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// Position says to which offsets and to which owner a request refers. A field of 0 is not checked.
+type Position struct {
+	Incarnation uint64 // see metadata.Partition.Incarnation
+	OwnerEpoch  uint64 // of the member of a group; 0 for other consumers
+}
+
+// check compares the position of a request with the current one.
+func (want Position) check(now Position, owns bool) galgo.Code {
+	switch {
+	case want.Incarnation != 0 && want.Incarnation != now.Incarnation:
+		return galgo.CodeHistoryUnavailable
+	case !owns, want.OwnerEpoch != 0 && want.OwnerEpoch != now.OwnerEpoch:
+		return galgo.CodeConsumerGroupPartitionNotOwned
+	}
+	return galgo.CodeOK
+}
+
+// Fetch is a request for the messages of several partitions of a topic, which may wait for them.
+type Fetch struct {
+	Consumer      galgo.Consumer
+	Stream, Topic galgo.Identifier
+	Targets       []Target // are read in this order
+	// Count and Bytes limit the messages and the batches of all targets together. A first message that is larger is
+	// returned alone, unless Strict is set: its target then fails with CodeInvalidSizeBytes.
+	Count  uint32
+	Bytes  int
+	Strict bool
+	// Wait is how long to wait until the targets have MinCount messages, or about Bytes.
+	Wait     time.Duration
+	MinCount uint32
+	// Cancel, which may be nil, ends the wait, and the fetch then reads and commits nothing. It must end when the
+	// context of the call does.
+	Cancel context.Context
+	Commit bool // see Poll
+	Copied bool // see Poll
+	// BeforeRead, which may be nil, is called before messages are read, and may wait. If it returns false, the fetch fails
+	// with CodeTransientNotAccepted. AfterEmptyRead follows it if the fetch goes on waiting.
+	BeforeRead     func() bool
+	AfterEmptyRead func()
+	// Refuse, which may be nil, returns a code with which a target fails although it could be read.
+	Refuse func(*metadata.Partition) galgo.Code
+}
+
+// Target is one partition of a Fetch.
+type Target struct {
+	Partition uint32
+	Strategy  galgo.PollingStrategy
+	Bytes     int // limit on its batches; 0 for none but that of the fetch
+	Expect    Position
+}
+
+// Section is the result of one Target.
+type Section struct {
+	Partition uint32
+	Code      galgo.Code // with an error, no offset was stored and the other fields are not set
+	Position  Position
+	Op        uint64          // of the metadata from which the position was read
+	Current   uint64          // offset of the last message of the partition; 0 if it is empty
+	Messages  *fetch.Messages // nil if there are none
+}
+
+// Sections are the results of a Fetch, in the order of its targets.
+type Sections []Section
+
+// Release frees the messages.
+func (all Sections) Release() {
+	for i := range all {
+		all[i].drop(all[i].Code)
+	}
+}
+
+func (s *Section) drop(code galgo.Code) {
+	if s.Messages != nil {
+		s.Messages.Release()
+	}
+	s.Code, s.Messages = code, nil
+}
+
+// fetching is the state of one call of Fetch.
+type fetching struct {
+	*Fetch
+	c        *Consumer
+	who      Caller
+	bytes    int // Fetch.Bytes within the limit of the node
+	view     *metadata.View
+	cursors  []cursor
+	sections Sections
+}
+
+// cursor is the state of a fetch in one partition.
+type cursor struct {
+	pollSource
+	request backend.PollRequest // of the last read
+	// from is an offset below which the target has no message. It only decides when a read is worthwhile, so it may be too low.
+	from uint64
+	// end and arrived are from the statistics that were taken before the last read.
+	end, arrived uint64
+	ready        bool // a read may find messages
+	present      bool // this node has a replica of the partition
+
+	watched atomic.Bool
+	unwatch func()
+}
+
+// Fetch reads messages. It returns when the targets have enough of them, when one fails, or when the wait is over. With
+// CodeOK the caller must release the sections. It fails with CodeDeferredPollCapacityExceeded if it would have to wait,
+// and too many polls are waiting.
+func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Sections, galgo.Code) {
+	n := len(request.Targets)
+	f := &fetching{Fetch: request, c: c, who: who, bytes: min(request.Bytes, c.cfg.Polls.BytesMax), cursors: make([]cursor, n), sections: make(Sections, n)}
+	code := f.resolve()
+	switch {
+	case code != galgo.CodeOK:
+	case f.Wait > 0:
+		code = f.wait(ctx)
+	default:
+		for i := range f.cursors {
+			f.cursors[i].ready = true
+		}
+		_, code = f.read(ctx)
+	}
+	if code != galgo.CodeOK {
+		return nil, code
+	}
+	return f.sections, galgo.CodeOK
+}
+
+// resolve looks the targets up in the current metadata. It returns the errors that concern all of them.
+func (f *fetching) resolve() galgo.Code {
+	view := f.c.cfg.Backend.View()
+	switch {
+	case !f.c.cfg.Backend.Current():
+		return galgo.CodeTransientNotAccepted
+	case view == f.view:
+		return galgo.CodeOK
+	case f.Consumer.Kind == galgo.ConsumerExternal:
+		return galgo.CodeFeatureUnavailable
+	}
+	t, code := fetch.FindTopic(view, f.Stream, f.Topic)
+	if code != galgo.CodeOK {
+		return code
+	}
+	if !view.Allows(f.who.Actor, metadata.RulePoll, t.Stream, t.ID) {
+		return galgo.CodeUnauthorized
+	}
+	key, g, code := offsetKey(view, t, f.Consumer)
+	if code != galgo.CodeOK {
+		return code
+	}
+	for i := range f.Targets {
+		p, exists := view.Partition(t, f.Targets[i].Partition)
+		s := Section{Partition: f.Targets[i].Partition, Code: galgo.CodePartitionNotFound}
+		if exists {
+			f.cursors[i].pollSource = pollSource{p, g, key}
+			s = f.check(view, i)
+		}
+		f.sections[i] = s
+	}
+	f.view = view
+	return galgo.CodeOK
+}
+
+// check returns the section of a target that exists, without messages.
+func (f *fetching) check(view *metadata.View, i int) Section {
+	from, want := &f.cursors[i], f.Targets[i].Expect
+	s, owns := Section{Partition: from.partition.ID, Position: Position{Incarnation: from.partition.Incarnation()}, Op: view.Op()}, true
+	if from.group != nil {
+		s.Position.OwnerEpoch, _ = from.group.OwnerEpoch(f.who.Member, s.Partition)
+		owns = from.group.MayPoll(f.who.Member, s.Partition)
+	}
+	if f.view != nil { // The fetch has waited for the messages of one incarnation, even if the client has named none.
+		want.Incarnation = f.sections[i].Position.Incarnation
+	}
+	s.Code = want.check(s.Position, owns)
+	if s.Code == galgo.CodeOK && f.Refuse != nil {
+		s.Code = f.Refuse(from.partition)
+	}
+	if s.Code != galgo.CodeOK {
+		return Section{Partition: s.Partition, Code: s.Code}
+	}
+	return s
+}
+
+// read reads the targets that are ready, and commits. It reports whether any has messages or has failed.
+func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
+	if f.BeforeRead != nil && !f.BeforeRead() {
+		return false, galgo.CodeTransientNotAccepted
+	}
+	count, bytes, holding := f.Count, f.bytes, false
+	for i := range f.sections {
+		s := &f.sections[i]
+		if s.Code == galgo.CodeOK && f.cursors[i].ready && (!holding || count > 0 && bytes > batch.HeaderSize) {
+			f.readTarget(ctx, i, count, bytes, holding)
+		}
+		if s.Messages != nil {
+			count, bytes, holding = count-s.Messages.Count, bytes-s.Messages.Bytes, true
+		}
+		found = found || s.Messages != nil || s.Code != galgo.CodeOK
+	}
+	if ctx.Err() != nil || f.Cancel != nil && f.Cancel.Err() != nil { // Nobody may be left to receive what would be committed.
+		f.sections.Release()
+		return true, galgo.CodeOK
+	}
+	if holding && f.Commit {
+		f.commit(ctx)
+	}
+	for i := range f.sections {
+		if m := f.sections[i].Messages; m != nil {
+			f.c.cfg.Delivered(int(m.Count), m.Bytes)
+		}
+	}
+	return found, galgo.CodeOK
+}
+
+// readTarget reads one partition. Behind the messages of another target, it leaves whatever does not succeed for the
+// next fetch.
+func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes int, holding bool) {
+	t, from, s := &f.Targets[i], &f.cursors[i], &f.sections[i]
+	if t.Bytes > 0 {
+		bytes = min(bytes, t.Bytes)
+	}
+	r := fetch.Request{
+		PollRequest: backend.PollRequest{Kind: f.Consumer.Kind, Strategy: t.Strategy, Count: count, Bytes: bytes},
+		Copied:      f.Copied, Strict: f.Strict || holding, Holding: holding,
+	}
+	m, code := f.c.read(ctx, &f.who, f.view, from.pollSource, &r)
+	switch {
+	case holding && (code == galgo.CodeInvalidSizeBytes || code.Retriable()):
+	case code != galgo.CodeOK:
+		*s = Section{Partition: s.Partition, Code: code}
+	case m.Count == 0:
+		s.Current, from.from = m.Current, max(from.from, from.end)
+		m.Release()
+	case m.Generation() != from.partition.PurgeGeneration: // The partition and the metadata disagree until both have applied a purge.
+		m.Release()
+		*s = Section{Partition: s.Partition, Code: galgo.CodeTransientNotAccepted}
+	default:
+		s.Current, s.Messages, from.request = m.Current, m, r.PollRequest
+	}
+}
+
+// commit stores the offsets of all sections at once. It withholds the messages of a section whose offset is certainly not
+// stored. If the outcome is unknown they are delivered, since the next fetch might skip them.
+func (f *fetching) commit(ctx context.Context) {
+	codes := make([]atomic.Uint32, len(f.sections))
+	await.Call(ctx, f.c.waiter, func(done func(struct{})) {
+		pending := new(atomic.Int64)
+		finish := func() {
+			if pending.Add(-1) == 0 {
+				done(struct{}{})
+			}
+		}
+		pending.Add(1)
+		defer finish()
+		for i := range f.sections {
+			if m := f.sections[i].Messages; m != nil {
+				pending.Add(1)
+				f.c.commitPolled(&f.who, &f.cursors[i].request, m, func(r partition.OffsetReply) {
+					codes[i].Store(uint32(r.Code))
+					finish()
+				})
+			}
+		}
+	}, nil)
+	for i := range codes {
+		switch code := galgo.Code(codes[i].Load()); code {
+		case galgo.CodeInvalidOffset: // The partition was purged, which the next fetch reports.
+			f.sections[i].drop(galgo.CodeTransientNotAccepted)
+		case galgo.CodeTransientNotAccepted, galgo.CodeConsumerGroupPartitionNotOwned, galgo.CodeTooManyConsumerOffsets:
+			f.sections[i].drop(code)
+		}
+	}
+}

@@ -1,0 +1,136 @@
+package groups
+
+import (
+	"context"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/partition"
+)
+
+const (
+	// recheckInterval is how often a waiting fetch looks at the metadata and at the state of its node. Messages wake it at once.
+	recheckInterval = time.Second
+	// startingInterval replaces it while a partition is so new that this node cannot watch it.
+	startingInterval = 20 * time.Millisecond
+)
+
+// wait reads once the statistics of the partitions show enough messages. Until then it reads nothing and holds no memory
+// for messages.
+func (f *fetching) wait(ctx context.Context) galgo.Code {
+	clock, woken, waiting := f.c.cfg.Clock, await.NewSignal(), f.Cancel
+	deadline := clock.Now().Add(min(f.Wait, f.c.cfg.Polls.WaitMax))
+	if waiting == nil {
+		waiting = ctx
+	}
+	defer f.stopWatches()
+	f.locate(ctx)
+	for counted := false; ; counted = true {
+		last := !clock.Now().Before(deadline)
+		if enough := f.measure(); enough || last {
+			if found, code := f.read(ctx); found || last || code != galgo.CodeOK {
+				return code
+			}
+			if f.AfterEmptyRead != nil {
+				f.AfterEmptyRead()
+			}
+		}
+		if !counted {
+			end := f.c.waiting.begin(&f.who, len(f.Targets))
+			if end == nil {
+				return galgo.CodeDeferredPollCapacityExceeded
+			}
+			defer end()
+		}
+		next := clock.Now().Add(f.watch(woken))
+		if deadline.Before(next) {
+			next = deadline
+		}
+		f.c.waiter.Flush()
+		clock.Wait(waiting, woken, next)
+		f.c.waiter.Begin()
+		if waiting.Err() != nil {
+			return galgo.CodeOK
+		}
+		if !f.who.Login.Revalidate() {
+			return galgo.CodeUnauthenticated
+		}
+		if code := f.resolve(); code != galgo.CodeOK {
+			return code
+		}
+	}
+}
+
+// locate finds the offset at which each target starts. If it fails, the offset is 0, and the read reports the cause.
+func (f *fetching) locate(ctx context.Context) {
+	for i := range f.Targets {
+		from := &f.cursors[i]
+		switch strategy := f.Targets[i].Strategy; {
+		case f.sections[i].Code != galgo.CodeOK:
+		case strategy.Kind == galgo.PollFromOffset:
+			from.from = strategy.Value
+		case strategy.Kind == galgo.PollFromTimestamp:
+			spot, _, _ := f.c.fetcher.Peek(ctx, from.partition, strategy, false)
+			from.from = spot.Offset
+		case strategy.Kind == galgo.PollNext:
+			r := f.c.awaitOffset(ctx, func(done func(partition.OffsetReply)) {
+				f.c.offsets.read(from.partition.Group, f.Consumer.Kind, from.key, done)
+			})
+			if r.Code == galgo.CodeOK && r.Found {
+				from.from = r.Stored + 1
+			}
+		}
+	}
+}
+
+// measure marks the targets that may have messages, and reports whether it is time to read.
+func (f *fetching) measure() (enough bool) {
+	var count, bytes uint64
+	for i := range f.cursors {
+		from, s := &f.cursors[i], &f.sections[i]
+		if s.Code != galgo.CodeOK {
+			enough = true
+			continue
+		}
+		var stats partition.Snapshot
+		stats, from.present = f.c.cfg.Backend.Stats(from.partition.Group)
+		n := stats.EndOffset - min(stats.EndOffset, max(from.from, stats.FirstOffset))
+		size := n * uint64(fetch.MeanSize(&stats))
+		// A replica that cannot serve reads must not look like an idle one.
+		doubtful := from.present && (stats.Behind || stats.CatchingUp || !stats.Primary.Known)
+		from.end, from.arrived, from.ready, s.Current = stats.EndOffset, stats.Arrived, n > 0 || doubtful, stats.CurrentOffset
+		if stats.Generation != from.partition.PurgeGeneration {
+			from.end = 0 // These are the offsets of another incarnation.
+		}
+		count, bytes = count+n, bytes+size
+		enough = enough || doubtful || f.Targets[i].Bytes > 0 && size >= uint64(f.Targets[i].Bytes)
+	}
+	return enough || count >= uint64(max(f.MinCount, 1)) || bytes >= uint64(f.bytes)
+}
+
+// watch makes the messages that have arrived since measure wake the fetch. It returns how long the fetch may sleep.
+func (f *fetching) watch(woken await.Signal) time.Duration {
+	sleep := recheckInterval
+	for i := range f.cursors {
+		switch from := &f.cursors[i]; {
+		case !from.present:
+			sleep = startingInterval
+		case from.watched.CompareAndSwap(false, true):
+			from.unwatch = f.c.cfg.Backend.Watch(from.partition.Group, from.arrived+1, func() {
+				from.watched.Store(false)
+				woken.Notify()
+			})
+		}
+	}
+	return sleep
+}
+
+func (f *fetching) stopWatches() {
+	for i := range f.cursors {
+		if from := &f.cursors[i]; from.watched.Load() {
+			from.unwatch()
+		}
+	}
+}

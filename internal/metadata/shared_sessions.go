@@ -1,0 +1,200 @@
+package metadata
+
+import (
+	"crypto/sha256"
+	"iter"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// A shared session may be on several connections and nodes at once, and outlives them. A client that knows its
+// secret binds further connections to it, which the log does not record.
+//
+// One node that has a connection is the session's home. When that node no longer uses the session, or fails, the
+// session is detached, but keeps its memberships. Another node that uses it then becomes its home. A session that stays
+// detached for the session timeout ends. So a session in use writes nothing to the log, and no replica needs a clock.
+
+// SecretHash is the SHA-256 of a client id and the secret that the client has chosen for its session.
+type SecretHash [32]byte
+
+// HashSecret returns the value under which the metadata keeps the secret of a shared session.
+func HashSecret(client galgo.ClientID, secret [32]byte) SecretHash {
+	return sha256.Sum256(append(client[:], secret[:]...))
+}
+
+// Sharing is the part of a client table entry that only a shared session has.
+type Sharing struct {
+	Secret SecretHash
+	// Token is the op that made the access token of the login, or 0. Deleting that token ends the session.
+	Token uint64
+	// DetachedAt is the op that detached the session, or 0 while it is attached.
+	DetachedAt uint64
+}
+
+const sharingSize = 4 + 32 + 8 + 8
+
+func (c Credential) sharing() Sharing {
+	s := Sharing{Secret: c.Secret}
+	if c.Secret != (SecretHash{}) && c.Kind == CredentialToken {
+		s.Token = c.Op
+	}
+	return s
+}
+
+// IsShared reports whether the session is shared.
+func (c *Client) IsShared() bool { return c.Sharing.Secret != SecretHash{} }
+
+// isDisconnected reports whether the session has lost the only connection that it can have.
+func (c *Client) isDisconnected() bool { return c.Detached && !c.IsShared() }
+
+// SharedSessions yields the shared sessions, oldest first.
+func (ct *clientTable) SharedSessions() iter.Seq[*Client] {
+	return func(yield func(*Client) bool) {
+		ct.shared.all(func(_ uint64, slot uint32) bool {
+			c, _ := ct.get(slot)
+			return yield(c)
+		})
+	}
+}
+
+// SharedSessionEnded reports whether a shared session has ended. It is false for one that is newer than the view.
+func (v *View) SharedSessionEnded(session uint64) bool {
+	return session <= v.s.applied && !v.s.clients.shared.has(session)
+}
+
+// endSharedSessions removes the shared sessions that match, and returns their clients.
+func (s *state) endSharedSessions(matches func(*Client) bool) (ended []galgo.ClientID) {
+	var gone []*Client
+	for c := range s.clients.SharedSessions() {
+		if matches(c) {
+			gone, ended = append(gone, c), append(ended, c.ID)
+		}
+	}
+	for _, c := range gone {
+		s.clients.remove(c)
+	}
+	s.leaveAll(ended...)
+	return ended
+}
+
+// SessionReport is the body of schema.OperationReportSessions. A report that is late or repeated does no harm,
+// because the next one corrects it long before a session can end.
+//
+//	off  size  field
+//	  0     1  version  1
+//	  1     1  replica  of the reporting node
+//	  2     8  boot     its boot number; 0 without a cluster
+//	 10     8  expired  op up to which detached sessions end; 0 for none
+//	 18     4  used     count, at most 1024; then a session number of 8 bytes each
+//	        4  unused   the same
+type SessionReport struct {
+	Home Home
+	// Expired ends up to SessionsPerDeparture sessions that were detached by this op or an earlier one.
+	Expired uint64
+	// Used are sessions that are in use at the node. It becomes the home of those that are detached.
+	Used []uint64
+	// Unused are sessions that are not. Those whose home it is are detached.
+	Unused []uint64
+}
+
+func (o SessionReport) Encode() []byte {
+	b := le.AppendUint64(o.Home.append([]byte{internalVersion}), o.Expired)
+	for _, sessions := range [...][]uint64{o.Used, o.Unused} {
+		b = le.AppendUint32(b, uint32(len(sessions)))
+		for _, session := range sessions {
+			b = le.AppendUint64(b, session)
+		}
+	}
+	return b
+}
+
+// DecodeSessionReport reads the body of schema.OperationReportSessions.
+func DecodeSessionReport(body []byte) (SessionReport, error) {
+	r := reader{part: "session report body", b: body}
+	r.version(internalVersion)
+	o := SessionReport{Home: r.home(), Expired: r.u64()}
+	for _, sessions := range [...]*[]uint64{&o.Used, &o.Unused} {
+		for range r.count(SessionsPerDeparture, 8) {
+			*sessions = append(*sessions, r.u64())
+		}
+	}
+	return o, r.end()
+}
+
+func (m *Machine) onReportSessions(in *Input) Output {
+	o, ct := decoded(in, DecodeSessionReport), &m.s.clients
+	for _, session := range o.Used {
+		if c, ok := ct.sharedSession(session); ok && c.Detached {
+			attached := *c
+			attached.Detached, attached.Home, attached.Sharing.DetachedAt = false, o.Home, 0
+			ct.put(&attached)
+		}
+	}
+	for _, session := range o.Unused {
+		if c, ok := ct.sharedSession(session); ok && c.Home == o.Home {
+			ct.detach(c, in.Op)
+		}
+	}
+	left := SessionsPerDeparture
+	ended := m.s.endSharedSessions(func(c *Client) bool {
+		if !c.Detached || c.Sharing.DetachedAt > o.Expired || left <= 0 {
+			return false
+		}
+		left -= max(m.s.groups.membershipCount(c.ID), 1)
+		return true
+	})
+	return Output{Body: schema.AppendResultOK(nil), Ended: ended}
+}
+
+func (ct *clientTable) sharedSession(session uint64) (*Client, bool) {
+	slot, ok := ct.shared.get(session)
+	if !ok {
+		return nil, false
+	}
+	return ct.get(slot)
+}
+
+// appendShared appends the section that version 2 of the client table adds.
+func (ct *clientTable) appendShared(b []byte) []byte {
+	if ct.shared.len() == 0 {
+		return b
+	}
+	b = le.AppendUint32(b, uint32(ct.shared.len()))
+	for c := range ct.SharedSessions() {
+		b = append(le.AppendUint32(b, c.Slot), c.Sharing.Secret[:]...)
+		b = le.AppendUint64(le.AppendUint64(b, c.Sharing.Token), c.Sharing.DetachedAt)
+	}
+	return b
+}
+
+// decodeShared reads the output of appendShared.
+func (s *state) decodeShared(r *reader) {
+	n, before := r.count(uint64(s.clients.len()), sharingSize), uint64(0)
+	if r.err == nil && (n == 0 || s.level < schema.Level3) {
+		r.fail(ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
+	}
+	for range n {
+		slot, sharing := r.u32(), Sharing{Secret: r.secret(), Token: r.u64(), DetachedAt: r.u64()}
+		old, ok := s.clients.get(slot)
+		if r.err != nil {
+			return
+		}
+		if !ok || old.Epoch <= before || old.Epoch != old.Born || sharing.Token >= old.Epoch ||
+			old.Detached != (sharing.DetachedAt != 0) || sharing.DetachedAt > s.applied {
+			r.fail(ErrCorrupt, "the shared session in slot %d does not exist, is out of order, or has inconsistent ops", slot)
+			return
+		}
+		c := *old
+		c.Sharing, before = sharing, c.Epoch
+		s.clients.put(&c)
+	}
+}
+
+func (r *reader) secret() (h SecretHash) {
+	copy(h[:], r.bytes(uint64(len(h))))
+	if r.err == nil && h == (SecretHash{}) {
+		r.fail(ErrCorrupt, "the hash of a session's secret is zero")
+	}
+	return h
+}

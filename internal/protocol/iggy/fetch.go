@@ -1,0 +1,101 @@
+package iggy
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+const pollPrefixSize012 = wire.PollPrefixSize + wire.PartitionContextSize
+
+// pollDeferred serves a poll of protocol 0.12, which may wait. f has the fields that runPoll sets.
+func (c *conn) pollDeferred(ctx context.Context, r *request, f *groups.Fetch) {
+	m, err := wire.DeferredPollRequest{Wait: wire.Wait{MaxBytes: math.MaxInt32}}, error(nil)
+	if r.Command == wire.CommandPollDeferred {
+		m, err = wire.DecodeDeferredPollRequest(r.body)
+	} else {
+		m.PollMessagesRequest, err = wire.DecodePollMessagesRequest(r.body)
+	}
+	if err != nil || m.Consumer.Kind == galgo.ConsumerGroup && !m.Partition.Present {
+		c.refuse(r, galgo.CodeInvalidCommand)
+		return
+	}
+	f.Consumer, f.Stream, f.Topic, f.Count, f.Commit = m.Consumer, m.Stream, m.Topic, m.Count, m.AutoCommit
+	f.Targets = []groups.Target{{Partition: m.Partition.ID, Strategy: m.Strategy, Expect: expected(r.Context.Incarnation, r.Context.OwnerGeneration)}}
+	f.Bytes = min(int(m.Wait.MaxBytes), c.responseMax-wire.HeaderSize) - pollPrefixSize012
+	sections, code := c.runFetch(ctx, r, f, m.Wait)
+	if code == galgo.CodeOK {
+		code = sections[0].Code
+	}
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+		return
+	}
+	s := &sections[0]
+	prefix := wire.PollPrefix{PartitionID: s.Partition, CurrentOffset: s.Current}
+	var batches [][]byte
+	if s.Messages != nil {
+		prefix.Count, batches = s.Messages.Count, s.Messages.Chunks
+	}
+	var body [pollPrefixSize012]byte
+	c.respondLong(r, contextOf(s).Append(prefix.Append(body[:0])), batches, sections.Release)
+}
+
+// fetch serves a poll of several partitions. The reply leaves out those that have neither messages nor an error.
+func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
+	m, err := wire.DecodeFetchRequest(r.body)
+	if err != nil || !r.whole {
+		c.refuse(r, galgo.CodeInvalidCommand)
+		return
+	}
+	targets := make([]groups.Target, len(m.Targets))
+	for i, t := range m.Targets {
+		targets[i] = groups.Target{Partition: t.Partition, Strategy: t.Strategy, Bytes: int(t.MaxBytes), Expect: expected(t.Incarnation, t.OwnerGeneration)}
+	}
+	key := fetchKey{m.Stream, m.Topic, targets[0].Partition}
+	f.Consumer, f.Stream, f.Topic, f.Count, f.Commit = m.Consumer, m.Stream, m.Topic, m.Count, m.AutoCommit
+	f.Targets, f.Strict = c.routes.rotate(key, targets), true
+	f.Bytes = max(min(int(m.Wait.MaxBytes), c.responseMax-wire.HeaderSize-4-len(targets)*wire.FetchSectionSize), 1)
+	sections, code := c.runFetch(ctx, r, f, m.Wait)
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+		return
+	}
+	var table []wire.FetchSection
+	var batches [][]byte
+	for i := range sections {
+		switch s := &sections[i]; {
+		case s.Code != galgo.CodeOK:
+			table = append(table, wire.FetchSection{Partition: s.Partition, Status: s.Code})
+		case s.Messages != nil:
+			table = append(table, wire.FetchSection{
+				Partition: s.Partition, CurrentOffset: s.Current, Count: s.Messages.Count, Context: contextOf(s),
+				NextOffset: s.Messages.Last + 1, Bytes: uint32(s.Messages.Bytes),
+			})
+			batches = append(batches, s.Messages.Chunks...)
+			c.routes.noteServed(key, s.Partition)
+		}
+	}
+	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release)
+}
+
+func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
+	f.Wait, f.MinCount, f.Refuse = time.Duration(wait.For)*time.Microsecond, wait.MinCount, c.refuseBackup
+	return r.worker.Consumer().Fetch(ctx, r.session.Caller(r.Request), f)
+}
+
+func (c *conn) refuseBackup(p *metadata.Partition) galgo.Code {
+	if c.redirects(p.Group) {
+		return galgo.CodeNotPrimary
+	}
+	return galgo.CodeOK
+}
+
+func contextOf(s *groups.Section) wire.PartitionContext {
+	return wire.PartitionContext{Incarnation: s.Position.Incarnation, OwnerGeneration: s.Position.OwnerEpoch, MetadataOp: s.Op}
+}
