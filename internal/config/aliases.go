@@ -71,6 +71,9 @@ func (l *loader) setNamed(name, shown string, source Source, assign func(p any) 
 	var scratch Config
 	value := k.at(&scratch)
 	l.setKey(k, shown, source, assign)
+	for _, p := range l.problems[problems:] {
+		p.Key = name // The operator looks for the name that is in the file.
+	}
 	if len(l.problems) == problems && assign(value) == nil {
 		l.assigned[name] = assignment{valueText(value), source}
 	}

@@ -51,7 +51,7 @@ func (l *loader) applyFile(path string) {
 func (l *loader) applyTOML(path, text string) {
 	table := map[string]any{}
 	if _, err := toml.Decode(text, &table); err != nil {
-		l.fail(ErrInvalid, "syntax", "", syntaxWhere(path, err), syntaxWant(err))
+		l.fail(ErrInvalid, syntaxKey, "", syntaxWhere(path, err), syntaxWant(err))
 		return
 	}
 	f := &file{loader: l, path: path, lines: indexLines(text)}

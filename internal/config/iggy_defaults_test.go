@@ -112,3 +112,12 @@ func TestVariableNames(t *testing.T) {
 		}
 	}
 }
+
+func TestMistakesInACopyOfIggysFile(t *testing.T) {
+	for text, want := range map[string]string{
+		"[memory_pool]\nbucket_capacity = '8192'\n": `.toml:2: memory_pool.bucket_capacity = "8192": want a whole number, without quotes`,
+		"path =\u00a0'data'\n":                      ".toml:1: syntax error: ",
+	} {
+		wantText(t, onlyProblem(t, LoadInput{File: writeFile(t, text)}), want)
+	}
+}

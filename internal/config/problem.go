@@ -17,6 +17,9 @@ var (
 	ErrMoved = errors.New("no longer a key")
 )
 
+// syntaxKey is the Key of a problem with a file that is not TOML.
+const syntaxKey = "syntax"
+
 // Problem is one mistake in a configuration.
 type Problem struct {
 	Kind  error  // one of the sentinels above
@@ -50,6 +53,9 @@ func (p *Problem) Error() string {
 }
 
 func (p *Problem) shownValue() string {
+	if p.Key == syntaxKey {
+		return " error"
+	}
 	const valueMax = 200 // keeps a pasted file out of a message
 	if len(p.Value) > valueMax {
 		return " = " + quoteTOML(p.Value[:valueMax]) + "…"

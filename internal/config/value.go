@@ -69,6 +69,8 @@ func setTOML(p any, value any) error {
 		switch p.(type) {
 		case *string, *ByteSize, *time.Duration, *Expiry:
 			return setText(p, v)
+		case *bool, *int, *float64:
+			return errWant(wantOf(p) + ", without quotes")
 		}
 	case int64:
 		return setTOMLInt(p, v)
