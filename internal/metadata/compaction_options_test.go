@@ -47,7 +47,8 @@ func TestCompactionOptionsNeedLevel3(t *testing.T) {
 }
 
 func TestResponseAboutACompactedTopicFitsIntoABundle(t *testing.T) {
-	topic := Topic{Name: strings.Repeat("n", NameMax), Options: schema.DefaultTopicOptions()}
+	topic := Topic{Name: strings.Repeat("n", NameMax)}
+	topic.Options, _ = schema.ParseTopicOptions(updateOf(galgo.ScopeTopic, "", text("partition_resize_policy", "mutable"), text("replication_factor", "1")).Options, 1)
 	topic.Options.Configs = schema.NewTopicConfigs(map[string]string{
 		schema.ConfigCleanupPolicy: "compact", schema.ConfigDirtyRatio: "1.2345678901234567e-300", schema.ConfigSegmentMs: "1",
 		schema.ConfigMinCompactionLag: "1", schema.ConfigMaxCompactionLag: "1", schema.ConfigDeleteRetention: "1",

@@ -66,7 +66,7 @@ func DecodeCredential(body []byte) (Credential, error) {
 // NewUser is the body of CreateUser in the log.
 //
 //	off  size   field
-//	  0     1   version      1; 2 means ExistingOnly
+//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5   1+n   username
 //	        2+n password     encoded argon2id hash; empty with a refusal
@@ -156,7 +156,7 @@ func DecodeNewPassword(body []byte) (NewPassword, error) {
 // request to leave the permissions out if the caller may not change them: they can be long.
 //
 //	off  size   field
-//	  0     1   version      1; 2 means ExistingOnly
+//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5     n   user         identifier as on the wire
 //	        1   permitted    1 if permissions follow; 0 with a refusal

@@ -136,6 +136,38 @@ func FuzzTopicOptions(f *testing.F) {
 	})
 }
 
+// FuzzUpdateResource applies any update to a topic. What is accepted survives a snapshot, and changes nothing the second time.
+func FuzzUpdateResource(f *testing.F) {
+	for _, o := range OptionsOf(galgo.ScopeTopic) {
+		topic := UpdateResourceRequest{Scope: galgo.ScopeTopic, Stream: galgo.NumericID(1), Topic: galgo.NumericID(1)}
+		reset := topic
+		reset.Reset, topic.Options = []string{o.Key}, rawBlock(o.Key, galgo.StringValue("1s"))
+		f.Add(reset.Append(nil))
+		f.Add(topic.Append(nil))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		req, _ := DecodeUpdateResourceRequest(data)
+		u, err := req.Parse()
+		if err != nil {
+			if _, ok := galgo.CodeOf(err); !ok {
+				t.Fatalf("error without a code: %v", err)
+			}
+			return
+		}
+		if req.Scope == galgo.ScopeStream && u.Name == nil {
+			t.Fatalf("%+v is accepted without a name", req)
+		}
+		o, err := u.Apply(DefaultTopicOptions())
+		if err != nil {
+			return
+		}
+		state, _, err := DecodeTopicOptionsState(o.AppendState(nil))
+		if again, also := u.Apply(state); err != nil || also != nil || again != o {
+			t.Fatalf("%+v becomes %+v: %v, %v", o, again, err, also)
+		}
+	})
+}
+
 // FuzzResult splits any body.
 func FuzzResult(f *testing.F) {
 	f.Add(AppendResultError(nil, 41))

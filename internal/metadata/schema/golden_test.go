@@ -101,6 +101,14 @@ func goldens(t testing.TB) []golden {
 		body(UserRequest{galgo.NumericID(3)}, DecodeUserRequest, `01 04 03000000`),
 		body(UpdateUserRequest{User: galgo.NamedID("vec-user"), Username: &username, Status: &status}, DecodeUpdateUserRequest, `
 			02 08 7665632d75736572 01 10 7665632d757365722d72656e616d6564 01 01`),
+		body(UpdateResourceRequest{Scope: galgo.ScopeTopic, Stream: stream, Topic: topic, Reset: []string{"max_topic_size"}}, DecodeUpdateResourceRequest, `
+			01 01 04 07000000 01 04 03000000 01 0e 6d61785f746f7069635f73697a65`),
+		body(UpdateResourceRequest{Scope: galgo.ScopeStream, Stream: stream, Options: block(t, option("name", galgo.StringValue("vec-stream-renamed")))}, DecodeUpdateResourceRequest, `
+			02 01 04 07000000 00 02 04000000 6e616d65 02 12000000 7665632d73747265616d2d72656e616d6564`),
+		body(UpdateResourceRequest{Scope: galgo.ScopeUser, User: galgo.NumericID(3), Options: block(t, option("status", galgo.StringValue("inactive")),
+			option("username", galgo.StringValue(username)))}, DecodeUpdateResourceRequest, `
+			03 01 04 03000000 00 02 06000000 737461747573 02 08000000 696e616374697665
+			02 08000000 757365726e616d65 02 10000000 7665632d757365722d72656e616d6564`),
 		body(DeleteTokenRequest{"vec-pat"}, DecodeDeleteTokenRequest, `07 7665632d706174`),
 
 		// Answers, in the client table: a result section, and what the operation made.

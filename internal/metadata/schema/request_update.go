@@ -11,7 +11,14 @@ import (
 )
 
 // UpdateResourceRequest sets some options of a stream, topic or user, resets others to their defaults, and keeps the
-// rest: [u8 scope][identifiers][u8 count][name]*count[options].
+// rest.
+//
+//	off  size  field
+//	  0     1  scope    1 topic, 2 stream, 3 user
+//	  1     n  target   identifiers as on the wire: stream and topic, stream, or user
+//	        1  reset    count; each:
+//	      1+n    key
+//	        n  options  to the end
 type UpdateResourceRequest struct {
 	Scope   galgo.OptionScope
 	Stream  galgo.Identifier // with ScopeStream and ScopeTopic
