@@ -85,7 +85,9 @@ func decodeTopic(payload []byte) (TopicDetails, error) {
 	}
 	t := TopicDetails{Topic: topicOf(d.TopicInfo), Partitions: make([]Partition, len(d.Partitions))}
 	for i, p := range d.Partitions {
-		t.Partitions[i] = Partition(p)
+		t.Partitions[i] = Partition{
+			ID: p.ID, CreatedAt: p.CreatedAt, SegmentsCount: p.SegmentsCount, CurrentOffset: p.CurrentOffset, Size: p.Size, MessagesCount: p.MessagesCount,
+		}
 	}
 	return t, nil
 }

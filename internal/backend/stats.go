@@ -16,6 +16,8 @@ type Stats struct {
 	ThreadsCount    uint32
 	FreeDiskSpace   uint64
 	TotalDiskSpace  uint64
+	OpenFiles       uint64 // 0 if the system does not say
+	OpenFilesLimit  uint64
 	Hostname        string
 	OSName          string
 	OSVersion       string

@@ -17,7 +17,7 @@ const (
 	tokenSize      = 264
 	streamSize     = 300
 	topicSize      = 1024
-	partitionSize  = 40
+	partitionSize  = 80
 	groupSize      = 270
 	memberSize     = 8
 	assignmentSize = 12
@@ -140,10 +140,25 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 		f := q.partitionStats(p)
 		details.Partitions = append(details.Partitions, schema.PartitionInfo{
 			ID: p.ID, CreatedAt: p.CreatedAt, SegmentsCount: uint32(f.Segments),
-			CurrentOffset: f.CurrentOffset, Size: f.SizeBytes, MessagesCount: f.Messages,
+			CurrentOffset: f.CurrentOffset, Size: f.SizeBytes, MessagesCount: f.Messages, Incarnation: p.Incarnation(),
 		})
 	}
 	return details, galgo.CodeOK
+}
+
+// AddIncarnations completes the response to the creation of a topic in a stream, which the client table keeps without
+// incarnations. It leaves 0 for a partition that has been deleted or purged since.
+func (c *Conn) AddIncarnations(stream galgo.Identifier, created *schema.TopicDetails) {
+	view := c.broker.backend.View()
+	t, err := view.Topic(stream, galgo.NumericID(created.ID))
+	if err != nil {
+		return
+	}
+	for p := range view.Partitions(t) {
+		if int(p.ID) < len(created.Partitions) && p.CreatedAt == created.CreatedAt && p.PurgeGeneration == 0 {
+			created.Partitions[p.ID].Incarnation = p.Incarnation()
+		}
+	}
 }
 
 // Topics lists the topics of a stream by id.

@@ -48,6 +48,9 @@ func (c *Conn) Reserve(ctx context.Context, s *Session, n int) (q *Query, ok boo
 	return q, q.reserve(n)
 }
 
+// MetadataOp returns the last op of the metadata that the query reads.
+func (q *Query) MetadataOp() uint64 { return q.view.Op() }
+
 // Done releases the memory of the response. Call it after the response is written.
 func (q *Query) Done() { q.conn.broker.budget.Release(q.charge) }
 

@@ -220,7 +220,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
-		OperationAlterTopic:            121, OperationBundle: 240,
+		OperationAlterTopic:            121, OperationBundle: 240, OperationUpdateResource: 150,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}
 	for o, want := range numbers {

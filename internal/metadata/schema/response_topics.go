@@ -160,6 +160,9 @@ type PartitionInfo struct {
 	CurrentOffset uint64 // of the last committed message, 0 if there is none
 	Size          uint64 // bytes
 	MessagesCount uint64
+
+	// Incarnation is that of metadata.Partition, or 0 if it is unknown. It is not part of this encoding.
+	Incarnation uint64
 }
 
 const partitionSize = 40

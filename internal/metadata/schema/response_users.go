@@ -48,7 +48,11 @@ type UserDetails struct {
 }
 
 func (d UserDetails) Append(b []byte) []byte {
-	b = d.UserInfo.append(b)
+	return d.AppendPermissions(d.UserInfo.append(b))
+}
+
+// AppendPermissions appends what follows the user.
+func (d UserDetails) AppendPermissions(b []byte) []byte {
 	if d.Permissions == nil {
 		return append(b, 0, 0, 0, 0)
 	}

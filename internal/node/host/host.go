@@ -60,6 +60,12 @@ func process(s *backend.Stats) {
 	s.ThreadsCount = uint32(field(status, "Threads:"))
 	io, _ := os.ReadFile("/proc/self/io")
 	s.ReadBytes, s.WrittenBytes = field(io, "read_bytes:"), field(io, "write_bytes:")
+	if dir, err := os.Open("/proc/self/fd"); err == nil {
+		names, _ := dir.Readdirnames(0)
+		dir.Close()
+		s.OpenFiles = uint64(max(len(names)-1, 0)) // The list includes the directory itself.
+	}
+	s.OpenFilesLimit = uint64(FilesAllowed())
 }
 
 // field returns the number that follows a name in a file of /proc.

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -23,6 +24,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 	if !ok {
 		return
 	}
+	c.translateResult(r, &result)
 	switch result.Outcome {
 	case metadata.OutcomeReply:
 		c.respondCommitted(r, &result)
@@ -46,17 +48,27 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 func (c *conn) change(ctx context.Context, r *request) (result metadata.Response, ok bool) {
 	repeat := c.id(r)
 	switch r.Operation {
+	case wire.OperationCreateStream:
+		if m, err := schema.DecodeCreateStreamRequest(r.body); err == nil && c.refusedOptions(r, galgo.ScopeStream, m.Options) {
+			return result, false
+		}
+	case wire.OperationCreateTopic:
+		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil && c.refusedOptions(r, galgo.ScopeTopic, m.Options) {
+			return result, false
+		}
 	case wire.OperationCreateUser:
 		m, err := wire.DecodeCreateUserRequest(r.body)
 		switch {
 		case err != nil:
 			return c.undecodable(r)
+		case c.refusedOptions(r, galgo.ScopeUser, m.Options):
+			return result, false
 		case len(m.Options) > 0:
 			c.refuse(r, galgo.CodeUnsupportedOptionKey)
 			return result, false
 		}
 		return r.worker.CreateUser(ctx, r.session, repeat, broker.NewUser{
-			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions,
+			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions, ExistingOnly: c.v012,
 		}), true
 	case wire.OperationChangePassword:
 		m, err := wire.DecodeChangePasswordRequest(r.body)
@@ -69,7 +81,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		if err != nil {
 			return c.undecodable(r)
 		}
-		return r.worker.SetPermissions(ctx, r.session, repeat, m.User, m.Permissions), true
+		return r.worker.Grant(ctx, r.session, repeat, broker.Grant{User: m.User, Permissions: m.Permissions, ExistingOnly: c.v012}), true
 	case wire.OperationCreateToken:
 		m, err := wire.DecodeCreateTokenRequest(r.body)
 		if err != nil {
@@ -85,6 +97,19 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 	return r.worker.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
 }
 
+// refusedOptions refuses a create request of protocol 0.12 for the keys of its options, with the codes that only this
+// protocol has. It runs before the broker sees the request, so an encryption key does not leave the connection.
+func (c *conn) refusedOptions(r *request, scope galgo.OptionScope, options codec.Options) bool {
+	if !c.v012 {
+		return false
+	}
+	code, refused := galgo.CodeOf(schema.CheckCreateOptions(scope, options))
+	if refused {
+		c.refuse(r, code)
+	}
+	return refused
+}
+
 func (c *conn) undecodable(r *request) (metadata.Response, bool) {
 	c.refuse(r, galgo.CodeInvalidCommand)
 	return metadata.Response{}, false
@@ -94,6 +119,9 @@ func (c *conn) respondCommitted(r *request, result *metadata.Response) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	if result.Operation != 0 {
 		h.Operation = wire.OperationInReply(wire.Operation(result.Operation))
+	}
+	if result.Operation == schema.OperationUpdateResource {
+		h.Operation = wire.OperationOfUpdate(r.body)
 	}
 	h.Client = r.session.Client
 	h.Op, h.Commit, h.Timestamp = result.Op, result.Op, result.Timestamp

@@ -104,6 +104,7 @@ type reader struct {
 	*broker.Query
 	conn    *conn
 	request *request
+	layout  wire.Layout
 	body    []byte
 }
 
@@ -121,7 +122,7 @@ func (c *conn) serveRead(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	response := reader{Query: q, conn: c, request: r}
+	response := reader{Query: q, conn: c, request: r, layout: c.layout(q.MetadataOp())}
 	if code := read(&response, r.body); code != galgo.CodeOK {
 		c.refuse(r, code)
 		q.Done()
@@ -168,7 +169,7 @@ func (a *reader) user(body []byte) galgo.Code {
 	}
 	u, code := a.User(m.User)
 	if code == galgo.CodeOK {
-		a.body = u.Append(nil)
+		a.body = a.layout.AppendUserDetails(nil, u)
 	}
 	return orNothing(code, galgo.CodeResourceNotFound)
 }
@@ -179,7 +180,7 @@ func (a *reader) users([]byte) galgo.Code {
 		return code
 	}
 	for u := range all {
-		a.body = schema.AppendUsers(a.body, []schema.UserInfo{u})
+		a.body = a.layout.AppendUser(a.body, u)
 		if a.full() {
 			break
 		}
@@ -205,7 +206,7 @@ func (a *reader) stream(body []byte) galgo.Code {
 	}
 	s, code := a.Stream(m.Stream)
 	if code == galgo.CodeOK {
-		a.body = s.Append(nil)
+		a.body = a.layout.AppendStreamDetails(nil, s)
 	}
 	return orNothing(code, galgo.CodeStreamIDNotFound)
 }
@@ -216,7 +217,7 @@ func (a *reader) streams([]byte) galgo.Code {
 		return code
 	}
 	for s := range all {
-		a.body = s.Append(a.body)
+		a.body = a.layout.AppendStream(a.body, s)
 		if a.full() {
 			break
 		}
@@ -234,7 +235,7 @@ func (a *reader) topic(body []byte) galgo.Code {
 		return galgo.CodeOK
 	}
 	if code == galgo.CodeOK {
-		a.body = t.Append(nil)
+		a.body = a.layout.AppendTopicDetails(nil, t)
 	}
 	return code
 }
@@ -246,7 +247,7 @@ func (a *reader) topics(body []byte) galgo.Code {
 	}
 	count, all, code := a.Topics(m.Stream)
 	if code == galgo.CodeStreamIDNotFound {
-		a.body = schema.AppendTopics(nil, nil)
+		a.body = a.layout.AppendTopics(nil, nil)
 		return galgo.CodeOK
 	}
 	if code != galgo.CodeOK {
@@ -256,7 +257,7 @@ func (a *reader) topics(body []byte) galgo.Code {
 	for t := range all {
 		list = append(list, t)
 	}
-	a.body = schema.AppendTopics(nil, list)
+	a.body = a.layout.AppendTopics(nil, list)
 	return galgo.CodeOK
 }
 

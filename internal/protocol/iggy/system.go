@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -14,7 +15,7 @@ import (
 func (a *reader) stats([]byte) galgo.Code {
 	s, code := a.Stats()
 	if code == galgo.CodeOK {
-		a.body = StatsOf(&s).Append(nil)
+		a.body = a.layout.AppendStats(nil, StatsOf(&s))
 	}
 	return code
 }
@@ -30,6 +31,7 @@ func StatsOf(s *backend.Stats) wire.Stats {
 		Hostname: s.Hostname, OSName: s.OSName, OSVersion: s.OSVersion, KernelVersion: s.KernelVersion,
 		ServerVersion: s.ServerVersion, ServerSemver: wire.SemverOf(s.ServerVersion),
 		ThreadsCount: s.ThreadsCount, FreeDiskSpace: s.FreeDiskSpace, TotalDiskSpace: s.TotalDiskSpace,
+		OpenFiles: s.OpenFiles, OpenFilesLimit: s.OpenFilesLimit,
 	}
 }
 
@@ -39,14 +41,14 @@ func (a *reader) cluster([]byte) galgo.Code {
 	for i := range membership.Nodes {
 		reply.Nodes = append(reply.Nodes, nodeOf(&membership.Nodes[i]))
 	}
-	a.body = reply.Append(nil)
+	a.body = a.layout.AppendCluster(nil, reply)
 	return galgo.CodeOK
 }
 
 func nodeOf(n *backend.Node) wire.ClusterNode {
 	return wire.ClusterNode{
 		Name: n.Name, Address: n.Address, TCP: n.TCP, QUIC: n.QUIC, HTTP: n.HTTP, WebSocket: n.WebSocket,
-		Role: wire.NodeRole(n.Role), Status: wire.NodeStatus(n.Status),
+		Role: wire.NodeRole(n.Role), Status: wire.NodeStatus(n.Status), Replica: n.Replica,
 	}
 }
 
@@ -55,7 +57,7 @@ func (a *reader) describeOptions(body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	a.body = wire.AppendOptionDescriptions(nil, wire.DescribeOptions(m.Scope))
+	a.body = a.layout.AppendOptionsOf(nil, m.Scope)
 	return galgo.CodeOK
 }
 
@@ -112,6 +114,10 @@ func (a *reader) snapshot(body []byte) galgo.Code {
 	m, err := wire.DecodeGetSnapshotRequest(body)
 	if err != nil {
 		return galgo.CodeInvalidCommand
+	}
+	// Before protocol 0.12, the permission to read the server's status is enough.
+	if a.conn.v012 && !a.May(metadata.RuleManageServer, broker.Entry{}) {
+		return galgo.CodeUnauthorized
 	}
 	archive, code := snapshot(a.Query, &m)
 	if code == galgo.CodeOK && wire.HeaderSize+len(archive) > int(a.conn.server.options.FrameMax) {

@@ -3,6 +3,7 @@ package wire
 import (
 	"strconv"
 
+	"galgo"
 	"galgo/internal/metadata/schema"
 )
 
@@ -11,7 +12,7 @@ import (
 type Operation uint8
 
 // The operations. Metadata operations have the same numbers as in the metadata log. 64..127 are internal: clients may
-// not send them, but three of them appear in replies.
+// not send them, but six of them appear in replies.
 const (
 	OperationReserved      Operation = 0
 	OperationRegister                = Operation(schema.OperationRegister)
@@ -24,29 +25,34 @@ const (
 	OperationCompleteGroupRevocation                   = Operation(schema.OperationCompleteGroupRevocation)
 	OperationTruncatePartition                         = Operation(schema.OperationTruncatePartition)
 
-	OperationCreateStream                  = Operation(schema.OperationCreateStream)
-	OperationUpdateStream                  = Operation(schema.OperationUpdateStream)
-	OperationDeleteStream                  = Operation(schema.OperationDeleteStream)
-	OperationPurgeStream                   = Operation(schema.OperationPurgeStream)
-	OperationCreateTopic                   = Operation(schema.OperationCreateTopic)
-	OperationUpdateTopic                   = Operation(schema.OperationUpdateTopic)
-	OperationDeleteTopic                   = Operation(schema.OperationDeleteTopic)
-	OperationPurgeTopic                    = Operation(schema.OperationPurgeTopic)
-	OperationCreatePartitions              = Operation(schema.OperationCreatePartitions)
-	OperationDeletePartitions              = Operation(schema.OperationDeletePartitions)
-	OperationDeleteSegments                = Operation(schema.OperationDeleteSegments)
-	OperationCreateConsumerGroup           = Operation(schema.OperationCreateConsumerGroup)
-	OperationDeleteConsumerGroup           = Operation(schema.OperationDeleteConsumerGroup)
-	OperationCreateUser                    = Operation(schema.OperationCreateUser)
-	OperationUpdateUser                    = Operation(schema.OperationUpdateUser)
-	OperationDeleteUser                    = Operation(schema.OperationDeleteUser)
-	OperationChangePassword                = Operation(schema.OperationChangePassword)
-	OperationUpdatePermissions             = Operation(schema.OperationUpdatePermissions)
-	OperationCreateToken                   = Operation(schema.OperationCreateToken)
-	OperationDeleteToken                   = Operation(schema.OperationDeleteToken)
-	OperationJoinConsumerGroup             = Operation(schema.OperationJoinConsumerGroup)
-	OperationLeaveConsumerGroup            = Operation(schema.OperationLeaveConsumerGroup)
-	OperationUpdateResource      Operation = 150
+	// The replies to OperationUpdateResource carry these.
+	OperationStreamUpdated Operation = 72
+	OperationTopicUpdated  Operation = 73
+	OperationUserUpdated   Operation = 74
+
+	OperationCreateStream        = Operation(schema.OperationCreateStream)
+	OperationUpdateStream        = Operation(schema.OperationUpdateStream)
+	OperationDeleteStream        = Operation(schema.OperationDeleteStream)
+	OperationPurgeStream         = Operation(schema.OperationPurgeStream)
+	OperationCreateTopic         = Operation(schema.OperationCreateTopic)
+	OperationUpdateTopic         = Operation(schema.OperationUpdateTopic)
+	OperationDeleteTopic         = Operation(schema.OperationDeleteTopic)
+	OperationPurgeTopic          = Operation(schema.OperationPurgeTopic)
+	OperationCreatePartitions    = Operation(schema.OperationCreatePartitions)
+	OperationDeletePartitions    = Operation(schema.OperationDeletePartitions)
+	OperationDeleteSegments      = Operation(schema.OperationDeleteSegments)
+	OperationCreateConsumerGroup = Operation(schema.OperationCreateConsumerGroup)
+	OperationDeleteConsumerGroup = Operation(schema.OperationDeleteConsumerGroup)
+	OperationCreateUser          = Operation(schema.OperationCreateUser)
+	OperationUpdateUser          = Operation(schema.OperationUpdateUser)
+	OperationDeleteUser          = Operation(schema.OperationDeleteUser)
+	OperationChangePassword      = Operation(schema.OperationChangePassword)
+	OperationUpdatePermissions   = Operation(schema.OperationUpdatePermissions)
+	OperationCreateToken         = Operation(schema.OperationCreateToken)
+	OperationDeleteToken         = Operation(schema.OperationDeleteToken)
+	OperationJoinConsumerGroup   = Operation(schema.OperationJoinConsumerGroup)
+	OperationLeaveConsumerGroup  = Operation(schema.OperationLeaveConsumerGroup)
+	OperationUpdateResource      = Operation(schema.OperationUpdateResource)
 
 	OperationSendMessages         Operation = 160
 	OperationStoreConsumerOffset  Operation = 161
@@ -97,6 +103,7 @@ func (o Operation) ResultFramed() bool {
 	switch {
 	case o == OperationRegister,
 		o >= OperationCreateTopicWithAssignments && o <= OperationTruncatePartition,
+		o >= OperationStreamUpdated && o <= OperationUserUpdated,
 		o == OperationStoreConsumerOffset, o == OperationDeleteConsumerOffset:
 		return true
 	case o == OperationDeleteSegments:
@@ -109,6 +116,19 @@ func (o Operation) ResultFramed() bool {
 // as internal operations, and their replies carry the internal one.
 func OperationInReply(request Operation) Operation {
 	return Operation(schema.Logged(schema.Operation(request)))
+}
+
+// OperationOfUpdate returns the operation in the reply to an OperationUpdateResource with the given body.
+func OperationOfUpdate(body []byte) Operation {
+	switch m, _ := schema.DecodeUpdateResourceRequest(body); m.Scope {
+	case galgo.ScopeStream:
+		return OperationStreamUpdated
+	case galgo.ScopeTopic:
+		return OperationTopicUpdated
+	case galgo.ScopeUser:
+		return OperationUserUpdated
+	}
+	return OperationUpdateResource
 }
 
 // String is the name of the command behind the operation, or its number.

@@ -58,6 +58,7 @@ type ClusterNode struct {
 	WebSocket uint16
 	Role      NodeRole
 	Status    NodeStatus
+	Replica   uint8 // only in protocol 0.12; see Layout
 }
 
 // ClusterMetadata is the response to cluster.metadata: [str32 name][u32 count] and nodes.

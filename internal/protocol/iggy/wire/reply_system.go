@@ -81,6 +81,8 @@ type Stats struct {
 	ThreadsCount        uint32
 	FreeDiskSpace       uint64
 	TotalDiskSpace      uint64
+
+	OpenFiles, OpenFilesLimit uint64 // only in protocol 0.12; see Layout
 }
 
 // Semver is a server's version as Stats has it: three decimal digits each for minor
