@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/feed"
 	"galgo/internal/partition"
 )
 
@@ -15,6 +16,8 @@ type Backend interface {
 	// View returns the committed metadata. A view that is taken after a done function has run
 	// includes the change that the function reported.
 	View() *metadata.View
+	// Feed returns the recent changes of the metadata. It is at least as new as an earlier View.
+	Feed() *feed.Snapshot
 	// Current reports whether View is up to date, as far as this node can know.
 	Current() bool
 	// Fresh calls done once View includes everything that any node had acknowledged before the

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
@@ -244,6 +245,9 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
 	e.read(group, func(*data.Shard) { done(true) }, func() { done(false) })
 }
+
+// Feed implements backend.Backend.
+func (e *Engine) Feed() *feed.Snapshot { return e.meta.Feed() }
 
 // Metadata implements backend.Backend.
 func (e *Engine) Metadata(req metadata.Request, done func(metadata.Response)) {

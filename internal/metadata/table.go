@@ -18,14 +18,17 @@ type record interface {
 type table[K cmp.Ordered, V record] struct {
 	cow[K, V]
 	bytes int
+	// writes is set only during Machine.ApplyWithDiff. A copy shares it, so that it survives a rollback.
+	writes *[]write[K, V]
 }
 
 func newTable[K cmp.Ordered, V record]() table[K, V] { return table[K, V]{cow: newCow[K, V]()} }
 
-func (t *table[K, V]) copied() table[K, V] { return table[K, V]{t.cow.copied(), t.bytes} }
+func (t *table[K, V]) copied() table[K, V] { return table[K, V]{t.cow.copied(), t.bytes, t.writes} }
 
 func (t *table[K, V]) set(key K, value V) {
 	old, replaced := t.m.Set(key, value)
+	t.noteWrite(key, old)
 	t.bytes += value.size()
 	if replaced {
 		t.bytes -= old.size()
@@ -34,6 +37,7 @@ func (t *table[K, V]) set(key K, value V) {
 
 func (t *table[K, V]) delete(key K) {
 	if old, ok := t.m.Delete(key); ok {
+		t.noteWrite(key, old)
 		t.bytes -= old.size()
 	}
 }

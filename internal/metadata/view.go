@@ -18,8 +18,10 @@ type View struct {
 	*coordinatedTable
 }
 
-func newView(s *state) *View {
-	v := &View{s: s.copied()}
+func newView(s *state) *View { return viewOf(s.copied()) }
+
+func viewOf(s state) *View {
+	v := &View{s: s}
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
 	return v

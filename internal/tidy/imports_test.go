@@ -109,6 +109,8 @@ var table = map[string]row{
 	"internal/vsr": {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/metadata": {internal: own(". codec metadata/schema"), external: []string{btree},
 		why: "a state machine knows its operations and its state; snapshots are copy-on-write trees"},
+	"internal/metadata/feed": {internal: own(". codec metadata metadata/schema partition"),
+		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
 	"internal/metadata/schema": {internal: own(". codec"),
 		why: "clients link the operations of the metadata, so they must not need the state machine"},
 	"internal/partition": {internal: own(". batch storage/segment"), external: []string{xxh3},

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
@@ -32,6 +33,7 @@ type Node struct {
 	Others     []backend.Node // the other members of the cluster
 	mu         sync.Mutex
 	meta       *metadata.Machine
+	feed       *feed.Log
 	op         uint64
 	time       uint64
 	partitions map[uint64]*fakePartition
@@ -69,10 +71,11 @@ const jobsMax = 1 << 14
 func NewNode(t testing.TB) *Node {
 	t.Helper()
 	n := &Node{
-		meta: metadata.New(), time: 1_700_000_000_000_000,
+		meta: metadata.New(), feed: feed.NewLog(feed.Capacity{Resources: 1024, Activity: 1024}), time: 1_700_000_000_000_000,
 		partitions: map[uint64]*fakePartition{}, disk: memdisk.New(memdisk.Options{}),
 		jobs: make(chan func(), jobsMax), done: make(chan struct{}),
 	}
+	n.feed.Restart(n.meta, [16]byte{}, 0)
 	body, err := metadata.Bootstrap{
 		Username: "iggy", PasswordHash: rootHash, Settings: metadata.Settings{ClientsMax: metadata.ClientsDefault, TokensMax: metadata.TokensDefault},
 	}.Encode()
@@ -125,7 +128,8 @@ func (n *Node) Apply(in metadata.Input) metadata.Output {
 	n.op++
 	n.time += 1000
 	in.Op, in.Timestamp = n.op, n.time
-	out := n.meta.Apply(in)
+	out := n.feed.Apply([16]byte{}, in)
+	n.feed.Publish()
 	view := n.meta.View()
 	n.mu.Unlock()
 	for _, c := range out.Changes {
@@ -133,6 +137,8 @@ func (n *Node) Apply(in metadata.Input) metadata.Output {
 	}
 	return out
 }
+
+func (n *Node) Feed() *feed.Snapshot { return n.feed.Snapshot() }
 
 func (n *Node) change(view *metadata.View, c metadata.Change) {
 	n.mu.Lock()

@@ -76,6 +76,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetRetention:       (*reader).retention,
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
+	wire.CommandGetMetadataChanges: (*reader).metadataChanges,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

@@ -222,6 +222,7 @@ func (m *Shard) useSnapshot() {
 	k := m.install
 	m.install = installState{}
 	m.machine = k.machine
+	m.feed.Restart(m.machine, k.head.Identity, k.head.Timestamp)
 	m.promises.persistReplaced(k.head.Op)
 	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost, m.ckpt.paired = k.head, k.head.Op, 0, false, k.head
 	m.log.Release(vsr.MetadataGroup, k.head.Op)

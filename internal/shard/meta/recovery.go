@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/feed"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/layout"
@@ -21,7 +22,7 @@ func Open(cfg Config) (*Shard, error) {
 		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
 		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
-	m := &Shard{cfg: cfg, host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
+	m := &Shard{cfg: cfg, feed: feed.NewLog(cfg.Feed), host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
 	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, cfg.Replica, cfg.Replicas)
 	if err != nil {
 		return nil, err
@@ -157,6 +158,8 @@ func (m *Shard) openLog() (wal.RecoveredGroup, error) {
 // replay applies the ops after the snapshot that are known to be committed.
 func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay, error) {
 	m.ckpt.head = base
+	m.feed.Restart(m.machine, base.Identity, base.Timestamp)
+	defer m.feed.Publish()
 	known := vsr.Op(state.CommitMax)
 	r, err := replica.ReplayLog(replica.ReplayConfig{
 		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Members: m.cfg.Members(), Checkpoint: base, Committed: known,

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -28,6 +29,7 @@ type Config struct {
 	// PartitionsMax limits the total number of partitions; 0 means no limit. Ops that are already
 	// in the pipeline may exceed it.
 	PartitionsMax int
+	Feed          feed.Capacity
 
 	WALFileSize int64
 	WALSpare    int
@@ -77,6 +79,7 @@ type Config struct {
 type Shard struct {
 	cfg     Config
 	machine *metadata.Machine
+	feed    *feed.Log // applies the ops to machine
 	log     *wal.Log
 	writer  *replica.LogWriter
 	group   *replica.Group[metadata.Output]
@@ -114,6 +117,7 @@ func (m *Shard) Turn() {
 		if len(applied) == 0 {
 			break
 		}
+		m.feed.Publish()
 		m.cfg.Publish(m.machine.View(), m.group.Core().CommitMin())
 		for _, a := range applied {
 			m.respond(a)
@@ -137,7 +141,7 @@ func (m *Shard) apply(p *vsr.Prepare) metadata.Output {
 		m.cfg.Observe(p)
 	}
 	m.ckpt.note(p)
-	out := m.machine.Apply(metadata.Input{
+	out := m.feed.Apply(p.Identity, metadata.Input{
 		Op: uint64(p.Op), Timestamp: p.Timestamp, Operation: schema.Operation(p.Operation), Client: p.Client,
 		Session: p.Session, Request: p.Request, RequestSum: p.RequestSum, User: p.User, Body: p.Body,
 	})
@@ -202,6 +206,9 @@ func (m *Shard) AnnounceCommit() {
 
 // View returns the metadata as of the last applied op.
 func (m *Shard) View() *metadata.View { return m.machine.View() }
+
+// Feed returns the recent changes of the metadata. Any goroutine may call it.
+func (m *Shard) Feed() *feed.Snapshot { return m.feed.Snapshot() }
 
 // CommitMin returns the last applied op.
 func (m *Shard) CommitMin() vsr.Op { return m.group.Core().CommitMin() }

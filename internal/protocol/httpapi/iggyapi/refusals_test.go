@@ -59,7 +59,9 @@ func TestEveryRouteChecksRights(t *testing.T) {
 		for _, path := range []string{"/personal-access-tokens", "/logout", "/options", "/cluster"} {
 			free = free || strings.Contains(route.Pattern, path)
 		}
-		if !free {
+		if route.Pattern == "GET /metadata/changes" { // It refuses parameters that are not its own.
+			ada.Do(route.Pattern+"?from=current", "").Want(403, `"id":41`)
+		} else if !free {
 			ada.Do(wildcards.Replace(route.Pattern)+anyQuery, anyBody).Want(403, `"id":41`)
 		}
 	}

@@ -77,6 +77,7 @@ func Routes() []httpapi.Route {
 		{Pattern: "GET /options/{scope}", Kind: read, Serve: describeOptions},
 		{Pattern: "POST /snapshot", Kind: read, Serve: snapshot},
 		{Pattern: "GET /cluster/metadata", Kind: read, Serve: getCluster},
+		{Pattern: "GET /metadata/changes", Kind: read, Serve: getMetadataChanges},
 		{Pattern: "GET /clients", Kind: read, Serve: listClients},
 		{Pattern: "GET /clients/{client}", Kind: read, Serve: getClient},
 	}
