@@ -67,11 +67,12 @@ func catalog() (all []*published) {
 	add(published{
 		language: "Rust", transports: "tcp tls ws wss quic http",
 		build: [][]string{ // the versions share one build of their dependencies
+			{"cargo", "add", "--quiet", "iggy@=CLIENT_VERSION"},
 			{"cargo", "build", "--quiet", "--features", "CLIENT_VERSION", "--target-dir", "../rust-target"},
 			{"cp", "../rust-target/debug/client", "client"},
 		},
 		run: []string{"./client"},
-	}, "0.11.0", "0.10.0")
+	}, "0.11.1-edge.9", "0.11.0", "0.10.0")
 	return append(all, kafkaCatalog()...)
 }
 

@@ -15,7 +15,7 @@ func TestChoose(t *testing.T) {
 		{"python-0.8", "tcp,ws,quic", "python-0.8.0: tcp ws; "},
 		{"Go, python-0.5", "TCP", "python-0.5.0: tcp; go-0.8.0: tcp; "},
 		{"python", "quic", "python-0.9.0: quic; "},
-		{"", "quic", "python-0.9.0: quic; rust-0.11.0: quic; rust-0.10.0: quic; "},
+		{"", "quic", "python-0.9.0: quic; rust-0.11.1-edge.9: quic; rust-0.11.0: quic; rust-0.10.0: quic; "},
 		{"python-0.8,pyton", "tcp", `no client begins with "pyton"`},
 		{"go", "ws", `no client begins with "go" and has one of the transports ws`},
 	} {

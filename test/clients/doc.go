@@ -42,6 +42,22 @@
 // If a call fails, write and read reconnect and retry it, as an application would. They print
 // "failed" then.
 //
+// # Clients of protocol 0.12
+//
+// They have further steps (scenario_012.go):
+//
+//	wait       polls with a wait, in vain and until enough messages have arrived
+//	drop       gives up a waiting poll with auto commit
+//	consume    reads eight partitions with the high-level consumer, and commits one
+//	positions  polls and commits at a position of a topic that was deleted and created again
+//	external   stores, reads and deletes an offset of an external group
+//	update     renames a stream, a topic and a user, and sets and resets options
+//	options    asks for fixed partitions, a replication factor and a key for a stream
+//	changes    follows the changes of the metadata
+//	repeat     sends the same batch of an idempotent producer in every run
+//
+// write-once and read-once are like write and read, with an idempotent producer whose calls must not fail.
+//
 // # Apache Kafka's programs
 //
 // With -programs, the runner instead installs Kafka's broker, tools, Streams, Connect and MirrorMaker, and Debezium, and

@@ -56,7 +56,7 @@ func (s *scene) readAllKinds(ctx context.Context) (_ []remark, err error) {
 // client retries the request, and its messages must be stored once.
 func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 	nodes := s.cluster.nodes
-	if len(nodes) == 1 || s.client.language == "Java" { // the Java client does not retry
+	if len(nodes) == 1 || s.client.language == "Java" || s.client.speaks012() { // These clients do not retry such a request.
 		return nil, nil
 	}
 	for _, n := range nodes {

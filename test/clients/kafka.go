@@ -41,7 +41,7 @@ func kafkaCatalog() []*published {
 const kafkaStepMax = 6 * time.Minute
 
 var kafkaScenario = []step{
-	{"sign in", kafkaStepMax, alone("login", exactly(facts{}))},
+	{signIn, kafkaStepMax, alone("login", exactly(facts{}))},
 	{"create", kafkaStepMax, alone("create", exactly(facts{"partitions": 3}))},
 	{"send, read", kafkaStepMax, alone("send", judgeSent)},
 	{"store offsets", kafkaStepMax, alone("offsets", exactly(facts{"stored": 42, "next": 42}))},

@@ -26,6 +26,7 @@ type runner struct {
 	galgo       string // the program
 	authority   *authority
 	iggy, kafka table
+	iggy012     table   // the further steps of the clients of protocol 0.12
 	failures    []error // printed last, so that the tail of a truncated log has them
 }
 
@@ -69,7 +70,7 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 		return err
 	}
 	defer r.close()
-	defer func() { fmt.Printf("%s\n%s", &r.iggy, &r.kafka) }() // prints partial results if the run is interrupted
+	defer func() { fmt.Printf("%s\n%s\n%s", &r.iggy, &r.iggy012, &r.kafka) }() // prints partial results if the run is interrupted
 	for _, c := range chosen {
 		say("%s: installing", c.name())
 		if err := c.install(ctx, r.cache); err != nil {
@@ -140,7 +141,7 @@ func cacheDir() (string, error) {
 
 // newRunner returns a runner that works in the directory keep, or in a temporary one if that is empty.
 func newRunner(ctx context.Context, keep string) (r *runner, err error) {
-	r = &runner{dir: keep, temporary: keep == "", iggy: table{steps: scenario}, kafka: table{steps: kafkaScenario}}
+	r = &runner{dir: keep, temporary: keep == "", iggy: table{steps: scenario}, iggy012: table{steps: scenario012}, kafka: table{steps: kafkaScenario}}
 	if r.cache, err = cacheDir(); err != nil {
 		return nil, err
 	}
@@ -191,12 +192,8 @@ func (r *runner) prepare(ctx context.Context) (err error) {
 	return nil
 }
 
-// play runs the scenario with one client, and adds a row to the table.
+// play runs the scenario with one client, and adds a row to its tables.
 func (r *runner) play(ctx context.Context, c *published, transport string, size int) error {
-	setup := fmt.Sprintf("%s, %d nodes", transport, size)
-	if size == 1 {
-		setup = transport + ", one node"
-	}
 	dir, err := r.emptyDir(fmt.Sprintf("%s-%s-%d", c.folder(), transport, size))
 	if err != nil {
 		return err
@@ -209,7 +206,21 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 	}
 	defer cluster.end()
 	s := &scene{client: c, transport: transport, cluster: cluster, first: cluster.nodes[0], authority: r.authority, dir: dir}
-	t := r.tableOf(c)
+	signedIn, err := r.addRow(ctx, r.tableOf(c), s)
+	if err == nil && signedIn && c.speaks012() {
+		_, err = r.addRow(ctx, &r.iggy012, s)
+	}
+	return err
+}
+
+// addRow runs the steps of a table. If the client cannot sign in, it skips the others.
+func (r *runner) addRow(ctx context.Context, t *table, s *scene) (signedIn bool, err error) {
+	c, size := s.client, len(s.cluster.nodes)
+	setup := fmt.Sprintf("%s, %d nodes", s.transport, size)
+	if size == 1 {
+		setup = s.transport + ", one node"
+	}
+	signedIn = true
 	cells := make([]string, len(t.steps))
 	for i, step := range t.steps {
 		began := time.Now()
@@ -217,7 +228,7 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 		remarks, err := s.play(limited, step)
 		cancel()
 		if ctx.Err() != nil {
-			return context.Cause(ctx)
+			return false, context.Cause(ctx)
 		}
 		what := fmt.Sprintf("%s, %s, %s", c.name(), setup, step.title)
 		cells[i] = r.cell(what, err)
@@ -229,12 +240,13 @@ func (r *runner) play(ctx context.Context, c *published, transport string, size 
 			say("\t%s", k)
 			t.remark(c.name()+", "+step.title, setup, k)
 		}
-		if i == 0 && err != nil {
+		if step.title == signIn && err != nil {
+			signedIn = false
 			break
 		}
 	}
-	t.rows = append(t.rows, row{c.name(), []string{transport}, []string{strconv.Itoa(size)}, cells})
-	return nil
+	t.rows = append(t.rows, row{c.name(), []string{s.transport}, []string{strconv.Itoa(size)}, cells})
+	return signedIn, nil
 }
 
 // cell returns the table entry for a step that ended with err, and records a failure.

@@ -33,17 +33,19 @@ func sample(clients []*published, key string) (chosen []*published) {
 
 func pick[T any](rng *rand.Rand, values []T) T { return values[rng.IntN(len(values))] }
 
-// protocol returns "iggy" for a client of Iggy's protocol 0.11, "classic" for a client of Iggy's
+// protocol returns "iggy" for a client of Iggy's protocol 0.11 or 0.12, "classic" for a client of Iggy's
 // earlier protocol, or "kafka".
 func (p *published) protocol() string {
 	switch {
 	case p.kafka != "":
 		return "kafka"
-	case p.folder() == "python-0.9.0" || p.folder() == "rust-0.11.0":
+	case p.folder() == "python-0.9.0" || p.folder() == "rust-0.11.0" || p.speaks012():
 		return "iggy"
 	}
 	return "classic"
 }
+
+func (p *published) speaks012() bool { return p.folder() == "rust-0.11.1-edge.9" }
 
 // canBeSampled excludes Rust, whose client compiles for minutes, and Node, which docs/clients.md lists as not tried.
 func (p *published) canBeSampled() bool { return p.language != "Rust" && p.language != "Node" }

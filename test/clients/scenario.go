@@ -47,9 +47,11 @@ type remark struct {
 	count int // 0: there is nothing to count
 }
 
+const signIn = "sign in"
+
 // scenario lists the steps of each client in order. If the login fails, the other steps are skipped.
 var scenario = []step{
-	{"sign in", time.Minute, alone("login", exactly(facts{}))},
+	{signIn, time.Minute, alone("login", exactly(facts{}))},
 	{"create", time.Minute, alone("create", exactly(facts{"stream": "created", "topic": "created", "partitions": 3}))},
 	{"send, read", time.Minute, alone("send", judgeSent)},
 	{"poll", time.Minute, alone("poll", exactly(facts{
@@ -142,13 +144,17 @@ const (
 	failoverMax          = 20 * time.Second // the time that a client has to fail over
 )
 
-// surviveKills kills the primary of the metadata, and then that of a partition, while the client writes to
-// the partition and reads it.
-func (s *scene) surviveKills(ctx context.Context) (remarks []remark, err error) {
+func (s *scene) surviveKills(ctx context.Context) ([]remark, error) {
+	return s.killPrimaries(ctx, "write", "read", "written")
+}
+
+// killPrimaries kills the primary of the metadata, and then that of a topic's partition, while one step of the client
+// writes to the partition and another reads it. A remark with a count is about duplicates.
+func (s *scene) killPrimaries(ctx context.Context, writeStep, readStep, topic string) (remarks []remark, err error) {
 	if s.first, err = s.cluster.primary(ctx, metadata); err != nil {
 		return nil, err
 	}
-	writer, err := s.begin(ctx, "write")
+	writer, err := s.begin(ctx, writeStep)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +162,7 @@ func (s *scene) surviveKills(ctx context.Context) (remarks []remark, err error) 
 	if err := writer.wait(ctx, "the first message is sent", func(now seen) bool { return now.acked > 0 }); err != nil {
 		return nil, err
 	}
-	reader, err := s.begin(ctx, "read")
+	reader, err := s.begin(ctx, readStep)
 	if err != nil {
 		return nil, err
 	}
@@ -168,11 +174,11 @@ func (s *scene) surviveKills(ctx context.Context) (remarks []remark, err error) 
 			reader.wait(ctx, "reading goes on", func(now seen) bool { return len(now.read) >= read }))
 	}
 	waited := false
-	for _, topic := range []string{metadata, "written"} {
+	for _, group := range []string{metadata, topic} {
 		if err := goOn(ctx); err != nil {
 			return nil, err
 		}
-		n, err := s.cluster.primary(ctx, topic)
+		n, err := s.cluster.primary(ctx, group)
 		if err != nil {
 			return nil, err
 		}

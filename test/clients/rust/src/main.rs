@@ -1,9 +1,8 @@
 //! The scenario for the Rust client: the package doc of test/clients has what is given and printed.
 
-#[cfg(feature = "0.10.0")]
-use iggy_0_10 as iggy;
-#[cfg(feature = "0.11.0")]
-use iggy_0_11 as iggy;
+#[cfg_attr(feature = "protocol_0_12", path = "newer.rs")]
+#[cfg_attr(not(feature = "protocol_0_12"), path = "older.rs")]
+mod version;
 
 use iggy::prelude::*;
 use serde_json::{Value, json};
@@ -13,6 +12,7 @@ use std::error::Error;
 use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
+use version::{create_stream, create_topic, create_user, poll};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -44,10 +44,9 @@ async fn play(place: &Place, step: &str) -> Result<Value> {
         "manage" => manage(place).await,
         "kinds" => count_headers(place).await,
         "feed" => feed(place).await,
-        "member" => member(place).await,
         "write" => write(place).await,
-        "read" => read(place).await,
-        _ => Err(format!("unknown step {step}").into()),
+        "read" => read(place, "written").await,
+        _ => version::play(place, step).await,
     }
 }
 
@@ -73,51 +72,29 @@ impl Place {
     }
 }
 
-#[cfg(feature = "0.10.0")]
-async fn create_topic(client: &IggyClient, stream: &str, name: &str, partitions: u32) -> Result<()> {
-    let (expiry, size) = (IggyExpiry::ServerDefault, MaxTopicSize::ServerDefault);
-    client.create_topic(&id(stream), name, partitions, CompressionAlgorithm::None, None, expiry, size).await?;
-    Ok(())
-}
-
-#[cfg(feature = "0.11.0")]
-async fn create_topic(client: &IggyClient, stream: &str, name: &str, partitions: u32) -> Result<()> {
-    let options = TopicCreateOptions { partitions_count: Some(partitions), ..Default::default() };
-    client.create_topic(&id(stream), name, &options).await?;
-    Ok(())
-}
-
-// The same for all versions. A stream and its only topic have one name.
+// A stream and its only topic have one name.
 
 fn id(name: &str) -> Identifier {
     Identifier::named(name).expect("a good name")
 }
 
 async fn create(client: &IggyClient, name: &str, partitions: u32) -> Result<()> {
-    client.create_stream(name).await?;
+    create_stream(client, name).await?;
     create_topic(client, name, name, partitions).await
 }
 
-async fn send(client: &IggyClient, name: &str, to: Partitioning, numbers: Range<u32>) -> Result<()> {
+fn messages(numbers: Range<u32>) -> Result<Vec<IggyMessage>> {
     let mut messages = Vec::new();
     for n in numbers {
         let headers = BTreeMap::from([(HeaderKey::from_str("number")?, HeaderValue::from(n))]);
         messages.push(IggyMessage::builder().payload(n.to_string().into()).user_headers(headers).build()?);
     }
-    client.send_messages(&id(name), &id(name), &to, &mut messages).await?;
-    Ok(())
+    Ok(messages)
 }
 
-async fn poll(
-    client: &IggyClient,
-    name: &str,
-    partition: u32,
-    strategy: PollingStrategy,
-    count: u32,
-    commit: bool,
-) -> Result<Vec<IggyMessage>> {
-    let polled = client.poll_messages(&id(name), &id(name), Some(partition), &reader(), &strategy, count, commit).await?;
-    Ok(polled.messages)
+async fn send(client: &IggyClient, name: &str, to: Partitioning, numbers: Range<u32>) -> Result<()> {
+    client.send_messages(&id(name), &id(name), &to, &mut messages(numbers)?).await?;
+    Ok(())
 }
 
 fn reader() -> Consumer {
@@ -245,8 +222,9 @@ async fn manage(place: &Place) -> Result<Value> {
     let token = client.create_personal_access_token("managed", IggyExpiry::NeverExpire).await?;
     client.login_with_personal_access_token(&token.token).await?;
     let root = client.get_user(&Identifier::numeric(0)?).await?.ok_or("no user")?;
-    client.create_user("ada", "secret", UserStatus::Active, root.permissions).await?;
+    create_user(&client, "ada", root.permissions).await?;
     client.create_consumer_group(&created, &created, "managed").await?;
+    #[cfg(not(feature = "protocol_0_12"))]
     client.flush_unsaved_buffer(&created, &created, 0, true).await?;
     client.get_cluster_metadata().await?;
     client.snapshot(SnapshotCompression::Deflated, vec![SystemSnapshotType::Test]).await?;
@@ -285,23 +263,6 @@ async fn feed(place: &Place) -> Result<Value> {
     Ok(json!({ "sent": first + 400 }))
 }
 
-/// Reads as a member of a group, for ever.
-async fn member(place: &Place) -> Result<Value> {
-    let client = place.connect(0).await?;
-    let (topic, group) = (id("shared"), id("members"));
-    if client.get_consumer_group(&topic, &topic, &group).await?.is_none() {
-        client.create_consumer_group(&topic, &topic, "members").await?;
-    }
-    client.join_consumer_group(&topic, &topic, &group).await?;
-    let consumer = Consumer::group(group);
-    loop {
-        let polled = client.poll_messages(&topic, &topic, None, &consumer, &PollingStrategy::next(), 10, true).await?;
-        if !polled.messages.is_empty() {
-            println!("{}", json!({ "read": numbers(&polled.messages) }));
-        }
-    }
-}
-
 /// Sends for ever. What was not acknowledged is sent again, at another node if there is one.
 async fn write(place: &Place) -> Result<Value> {
     let mut client = place.connect(0).await?;
@@ -319,11 +280,11 @@ async fn write(place: &Place) -> Result<Value> {
 }
 
 /// Reads everything that is written, for ever.
-async fn read(place: &Place) -> Result<Value> {
+async fn read(place: &Place, name: &str) -> Result<Value> {
     let mut client = place.connect(0).await?;
     let (mut offset, mut node) = (0, 0);
     loop {
-        match poll(&client, "written", 0, PollingStrategy::offset(offset), 100, false).await {
+        match poll(&client, name, 0, PollingStrategy::offset(offset), 100, false).await {
             Ok(messages) => {
                 if let Some(last) = messages.last() {
                     offset = last.header.offset + 1;
