@@ -111,6 +111,11 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidUsername:                  {field: "username"},
 	galgo.CodeInvalidOffset:                    {field: "offset"},
 
+	galgo.CodeHistoryUnavailable: {status: http.StatusConflict, field: "context",
+		reason: "the partition was purged, or deleted and created again, so its offsets have begun anew; nothing was done", next: "read the topic for its current context"},
+	galgo.CodeDeferredPollCapacityExceeded: {status: http.StatusServiceUnavailable,
+		reason: "too many polls of this user, or of all users, are waiting at this node", next: "try again, or poll without a wait"},
+
 	galgo.CodeRequestAlreadyApplied: {status: http.StatusConflict,
 		reason: "the request is a retry and is not run again; the first response is no longer available, so its outcome is unknown", next: "check the resource that it was meant to change"},
 

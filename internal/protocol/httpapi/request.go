@@ -70,6 +70,16 @@ func (r *Request) Try(call func() galgo.Code) galgo.Code {
 	})
 }
 
+// CatchUp waits until this node has every change of the metadata that any node acknowledged before the request.
+func (r *Request) CatchUp() error {
+	return r.Refusal(r.Try(func() galgo.Code {
+		if !r.Conn.Refresh(r.Context()) {
+			return galgo.CodeTransientNotAccepted
+		}
+		return galgo.CodeOK
+	}))
+}
+
 // Query starts a metadata read that includes every change acknowledged by any node before the
 // request. The query holds part of the memory budget until the next Query, Poll or ReleaseMemory,
 // or the end of the route.

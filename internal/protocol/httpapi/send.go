@@ -19,6 +19,8 @@ import (
 // Part is the messages of a request that go to one partition.
 type Part struct {
 	Partitioning galgo.Partitioning
+	// Incarnation, unless it is 0, is the one that the partition must have.
+	Incarnation uint64
 	// Build returns a newly allocated batch that passes ValidateProduced. It is called again for
 	// each retry, because the node keeps and modifies the batch.
 	Build func() (batch.Batch, error)
@@ -152,6 +154,9 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32)
 		s.parts[i].PartitionRef, code = to.Choose(p.Partitioning)
 		if code != galgo.CodeOK {
 			return nil, code
+		}
+		if p.Incarnation != 0 && p.Incarnation != s.parts[i].Incarnation() {
+			return nil, galgo.CodeHistoryUnavailable
 		}
 	}
 	if a.keyed {

@@ -18,6 +18,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/httpapi"
 )
@@ -46,8 +47,8 @@ func (s *sink) poll(b batch.Batch, forms headerForms) error {
 	return respondInPieces(s, func(w *pieces) { w.polled(polledOf(b), forms) })
 }
 
-func polledOf(b batch.Batch) *fetch.Messages {
-	return &fetch.Messages{Reply: partition.Reply{Chunks: [][]byte{b}, Count: b.MessageCount()}}
+func polledOf(b batch.Batch) groups.Section {
+	return groups.Section{Messages: &fetch.Messages{Reply: partition.Reply{Chunks: [][]byte{b}, Count: b.MessageCount()}}}
 }
 
 func decoded(t testing.TB, body []byte) *sendDecoder {

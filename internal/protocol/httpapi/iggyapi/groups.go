@@ -29,7 +29,7 @@ type member struct {
 
 func groupOf(g schema.GroupInfo) group { return group(g) }
 
-func groupDetailsOf(g schema.ConsumerGroupDetails) groupDetails {
+func (*params) groupDetailsOf(g schema.ConsumerGroupDetails) groupDetails {
 	return groupDetails{groupOf(g.GroupInfo), each(g.Members, func(m schema.GroupMember) member {
 		return member{m.ID, len(m.Partitions), append([]uint32{}, m.Partitions...)}
 	})}
@@ -44,7 +44,7 @@ func listGroups(r *httpapi.Request) error {
 func getGroup(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic, group := p.id("stream"), p.id("topic"), p.id("group")
-	return respondOne(p, groupDetailsOf, func(q *broker.Query) (schema.ConsumerGroupDetails, galgo.Code) { return q.Group(stream, topic, group) })
+	return respondOne(p, p.groupDetailsOf, func(q *broker.Query) (schema.ConsumerGroupDetails, galgo.Code) { return q.Group(stream, topic, group) })
 }
 
 func groupInPath(p *params) schema.Body {

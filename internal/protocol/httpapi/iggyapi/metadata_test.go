@@ -16,7 +16,7 @@ const topic = "/streams/s/topics/t"
 
 // withTopic makes the topic, with two partitions.
 func withTopic(n *apitest.Node) *apitest.Node {
-	n.Do("POST /streams", `{"name":"s"}`).Want(200, `"topics":[]`, `"size":"0 B"`, `"options":{}`)
+	n.Do("POST /streams", `{"name":"s"}`).Want(200, `"topics":[]`, `"size":"0 B"`, `"encryption_key_source":`)
 	n.Do("POST /streams/s/topics", `{"name":"t","partitions_count":2,"compression_algorithm":"none","message_expiry":0,"max_topic_size":0,
 		"replication_factor":null,"options":{"durability":"replicated","consumer_offset_durability":"replicated"}}`).
 		Want(200, `"replication_factor":1`, `"segments_count":1`, `"compression_algorithm":{"value":"none","kind":"string","explicit":false}`)
@@ -50,7 +50,7 @@ func TestTopicOptions(t *testing.T) {
 	for _, unchanged := range []string{"0", "null"} {
 		n.Do("PUT "+topic, `{"name":"t","compression_algorithm":null,"message_expiry":`+unchanged+`,"max_topic_size":`+unchanged+`}`).Want(204)
 		n.Do("GET "+topic, "").Want(200, `"message_expiry":60000000,"compression_algorithm":"gzip","max_topic_size":2000000000`,
-			`"max_topic_size":{"value":"2000000000","kind":"uint64","explicit":true}`, `{"value":"1 min","kind":"string"`)
+			`"max_topic_size":{"value":"2000000000","kind":"uint64","explicit":true}`, `{"value":"60000000","kind":"uint64"`)
 	}
 	n.Do("POST /streams/s/topics", `{"name":"u","partitions_count":1,
 		"options":{"message_expiry":"5000","segment_size":1048576,"enforce_fsync":true,"max_topic_size":null}}`).

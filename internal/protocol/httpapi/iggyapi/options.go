@@ -1,6 +1,7 @@
 package iggyapi
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -36,6 +37,8 @@ func optionsOf(explicit, derived codec.Options) map[string]option {
 // sentOptions are the options of a request.
 type sentOptions map[string]json.RawMessage
 
+func (sent sentOptions) has(key string) bool { return sent[key] != nil }
+
 // dropCopied prepares the options of an update whose client has copied them from the description of the topic. It removes
 // those that have their current value and either cannot be updated or are in the form of a response. Of the others in
 // that form it keeps the value.
@@ -52,23 +55,27 @@ func (sent sentOptions) dropCopied(current map[string]option) {
 	}
 }
 
-func (p *params) noOptions(sent sentOptions) {
-	if len(sent) > 0 {
-		p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "streams and users have no options").Advise("leave them out"))
+// noOptions refuses the options of a stream or a user, none of which can be set beside the fields of a request.
+func (p *params) noOptions(scope galgo.OptionScope, sent sentOptions) {
+	if bytes.HasPrefix(sent[schema.OptionEncryptionKeySource], []byte("{")) {
+		delete(sent, schema.OptionEncryptionKeySource) // The client has copied it from the description of a stream.
 	}
+	p.fail(schema.CheckCreateOptions(scope, p.options(scope, map[string]galgo.Value{}, sent)))
 }
+
+var scopes = map[galgo.OptionScope]string{galgo.ScopeTopic: "topic", galgo.ScopeStream: "stream", galgo.ScopeUser: "user"}
 
 // options adds the request's options to values, and encodes them all. They are sorted, so that a
 // retry has the same bytes.
-func (p *params) options(values map[string]galgo.Value, sent sentOptions) codec.Options {
-	catalogue := galgo.TopicOptionCatalogue()
+func (p *params) options(scope galgo.OptionScope, values map[string]galgo.Value, sent sentOptions) codec.Options {
+	catalogue := schema.OptionsOf(scope)
 	for key, member := range sent {
 		if key == schema.OptionCatchingUp {
 			continue // The client has copied it from the description of a topic.
 		}
-		at := slices.IndexFunc(catalogue, func(o galgo.TopicOption) bool { return o.Key == key })
+		at := slices.IndexFunc(catalogue, func(o schema.OptionInfo) bool { return o.Key == key })
 		if at < 0 {
-			p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "topics have no option %q", key).Advise("GET /options/topic lists the options"))
+			p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "%ss have no option %q", scopes[scope], key).Advise("GET /options/" + scopes[scope] + " lists the options"))
 			return nil
 		}
 		if text, ok := p.scalar(key, member); ok {
@@ -83,7 +90,7 @@ func (p *params) options(values map[string]galgo.Value, sent sentOptions) codec.
 	return block
 }
 
-func (p *params) optionValue(o *galgo.TopicOption, text string) galgo.Value {
+func (p *params) optionValue(o *schema.OptionInfo, text string) galgo.Value {
 	if len(text) < galgo.ValueMin || len(text) > galgo.ValueMax {
 		p.fail(refuseField(o.Key, galgo.CodeInvalidOptionValue, "option %q has %d bytes, want %d to %d", o.Key, len(text), galgo.ValueMin, galgo.ValueMax))
 	}
@@ -100,18 +107,27 @@ type optionSpec struct {
 	Default     []int  `json:"default_value"` // bytes, not as base64
 	Description string `json:"description"`
 	Updatable   bool   `json:"updatable"`
+	Resettable  bool   `json:"resettable"`
+	Secret      bool   `json:"secret"`
+	ReadOnly    bool   `json:"read_only"`
+	Critical    bool   `json:"critical"`
+}
+
+func optionSpecOf(o schema.OptionInfo) optionSpec {
+	is := func(flag schema.OptionFlags) bool { return o.Flags&flag != 0 }
+	return optionSpec{
+		o.Key, o.Default.Kind.String(), asNumbers(o.Default.Data), o.Description,
+		is(schema.FlagUpdatable), is(schema.FlagResettable), is(schema.FlagSecret), is(schema.FlagReadOnly), is(schema.FlagCritical),
+	}
 }
 
 func describeOptions(r *httpapi.Request) error {
 	p := paramsOf(r)
-	var all []galgo.TopicOption
-	if p.oneOf("scope", r.PathValue("scope"), "topic", "stream", "user") == "topic" {
-		all = galgo.TopicOptionCatalogue()
+	word := p.oneOf("scope", r.PathValue("scope"), "topic", "stream", "user")
+	for scope := range scopes {
+		if scopes[scope] == word && p.err == nil {
+			return r.JSON(http.StatusOK, each(schema.OptionsOf(scope), optionSpecOf))
+		}
 	}
-	if p.err != nil {
-		return p.err
-	}
-	return r.JSON(http.StatusOK, each(all, func(o galgo.TopicOption) optionSpec {
-		return optionSpec{o.Key, o.Default.Kind.String(), each(o.Default.Data, func(b byte) int { return int(b) }), o.Description, o.Updatable}
-	}))
+	return p.err
 }

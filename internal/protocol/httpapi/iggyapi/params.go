@@ -16,6 +16,7 @@ import (
 type params struct {
 	r     *httpapi.Request
 	query url.Values
+	text  []byte // of the body, once it is read
 	err   error
 }
 
@@ -37,7 +38,15 @@ func (p *params) fail(err error) {
 	}
 }
 
-func (p *params) body(into any) { p.fail(p.r.Decode(into)) }
+// body decodes the JSON body, and ignores the members that into lacks. It may be called several times.
+func (p *params) body(into any) {
+	if p.text == nil && p.err == nil {
+		p.text, p.err = p.r.ReadJSON()
+	}
+	if p.err == nil {
+		p.fail(httpapi.JSONError(json.Unmarshal(p.text, into)))
+	}
+}
 
 // id parses a path wildcard. Digits are an id even if a resource has them as its name.
 func (p *params) id(wildcard string) galgo.Identifier {

@@ -12,17 +12,25 @@ import (
 )
 
 type partitionInfo struct {
-	ID            uint32 `json:"id"`
-	CreatedAt     uint64 `json:"created_at"`
-	SegmentsCount uint32 `json:"segments_count"`
-	CurrentOffset uint64 `json:"current_offset"`
-	Size          size   `json:"size"`
-	MessagesCount uint64 `json:"messages_count"`
+	ID            uint32           `json:"id"`
+	CreatedAt     uint64           `json:"created_at"`
+	SegmentsCount uint32           `json:"segments_count"`
+	CurrentOffset uint64           `json:"current_offset"`
+	Size          size             `json:"size"`
+	MessagesCount uint64           `json:"messages_count"`
+	Context       partitionContext `json:"context"`
+	Members       []int            `json:"members"` // replica ids, not as base64
+	InSync        []int            `json:"in_sync_members"`
 }
 
-func partitionOf(p schema.PartitionInfo) partitionInfo {
-	segments := max(p.SegmentsCount, 1) // as reads report it; the result of a create counts no segment yet
-	return partitionInfo{p.ID, p.CreatedAt, segments, p.CurrentOffset, size(p.Size), p.MessagesCount}
+func (p *params) partitionsOf(t *schema.TopicDetails) []partitionInfo {
+	all, inSync := p.r.Conn.Cluster().Replicas()
+	members, inSyncMembers, op := asNumbers(all), asNumbers(inSync), p.r.Server.Broker.AppliedOp()
+	return each(t.Partitions, func(i schema.PartitionInfo) partitionInfo {
+		segments := max(i.SegmentsCount, 1) // as reads report it; the result of a create counts no segment yet
+		at := partitionContext{Incarnation: i.Incarnation, MetadataOp: op}
+		return partitionInfo{i.ID, i.CreatedAt, segments, i.CurrentOffset, size(i.Size), i.MessagesCount, at, members, inSyncMembers}
+	})
 }
 
 func (p *params) partitionsCount(n, least uint32) uint32 {

@@ -2,29 +2,52 @@ package iggyapi
 
 import (
 	"net/http"
+	"strconv"
 
 	"galgo"
 	"galgo/internal/broker/groups"
+	"galgo/internal/codec"
 	"galgo/internal/protocol/httpapi"
 )
 
 func poll(r *httpapi.Request) error {
 	p := paramsOf(r)
-	c := p.cursorInURL()
-	request := groups.Poll{
-		Consumer: c.consumer, Stream: c.stream, Topic: c.topic, Partition: c.partition, Strategy: p.strategy(),
-		Count: p.queryNumber("count", "10"), Bytes: int(r.Server.Config.MessageBus.MaxMessageSize),
-		// The route also serves HEAD, which returns no messages and so must not commit.
-		Commit: p.oneOf("auto_commit", p.get("auto_commit", "false"), "true", "false") == "true" && r.Method == http.MethodGet,
+	f := p.fetch()
+	f.Bytes = int(r.Server.Config.MessageBus.MaxMessageSize)
+	f.Commit = p.autoCommit(false) && r.Method == http.MethodGet // The route also serves HEAD, which returns no messages.
+	if f.Targets[0].Expect.Incarnation != 0 {
+		return respondPolled(p, f, r.Fetch)
 	}
+	// Clients before Iggy 0.10 rely on the size limit and the errors of Poll, which differ from those of Fetch.
+	return respondPolled(p, f, func(f groups.Fetch) (groups.Section, error) {
+		t := f.Targets[0]
+		return r.Poll(groups.Poll{
+			Consumer: f.Consumer, Stream: f.Stream, Topic: f.Topic, Partition: codec.Partition(t.Partition), Strategy: t.Strategy,
+			Count: f.Count, Bytes: f.Bytes, Commit: f.Commit,
+		})
+	})
+}
+
+// fetch reads the parameters that all polls have.
+func (p *params) fetch() groups.Fetch {
+	c := p.cursorInURL(galgo.ConsumerSingle)
+	target := groups.Target{Partition: c.partition.ID, Strategy: p.strategy(), Expect: groups.Position{Incarnation: p.incarnation(p.contextInQuery())}}
+	return groups.Fetch{Consumer: c.consumer, Stream: c.stream, Topic: c.topic, Targets: []groups.Target{target}, Count: p.queryNumber("count", "10")}
+}
+
+func (p *params) autoCommit(otherwise bool) bool {
+	return p.oneOf("auto_commit", p.get("auto_commit", strconv.FormatBool(otherwise)), "true", "false") == "true"
+}
+
+func respondPolled(p *params, f groups.Fetch, read func(groups.Fetch) (groups.Section, error)) error {
 	if p.err != nil {
 		return p.err
 	}
-	messages, err := r.Poll(request)
+	section, err := read(f)
 	if err != nil {
-		return namePartition(err, c.partition.ID)
+		return namePartition(err, f.Targets[0].Partition)
 	}
-	return respondInLargePieces(r, func(w *pieces) { w.polled(messages, formsOf(r.Client)) })
+	return respondInLargePieces(p.r, func(w *pieces) { w.polled(section, formsOf(p.r.Client)) })
 }
 
 // strategy also accepts the parameter names of the Java SDK up to 0.7.

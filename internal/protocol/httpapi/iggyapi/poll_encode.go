@@ -6,16 +6,23 @@ import (
 	"github.com/segmentio/asm/base64"
 
 	"galgo/internal/batch"
-	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
 )
 
-func (w *pieces) polled(m *fetch.Messages, forms headerForms) {
-	w.number(`{"partition_id":`, uint64(m.Partition))
-	w.number(`,"current_offset":`, m.Current)
-	w.number(`,"count":`, uint64(m.Count))
+func (w *pieces) polled(s groups.Section, forms headerForms) {
+	var count uint32
+	var chunks [][]byte
+	if m := s.Messages; m != nil {
+		count, chunks = m.Count, m.Chunks
+	}
+	w.number(`{"partition_id":`, uint64(s.Partition))
+	w.number(`,"current_offset":`, s.Current)
+	w.number(`,"context":{"incarnation":`, s.Position.Incarnation)
+	w.number(`,"owner_generation":0,"metadata_op":`, s.Op)
+	w.number(`},"count":`, uint64(count))
 	w.text(`,"messages":[`)
 	comma := ""
-	for chunks := m.Chunks; len(chunks) > 0 && w.err == nil; {
+	for len(chunks) > 0 && w.err == nil {
 		header, frames, rest := batch.CutChunks(chunks)
 		for it := batch.FramesIn(frames); it.Next(); comma = "," {
 			w.text(comma)

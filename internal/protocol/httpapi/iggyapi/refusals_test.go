@@ -37,7 +37,9 @@ func TestEveryRouteRefusesInJSON(t *testing.T) {
 			refused(n.Do(line, "{}", "Content-Type: text/plain"), 415)
 			refused(n.Do(line, strings.Repeat(" ", 17<<10)+"{}"), 413)
 			for _, body := range []string{"", `{"name":`, "[]", anyBody + "x"} {
-				refused(n.Do(line, body), 400)
+				if body != "" || !strings.HasSuffix(line, "/deferred") {
+					refused(n.Do(line, body), 400)
+				}
 			}
 		}
 	}
@@ -106,6 +108,29 @@ func TestRefusalsNameTheFault(t *testing.T) {
 		{"GET " + messages + "?count=-1", "", `"field":"count"`},
 		{"GET " + messages + "?consumer_id=100%", "", "query"},
 		{"GET " + messages + "?consumer_kind=consumer_group", "", `"field":"consumer_kind"`},
+		{"GET " + messages + "?context=7", "", `"field":"context"`},
+		{"GET " + messages + `?context={"owner_generation":1}`, "", `"id":5009`},
+		{"GET " + deferred + "?consumer_kind=external_group", "", `"field":"consumer_kind"`},
+		{"GET " + deferred + "?auto_commit=true", "", "use POST"},
+		{"GET " + deferred + "?min_count=0", "", `"field":"min_count"`},
+		{"GET " + deferred + "?min_count=3&count=2", "", `"field":"min_count"`},
+		{"GET " + deferred + "?max_bytes=343", "", `"field":"max_bytes"`},
+		{"GET " + deferred + "?wait_us=600000001", "", `"field":"wait_us"`},
+		{"GET " + deferred + "?wait_us=1&request_timeout_us=1000000", "", `"field":"request_timeout_us"`},
+		{"PUT " + offsets, `{"consumer_kind":"consumer_group","offset":0}`, `"field":"consumer_kind"`},
+		{"POST " + messages, `{"context":{"incarnation":1},"messages":[{"payload":"eA=="}]}`, "names none"},
+		{"POST " + messages, `{"context":[],"messages":[{"payload":"eA=="}]}`, `"field":"context"`},
+		{"POST /streams", `{"name":"x","options":{"encryption_key":"c2VjcmV0"}}`, `"id":4106`},
+		{"POST /streams", `{"name":"x","options":{"encryption_key_source":"none"}}`, `"id":4105`},
+		{topics, newTopic + `"options":{"name":"v"}}`, `"id":4042`},
+		{topics, newTopic + `"options":{"replication_factor":2}}`, `"id":2018`},
+		{"PUT " + topic, `{"colour":"red"}`, `"id":4041`},
+		{"PUT " + topic, `{"name":"t","segment_size":1048576}`, `"id":4103`},
+		{"PUT " + topic, `{"reset":["name"]}`, `"id":4104`},
+		{"PUT " + topic, `{"reset":"name"}`, `"field":"reset"`},
+		{"PUT " + topic, `{"reset":["` + long + `"]}`, `"id":4041`},
+		{"PUT " + topic, `{"message_expiry":1,"reset":["message_expiry"]}`, "twice"},
+		{"PUT /users/0", `{"name":"ada"}`, `"id":4041`},
 		{"POST " + messages + "?ack=all", toFirst("a"), `"field":"ack"`},
 		{"POST " + messages, `{"messages":[]}`, `"id":4009`},
 		{"POST " + messages, toFirst("a") + toFirst("b"), "data after"},

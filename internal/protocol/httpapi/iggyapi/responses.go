@@ -42,14 +42,14 @@ func changing(op schema.Operation, fields func(*params) schema.Body) handler {
 }
 
 // creating returns the route for a change that responds with the created resource.
-func creating[T, J any](op schema.Operation, fields func(*params) schema.Body, decode func([]byte) (T, error), as func(T) J) handler {
+func creating[T, J any](op schema.Operation, fields func(*params) schema.Body, decode func([]byte) (T, error), as func(*params, T) J) handler {
 	return func(r *httpapi.Request) error {
 		p := paramsOf(r)
 		payload, err := p.change(op, fields(p))
 		if err != nil {
 			return err
 		}
-		return respondCreated(r, payload, decode, as)
+		return respondCreated(r, payload, decode, func(made T) J { return as(p, made) })
 	}
 }
 
@@ -116,3 +116,6 @@ func each[T, J any](all []T, as func(T) J) []J {
 	}
 	return out
 }
+
+// asNumbers keeps encoding/json from writing bytes as base64.
+func asNumbers(bytes []byte) []int { return each(bytes, func(b byte) int { return int(b) }) }

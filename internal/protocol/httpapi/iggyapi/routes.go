@@ -6,6 +6,7 @@
 package iggyapi
 
 import (
+	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
@@ -32,7 +33,7 @@ func Routes() []httpapi.Route {
 		{Pattern: "GET /users", Kind: read, Serve: listUsers},
 		{Pattern: "POST /users", Kind: change, Serve: createUser},
 		{Pattern: "GET " + userPath, Kind: read, Serve: getUser},
-		{Pattern: "PUT " + userPath, Kind: change, Serve: changing(schema.OperationUpdateUser, userUpdate)},
+		{Pattern: "PUT " + userPath, Kind: change, Serve: updating(galgo.ScopeUser)},
 		{Pattern: "DELETE " + userPath, Kind: change, Serve: changing(schema.OperationDeleteUser, userInPath)},
 		{Pattern: "PUT " + userPath + "/password", Kind: change, Serve: changePassword},
 		{Pattern: "PUT " + userPath + "/permissions", Kind: change, Serve: setPermissions},
@@ -42,16 +43,16 @@ func Routes() []httpapi.Route {
 		{Pattern: "DELETE /personal-access-tokens/{token}", Kind: change, Serve: deleteToken},
 
 		{Pattern: "GET /streams", Kind: read, Serve: listStreams},
-		{Pattern: "POST /streams", Kind: change, Serve: creating(schema.OperationCreateStream, newStream, schema.DecodeStreamDetails, streamDetailsOf)},
+		{Pattern: "POST /streams", Kind: change, Serve: creating(schema.OperationCreateStream, newStream, schema.DecodeStreamDetails, (*params).streamDetailsOf)},
 		{Pattern: "GET " + streamPath, Kind: read, Serve: getStream},
-		{Pattern: "PUT " + streamPath, Kind: change, Serve: changing(schema.OperationUpdateStream, streamUpdate)},
+		{Pattern: "PUT " + streamPath, Kind: change, Serve: updating(galgo.ScopeStream)},
 		{Pattern: "DELETE " + streamPath, Kind: change, Serve: changing(schema.OperationDeleteStream, streamInPath)},
 		{Pattern: "DELETE " + streamPath + "/purge", Kind: change, Serve: changing(schema.OperationPurgeStream, streamInPath)},
 
 		{Pattern: "GET " + streamPath + "/topics", Kind: read, Serve: listTopics},
-		{Pattern: "POST " + streamPath + "/topics", Kind: change, Serve: creating(schema.OperationCreateTopic, newTopic, schema.DecodeTopicDetails, topicDetailsOf)},
+		{Pattern: "POST " + streamPath + "/topics", Kind: change, Serve: creating(schema.OperationCreateTopic, newTopic, schema.DecodeTopicDetails, (*params).createdTopicOf)},
 		{Pattern: "GET " + topicPath, Kind: read, Serve: getTopic},
-		{Pattern: "PUT " + topicPath, Kind: change, Serve: changing(schema.OperationUpdateTopic, topicUpdate)},
+		{Pattern: "PUT " + topicPath, Kind: change, Serve: updating(galgo.ScopeTopic)},
 		{Pattern: "DELETE " + topicPath, Kind: change, Serve: changing(schema.OperationDeleteTopic, topicInPath)},
 		{Pattern: "DELETE " + topicPath + "/purge", Kind: change, Serve: changing(schema.OperationPurgeTopic, topicInPath)},
 
@@ -61,12 +62,14 @@ func Routes() []httpapi.Route {
 
 		{Pattern: "GET " + topicPath + "/consumer-groups", Kind: read, Serve: listGroups},
 		{Pattern: "POST " + topicPath + "/consumer-groups", Kind: change,
-			Serve: creating(schema.OperationCreateConsumerGroup, newGroup, schema.DecodeConsumerGroupDetails, groupDetailsOf)},
+			Serve: creating(schema.OperationCreateConsumerGroup, newGroup, schema.DecodeConsumerGroupDetails, (*params).groupDetailsOf)},
 		{Pattern: "GET " + topicPath + "/consumer-groups/{group}", Kind: read, Serve: getGroup},
 		{Pattern: "DELETE " + topicPath + "/consumer-groups/{group}", Kind: change, Serve: changing(schema.OperationDeleteConsumerGroup, groupInPath)},
 
 		{Pattern: "POST " + topicPath + "/messages", Kind: broker.KindSend, Serve: send},
 		{Pattern: "GET " + topicPath + "/messages", Kind: broker.KindPoll, Serve: poll},
+		{Pattern: "GET " + topicPath + "/messages/deferred", Kind: broker.KindPoll, Serve: deferredPoll},
+		{Pattern: "POST " + topicPath + "/messages/deferred", Kind: broker.KindPoll, Serve: deferredPoll},
 		{Pattern: "GET " + topicPath + "/messages/flush/{partition}/{fsync}", Kind: read, Serve: flush},
 
 		{Pattern: "GET " + topicPath + "/consumer-offsets", Kind: broker.KindOffset, Serve: getOffset},

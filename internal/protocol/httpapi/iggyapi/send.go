@@ -19,7 +19,7 @@ func send(r *httpapi.Request) error {
 	if p.err != nil {
 		return p.err
 	}
-	at, err := store(r, stream, topic)
+	at, err := store(p, stream, topic)
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,8 @@ func send(r *httpapi.Request) error {
 		`{"confirmations":[{"stream_id":%d,"topic_id":%d,"partition_id":%d,"base_offset":%d}]}`+"\n", at.Stream, at.Topic, at.Partition, at.Base))
 }
 
-func store(r *httpapi.Request, stream, topic galgo.Identifier) (httpapi.Stored, error) {
+func store(p *params, stream, topic galgo.Identifier) (httpapi.Stored, error) {
+	r := p.r
 	body, err := r.ReadJSON()
 	if err != nil {
 		return httpapi.Stored{}, err
@@ -53,7 +54,10 @@ func store(r *httpapi.Request, stream, topic galgo.Identifier) (httpapi.Stored, 
 		return httpapi.Stored{}, err
 	}
 	// The node keeps the batch, so it gets a copy without spare capacity.
-	part := httpapi.Part{Partitioning: s.to, Build: func() (batch.Batch, error) { return bytes.Clone(s.batch), nil }}
+	part := httpapi.Part{Partitioning: s.to, Incarnation: p.incarnation(s.context), Build: func() (batch.Batch, error) { return bytes.Clone(s.batch), nil }}
+	if p.err != nil {
+		return httpapi.Stored{}, p.err
+	}
 	stored, err := r.Send(stream, topic, func(uint32) []httpapi.Part { return []httpapi.Part{part} })
 	switch {
 	case err == nil:

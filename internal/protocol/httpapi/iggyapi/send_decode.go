@@ -3,6 +3,7 @@ package iggyapi
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,8 +22,9 @@ import (
 
 // sendDecoder turns the JSON of a produce request into a batch in one pass. Members may come in any order.
 type sendDecoder struct {
-	to    galgo.Partitioning
-	batch batch.Batch
+	to      galgo.Partitioning
+	context partitionContext
+	batch   batch.Batch
 
 	json   jx.Decoder
 	count  uint32
@@ -42,10 +44,10 @@ func (s *sendDecoder) recycle() {
 	}
 }
 
-// decode fills the fields to and batch. The error is an *httpapi.Error.
+// decode fills the fields to, context and batch. The error is an *httpapi.Error.
 func (s *sendDecoder) decode(body []byte) error {
 	s.json.ResetBytes(body)
-	s.to, s.count = galgo.Balanced(), 0
+	s.to, s.context, s.count = galgo.Balanced(), partitionContext{}, 0
 	s.batch = slices.Grow(s.batch[:0], batch.HeaderSize+len(body))[:batch.HeaderSize]
 	rand.Read(s.lastID[:]) // never fails: the runtime ends the process instead
 	switch err := s.json.ObjBytes(s.readMember); {
@@ -55,6 +57,8 @@ func (s *sendDecoder) decode(body []byte) error {
 		return httpapi.Invalid("", "the body has data after its JSON object")
 	case s.count == 0:
 		return refuseField("messages", galgo.CodeInvalidMessagesCount, "the body has no messages")
+	case s.context.Incarnation != 0 && s.to.Kind != galgo.PartitioningPartition:
+		return httpapi.Invalid("context", "a context belongs to one partition, but the partitioning names none")
 	}
 	s.batch.WriteHeader(uint64(time.Now().UnixMicro()), s.count)
 	return nil
@@ -78,6 +82,11 @@ func (s *sendDecoder) readMember(d *jx.Decoder, key []byte) (err error) {
 	switch string(key) {
 	case "partitioning":
 		s.to, err = s.readPartitioning(d)
+	case "context":
+		var raw jx.Raw
+		if raw, err = d.Raw(); err == nil {
+			err = json.Unmarshal(raw, &s.context)
+		}
 	case "messages":
 		if err = errTwice; s.count == 0 {
 			err = d.Arr(s.readMessage)

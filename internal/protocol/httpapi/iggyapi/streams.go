@@ -8,13 +8,13 @@ import (
 )
 
 type stream struct {
-	ID            uint32   `json:"id"`
-	CreatedAt     uint64   `json:"created_at"`
-	Name          string   `json:"name"`
-	Size          size     `json:"size"`
-	MessagesCount uint64   `json:"messages_count"`
-	TopicsCount   uint32   `json:"topics_count"`
-	Options       struct{} `json:"options"`
+	ID            uint32            `json:"id"`
+	CreatedAt     uint64            `json:"created_at"`
+	Name          string            `json:"name"`
+	Size          size              `json:"size"`
+	MessagesCount uint64            `json:"messages_count"`
+	TopicsCount   uint32            `json:"topics_count"`
+	Options       map[string]option `json:"options"`
 }
 
 type streamDetails struct {
@@ -22,22 +22,23 @@ type streamDetails struct {
 	Topics []topic `json:"topics"`
 }
 
-func streamOf(s schema.StreamInfo) stream {
-	return stream{ID: s.ID, CreatedAt: s.CreatedAt, Name: s.Name, Size: size(s.Size), MessagesCount: s.MessagesCount, TopicsCount: s.TopicsCount}
+func (p *params) streamOf(s schema.StreamInfo) stream {
+	return stream{s.ID, s.CreatedAt, s.Name, size(s.Size), s.MessagesCount, s.TopicsCount, optionsOf(nil, p.r.Conn.StreamOptions())}
 }
 
-func streamDetailsOf(s schema.StreamDetails) streamDetails {
-	return streamDetails{streamOf(s.StreamInfo), each(s.Topics, topicOf)}
+func (p *params) streamDetailsOf(s schema.StreamDetails) streamDetails {
+	return streamDetails{p.streamOf(s.StreamInfo), each(s.Topics, p.topicConverter())}
 }
 
 func listStreams(r *httpapi.Request) error {
-	return respondList(paramsOf(r), streamOf, (*broker.Query).Streams)
+	p := paramsOf(r)
+	return respondList(p, p.streamOf, (*broker.Query).Streams)
 }
 
 func getStream(r *httpapi.Request) error {
 	p := paramsOf(r)
 	id := p.id("stream")
-	return respondOne(p, streamDetailsOf, func(q *broker.Query) (schema.StreamDetails, galgo.Code) { return q.Stream(id) })
+	return respondOne(p, p.streamDetailsOf, func(q *broker.Query) (schema.StreamDetails, galgo.Code) { return q.Stream(id) })
 }
 
 func streamInPath(p *params) schema.Body { return schema.StreamRequest{Stream: p.id("stream")} }
@@ -54,6 +55,6 @@ func streamName(p *params) string {
 		Options sentOptions `json:"options"`
 	}
 	p.body(&in)
-	p.noOptions(in.Options)
+	p.noOptions(galgo.ScopeStream, in.Options)
 	return p.name(in.Name, galgo.CodeInvalidStreamName)
 }

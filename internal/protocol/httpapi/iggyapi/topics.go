@@ -29,7 +29,8 @@ type topicDetails struct {
 	Partitions []partitionInfo `json:"partitions"`
 }
 
-func topicOf(t schema.TopicInfo) topic {
+func topicOf(t schema.TopicInfo, nodes int) topic {
+	t.ResolveOptions(nodes)
 	return topic{
 		ID: t.ID, CreatedAt: t.CreatedAt, Name: t.Name, Size: size(t.Size), MessageExpiry: t.MessageExpiry, Compression: t.Compression.String(),
 		MaxTopicSize: t.MaxTopicSize, ReplicationFactor: 1, MessagesCount: t.MessagesCount, PartitionsCount: t.PartitionsCount,
@@ -37,14 +38,25 @@ func topicOf(t schema.TopicInfo) topic {
 	}
 }
 
-func topicDetailsOf(t schema.TopicDetails) topicDetails {
-	return topicDetails{topicOf(t.TopicInfo), each(t.Partitions, partitionOf)}
+// topicConverter reads the membership once for a whole list.
+func (p *params) topicConverter() func(schema.TopicInfo) topic {
+	nodes := len(p.r.Conn.Cluster().Nodes)
+	return func(t schema.TopicInfo) topic { return topicOf(t, nodes) }
+}
+
+func (p *params) topicDetailsOf(t schema.TopicDetails) topicDetails {
+	return topicDetails{p.topicConverter()(t.TopicInfo), p.partitionsOf(&t)}
+}
+
+func (p *params) createdTopicOf(t schema.TopicDetails) topicDetails {
+	p.r.Conn.AddIncarnations(p.id("stream"), &t)
+	return p.topicDetailsOf(t)
 }
 
 func listTopics(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream := p.id("stream")
-	return respondList(p, topicOf, func(q *broker.Query) (iter.Seq[schema.TopicInfo], galgo.Code) {
+	return respondList(p, p.topicConverter(), func(q *broker.Query) (iter.Seq[schema.TopicInfo], galgo.Code) {
 		_, all, code := q.Topics(stream)
 		return all, code
 	})
@@ -53,7 +65,7 @@ func listTopics(r *httpapi.Request) error {
 func getTopic(r *httpapi.Request) error {
 	p := paramsOf(r)
 	stream, topic := p.id("stream"), p.id("topic")
-	return respondOne(p, topicDetailsOf, func(q *broker.Query) (schema.TopicDetails, galgo.Code) { return q.Topic(stream, topic) })
+	return respondOne(p, p.topicDetailsOf, func(q *broker.Query) (schema.TopicDetails, galgo.Code) { return q.Topic(stream, topic) })
 }
 
 func topicInPath(p *params) schema.Body {
@@ -93,7 +105,7 @@ func (in *topicBody) options(p *params) codec.Options {
 	if in.MaxTopicSize != galgo.ServerDefault {
 		fields[galgo.OptionMaxTopicSize] = galgo.Uint64Value(in.MaxTopicSize)
 	}
-	return p.options(fields, in.Options)
+	return p.options(galgo.ScopeTopic, fields, in.Options)
 }
 
 func newTopic(p *params) schema.Body {
@@ -105,6 +117,7 @@ func newTopic(p *params) schema.Body {
 		Stream: p.id("stream"), Name: in.Name, Options: in.options(p),
 		Partitions: p.partitionsCount(required(p, "partitions_count", in.PartitionsCount), 0),
 	}
+	p.fail(schema.CheckCreateOptions(galgo.ScopeTopic, t.Options))
 	_, err := schema.ParseTopicOptions(t.Options, t.Partitions) // the primary checks this too, but its error does not name the option
 	p.fail(err)
 	return t
@@ -133,5 +146,6 @@ func currentOptions(p *params, stream, topic galgo.Identifier) map[string]option
 	}
 	defer p.r.ReleaseMemory()
 	t, _ := q.Topic(stream, topic)
+	t.ResolveOptions(len(p.r.Conn.Cluster().Nodes))
 	return optionsOf(t.Options, t.DerivedOptions)
 }

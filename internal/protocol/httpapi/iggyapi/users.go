@@ -68,7 +68,7 @@ func createUser(r *httpapi.Request) error {
 	p.body(&in)
 	p.fail(schema.ValidateUsername(in.Username))
 	p.fail(schema.ValidatePassword(in.Password))
-	p.noOptions(in.Options)
+	p.noOptions(galgo.ScopeUser, in.Options)
 	u := broker.NewUser{Name: in.Username, Password: in.Password, Active: p.status(in.Status) == galgo.UserActive, Permissions: p.permissions(in.Permissions)}
 	payload, err := p.changeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.CreateUser(r.Context(), s, once, u)
@@ -86,7 +86,7 @@ func userUpdate(p *params) schema.Body {
 		Options  sentOptions `json:"options"`
 	}
 	p.body(&in)
-	p.noOptions(in.Options)
+	p.noOptions(galgo.ScopeUser, in.Options)
 	update := schema.UpdateUserRequest{User: p.user(), Username: in.Username}
 	if in.Username != nil {
 		p.fail(schema.ValidateUsername(*in.Username))

@@ -10,9 +10,9 @@ import (
 
 // The bounds of the polls that wait. Times are in µs.
 const (
-	waitMax     = 600_000_000
-	timeLeftMax = 630_000_000
-	replyMargin = 1_000_000 // by which the time left exceeds the wait
+	WaitMax     = 600_000_000
+	TimeLeftMax = 630_000_000
+	ReplyMargin = 1_000_000 // by which the time left exceeds the wait
 
 	// DeferredBytesMin is the least byte limit: a reply with one empty message.
 	DeferredBytesMin = PollPrefixSize + PartitionContextSize + batch.HeaderSize + batch.FrameHeaderSize
@@ -34,9 +34,9 @@ type Wait struct {
 // check fails the reader if a field is out of bounds. margin says that the time left must exceed the wait.
 func (w Wait) check(c *codec.Reader, count uint32, margin bool) {
 	switch {
-	case w.For > waitMax:
+	case w.For > WaitMax:
 		c.Fail("wait", "above 600 s")
-	case w.TimeLeft == 0 || w.TimeLeft > timeLeftMax || margin && w.TimeLeft < w.For+replyMargin:
+	case w.TimeLeft == 0 || w.TimeLeft > TimeLeftMax || margin && w.TimeLeft < w.For+ReplyMargin:
 		c.Fail("time left", "not from 1 s after the wait to 630 s")
 	case w.MinCount == 0 || w.MinCount > count:
 		c.Fail("minimum count", "not from 1 to the count")
