@@ -398,7 +398,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 			return fmt.Errorf("producer %v has floor %d, but its flag says that it has none", p.client, p.floor)
 		}
 		for _, s := range p.ring {
-			if s.base >= c.Next {
+			// An offset write of a shared session has base 0, and an external group may write to an empty partition.
+			if s.base >= c.Next && (s.base != 0 || !ProducerOf(p.client).Shared()) {
 				return fmt.Errorf("producer %v: number %d is at offset %d, the partition ends at %d", p.client, s.number, s.base, c.Next)
 			}
 		}
