@@ -124,7 +124,12 @@ func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
 
 // DeleteOffset removes a consumer's offset through the group's log.
 func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	check := func(g *dataGroup) galgo.Code { return g.machine.CheckDelete(req.Kind, req.Key) }
+	check := func(g *dataGroup) galgo.Code {
+		if g.purgedSince(&req) { // The purge has deleted the offset that the client means.
+			return galgo.CodeConsumerOffsetNotFound
+		}
+		return g.machine.CheckDelete(req.Kind, req.Key)
+	}
 	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
 }
 
