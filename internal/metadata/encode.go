@@ -204,6 +204,8 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 //	  32    secret       see SecretHash
 //	   8    token        op that made the access token of the login; 0 after a password
 //	   8    detached_at  op that detached the session; 0 while it is attached
+//	   8  owner_epoch    only in version 2: one for each partition of each member with a shared session,
+//	                     in the order in which the state lists groups, members and their partitions
 func (v *View) EncodeClients() []byte {
 	b := []byte{clientsVersion}
 	if v.s.clients.shared.len() > 0 {
@@ -211,7 +213,7 @@ func (v *View) EncodeClients() []byte {
 	}
 	b = le.AppendUint32(b, uint32(v.s.clients.len()))
 	v.s.clients.all(func(_ uint32, c *Client) bool { b = c.append(b); return true })
-	return v.s.clients.appendShared(b)
+	return v.s.appendShared(b)
 }
 
 func (c *Client) append(b []byte) []byte {

@@ -62,8 +62,8 @@ func (g *ConsumerGroup) index(old *ConsumerGroup) {
 
 // OwnerEpoch returns a generation since which the client has continuously owned a partition, or
 // false if it does not own it. A later owner always has a higher epoch, so it can be used for
-// fencing. It may be later than the generation in which ownership began, and differ between
-// replicas, because snapshots do not store it.
+// fencing. Snapshots store it only for shared sessions. For other members it may be later than the
+// generation in which ownership began, and differ between replicas.
 func (g *ConsumerGroup) OwnerEpoch(id galgo.ClientID, partition uint32) (since uint64, owns bool) {
 	if !g.Owns(id, partition) {
 		return 0, false

@@ -156,7 +156,8 @@ func (ct *clientTable) sharedSession(session uint64) (*Client, bool) {
 }
 
 // appendShared appends the section that version 2 of the client table adds.
-func (ct *clientTable) appendShared(b []byte) []byte {
+func (s *state) appendShared(b []byte) []byte {
+	ct := &s.clients
 	if ct.shared.len() == 0 {
 		return b
 	}
@@ -165,7 +166,30 @@ func (ct *clientTable) appendShared(b []byte) []byte {
 		b = append(le.AppendUint32(b, c.Slot), c.Sharing.Secret[:]...)
 		b = le.AppendUint64(le.AppendUint64(b, c.Sharing.Token), c.Sharing.DetachedAt)
 	}
+	for g, partition := range s.sharedOwnerships() {
+		b = le.AppendUint64(b, g.ownerEpochs[partition])
+	}
 	return b
+}
+
+// sharedOwnerships yields the partitions that shared sessions own in consumer groups. Such a member uses its owner epochs
+// at every node, so they must not depend on when a replica has loaded a snapshot.
+func (s *state) sharedOwnerships() iter.Seq2[*ConsumerGroup, uint32] {
+	return func(yield func(*ConsumerGroup, uint32) bool) {
+		s.groups.all(func(_ groupKey, g *ConsumerGroup) bool {
+			for i := range g.Members {
+				if c, ok := s.clients.Client(g.Members[i].Client); !ok || !c.IsShared() {
+					continue
+				}
+				for _, partition := range g.Members[i].Partitions {
+					if !yield(g, partition) {
+						return false
+					}
+				}
+			}
+			return true
+		})
+	}
 }
 
 // decodeShared reads the output of appendShared.
@@ -188,6 +212,13 @@ func (s *state) decodeShared(r *reader) {
 		c := *old
 		c.Sharing, before = sharing, c.Epoch
 		s.clients.put(&c)
+	}
+	for g, partition := range s.sharedOwnerships() {
+		epoch := r.u64()
+		if r.err == nil && epoch > g.Generation {
+			r.fail(ErrCorrupt, "partition %d of consumer group %q has owner epoch %d in generation %d", partition, g.Name, epoch, g.Generation)
+		}
+		g.ownerEpochs[partition] = epoch
 	}
 }
 
