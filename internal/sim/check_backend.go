@@ -67,9 +67,15 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 // Write implements backend.Backend.
 func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	b.open++
+	shared := b.n.w.model.sessions.writes[requestKey{req.Client, req.Request, vsr.GroupID(req.Group)}]
+	repeated := shared != nil && shared.op != 0
 	b.Backend.Write(op, req, func(r partition.OffsetReply) {
 		b.open--
-		b.checkWrite(op, req, r)
+		if shared != nil {
+			shared.checkResponse(b.n.w, r, repeated)
+		} else {
+			b.checkWrite(op, req, r)
+		}
 		done(r)
 	})
 }

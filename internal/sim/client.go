@@ -37,6 +37,7 @@ type workPlan struct {
 	memory       int   // one topic in this many has durability memory
 	twins        int   // during one request in this many, a second client logs in with the same ID; 0: never
 	apps         int   // applications that use only the broker
+	sharedApps   int   // applications with shared sessions
 	heartbeat    int64 // µs between a broker's checks for members that have timed out
 	replyTimeout int64 // µs that a broker waits for its backend
 	hangUp       int   // one response in this many is lost with its connection
@@ -100,7 +101,7 @@ type clientSet struct {
 	twins   *rand.Rand
 
 	producers []*client // idempotent Kafka producers
-	apps      []*client // See appConn.
+	apps      []*client // See appConn and sharedConn.
 }
 
 // client simulates one client program. It uses one node at a time, and moves to another when a
@@ -139,6 +140,7 @@ func (c *clientSet) begin() {
 	}
 	c.beginProducers()
 	c.beginApps()
+	c.beginSharedApps()
 }
 
 func (c *client) keepActing() {

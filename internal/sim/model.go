@@ -26,6 +26,7 @@ type model struct {
 	results  []metadataResult // by op - 1
 	users    userLedger
 	kafka    kafkaLedger
+	sessions sessionLedger
 
 	partitionsMax uint32                     // the most partitions that any topic has had
 	endedEpochs   map[partitionNumber]uint32 // see checkEpochs
@@ -117,7 +118,7 @@ type metadataResult struct {
 }
 
 func newModel(w *world) *model {
-	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), endedEpochs: map[partitionNumber]uint32{}}
+	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), sessions: newSessionLedger(w), endedEpochs: map[partitionNumber]uint32{}}
 }
 
 func (m *model) group(id vsr.GroupID) *groupModel {
@@ -161,6 +162,9 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		m.learnMetadata(p)
 		return
 	}
+	if kind := partition.ProducerOf(p.Client).Kind; !g.raised && (kind == partition.SharedProducer || kind == partition.StrictProducer) {
+		m.w.fail("level", "op %d of group %d comes from a producer of level 3, before the partition's raise", p.Op, g.id)
+	}
 	var err error
 	switch p.Operation {
 	case partition.OpSend:
@@ -173,7 +177,7 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 	case partition.OpDeleteOffset:
 		var d partition.DeleteOffset
 		if d, err = partition.DecodeDeleteOffset(p.Body); err == nil {
-			g.delete(p.Op, d)
+			m.sessions.learnWrite(g, p, d.OwnerEpoch, g.delete(p.Op, d))
 		}
 	case partition.OpFence:
 		var c partition.Fence
@@ -189,6 +193,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		err = m.learnDeleteRecords(g, p)
 	case partition.OpRaise:
 		m.learnRaise(g, p.Op)
+	case partition.OpForgetSessions:
+		err = m.sessions.learnForgotten(g, p)
 	case partition.OpRewrite:
 		err = m.learnRewrite(g, p)
 	case partition.OpRewritten:
@@ -216,6 +222,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 	})
 	m.learnUsers(p, before, &out)
 	m.kafka.learn(m, p, before, &out)
+	m.sessions.learn(p, before, m.metadata.View())
 	for _, change := range out.Changes {
 		m.checkEpochs(before, change)
 		switch change.Kind {
@@ -307,34 +314,42 @@ func (g *groupModel) purge(op vsr.Op, generation uint64) {
 func (m *model) learnStore(g *groupModel, p *vsr.Prepare, s partition.StoreOffset) {
 	k := consumerKey{s.Kind, s.Key}
 	was := g.offsetAt(k, p.Op)
-	if !g.store(p.Op, k, s, p.Client) || s.Kind != galgo.ConsumerGroup || g.forgot {
+	by := m.sessions.clientOf(p.Client)
+	stored := g.store(p.Op, k, s, by)
+	m.sessions.learnWrite(g, p, s.OwnerEpoch, stored)
+	if stored && s.Kind == galgo.ConsumerExternal {
+		m.w.cover.ExternalOffsets++
+	}
+	if !stored || s.Kind != galgo.ConsumerGroup || g.forgot {
 		return
 	}
-	if was.set && s.Offset < was.value && was.by != p.Client {
+	if was.set && s.Offset < was.value && was.by != by {
 		m.w.fail("members", "op %d of group %d: %v commits offset %d in consumer group %d, behind the commit of %v at %d",
 			p.Op, g.id, p.Client, s.Offset, s.Key, was.by, was.value)
 	}
 }
 
 // store applies a stored offset. Like the state machine, it refuses an offset above the last
-// message, and a write from a fenced member.
+// message unless it is external, and a write from a fenced member.
 func (g *groupModel) store(op vsr.Op, k consumerKey, s partition.StoreOffset, by galgo.ClientID) (stored bool) {
 	was := g.offsetAt(k, op)
-	if !g.fence(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next || s.Monotone && was.set && s.Offset <= was.value {
+	if !g.fence(op, s.Kind, s.Key, s.OwnerEpoch) || s.Offset >= g.next && s.Kind != galgo.ConsumerExternal || s.Monotone && was.set && s.Offset <= was.value {
 		return false
 	}
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op, value: s.Offset, set: true, by: by})
 	return true
 }
 
-func (g *groupModel) delete(op vsr.Op, d partition.DeleteOffset) {
+func (g *groupModel) delete(op vsr.Op, d partition.DeleteOffset) (deleted bool) {
 	if d.OwnerEpoch == partition.GroupDeleted {
 		g.fences[d.Key] = append(g.fences[d.Key], ownerFence{op: op})
 	} else if !g.fence(op, d.Kind, d.Key, d.OwnerEpoch) {
-		return
+		return false
 	}
 	k := consumerKey{d.Kind, d.Key}
+	deleted = g.offsetAt(k, op).set
 	g.offsets[k] = append(g.offsets[k], storedOffset{op: op})
+	return deleted
 }
 
 // fence applies an owner epoch, and reports whether its member may write. Once a member has fenced

@@ -201,8 +201,9 @@ func (n *node) start() {
 	w.nemesis.faultsAtStart(n)
 	w.mark(markNode, uint64(n.id), uint64(n.process))
 	p := &w.plan
+	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	e, err := engine.Open(n.tap, engine.Options{
-		Members: groups.NewMembers(metadata.Home{}, p.config.ConsumerGroup.RebalancingTimeout),
+		Members: members,
 		Keys:    n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
@@ -229,7 +230,7 @@ func (n *node) start() {
 	}
 	w.cover.Starts++
 	n.engine = e
-	n.startServices()
+	n.startServices(members)
 	w.logf("n%d starts, process %d", n.id, n.process)
 	w.checks.started(n)
 	w.checks.copiesAfterStart(n)
@@ -239,6 +240,14 @@ func (n *node) start() {
 	for i, d := range e.Drivers() {
 		n.loops[i].begin(d)
 	}
+}
+
+// home identifies the current process of the node in the metadata. A single node has no boot numbers there.
+func (n *node) home() metadata.Home {
+	if n.w.plan.replicas == 1 {
+		return metadata.Home{}
+	}
+	return metadata.Home{Replica: n.id, Boot: n.boots}
 }
 
 // status returns the node's status of a group.

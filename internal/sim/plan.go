@@ -208,6 +208,7 @@ func draw(o Options) (plan, error) {
 		p.work.producers = pick(level, 0, 1, 2)
 	}
 	p.drawCompaction(o)
+	p.drawSharedApps(o)
 	return p, nil
 }
 

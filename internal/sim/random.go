@@ -41,6 +41,7 @@ const (
 	partApps     part = 1 << 39
 	partCalls    part = 1 << 41
 	partServices part = 1 << 42
+	partShared   part = 1 << 45
 	partFailover part = 1 << 47
 )
 

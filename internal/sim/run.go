@@ -125,7 +125,7 @@ func (w *world) converge() {
 	}
 	w.logf("all agree")
 	w.guard(w.failOver)
-	for _, phase := range []func(){w.compactsWhenIdle, w.finish} {
+	for _, phase := range []func(){w.sessionsWhenIdle, w.compactsWhenIdle, w.finish} {
 		if w.failure == nil {
 			w.guard(phase)
 		}

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
@@ -30,7 +31,7 @@ type services struct {
 }
 
 // startServices runs when the engine of the node has opened.
-func (n *node) startServices() {
+func (n *node) startServices(members *groups.Members) {
 	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
 	n.tasks = &scheduler{n: n, rng: rng}
 	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
@@ -42,15 +43,32 @@ func (n *node) startServices() {
 		n.startMonitor()
 		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64})
 		b, isolated = n.router, n.monitor.Isolated
+		n.reportHandOvers(members.NewScanner())
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
 		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
+		Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
 	n.coordinator.Start()
+}
+
+// handOverInterval is how often a node looks for revoked partitions, as in package node.
+const handOverInterval = 50 * millisecond
+
+// reportHandOvers tells the metadata primary about the revoked partitions that the members at this node are done with.
+func (n *node) reportHandOvers(scan func() []metadata.Completion) {
+	n.after(handOverInterval, func() {
+		if leader, known := n.engine.MetadataLeader(); known && leader != n.id {
+			for _, c := range scan() {
+				n.router.Metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) {})
+			}
+		}
+		n.reportHandOvers(scan)
+	})
 }
 
 // stopServices ends the tasks and the connections of a process.

@@ -38,17 +38,18 @@ func (c *clientSet) beginApps() {
 		app := &client{w: c.w, clientSet: c, index: len(c.clients) + len(c.producers) + i, rng: stream(c.w.seed, partApps+1+part(i))}
 		app.id[0], app.id[1] = byte(i+1), 0xA1
 		c.apps = append(c.apps, app)
-		app.reconnect()
+		app.reconnect(app.connect)
 	}
 }
 
-func (c *client) reconnect() {
+// reconnect runs connect as a task of a random node, again and again until the load ends.
+func (c *client) reconnect(connect func()) {
 	c.w.after(c.backoff(), func() {
 		c.node = c.w.nodes[c.rng.IntN(len(c.w.nodes))]
 		switch {
 		case c.w.loadEnded:
 		case c.node.engine == nil || !c.mayAct():
-			c.reconnect()
+			c.reconnect(connect)
 		default:
 			// The node's process may end before the task starts, and then the task never runs.
 			at := &attempt{}
@@ -56,34 +57,46 @@ func (c *client) reconnect() {
 				if !at.over {
 					at.over = true
 					c.done()
-					c.reconnect()
+					c.reconnect(connect)
 				}
 			}
 			c.begun()
 			c.node.attempts.add(at)
 			c.node.tasks.Go(func() {
-				c.connect()
+				connect()
 				at.lost()
 			})
 		}
 	})
 }
 
-// connect runs one connection from the login to its end.
-func (c *client) connect() {
+// dial opens a connection to the client's node.
+func (c *client) dial() *appConn {
 	a := &appConn{client: c, tasks: c.node.tasks}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	defer a.cancel()
 	a.conn = c.node.broker.Connect(c.node.broker.NewID(), broker.TransportTCP, nil, a)
-	defer a.conn.Disconnect()
+	return a
+}
+
+func (a *appConn) hangUp() {
+	a.conn.Disconnect()
+	a.cancel()
+}
+
+// pause waits between two requests, and reports whether the application may go on.
+func (a *appConn) pause() bool {
+	return clock.Sleep(a.ctx, a.tasks, duration(between(a.rng, 1, a.w.plan.work.think))) && !a.w.loadEnded && a.mayAct()
+}
+
+// connect runs one connection from the login to its end.
+func (c *client) connect() {
+	a := c.dial()
+	defer a.hangUp()
 	if !a.serve(a.login) {
 		return
 	}
 	for range c.rng.IntN(40) {
-		if !clock.Sleep(a.ctx, a.tasks, duration(between(c.rng, 1, c.w.plan.work.think))) || c.w.loadEnded || !c.mayAct() {
-			return
-		}
-		if !a.serve(pick(c.rng, a.produce, a.produce, a.join, a.consume, a.consume, a.consume)) {
+		if !a.pause() || !a.serve(pick(c.rng, a.produce, a.produce, a.join, a.consume, a.consume, a.consume)) {
 			return
 		}
 	}
@@ -107,13 +120,18 @@ func (a *appConn) nextNumber() uint64 {
 	return a.client.session.request
 }
 
-func (a *appConn) login() bool {
+func (a *appConn) authenticate() (who authn.Identity, ok bool) {
 	root, ok := a.w.model.metadata.View().User(galgo.NumericID(metadata.RootUser))
 	if !ok {
-		return false
+		return who, false
 	}
 	who, no := a.conn.Auth().Authenticate(a.ctx, authn.Credentials{Password: &authn.Password{Name: rootName, Password: passwordPrefix + root.PasswordHash}})
-	if no.Refused() {
+	return who, !no.Refused()
+}
+
+func (a *appConn) login() bool {
+	who, ok := a.authenticate()
+	if !ok {
 		return false
 	}
 	in, no := a.conn.SignIn(a.ctx, a.id, &who, "", "")
@@ -126,12 +144,20 @@ func (a *appConn) logout() bool {
 	return false
 }
 
-func (a *appConn) join() bool {
-	names := a.w.model.groupNames()
+// firstGroup names the consumer group that all applications join.
+func (m *model) firstGroup() (schema.GroupRequest, bool) {
+	names := m.groupNames()
 	if len(names) == 0 {
+		return schema.GroupRequest{}, false
+	}
+	return schema.GroupRequest{Stream: galgo.NamedID(names[0][0]), Topic: galgo.NamedID(names[0][1]), Group: galgo.NamedID(names[0][2])}, true
+}
+
+func (a *appConn) join() bool {
+	group, ok := a.w.model.firstGroup()
+	if !ok {
 		return true
 	}
-	group := schema.GroupRequest{Stream: galgo.NamedID(names[0][0]), Topic: galgo.NamedID(names[0][1]), Group: galgo.NamedID(names[0][2])}
 	r := a.conn.Change(a.ctx, a.session, broker.RequestID{Number: a.nextNumber()}, broker.ChangeOf(schema.OperationJoinConsumerGroup, group))
 	return r.Outcome == metadata.OutcomeReply
 }

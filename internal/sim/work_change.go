@@ -244,6 +244,10 @@ func (r *changeRecord) replied(reply metadata.Response) {
 			c.pollAsMember()
 		}
 	}
+	if r.input.kind == joinGroup && outcomes[0].code == galgo.CodeConsumerGroupMemberNotFound {
+		// The session was detached because its node has restarted. The history does not model that.
+		outcomes[0].input.kind, c.session.epoch = unchecked, 0
+	}
 	for _, change := range at.output.Changes {
 		switch change.Kind {
 		case metadata.GroupCreated:

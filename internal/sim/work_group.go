@@ -155,7 +155,7 @@ func (m member) commitThen(offset uint64, next func()) {
 }
 
 // groups checks all consumer groups after a metadata op. Each partition has at most one owner,
-// which is connected, and the assignments are balanced once no partition is being revoked.
+// which is connected or has a shared session, and the assignments are balanced once no partition is being revoked.
 func (k *checks) groups(v *metadata.View) {
 	for p := range v.Streams() {
 		for t := range v.Topics(p) {
@@ -171,7 +171,7 @@ func (k *checks) group(v *metadata.View, t *metadata.Topic, g *metadata.Consumer
 	least, most, moving := ^0, 0, 0
 	for i := range g.Members {
 		m := &g.Members[i]
-		if c, ok := v.Client(m.Client); !ok || c.Detached {
+		if c, ok := v.Client(m.Client); !ok || c.Detached && !c.IsShared() {
 			k.w.fail("members", "client %v is a member of consumer group %d of topic %d, but has no connection", m.Client, g.ID, t.ID)
 		}
 		for _, p := range m.Partitions {
@@ -233,6 +233,9 @@ func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 func (g *groupModel) wentBack(below uint64) bool {
 	from := g.deletions[below]
 	for k, all := range g.offsets { // order-free: any match ends the search.
+		if k.kind == galgo.ConsumerExternal {
+			continue
+		}
 		if o := g.offsetAt(k, from); o.set && o.value+1 < below {
 			return true
 		}

@@ -30,9 +30,10 @@ type producer struct {
 
 // sequence is the producer epoch and the first sequence number of a batch.
 type sequence struct {
-	epoch int16
-	first int32
-	wrong bool // deliberately out of order, so it must be refused
+	epoch  int16
+	first  int32
+	strict bool // of a partition.StrictProducer
+	wrong  bool // deliberately out of order, so it must be refused
 }
 
 func (c *clientSet) beginProducers() {
@@ -87,7 +88,7 @@ func (p *producer) newEpoch() {
 func (p *producer) fill() {
 	switch idle := p.known && len(p.pending) == 0; {
 	case idle && oneIn(p.rng, 10):
-		p.add(sequence{max(0, p.next.epoch-pick[int16](p.rng, 0, 1)), 1<<30 + int32(len(p.clientSet.sends))<<8, true})
+		p.add(sequence{epoch: max(0, p.next.epoch-pick[int16](p.rng, 0, 1)), first: 1<<30 + int32(len(p.clientSet.sends))<<8, wrong: true})
 		return
 	case idle && oneIn(p.rng, 10):
 		p.newEpoch()
@@ -177,7 +178,7 @@ func (g *groupModel) remembers() bool { return len(g.purges) == 0 && !g.forgot }
 // inSequence checks that a batch which has just been stored continues the last one of its producer.
 func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
 	is := s.sequence
-	ok := is.first == 0 || !g.remembers()
+	ok := is.first == 0 || !g.remembers() && !is.strict
 	earlier, _ := g.at(op - 1)
 	for _, e := range slices.Backward(earlier) {
 		if was := e.send.sequence; e.send.client == s.client {

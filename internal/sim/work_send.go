@@ -23,13 +23,14 @@ type sendRecord struct {
 	sizes    []int  // of the payloads; 0 for a tombstone
 	keys     []int  // nil unless the run compacts
 	floor    vsr.Op // acknowledged before the send began, so the batch must get a higher op
+	purges   uint64 // of the incarnation that the client has named; 0 if it names none
 	attempts int
 	refused  int // attempts that certainly stored nothing
 	stored   []storedSend
 	over     bool
 	compress bool
 	routed   bool      // It was sent through the router.
-	sequence *sequence // of a Kafka producer; else nil
+	sequence *sequence // of a Kafka producer or a strict one; else nil
 }
 
 // payloadHead is the length of the prefix of each payload: the batch's serial number and the
@@ -294,6 +295,8 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.w.fail("sends", "batch %d was sent to group %d, but is stored as op %d of group %d", s.serial, s.group, op, g.id)
 	case op <= s.floor:
 		k.w.fail("order", "batch %d is op %d of group %d, but op %d was acknowledged before the batch was sent", s.serial, op, g.id, s.floor)
+	case generation < s.purges:
+		k.w.fail("positions", "batch %d was sent after purge %d of group %d, but is stored before it, as op %d", s.serial, s.purges, g.id, op)
 	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
 		k.w.fail("once", "batch %d, request number %d, is stored again as op %d of group %d; the earlier copy: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
@@ -306,7 +309,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 
 // attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
-	if s.routed && s.number > 0 && s.refused == 0 {
+	if s.routed && s.number > 0 && s.refused < s.attempts {
 		// The router retries an idempotent batch by itself, and a purge between two of its attempts
 		// forgets the first. The check "once" allows one copy between two purges.
 		return

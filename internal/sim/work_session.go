@@ -69,6 +69,7 @@ func (c *client) register(then func()) {
 		return
 	}
 	try(c, "register", func(e *engine.Engine, done func(metadata.Response)) {
+		by.Home = n.home()
 		e.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: c.id, User: who.User, Body: by.Append(nil)}, func(r metadata.Response) {
 			rooted = e.View().Bootstrapped()
 			done(r)
