@@ -105,15 +105,20 @@ func scanAll(t *testing.T, l *Log, limit uint32, between func() *Log) (mirror, C
 func (r *rig) step(rng *rand.Rand) {
 	n := func(below uint32) uint32 { return rng.Uint32N(below) }
 	stream, topic, user := galgo.NumericID(n(2)), galgo.NumericID(n(2)), galgo.NumericID(1+n(2))
-	name, client := fmt.Sprint("name", n(5)), galgo.ClientID{byte(2 + n(metadata.ClientsMin+2))}
+	name, client := fmt.Sprint("name", n(5)), galgo.ClientID{byte(1 + n(clientsMax+1))}
 	group := schema.GroupRequest{Stream: stream, Topic: topic, Group: galgo.Identifier{Kind: galgo.IdentifierNamed, Name: fmt.Sprint("group", n(2))}}
 	newTopic := schema.CreateTopicRequest{Stream: stream, Name: name, Partitions: n(5)}
 	permissions := galgo.AllPermissions()
 	permissions.Streams = []galgo.StreamPermissions{{StreamID: stream.ID, Topics: []galgo.TopicPermissions{{TopicID: topic.ID}}}}
-	if _, ok := r.view().Client(root); !ok {
+	existing := group // Members would be rare if they had to guess a group.
+	for g := range r.view().ScanConsumerGroups(stream.ID, 0, 0) {
+		existing = schema.GroupRequest{Stream: galgo.NumericID(g.Stream), Topic: galgo.NumericID(g.Topic), Group: galgo.NumericID(g.ID)}
+	}
+	if c, ok := r.view().Client(root); !ok || c.User != metadata.RootUser {
+		r.end(root, schema.OperationLogout)
 		r.login(root, metadata.RootUser)
 	}
-	switch n(48) {
+	switch n(52) {
 	case 0, 1:
 		r.createStream(name)
 	case 2:
@@ -148,7 +153,7 @@ func (r *rig) step(rng *rand.Rand) {
 	case 15:
 		r.as(root, schema.OperationDeleteConsumerGroup, group)
 	case 16, 17, 18:
-		r.as(client, schema.OperationLeaveConsumerGroup, group)
+		r.as(client, schema.OperationLeaveConsumerGroup, existing)
 	case 19:
 		r.as(root, schema.OperationCreateUser, metadata.NewUser{Username: name, PasswordHash: secretHash, Active: true, Permissions: &permissions})
 	case 20:
@@ -185,8 +190,22 @@ func (r *rig) step(rng *rand.Rand) {
 			{Scope: galgo.ScopeTopic, Stream: stream, Topic: topic, Reset: []string{galgo.OptionMessageExpiry}},
 			{Scope: galgo.ScopeUser, User: user, Options: codectest.Options(r.t, codectest.Option("status", galgo.StringValue("active")))},
 		}[n(3)])
+	case 36, 37:
+		if u := userAt(r.view(), n(3)); u != nil {
+			by := metadata.PasswordOf(u)
+			for token := range r.view().Tokens(u) {
+				by = metadata.Credential{Kind: metadata.CredentialToken, Op: token.Op}
+			}
+			by.Secret = metadata.SecretHash{1}
+			r.apply(metadata.Input{Operation: schema.OperationRegister, Client: client, User: u.ID, Body: by.Append(nil)})
+		}
+	case 38:
+		if c, ok := r.view().Client(client); ok {
+			report := metadata.SessionReport{Unused: []uint64{c.Epoch}, Expired: r.view().Op() + uint64(n(2))}
+			r.apply(metadata.Input{Operation: schema.OperationReportSessions, Body: report.Encode()})
+		}
 	default:
-		r.as(client, schema.OperationJoinConsumerGroup, group)
+		r.as(client, schema.OperationJoinConsumerGroup, existing)
 	}
 }
 

@@ -13,7 +13,10 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-const secretHash = "$argon2id$secret"
+const (
+	secretHash = "$argon2id$secret"
+	clientsMax = 5 // so few that sessions are evicted
+)
 
 var (
 	roomy = Capacity{Resources: 1 << 20, Activity: 1 << 20}
@@ -38,7 +41,7 @@ func newRig(t *testing.T, c Capacity) *rig {
 	r := &rig{t: t, Log: newLog(c)}
 	r.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{7}}.Encode()})
 	body, err := metadata.Bootstrap{
-		Username: "iggy", PasswordHash: secretHash, Settings: metadata.Settings{ClientsMax: metadata.ClientsMin, TokensMax: metadata.TokensDefault},
+		Username: "iggy", PasswordHash: secretHash, Settings: metadata.Settings{ClientsMax: clientsMax, TokensMax: metadata.TokensDefault},
 	}.Encode()
 	codectest.Must(t, err)
 	r.apply(metadata.Input{Operation: schema.OperationBootstrap, Body: body})

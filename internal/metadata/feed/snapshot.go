@@ -62,7 +62,7 @@ func (s *Snapshot) contradicts(at Position) bool {
 }
 
 // readRecords merges the records of the groups after p.Next, and advances that. A page that reaches the head moves the
-// cursor there even without records, so that the cursor of a quiet group outlasts a restart.
+// cursor there even without records, because a node that starts from a snapshot accepts no cursor before that.
 func (s *Snapshot) readRecords(p *Page, q *Query, bytesMax int) {
 	var lists [][]*Record
 	for g := range q.Groups.all() {

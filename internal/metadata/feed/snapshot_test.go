@@ -48,6 +48,29 @@ func TestFilters(t *testing.T) {
 	}
 }
 
+func TestWhySharedSessionsClose(t *testing.T) {
+	for want, end := range map[string]func(r *rig, session uint64){
+		"revoked": func(r *rig, _ uint64) {
+			r.as(root, schema.OperationDeleteToken, schema.DeleteTokenRequest{Name: "token"})
+		},
+		"expired": func(r *rig, session uint64) {
+			report := metadata.SessionReport{Unused: []uint64{session}, Expired: session + 1}
+			r.apply(metadata.Input{Operation: schema.OperationReportSessions, Body: report.Encode()})
+		},
+	} {
+		r := newRig(t, roomy)
+		r.as(root, schema.OperationCreateToken, metadata.NewToken{Name: "token"})
+		by := metadata.Credential{Kind: metadata.CredentialToken, Op: r.head().Op, Secret: metadata.SecretHash{1}}
+		r.apply(metadata.Input{Operation: schema.OperationRegister, Client: galgo.ClientID{2}, Body: by.Append(nil)})
+		start := r.head()
+		end(r, start.Op)
+		p := read(t, r.Log, Query{Start: After, Cursor: start, Groups: setOf(Sessions)}, StatusOK)
+		if len(p.Records) != 1 || fieldsOf(p.Records[0].Encode)["reason"] != want || p.Records[0].HasActor != (want == "revoked") {
+			t.Errorf("want one session that is %s, got\n%s", want, show(p))
+		}
+	}
+}
+
 func TestStatuses(t *testing.T) {
 	r := newRig(t, roomy)
 	early, lagging := r.head(), r.restored()
