@@ -139,7 +139,7 @@ var codeTable = []codeInfo{
 	{CodeInvalidTopicID, "InvalidTopicId", "topic id invalid"},
 	{CodeCannotReadTopics, "CannotReadTopics", "topics could not be read"},
 	{CodeInvalidReplicationFactor, "InvalidReplicationFactor", "replication factor invalid"},
-	{CodeInvalidPartitionsCount, "InvalidPartitionsCount", "more partitions to delete than exist or an inconsistent count"},
+	{CodeInvalidPartitionsCount, "InvalidPartitionsCount", "more partitions to delete than exist, or the topic has partition_resize_policy=fixed"},
 	{CodeTopicDirectoryNotFound, "TopicDirectoryNotFound", "topic directory missing"},
 	{CodeTooManyTopics, "TooManyTopics", "no free topic id in the stream (limit 4096)"},
 	{CodePartitionsLimitReached, "PartitionsLimitReached", "the cluster has as many partitions as its limit allows"},

@@ -199,6 +199,7 @@ var documented = []struct {
 	{formats, "metadata.NewUser", layout("metadata.NewUser")},
 	{formats, "metadata.NewPassword", layout("metadata.NewPassword")},
 	{formats, "metadata.NewToken", layout("metadata.NewToken")},
+	{formats, "schema.UpdateResourceRequest", layout("schema.UpdateResourceRequest")},
 	{formats, "metadata.NewPermissions", layout("metadata.NewPermissions")},
 	{formats, "metadata.newTopic", layout("metadata.newTopic")},
 	{formats, "metadata.appendMember", layout("metadata.appendMember")},

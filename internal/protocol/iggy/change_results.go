@@ -7,8 +7,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// layout returns the encoder of the connection's protocol, for a response about the metadata at an op.
-func (c *conn) layout(op uint64) wire.Layout {
+// layoutOf returns the encoder of a connection's protocol, for a response about the metadata at an op.
+func layoutOf(c *conn, op uint64) wire.Layout {
 	if !c.v012 {
 		return wire.Layout{}
 	}
@@ -18,17 +18,17 @@ func (c *conn) layout(op uint64) wire.Layout {
 
 // translateResult converts the result of a change to the connection's protocol. The client table keeps one form of it for
 // all clients, so a retry is converted like the first attempt.
-func (c *conn) translateResult(r *request, result *metadata.Response) {
+func translateResult(c *conn, r *request, result *metadata.Response) {
 	if result.Outcome != metadata.OutcomeReply {
-		result.Code = c.changeCode(r, result.Code)
+		result.Code = changeCode(c.v012, r, result.Code)
 		return
 	}
 	switch code, payload, err := schema.SplitResult(result.Body); {
 	case err != nil:
 	case code != galgo.CodeOK:
-		result.Body = schema.AppendResultError(nil, c.changeCode(r, code))
+		result.Body = schema.AppendResultError(nil, changeCode(c.v012, r, code))
 	case c.v012:
-		if body, ok := c.appendCreated(schema.AppendResultOK(nil), r, result, payload); ok {
+		if body, ok := appendCreated(schema.AppendResultOK(nil), c, r, result, payload); ok {
 			result.Body = body
 		}
 	}
@@ -36,8 +36,8 @@ func (c *conn) translateResult(r *request, result *metadata.Response) {
 
 // appendCreated appends the resource in the payload of a result. It returns false if the result has none whose layout
 // depends on the protocol.
-func (c *conn) appendCreated(b []byte, r *request, result *metadata.Response, payload []byte) (_ []byte, ok bool) {
-	layout := c.layout(result.Op)
+func appendCreated(b []byte, c *conn, r *request, result *metadata.Response, payload []byte) (_ []byte, ok bool) {
+	layout := layoutOf(c, result.Op)
 	switch result.Operation {
 	case schema.OperationCreateStream:
 		stream, err := schema.DecodeStreamDetails(payload)
@@ -55,13 +55,13 @@ func (c *conn) appendCreated(b []byte, r *request, result *metadata.Response, pa
 	return nil, false
 }
 
-// changeCode returns the code that the connection's protocol has for a refusal. The metadata reports two limits with the
+// changeCode returns the code that a protocol has for a refusal. The metadata reports two limits with the
 // codes of 0.11, which also have other causes.
-func (c *conn) changeCode(r *request, code galgo.Code) galgo.Code {
+func changeCode(v012 bool, r *request, code galgo.Code) galgo.Code {
 	switch {
-	case !c.v012 && code == galgo.CodePartitionResizeDisabled:
+	case !v012 && code == galgo.CodePartitionResizeDisabled:
 		return galgo.CodeInvalidPartitionsCount
-	case !c.v012:
+	case !v012:
 	case code == galgo.CodeInvalidOptionValue && r.Operation == wire.OperationCreateConsumerGroup:
 		return galgo.CodeTooManyConsumerGroups
 	case code == galgo.CodeTooManyPartitions && addsValidCount(r):

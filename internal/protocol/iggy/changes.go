@@ -24,7 +24,7 @@ func (c *conn) serveChange(ctx context.Context, r *request) {
 	if !ok {
 		return
 	}
-	c.translateResult(r, &result)
+	translateResult(c, r, &result)
 	switch result.Outcome {
 	case metadata.OutcomeReply:
 		c.respondCommitted(r, &result)
@@ -49,11 +49,11 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 	repeat := c.id(r)
 	switch r.Operation {
 	case wire.OperationCreateStream:
-		if m, err := schema.DecodeCreateStreamRequest(r.body); err == nil && c.refusedOptions(r, galgo.ScopeStream, m.Options) {
+		if m, err := schema.DecodeCreateStreamRequest(r.body); err == nil && refusedOptions(c, r, galgo.ScopeStream, m.Options) {
 			return result, false
 		}
 	case wire.OperationCreateTopic:
-		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil && c.refusedOptions(r, galgo.ScopeTopic, m.Options) {
+		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil && refusedOptions(c, r, galgo.ScopeTopic, m.Options) {
 			return result, false
 		}
 	case wire.OperationCreateUser:
@@ -61,7 +61,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		switch {
 		case err != nil:
 			return c.undecodable(r)
-		case c.refusedOptions(r, galgo.ScopeUser, m.Options):
+		case refusedOptions(c, r, galgo.ScopeUser, m.Options):
 			return result, false
 		case len(m.Options) > 0:
 			c.refuse(r, galgo.CodeUnsupportedOptionKey)
@@ -99,7 +99,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 
 // refusedOptions refuses a create request of protocol 0.12 for the keys of its options, with the codes that only this
 // protocol has. It runs before the broker sees the request, so an encryption key does not leave the connection.
-func (c *conn) refusedOptions(r *request, scope galgo.OptionScope, options codec.Options) bool {
+func refusedOptions(c *conn, r *request, scope galgo.OptionScope, options codec.Options) bool {
 	if !c.v012 {
 		return false
 	}

@@ -123,7 +123,7 @@ func (c *conn) serveRead(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	response := reader{Query: q, conn: c, request: r, layout: c.layout(q.MetadataOp())}
+	response := reader{Query: q, conn: c, request: r, layout: layoutOf(c, q.MetadataOp())}
 	if code := read(&response, r.body); code != galgo.CodeOK {
 		c.refuse(r, code)
 		q.Done()

@@ -1,7 +1,9 @@
 package kafka_test
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -147,4 +149,19 @@ func TestUnrelatedChangesLeaveTheRetention(t *testing.T) {
 		}
 		wantRetention(n, 1500, 4*gib)
 	}
+}
+
+func TestFixedTopicRefusesMorePartitions(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1)
+	const topic = `{"name":"fixed","partition_count":1,"options":{"partition_resize_policy":"fixed","replication_factor":"%d"}}`
+	n.Do("POST /v1/streams/kafka/topics", fmt.Sprintf(topic, 2)).Want(400)
+	n.Do("POST /v1/streams/kafka/topics", fmt.Sprintf(topic, 1)).Want(201)
+	alterConfig(t, n, "fixed", kmsg.IncrementalAlterConfigOpSet, "retention.ms", "1000")
+	admin := kadm.NewClient(n.Kafka())
+	for _, grow := range []func(context.Context, int, ...string) (kadm.CreatePartitionsResponses, error){admin.ValidateUpdatePartitions, admin.UpdatePartitions} {
+		if grown, err := grow(t.Context(), 2, "fixed"); err != nil || !errors.Is(grown.Error(), kerr.PolicyViolation) {
+			t.Errorf("%v, %v, want %v", grown, err, kerr.PolicyViolation)
+		}
+	}
+	n.Do("POST /streams/kafka/topics/fixed/partitions", `{"partitions_count":1}`).Want(400)
 }

@@ -25,7 +25,7 @@ const (
 	OperationCompleteGroupRevocation                   = Operation(schema.OperationCompleteGroupRevocation)
 	OperationTruncatePartition                         = Operation(schema.OperationTruncatePartition)
 
-	// The replies to OperationUpdateResource carry these.
+	// The replies to OperationUpdateResource carry these. They are not Known, because a request never has them.
 	OperationStreamUpdated Operation = 72
 	OperationTopicUpdated  Operation = 73
 	OperationUserUpdated   Operation = 74
@@ -103,7 +103,7 @@ func (o Operation) ResultFramed() bool {
 	switch {
 	case o == OperationRegister,
 		o >= OperationCreateTopicWithAssignments && o <= OperationTruncatePartition,
-		o >= OperationStreamUpdated && o <= OperationUserUpdated,
+		o.answersUpdate(),
 		o == OperationStoreConsumerOffset, o == OperationDeleteConsumerOffset:
 		return true
 	case o == OperationDeleteSegments:
@@ -116,6 +116,10 @@ func (o Operation) ResultFramed() bool {
 // as internal operations, and their replies carry the internal one.
 func OperationInReply(request Operation) Operation {
 	return Operation(schema.Logged(schema.Operation(request)))
+}
+
+func (o Operation) answersUpdate() bool {
+	return o >= OperationStreamUpdated && o <= OperationUserUpdated
 }
 
 // OperationOfUpdate returns the operation in the reply to an OperationUpdateResource with the given body.

@@ -32,7 +32,7 @@ func ParseReply(frame []byte) (ReplyHeader, []byte, error) {
 	if h.Status != galgo.CodeOK {
 		return h, nil, serverError(h.Status, "denied")
 	}
-	if !h.Operation.Known() {
+	if !h.Operation.Known() && !h.Operation.answersUpdate() {
 		return ReplyHeader{}, nil, headerErrorf("reply of unknown operation %d", h.Operation)
 	}
 	return parseBody(h, frame[HeaderSize:h.Size:h.Size])
