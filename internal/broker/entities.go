@@ -90,7 +90,7 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 }
 
 // StreamOptions returns the options that this node fills in for every stream.
-func (c *Conn) StreamOptions() codec.Options { return schema.StreamOptions(c.broker.options.Encrypted) }
+func (b *Broker) StreamOptions() codec.Options { return schema.StreamOptions(b.options.Encrypted) }
 
 // Streams lists the streams by id. The list has no place to mark counts that are too low, so it is refused while this
 // node catches up.
@@ -148,8 +148,8 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 
 // AddIncarnations completes the response to the creation of a topic in a stream, which the client table keeps without
 // incarnations. It leaves 0 for a partition that has been deleted or purged since.
-func (c *Conn) AddIncarnations(stream galgo.Identifier, created *schema.TopicDetails) {
-	view := c.broker.backend.View()
+func (b *Broker) AddIncarnations(stream galgo.Identifier, created *schema.TopicDetails) {
+	view := b.backend.View()
 	t, err := view.Topic(stream, galgo.NumericID(created.ID))
 	if err != nil {
 		return

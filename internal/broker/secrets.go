@@ -69,11 +69,6 @@ func isRetry(view *metadata.View, s *Session, r RequestID) bool {
 	return v == metadata.VerdictDuplicate || v == metadata.VerdictAlreadyApplied
 }
 
-// SetPermissions replaces the permissions of a user; nil removes them all.
-func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, to *galgo.Permissions) metadata.Response {
-	return c.Grant(ctx, s, r, Grant{User: user, Permissions: to})
-}
-
 // Grant describes the new permissions of a user.
 type Grant struct {
 	User         galgo.Identifier
@@ -81,8 +76,8 @@ type Grant struct {
 	ExistingOnly bool               // as in NewUser
 }
 
-// Grant replaces the permissions of a user.
-func (c *Conn) Grant(ctx context.Context, s *Session, r RequestID, g Grant) metadata.Response {
+// SetPermissions replaces the permissions of a user.
+func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, g Grant) metadata.Response {
 	view := c.broker.backend.View()
 	change := metadata.NewPermissions{User: g.User, ExistingOnly: g.ExistingOnly}
 	switch _, known := view.User(g.User); {

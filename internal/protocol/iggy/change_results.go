@@ -13,7 +13,7 @@ func layoutOf(c *conn, op uint64) wire.Layout {
 		return wire.Layout{}
 	}
 	all, inSync := c.Cluster().Replicas()
-	return wire.Layout{V012: true, StreamOptions: c.StreamOptions(), Replicas: all, InSync: inSync, MetadataOp: op}
+	return wire.Layout{V012: true, StreamOptions: c.server.broker.StreamOptions(), Replicas: all, InSync: inSync, MetadataOp: op}
 }
 
 // translateResult converts the result of a change to the connection's protocol. The client table keeps one form of it for
@@ -48,7 +48,7 @@ func appendCreated(b []byte, c *conn, r *request, result *metadata.Response, pay
 	case schema.OperationCreateTopicWithAssignments:
 		topic, err := schema.DecodeTopicDetails(payload)
 		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil {
-			c.AddIncarnations(m.Stream, &topic)
+			c.server.broker.AddIncarnations(m.Stream, &topic)
 		}
 		return layout.AppendTopicDetails(b, topic), err == nil
 	}

@@ -121,7 +121,7 @@ func (c *classicConn) createUser(ctx context.Context, r *classicRequest, m *clas
 
 func (c *classicConn) updatePermissions(ctx context.Context, r *classicRequest, m *classic.UpdatePermissionsRequest) galgo.Code {
 	_, code := c.runChange(r, func(once broker.RequestID) metadata.Response {
-		return c.SetPermissions(ctx, r.session, once, m.User, m.Permissions)
+		return c.SetPermissions(ctx, r.session, once, broker.Grant{User: m.User, Permissions: m.Permissions})
 	})
 	return code
 }

@@ -23,7 +23,7 @@ type streamDetails struct {
 }
 
 func (p *params) streamOf(s schema.StreamInfo) stream {
-	return stream{s.ID, s.CreatedAt, s.Name, size(s.Size), s.MessagesCount, s.TopicsCount, optionsOf(nil, p.r.Conn.StreamOptions())}
+	return stream{s.ID, s.CreatedAt, s.Name, size(s.Size), s.MessagesCount, s.TopicsCount, optionsOf(nil, p.r.Server.Broker.StreamOptions())}
 }
 
 func (p *params) streamDetailsOf(s schema.StreamDetails) streamDetails {

@@ -49,7 +49,7 @@ func (p *params) topicDetailsOf(t schema.TopicDetails) topicDetails {
 }
 
 func (p *params) createdTopicOf(t schema.TopicDetails) topicDetails {
-	p.r.Conn.AddIncarnations(p.id("stream"), &t)
+	p.r.Server.Broker.AddIncarnations(p.id("stream"), &t)
 	return p.topicDetailsOf(t)
 }
 

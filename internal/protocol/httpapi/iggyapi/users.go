@@ -123,7 +123,7 @@ func setPermissions(r *httpapi.Request) error {
 	p.body(&in)
 	id, to := p.user(), p.permissions(in.Permissions)
 	if _, err := p.changeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
-		return r.Conn.SetPermissions(r.Context(), s, once, id, to)
+		return r.Conn.SetPermissions(r.Context(), s, once, broker.Grant{User: id, Permissions: to})
 	}); err != nil {
 		return err
 	}
