@@ -59,7 +59,7 @@ type Engine struct {
 	scrubs sync.Map // The event loops that have a scrub step queued.
 	files  *segment.FileCache
 
-	transfers *shard.TransferMeter
+	transferControl
 
 	replicas    Replicas
 	members     backend.Members
