@@ -62,6 +62,7 @@ func statsWords(w *words) Stats {
 			}
 		}),
 		w.u32("threads"), w.u64("free_disk"), w.u64("total_disk"),
+		0, 0, // Classic clients are not told of open files.
 	}
 }
 
