@@ -78,8 +78,8 @@ func TestParseIdentifier(t *testing.T) {
 
 // TestCodeTable: sorted, without gaps in names, and each number with a constant.
 func TestCodeTable(t *testing.T) {
-	if len(codeTable) != 240 {
-		t.Errorf("%d codes, want 240", len(codeTable))
+	if len(codeTable) != 260 {
+		t.Errorf("%d codes, want 260", len(codeTable))
 	}
 	names := map[string]bool{}
 	for i, info := range codeTable {

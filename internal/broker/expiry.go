@@ -51,12 +51,3 @@ func (s *Session) isSilent(timeout time.Duration) bool {
 	c := s.conn
 	return !c.noIdleTimeout && !c.liveness.serving.Load() && !c.link.Writing() && c.liveness.silent() > timeout
 }
-
-// EndDetached unbinds the session if the metadata has detached it. If ended is true the caller must notify the client;
-// otherwise another goroutine has ended the session and notifies the client.
-func (c *Conn) EndDetached(s *Session) (detached, ended bool) {
-	if !c.broker.backend.View().IsDetached(s.Client, s.Epoch) {
-		return false, false
-	}
-	return true, c.broker.registry.unbind(c, s)
-}

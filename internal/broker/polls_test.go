@@ -41,6 +41,13 @@ func TestPollOfWhatIsNotKnownYet(t *testing.T) {
 	}
 }
 
+func fetchOf(p *groups.Poll) *groups.Fetch {
+	return &groups.Fetch{
+		Consumer: p.Consumer, Stream: p.Stream, Topic: p.Topic, Count: p.Count, Bytes: p.Bytes,
+		Targets: []groups.Target{{Partition: p.Partition.ID, Strategy: p.Strategy}},
+	}
+}
+
 // A poll that waits is woken by what arrives, at once, and needs nothing while nothing happens.
 func TestPollThatWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -53,30 +60,30 @@ func TestPollThatWaits(t *testing.T) {
 			code  galgo.Code
 			took  time.Duration
 		}
-		poll := func(wait groups.Wait) chan response {
+		poll := func(wait time.Duration, least uint32) chan response {
 			c, _ := r.connect()
 			done := make(chan response, 1)
 			go func() {
 				start := time.Now()
-				p := first(0, 100)
-				p.Wait = wait
-				m, code := c.Consumer().Poll(t.Context(), guest.Caller(1), p)
+				f := fetchOf(first(0, 100))
+				f.Wait, f.MinCount = wait, least
+				sections, code := c.Consumer().Fetch(t.Context(), guest.Caller(1), f)
 				a := response{code: code, took: time.Since(start)}
-				if code == galgo.CodeOK {
-					a.texts = payloads(t, m)
-					m.Release()
+				if code == galgo.CodeOK && sections[0].Messages != nil {
+					a.texts = payloads(t, sections[0].Messages)
 				}
+				sections.Release()
 				done <- a
 			}()
 			return done
 		}
-		if a := <-poll(groups.Wait{}); a.took != 0 || len(a.texts) != 0 {
+		if a := <-poll(0, 1); a.took != 0 || len(a.texts) != 0 {
 			t.Errorf("a poll that does not wait: %+v", a)
 		}
-		if a := <-poll(groups.Wait{For: time.Minute}); a.took != time.Minute || len(a.texts) != 0 || a.code != galgo.CodeOK {
-			t.Errorf("nothing arrives within a minute: %+v", a)
+		if a := <-poll(time.Minute, 1); a.took != 30*time.Second || len(a.texts) != 0 || a.code != galgo.CodeOK {
+			t.Errorf("nothing arrives within the longest wait: %+v", a)
 		}
-		any, much := poll(groups.Wait{For: time.Hour}), poll(groups.Wait{For: time.Hour, Bytes: 3 * batch.HeaderSize})
+		any, much := poll(time.Hour, 1), poll(time.Hour, 3)
 		synctest.Wait()
 		if n := r.node.Watching(); n != 2 {
 			t.Fatalf("%d polls wait, want 2", n)
@@ -103,11 +110,11 @@ func TestPollThatWaits(t *testing.T) {
 			t.Errorf("%d polls are still waited for", n)
 		}
 		// What is there is served when the time is over, be it enough or not.
-		if a := <-poll(groups.Wait{For: time.Second, Bytes: 1 << 19}); a.took != time.Second || len(a.texts) != 3 {
+		if a := <-poll(time.Second, 4); a.took != time.Second || len(a.texts) != 3 {
 			t.Errorf("less than enough: %+v", a)
 		}
 		r.node.AsRoot(t, deleteTopic, topicBody)
-		if a := <-poll(groups.Wait{For: time.Second}); a.code != galgo.CodeTopicNameNotFound && a.code != galgo.CodeTopicIDNotFound {
+		if a := <-poll(time.Second, 1); a.code != galgo.CodeTopicNameNotFound && a.code != galgo.CodeTopicIDNotFound {
 			t.Errorf("a topic that is gone: %+v", a)
 		}
 	})

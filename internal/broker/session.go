@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"context"
-
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
@@ -74,30 +72,4 @@ func (s *Session) isMember(view *metadata.View) bool {
 		return true
 	}
 	return false
-}
-
-// IsAlive reports whether the metadata still has the session, attached and valid.
-func (c *Conn) IsAlive(s *Session) bool {
-	view := c.broker.backend.View()
-	client, ok := view.Client(s.Client)
-	return ok && client.Epoch == s.Epoch && client.User == s.Actor.User && !client.Detached && view.Holds(s.Actor, s.Epoch)
-}
-
-// Attach finds another session of the same user, on whose behalf the connection will poll and commit. That does not
-// keep the session alive: it still ends by timeout or with its own connection. former is the session that was attached
-// before, if any, and is reused if it is the same. position is a metadata op that the client has seen, possibly at
-// another node.
-func (c *Conn) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
-	b := c.broker
-	if !c.Reach(ctx, position) {
-		return nil, galgo.CodeTransientNotAccepted
-	}
-	other := former
-	if other == nil || other.Client != client || other.Epoch != epoch {
-		other = &Session{Client: client, Epoch: epoch, Actor: own.Actor, fences: b.registry.fencesOf(client, epoch)}
-	}
-	if !c.IsAlive(other) {
-		return nil, galgo.CodeStaleClient
-	}
-	return other, galgo.CodeOK
 }

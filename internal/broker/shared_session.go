@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/subtle"
 	"log/slog"
 
@@ -13,11 +14,17 @@ import (
 	"galgo/internal/partition"
 )
 
-// Sessions opens shared sessions for a connection, and binds it to them. Package metadata describes their life.
+// Sessions serves the sessions of a connection that may also be on other connections: shared ones, whose life package
+// metadata describes, and those that it attaches to.
 type Sessions struct{ conn *Conn }
 
-// Sessions returns the part of the connection that handles shared sessions.
+// Sessions returns the part of the connection that handles such sessions.
 func (c *Conn) Sessions() Sessions { return Sessions{c} }
+
+// hashSecret keeps the secret of a session out of the log.
+func hashSecret(client galgo.ClientID, secret [32]byte) metadata.SecretHash {
+	return sha256.Sum256(append(client[:], secret[:]...))
+}
 
 func newSharedSession(client galgo.ClientID, epoch uint64, actor metadata.Actor) *Session {
 	return &Session{Client: client, Epoch: epoch, Actor: actor, fences: new(groups.Fences), producer: partition.NewSharedProducer(epoch).ID}
@@ -33,14 +40,14 @@ func (s Sessions) Supported(ctx context.Context) (bool, galgo.Code) {
 
 // SignIn is Conn.SignIn for a shared session. A repeated login with the same secret gets the same session.
 func (s Sessions) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, secret [32]byte, software, version string) (SignedIn, authn.Refusal) {
-	return s.signIn(ctx, client, who, metadata.HashSecret(client, secret), software, version)
+	return s.signIn(ctx, client, who, hashSecret(client, secret), software, version)
 }
 
 // Bind binds the connection to a shared session, if the client knows its secret. session is its number, or 0 if the
 // client has missed the response to its login. position is a metadata op that the client has seen. The code is
 // CodeUnauthenticated if there is no such session.
 func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, position uint64, secret [32]byte) (*Session, galgo.Code) {
-	c, hash := s.conn, metadata.HashSecret(client, secret)
+	c, hash := s.conn, hashSecret(client, secret)
 	find := func() (*metadata.Client, bool) {
 		entry, ok := c.View().Client(client)
 		return entry, ok && subtle.ConstantTimeCompare(entry.Sharing.Secret[:], hash[:]) == 1 && (session == 0 || session == entry.Epoch)
@@ -66,4 +73,42 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 	c.broker.slots.SignIn(c.Address, actor)
 	c.debug("client bound a connection to its session", slog.Uint64("user", uint64(actor.User)), slog.String("client", client.String()), slog.Uint64("session", entry.Epoch))
 	return bound, galgo.CodeOK
+}
+
+// IsAlive reports whether the metadata still has the session, attached and valid.
+func (s Sessions) IsAlive(session *Session) bool {
+	c := s.conn
+	view := c.broker.backend.View()
+	client, ok := view.Client(session.Client)
+	return ok && client.Epoch == session.Epoch && client.User == session.Actor.User && !client.Detached && view.Holds(session.Actor, session.Epoch)
+}
+
+// Attach finds another session of the same user, on whose behalf the connection will poll and commit. That does not
+// keep the session alive: it still ends by timeout or with its own connection. former is the session that was attached
+// before, if any, and is reused if it is the same. position is a metadata op that the client has seen, possibly at
+// another node.
+func (s Sessions) Attach(ctx context.Context, own, former *Session, client galgo.ClientID, epoch, position uint64) (*Session, galgo.Code) {
+	c := s.conn
+	b := c.broker
+	if !c.Reach(ctx, position) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	other := former
+	if other == nil || other.Client != client || other.Epoch != epoch {
+		other = &Session{Client: client, Epoch: epoch, Actor: own.Actor, fences: b.registry.fencesOf(client, epoch)}
+	}
+	if !s.IsAlive(other) {
+		return nil, galgo.CodeStaleClient
+	}
+	return other, galgo.CodeOK
+}
+
+// EndDetached unbinds the session if the metadata has detached it. If ended is true the caller must notify the client;
+// otherwise another goroutine has ended the session and notifies the client.
+func (s Sessions) EndDetached(session *Session) (detached, ended bool) {
+	c := s.conn
+	if !c.broker.backend.View().IsDetached(session.Client, session.Epoch) {
+		return false, false
+	}
+	return true, c.broker.registry.unbind(c, session)
 }

@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker/authn"
-	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 )
 
@@ -23,14 +22,14 @@ func TestPollThatIsFullDoesNotWait(t *testing.T) {
 			r.send(guest, galgo.ToPartition(0), 0, "a")
 		}
 		c, _ := r.connect()
-		p := first(0, 100)
-		p.Bytes, p.Wait = 3*batch.HeaderSize, groups.Wait{For: time.Minute, Bytes: 3 * batch.HeaderSize}
+		f := fetchOf(first(0, 100))
+		f.Bytes, f.Wait, f.MinCount = 3*batch.HeaderSize, time.Minute, 100
 		start := time.Now()
-		m, code := c.Consumer().Poll(t.Context(), guest.Caller(1), p)
-		if code != galgo.CodeOK || m.Count == 0 || time.Since(start) != 0 {
-			t.Fatalf("%d messages, %v, after %v", m.Count, code, time.Since(start))
+		sections, code := c.Consumer().Fetch(t.Context(), guest.Caller(1), f)
+		if code != galgo.CodeOK || sections[0].Messages == nil || time.Since(start) != 0 {
+			t.Fatalf("%+v, %v, after %v", sections, code, time.Since(start))
 		}
-		m.Release()
+		sections.Release()
 	})
 }
 
@@ -48,9 +47,9 @@ func TestPollOfASessionThatEnds(t *testing.T) {
 		}
 		code := make(chan galgo.Code, 1)
 		go func() {
-			p := first(0, 1)
-			p.Wait = groups.Wait{For: time.Hour}
-			_, got := c.Consumer().Poll(t.Context(), in.Session.Caller(1), p)
+			f := fetchOf(first(0, 1))
+			f.Wait = time.Hour
+			_, got := c.Consumer().Fetch(t.Context(), in.Session.Caller(1), f)
 			code <- got
 		}()
 		synctest.Wait()

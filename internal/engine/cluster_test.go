@@ -466,6 +466,6 @@ func (c *cluster) separateHomes() {
 	for i, w := range c.nodes {
 		c.homes[i] = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
 		*w.groups() = *groups.NewMembers(c.homes[i], c.cfg.ConsumerGroup.RebalancingTimeout)
-		w.groups().Attach(w.engine.View, w.engine.poll, w.engine.isPrimary)
+		w.groups().Attach(w.engine.View, w.engine.poll, func(uint64) bool { return true })
 	}
 }

@@ -12,12 +12,6 @@ func (e *Engine) Polled(req backend.PollRequest, last uint64, delivered bool) bo
 	return e.members.Polled(req, last, delivered)
 }
 
-// isPrimary reports whether this node is the primary of a partition, as far as it knows.
-func (e *Engine) isPrimary(group uint64) bool {
-	stats, _ := e.Stats(group)
-	return stats.Primary.Known && stats.Primary.Replica == e.replica
-}
-
 // removeOffsetsOf removes the offsets of a deleted consumer group from every partition of its
 // topic. finish is called after the last partition.
 func (e *Engine) removeOffsetsOf(c metadata.Change, finish func()) {

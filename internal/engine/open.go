@@ -143,7 +143,10 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine = e
-	e.members.Attach(e.View, e.poll, e.isPrimary)
+	e.members.Attach(e.View, e.poll, func(group uint64) bool {
+		stats, _ := e.Stats(group)
+		return stats.Primary.Known && stats.Primary.Replica == e.replica
+	})
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
 		return nil, err

@@ -295,7 +295,7 @@ func (p *pair) drawCredential(t *rapid.T, user uint32) Credential {
 			}
 		}
 	}
-	return Credential{kind, rapid.SampledFrom(ops).Draw(t, "credential"), drawHome(t)}
+	return Credential{Kind: kind, Op: rapid.SampledFrom(ops).Draw(t, "credential"), Home: drawHome(t)}
 }
 
 func drawUsername(t *rapid.T) string {

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"crypto/sha256"
 	"iter"
 
 	"galgo"
@@ -17,11 +16,6 @@ import (
 
 // SecretHash is the SHA-256 of a client id and the secret that the client has chosen for its session.
 type SecretHash [32]byte
-
-// HashSecret returns the value under which the metadata keeps the secret of a shared session.
-func HashSecret(client galgo.ClientID, secret [32]byte) SecretHash {
-	return sha256.Sum256(append(client[:], secret[:]...))
-}
 
 // Sharing is the part of a client table entry that only a shared session has.
 type Sharing struct {

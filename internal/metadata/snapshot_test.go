@@ -100,7 +100,7 @@ func TestGoldenBodies(t *testing.T) {
 	for _, tt := range []struct{ name, want, got string }{
 		{"bootstrap", "01" + "00200000" + "00000000" + "0469676779" + "02002468", hex.EncodeToString(bootstrap)},
 		{"configure", "01" + "00200000" + "64000000", hex.EncodeToString(configure)},
-		{"register", "01" + "02" + "0700000000000000" + "02" + "0900000000000000", hex.EncodeToString(Credential{CredentialToken, 7, Home{2, 9}}.Append(nil))},
+		{"register", "01" + "02" + "0700000000000000" + "02" + "0900000000000000", hex.EncodeToString(Credential{Kind: CredentialToken, Op: 7, Home: Home{2, 9}}.Append(nil))},
 		{"depart", "01" + "02" + "0900000000000000" + "0700000000000000", hex.EncodeToString(Departure{Home{2, 9}, 7}.Encode())},
 		{"create user", "01" + "00000000" + "03616e6e" + "02002468" + "01" + "01" + "0b000000" + "0000000000010000000000",
 			hex.EncodeToString(NewUser{Username: "ann", PasswordHash: "$h", Active: true,
@@ -369,7 +369,7 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(bootstrap)
 	configure, _ := Configure{Settings{ClientsMax: 2}}.Encode()
 	f.Add(configure)
-	f.Add(Credential{CredentialToken, 7, Home{2, 9}}.Append(nil))
+	f.Add(Credential{Kind: CredentialToken, Op: 7, Home: Home{2, 9}}.Append(nil))
 	f.Add(Departure{Home{2, 9}, 7}.Encode())
 	f.Add(NewUser{Username: "ann", PasswordHash: "$h", Permissions: scoped()}.Append(nil))
 	f.Add(NewUser{Refusal: galgo.CodeUnauthorized, Username: "ann"}.Append(nil))

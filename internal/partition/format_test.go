@@ -107,7 +107,7 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 			c.consumers = append(c.consumers, c.consumers[0])
 		},
 		"tenures out of order":     func(c *Checkpoint) { c.ownerEpochs = []ownerEpoch{{2, 1}, {2, 1}} },
-		"kind of consumer":         func(c *Checkpoint) { c.consumers[0].kind = 3 },
+		"kind of consumer":         func(c *Checkpoint) { c.consumers[0].kind = 4 },
 		"producer of a later op":   func(c *Checkpoint) { c.producers[0].lastOp = c.Op + 1 },
 		"producer twice":           func(c *Checkpoint) { p := c.producers[0]; p.lastOp++; c.producers = append(c.producers, p) },
 		"producers out of order":   func(c *Checkpoint) { p := c.producers[0]; p.client[3]++; c.producers = append(c.producers, p) },

@@ -217,6 +217,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationJoinConsumerGroup:   148,
 		OperationLeaveConsumerGroup:  149,
 
+		OperationReportSessions:        102,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,

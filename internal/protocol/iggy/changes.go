@@ -14,7 +14,7 @@ import (
 // serveChange runs a metadata change and waits for its result, because in protocol 0.11 the connection's next
 // request may depend on it.
 func (c *conn) serveChange(ctx context.Context, r *request) {
-	if detached, ended := c.EndDetached(r.session); detached {
+	if detached, ended := c.Sessions().EndDetached(r.session); detached {
 		if ended {
 			c.refuseSession(r, c.transportID(), wire.EvictionStaleClient)
 		}

@@ -21,8 +21,21 @@ func expected(incarnation, ownerGeneration uint64) groups.Position {
 	return groups.Position{Incarnation: incarnation, OwnerEpoch: ownerGeneration}
 }
 
+// serveChecked is serveWrite for protocol 0.12.
+func (c *conn012) serveChecked(r *request) {
+	var code galgo.Code
+	if r.Operation == wire.OperationSendMessages {
+		code = c.sendChecked(r)
+	} else {
+		code = c.writeOffsetChecked(r)
+	}
+	if code != galgo.CodeOK {
+		c.refuse(r, code)
+	}
+}
+
 // sendChecked is send for protocol 0.12.
-func (c *conn) sendChecked(r *request) galgo.Code {
+func (c *conn012) sendChecked(r *request) galgo.Code {
 	m, err := wire.DecodeSendMessagesRequest(r.body)
 	if err != nil {
 		return galgo.CodeInvalidCommand
@@ -74,7 +87,7 @@ func (w *write) sentChecked(r partition.SendReply) {
 }
 
 // writeOffsetChecked stores or deletes an offset in protocol 0.12.
-func (c *conn) writeOffsetChecked(r *request) galgo.Code {
+func (c *conn012) writeOffsetChecked(r *request) galgo.Code {
 	// Both requests begin like a read of the offset.
 	m, err := wire.DecodeGetOffsetRequest(r.body)
 	var store wire.StoreOffsetRequest

@@ -20,7 +20,7 @@ func (c *classicConn) change(ctx context.Context, r *classicRequest, change brok
 // runChange runs a metadata change under the request's number, so that retries apply it at most
 // once, and returns its result.
 func (c *classicConn) runChange(r *classicRequest, run func(broker.RequestID) metadata.Response) (payload []byte, code galgo.Code) {
-	if detached, _ := c.EndDetached(r.session); detached {
+	if detached, _ := c.Sessions().EndDetached(r.session); detached {
 		return nil, galgo.CodeStaleClient
 	}
 	return backend.Result(run(broker.RequestID{Number: r.number}), galgo.CodeStaleClient, galgo.CodeError)

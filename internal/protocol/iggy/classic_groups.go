@@ -55,7 +55,7 @@ func (c *classicConn) assignment(r *classicRequest, stream, topic, group galgo.I
 	switch {
 	case code == galgo.CodeConsumerGroupNameNotFound:
 		code = galgo.CodeConsumerGroupIDNotFound // classic clients expect one code for ids and names
-	case code == galgo.CodeConsumerGroupMemberNotFound && !c.IsAlive(r.session):
+	case code == galgo.CodeConsumerGroupMemberNotFound && !c.Sessions().IsAlive(r.session):
 		c.EndSession(r.session)
 		code = galgo.CodeStaleClient
 	}

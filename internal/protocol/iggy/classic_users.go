@@ -50,7 +50,7 @@ func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by authn.Cr
 	if !no.Refused() {
 		// A failed login may already have ended the previous session. c.rejoin then still has its
 		// groups.
-		if former := c.Session(); former != nil && c.IsAlive(former) {
+		if former := c.Session(); former != nil && c.Sessions().IsAlive(former) {
 			c.rejoin = c.QueryNode(ctx, former).Me().Groups
 		}
 		var client galgo.ClientID

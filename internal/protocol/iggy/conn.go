@@ -19,8 +19,7 @@ type conn struct {
 	// The first login or bind decides the protocol. These fields do not change afterwards.
 	decided bool
 	v012    bool
-	workers *workers // nil unless v012
-	routes  *routes  // nil unless v012
+	as012   *conn012 // nil unless v012
 
 	// Used only by the reading goroutine, unless v012.
 	stable   bool       // the client is of a stable release, see wire.ClientVersion
@@ -54,7 +53,7 @@ func newConn(l *baseConn) *conn {
 	return c
 }
 
-func (c *conn) idle() bool { return c.sends.idle() && (!c.v012 || c.workers.idle()) }
+func (c *conn) idle() bool { return c.sends.idle() && (!c.v012 || c.as012.workers.idle()) }
 
 func (c *conn) sessionEnded(why schema.SessionEnd) {
 	c.evict(c.transportID(), wire.EvictionReason(why))
@@ -64,7 +63,7 @@ func (c *conn) sessionEnded(why schema.SessionEnd) {
 func (c *conn) readFrame(ctx context.Context) error {
 	if err := c.waitForFrame(c.header[:]); err != nil {
 		if c.v012 && err == io.EOF {
-			c.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.
+			c.as012.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.
 		}
 		return err
 	}
@@ -166,7 +165,7 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 	if r.Operation.IsPartition() && !c.waitUntil(ctx, func() bool { return c.sends.fits(size) }) {
 		return false
 	}
-	if c.v012 && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.workers.available) {
+	if c.v012 && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.as012.workers.available) {
 		return false
 	}
 	if r.Operation == wire.OperationNonReplicated {

@@ -14,7 +14,7 @@ import (
 const pollPrefixSize012 = wire.PollPrefixSize + wire.PartitionContextSize
 
 // pollDeferred serves a poll of protocol 0.12, which may wait. f has the fields that runPoll sets.
-func (c *conn) pollDeferred(ctx context.Context, r *request, f *groups.Fetch) {
+func (c *conn012) pollDeferred(ctx context.Context, r *request, f *groups.Fetch) {
 	m, err := wire.DeferredPollRequest{Wait: wire.Wait{MaxBytes: math.MaxInt32}}, error(nil)
 	if r.Command == wire.CommandPollDeferred {
 		m, err = wire.DecodeDeferredPollRequest(r.body)
@@ -47,7 +47,7 @@ func (c *conn) pollDeferred(ctx context.Context, r *request, f *groups.Fetch) {
 }
 
 // fetch serves a poll of several partitions. The reply leaves out those that have neither messages nor an error.
-func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
+func (c *conn012) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 	m, err := wire.DecodeFetchRequest(r.body)
 	if err != nil || !r.whole {
 		c.refuse(r, galgo.CodeInvalidCommand)
@@ -84,12 +84,12 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release)
 }
 
-func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
+func (c *conn012) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
 	f.Wait, f.MinCount, f.Refuse = time.Duration(wait.For)*time.Microsecond, wait.MinCount, c.refuseBackup
 	return r.worker.Consumer().Fetch(ctx, r.session.Caller(r.Request), f)
 }
 
-func (c *conn) refuseBackup(p *metadata.Partition) galgo.Code {
+func (c *conn012) refuseBackup(p *metadata.Partition) galgo.Code {
 	if c.redirects(p.Group) {
 		return galgo.CodeNotPrimary
 	}

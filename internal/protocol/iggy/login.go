@@ -126,7 +126,7 @@ func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.Signed
 	case !v.Is012():
 		c.stable = v.IsStable()
 	case !c.decided:
-		c.v012, c.stable, c.workers, c.routes = true, true, newWorkers(c), new(routes)
+		c.v012, c.stable, c.as012 = true, true, &conn012{conn: c, workers: newWorkers(c)}
 	}
 	c.decided = true
 	transport.SignedIn(c.socket, c.v012)

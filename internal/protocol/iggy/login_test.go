@@ -45,7 +45,7 @@ func TestVersionIsJudgedBeforeTheChecksum(t *testing.T) {
 		version wire.Version
 		want    wire.EvictionReason // 0: status 4
 	}{
-		"newer":               {wire.PackVersion(0, 12, 0), wire.EvictionIncompatibleProtocol},
+		"newer":               {wire.PackVersion(0, 12, 3), wire.EvictionIncompatibleProtocol},
 		"older":               {wire.PackVersion(0, 10, 0), wire.EvictionIncompatibleProtocol},
 		"current":             {wire.VersionCurrent, 0},
 		"patch of this minor": {wire.PackVersion(0, 11, 9), 0},
@@ -60,8 +60,8 @@ func TestVersionIsJudgedBeforeTheChecksum(t *testing.T) {
 				p.wantStatus(answer, galgo.CodeInvalidFormat)
 				return
 			}
-			if e := p.wantEviction(answer, tc.want); e.VersionMax != wire.VersionCurrent || e.VersionMin != wire.VersionMin {
-				t.Errorf("window %v to %v, want %v to %v", e.VersionMin, e.VersionMax, wire.VersionMin, wire.VersionCurrent)
+			if e := p.wantEviction(answer, tc.want); e.VersionMax != wire.VersionMax || e.VersionMin != wire.VersionMin {
+				t.Errorf("window %v to %v, want %v to %v", e.VersionMin, e.VersionMax, wire.VersionMin, wire.VersionMax)
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func TestRefusedLogins(t *testing.T) {
 		"neither form":                  {versioned(wire.VersionCurrent, 200, 1), wire.EvictionMalformedLogin},
 		"nothing behind the version":    {versioned(wire.VersionCurrent), wire.EvictionMalformedLogin},
 		"version 0.10.1023":             {versioned(wire.PackVersion(0, 10, 1023), 1), wire.EvictionIncompatibleProtocol},
-		"version 0.12.0":                {versioned(wire.PackVersion(0, 12, 0)), wire.EvictionIncompatibleProtocol},
+		"version 0.12.3":                {versioned(wire.PackVersion(0, 12, 3)), wire.EvictionIncompatibleProtocol},
 		"version 1.0.0":                 {versioned(wire.PackVersion(1, 0, 0)), wire.EvictionIncompatibleProtocol},
 		"more than any sign-in needs":   {append(loginBody("iggy", "iggy"), make([]byte, 1<<20)...), wire.EvictionMalformedLogin},
 		"context longer than the frame": {append(loginBody("iggy", "iggy")[:len(loginBody("iggy", "iggy"))-4], 0xFF, 0xFF, 0xFF, 0xFF), wire.EvictionMalformedLogin},
@@ -111,7 +111,7 @@ func TestRefusedLogins(t *testing.T) {
 			if e.Client != p.client {
 				t.Errorf("eviction names client %v, want %v", e.Client, p.client)
 			}
-			if tc.want == wire.EvictionIncompatibleProtocol && (e.VersionMax != wire.VersionCurrent || e.VersionMin != wire.VersionMin) {
+			if tc.want == wire.EvictionIncompatibleProtocol && (e.VersionMax != wire.VersionMax || e.VersionMin != wire.VersionMin) {
 				t.Errorf("window %v to %v", e.VersionMin, e.VersionMax)
 			}
 			if ops := r.node.Operations(); len(ops) != 0 {

@@ -75,7 +75,7 @@ func TestFramesWithoutResponse(t *testing.T) {
 		"operation 112, galgo's own": func(p *peer) []byte {
 			return edited(metadataOp(p), nil, func(f []byte) { f[176] = 112 })
 		},
-		"operation 150": func(p *peer) []byte { return edited(metadataOp(p), nil, func(f []byte) { f[176] = 150 }) },
+		"operation 151": func(p *peer) []byte { return edited(metadataOp(p), nil, func(f []byte) { f[176] = 151 }) },
 		"operation 255": func(p *peer) []byte { return edited(metadataOp(p), nil, func(f []byte) { f[176] = 255 }) },
 		"client 0": func(p *peer) []byte {
 			return edited(p.commandHeader(wire.CommandPing), nil, func(f []byte) { clear(f[128:144]) })

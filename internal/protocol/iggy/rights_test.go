@@ -187,7 +187,7 @@ func TestEveryCommandHasARight(t *testing.T) {
 	commands := everyCommand(t)
 	for c := range wire.Command(700) {
 		known := slices.ContainsFunc(commands, func(e tried) bool { return e.command == c })
-		if c.Known() && known == slices.Contains(notOffered, c) {
+		if c.Known() && !c.Since012() && known == slices.Contains(notOffered, c) {
 			t.Errorf("%v is tried: %t", c, known)
 		}
 	}

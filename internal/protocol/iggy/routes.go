@@ -30,7 +30,7 @@ type fetchKey struct {
 }
 
 // getRoute responds with the primary of a partition.
-func (c *conn) getRoute(ctx context.Context, r *request) {
+func (c *conn012) getRoute(ctx context.Context, r *request) {
 	m, err := wire.DecodeRouteRequest(r.body)
 	if err != nil {
 		c.refuse(r, galgo.CodeInvalidCommand)
@@ -48,12 +48,12 @@ func (c *conn) getRoute(ctx context.Context, r *request) {
 
 // redirects reports whether to refuse a request because another node is the primary. A client would never learn of a
 // new primary otherwise. It is refused once in each view: a client that comes again is served here.
-func (c *conn) redirects(group uint64) bool {
+func (c *conn012) redirects(group uint64) bool {
 	view, elsewhere := c.server.broker.PrimaryElsewhere(group)
 	if !elsewhere {
 		return false
 	}
-	rs := c.routes
+	rs := &c.routes
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if last, ok := rs.redirected[group]; ok && last == view {

@@ -67,7 +67,7 @@ func (c *conn) attachSession(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
-	other, code := c.Attach(ctx, r.session, c.attachedTo(r.session), m.Client, m.Session, m.Position)
+	other, code := c.Sessions().Attach(ctx, r.session, c.attachedTo(r.session), m.Client, m.Session, m.Position)
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
@@ -91,7 +91,7 @@ func (c *conn) caller(r *request) (who groups.Caller, alive bool) {
 	who = r.session.Caller(r.Request)
 	if other := c.attachedTo(r.session); other != nil {
 		who = r.session.CallerAs(other, r.Request)
-		return who, c.IsAlive(other)
+		return who, c.Sessions().IsAlive(other)
 	}
 	return who, true
 }

@@ -7,7 +7,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/protocol/transport"
 )
 
 // serve responds to a request or passes it to the node. It returns an error only when the
@@ -51,7 +50,7 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 	case !r.whole && r.Operation != wire.OperationNonReplicated:
 		c.refuse(r, galgo.CodeInvalidCommand) // the body was too long or the operation unknown, and it has been discarded
 	case c.v012:
-		c.dispatch012(ctx, r)
+		c.as012.dispatch(ctx, r)
 	case r.Command.Since012(), r.Operation == wire.OperationUpdateResource:
 		c.refuse(r, galgo.CodeInvalidCommand)
 	case r.RequestChecksum != [16]byte{} && (!r.whole || !r.ChecksumMatches(r.body)):
@@ -66,38 +65,6 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.serveChange(ctx, r)
 	default:
 		c.serveWrite(r)
-	}
-}
-
-// dispatch012 serves a request of a session of protocol 0.12. Whatever may wait runs on a worker, except that writes
-// to a partition keep their order.
-func (c *conn) dispatch012(ctx context.Context, r *request) {
-	switch {
-	case !r.Operation.IsPartition() && r.EffectiveCommand().RetiredIn012():
-		c.refuse(r, galgo.CodeInvalidCommand)
-	case r.Operation.NeedsSession() && (r.Client != r.session.Client || r.Session != r.session.Epoch):
-		c.refuse(r, galgo.CodeUnauthenticated) // Its number would be recorded for another session.
-	case r.Operation == wire.OperationLogout:
-		c.logout(ctx, r)
-	case r.Operation.IsPartition() && !c.Reach(ctx, r.Context.MetadataOp):
-		c.refuse(r, galgo.CodeTransientNotAccepted)
-	case r.Operation.IsPartition():
-		c.serveWrite(r)
-	case r.Operation.IsMetadata():
-		c.workers.run(ctx, r, c.serveChange)
-	case r.Command == wire.CommandPing:
-		c.respond(r, nil)
-	case r.Command == wire.CommandCancelDeferred:
-		c.workers.cancel(r.Request)
-		transport.Finish(c.socket)
-	case r.Command == wire.CommandPollMessages, r.Command == wire.CommandPollDeferred:
-		c.workers.runPoll(ctx, r, c.pollDeferred)
-	case r.Command == wire.CommandFetchMessages:
-		c.workers.runPoll(ctx, r, c.fetch)
-	case r.Command == wire.CommandGetPartitionRoute:
-		c.workers.run(ctx, r, c.getRoute)
-	default:
-		c.workers.runRead(ctx, r, c.serveLocal)
 	}
 }
 

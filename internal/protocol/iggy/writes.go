@@ -11,16 +11,12 @@ import (
 // write completes; meanwhile the connection serves the next request.
 func (c *conn) serveWrite(r *request) {
 	code := galgo.CodeInvalidCommand
-	switch {
-	case c.v012 && r.Operation == wire.OperationSendMessages:
-		code = c.sendChecked(r)
-	case c.v012:
-		code = c.writeOffsetChecked(r)
-	case r.Operation == wire.OperationSendMessages:
+	switch r.Operation {
+	case wire.OperationSendMessages:
 		code = c.send(r)
-	case r.Operation == wire.OperationStoreConsumerOffset:
+	case wire.OperationStoreConsumerOffset:
 		code = c.storeOffset(r)
-	case r.Operation == wire.OperationDeleteConsumerOffset:
+	case wire.OperationDeleteConsumerOffset:
 		code = c.deleteOffset(r)
 	}
 	if code != galgo.CodeOK {

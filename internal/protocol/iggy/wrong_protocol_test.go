@@ -77,14 +77,14 @@ func TestRefusedReleasesAreNamed(t *testing.T) {
 	early.alive()
 	next := r.connect()
 	body := wire.RegisterRequest{
-		Client:   wire.ClientVersion{Protocol: wire.PackVersion(0, 12, 2), SDKName: "rust-sdk", SDKVersion: "0.12.0"},
+		Client:   wire.ClientVersion{Protocol: wire.PackVersion(0, 12, 3), SDKName: "rust-sdk", SDKVersion: "0.12.0"},
 		Password: &wire.PasswordLogin{Username: "iggy", Password: "iggy"},
 	}.Append(nil)
 	next.wantEviction(next.ask(registerHeader(next.client), body), wire.EvictionIncompatibleProtocol)
 	odd := r.classic()
 	odd.wantStatus(classic.CommandLogin, classicLogin("iggy", "iggy", "0.6.\nlevel=ERROR"), galgo.CodeInvalidVersion)
 	lines := strings.Join(log.take(), "\n")
-	for _, want := range []string{"version=0.6.203", "client=rust-sdk", "version=0.12.0", "protocol=0.12.2", `version="not readable"`, "Rust 0.7 to 0.11"} {
+	for _, want := range []string{"version=0.6.203", "client=rust-sdk", "version=0.12.0", "protocol=0.12.3", `version="not readable"`, "Rust 0.7 to 0.12"} {
 		if !strings.Contains(lines, want) {
 			t.Errorf("%q is not in the log:\n%s", want, lines)
 		}

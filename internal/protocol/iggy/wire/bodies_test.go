@@ -33,7 +33,7 @@ func TestUndecodableBodies(t *testing.T) {
 		{"partition flag 0", as(DecodePollMessagesRequest), poll(consumer, "0007000000", "050000000000000000"), true},
 		{"partition flag 2", as(DecodePollMessagesRequest), poll(consumer, "0207000000", "050000000000000000"), true},
 		{"consumer of kind 0", as(DecodePollMessagesRequest), poll("00010403000000", partition, "050000000000000000"), false},
-		{"consumer of kind 3", as(DecodePollMessagesRequest), poll("03010403000000", partition, "050000000000000000"), false},
+		{"consumer of kind 4", as(DecodePollMessagesRequest), poll("04010403000000", partition, "050000000000000000"), false},
 		{"strategy of kind 0", as(DecodePollMessagesRequest), poll(consumer, partition, "000000000000000000"), false},
 		{"strategy of kind 6", as(DecodePollMessagesRequest), poll(consumer, partition, "060000000000000000"), false},
 		{"poll cut by a byte", as(DecodePollMessagesRequest), strings.TrimSuffix(poll(consumer, partition, "050000000000000000"), "01"), false},

@@ -33,6 +33,10 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("create token", DecodeCreateTokenRequest, codectest.Prefix),
 	codectest.Body("send", DecodeSendMessagesRequest, codectest.Exact),
 	codectest.Body("poll", DecodePollMessagesRequest, codectest.Lenient),
+	codectest.Body("bind", DecodeBindRequest, codectest.Prefix),
+	codectest.Body("route", DecodeRouteRequest, codectest.Prefix),
+	codectest.Body("deferred poll", DecodeDeferredPollRequest, codectest.Lenient),
+	codectest.Body("fetch", DecodeFetchRequest, codectest.Lenient),
 	codectest.Body("flush", DecodeFlushRequest, codectest.Lenient),
 	codectest.Body("get offset", DecodeGetOffsetRequest, codectest.Lenient),
 	codectest.Body("store offset", DecodeStoreOffsetRequest, codectest.Lenient),
@@ -45,6 +49,7 @@ var replyCoders = []codectest.Coder{
 	bytesOnly(codectest.Body("stats", DecodeStats, codectest.Exact)), // not every float equals itself
 	codectest.Body("cluster", DecodeClusterMetadata, codectest.Exact),
 	codectest.Body("routing", DecodeRouting, codectest.Exact),
+	codectest.Body("route", DecodeRoute, codectest.Exact),
 	codectest.Body("groups", DecodeNodeGroups, codectest.Exact),
 	codectest.Body("stepped down", DecodeStepDownReply, codectest.Exact),
 	codectest.Body("client", DecodeClientDetails, codectest.Exact),
@@ -88,6 +93,7 @@ func addBodies(f *testing.F, file string, coders []codectest.Coder) {
 
 func FuzzRequests(f *testing.F) {
 	addBodies(f, "requests.jsonl", requestCoders)
+	addBodies(f, "requests-0.12.jsonl", requestCoders)
 	f.Fuzz(func(t *testing.T, index uint8, data []byte) {
 		requestCoders[int(index)%len(requestCoders)].Check(t, data)
 	})
@@ -156,6 +162,9 @@ func FuzzPoll(f *testing.F) {
 		if _, err := DecodePolledMessages(data); err != nil && !errors.Is(err, batch.ErrCorrupt) && !errors.Is(err, codec.ErrUndecodable) {
 			t.Fatalf("poll: error of the wrong kind: %v", err)
 		}
+		if sections, batches, err := DecodeFetchSections(data); err == nil && !bytes.Equal(append(AppendFetchSections(nil, sections), batches...), data) {
+			t.Fatalf("fetch: %+v encodes to other bytes", sections)
+		}
 		if _, _, err := DecodePollPrefix(data); err != nil && !errors.Is(err, codec.ErrUndecodable) {
 			t.Fatalf("prefix: error of the wrong kind: %v", err)
 		}
@@ -166,9 +175,12 @@ func FuzzPoll(f *testing.F) {
 func FuzzLogin(f *testing.F) {
 	f.Add(unhex(f, "002c0000 0161 0162 0469676779 0469676779 00000000"))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, rest, err := DecodeClientVersion(data)
+		version, rest, err := DecodeClientVersion(data)
 		if err != nil {
 			return
+		}
+		if version.Is012() {
+			_, rest, _ = CutSecret(rest)
 		}
 		password, token := DecodeLogin(rest)
 		_, err = DecodeRegisterRequest(data)

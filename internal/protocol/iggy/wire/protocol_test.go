@@ -23,7 +23,9 @@ func TestVersions(t *testing.T) {
 		{0, 11, 0, 11264, true},
 		{0, 11, 7, 11271, true},
 		{0, 11, 1023, 12287, true},
-		{0, 12, 0, 12288, false},
+		{0, 12, 0, 12288, true},
+		{0, 12, 2, 12290, true},
+		{0, 12, 3, 12291, false},
 		{1, 0, 0, 1048576, false},
 	} {
 		v := PackVersion(c.major, c.minor, c.patch)
@@ -40,14 +42,14 @@ func TestVersions(t *testing.T) {
 // where they go, and which replies have a result section.
 func TestOperations(t *testing.T) {
 	known := map[int]bool{}
-	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 149}, {160, 162}, {240, 240}} {
+	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 150}, {160, 162}, {240, 240}} {
 		for o := span[0]; o <= span[1]; o++ {
 			known[o] = true
 		}
 	}
 	for i := range 256 {
 		o := Operation(i)
-		metadata := i >= 128 && i <= 149 || i == 240
+		metadata := i >= 128 && i <= 150 || i == 240
 		partition := i >= 160 && i <= 162
 		framed := i == 1 || i >= 64 && i <= 68 || metadata && i != 138 || i == 161 || i == 162
 		if o.Known() != known[i] {
@@ -75,7 +77,7 @@ func TestOperations(t *testing.T) {
 
 // TestCommands holds the table of commands against that of operations.
 func TestCommands(t *testing.T) {
-	if len(commandTable) != 55+11 { // eleven are galgo's own
+	if len(commandTable) != 62+11 { // eleven are galgo's own
 		t.Errorf("%d commands", len(commandTable))
 	}
 	operations := map[Operation]int{}
@@ -128,7 +130,7 @@ func TestHeadersIgnoreReservedBytes(t *testing.T) {
 		t.Errorf("command %d, %v", h.Command, err)
 	}
 	clean := h.Append(nil)
-	if !codec.AllZero(clean[:offSize]) || !codec.AllZero(clean[offReplica:offKind]) || !codec.AllZero(clean[200:]) || !codec.AllZero(clean[177:184]) {
+	if !codec.AllZero(clean[:offSize]) || !codec.AllZero(clean[offReplica:offKind]) || !codec.AllZero(clean[224:]) || !codec.AllZero(clean[177:184]) {
 		t.Errorf("reserved bytes were kept: %x", clean)
 	}
 }
@@ -214,7 +216,7 @@ func TestRefusalBytes(t *testing.T) {
 
 	e := Eviction(galgo.ClientID{7}, EvictionIncompatibleProtocol)
 	want = make([]byte, HeaderSize)
-	want[49], want[60], want[128], want[145], want[149], want[255] = 1, 0x0d, 7, 0x2c, 0x2c, 0x0e
+	want[49], want[60], want[128], want[144], want[145], want[149], want[255] = 1, 0x0d, 7, 2, 0x30, 0x2c, 0x0e
 	diff(t, "eviction", e.Append(nil), want)
 	e = Eviction(galgo.ClientID{7}, EvictionNoSession)
 	want[145], want[149], want[255] = 0, 0, 1

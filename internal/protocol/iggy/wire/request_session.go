@@ -126,7 +126,10 @@ func DecodeRegisterRequest(body []byte) (RegisterRequest, error) {
 // IsStable reports whether the client is a stable release, and not a development build. Stable releases know more error
 // codes than earlier builds: which resource is missing when an offset is read or deleted, and that a partition has too
 // many consumer offsets.
-func (v ClientVersion) IsStable() bool { return !strings.Contains(v.SDKVersion, "-") }
+// galgo's own client has always been served like those builds, and finds the missing resource itself.
+func (v ClientVersion) IsStable() bool {
+	return SemverOf(v.SDKVersion) != 0 && !strings.Contains(v.SDKVersion, "-") && !strings.HasPrefix(v.SDKName, "galgo")
+}
 
 // Is012 reports whether the client speaks protocol 0.12.
 func (v ClientVersion) Is012() bool { return v.Protocol >= Version012 }
