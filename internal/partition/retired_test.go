@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"math"
 	"testing"
 
 	"galgo"
@@ -85,4 +86,66 @@ func TestForgetGolden(t *testing.T) {
 	if got, err := DecodeForget(b[1:]); got != want || err != nil || hex.EncodeToString(b) != "a7"+"0201000000000000"+"0300000000000000" {
 		t.Errorf("%x: %+v, %v", b, got, err)
 	}
+}
+
+// Other producers and time push every producer out of the tables, except a shared session.
+func TestSharedSessionIsRememberedUntilItEnds(t *testing.T) {
+	cfg := smallConfig(newDisk()) // 4 clients
+	r := newRig(t, cfg)
+	r.apply(Entry{Operation: OpRaise})
+	live, ended, plain := NewSharedProducer(7).ID, NewSharedProducer(8).ID, galgo.ClientID{1}
+	for _, client := range []galgo.ClientID{live, plain, ended} {
+		r.sendAs(client, 5, 1, 8)
+	}
+	r.apply(Entry{Operation: OpStoreOffset, Client: live, Request: 6, Idempotent: true, Body: StoreOffset{Kind: galgo.ConsumerSingle}.Append(nil)})
+	for client := byte(2); client < 20; client++ {
+		r.sendAs(galgo.ClientID{client}, 1, 1, 8)
+	}
+	r.must(r.save())
+	r.must(r.reopen(cfg.Disk))
+	mustEqual(t, "producers", r, r.twin())
+
+	hasEnded, retiredAt := func(session uint64) bool { return session == 8 }, r.m.producers.find(ended).retiredAt
+	if early := r.m.EndedSessions(retiredAt+RetiredKeptLeast-1, hasEnded); len(early) > 0 {
+		t.Errorf("sessions %v are forgotten while a retry may be on its way", early)
+	}
+	forget := r.m.EndedSessions(retiredAt+RetiredKeptLeast, hasEnded).Append(nil)
+	if got := hex.EncodeToString(forget); got != "0800000000000000" {
+		t.Fatalf("the body is %s", got)
+	}
+	r.apply(Entry{Operation: OpForgetSessions, Body: forget})
+	r.m.producers.retired.expire(retiredAt + 2*retiredKept)
+	for _, c := range []struct {
+		client galgo.ClientID
+		number uint64
+		want   Verdict
+	}{{live, 5, Duplicate}, {live, 6, Duplicate}, {ended, 5, Fresh}, {plain, 5, Fresh}} {
+		if got, _ := r.m.CheckIdempotent(c.client, c.number); got != c.want {
+			t.Errorf("%v, number %d: verdict %v, want %v", c.client, c.number, got, c.want)
+		}
+	}
+}
+
+func TestFullTableRefusesNewSessions(t *testing.T) {
+	m := &Machine{producers: newProducers(1, 1)}
+	m.applyRaise(&Entry{})
+	var n uint64
+	for ; m.AdmitsProducer(NewSharedProducer(n).ID, math.MaxUint64, false); n++ {
+		if n == RetiredMax {
+			t.Fatal("the next session would evict one that lives")
+		}
+		m.producers.record(n+1, NewSharedProducer(n).ID, 1, n)
+	}
+	if !m.AdmitsProducer(NewSharedProducer(0).ID, 0, true) || !m.AdmitsProducer(galgo.ClientID{1}, 0, true) {
+		t.Error("a known session, or a producer of another kind, is refused")
+	}
+}
+
+func FuzzForgetSessions(f *testing.F) {
+	f.Add(ForgetSessions{1, 2}.Append(nil))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if sessions, err := DecodeForgetSessions(b); err == nil && string(sessions.Append(nil)) != string(b) {
+			t.Errorf("%x decodes to %v", b, sessions)
+		}
+	})
 }

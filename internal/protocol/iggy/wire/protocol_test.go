@@ -219,7 +219,7 @@ func TestRefusalBytes(t *testing.T) {
 	want[49], want[60], want[128], want[144], want[145], want[149], want[255] = 1, 0x0d, 7, 2, 0x30, 0x2c, 0x0e
 	diff(t, "eviction", e.Append(nil), want)
 	e = Eviction(galgo.ClientID{7}, EvictionNoSession)
-	want[145], want[149], want[255] = 0, 0, 1
+	want[144], want[145], want[149], want[255] = 0, 0, 0, 1
 	diff(t, "eviction", e.Append(nil), want)
 
 	diff(t, "empty poll", PollPrefix{3, 9, 0}.Append(nil), unhex(t, "03000000 0900000000000000 00000000"))
