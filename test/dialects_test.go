@@ -5,7 +5,6 @@ package test
 import (
 	endian "encoding/binary"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -145,13 +144,13 @@ func TestEveryProtocolReadsEveryDialect(t *testing.T) {
 	var page struct {
 		Messages []struct {
 			Base64  []byte
-			Headers map[string]any
+			Headers []struct{ Value string }
 		}
 	}
 	if _, body := h.ask(0, "GET", "/v1/streams/s/topics/t/messages?partition=0&offset=0", "", ""); json.Unmarshal(body, &page) != nil || len(page.Messages) != len(sent) {
 		t.Fatalf("HTTP reads %s", body)
 	}
 	for i, m := range page.Messages {
-		check("HTTP", i, m.Base64, fmt.Sprint(m.Headers["by"]))
+		check("HTTP", i, m.Base64, append(m.Headers, struct{ Value string }{})[0].Value)
 	}
 }
