@@ -17,10 +17,11 @@ type registry struct {
 	last   uint32
 	conns  map[uint32]*Conn
 	owners map[galgo.ClientID]*Conn
+	closed map[uint64]bool // the shared sessions that have lost a connection since takeClosed
 }
 
 func newRegistry() *registry {
-	return &registry{conns: make(map[uint32]*Conn), owners: make(map[galgo.ClientID]*Conn)}
+	return &registry{conns: make(map[uint32]*Conn), owners: make(map[galgo.ClientID]*Conn), closed: map[uint64]bool{}}
 }
 
 // nextID returns the next connection id, counting from 1. After an overflow it skips the ids that
@@ -47,7 +48,19 @@ func (r *registry) remove(c *Conn) *Session {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.conns, c.ID)
-	return r.release(c)
+	s := r.release(c)
+	if s != nil && s.isShared() {
+		r.closed[s.Epoch] = true
+	}
+	return s
+}
+
+// takeClosed returns the numbers of the shared sessions that have lost a connection since the last call.
+func (r *registry) takeClosed() (sessions map[uint64]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sessions, r.closed = r.closed, map[uint64]bool{}
+	return sessions
 }
 
 // bind binds a session to a connection, and unbinds its client id from any other connection. It returns false if the id

@@ -99,10 +99,10 @@ func (r *sessionReporter) compare(view *metadata.View, expired uint64) (report m
 	return report, len(report.Used) > 0 || len(report.Unused) > 0 || report.Expired > 0
 }
 
-// used returns the shared sessions that have a connection to this node. That of a group member counts only if it has not
+// used returns the shared sessions that have a connection to this node, or had one since the last run. That of a group member counts only if it has not
 // been silent for long, because the member holds partitions that others could read.
 func (r *sessionReporter) used(view *metadata.View) map[uint64]bool {
-	used, heartbeats := map[uint64]bool{}, r.broker.options.HeartbeatInterval > 0
+	used, heartbeats := r.broker.registry.takeClosed(), r.broker.options.HeartbeatInterval > 0
 	for _, c := range r.broker.registry.active() {
 		if s := c.Session(); s != nil && s.isShared() && !(heartbeats && s.isSilent(r.timeout/3) && s.isMember(view)) {
 			used[s.Epoch] = true

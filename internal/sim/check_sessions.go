@@ -55,7 +55,7 @@ func (p *sessionPhase) run() {
 	}
 	timeout, began := p.w.plan.sessionTimeout(), p.w.now
 	for moves := 0; p.w.failure == nil && (moves < 2 || p.unused() != nil); moves++ {
-		if c := p.unused(); c != nil && p.w.now-began > 8*timeout+5*second { // Each new primary of the metadata waits anew.
+		if c := p.unused(); c != nil && p.w.now-began > 8*timeout+5*second { // Each new primary of the metadata waits again.
 			p.w.fail("sessions", "nobody has used the shared session %d since %s, but it has not ended: %+v", c.Epoch, seconds(began), c)
 		}
 		p.move()

@@ -97,12 +97,12 @@ func (s *offsetStore) write(op backend.Op, r partition.OffsetRequest, done func(
 		s.backend.Write(op, r, done)
 	case op == backend.Fence: // The metadata log orders both owners and offsets, so there is nothing to fence.
 		done(partition.OffsetReply{})
+	case r.HasGeneration && r.Generation < p.PurgeGeneration:
+		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
 	case op == backend.DeleteOffset:
 		// A deletion means "start at the first message", but a Kafka client without a commit may start at the end. So
 		// the deletion is stored as a commit of offset 0.
 		s.enqueue(metadataWrite{r, p.PurgeGeneration, 0, done})
-	case r.HasGeneration && r.Generation < p.PurgeGeneration:
-		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
 	default:
 		s.enqueue(metadataWrite{r, p.PurgeGeneration, int64(min(r.Offset, 1<<62)) + 1, done})
 	}

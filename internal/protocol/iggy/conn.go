@@ -22,10 +22,10 @@ type conn struct {
 	as012   *conn012 // nil unless v012
 
 	// Used only by the reading goroutine, unless v012.
-	stable   bool       // the client is of a stable release, see wire.ClientVersion
-	attached attachment // a second session that this connection serves
-	header   [wire.HeaderSize]byte
-	scratch  []byte // reusable buffer for the bodies of non-replicated commands
+	stable    bool // the client is of a stable release, see wire.ClientVersion
+	attaching *attaching
+	header    [wire.HeaderSize]byte
+	scratch   []byte // reusable buffer for the bodies of non-replicated commands
 }
 
 // request is the request being served.
@@ -48,7 +48,7 @@ type request struct {
 
 func newConn(l *baseConn) *conn {
 	c := &conn{baseConn: l}
-	c.sends = newSends(c)
+	c.sends, c.attaching = newSends(c), &attaching{conn: c}
 	l.server.opened(c)
 	return c
 }

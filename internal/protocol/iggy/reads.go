@@ -19,13 +19,13 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 		who.Member = r.Client
 		c.poll(ctx, r, who)
 	case wire.CommandPollOnPrimary:
-		c.pollOnPrimary(ctx, r)
+		c.attaching.pollOnPrimary(ctx, r)
 	case wire.CommandGetPollRouting:
-		c.getPollRouting(r)
+		c.attaching.getPollRouting(r)
 	case wire.CommandGetOffsetRouting:
-		c.getOffsetRouting(r)
+		c.attaching.getOffsetRouting(r)
 	case wire.CommandAttachSession:
-		c.attachSession(ctx, r)
+		c.attaching.attachSession(ctx, r)
 	case wire.CommandGetConsumerOffset:
 		c.getOffset(ctx, r)
 	case wire.CommandGetGroups:

@@ -17,13 +17,19 @@ import (
 // the requests, and only it knows which messages its connected members have received. If the client
 // polled through another node, a rebalance could move a partition before its owner has committed.
 
+// attaching is the part of a connection of protocol 0.11 that serves an attached session. Only the reading goroutine uses it.
+type attaching struct {
+	*conn
+	attached attachment
+}
+
 // attachment is a second session that a connection serves, valid only while the field to is the connection's own
 // session.
 type attachment struct{ to, session *broker.Session }
 
 // getPollRouting responds with the node for a poll with auto commit. A missing resource gives the
 // same error as the poll would.
-func (c *conn) getPollRouting(r *request) {
+func (c *attaching) getPollRouting(r *request) {
 	m, err := wire.DecodePollMessagesRequest(r.body)
 	if err != nil || !c.knows(m.Consumer) || !m.AutoCommit {
 		c.refuse(r, galgo.CodeInvalidCommand)
@@ -38,7 +44,7 @@ func (c *conn) getPollRouting(r *request) {
 }
 
 // getOffsetRouting responds with the node for an offset write.
-func (c *conn) getOffsetRouting(r *request) {
+func (c *attaching) getOffsetRouting(r *request) {
 	m, err := wire.DecodeGetOffsetRequest(r.body)
 	if err != nil || !c.knows(m.Consumer) {
 		c.refuse(r, galgo.CodeInvalidCommand)
@@ -48,7 +54,7 @@ func (c *conn) getOffsetRouting(r *request) {
 	c.respondRouting(r, code)
 }
 
-func (c *conn) respondRouting(r *request, code galgo.Code) {
+func (c *attaching) respondRouting(r *request, code galgo.Code) {
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
@@ -61,7 +67,7 @@ func (c *conn) respondRouting(r *request, code galgo.Code) {
 }
 
 // attachSession makes this connection serve another session of the same user too.
-func (c *conn) attachSession(ctx context.Context, r *request) {
+func (c *attaching) attachSession(ctx context.Context, r *request) {
 	m, err := wire.DecodeSessionRef(r.body)
 	if err != nil {
 		c.refuse(r, galgo.CodeInvalidCommand)
@@ -77,7 +83,7 @@ func (c *conn) attachSession(ctx context.Context, r *request) {
 }
 
 // attachedTo returns the session attached to own, or nil.
-func (c *conn) attachedTo(own *broker.Session) *broker.Session {
+func (c *attaching) attachedTo(own *broker.Session) *broker.Session {
 	if c.attached.to != own {
 		return nil
 	}
@@ -87,7 +93,7 @@ func (c *conn) attachedTo(own *broker.Session) *broker.Session {
 // caller returns the identity for polls with auto commit and for offset writes: the attached
 // session if there is one, otherwise the connection's own. alive is false if the attached session
 // has ended; the client then requests a new routing.
-func (c *conn) caller(r *request) (who groups.Caller, alive bool) {
+func (c *attaching) caller(r *request) (who groups.Caller, alive bool) {
 	who = r.session.Caller(r.Request)
 	if other := c.attachedTo(r.session); other != nil {
 		who = r.session.CallerAs(other, r.Request)
@@ -97,7 +103,7 @@ func (c *conn) caller(r *request) (who groups.Caller, alive bool) {
 }
 
 // pollOnPrimary serves a poll for the session that was attached.
-func (c *conn) pollOnPrimary(ctx context.Context, r *request) {
+func (c *attaching) pollOnPrimary(ctx context.Context, r *request) {
 	who, alive := c.caller(r)
 	if !alive {
 		c.refuse(r, galgo.CodeTransientNotAccepted)

@@ -160,8 +160,8 @@ func TestSharedSessionOutlivesItsConnections(t *testing.T) {
 				t.Fatalf("%d members, want %d", n, members)
 			}
 		}
-		pass(5*time.Second, 2)
-		pass(15*time.Second, 1)
+		pass(10*time.Second, 2)
+		pass(10*time.Second, 1)
 		op := r.node.CommitOp()
 		pass(10*time.Minute, 1)
 		if now := r.node.CommitOp(); now != op {

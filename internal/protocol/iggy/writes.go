@@ -96,7 +96,7 @@ func (c *conn) deleteOffset(r *request) galgo.Code {
 }
 
 func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic galgo.Identifier, p broker.Chosen) (groups.OffsetTarget, galgo.Code) {
-	who, alive := c.caller(r)
+	who, alive := c.attaching.caller(r)
 	if !alive {
 		return groups.OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}

@@ -58,8 +58,9 @@ type Config struct {
 	// GroupDeleted reports whether the metadata has deleted a consumer group of the partition's
 	// topic. It may be nil.
 	GroupDeleted func(partition vsr.GroupID, group uint32) bool
-	// SessionEnded reports whether a shared session has ended. It may be nil.
-	SessionEnded func(session uint64) bool
+	// EndedSessions returns a function that reports whether a shared session had ended at the time of this call. It may
+	// be nil.
+	EndedSessions func() func(session uint64) bool
 	// MetadataSound reports whether this node's metadata is trustworthy enough to delete data
 	// because of it. Nil means that it always is.
 	MetadataSound func() bool

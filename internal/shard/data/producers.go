@@ -24,11 +24,33 @@ const (
 // surplusProducers limits the sum of partition.Machine.Surplus over the groups of a shard.
 type surplusProducers struct {
 	*env
-	sessionEnded func(session uint64) bool // see Config
+	ended endedSessions
 
 	count    atomic.Int64 // written only by the event loop
 	lookedAt uint64
 	refusals int
+}
+
+// retriesOver exceeds the time for which a router retries a write and waits for its response, in µs.
+const retriesOver = 40 * 1e6
+
+// endedSessions finds the shared sessions that ended so long ago that none of their writes can still be on its way.
+type endedSessions struct {
+	now       func() func(session uint64) bool // see Config.EndedSessions
+	earlier   func(session uint64) bool        // its result at earlierAt; may be nil
+	earlierAt uint64
+}
+
+// settled returns nil while it is too early to tell.
+func (e *endedSessions) settled(now uint64) (hasEnded func(session uint64) bool) {
+	if e.now == nil || e.earlier != nil && now >= e.earlierAt && now-e.earlierAt < retriesOver {
+		return nil
+	}
+	if now >= e.earlierAt {
+		hasEnded = e.earlier
+	}
+	e.earlier, e.earlierAt = e.now(), now
+	return hasEnded
 }
 
 // measure updates the count for one group. counted holds the group's previous value.
@@ -48,6 +70,7 @@ func (d *Shard) SurplusProducers() uint64 { return uint64(d.surplus.count.Load()
 func (s *surplusProducers) forget() {
 	count := s.count.Load()
 	if count == 0 {
+		s.ended.earlier = nil
 		return
 	}
 	now := s.clock.Now()
@@ -61,6 +84,7 @@ func (s *surplusProducers) forget() {
 		return
 	}
 	s.lookedAt = now
+	hasEnded := s.ended.settled(now)
 	for _, g := range s.groups.sorted {
 		if !g.replica.Core().Serving() || len(g.queue) > s.groups.queueMax { // An earlier op may still be queued.
 			continue
@@ -68,10 +92,10 @@ func (s *surplusProducers) forget() {
 		if g.machine.WouldForget(forget) {
 			s.enqueue(g, partition.OpForget, forget.Append(nil))
 		}
-		if s.sessionEnded == nil {
+		if hasEnded == nil {
 			continue
 		}
-		if ended := g.machine.EndedSessions(now, s.sessionEnded); len(ended) > 0 {
+		if ended := g.machine.EndedSessions(now, hasEnded); len(ended) > 0 {
 			s.enqueue(g, partition.OpForgetSessions, ended.Append(nil))
 		}
 	}

@@ -84,7 +84,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	}
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
-	d.surplus = &surplusProducers{env: e, sessionEnded: cfg.SessionEnded}
+	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
 
