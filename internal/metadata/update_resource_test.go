@@ -101,6 +101,7 @@ func TestUpdateResourceKeepsWhatItDoesNotName(t *testing.T) {
 		req  schema.UpdateResourceRequest
 		want []galgo.Header
 	}{
+		{updateOf(galgo.ScopeTopic, "", text("message_expiry", "3000000")), []galgo.Header{text("message_expiry", "3s"), text("max_topic_size", "2 GiB")}},
 		{updateOf(galgo.ScopeTopic, "", text("message_expiry", "2s")), []galgo.Header{text("message_expiry", "2s"), text("max_topic_size", "2 GiB")}},
 		{updateOf(galgo.ScopeTopic, "max_topic_size", text("message_expiry", "server_default")), []galgo.Header{text("message_expiry", "2s")}},
 		{updateOf(galgo.ScopeTopic, "message_expiry", text("compaction", "true"), text("segment_age", "1s")), []galgo.Header{text("compaction", "true"), text("segment_age", "1s")}},

@@ -92,7 +92,7 @@ func (r UpdateResourceRequest) Check() error {
 
 // Parse validates all that does not depend on the resource. The error is a *galgo.Error that names the option.
 func (r UpdateResourceRequest) Parse() (Update, error) {
-	entries, err := r.Options.Entries()
+	entries, err := DigitsAsNumbers(r.Options).Entries()
 	if err != nil {
 		return Update{}, galgo.Errorf(galgo.CodeInvalidCommand, "%v", err)
 	}

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"slices"
+	"strconv"
 
 	"galgo"
 	"galgo/internal/codec"
@@ -131,6 +132,26 @@ func CheckCreateOptions(scope galgo.OptionScope, block codec.Options) error {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "%v", err)
 	}
 	return checkKeys(scope, keysOf(entries), mustBeKnown, mustBeWritable, mustNotBeField, mustNotBeKey)
+}
+
+// DigitsAsNumbers converts the values of a topic's 64-bit options that are a text of digits. Clients that have read a
+// duration as a number of µs send it back so, and as text it would lack a unit. An invalid block is returned as it is.
+func DigitsAsNumbers(block codec.Options) codec.Options {
+	entries, err := block.Entries()
+	if err != nil {
+		return block
+	}
+	for i, e := range entries {
+		info, _ := findOption(galgo.ScopeTopic, string(e.Key.Data))
+		if n, err := strconv.ParseUint(string(e.Value.Data), 10, 64); err == nil && e.Value.Kind == galgo.KindString && info.Default.Kind == galgo.KindUint64 {
+			entries[i].Value = galgo.Uint64Value(n)
+		}
+	}
+	converted, err := codec.NewOptions(entries)
+	if err != nil {
+		return block
+	}
+	return converted
 }
 
 // StreamOptions returns the options that the server fills in for every stream.

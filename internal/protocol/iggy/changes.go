@@ -53,8 +53,12 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 			return result, false
 		}
 	case wire.OperationCreateTopic:
-		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil && refusedOptions(c, r, galgo.ScopeTopic, m.Options) {
-			return result, false
+		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil && c.v012 {
+			if refusedOptions(c, r, galgo.ScopeTopic, m.Options) {
+				return result, false
+			}
+			m.Options = schema.DigitsAsNumbers(m.Options)
+			return r.worker.Change(ctx, r.session, repeat, broker.ChangeOf(schema.OperationCreateTopic, m)), true
 		}
 	case wire.OperationCreateUser:
 		m, err := wire.DecodeCreateUserRequest(r.body)

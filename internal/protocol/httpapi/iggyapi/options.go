@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"galgo"
@@ -86,6 +85,7 @@ func (p *params) options(scope galgo.OptionScope, values map[string]galgo.Value,
 		return galgo.Header{Key: galgo.StringValue(key), Value: values[key]}
 	}))
 	p.fail(err)
+	block = schema.DigitsAsNumbers(block)
 	p.fail(schema.CheckOptionsLevel(block, p.r.Conn.View().Level()))
 	return block
 }
@@ -93,10 +93,6 @@ func (p *params) options(scope galgo.OptionScope, values map[string]galgo.Value,
 func (p *params) optionValue(o *schema.OptionInfo, text string) galgo.Value {
 	if len(text) < galgo.ValueMin || len(text) > galgo.ValueMax {
 		p.fail(refuseField(o.Key, galgo.CodeInvalidOptionValue, "option %q has %d bytes, want %d to %d", o.Key, len(text), galgo.ValueMin, galgo.ValueMax))
-	}
-	// Responses show an expiry as plain digits, which would lack a unit if parsed as text.
-	if n, err := strconv.ParseUint(text, 10, 64); err == nil && o.Default.Kind == galgo.KindUint64 {
-		return galgo.Uint64Value(n)
 	}
 	return galgo.StringValue(text)
 }
