@@ -58,6 +58,9 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 			return nil, galgo.CodeTransientNotAccepted
 		}
 		entry, ok = find()
+		if ok && c.broker.AppliedOp() < position { // A backup may have shown the client an op before the primary published it.
+			return nil, galgo.CodeTransientNotAccepted
+		}
 	}
 	var actor metadata.Actor
 	if ok {
