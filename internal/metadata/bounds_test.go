@@ -123,3 +123,16 @@ func TestOwnersAreThoseOfTheMembers(t *testing.T) {
 		}
 	}
 }
+
+// The client table may hold an owner epoch for each partition that a member owns.
+func TestOwnerEpochsDoNotOutgrowACheckpoint(t *testing.T) {
+	r := groupsRig(t, 2, 2)
+	r.change(func(s *state) { s.level, s.groups.owned = schema.Level3, ownedMax-1 })
+	err := r.joinAs(clientID(1), 0)
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidOptionValue {
+		t.Errorf("%v, want %v", err, galgo.CodeInvalidOptionValue)
+	}
+	r.change(func(s *state) { s.groups.owned-- })
+	r.mustJoin(1)
+	r.mustJoin(2) // It only takes a partition over.
+}

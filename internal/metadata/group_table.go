@@ -17,6 +17,7 @@ type groupTable struct {
 	revoking        cow[groupKey, struct{}] // the groups that have a revoked partition
 	subscriptions   cow[string, groupKey]   // the groups that have a Subscription, by subscriptionKey
 	coordinatorMade cow[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
+	owned           int                     // the partitions that have an owner, summed over all groups
 }
 
 func newGroupTable() groupTable {
@@ -33,7 +34,7 @@ func newGroupTable() groupTable {
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		gt.table.copied(), gt.names.copied(), gt.memberships.copied(),
-		gt.revoking.copied(), gt.subscriptions.copied(), gt.coordinatorMade.copied(),
+		gt.revoking.copied(), gt.subscriptions.copied(), gt.coordinatorMade.copied(), gt.owned,
 	}
 }
 
@@ -49,6 +50,7 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 		gt.memberships.delete(membershipKey(g.Members[i].Client, g.key()))
 	}
 	gt.delete(g.key())
+	gt.owned -= len(g.owners)
 	gt.revoking.delete(g.key())
 	gt.subscriptions.delete(subscriptionKey(g))
 	if g.madeByCoordinator() {
@@ -125,6 +127,10 @@ func (gt *groupTable) ConsumerGroup(t *Topic, id galgo.Identifier) (*ConsumerGro
 func (gt *groupTable) put(g *ConsumerGroup) {
 	old, _ := gt.get(g.key())
 	g.index(old)
+	gt.owned += len(g.owners)
+	if old != nil {
+		gt.owned -= len(old.owners)
+	}
 	gt.set(g.key(), g)
 	if g.revoking() {
 		gt.revoking.set(g.key(), struct{}{})

@@ -72,8 +72,11 @@ const (
 	// growthMax is more bytes than one request can add to the state, except for the operations in
 	// growsWith.
 	growthMax = 1 << 20
+	// ownedMax limits the partitions that members own, summed over all consumer groups, from level 3 on. The client table
+	// may hold an owner epoch for each.
+	ownedMax = 1 << 24
 	// SnapshotMax bounds the two parts of a snapshot together.
-	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest
+	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest + 8*ownedMax
 )
 
 // levelLimits are the limits that depend on the feature level.

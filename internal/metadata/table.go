@@ -97,11 +97,16 @@ func (m *Machine) runBounded(op schema.Operation, run func(call) result, c call)
 	}
 	before := m.s.copied()
 	res := run(c)
-	if n := m.s.size(); n <= StateMax || n <= before.size() {
+	if n := m.s.size(); (n <= StateMax || n <= before.size()) && !m.s.ownsTooMuch(&before) {
 		return res
 	}
 	m.s = before
 	return rejected(fullCode(op))
+}
+
+// ownsTooMuch reports whether an operation has raised the partitions that members own beyond ownedMax.
+func (s *state) ownsTooMuch(before *state) bool {
+	return s.level >= schema.Level3 && s.groups.owned > max(ownedMax, before.groups.owned)
 }
 
 // growsWith reports whether an operation can add more than growthMax to the state, because each
