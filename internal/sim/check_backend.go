@@ -64,9 +64,18 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 	return allowed
 }
 
-// Write implements backend.Backend.
+// Write implements backend.Backend. It holds back some writes of shared sessions, so that a purge or a rebalance can
+// come between the broker's checks and the partition.
 func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	b.open++
+	if w := b.n.w; partition.ProducerOf(req.Client).Shared() && !w.loadEnded && oneIn(b.rng, 8) {
+		b.n.after(between(b.rng, millisecond, 2*w.plan.work.replyTimeout), func() { b.write(op, req, done) })
+		return
+	}
+	b.write(op, req, done)
+}
+
+func (b *checkedBackend) write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	shared := b.n.w.model.sessions.writes[requestKey{req.Client, req.Request, vsr.GroupID(req.Group)}]
 	repeated := shared != nil && shared.op != 0
 	b.Backend.Write(op, req, func(r partition.OffsetReply) {

@@ -103,16 +103,15 @@ func (l *sessionLedger) follow(p *vsr.Prepare, was *metadata.Client, before, aft
 func (l *sessionLedger) learnWrite(g *groupModel, p *vsr.Prepare, ownerEpoch uint64, effective bool) {
 	key := requestKey{p.Client, p.Request, g.id}
 	switch o := l.writes[key]; {
-	case !effective:
 	case o == nil:
-		l.committed[key] = true
+		l.committed[key] = l.committed[key] || effective
 		l.checkWithheld(key)
 	case o.op != 0 && !g.forgot:
 		l.w.fail("once", "op %d of group %d repeats the offset write %+v", p.Op, g.id, o)
 	case g.generation() != o.partition.PurgeGeneration || ownerEpoch != o.ownerEpoch:
 		l.w.fail("positions", "op %d of group %d writes an offset after purge %d and under owner epoch %d; the client meant %d and %d",
 			p.Op, g.id, g.generation(), ownerEpoch, o.partition.PurgeGeneration, o.ownerEpoch)
-	default:
+	case effective:
 		o.op = p.Op
 	}
 }

@@ -30,10 +30,12 @@ type producer struct {
 
 // sequence is the producer epoch and the first sequence number of a batch.
 type sequence struct {
-	epoch  int16
-	first  int32
-	strict bool // of a partition.StrictProducer
-	wrong  bool // deliberately out of order, so it must be refused
+	epoch int16
+	first int32
+	// unknownIn is the purge generation in which a strict producer must begin at sequence 0, or 0. It is set only if the
+	// primary had certainly applied that purge when it checked the batch.
+	unknownIn uint64
+	wrong     bool // deliberately out of order, so it must be refused
 }
 
 func (c *clientSet) beginProducers() {
@@ -178,7 +180,7 @@ func (g *groupModel) remembers() bool { return len(g.purges) == 0 && !g.forgot }
 // inSequence checks that a batch which has just been stored continues the last one of its producer.
 func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
 	is := s.sequence
-	ok := is.first == 0 || !g.remembers() && !is.strict
+	ok := is.first == 0 || g.forgot || g.generation() != is.unknownIn
 	earlier, _ := g.at(op - 1)
 	for _, e := range slices.Backward(earlier) {
 		if was := e.send.sequence; e.send.client == s.client {

@@ -93,7 +93,7 @@ type strictProducer struct {
 }
 
 func (p *strictProducer) newEpoch() {
-	p.pending, p.next = nil, sequence{epoch: p.next.epoch + 1, strict: true}
+	p.pending, p.next = nil, sequence{epoch: p.next.epoch + 1}
 }
 
 // sendStrictly sends the pending batch of the strict producer, or a new one. It continues its sequence after a purge,
@@ -115,6 +115,9 @@ func (a *sharedConn) sendStrictly() bool {
 	if p.pending == nil {
 		p.pending = p.client.newSend(vsr.GroupID(p.group))
 		p.pending.sequence, p.pending.routed = new(p.next), true
+		if len(a.w.nodes) == 1 {
+			p.pending.sequence.unknownIn = a.w.model.group(p.pending.group).generation()
+		}
 		p.client.record(p.pending)
 	}
 	s := p.pending
