@@ -219,7 +219,7 @@ func TestARetriedPollCommitsNoFurtherMessages(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			return tell(r, m.Count, nil)
+			return tell(r, m.Messages.Count, nil)
 		}})
 		r.want(200, send, "a b c")
 		first := r.want(200, "GET /all", "", withKey)

@@ -105,7 +105,7 @@ var testRoutes = []Route{
 		if err != nil {
 			return err
 		}
-		return tell(r, m.Last, nil)
+		return tell(r, m.Messages.Last, nil)
 	}},
 }
 
@@ -122,7 +122,7 @@ func storeWords(r *Request) ([]Stored, error) {
 	}
 	return r.Send(galgo.NamedID(r.PathValue("stream")), galgo.NamedID(r.PathValue("topic")), func(uint32) (parts []Part) {
 		for word := range strings.FieldsSeq(string(text)) {
-			parts = append(parts, Part{galgo.Balanced(), func() (batch.Batch, error) { return batch.Append(nil, []galgo.Message{{Payload: []byte(word)}}) }})
+			parts = append(parts, Part{Partitioning: galgo.Balanced(), Build: func() (batch.Batch, error) { return batch.Append(nil, []galgo.Message{{Payload: []byte(word)}}) }})
 		}
 		return parts
 	})
