@@ -11,8 +11,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// forgetTimeout is how long after its retirement a partition may keep a session that has ended. A shard looks every 30 s.
-const forgetTimeout = partition.RetiredKeptLeast + 45*second
+// forgetTimeout is how long after its retirement a partition may keep a session that has ended. A shard looks
+// every 30 s, and waits until no retry of the session can be on its way.
+const forgetTimeout = partition.RetiredKeptLeast + 130*second
 
 // sessionPhase checks the life of shared sessions on a cluster that has converged. Nothing fails or stalls, so it can
 // bound the time in which a session ends, and require that one in use does not.
