@@ -58,7 +58,7 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 			return nil, galgo.CodeTransientNotAccepted
 		}
 		entry, ok = find()
-		if ok && c.broker.AppliedOp() < position { // A backup may have shown the client an op before the primary published it.
+		if c.broker.AppliedOp() < position { // A backup may have shown the client an op before the primary published it.
 			return nil, galgo.CodeTransientNotAccepted
 		}
 	}
