@@ -19,6 +19,9 @@ import (
 // LimitRecentProducers names the limit on the producers that a shard remembers.
 const LimitRecentProducers = "recent_producers"
 
+// limitUnsyncedSegments names the limit on the segments whose files a shard keeps open until their next sync.
+const limitUnsyncedSegments = "unsynced_segments"
+
 const (
 	// holdersMax bounds the holders that are named for a topic, and offsetsListedMax the offsets.
 	holdersMax       = 10
@@ -207,13 +210,15 @@ func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool
 	return Consumer{"group", g.Name}, true
 }
 
-// partitionLimits reports the partition with the most offsets, and the shard with the most retired producers.
+// partitionLimits reports the partition with the most offsets, and the shards with the most retired producers and unsynced segments.
 func (b *Broker) partitionLimits() []limits.Limit {
 	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
 	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
+	unsynced := limits.Limit{Name: limitUnsyncedSegments}
 	for p := range b.backend.View().AllPartitions() {
 		f, _ := b.backend.Stats(p.Group)
-		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.ShardSurplus)
+		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.Shard.Surplus)
+		unsynced.Used, unsynced.Max = max(unsynced.Used, f.Shard.Unsynced), max(unsynced.Max, f.Shard.UnsyncedMax)
 	}
-	return []limits.Limit{offsets, producers}
+	return []limits.Limit{offsets, producers, unsynced}
 }

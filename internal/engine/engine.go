@@ -237,7 +237,7 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	}
 	revalidating := e.data[e.shardOf(group)].Revalidating() // Read first, so that the statistics are at least as new.
 	f := s.(*partition.Stats).Snapshot()
-	f.Behind, f.ShardSurplus = f.Behind || revalidating, e.data[e.shardOf(group)].SurplusProducers()
+	f.Behind, f.Shard = f.Behind || revalidating, e.data[e.shardOf(group)].Usage()
 	return f, true
 }
 

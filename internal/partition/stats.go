@@ -51,6 +51,12 @@ func (s *Stats) SetPrimary(p Primary) {
 // PurgedLog is the generation and the end offset that a partition had when it was purged.
 type PurgedLog struct{ Generation, End uint64 }
 
+// ShardUsage is how much all partitions of a shard use of its limits.
+type ShardUsage struct {
+	Surplus               uint64 // the sum of Machine.Surplus
+	Unsynced, UnsyncedMax uint64 // segments with unsynced writes, which keep their files open
+}
+
 // Snapshot is a copy of the values in Stats.
 type Snapshot struct {
 	SizeBytes     uint64 // size of the retained batches, written or not
@@ -71,11 +77,11 @@ type Snapshot struct {
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
-	Generation   uint64     // of the last purge
-	Offsets      uint64     // number of stored offsets, of single consumers and groups
-	Held         uint64     // see Machine.MeasureHeld
-	ShardSurplus uint64     // the sum of Machine.Surplus in the shard; the engine sets it
-	Purged       *PurgedLog // the last purge since Open that deleted any message; nil if none
+	Generation uint64     // of the last purge
+	Offsets    uint64     // number of stored offsets, of single consumers and groups
+	Held       uint64     // see Machine.MeasureHeld
+	Shard      ShardUsage // the engine sets it
+	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
 }
 
 // Stats returns the statistics of the machine. They stay readable after its store is closed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/broker/limits"
@@ -22,10 +23,12 @@ type outbox struct {
 	conn     transport.Conn
 	timeout  time.Duration
 	fail     context.CancelFunc // ends the connection
-	transfer *limits.Transfer   // what is being written
+	transfer *limits.Transfer   // of all that is queued
 	changed  func()             // called after queued bytes are written
 
 	wake chan struct{} // holds a token when the writer has work
+	// concurrent is set if many long responses can queue up behind the write of a short one.
+	concurrent atomic.Bool
 
 	mu      sync.Mutex
 	pending frameBatch
@@ -77,8 +80,14 @@ func (o *outbox) push(head, body []byte, tail [][]byte, release func()) {
 	if release != nil {
 		o.pending.releases = append(o.pending.releases, release)
 	}
-	o.queued += o.pending.bytes - before
+	o.queue(o.pending.bytes - before)
 	o.mu.Unlock()
+}
+
+// queue changes the number of queued bytes. It is called with the lock held.
+func (o *outbox) queue(bytes int) {
+	o.queued += bytes
+	o.transfer.Add(int64(bytes))
 }
 
 func (b *frameBatch) add(head, body []byte) {
@@ -138,7 +147,7 @@ func (o *outbox) flush() {
 
 		o.mu.Lock()
 		o.writing = false
-		o.queued -= freed
+		o.queue(-freed)
 		o.spare = b
 		if o.shrunk != nil {
 			close(o.shrunk)
@@ -168,11 +177,11 @@ func (o *outbox) write(b *frameBatch) error {
 	if err := o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes)))); err != nil {
 		return err
 	}
-	if b.bytes > readBufferSize {
+	if b.bytes > readBufferSize || o.concurrent.Load() {
 		// A single write reports no progress, so stall detection goes by the duration of the whole
 		// write.
-		o.transfer.Begin(int64(b.bytes), b.bytes/8)
-		defer o.transfer.End(int64(b.bytes))
+		o.transfer.Begin(0, b.bytes/8)
+		defer o.transfer.End(0)
 	}
 	// The write consumes the slice header it is given, so the vector keeps its own copy of the header.
 	o.buffers = o.vector
@@ -236,7 +245,7 @@ func (o *outbox) close() {
 	o.mu.Lock()
 	b := o.pending
 	o.pending, o.closed = frameBatch{}, true
-	o.queued -= b.bytes
+	o.queue(-b.bytes)
 	o.mu.Unlock()
 	b.done()
 }

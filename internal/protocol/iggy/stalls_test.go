@@ -58,3 +58,29 @@ func TestStalledClientsDelayNobody(t *testing.T) {
 		})
 	}
 }
+
+// A client of protocol 0.12 can hold many responses behind a short one that it does not read.
+func TestUnreadResponsesBehindAShortOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const large = 1 << 20
+		r := newRig(t, func(o *rigOptions) { o.FrameMax = 2 * large; o.ByteBudget = 8 * large }).raise()
+		good := r.signedIn()
+		good.makeTopic(2)
+		for range 8 {
+			p := r.root012()
+			at := p.route(0)
+			for range 8 {
+				p.send(p.next(wire.CommandPollDeferred, at), deferred(consumer7, time.Minute, false))
+			}
+			p.send(p.next(wire.CommandPing, anywhere), nil)
+		}
+		synctest.Wait()
+		start := time.Now()
+		good.sendTo(0, strings.Repeat("x", large))
+		synctest.Wait()
+		good.sendTo(1, strings.Repeat("x", large))
+		if waited := time.Since(start); waited > 5*time.Second {
+			t.Errorf("a large send waited for %v", waited)
+		}
+	})
+}

@@ -38,6 +38,7 @@ type poll struct {
 type handler func(context.Context, *request)
 
 func newWorkers(c *conn) *workers {
+	c.out.concurrent.Store(true)
 	return &workers{conn: c, reads: make(chan struct{}, readsMax), polls: map[*poll]struct{}{}}
 }
 

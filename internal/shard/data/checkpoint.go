@@ -127,7 +127,7 @@ type groupCheckpoint struct {
 // turn starts a checkpoint if one is due, and advances the running one.
 func (k *checkpointer) turn() {
 	due := k.wanted || k.bytes > k.walLimit || k.writer.LacksSpare() && k.bytes > k.walFileSize || k.writer.Full() && k.bytes > 0 ||
-		k.segments.manyUnsynced()
+		k.segments.wantsCheckpoint()
 	if due && !k.running && !k.backoff.Waiting() {
 		k.start(func(error) {})
 	}
@@ -182,7 +182,7 @@ func (k *checkpointer) syncNext() {
 	if !k.running {
 		return
 	}
-	for left := len(k.todo); left > 0 && (k.syncing < syncsAtOnce || k.segments.atLimit()) && k.err == nil; left-- {
+	for left := len(k.todo); left > 0 && (k.syncing < syncsAtOnce || k.segments.atFileLimit()) && k.err == nil; left-- {
 		g := k.todo[0]
 		if k.todo = k.todo[1:]; !g.gone && k.mayInclude(g) && !k.syncGroup(g) {
 			k.todo = append(k.todo, g)

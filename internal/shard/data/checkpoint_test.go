@@ -259,8 +259,8 @@ func TestUnsyncedGroupsAreBounded(t *testing.T) {
 			t.Fatalf("%d segment files in use after %d groups, the bound is %d groups", inUse, id, most)
 		}
 	}
-	if d.segments.unsynced > most || d.ckpt.number == 0 {
-		t.Errorf("%d groups unsynced after checkpoint %d", d.segments.unsynced, d.ckpt.number)
+	if int(d.Usage().Unsynced) > most || d.ckpt.number == 0 {
+		t.Errorf("%d groups unsynced after checkpoint %d", int(d.Usage().Unsynced), d.ckpt.number)
 	}
 }
 

@@ -167,9 +167,9 @@ func (a *anyQueue) runOne(rng *rand.Rand) {
 func TestCheckpointSyncsWhatQuiescingHasCut(t *testing.T) {
 	data, exec, _, _ := steadyShard(t, steadySpec(), 5)
 	passTicks(data, exec, quiesceTicks+1)
-	cut := data.segments.unsynced
-	if err := checkpointed(t, data, exec); err != nil || cut != 1 || data.segments.unsynced != 0 {
-		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, data.segments.unsynced, err)
+	cut := int(data.Usage().Unsynced)
+	if err := checkpointed(t, data, exec); err != nil || cut != 1 || int(data.Usage().Unsynced) != 0 {
+		t.Errorf("%d groups unsynced after the rest, %d after the checkpoint; want 1 and 0: %v", cut, int(data.Usage().Unsynced), err)
 	}
 }
 

@@ -61,10 +61,6 @@ func (s *surplusProducers) measure(counted *int, now int) {
 	}
 }
 
-// SurplusProducers returns the sum of partition.Machine.Surplus over the groups. It is safe for
-// concurrent use.
-func (d *Shard) SurplusProducers() uint64 { return uint64(d.surplus.count.Load()) }
-
 // forget queues partition.OpForget and OpForgetSessions in the groups that have expired producers and whose primary is
 // this node.
 func (s *surplusProducers) forget() {

@@ -35,14 +35,14 @@ func TestShardBoundsItsRetiredProducers(t *testing.T) {
 		return code
 	}
 	sendAsNew := func(group uint64) galgo.Code { producers++; return send(group, producers) }
-	for d.SurplusProducers() < 10 {
+	for d.Usage().Surplus < 10 {
 		sendAsNew(1)
 	}
 	after := func(µs, want uint64) {
 		t.Helper()
 		clock.now += µs
-		if drive(d, exec); d.SurplusProducers() != want {
-			t.Fatalf("the surplus is %d, want %d", d.SurplusProducers(), want)
+		if drive(d, exec); d.Usage().Surplus != want {
+			t.Fatalf("the surplus is %d, want %d", d.Usage().Surplus, want)
 		}
 	}
 	after(14*minute, 10)

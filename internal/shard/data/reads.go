@@ -11,6 +11,14 @@ import (
 // not show that yet. It is safe for concurrent use.
 func (d *Shard) Revalidating() bool { return d.pauses.Revalidating() }
 
+// Usage returns how much of the shard's limits its groups use. It is safe for concurrent use.
+func (d *Shard) Usage() partition.ShardUsage {
+	return partition.ShardUsage{
+		Surplus:  uint64(d.surplus.count.Load()),
+		Unsynced: uint64(d.segments.unsynced.Load()), UnsyncedMax: uint64(unsyncedFactor * d.segments.unsyncedMax),
+	}
+}
+
 // watchPauses checks for a process pause before each turn and tick.
 func (d *Shard) watchPauses(ticks int64) {
 	if d.pauses.Observe(ticks) > 0 {

@@ -2,6 +2,7 @@ package data
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
@@ -20,7 +21,7 @@ type segmentWriter struct {
 	unsyncedMax int              // see Config
 
 	paused   []*dataGroup // groups whose last job failed
-	unsynced int          // number of segments with writes since their last sync
+	unsynced atomic.Int64 // number of segments with writes since their last sync; written only by the event loop
 	diskFull bool         // the last failure of a segment job or a checkpoint was a full disk
 }
 
@@ -55,9 +56,9 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	if g.replica.Verdict().NeedsReplacement() || !store.WriteDue(force) { // a wrong state may give wrong positions in the segment
 		return
 	}
-	atLimit := sw.atLimit()
+	syncs := sw.atFileLimit()
 	sw.countUnsynced(g, max(g.unsynced, 1))
-	if atLimit {
+	if syncs {
 		j := store.BeginSync()
 		sw.runAnchored(g, j.Run, func(err error) {
 			if store.SyncDone(j, err); err == nil {
@@ -74,18 +75,22 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 	})
 }
 
-func (sw *segmentWriter) atLimit() bool {
-	return sw.unsyncedMax > 0 && sw.unsynced >= unsyncedFactor*sw.unsyncedMax
+// atFileLimit reports whether the segments with unsynced writes keep as many files open as they may.
+func (sw *segmentWriter) atFileLimit() bool {
+	return sw.unsyncedMax > 0 && int(sw.unsynced.Load()) >= unsyncedFactor*sw.unsyncedMax
 }
 
-// manyUnsynced reports whether a checkpoint is due, to close files.
-func (sw *segmentWriter) manyUnsynced() bool {
-	return sw.unsyncedMax > 0 && sw.unsynced > sw.unsyncedMax
+// wantsCheckpoint reports whether a checkpoint is due, to close files.
+func (sw *segmentWriter) wantsCheckpoint() bool {
+	return sw.unsyncedMax > 0 && int(sw.unsynced.Load()) > sw.unsyncedMax
 }
 
 // countUnsynced records how many segments of a group have unsynced writes, which keep their files open.
 func (sw *segmentWriter) countUnsynced(g *dataGroup, segments int) {
-	sw.unsynced, g.unsynced = sw.unsynced+segments-g.unsynced, segments
+	if segments != g.unsynced {
+		sw.unsynced.Add(int64(segments - g.unsynced))
+		g.unsynced = segments
+	}
 }
 
 // runAnchored runs a job that writes segments, if necessary after a sync of the WAL.
