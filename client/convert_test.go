@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"regexp"
 	"testing"
 
 	"galgo/internal/metadata/schema"
@@ -53,11 +54,14 @@ func TestResponsesKeepEveryField(t *testing.T) {
 	}
 }
 
+// only012 matches the fields that only protocol 0.12 has, which the client does not speak.
+var only012 = regexp.MustCompile(` (Replica|OpenFiles|OpenFilesLimit):\d+\b`)
+
 func same[W, T interface{ Append([]byte) []byte }](t *testing.T, convert func(W) T) {
 	t.Helper()
 	w := filled[W]()
 	v := convert(w)
-	if got, want := fmt.Sprintf("%+v", v), fmt.Sprintf("%+v", w); got != want {
+	if got, want := fmt.Sprintf("%+v", v), only012.ReplaceAllString(fmt.Sprintf("%+v", w), ""); got != want {
 		t.Errorf("%T is\n%s, want\n%s", v, got, want)
 	}
 	if !bytes.Equal(v.Append(nil), w.Append(nil)) {

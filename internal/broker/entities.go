@@ -247,6 +247,9 @@ func (q *Query) Assignment(member galgo.ClientID, stream, topic, group galgo.Ide
 	if !q.reserve(assignmentSize + len(m.Partitions)*4) {
 		return schema.GroupAssignment{}, galgo.CodeTransientNotAccepted
 	}
+	if q.by.isShared() && member == q.by.Client && len(m.Revoked) > 0 {
+		q.by.releaseRevoked(g, m)
+	}
 	return g.Assignment(m), galgo.CodeOK
 }
 

@@ -1,13 +1,15 @@
 package broker
 
 import (
+	"sync"
+
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
-// Session is the result of a login. It is immutable: a new login creates another one.
+// Session is the result of a login. Its identity is immutable: a new login creates another one.
 type Session struct {
 	Client galgo.ClientID
 	Epoch  uint64 // the op of the login; a later login of the client has a higher one
@@ -17,7 +19,8 @@ type Session struct {
 	fences *groups.Fences // shared with the connections that are attached to the session
 	token  *sessionToken  // nil after a login by password
 	// producer is zero unless the session is shared. Each of its connections then has a Session of its own.
-	producer galgo.ClientID
+	producer  galgo.ClientID
+	releasing sync.Map // holds the groups.ID of each pending releaseRevoked
 }
 
 func (s *Session) isShared() bool { return !s.producer.IsZero() }

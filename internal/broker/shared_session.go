@@ -5,10 +5,12 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"log/slog"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -43,6 +45,9 @@ func (s Sessions) SignIn(ctx context.Context, client galgo.ClientID, who *authn.
 	return s.signIn(ctx, client, who, hashSecret(client, secret), software, version)
 }
 
+// refusedBindDelay slows down a peer that has not logged in, since each refusal costs a request to the metadata primary.
+const refusedBindDelay = 200 * time.Millisecond
+
 // Bind binds the connection to a shared session, if the client knows its secret. session is its number, or 0 if the
 // client has missed the response to its login. position is a metadata op that the client has seen. The code is
 // CodeUnauthenticated if there is no such session.
@@ -67,6 +72,8 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 		actor, ok = c.broker.ActorOf(entry.User)
 	}
 	if !ok || actor.Born >= entry.Born { // The user may have been deleted since, and its id reused.
+		c.Warn("a connection was not bound: the session has ended, or the secret is wrong; the client must sign in again", slog.String("client", client.String()))
+		clock.Sleep(ctx, c.broker.clock, refusedBindDelay)
 		return nil, galgo.CodeUnauthenticated
 	}
 	c.EndSession(c.Session())
@@ -114,4 +121,24 @@ func (s Sessions) EndDetached(session *Session) (detached, ended bool) {
 		return false, false
 	}
 	return true, c.broker.registry.unbind(c, session)
+}
+
+// releaseGrace is the time in which a member commits what it has processed, once it knows that it has lost a partition.
+const releaseGrace = 2 * time.Second
+
+// releaseRevoked hands over the revoked partitions of a member that is about to learn of their loss. A client with a shared
+// session then discards the messages that it has fetched ahead, so the commit that a handover waits for would never come.
+// If the request is lost, the next one or the rebalance timeout moves them.
+func (s *Session) releaseRevoked(g *metadata.ConsumerGroup, m *metadata.Member) {
+	b, id := s.conn.broker, groups.ID{Stream: g.Stream, Topic: g.Topic, Group: g.ID}
+	if _, pending := s.releasing.LoadOrStore(id, true); pending {
+		return
+	}
+	c := metadata.Completion{Stream: g.Stream, Topic: g.Topic, Group: g.ID}
+	for _, r := range m.Revoked[:min(len(m.Revoked), metadata.HandOversMax)] {
+		c.HandOvers = append(c.HandOvers, metadata.HandOver{Client: s.Client, Partition: r.Partition, Since: r.Since})
+	}
+	b.clock.AfterFunc(releaseGrace, func() {
+		b.backend.Metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) { s.releasing.Delete(id) })
+	})
 }

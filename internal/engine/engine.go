@@ -281,11 +281,25 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 
 // Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	if isAboveLevel(req.Client, e.View()) {
+		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
+		return
+	}
 	e.onData(req.Group, func(d *data.Shard) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
+}
+
+// isAboveLevel reports whether a write must not be proposed yet, because of its producer's kind. A node of an earlier
+// release lets a client log in with any such id, and forwards its writes.
+func isAboveLevel(client galgo.ClientID, view *metadata.View) bool {
+	return view.Level() < schema.Level3 && partition.ProducerOf(client).NeedsRaise()
 }
 
 // Write implements backend.Backend.
 func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+	if isAboveLevel(req.Client, e.View()) {
+		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
+		return
+	}
 	reply := done
 	if op == backend.StoreOffset {
 		reply = func(r partition.OffsetReply) {

@@ -329,7 +329,7 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
-	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions:
+	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions, schema.OperationCompleteGroupRevocation:
 		in.Body = req.Body
 		n.Apply(in)
 		return metadata.Response{Outcome: metadata.OutcomeReply, Op: n.CommitOp()}

@@ -24,8 +24,8 @@ type Request struct {
 	Resolver            Resolver // may be nil
 	// Copied doubles the memory reservation, for a protocol that copies the messages.
 	Copied bool
-	// Strict refuses a first message that exceeds Bytes, with CodeInvalidSizeBytes.
-	Strict bool
+	// FirstMax, unless it is 0, refuses a first message that exceeds it, with CodeInvalidSizeBytes. Bytes does not.
+	FirstMax int
 	// Holding says that the caller holds other messages. It must not wait for memory then, or two callers could
 	// deadlock, so it gets CodeTransientNotAccepted.
 	Holding bool
@@ -65,7 +65,7 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 	r.Group, r.Plan, r.Bytes = p.Group, &m.plan, int(min(int64(r.Bytes), capacity/copies))
 	m.copies = copies
 	code, err := f.read(ctx, &r.PollRequest, r.Resolver, partition.Decompression{Memory: m}, m)
-	if code == galgo.CodeOK && err == nil && r.Strict && m.Bytes > asked.Bytes {
+	if code == galgo.CodeOK && err == nil && r.FirstMax > 0 && m.Bytes > r.FirstMax {
 		f.endPoll(&r.PollRequest, 0, false)
 		m.release()
 		return nil, galgo.CodeInvalidSizeBytes

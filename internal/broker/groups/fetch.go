@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -237,7 +238,13 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 	}
 	r := fetch.Request{
 		PollRequest: backend.PollRequest{Kind: f.Consumer.Kind, Strategy: t.Strategy, Count: count, Bytes: bytes},
-		Copied:      f.Copied, Strict: f.Strict || holding, Holding: holding,
+		Copied:      f.Copied, Holding: holding,
+	}
+	switch {
+	case holding:
+		r.FirstMax = bytes
+	case f.Strict: // Only the limits of the client count, or no client could pass a message above that of the node.
+		r.FirstMax = min(f.Bytes, cmp.Or(t.Bytes, f.Bytes))
 	}
 	m, code := f.c.read(ctx, &f.who, f.view, from.pollSource, &r)
 	switch {

@@ -30,7 +30,7 @@ func (c *conn012) dispatch(ctx context.Context, r *request) {
 	case r.Operation.IsPartition():
 		c.serveChecked(r)
 	case r.Operation.IsMetadata():
-		c.workers.run(ctx, r, c.serveChange)
+		c.workers.runInOrder(ctx, r, c.serveChange)
 	case r.Command == wire.CommandPing:
 		c.respond(r, nil)
 	case r.Command == wire.CommandCancelDeferred:

@@ -86,6 +86,11 @@ func (c *conn012) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 
 func (c *conn012) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
 	f.Wait, f.MinCount, f.Refuse = time.Duration(wait.For)*time.Microsecond, wait.MinCount, c.refuseBackup
+	if f.Commit && wait.TimeLeft > 0 { // The client would drop a later reply, and so skip its messages.
+		var cancel context.CancelFunc
+		f.Cancel, cancel = context.WithDeadline(f.Cancel, r.worker.Begun().Add(time.Duration(wait.TimeLeft)*time.Microsecond))
+		defer cancel()
+	}
 	return r.worker.Consumer().Fetch(ctx, r.session.Caller(r.Request), f)
 }
 

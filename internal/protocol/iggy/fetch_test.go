@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
@@ -256,4 +257,31 @@ func TestRightsOfTheCommandsOf012(t *testing.T) {
 		p.want(allowed(may.PollMessages), wire.CommandFetchMessages, anywhere, fetch)
 	}
 	shared(r.connect()).want(galgo.CodeUnauthenticated, wire.CommandCancelDeferred, anywhere, nil)
+}
+
+func TestFetchPassesAMessageAboveTheLimitOfTheNode(t *testing.T) {
+	r := newRig(t, func(o *rigOptions) { o.Polls.BytesMax = 1 << 10 }).raise()
+	old, p := r.signedIn(), r.root012()
+	old.makeTopic(1)
+	old.sendTo(0, strings.Repeat("x", 2<<10), "next")
+	if sections, texts := p.fetch(p.fetchRequest(0)); len(texts) != 1 || sections[0].NextOffset != 1 {
+		t.Errorf("%+v", sections)
+	}
+}
+
+func TestPollCommitsNothingAfterTheClientHasGivenUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t).raise()
+		old, p := r.signedIn(), r.root012()
+		old.makeTopic(1)
+		old.sendTo(0, "a")
+		h := p.next(wire.CommandPollDeferred, p.route(0))
+		r.take(broker.DefaultByteBudget)
+		p.send(h, deferred(consumer7, 0, true))
+		time.Sleep(11 * time.Second)
+		r.give(broker.DefaultByteBudget)
+		if body, _ := p.replyTo(h); len(body) > pollPrefixSize012 || p.stored(0) != -1 {
+			t.Errorf("a reply of %d bytes, and offset %d", len(body), p.stored(0))
+		}
+	})
 }

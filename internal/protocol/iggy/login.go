@@ -75,11 +75,13 @@ func (c *conn) bind(ctx context.Context, r *request) {
 // accepts reports whether this connection can serve a client of the version. If not, it has responded.
 func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bool {
 	var why string
+	refusal := wire.Eviction(r.Client, wire.EvictionIncompatibleProtocol) // Clients show its range, which must not include their version.
 	switch {
 	case !v.Protocol.Accepted():
 		why = "galgo does not know this protocol"
 	case v.HasInterimLayouts():
 		why = "this development build was made before the layouts of protocol 0.12 were final"
+		refusal.VersionMin = wire.VersionMax
 	case c.decided && c.v012 != v.Is012():
 		why = "the connection has logged in with another protocol before"
 	case !v.Is012():
@@ -94,9 +96,12 @@ func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bo
 			return true
 		}
 		why = "protocol 0.12 needs level 3 of the cluster: upgrade all nodes, and see galgo cluster status"
+		refusal.VersionMax = wire.VersionCurrent
 	}
 	c.refusedRelease(v.SDKName, v.SDKVersion, slog.String("protocol", v.Protocol.String()), slog.String("reason", why))
-	c.refuseLogin(r, wire.EvictionIncompatibleProtocol)
+	c.EndSession(r.session)
+	r.code = refusal.Reason.Code()
+	c.pushEviction(refusal)
 	return false
 }
 

@@ -90,8 +90,11 @@ func (c *conn) refuseSession(r *request, client galgo.ClientID, reason wire.Evic
 
 // evict notifies the client that it has no session. The connection stays open.
 func (c *conn) evict(client galgo.ClientID, reason wire.EvictionReason) {
-	c.Warn("session refused or ended; the client must sign in again", slog.String("reason", reason.String()))
-	h := wire.Eviction(client, reason)
+	c.pushEviction(wire.Eviction(client, reason))
+}
+
+func (c *conn) pushEviction(h wire.EvictionHeader) {
+	c.Warn("session refused or ended; the client must sign in again", slog.String("reason", h.Reason.String()))
 	var frame [wire.HeaderSize]byte
 	h.Put(frame[:])
 	c.out.push(frame[:], nil, nil, nil)

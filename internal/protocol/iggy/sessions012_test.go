@@ -15,7 +15,9 @@ var anywhere wire.PartitionContext
 func TestVersionsOf012(t *testing.T) {
 	r := newRig(t)
 	early := shared(r.connect())
-	early.wantEviction(early.register(password("iggy", "iggy")), wire.EvictionIncompatibleProtocol) // The level is too low.
+	if e := early.wantEviction(early.register(password("iggy", "iggy")), wire.EvictionIncompatibleProtocol); e.VersionMax >= wire.Version012 {
+		t.Errorf("at level 2, the server offers %v", e.VersionMax)
+	}
 	r.raise()
 	for v, accepted := range map[wire.ClientVersion]bool{
 		{Protocol: 12288, SDKVersion: "0.10.0"}:        true,
@@ -172,4 +174,43 @@ func TestSharedSessionOutlivesItsConnections(t *testing.T) {
 			t.Errorf("a bind after the timeout: %v", code)
 		}
 	})
+}
+
+// A client that has fetched ahead never commits those messages once it knows that the partition moves.
+func TestPartitionMovesSoonAfterItsOwnerKnows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t).raise()
+		r.signedIn().makeGroup(2)
+		owner, joiner := r.root012(), r.root012()
+		assigned := func(p *sharedPeer) int {
+			a, err := schema.DecodeGroupAssignment(p.ok(wire.CommandSyncConsumerGroup, groupBody()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return len(a.Partitions)
+		}
+		owner.ok(wire.CommandJoinConsumerGroup, groupBody())
+		joiner.ok(wire.CommandJoinConsumerGroup, groupBody())
+		if time.Sleep(10 * time.Second); assigned(joiner) != 0 || assigned(owner) != 1 {
+			t.Fatal("the partition has moved before its owner knew")
+		}
+		if time.Sleep(time.Second); assigned(joiner) != 0 {
+			t.Fatal("the owner had no time to commit")
+		}
+		if time.Sleep(2 * time.Second); assigned(joiner) != 1 {
+			t.Error("the partition waits for the rebalance timeout")
+		}
+	})
+}
+
+// The second change would overtake the first, which hashes a password.
+func TestPipelinedChangesRunInOrder(t *testing.T) {
+	p := newRig(t).raise().root012()
+	user, stream := p.next(wire.CommandCreateUser, anywhere), p.next(wire.CommandCreateStream, anywhere)
+	p.write(stream.AppendFrame(user.AppendFrame(nil, wire.CreateUserRequest{Username: "ann", Password: "secret"}.Append(nil)), createStream("s")))
+	for _, h := range []wire.RequestHeader{user, stream} {
+		if _, code := p.replyTo(h); code != galgo.CodeOK {
+			t.Errorf("%v: %v", h.Operation, code)
+		}
+	}
 }

@@ -21,8 +21,9 @@ const (
 // workers runs the requests of a connection of protocol 0.12 concurrently, so that a poll that waits holds up nothing.
 // Only the reading goroutine starts and cancels requests.
 type workers struct {
-	conn  *conn
-	reads chan struct{} // holds a token for each request that builds a response
+	conn       *conn
+	reads      chan struct{} // holds a token for each request that builds a response
+	lastChange chan struct{} // closed when the last change has been served; used only by the reading goroutine
 
 	mu      sync.Mutex
 	running int
@@ -58,6 +59,19 @@ func (w *workers) available() bool {
 
 // run serves a request on another goroutine, once this node has the metadata that the client has seen.
 func (w *workers) run(ctx context.Context, r *request, serve handler) { w.start(ctx, r, nil, serve) }
+
+// runInOrder is run for a change. The client table would take a change that a later one has overtaken for a retry.
+func (w *workers) runInOrder(ctx context.Context, r *request, serve handler) {
+	previous, done := w.lastChange, make(chan struct{})
+	w.lastChange, r.Context.MetadataOp = done, 0 // The primary checks a change, so this node need not be current.
+	w.run(ctx, r, func(ctx context.Context, r *request) {
+		defer close(done)
+		if previous != nil {
+			<-previous
+		}
+		serve(ctx, r)
+	})
+}
 
 // runRead is run for a request whose response may be long.
 func (w *workers) runRead(ctx context.Context, r *request, serve handler) {

@@ -63,8 +63,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 }
 
 func sendNeedsRaise(req *partition.SendRequest) bool {
-	kind := partition.ProducerOf(req.Client).Kind
-	return batch.Batch(req.Batch).IsCompressed() || kind == partition.SharedProducer || kind == partition.StrictProducer
+	return batch.Batch(req.Batch).IsCompressed() || partition.ProducerOf(req.Client).NeedsRaise()
 }
 
 // stamp assigns offsets to a batch, and returns the op that appends it.

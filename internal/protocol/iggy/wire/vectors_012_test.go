@@ -99,10 +99,10 @@ func TestBoundsOfAFetch(t *testing.T) {
 		change func(*FetchRequest)
 		ok     bool
 	}{
-		"longest wait":             {func(r *FetchRequest) { r.Wait.For, r.Wait.TimeLeft = waitMax, waitMax+replyMargin }, true},
-		"longer wait":              {func(r *FetchRequest) { r.Wait.For, r.Wait.TimeLeft = waitMax+1, timeLeftMax }, false},
+		"longest wait":             {func(r *FetchRequest) { r.Wait.For, r.Wait.TimeLeft = WaitMax, WaitMax+ReplyMargin }, true},
+		"longer wait":              {func(r *FetchRequest) { r.Wait.For, r.Wait.TimeLeft = WaitMax+1, TimeLeftMax }, false},
 		"no time for the reply":    {func(r *FetchRequest) { r.Wait.TimeLeft-- }, false},
-		"too much time":            {func(r *FetchRequest) { r.Wait.TimeLeft = timeLeftMax + 1 }, false},
+		"too much time":            {func(r *FetchRequest) { r.Wait.TimeLeft = TimeLeftMax + 1 }, false},
 		"minimum of 0":             {func(r *FetchRequest) { r.Wait.MinCount = 0 }, false},
 		"minimum above the count":  {func(r *FetchRequest) { r.Wait.MinCount = 2 }, false},
 		"too few bytes":            {func(r *FetchRequest) { r.Targets[0].MaxBytes-- }, false},
@@ -114,7 +114,7 @@ func TestBoundsOfAFetch(t *testing.T) {
 		id := galgo.NumericID(1)
 		r := FetchRequest{
 			Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}, Stream: id, Topic: id, Count: 1,
-			Wait:    Wait{TimeLeft: replyMargin, MinCount: 1, MaxBytes: 344},
+			Wait:    Wait{TimeLeft: ReplyMargin, MinCount: 1, MaxBytes: 344},
 			Targets: []FetchTarget{{Strategy: galgo.FromNext(), MaxBytes: 344}},
 		}
 		c.change(&r)
