@@ -79,6 +79,9 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	by.Home, by.Secret = c.broker.options.Home, secret
 	shared := secret != metadata.SecretHash{}
 	token := tokenOf(c.broker.backend.View(), who) // If the token is already deleted, the metadata refuses the login.
+	if c.View().LoginEvicts(client) {
+		c.broker.limits.Refused(metadata.LimitSessions, slog.Uint64("user", uint64(who.Actor.User)), slog.String("address", c.Address))
+	}
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
 		if late.Outcome == metadata.OutcomeReply && !shared {

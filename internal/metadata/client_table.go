@@ -16,14 +16,16 @@ type clientTable struct {
 	slots    cow[string, uint32] // by client id
 	attached cow[string, uint32] // slots of the sessions that have a connection, by attachedKey
 	shared   cow[uint64, uint32] // slots of the shared sessions, by session number
+	// detachedShared counts the shared sessions that are detached. Unlike other detached sessions, they are alive.
+	detachedShared int
 }
 
 func newClientTable() clientTable {
-	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32](), newCow[uint64, uint32]()}
+	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32](), newCow[uint64, uint32](), 0}
 }
 
 func (ct *clientTable) copied() clientTable {
-	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied(), ct.shared.copied()}
+	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied(), ct.shared.copied(), ct.detachedShared}
 }
 
 // remove removes a session. Use state.removeClient, which also ends its group memberships.
@@ -32,7 +34,17 @@ func (ct *clientTable) remove(c *Client) {
 	ct.slots.delete(string(c.ID[:]))
 	ct.attached.delete(c.attachedKey())
 	ct.shared.delete(c.Epoch)
+	ct.countDetachedShared(c, -1)
 }
+
+func (ct *clientTable) countDetachedShared(c *Client, n int) {
+	if c.Detached && c.IsShared() {
+		ct.detachedShared += n
+	}
+}
+
+// alive counts the sessions that a client may still use.
+func (ct *clientTable) alive() int { return ct.attached.len() + ct.detachedShared }
 
 // detach records that a session has lost its connection at an op.
 func (ct *clientTable) detach(c *Client, op uint64) {
@@ -73,7 +85,9 @@ func (ct *clientTable) CheckRequest(id galgo.ClientID, session, request uint64, 
 func (ct *clientTable) put(c *Client) {
 	if old, ok := ct.get(c.Slot); ok {
 		ct.attached.delete(old.attachedKey())
+		ct.countDetachedShared(old, -1)
 	}
+	ct.countDetachedShared(c, 1)
 	ct.set(c.Slot, c)
 	ct.slots.set(string(c.ID[:]), c.Slot)
 	if !c.Detached {
@@ -125,10 +139,10 @@ func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 }
 
 // fairVictim chooses the session to evict for a new one. From Level3 on, if all sessions are
-// connected, it picks one of a user with the most sessions, so that a user who opens too many
+// alive, it picks one of a user with the most sessions, so that a user who opens too many
 // evicts only their own.
 func (ct *clientTable) fairVictim(level schema.Level) *Client {
-	if level < schema.Level3 || ct.attached.len() < ct.len() {
+	if level < schema.Level3 || ct.alive() < ct.len() {
 		return ct.victim(func(*Client) bool { return true })
 	}
 	sessions, most := map[uint32]int{}, 0

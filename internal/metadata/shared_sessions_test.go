@@ -119,3 +119,19 @@ func FuzzSessionReport(f *testing.F) {
 		}
 	})
 }
+
+func TestAbandonedLoginsEvictOnlyTheirOwnUser(t *testing.T) {
+	r := sharedRig(t)
+	r.must(schema.OperationCreateUser, NewUser{Username: "bad", PasswordHash: "$argon2id$y", Active: true}.Append(nil))
+	r.m.s.settings.ClientsMax = 8
+	r.apply(Input{Operation: schema.OperationDetach, Client: clientID(2), Session: r.loginShared(2, Home{})})
+	for n := range uint64(20) {
+		by := r.password(1)
+		by.Secret = SecretHash{1}
+		r.apply(Input{Operation: schema.OperationDetach, Client: clientID(10 + n), Session: r.loginBy(clientID(10+n), 1, by).Session})
+	}
+	v := restored(t, r.m).View()
+	if _, ok := v.Client(clientID(2)); !ok || !v.LoginEvicts(clientID(3)) || v.LoginEvicts(clientID(2)) {
+		t.Errorf("the session of the other user is there: %t; %d are alive", ok, v.s.clients.alive())
+	}
+}

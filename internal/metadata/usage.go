@@ -1,6 +1,9 @@
 package metadata
 
-import "galgo/internal/metadata/schema"
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
 
 // The names of the metadata's limits in metrics and log messages.
 const (
@@ -41,7 +44,7 @@ func (v *View) Limits() []Limit {
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
 		{LimitGroupsPerTopic, uint64(groups), ConsumerGroupsAtOnceMax},
 		{LimitUsers, uint64(s.users.len()), UsersMax},
-		{LimitSessions, uint64(s.clients.attached.len()), uint64(s.settings.ClientsMax)},
+		{LimitSessions, uint64(s.clients.alive()), uint64(s.settings.ClientsMax)},
 		{LimitStateBytes, uint64(s.size()), StateMax},
 		quota,
 	}
@@ -52,3 +55,9 @@ func (v *View) IsFull() bool { return v.s.size() >= StateMax-growthMax }
 
 // TopicsMax returns the topic limit of a stream at the current feature level.
 func (v *View) TopicsMax() uint32 { return v.s.limits().topics }
+
+// LoginEvicts reports whether a login of the client would end the session of another one.
+func (v *View) LoginEvicts(client galgo.ClientID) bool {
+	_, known := v.s.clients.Client(client)
+	return !known && v.s.rooted && v.s.clients.alive() >= int(v.s.settings.ClientsMax)
+}

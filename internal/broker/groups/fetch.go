@@ -102,6 +102,7 @@ type fetching struct {
 	view     *metadata.View
 	cursors  []cursor
 	sections Sections
+	lacking  uint64 // the bytes that must arrive at least before the targets have enough
 }
 
 // cursor is the state of a fetch in one partition.
@@ -115,8 +116,7 @@ type cursor struct {
 	ready        bool // a read may find messages
 	present      bool // this node has a replica of the partition
 
-	watched atomic.Bool
-	unwatch func()
+	watch *watch // may be nil
 }
 
 // Fetch reads messages. It returns when the targets have enough of them, when one fails, or when the wait is over. With

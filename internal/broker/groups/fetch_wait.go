@@ -2,16 +2,19 @@ package groups
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"galgo"
+	"galgo/internal/batch"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/partition"
 )
 
 const (
-	// recheckInterval is how often a waiting fetch looks at the metadata and at the state of its node. Messages wake it at once.
+	// recheckInterval is how often a waiting fetch looks at the metadata and at the state of its node; less often
+	// with many partitions. Messages wake it at once.
 	recheckInterval = time.Second
 	// startingInterval replaces it while a partition is so new that this node cannot watch it.
 	startingInterval = 20 * time.Millisecond
@@ -88,6 +91,7 @@ func (f *fetching) locate(ctx context.Context) {
 // measure marks the targets that may have messages, and reports whether it is time to read.
 func (f *fetching) measure() (enough bool) {
 	var count, bytes uint64
+	f.lacking = uint64(f.bytes)
 	for i := range f.cursors {
 		from, s := &f.cursors[i], &f.sections[i]
 		if s.Code != galgo.CodeOK {
@@ -105,21 +109,36 @@ func (f *fetching) measure() (enough bool) {
 			from.end = 0 // These are the offsets of another incarnation.
 		}
 		count, bytes = count+n, bytes+size
-		enough = enough || doubtful || f.Targets[i].Bytes > 0 && size >= uint64(f.Targets[i].Bytes)
+		if most := uint64(f.Targets[i].Bytes); most > 0 {
+			f.lacking = min(f.lacking, most-min(most, size))
+		}
+		enough = enough || doubtful
 	}
-	return enough || count >= uint64(max(f.MinCount, 1)) || bytes >= uint64(f.bytes)
+	least, most := uint64(max(f.MinCount, 1)), uint64(f.bytes)
+	f.lacking = min(f.lacking, most-min(most, bytes), (least-min(least, count))*batch.FrameHeaderSize)
+	return enough || f.lacking == 0
 }
 
-// watch makes the messages that have arrived since measure wake the fetch. It returns how long the fetch may sleep.
+// watch is a request to be woken when a partition has received a number of bytes.
+type watch struct {
+	arrived uint64
+	fired   atomic.Bool
+	stop    func()
+}
+
+// watch makes the messages that arrive after measure wake the fetch, but no sooner than they can be enough: one of the
+// targets must then have received its share of what is lacking. It returns how long the fetch may sleep.
 func (f *fetching) watch(woken await.Signal) time.Duration {
-	sleep := recheckInterval
+	sleep, share := recheckInterval+time.Duration(len(f.cursors)/targetsPerPoll)*recheckInterval/4, max(f.lacking/uint64(len(f.cursors)), 1)
 	for i := range f.cursors {
 		switch from := &f.cursors[i]; {
 		case !from.present:
 			sleep = startingInterval
-		case from.watched.CompareAndSwap(false, true):
-			from.unwatch = f.c.cfg.Backend.Watch(from.partition.Group, from.arrived+1, func() {
-				from.watched.Store(false)
+		case from.watch == nil || from.watch.fired.Load() || from.watch.arrived > from.arrived+share:
+			from.stopWatch()
+			w := &watch{arrived: from.arrived + share}
+			from.watch, w.stop = w, f.c.cfg.Backend.Watch(from.partition.Group, w.arrived, func() {
+				w.fired.Store(true)
 				woken.Notify()
 			})
 		}
@@ -127,10 +146,14 @@ func (f *fetching) watch(woken await.Signal) time.Duration {
 	return sleep
 }
 
+func (from *cursor) stopWatch() {
+	if w := from.watch; w != nil && !w.fired.Load() {
+		w.stop()
+	}
+}
+
 func (f *fetching) stopWatches() {
 	for i := range f.cursors {
-		if from := &f.cursors[i]; from.watched.Load() {
-			from.unwatch()
-		}
+		f.cursors[i].stopWatch()
 	}
 }

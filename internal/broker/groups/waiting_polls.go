@@ -17,7 +17,7 @@ const (
 )
 
 // targetsPerPoll is the number of partitions for which a fetch counts once more against PollLimits.Waiting.
-const targetsPerPoll = 128
+const targetsPerPoll = 32
 
 // PollLimits limits Consumer.Fetch. Every field has a default.
 type PollLimits struct {

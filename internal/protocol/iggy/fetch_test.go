@@ -4,6 +4,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -282,6 +284,30 @@ func TestPollCommitsNothingAfterTheClientHasGivenUp(t *testing.T) {
 		r.give(broker.DefaultByteBudget)
 		if body, _ := p.replyTo(h); len(body) > pollPrefixSize012 || p.stored(0) != -1 {
 			t.Errorf("a reply of %d bytes, and offset %d", len(body), p.stored(0))
+		}
+	})
+}
+
+// Thousands of such polls would otherwise slow down every message of the partition.
+func TestPollForManyMessagesIsNotWokenByEach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t).raise()
+		old, p := r.signedIn(), r.root012()
+		old.makeTopic(2)
+		request := p.fetchRequest(0, 1)
+		request.Wait, request.Count = waitOf(time.Minute), 1000
+		request.Wait.MinCount = 1000
+		var looks atomic.Int32
+		r.node.OnStats = func(uint64) (_ partition.Snapshot, _, _ bool) { looks.Add(1); return }
+		h, start := p.next(wire.CommandFetchMessages, anywhere), time.Now()
+		p.send(h, request.Append(nil))
+		for i := range uint32(1000) {
+			synctest.Wait()
+			old.sendTo(i%3%2, "m")
+		}
+		body, _ := p.replyTo(h)
+		if _, batches, err := wire.DecodeFetchSections(body); err != nil || len(textsOf(t, batches)) != 1000 || time.Since(start) != 0 || looks.Load() > 400 {
+			t.Errorf("%d bytes after %v and %d looks at the partitions: %v", len(batches), time.Since(start), looks.Load(), err)
 		}
 	})
 }
