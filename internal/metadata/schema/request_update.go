@@ -167,7 +167,7 @@ func validateName(scope galgo.OptionScope, name string) error {
 func (u Update) Apply(old TopicOptions) (TopicOptions, error) {
 	block := encodeSorted(u.set)
 	for _, key := range u.reset {
-		info, _ := findOption(galgo.ScopeTopic, key)
+		info, _ := FindOption(galgo.ScopeTopic, key)
 		if tuningIndex(key) >= 0 {
 			info.Default = galgo.StringValue("server_default") // This removes the Kafka config, which a number would set.
 		}

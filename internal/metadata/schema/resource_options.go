@@ -73,10 +73,15 @@ func topicOptionInfos() []OptionInfo {
 	return all
 }
 
-func findOption(scope galgo.OptionScope, key string) (OptionInfo, bool) {
+// FindOption looks a key up in OptionsOf. It also knows the keys that Iggy's servers keep for themselves and never list.
+// galgo stores none of them, but clients expect them to be refused as read-only.
+func FindOption(scope galgo.OptionScope, key string) (OptionInfo, bool) {
 	all := OptionsOf(scope)
 	if i := slices.IndexFunc(all, func(o OptionInfo) bool { return o.Key == key }); i >= 0 {
 		return all[i], true
+	}
+	if key == "critical_keys" || key == "encryption_key_wrapped" && scope == galgo.ScopeStream {
+		return OptionInfo{Key: key, Flags: FlagReadOnly}, true
 	}
 	return OptionInfo{}, false
 }
@@ -109,7 +114,7 @@ var (
 func checkKeys(scope galgo.OptionScope, keys []string, rules ...keyRule) error {
 	for _, rule := range rules {
 		for _, key := range keys {
-			if info, _ := findOption(scope, key); rule.broken(info) {
+			if info, _ := FindOption(scope, key); rule.broken(info) {
 				return galgo.Errorf(rule.code, "option %q %s", key, rule.why)
 			}
 		}
@@ -142,7 +147,7 @@ func DigitsAsNumbers(block codec.Options) codec.Options {
 		return block
 	}
 	for i, e := range entries {
-		info, _ := findOption(galgo.ScopeTopic, string(e.Key.Data))
+		info, _ := FindOption(galgo.ScopeTopic, string(e.Key.Data))
 		if n, err := strconv.ParseUint(string(e.Value.Data), 10, 64); err == nil && e.Value.Kind == galgo.KindString && info.Default.Kind == galgo.KindUint64 {
 			entries[i].Value = galgo.Uint64Value(n)
 		}

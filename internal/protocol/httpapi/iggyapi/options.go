@@ -67,18 +67,17 @@ var scopes = map[galgo.OptionScope]string{galgo.ScopeTopic: "topic", galgo.Scope
 // options adds the request's options to values, and encodes them all. They are sorted, so that a
 // retry has the same bytes.
 func (p *params) options(scope galgo.OptionScope, values map[string]galgo.Value, sent sentOptions) codec.Options {
-	catalogue := schema.OptionsOf(scope)
 	for key, member := range sent {
 		if key == schema.OptionCatchingUp {
 			continue // The client has copied it from the description of a topic.
 		}
-		at := slices.IndexFunc(catalogue, func(o schema.OptionInfo) bool { return o.Key == key })
-		if at < 0 {
+		info, known := schema.FindOption(scope, key)
+		if !known {
 			p.fail(refuseField("options", galgo.CodeUnsupportedOptionKey, "%ss have no option %q", scopes[scope], key).Advise("GET /options/" + scopes[scope] + " lists the options"))
 			return nil
 		}
 		if text, ok := p.scalar(key, member); ok {
-			values[key] = p.optionValue(&catalogue[at], text)
+			values[key] = p.optionValue(&info, text)
 		}
 	}
 	block, err := codec.NewOptions(each(slices.Sorted(maps.Keys(values)), func(key string) galgo.Header {
