@@ -135,6 +135,7 @@ func (s *state) decodeStreams(r *reader) {
 		}
 		stream.Name = r.name(1, NameMax)
 		stream.CreatedAt = r.u64()
+		stream.CreatedOp = s.decodeCreatedOp(r)
 		if !s.catalog.streamNames.insert(stream.Name, stream.ID) {
 			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
@@ -156,6 +157,7 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 		if !s.catalog.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
+		t.CreatedOp = s.decodeCreatedOp(r)
 		t.OffsetEpoch = r.epoch(s.level)
 		t.Partitions = r.count(PartitionsMax, partitionSize)
 		s.decodePartitions(r, t)

@@ -52,6 +52,7 @@ const (
 //	   4    id
 //	 1+n    name
 //	   8    created_at   µs
+//	   8    created_op   only in version 3; 0 if created below level 3
 //	   4    topics       count; each, ascending by id, as appendTopic says
 func (v *View) EncodeState() []byte {
 	s := &v.s
@@ -115,7 +116,7 @@ func appendPermissions(b []byte, p *galgo.Permissions) []byte {
 func (s *state) appendStream(b []byte, stream *Stream) []byte {
 	b = le.AppendUint32(b, stream.ID)
 	b = appendName(b, stream.Name)
-	b = le.AppendUint64(b, stream.CreatedAt)
+	b = s.appendCreatedOp(le.AppendUint64(b, stream.CreatedAt), stream.CreatedOp)
 	b = le.AppendUint32(b, stream.Topics)
 	for t := range s.catalog.Topics(stream) {
 		b = s.appendTopic(b, t)
@@ -130,6 +131,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	 1+n  name
 //	   8  created_at
 //	44+n  options         schema.TopicOptions.AppendState
+//	   8  created_op      only in version 3; 0 if created below level 3
 //	   4  offset_epoch    only in version 3
 //	   4  partitions      count; each, ids from 0 up:
 //	   8    group
@@ -149,7 +151,8 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
-	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
+	b = s.appendCreatedOp(t.Options.AppendState(b), t.CreatedOp)
+	b = appendEpoch(s.level, b, t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
 	for p := range s.catalog.Partitions(t) {
 		b = le.AppendUint64(b, p.Group)

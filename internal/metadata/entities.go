@@ -10,6 +10,8 @@ type Stream struct {
 	ID        uint32
 	Name      string
 	CreatedAt uint64 // µs since the Unix epoch
+	// CreatedOp is the op that created the stream, or 0 if that was below Level3.
+	CreatedOp uint64
 	// Topics is the number of topics in the stream.
 	Topics uint32
 }
@@ -19,6 +21,8 @@ type Topic struct {
 	Stream, ID uint32
 	Name       string
 	CreatedAt  uint64 // µs since the Unix epoch
+	// CreatedOp is the op that created the topic, or 0 if that was below Level3.
+	CreatedOp uint64
 	// Partitions is the partition count. The ids are 0..Partitions-1.
 	Partitions uint32
 	// ConsumerGroups is the current number of consumer groups.

@@ -21,7 +21,7 @@ func (m *Machine) createStream(c call, req schema.CreateStreamRequest) result {
 	case s.catalog.streams.len() >= StreamsMax:
 		return rejected(galgo.CodeTooManyStreams)
 	}
-	stream := &Stream{ID: lowestFree(s.catalog.streams.cow), Name: req.Name, CreatedAt: c.timestamp}
+	stream := &Stream{ID: lowestFree(s.catalog.streams.cow), Name: req.Name, CreatedAt: c.timestamp, CreatedOp: s.createdOp()}
 	s.catalog.putStream(stream)
 	return result{payload: StreamInfo(stream).Append(nil)}
 }

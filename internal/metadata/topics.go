@@ -27,7 +27,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 	}
 	t := &Topic{
 		Stream: owner.ID, ID: s.catalog.lowestFreeTopic(owner), Name: req.Name,
-		CreatedAt: c.timestamp, Options: req.Options,
+		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: req.Options,
 	}
 	stream := *owner
 	stream.Topics++

@@ -1,6 +1,8 @@
 package feed
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
@@ -194,7 +196,7 @@ func (it *Item) Encode(e Encoder, d Defaults) {
 // encodeKey encodes the ids with which all bodies of a group begin.
 //
 // Ids of streams and topics are reused, and the protocol tells their uses apart by the op that created them. The state
-// does not store that op, so its timestamp stands in: it also grows strictly from op to op, and is equal on all nodes.
+// lacks that op if it was below level 3. Its timestamp then stands in, which is also unique and equal on all nodes.
 func (s *subject) encodeKey(e Encoder, g Group) {
 	if g >= Users {
 		e.Uint32("user_id", s.user)
@@ -202,10 +204,10 @@ func (s *subject) encodeKey(e Encoder, g Group) {
 		return
 	}
 	e.Uint32("stream_id", s.stream.ID)
-	e.Uint64("stream_created_op", s.stream.CreatedAt)
+	e.Uint64("stream_created_op", cmp.Or(s.stream.CreatedOp, s.stream.CreatedAt))
 	if g >= Topics {
 		e.Uint32("topic_id", s.topic.ID)
-		e.Uint64("topic_created_op", s.topic.CreatedAt)
+		e.Uint64("topic_created_op", cmp.Or(s.topic.CreatedOp, s.topic.CreatedAt))
 	}
 	if g >= ConsumerGroups {
 		e.Uint32("group_id", s.group)

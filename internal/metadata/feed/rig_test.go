@@ -39,14 +39,22 @@ func newLog(c Capacity) *Log {
 // newRig returns a cluster in which root has logged in.
 func newRig(t *testing.T, c Capacity) *rig {
 	r := &rig{t: t, Log: newLog(c)}
+	r.raise()
+	r.bootstrap()
+	return r
+}
+
+func (r *rig) raise() {
 	r.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{7}}.Encode()})
+}
+
+func (r *rig) bootstrap() {
 	body, err := metadata.Bootstrap{
 		Username: "iggy", PasswordHash: secretHash, Settings: metadata.Settings{ClientsMax: clientsMax, TokensMax: metadata.TokensDefault},
 	}.Encode()
-	codectest.Must(t, err)
+	codectest.Must(r.t, err)
 	r.apply(metadata.Input{Operation: schema.OperationBootstrap, Body: body})
 	r.login(root, metadata.RootUser)
-	return r
 }
 
 func identityOf(op uint64) (id [16]byte) {

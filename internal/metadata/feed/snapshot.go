@@ -61,8 +61,9 @@ func (s *Snapshot) contradicts(at Position) bool {
 	return s.identities[len(s.identities)-1-int(s.head-at.Op)] != at.Checksum
 }
 
-// readRecords merges the records of the groups after p.Next, and advances that. A page that reaches the head moves the
-// cursor there even without records, because a node that starts from a snapshot accepts no cursor before that.
+// readRecords merges the records of the groups after p.Next, and advances that. A full page ends at its last record,
+// as clients expect. Any other page that reaches the head moves the cursor there, even without records, because a node
+// that starts from a snapshot accepts no cursor before that.
 func (s *Snapshot) readRecords(p *Page, q *Query, bytesMax int) {
 	var lists [][]*Record
 	for g := range q.Groups.all() {
@@ -74,7 +75,9 @@ func (s *Snapshot) readRecords(p *Page, q *Query, bytesMax int) {
 	for {
 		r := popFirst(lists)
 		if r == nil {
-			p.Next.Position = s.end()
+			if len(p.Records) < int(q.Limit) {
+				p.Next.Position = s.end()
+			}
 			return
 		}
 		if q.Until != nil && r.Timestamp > *q.Until || !p.take(&r.subject, q.Limit, bytesMax) {

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,6 +46,45 @@ func TestFilters(t *testing.T) {
 	short := r.Snapshot().Read(Query{Groups: AllGroups, Limit: LimitMax}, 1)
 	if len(short.Records) != 1 || !short.More {
 		t.Errorf("a page of 1 byte has %d records, and more is %v; want 1 and true", len(short.Records), short.More)
+	}
+}
+
+func TestFullPageEndsAtItsLastRecord(t *testing.T) {
+	r := newRig(t, roomy)
+	start := r.head()
+	r.createStream("a")
+	full := read(t, r.Log, Query{Start: After, Cursor: start, Limit: 1}, StatusOK)
+	if full.Next.Position != full.Records[0].Position || full.More {
+		t.Errorf("the last page ends at %+v, and more is %v", *full.Next, full.More)
+	}
+	empty := read(t, r.Log, Query{Start: After, Cursor: *full.Next, Limit: 1}, StatusOK)
+	wantRecords(t, empty, "")
+	read(t, r.restored(), Query{Start: After, Cursor: *empty.Next}, StatusOK)
+}
+
+func TestCreatedOps(t *testing.T) {
+	r := &rig{t: t, Log: newLog(roomy)}
+	create := func(stream string) {
+		r.createStream(stream)
+		r.as(root, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID(stream), Name: "t"})
+	}
+	r.bootstrap()
+	create("old") // ops 3 and 4
+	early := r.restored()
+	r.raise()
+	create("new") // ops 6 and 7
+	r.as(root, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: galgo.NamedID("new"), Name: "renamed"})
+	r.catchUp(early)
+	for name, l := range map[string]*Log{"the log": r.Log, "a snapshot of level 2": early, "a snapshot of level 3": r.restored()} {
+		var got []any
+		for _, item := range read(t, l, Query{Start: Current, Groups: setOf(Streams, Topics)}, StatusOK).Items {
+			if f := fieldsOf(item.Encode); item.Group == Topics {
+				got = append(got, f["stream_created_op"], f["topic_created_op"])
+			}
+		}
+		if want := []any{timeOf(3), timeOf(4), uint64(6), uint64(7)}; !slices.Equal(got, want) {
+			t.Errorf("from %s the created ops are %v, want %v", name, got, want)
+		}
 	}
 }
 

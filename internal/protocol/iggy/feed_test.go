@@ -72,7 +72,7 @@ func TestFeedPages(t *testing.T) {
 		session   = "24000000" + root + "09" + zeros16[2:] + "0200000000000000"
 	)
 	s := feedWithSession(t)
-	page := s.Read(feed.Query{Groups: feed.AllGroups, Limit: 2}, 1<<20)
+	page := s.Read(feed.Query{Groups: feed.AllGroups, Limit: 3}, 1<<20)
 	codectest.Diff(t, "records", appendFeedPage(nil, &page), codectest.Unhex(t, "00 00"+positions+"01"+head+"00 02000000"+
 		"0100000000000000 00000000"+zeros16+"0500000000000000 00 06 32"+user+
 		"0200000000000000 00000000"+zeros16+"0600000000000000 01 00000000 08 46"+session+
