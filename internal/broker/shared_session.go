@@ -62,8 +62,9 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 		if !c.Refresh(ctx) {
 			return nil, galgo.CodeTransientNotAccepted
 		}
+		reached, current := s.awaitPosition(ctx, position)
 		entry, ok = find()
-		if c.broker.AppliedOp() < position { // A backup may have shown the client an op before the primary published it.
+		if !current || ok && !reached {
 			return nil, galgo.CodeTransientNotAccepted
 		}
 	}
@@ -83,6 +84,28 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 	c.broker.slots.SignIn(c.Address, actor)
 	c.debug("client bound a connection to its session", slog.Uint64("user", uint64(actor.User)), slog.String("client", client.String()), slog.Uint64("session", entry.Epoch))
 	return bound, galgo.CodeOK
+}
+
+const (
+	// positionWait is how long a current node waits for an op that a client has seen. It is below the 10 s that clients wait.
+	positionWait  = 5 * time.Second
+	positionPause = 250 * time.Millisecond
+)
+
+// awaitPosition waits until this node, which is current, has applied an op. A backup may have shown it to the client before
+// the primary has published it. If the node stays current without reaching it, the op is from before a restore or from
+// another cluster, and the client would otherwise wait for ever.
+func (s Sessions) awaitPosition(ctx context.Context, op uint64) (reached, current bool) {
+	c, b := s.conn, s.conn.broker
+	for start := b.clock.Now(); b.AppliedOp() < op; {
+		if len(c.Cluster().Nodes) == 1 || b.clock.Now().Sub(start) >= positionWait {
+			return false, true
+		}
+		if !clock.Sleep(ctx, b.clock, positionPause) || !c.Refresh(ctx) {
+			return false, false
+		}
+	}
+	return true, true
 }
 
 // IsAlive reports whether the metadata still has the session, attached and valid.

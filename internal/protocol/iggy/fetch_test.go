@@ -311,3 +311,21 @@ func TestPollForManyMessagesIsNotWokenByEach(t *testing.T) {
 		}
 	})
 }
+
+// The partition has applied a purge, and the metadata of this node has not.
+func TestOffsetKeepsTheGenerationOfItsPosition(t *testing.T) {
+	r := newRig(t).raise()
+	old, p := r.signedIn(), r.root012()
+	old.makeTopic(1)
+	at := p.route(0)
+	r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return partition.Snapshot{Generation: 1}, true, true }
+	r.node.OnStore = func(req partition.OffsetRequest, _ func(partition.OffsetReply)) bool {
+		if !req.HasGeneration || req.Generation != 0 {
+			t.Errorf("the offset is stored for generation %d", req.Generation)
+		}
+		return false
+	}
+	old.sendTo(0, "a")
+	_, store, _ := offsetBodies(consumer7, s0, t0, codec.Partition(0), 0)
+	p.want(galgo.CodeOK, wire.CommandStoreConsumerOffset, at, store)
+}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -212,5 +213,18 @@ func TestPipelinedChangesRunInOrder(t *testing.T) {
 		if _, code := p.replyTo(h); code != galgo.CodeOK {
 			t.Errorf("%v: %v", h.Operation, code)
 		}
+	}
+}
+
+// The client has seen ops that the server, whose data was deleted or restored, does not have.
+func TestBindAfterTheDataWasReplaced(t *testing.T) {
+	for _, others := range [][]backend.Node{nil, {{Replica: 1}, {Replica: 2}}} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t).raise()
+			r.node.Others = others
+			p := shared(r.connect())
+			bind := wire.BindRequest{Version: version012, SessionRef: wire.SessionRef{Client: p.client, Session: 900, Position: 1000}}
+			p.want(galgo.CodeUnauthenticated, wire.CommandBindSession, anywhere, bind.Append(nil))
+		})
 	}
 }

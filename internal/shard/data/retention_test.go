@@ -113,6 +113,11 @@ func TestStoreFromBeforeAPurgeIsRefused(t *testing.T) {
 			t.Errorf("generation %d: %v, want %v", generation, got, want)
 		}
 	}
+	got := galgo.CodeOK
+	p.DeleteOffset(partition.OffsetRequest{Group: 1, Kind: galgo.ConsumerSingle, HasGeneration: true}, nil, func(r partition.OffsetReply) { got = r.Code })
+	if p.drive(); got == galgo.CodeOK {
+		t.Error("a deletion from before the purge has removed the offset that was stored after it")
+	}
 }
 
 // crowdedTopic has a size limit, and very many groups of which one has read little.
