@@ -208,6 +208,7 @@ var documented = []struct {
 	{formats, "metadata.TopicAlteration", layout("metadata.TopicAlteration")},
 	{formats, "schema.Bundle", layout("schema.Bundle")},
 	{formats, "metadata.Departure", layout("metadata.Departure")},
+	{formats, "metadata.SessionReport", layout("metadata.SessionReport")},
 	{formats, "metadata.appendCoordinatedGroups", layout("metadata.appendCoordinatedGroups")},
 	{formats, "connectivity.report", layout("connectivity.report")},
 	{formats, "metadata.appendRebalance", layout("metadata.appendRebalance")},
