@@ -22,13 +22,13 @@ import (
 type PartitionRef struct {
 	Stream, Topic, Partition uint32
 	group                    uint64
-	incarnation              uint64
+	incarnation, purges      uint64
 	codec                    compression.Codec // with which Conn.Send compresses
 }
 
 // RefOf returns the reference to a partition.
 func RefOf(p *metadata.Partition) PartitionRef {
-	return PartitionRef{Stream: p.Stream, Topic: p.Topic, Partition: p.ID, group: p.Group, incarnation: p.Incarnation()}
+	return PartitionRef{Stream: p.Stream, Topic: p.Topic, Partition: p.ID, group: p.Group, incarnation: p.Incarnation(), purges: p.PurgeGeneration}
 }
 
 // Group returns the consensus group of the partition.
@@ -128,14 +128,23 @@ func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, num
 }
 
 // Send passes a batch to the backend without waiting, for protocols that pipeline. done is called
-// once, on a goroutine of the node, and must not block.
+// once, on any goroutine, and must not block.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
+	client := cmp.Or(s.producer, s.Client)
+	// These producers name an incarnation. The metadata has the new one before the partition has applied the purge, which
+	// would then delete a batch that was acknowledged for the new incarnation.
+	if b.To.purges > 0 && partition.ProducerOf(client).NeedsRaise() {
+		if stats, _ := c.broker.backend.Stats(b.To.group); stats.Generation < b.To.purges {
+			done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
+			return
+		}
+	}
 	c.broker.counters.received(b.Records)
 	if b.To.codec != compression.None {
 		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 	}
 	c.broker.backend.Send(partition.SendRequest{
-		Group: b.To.group, Batch: b.Records, Client: cmp.Or(s.producer, s.Client), Request: b.Number, Idempotent: b.Idempotent,
+		Group: b.To.group, Batch: b.Records, Client: client, Request: b.Number, Idempotent: b.Idempotent,
 		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
 	}, done)
 }

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // conn is a connection of protocol 0.11 or 0.12, with the session that may be bound to it.
@@ -61,6 +62,10 @@ func (c *conn) sessionEnded(why schema.SessionEnd) {
 }
 
 func (c *conn) readFrame(ctx context.Context) error {
+	if c.v012 && c.in.Buffered() == 0 && !c.idle() {
+		// No response acknowledges the last request soon, and Nagle's algorithm would hold back the client's next one.
+		transport.QuickAck(c.socket)
+	}
 	if err := c.waitForFrame(c.header[:]); err != nil {
 		if c.v012 && err == io.EOF {
 			c.as012.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.

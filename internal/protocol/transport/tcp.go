@@ -35,7 +35,7 @@ func (s stream) WriteFrames(pieces *net.Buffers) error {
 	return err
 }
 
-// QuickAck acknowledges the received TCP data immediately. It does nothing on other transports.
+// QuickAck acknowledges the received TCP data immediately. It does nothing over QUIC.
 //
 // Some clients write a frame in several pieces. Nagle's algorithm then holds back a short piece
 // until the previous one is acknowledged, and the server's kernel delays that acknowledgement by 40

@@ -51,6 +51,8 @@ func newWebSocketConn(ws *websocket.Conn, underlying net.Conn, sizeMax int64, se
 	return m
 }
 
+func (m *webSocketConn) quickAck() { stream{Conn: m.Conn}.quickAck() }
+
 // Read never returns io.EOF, which would mean a half-close: a peer that has closed a WebSocket
 // reads no more responses.
 func (m *webSocketConn) Read(p []byte) (int, error) {
