@@ -110,6 +110,9 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
 		}
+		if g.awaitsPurge(&req) {
+			return galgo.CodeTransientNotAccepted
+		}
 		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
 	}
 	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
@@ -121,11 +124,19 @@ func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
 	return req.HasGeneration && req.Generation < g.machine.Frontier().Generation()
 }
 
+// awaitsPurge reports whether the request is for the time after a purge that is not in the WAL yet, and would undo it.
+func (g *dataGroup) awaitsPurge(req *partition.OffsetRequest) bool {
+	return req.HasGeneration && req.Generation > g.machine.Frontier().Generation()
+}
+
 // DeleteOffset removes a consumer's offset through the group's log.
 func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) { // The purge has deleted the offset that the client means.
 			return galgo.CodeConsumerOffsetNotFound
+		}
+		if g.awaitsPurge(&req) {
+			return galgo.CodeTransientNotAccepted
 		}
 		return g.machine.CheckDelete(req.Kind, req.Key)
 	}
