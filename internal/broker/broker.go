@@ -38,6 +38,7 @@ type Broker struct {
 	registry    *registry
 	roundRobin  *roundRobin
 	detacher    *detacher
+	sharedLogin await.Signal // wakes the sessionReporter
 	warnings    warningLog
 	counters    Counters
 	maintenance maintenance
@@ -55,12 +56,13 @@ func New(o Options, node backend.Backend) *Broker {
 	o = o.withDefaults()
 	b := &Broker{
 		options: o, clock: o.Clock, backend: node,
-		limits:     limits.New(o.Logger, o.Clock),
-		audit:      audit.New(o.Logger, o.Clock),
-		registry:   newRegistry(),
-		roundRobin: newRoundRobin(),
-		detacher:   &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
-		warnings:   warningLog{log: o.Logger, clock: o.Clock},
+		limits:      limits.New(o.Logger, o.Clock),
+		audit:       audit.New(o.Logger, o.Clock),
+		registry:    newRegistry(),
+		roundRobin:  newRoundRobin(),
+		sharedLogin: await.NewSignal(),
+		detacher:    &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
+		warnings:    warningLog{log: o.Logger, clock: o.Clock},
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)

@@ -3,6 +3,7 @@ package broker
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"time"
 
 	"galgo/internal/backend"
@@ -52,6 +53,11 @@ func (r *sessionReporter) run(ctx context.Context) {
 			continue
 		}
 		view := b.backend.View()
+		if !view.HasSharedSessions() && len(b.backend.Cluster(netip.Addr{}).Nodes) == 1 { // Only a login here can change that.
+			r.applied = nil
+			b.clock.Wait(ctx, b.sharedLogin, time.Time{})
+			continue
+		}
 		if report, any := r.compare(view, r.expiredOp(ctx, view)); any {
 			request := metadata.Request{Operation: schema.OperationReportSessions, Body: report.Encode()}
 			await.Call(ctx, &r.waiter, func(done func(metadata.Response)) { b.backend.Metadata(request, done) }, nil) // The next run repeats it.

@@ -84,7 +84,10 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	}
 	request := metadata.Request{Operation: schema.OperationRegister, Client: client, User: who.Actor.User, Body: by.Append(nil)}
 	reply, ok := c.propose(ctx, request, func(late metadata.Response) {
-		if late.Outcome == metadata.OutcomeReply && !shared {
+		switch {
+		case shared:
+			c.broker.sharedLogin.Notify()
+		case late.Outcome == metadata.OutcomeReply:
 			c.broker.detacher.add(detachRequest{client, late.Op, request.User, end})
 		}
 	})
@@ -92,6 +95,7 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	case !ok:
 		return SignedIn{}, authn.Refusal{Code: galgo.CodeTransientNotCommitted}
 	case reply.Outcome == metadata.OutcomeReply && shared: // A repeated login has a later op than the session.
+		c.broker.sharedLogin.Notify()
 		return SignedIn{newSharedSession(client, reply.Born, who.Actor), reply.Born}, authn.Refusal{}
 	case reply.Outcome == metadata.OutcomeReply:
 		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, fences: new(groups.Fences), token: token}, reply.Born}, authn.Refusal{}

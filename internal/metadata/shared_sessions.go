@@ -52,6 +52,9 @@ func (ct *clientTable) SharedSessions() iter.Seq[*Client] {
 	}
 }
 
+// HasSharedSessions reports whether any session is shared.
+func (ct *clientTable) HasSharedSessions() bool { return ct.shared.len() > 0 }
+
 // SharedSessionEnded reports whether a shared session has ended. It is false for one that is newer than the view.
 func (v *View) SharedSessionEnded(session uint64) bool {
 	return session <= v.s.applied && !v.s.clients.shared.has(session)
