@@ -213,8 +213,9 @@ func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendRep
 			if !found {
 				continue
 			}
-			if ok && at.op < last.op && !a.w.model.group(s.group).forgot {
-				a.w.fail("order", "batch %d is op %d of group %d; it has overtaken batch %d of the same connection, which is op %d", s.serial, at.op, s.group, last.send.serial, last.op)
+			// The first copies count: the router's retry stores a batch again if a purge has deleted it.
+			if ok && !a.w.model.group(s.group).forgot && s.stored[0].op < last.send.stored[0].op {
+				a.w.fail("order", "batch %d (%s) of group %d has overtaken batch %d (%s) of the same connection", s.serial, s.locations(), s.group, last.send.serial, last.send.locations())
 			}
 			a.w.cover.Pipelined++
 			last, ok = at, true
