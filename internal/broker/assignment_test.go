@@ -15,7 +15,7 @@ func TestShare(t *testing.T) {
 	r := newRig(t)
 	r.node.AddUser(t, "ann", "secret", true, nil)
 	r.makeTopic(3)
-	member, other := r.signedIn(r.conn, galgo.ClientID{1}), new(broker.Session)
+	member := r.signedIn(r.conn, galgo.ClientID{1})
 	join := broker.ChangeOf(schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: stream, Topic: topic, Group: group})
 	if code := codeOf(t, r.conn.Change(t.Context(), member, broker.RequestID{Number: 1}, join)); code != galgo.CodeOK {
 		t.Fatal(code)
@@ -25,11 +25,9 @@ func TestShare(t *testing.T) {
 	if code != galgo.CodeOK || got.Group != (groups.ID{}) || !slices.Equal(got.Partitions, []uint32{0, 1, 2}) {
 		t.Errorf("the only member has %+v, %v", got, code)
 	}
-	*other = *member
-	other.Client = galgo.ClientID{2}
+	other := &broker.Session{Client: galgo.ClientID{2}, Epoch: member.Epoch, Actor: member.Actor}
 	ann, _ := r.node.View().User(galgo.NamedID("ann"))
-	stranger := *other
-	stranger.Actor = ann.Actor()
+	stranger := &broker.Session{Client: other.Client, Epoch: member.Epoch, Actor: ann.Actor()}
 	refusal := galgo.NamedID("no")
 	for name, tc := range map[string]struct {
 		by                   *broker.Session
@@ -40,7 +38,7 @@ func TestShare(t *testing.T) {
 		"no topic":   {member, stream, refusal, group, galgo.CodeTopicIDNotFound},
 		"no group":   {member, stream, topic, refusal, galgo.CodeConsumerGroupNameNotFound},
 		"no member":  {other, stream, topic, group, galgo.CodeConsumerGroupMemberNotFound},
-		"no right":   {&stranger, stream, topic, group, galgo.CodeUnauthorized},
+		"no right":   {stranger, stream, topic, group, galgo.CodeUnauthorized},
 		"by numbers": {member, galgo.NumericID(0), galgo.NumericID(0), galgo.NumericID(0), galgo.CodeOK},
 	} {
 		if _, code := r.conn.Consumer().Assignment(tc.by.Caller(0), tc.stream, tc.topic, tc.group); code != tc.want {
