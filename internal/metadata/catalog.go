@@ -46,7 +46,6 @@ func (c *catalog) size(level schema.Level) int {
 	n := c.streams.bytes + c.topics.bytes + c.partitions.bytes
 	if level >= schema.Level3 {
 		n += 4 * (c.topics.len() + c.partitions.len()) // offset epochs
-		n += 8 * (c.streams.len() + c.topics.len())    // created ops
 	}
 	return n
 }

@@ -31,14 +31,14 @@ const subscriptionSizeLevel3 = 12 - 8 + 12
 //	   8    version  op of its last write
 //	   8    used     µs
 //	24+n    result   of the last rebalance, as appendRebalance says
-//	   8    creator  only in version 3: born of the user who made it
-//	   8    payer    only in version 3: born of the user who is charged for it
-//	   8    charge   only in version 3: bytes
-//	   1    expiry   only in version 3: 0 never, 1 without offsets, 2 with offsets
+//	   8    creator  from version 3: born of the user who made it
+//	   8    payer    from version 3: born of the user who is charged for it
+//	   8    charge   from version 3: bytes
+//	   1    expiry   from version 3: 0 never, 1 without offsets, 2 with offsets
 //	   4    topics   count of subscriptions; each, ascending:
 //	   8      key      in version 2: stream<<44 | topic<<32 | consumer group
-//	  12      ids      in version 3: stream, topic, consumer group
-//	  12      owner    only in version 3: user, born
+//	  12      ids      from version 3: stream, topic, consumer group
+//	  12      owner    from version 3: user, born
 //	   1      origin   0 existing, 1 adopted, 2 created by the coordinator
 //	   8      used     µs
 //	 4+n      members  as appendSubscribers says

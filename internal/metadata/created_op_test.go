@@ -1,7 +1,9 @@
 package metadata
 
 import (
+	"bytes"
 	"errors"
+	"slices"
 	"testing"
 )
 
@@ -24,9 +26,31 @@ func TestCreatedOp(t *testing.T) {
 	}
 
 	v := r.m.View()
-	stream, _ := v.Stream(id(1))
-	stream.CreatedOp = v.Op() + 1
-	if _, err := Decode(v.EncodeState(), v.EncodeClients()); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("a stream from a future op decodes with %v", err)
+	state := v.EncodeState()
+	entry := func(stream, topic uint32, op uint64) []byte {
+		return le.AppendUint64(le.AppendUint32(le.AppendUint32(nil, stream), topic), op)
+	}
+	ofTopic, ofStream := entry(1, 0, raised+2), entry(1, streamItself, raised+1)
+	before, ok := bytes.CutSuffix(state, slices.Concat(ofTopic, ofStream))
+	if state[0] != stateVersionCreatedOps || !ok {
+		t.Fatalf("the state is %x, want version 4 and an end of %x %x", state, ofTopic, ofStream)
+	}
+	for name, c := range map[string]struct {
+		end  []byte
+		want error
+	}{
+		"no entry":     {nil, ErrTruncated},
+		"half of one":  {ofTopic[:8], ErrTruncated},
+		"out of order": {slices.Concat(ofStream, ofTopic), ErrCorrupt},
+		"twice":        {slices.Concat(ofTopic, ofTopic), ErrCorrupt},
+		"op 0":         {entry(1, 0, 0), ErrCorrupt},
+		"future op":    {entry(1, 0, v.Op()+1), ErrCorrupt},
+		"no stream":    {entry(2, streamItself, 1), ErrCorrupt},
+		"no topic":     {entry(1, 1, 1), ErrCorrupt},
+		"huge topic":   {entry(0, 1<<topicBits, 1), ErrCorrupt},
+	} {
+		if _, err := Decode(slices.Concat(before, c.end), v.EncodeClients()); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
 	}
 }

@@ -41,10 +41,10 @@ const (
 func (s *state) decodeState(b []byte) error {
 	r := &reader{part: "state", b: b}
 	version := r.u8()
-	if version < stateVersion || version > stateVersionLevel {
-		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionLevel)
+	if version < stateVersion || version > stateVersionCreatedOps {
+		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionCreatedOps)
 	}
-	if version == stateVersionLevel {
+	if version >= stateVersionLevel {
 		recorded := r.level()
 		s.level, s.id = recorded.Level, recorded.ID
 	}
@@ -62,6 +62,9 @@ func (s *state) decodeState(b []byte) error {
 	s.decodeStreams(r)
 	if version != stateVersion {
 		s.decodeCoordinatedGroups(r)
+	}
+	if version == stateVersionCreatedOps {
+		s.decodeCreatedOps(r)
 	}
 	return r.end()
 }
@@ -135,7 +138,6 @@ func (s *state) decodeStreams(r *reader) {
 		}
 		stream.Name = r.name(1, NameMax)
 		stream.CreatedAt = r.u64()
-		stream.CreatedOp = s.decodeCreatedOp(r)
 		if !s.catalog.streamNames.insert(stream.Name, stream.ID) {
 			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
@@ -157,7 +159,6 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 		if !s.catalog.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
-		t.CreatedOp = s.decodeCreatedOp(r)
 		t.OffsetEpoch = r.epoch(s.level)
 		t.Partitions = r.count(PartitionsMax, partitionSize)
 		s.decodePartitions(r, t)

@@ -11,9 +11,10 @@ import (
 const (
 	stateVersion = 1
 	// stateVersionLevel is the snapshot version from feature level schema.Level3 on.
-	stateVersionLevel    = 3
-	clientsVersion       = 1
-	clientsVersionShared = 2
+	stateVersionLevel      = 3
+	stateVersionCreatedOps = 4
+	clientsVersion         = 1
+	clientsVersionShared   = 2
 )
 
 // EncodeState returns the state without the client table. It is sorted by id and
@@ -21,9 +22,9 @@ const (
 // encode equal bytes. The snapshot file around it has the checksum.
 //
 //	size  field
-//	   1  version        1; 2 with coordinated groups; 3 from level 3 on
-//	   1  level          only in version 3
-//	  16  cluster_id     only in version 3
+//	   1  version        1; 2 with coordinated groups; 3 from level 3 on; 4 with created ops
+//	   1  level          from version 3
+//	  16  cluster_id     from version 3
 //	   8  applied        op of the last input
 //	   8  timestamp      µs, of the last input
 //	   8  revision
@@ -52,8 +53,12 @@ const (
 //	   4    id
 //	 1+n    name
 //	   8    created_at   µs
-//	   8    created_op   only in version 3; 0 if created below level 3
 //	   4    topics       count; each, ascending by id, as appendTopic says
+//	   n  coordinated    from version 2: the groups of Kafka clients
+//	      created ops    only in version 4, to the end: of streams and topics created from level 3 on, ascending:
+//	   4    stream
+//	   4    topic        all ones for the stream itself
+//	   8    op
 func (v *View) EncodeState() []byte {
 	s := &v.s
 	b := []byte{s.version()}
@@ -73,11 +78,15 @@ func (v *View) EncodeState() []byte {
 	if s.version() != stateVersion {
 		b = s.appendCoordinatedGroups(b)
 	}
+	if ops := s.encodeCreatedOps(); len(ops) > 0 {
+		b = append(b, ops...)
+		b[0] = stateVersionCreatedOps
+	}
 	return b
 }
 
-// version returns the lowest format version that can hold the state, so that earlier releases can
-// read it where possible.
+// version returns the lowest format version that can hold the state apart from its created ops, so that
+// earlier releases can read it where possible.
 func (s *state) version() uint8 {
 	switch {
 	case s.level >= schema.Level3:
@@ -116,7 +125,7 @@ func appendPermissions(b []byte, p *galgo.Permissions) []byte {
 func (s *state) appendStream(b []byte, stream *Stream) []byte {
 	b = le.AppendUint32(b, stream.ID)
 	b = appendName(b, stream.Name)
-	b = s.appendCreatedOp(le.AppendUint64(b, stream.CreatedAt), stream.CreatedOp)
+	b = le.AppendUint64(b, stream.CreatedAt)
 	b = le.AppendUint32(b, stream.Topics)
 	for t := range s.catalog.Topics(stream) {
 		b = s.appendTopic(b, t)
@@ -131,8 +140,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	 1+n  name
 //	   8  created_at
 //	44+n  options         schema.TopicOptions.AppendState
-//	   8  created_op      only in version 3; 0 if created below level 3
-//	   4  offset_epoch    only in version 3
+//	   4  offset_epoch    from version 3
 //	   4  partitions      count; each, ids from 0 up:
 //	   8    group
 //	   8    created_at    µs
@@ -140,7 +148,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   8    purge_generation
 //	   8    deleted_below
 //	   8    deleted_until  µs
-//	   4    offset_epoch  only in version 3
+//	   4    offset_epoch  from version 3
 //	   8  next_consumer_group
 //	   4  groups          count; each, ascending by id:
 //	   4    id
@@ -151,8 +159,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
-	b = s.appendCreatedOp(t.Options.AppendState(b), t.CreatedOp)
-	b = appendEpoch(s.level, b, t.OffsetEpoch)
+	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
 	for p := range s.catalog.Partitions(t) {
 		b = le.AppendUint64(b, p.Group)

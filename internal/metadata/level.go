@@ -78,8 +78,8 @@ func (v *View) Level() schema.Level { return v.s.level }
 // ClusterID returns the cluster's id, which is zero below feature level 3.
 func (v *View) ClusterID() ClusterID { return v.s.id }
 
-// levelSize is the number of bytes that snapshot version 3 adds to version 2, apart from those in
-// catalog.size.
+// levelSize is the number of bytes that snapshot version 3 adds to version 2, apart from offset
+// epochs.
 func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0

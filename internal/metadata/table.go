@@ -63,7 +63,7 @@ func (u *User) PermissionsSize() int {
 }
 
 func (t *Token) size() int     { return tokenSizeMin - 1 + len(t.Name) }
-func (s *Stream) size() int    { return streamSizeMin - 1 + len(s.Name) }
+func (s *Stream) size() int    { return streamSizeMin - 1 + len(s.Name) + createdOpSize(s.CreatedOp) }
 func (p *Partition) size() int { return partitionSize }
 func (g *ConsumerGroup) size() int {
 	n := groupSizeMin - 1 + len(g.Name) + g.Subscription.size()
@@ -74,7 +74,7 @@ func (g *ConsumerGroup) size() int {
 	return n
 }
 func (t *Topic) size() int {
-	return topicSizeMin - topicOptionsSizeMin - 1 + len(t.Name) + len(t.Options.AppendState(nil))
+	return topicSizeMin - topicOptionsSizeMin - 1 + len(t.Name) + len(t.Options.AppendState(nil)) + createdOpSize(t.CreatedOp)
 }
 
 func (c *Client) size() int {
