@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"math"
 	"slices"
 	"sync/atomic"
 
@@ -128,16 +129,12 @@ func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, num
 }
 
 // Send passes a batch to the backend without waiting, for protocols that pipeline. done is called
-// once, on any goroutine, and must not block.
+// once, on a goroutine of the node, and must not block.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	client := cmp.Or(s.producer, s.Client)
-	// These producers name an incarnation. The metadata has the new one before the partition has applied the purge, which
-	// would then delete a batch that was acknowledged for the new incarnation.
-	if b.To.purges > 0 && partition.ProducerOf(client).NeedsRaise() {
-		if stats, _ := c.broker.backend.Stats(b.To.group); stats.Generation < b.To.purges {
-			done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
-			return
-		}
+	var generation uint32
+	if partition.ProducerOf(client).NeedsRaise() { // Only these producers name an incarnation.
+		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.counters.received(b.Records)
 	if b.To.codec != compression.None {
@@ -145,7 +142,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	}
 	c.broker.backend.Send(partition.SendRequest{
 		Group: b.To.group, Batch: b.Records, Client: client, Request: b.Number, Idempotent: b.Idempotent,
-		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows,
+		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows, Generation: generation,
 	}, done)
 }
 

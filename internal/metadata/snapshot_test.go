@@ -331,6 +331,8 @@ func FuzzDecodeState(f *testing.F) {
 	r := coordinatedRig(f)
 	r.write(galgo.CodeOK, goldenWrite)
 	f.Add(r.m.View().EncodeState())
+	r.raise().createStream("of version 4")
+	f.Add(r.m.View().EncodeState())
 	f.Fuzz(func(t *testing.T, state []byte) {
 		m := New()
 		if err := m.s.decodeState(state); err != nil {

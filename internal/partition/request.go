@@ -15,6 +15,9 @@ type SendRequest struct {
 	// Follows is set on a sequenced batch if an earlier batch of its producer is in flight, or has
 	// failed and will be retried. This batch must not overtake the earlier one.
 	Follows bool
+	// Generation is the purge that the batch must follow, or 0. The metadata shows a new incarnation before the partition
+	// has applied the purge, which would then delete a batch that was acknowledged for that incarnation.
+	Generation uint32
 }
 
 // Error codes for the verdicts Gap, Fenced and Unknown.

@@ -137,15 +137,15 @@ func decodeMetadataReply(b []byte) (r metadata.Response, err error) {
 }
 
 // appendSend encodes a produce request without its batch, which follows on the wire. The fields and
-// their bytes: 8 group, 16 client, 8 request, 4 user, 4 zero, 8 op that created the user, 8 last
-// metadata op applied by the forwarding node, 1 kind.
+// their bytes: 8 group, 16 client, 8 request, 4 user, 4 purge generation, 8 op that created the user,
+// 8 last metadata op applied by the forwarding node, 1 kind.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
 	b = append(b, r.Client[:]...)
 	b = le.AppendUint64(b, r.Request)
 	b = le.AppendUint32(b, r.User)
-	b = le.AppendUint32(b, 0)
+	b = le.AppendUint32(b, r.Generation)
 	b = le.AppendUint64(b, r.Born)
 	b = le.AppendUint64(b, seen)
 	return append(b, kindOf(r))
@@ -182,6 +182,9 @@ func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
 		Idempotent: b[56] != sendPlain, Follows: b[56] == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
+	if partition.ProducerOf(r.Client).NeedsRaise() { // The first release, which has no such producers, sends a message count here.
+		r.Generation = le.Uint32(b[36:])
+	}
 	if b[56] != kindOf(&r) {
 		return r, 0, errMalformed
 	}

@@ -33,6 +33,10 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 	if !ok {
 		return
 	}
+	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which the purge resets.
+		refuse(galgo.CodeTransientNotAccepted)
+		return
+	}
 	if req.Idempotent && partition.ProducerOf(req.Client).Sequenced() {
 		d.sendSequenced(g, req, done, refuse)
 		return
