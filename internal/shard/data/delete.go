@@ -224,6 +224,7 @@ func (dl *deleter) purge(g *dataGroup) {
 type waitingCall struct {
 	happened func() bool
 	done     func()
+	refuse   func(galgo.Code) // set for a client's request, which refuseQueue fails
 }
 
 // await calls done once happened returns true.
@@ -232,7 +233,7 @@ func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
 		done()
 		return
 	}
-	g.waiting = append(g.waiting, waitingCall{happened, done})
+	g.waiting = append(g.waiting, waitingCall{happened: happened, done: done})
 	d.groups.activate(g)
 }
 

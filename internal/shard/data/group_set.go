@@ -97,6 +97,17 @@ func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 	gs.activate(g)
 }
 
+// retryAfterPurge calls retry once a purge is applied, or this replica has stopped being the primary. To refuse a send
+// instead would let the next batch that the client has pipelined overtake it.
+func (gs *groupSet) retryAfterPurge(g *dataGroup, generation uint64, retry func(), refuse func(galgo.Code)) {
+	if len(g.waiting) >= gs.queueMax {
+		refuse(galgo.CodeTransientNotAccepted)
+		return
+	}
+	happened := func() bool { return g.machine.Generation() >= generation || !g.replica.Core().Serving() }
+	g.waiting = append(g.waiting, waitingCall{happened: happened, done: retry, refuse: refuse})
+}
+
 // tickSchedule holds the next tick that each group needs. A shard can have thousands of groups,
 // most of them idle. A tick scans only this compact table, and does not touch the memory of
 // sleeping groups, which has left the CPU cache.

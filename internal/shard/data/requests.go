@@ -2,6 +2,7 @@ package data
 
 import (
 	"fmt"
+	"slices"
 
 	"galgo"
 	"galgo/internal/batch"
@@ -34,7 +35,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		return
 	}
 	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which the purge resets.
-		refuse(galgo.CodeTransientNotAccepted)
+		d.groups.retryAfterPurge(g, uint64(req.Generation), func() { d.Send(req, done) }, refuse)
 		return
 	}
 	if req.Idempotent && partition.ProducerOf(req.Client).Sequenced() {
@@ -270,10 +271,16 @@ func (g *dataGroup) mustPropose(req vsr.Request, done func(*vsr.Prepare, partiti
 	}
 }
 
-// refuseQueue fails all queued requests with code.
+// refuseQueue fails all queued requests with code, also those that wait for a purge.
 func (g *dataGroup) refuseQueue(code galgo.Code) {
 	queue := g.queue
 	g.queue = nil
+	g.waiting = slices.DeleteFunc(g.waiting, func(w waitingCall) bool {
+		if w.refuse != nil {
+			queue = append(queue, queuedRequest{refuse: w.refuse})
+		}
+		return w.refuse != nil
+	})
 	for _, call := range queue {
 		call.refuse(code)
 	}

@@ -115,3 +115,34 @@ func TestFullQueueRefuses(t *testing.T) {
 		}
 	}
 }
+
+// The metadata can show a purge before the shard hears of it.
+func TestSendsWaitInOrderForThePurgeThatTheyName(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	var replies []partition.SendReply
+	send := func() {
+		d.Send(partition.SendRequest{Group: 1, Batch: record(10), Generation: 1}, func(r partition.SendReply) { replies = append(replies, r) })
+	}
+	send()
+	if drive(d, exec); len(replies) > 0 {
+		t.Fatalf("before the purge, a send gets %+v", replies)
+	}
+	if d.AbandonRequests(); len(replies) != 1 || replies[0].Code != galgo.CodeTransientNotAccepted {
+		t.Fatalf("on an isolated node, the waiting send gets %+v", replies)
+	}
+	replies = nil
+	send()
+	d.Purge(1, 1, func() {})
+	send()
+	drive(d, exec)
+	send()
+	drive(d, exec)
+	wantMessages(t, d, 1, 3)
+	for i, r := range replies {
+		if r.Code != galgo.CodeOK || r.Base != uint64(i) {
+			t.Errorf("send %d gets %+v", i, r)
+		}
+	}
+}
