@@ -20,6 +20,9 @@ const (
 	OptionReplicationFactor     = "replication_factor"
 )
 
+// OptionKeyHash is the key of the topic option that chooses the [KeyHash], by its name. It needs feature level 3.
+const OptionKeyHash = "key_hash"
+
 // The values of OptionPartitionResizePolicy.
 const (
 	ResizeMutable = "mutable" // partitions can be added and removed
@@ -98,6 +101,8 @@ func TopicOptionCatalogue() []TopicOption {
 			"the same for stored offsets; a partition keeps them in one log with its messages, so persisted holds for both"},
 		{OptionPartitionResizePolicy, StringValue(ResizeMutable), false,
 			"fixed: refuse to add or remove partitions, so that a key stays in its partition; mutable: allow it; needs level 3"},
+		{OptionKeyHash, StringValue(KeyHashIggy.String()), true,
+			"kafka: put a key into the partition that Kafka's Java client chooses; iggy: into that which Iggy's SDKs choose; needs level 3"},
 		{OptionMessagesRequiredToSave, Uint32Value(MessagesRequiredToSaveDefault), false,
 			"messages that gather in memory before they are written, 1 to 16777216; kept for clients"},
 		{OptionSizeOfMessagesRequiredToSave, Uint64Value(SizeOfMessagesRequiredToSaveDefault), false,

@@ -32,8 +32,8 @@ func ToPartition(id uint32) Partitioning {
 // partition, as long as the number of partitions does not change.
 func ByKey(key []byte) Partitioning { return Partitioning{Kind: PartitioningKey, Key: key} }
 
-// KeyPartition is the partition of a key among count partitions; count must not be 0. All
-// clients and servers compute it in the same way.
+// KeyPartition is the partition of a key among count partitions, in a topic with the default
+// [KeyHash]; count must not be 0.
 func KeyPartition(key []byte, count uint32) uint32 { return HashKey(key) % count }
 
 // MessageID is an id that the producer gives a message. The server does not use it.

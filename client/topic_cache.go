@@ -27,6 +27,7 @@ type topicCache struct {
 
 type cachedTopic struct {
 	partitions uint32
+	keyHash    galgo.KeyHash
 	readAt     time.Time
 	next       uint32 // counts balanced sends; modulo partitions it is the next partition
 }
@@ -42,7 +43,7 @@ func (t *topicCache) invalidate(key topicKey) {
 	}
 }
 
-func (t *topicCache) put(key topicKey, partitions uint32) {
+func (t *topicCache) put(key topicKey, ref TopicRef) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.topics[key]
@@ -53,7 +54,7 @@ func (t *topicCache) put(key topicKey, partitions uint32) {
 		e = &cachedTopic{}
 		t.topics[key] = e
 	}
-	e.partitions, e.readAt = partitions, time.Now()
+	e.partitions, e.keyHash, e.readAt = ref.Partitions, ref.KeyHash, time.Now()
 }
 
 // pick picks the partition of a balanced or keyed send. ok is false if the topic has to be fetched
@@ -66,7 +67,7 @@ func (t *topicCache) pick(key topicKey, p galgo.Partitioning) (partition uint32,
 		return 0, false
 	}
 	if p.Kind == galgo.PartitioningKey {
-		return galgo.KeyPartition(p.Key, e.partitions), true
+		return e.keyHash.Partition(p.Key, e.partitions), true
 	}
 	partition = e.next % e.partitions
 	e.next++
@@ -82,15 +83,15 @@ func (c *Client) resolve(ctx context.Context, key topicKey, p galgo.Partitioning
 	if partition, ok := c.topics.pick(key, p); ok {
 		return partition, nil
 	}
-	topic, err := c.Topic(ctx, key.stream, key.topic)
+	topic, err := c.FindTopicIn(ctx, key.stream, key.topic)
 	if err != nil {
 		return 0, err
 	}
-	if topic.PartitionsCount == 0 {
+	if topic.Partitions == 0 {
 		return 0, &Error{Call: describe("send to", key.stream, "/", key.topic),
 			Err: galgo.Errorf(galgo.CodeNoPartitions, "the topic has no partitions: create some")}
 	}
-	c.topics.put(key, topic.PartitionsCount)
+	c.topics.put(key, topic)
 	partition, _ := c.topics.pick(key, p)
 	return partition, nil
 }

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/topicname"
 )
 
 // Path names a stream, a topic or a consumer group. A stream's path has no topic or group, and a topic's path has no
@@ -32,6 +33,11 @@ func (e Entry) Path() Path {
 		p.Group = e.Group.Name
 	}
 	return p
+}
+
+// FullName returns the full name of the entry's topic, such as "shop.orders".
+func (e Entry) FullName() string {
+	return topicname.Of(e.Stream.Name, e.Topic.Name, topicname.NewID(e.Topic.CreatedAt, e.Stream.ID, e.Topic.ID))
 }
 
 // Level says whether an entry is a stream, a topic or a consumer group.

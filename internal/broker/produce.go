@@ -65,8 +65,19 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 	return Destination{b, view, t}, galgo.CodeOK
 }
 
-// Partitions returns the number of partitions of the topic.
-func (d *Destination) Partitions() uint32 { return d.topic.Partitions }
+// Partitioner maps keys to the partitions that a topic had at one time.
+type Partitioner struct {
+	Partitions uint32
+	KeyHash    galgo.KeyHash
+}
+
+// Of returns the partition of a key.
+func (p Partitioner) Of(key []byte) uint32 { return p.KeyHash.Partition(key, p.Partitions) }
+
+// Partitioner returns the topic's partitioner.
+func (d *Destination) Partitioner() Partitioner {
+	return Partitioner{d.topic.Partitions, d.topic.Options.KeyHash}
+}
 
 // Choose picks the partition for a batch. Balanced batches are distributed round-robin.
 func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
@@ -75,7 +86,7 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 	case galgo.PartitioningPartition:
 		id = p.PartitionID
 	case galgo.PartitioningKey:
-		id = galgo.KeyPartition(p.Key, d.topic.Partitions)
+		id = d.Partitioner().Of(p.Key)
 	default:
 		id = d.broker.roundRobin.take(d.topic)
 	}

@@ -34,6 +34,26 @@ func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) 
 	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
 }
 
+// TopicRef is what a client must know of a topic to send to it or poll it.
+type TopicRef struct {
+	Name       string        `json:"name"` // the full name
+	Stream     string        `json:"stream"`
+	Topic      string        `json:"topic"`
+	StreamID   uint32        `json:"stream_id"`
+	TopicID    uint32        `json:"topic_id"`
+	Partitions uint32        `json:"partitions"`
+	KeyHash    galgo.KeyHash `json:"key_hash"`
+}
+
+// TopicRef describes a topic on which the session has any permission.
+func (q *Query) TopicRef(stream, topic galgo.Identifier) (TopicRef, galgo.Code) {
+	e, code := FindTopic(q.view, q.by, stream, topic)
+	if code != galgo.CodeOK {
+		return TopicRef{}, code
+	}
+	return TopicRef{e.FullName(), e.Stream.Name, e.Topic.Name, e.Stream.ID, e.Topic.ID, e.Topic.Partitions, e.Topic.Options.KeyHash}, galgo.CodeOK
+}
+
 // WouldAccess reports whether the session would have any permission on a topic that is created at a
 // path.
 func WouldAccess(view *metadata.View, s *Session, p Path) bool {

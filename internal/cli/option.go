@@ -128,6 +128,7 @@ var optionForms = map[string]string{
 	galgo.OptionPreallocateSegments:          "true or false; with true, segment_size times the partitions is at most 64 GiB",
 	galgo.OptionEnforceFsync:                 "true or false",
 	galgo.OptionPartitionResizePolicy:        "mutable or fixed",
+	galgo.OptionKeyHash:                      "iggy or kafka",
 	galgo.OptionReplicationFactor:            "a number from 1 to the number of nodes",
 	galgo.OptionCompaction:                   "true or false",
 	galgo.OptionCompactionDirtyRatio:         "a number from 0 to 1 such as 0.5, or server_default",

@@ -117,6 +117,12 @@ func CodecInID(id [16]byte) uint8 {
 	return id[atIDCodec]
 }
 
+// isGeneratedID reports whether a Converter has made the id. It checks enough bits that a random id is not taken for one.
+func isGeneratedID(id [16]byte) bool {
+	const recordsMax, codecsMax = 1 << 18, 8
+	return string(id[atIDMark:atIDCodec]) == idMark && le.Uint32(id[:]) <= recordsMax && id[atIDCodec] < codecsMax
+}
+
 // Converter turns the records of one batch into frames. Compressed batches are converted whenever they
 // are read, and each read must return the same messages. Its output is therefore part of the stored format.
 type Converter struct {

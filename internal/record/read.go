@@ -3,8 +3,6 @@ package record
 import (
 	"bytes"
 	"encoding/hex"
-	"math"
-	"strconv"
 	"unicode/utf8"
 
 	"galgo"
@@ -133,25 +131,8 @@ func (r *Record) text(v galgo.Value) []byte {
 		return v.Data
 	}
 	start := len(r.scratch)
-	r.scratch = appendScalar(r.scratch, v)
+	r.scratch = codec.AppendValueText(r.scratch, v)
 	return r.scratch[start:]
-}
-
-// appendScalar appends what Value.String returns, without its allocations for up to 64 bits.
-func appendScalar(b []byte, v galgo.Value) []byte {
-	var wide [8]byte
-	unused := 64 - 8*copy(wide[:], v.Data)
-	switch n := le.Uint64(wide[:]); v.Kind {
-	case galgo.KindInt8, galgo.KindInt16, galgo.KindInt32, galgo.KindInt64:
-		return strconv.AppendInt(b, int64(n<<unused)>>unused, 10)
-	case galgo.KindUint8, galgo.KindUint16, galgo.KindUint32, galgo.KindUint64:
-		return strconv.AppendUint(b, n, 10)
-	case galgo.KindFloat32:
-		return strconv.AppendFloat(b, float64(math.Float32frombits(uint32(n))), 'g', -1, 32)
-	case galgo.KindFloat64:
-		return strconv.AppendFloat(b, math.Float64frombits(n), 'g', -1, 64)
-	}
-	return append(b, v.String()...)
 }
 
 // CutKey removes the record key from the end of user headers. key is nil if the headers hold no record key.

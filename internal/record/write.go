@@ -119,11 +119,8 @@ func valueOf(data []byte) galgo.Value {
 // valid list.
 func AppendKeyed(b, headers, key []byte) []byte {
 	w := Writer{Bytes: append(b, headers...)}
-	for rest, ok := headers, true; len(rest) > 0; {
-		if _, rest, ok = codec.CutHeader(rest); !ok {
-			return w.Bytes
-		}
+	if isList(headers) {
+		w.Key(key)
 	}
-	w.Key(key)
 	return w.Bytes
 }

@@ -46,9 +46,10 @@ var table = map[string]row{
 	"internal/record": {internal: own(". batch codec"), why: "it is the encoding of keys in user headers, for all writers and readers"},
 	"internal/compression": {internal: own("batch record"), external: []string{xxh3, "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 		why: "it holds the codecs, so that the client, which imports package batch, needs none of them"},
-	"internal/when":     {why: "it parses times, for commands and for HTTP"},
-	"internal/position": {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
-	"internal/bookmark": {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
+	"internal/topicname": {why: "it maps names to names, for servers and clients"},
+	"internal/when":      {why: "it parses times, for commands and for HTTP"},
+	"internal/position":  {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
+	"internal/bookmark":  {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
 	"internal/config": {internal: own("storage/layout"), external: []string{toml},
 		why: "settings are plain values, which are passed to the packages that need them"},
 	"internal/clock":  {why: "it is an interface to time and concurrency"},
@@ -82,7 +83,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend batch broker/... clock codec compression metadata/... partition position"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend batch broker/... clock codec compression metadata/... partition position topicname"), external: []string{xsync},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". auth backend metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -107,7 +108,7 @@ var table = map[string]row{
 	"internal/replica": {internal: own(". vsr storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
 	"internal/vsr": {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
-	"internal/metadata": {internal: own(". codec metadata/schema"), external: []string{btree},
+	"internal/metadata": {internal: own(". codec metadata/schema topicname"), external: []string{btree},
 		why: "a state machine knows its operations and its state; snapshots are copy-on-write trees"},
 	"internal/metadata/feed": {internal: own(". codec metadata metadata/schema partition"),
 		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
@@ -148,7 +149,7 @@ var table = map[string]row{
 	"internal/cli": {internal: own(server + "client bookmark freeport node/... position record sim verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
-	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport record"),
+	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
 	"client/galgotest": {internal: own(". client node config storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},
@@ -166,11 +167,11 @@ var table = map[string]row{
 }
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition protocol/iggy/wire record "
+const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition protocol/iggy/wire record topicname "
 
 // server is everything that a node is made of.
 const server = ". auth backend batch broker/... clock cluster/... codec compression config engine metadata/... observe/... partition " +
-	"protocol/... replica/... shard/... storage/... vsr "
+	"protocol/... replica/... shard/... storage/... topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go
 // command, "x/..." stands for x and all packages below it.

@@ -22,6 +22,7 @@ type TopicOptions struct {
 	SizeOfMessagesRequiredToSave uint64 // bytes
 	PreallocateSegments          bool
 	FixedPartitions              bool
+	KeyHash                      galgo.KeyHash
 	ReplicationFactor            uint32 // 0 if no client has asked for one
 	Configs                      TopicConfigs
 
@@ -157,7 +158,7 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 }
 
 // Update returns the options after an update that leaves the Kafka configs alone. Options in the block
-// replace the current ones, except that the "server default" value leaves the field unchanged. Only three
+// replace the current ones, except that the "server default" value leaves the field unchanged. Not all
 // keys are updatable. The errors are those of ParseTopicOptions.
 func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	entries, err := block.Entries()
@@ -264,7 +265,7 @@ type optionSpec struct {
 	get func(o *TopicOptions) galgo.Value
 }
 
-const optionCount = 10
+const optionCount = 11
 
 // optionSpecs is sorted by key, which is the order in which replies list the options.
 var optionSpecs = [optionCount]optionSpec{
@@ -273,6 +274,8 @@ var optionSpecs = [optionCount]optionSpec{
 	{galgo.OptionEnforceFsync, false,
 		func(o *TopicOptions, v galgo.Value) (bool, error) { return setBool(&o.EnforceFsync, v) },
 		func(o *TopicOptions) galgo.Value { return galgo.BoolValue(o.EnforceFsync) }},
+	{galgo.OptionKeyHash, true, setKeyHash,
+		func(o *TopicOptions) galgo.Value { return galgo.StringValue(o.KeyHash.String()) }},
 	{galgo.OptionMaxTopicSize, true, setMaxTopicSize,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MaxTopicSize) }},
 	{galgo.OptionMessageExpiry, true, setMessageExpiry,

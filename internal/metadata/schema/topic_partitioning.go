@@ -9,12 +9,22 @@ import (
 	"galgo"
 )
 
-// Two options of Level3 concern the partitions of a topic: whether their number is fixed, and how many copies they need
-// at least. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
+// Three options of Level3 concern the partitions of a topic: whether their number is fixed, how keys map to them, and how many
+// copies they need at least. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
 // give them, in snapshots and in cached responses.
 
 func isPartitioningOption(key string) bool {
-	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionReplicationFactor
+	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionKeyHash || key == galgo.OptionReplicationFactor
+}
+
+func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
+	for _, h := range [...]galgo.KeyHash{galgo.KeyHashIggy, galgo.KeyHashKafka} {
+		if v.Kind == galgo.KindString && strings.EqualFold(string(v.Data), h.String()) {
+			o.KeyHash = h
+			return false, nil
+		}
+	}
+	return false, wrongKind(v, `"iggy" or "kafka"`)
 }
 
 func setResizePolicy(o *TopicOptions, v galgo.Value) (bool, error) {
@@ -59,6 +69,9 @@ func (t *TopicInfo) ResolveOptions(nodes int) {
 	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(nodes)}
 	for j, e := range explicit {
 		if i, ok := optionIndex(string(e.Key.Data)); ok && optionSpecs[i].updatable {
+			if optionSpecs[i].key == galgo.OptionKeyHash {
+				_, _ = setKeyHash(&effective, e.Value) // The request that set it was checked.
+			}
 			explicit[j].Value = optionSpecs[i].get(&effective)
 		}
 	}

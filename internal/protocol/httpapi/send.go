@@ -35,11 +35,11 @@ type Stored struct {
 // sending is the state of an attempt that sends messages. A retry goes to the same partitions under
 // the same request numbers.
 type sending struct {
-	partitions uint32 // of the topic, at the first try
-	parts      []sentPart
-	client     galgo.ClientID
-	number     uint64  // of the first part
-	sender     *sender // nil if the request has an Idempotency-Key
+	partitioner broker.Partitioner // of the topic, at the first try
+	parts       []sentPart
+	client      galgo.ClientID
+	number      uint64  // of the first part
+	sender      *sender // nil if the request has an Idempotency-Key
 }
 
 type sentPart struct {
@@ -85,17 +85,17 @@ func (p *senders) put(s *sender) {
 	p.free = append(p.free, s)
 }
 
-// Send stores messages once, however often the request is retried. split gets the topic's partition
-// count. It must return at least one part, and the same parts for the same request and count. All
+// Send stores messages once, however often the request is retried. split must return at least one part,
+// and the same parts for the same request and partitioner. All
 // parts are built before any is sent, and then sent concurrently.
-func (r *Request) Send(stream, topic galgo.Identifier, split func(partitions uint32) []Part) ([]Stored, error) {
+func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) ([]Stored, error) {
 	a, err := r.beginAttempt()
 	if err != nil {
 		return nil, err
 	}
 	var parts []Part
 	if a.send.parts != nil {
-		parts = split(a.send.partitions)
+		parts = split(a.send.partitioner)
 	} else if code := r.Try(func() (code galgo.Code) {
 		parts, code = r.assignParts(stream, topic, split)
 		return code
@@ -140,13 +140,13 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 }
 
 // assignParts checks the permission, and chooses the partitions and request numbers for a new produce request.
-func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32) []Part) ([]Part, galgo.Code) {
+func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) ([]Part, galgo.Code) {
 	to, code := r.Conn.Destination(r.Session, stream, topic, galgo.Balanced())
 	if code != galgo.CodeOK {
 		return nil, code
 	}
-	a, parts := r.attempt, split(to.Partitions())
-	s := sending{partitions: to.Partitions(), parts: make([]sentPart, len(parts)), number: 1}
+	a, parts := r.attempt, split(to.Partitioner())
+	s := sending{partitioner: to.Partitioner(), parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
@@ -163,7 +163,11 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(uint32)
 		// A partition detects duplicates by client id and number, not by content. So the id covers
 		// everything that determines the content. Otherwise a node that has not seen the key would
 		// acknowledge different messages without storing them.
-		s.client = r.Conn.Sessionless(&r.Who, fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitions)).Client
+		name := fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitioner.Partitions)
+		if hash := s.partitioner.KeyHash; hash != galgo.KeyHashIggy { // Earlier releases must make the same id.
+			name += " " + hash.String()
+		}
+		s.client = r.Conn.Sessionless(&r.Who, name).Client
 		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level() >= schema.Level3 {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
 		}

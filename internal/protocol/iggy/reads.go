@@ -74,6 +74,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetConsumerGroups:  (*reader).groups,
 	wire.CommandSyncConsumerGroup:  (*reader).syncGroup,
 	wire.CommandGetRetention:       (*reader).retention,
+	wire.CommandFindTopic:          (*reader).findTopic,
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
 	wire.CommandGetMetadataChanges: (*reader).metadataChanges,
@@ -304,4 +305,12 @@ func (a *reader) syncGroup(body []byte) galgo.Code {
 		a.body = assigned.Append(nil)
 	}
 	return orNothing(code, galgo.CodeConsumerGroupMemberNotFound)
+}
+
+func (a *reader) findTopic(body []byte) galgo.Code {
+	m, err := schema.DecodeTopicRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(a.TopicRef(m.Stream, m.Topic))
 }

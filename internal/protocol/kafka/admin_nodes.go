@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/topicname"
 )
 
 // brokerEndpoints is the EndpointType with which DescribeCluster asks for brokers rather than
@@ -77,14 +78,14 @@ func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partiti
 	named := map[key]bool{}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
-			named[key{t.Topic[:min(len(t.Topic), nameMax+1)], p}] = true
+			named[key{t.Topic[:min(len(t.Topic), topicname.Max+1)], p}] = true
 		}
 	}
 	return func(topic string, partition int32) bool { return q.Topics == nil || named[key{topic, partition}] }
 }
 
 func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) bool) kmsg.DescribeLogDirsResponseDirTopic {
-	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: topicName(e)}
+	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: e.FullName()}
 	id := int32(0)
 	for f := range query.PartitionStats(e) {
 		if wanted(t.Topic, id) {

@@ -154,7 +154,7 @@ func managedPartitions(r *request) (list []kmsg.ElectLeadersRequestTopic) {
 	view := r.conn.View()
 	for _, e := range broker.AccessibleTopics(view, r.session) {
 		if view.Allows(r.session.Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
-			t := kmsg.ElectLeadersRequestTopic{Topic: topicName(e)}
+			t := kmsg.ElectLeadersRequestTopic{Topic: e.FullName()}
 			for p := range int32(e.Topic.Partitions) {
 				t.Partitions = append(t.Partitions, p)
 			}

@@ -174,7 +174,7 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 			if d.failed() {
 				return d
 			}
-			t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
+			t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
 			stream, topic := identifiers(e)
 			return r.brokerError(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
 		})

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/topicname"
 )
 
 // apiError is the error code and message for one item of an admin request. The zero value means
@@ -47,7 +48,7 @@ func topicError(code int16, name string) apiError {
 		if name == metadata.OffsetsTopic {
 			return newAPIError(e, "%s shows the consumer groups, and can only be fetched", name)
 		}
-		return newAPIError(e, "%.249q is not a valid topic name: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, nameMax, escapedMark)
+		return newAPIError(e, "%.249q is not a valid topic name: want 1 to %d of a-z A-Z 0-9 . _ - that do not begin with %s", name, topicname.Max, topicname.EscapedMark)
 	default:
 		return newAPIError(e, "topic %.249q: %s", name, e.Description)
 	}
@@ -127,7 +128,7 @@ func (r *request) checkUpgraded() apiError {
 // alter replaces the configs of a topic and adds partitions to it.
 func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) apiError {
 	if added > 0 && e.Topic.Options.FixedPartitions {
-		return newAPIError(kerr.PolicyViolation, "topic %.249q was created with %s=%s, so it cannot get more partitions", topicName(e), galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
+		return newAPIError(kerr.PolicyViolation, "topic %.249q was created with %s=%s, so it cannot get more partitions", e.FullName(), galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}
 	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
 	if d.failed() || added == 0 && to == e.Topic.Options {
@@ -136,7 +137,7 @@ func (r *request) alter(e broker.Entry, configs map[string]string, added uint32,
 	if d := r.checkUpgraded(); d.failed() || validateOnly {
 		return d
 	}
-	return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), topicName(e))
+	return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), e.FullName())
 }
 
 // timesNamed counts how often each key is in a list.

@@ -126,7 +126,7 @@ func (s *groupReader) describeConsumers(g *coordinator.Group, result *kmsg.Consu
 func (s *groupReader) assignment(partitions coordinator.Assignment) (a kmsg.Assignment) {
 	for _, id := range coordinator.SortedIDs(partitions) {
 		if e, _ := s.lookUpID(id); e.Topic != nil {
-			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: topicName(e), Partitions: partitions[id]})
+			a.TopicPartitions = append(a.TopicPartitions, kmsg.AssignmentTopicPartition{TopicID: id, Topic: e.FullName(), Partitions: partitions[id]})
 		}
 	}
 	return a

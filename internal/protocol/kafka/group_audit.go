@@ -56,7 +56,7 @@ func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
 	for _, t := range q.Topics {
 		name := t.Topic
 		if e, code := r.lookUpID(t.TopicID); code == galgo.CodeOK {
-			name = topicName(e)
+			name = e.FullName()
 		}
 		for _, p := range t.Partitions {
 			offsets = append(offsets, fmt.Sprintf("%.249s/%d=%d", name, p.Partition, p.Offset))

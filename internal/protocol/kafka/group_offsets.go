@@ -89,7 +89,7 @@ func (s *groupReader) offsets(q kmsg.OffsetFetchRequestGroup) (list []fetchedOff
 func (s *groupReader) allPartitions(group string) (topics []requestedOffsets) {
 	for _, g := range s.parts(group) {
 		e := s.entryOf(g)
-		t := requestedOffsets{Topic: topicName(e), TopicID: topicID(e.Topic)}
+		t := requestedOffsets{Topic: e.FullName(), TopicID: topicID(e.Topic)}
 		for p := range int32(e.Topic.Partitions) {
 			t.Partitions = append(t.Partitions, p)
 		}

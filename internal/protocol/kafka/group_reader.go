@@ -124,7 +124,7 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 
 // nativeMembers presents the members of a native group as Kafka consumers.
 func (s *groupReader) nativeMembers(g *metadata.ConsumerGroup) (list []*coordinator.Member) {
-	topic := topicName(s.entryOf(g))
+	topic := s.entryOf(g).FullName()
 	subscription := (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)
 	for _, m := range g.Members {
 		has := kmsg.ConsumerMemberAssignmentTopic{Topic: topic}

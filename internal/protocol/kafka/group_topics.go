@@ -53,7 +53,7 @@ func (g *hostedGroup) topicID(m *coordinator.Member, name string) (id coordinato
 // topicName is coordinator.Env.TopicName.
 func (g *hostedGroup) topicName(m *coordinator.Member, id coordinator.TopicID) (string, bool) {
 	if e, code := g.as(m).lookUpID(id); code == galgo.CodeOK {
-		return topicName(e), true
+		return e.FullName(), true
 	}
 	return "", false
 }
@@ -66,7 +66,7 @@ func (r *request) matching(expression string) (names []string) {
 	}
 	re.Longest()
 	for _, e := range broker.AccessibleTopics(r.conn.View(), r.session) {
-		if name := topicName(e); re.FindString(name) == name {
+		if name := e.FullName(); re.FindString(name) == name {
 			names = append(names, name)
 		}
 	}

@@ -88,7 +88,7 @@ func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataRespo
 
 func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
-	t.Topic, t.TopicID = new(topicName(e)), topicID(e.Topic)
+	t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
 	for i, leader := range leaders {
 		replicas := c.replicas
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {

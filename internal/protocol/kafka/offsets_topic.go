@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/topicname"
 )
 
 // The topic __consumer_offsets is not stored. A reader gets the differences between views of the metadata, in passes: the
@@ -42,7 +43,7 @@ func isOffsetsTopic(r *request, name string, id [16]byte) bool {
 	if id != [16]byte{} || name != metadata.OffsetsTopic {
 		return id == offsetsTopicID
 	}
-	_, err := r.conn.View().Topic(galgo.NamedID(homeStream), galgo.NamedID(name))
+	_, err := r.conn.View().Topic(galgo.NamedID(topicname.DefaultStream), galgo.NamedID(name))
 	return err != nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/topicname"
 )
 
 // The versions of Kafka's records in __consumer_offsets. The values have the last versions without tagged fields, which
@@ -96,7 +97,7 @@ func visibleGroupIn(view *metadata.View, who metadata.Actor, name string) visibl
 
 func kafkaNameIn(view *metadata.View, t *metadata.Topic) string {
 	stream, _ := view.Stream(galgo.NumericID(t.Stream))
-	return topicName(broker.Entry{Stream: stream, Topic: t})
+	return broker.Entry{Stream: stream, Topic: t}.FullName()
 }
 
 // offsets yields the commits in a topic, as Kafka clients see them.
@@ -200,7 +201,7 @@ func (g visibleGroup) groupRecord() records.Plain {
 
 // topicName is coordinator.Env.TopicName. A user who may see a group may use it in all topics that its members read.
 func (g visibleGroup) topicName(_ *coordinator.Member, id coordinator.TopicID) (string, bool) {
-	stream, topic := numbersOf(id)
+	stream, topic := topicname.Numbers(id)
 	if t, err := g.view.Topic(galgo.NumericID(stream), galgo.NumericID(topic)); err == nil && topicID(t) == id {
 		return kafkaNameIn(g.view, t), true
 	}

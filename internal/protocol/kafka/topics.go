@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/topicname"
 )
 
 // topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It checks that the user has
@@ -23,7 +24,7 @@ func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 		errorCode = kerr.InvalidTopicException.Code
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
 		errorCode = kerr.UnknownTopicID.Code
-	case code == galgo.CodeTopicIDNotFound && !isLegal(name):
+	case code == galgo.CodeTopicIDNotFound && !topicname.IsLegal(name):
 		errorCode = kerr.InvalidTopicException.Code
 	}
 	return e, errorCode
@@ -40,8 +41,8 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 		}
 		return e, code
 	}
-	if id, ok := idIn(name); ok {
-		if e, code := r.lookUpID(id); code != galgo.CodeOK || topicName(e) == name {
+	if id, ok := topicname.IDIn(name); ok {
+		if e, code := r.lookUpID(id); code != galgo.CodeOK || e.FullName() == name {
 			return e, code
 		}
 	}
@@ -49,7 +50,7 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 }
 
 func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
-	stream, topic := numbersOf(id)
+	stream, topic := topicname.Numbers(id)
 	e, code := broker.FindTopic(r.conn.View(), r.session, galgo.NumericID(stream), galgo.NumericID(topic))
 	if code == galgo.CodeOK && topicID(e.Topic) != id {
 		return broker.Entry{}, galgo.CodeTopicIDNotFound

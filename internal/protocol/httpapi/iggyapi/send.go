@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -58,7 +59,7 @@ func store(p *params, stream, topic galgo.Identifier) (httpapi.Stored, error) {
 	if p.err != nil {
 		return httpapi.Stored{}, p.err
 	}
-	stored, err := r.Send(stream, topic, func(uint32) []httpapi.Part { return []httpapi.Part{part} })
+	stored, err := r.Send(stream, topic, func(broker.Partitioner) []httpapi.Part { return []httpapi.Part{part} })
 	switch {
 	case err == nil:
 		return stored[0], nil

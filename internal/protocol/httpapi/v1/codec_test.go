@@ -30,7 +30,7 @@ func FuzzMessageComesBack(f *testing.F) {
 		m := galgo.Message{Payload: payload, UserHeaders: data[:min(len(data), galgo.ValueMax)], Timestamp: math.MaxUint64}
 		copy(m.ID[:], data)
 		if v := (galgo.Value{Kind: galgo.ValueKind(kind), Data: m.UserHeaders}); kind > 0 && len(data) > 0 {
-			if m.UserHeaders = codec.AppendField(codec.AppendField(nil, v), v); hasText(v) && string(e.text(v)) != v.String() {
+			if m.UserHeaders = codec.AppendField(codec.AppendField(nil, v), v); codec.HasText(v) && string(e.text(v)) != v.String() {
 				t.Fatalf("got %s, want %s", e.text(v), v)
 			}
 		}

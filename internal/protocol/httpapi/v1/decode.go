@@ -10,6 +10,7 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
+	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/record"
@@ -248,16 +249,16 @@ func (s *sending) decodeKey() ([]byte, error) {
 
 func (s *sending) decodePartition() (galgo.Partitioning, error) {
 	text, _ := s.raw()
-	if n, ok := parseUint128(text); ok && n.high == 0 && n.low < metadata.PartitionsMax {
-		return galgo.ToPartition(uint32(n.low)), nil
+	if n, ok := codec.ParseUint128(text); ok && n.High == 0 && n.Low < metadata.PartitionsMax {
+		return galgo.ToPartition(uint32(n.Low)), nil
 	}
 	return galgo.Partitioning{}, fmt.Errorf("want a whole number below %d", metadata.PartitionsMax)
 }
 
 func (s *sending) decodeID() (galgo.MessageID, error) {
 	text, _ := s.scalar()
-	if n, ok := parseUint128(text); ok {
-		return n.bytes(), nil
+	if n, ok := codec.ParseUint128(text); ok {
+		return n.Bytes(), nil
 	}
 	return galgo.MessageID{}, errors.New("want a decimal number below 2^128")
 }

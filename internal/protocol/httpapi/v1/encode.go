@@ -81,7 +81,7 @@ func (e *encoder) message(partition uint32, m *galgo.Message, s style) {
 	e.RawStr(`","sent_at":"`)
 	e.Raw(e.sent.of(m.Timestamp))
 	e.RawStr(`","id":"`)
-	e.Buf = uint128Of(m.ID).append(e.Buf)
+	e.Buf = codec.Uint128Of(m.ID).Append(e.Buf)
 	e.number(`","size":`, uint64(len(m.Payload)))
 	headers, key := record.CutKey(m.UserHeaders)
 	e.key(key)
@@ -112,7 +112,7 @@ func (e *encoder) headers(rest []byte) (ok bool) {
 	e.RawStr(`,"headers":[`)
 	for len(rest) > 0 {
 		var h galgo.Header
-		if h, rest, ok = codec.CutHeader(rest); !ok || !hasText(h.Key) || !hasText(h.Value) {
+		if h, rest, ok = codec.CutHeader(rest); !ok || !codec.HasText(h.Key) || !codec.HasText(h.Value) {
 			return false
 		}
 		e.RawStr(`{"key":`)
@@ -136,7 +136,7 @@ func (e *encoder) endArray() { e.Buf = append(bytes.TrimSuffix(e.Buf, []byte(","
 
 // text formats a value. The result is valid until the next use of the scratch buffer.
 func (e *encoder) text(v galgo.Value) []byte {
-	e.scratch = appendValue(e.scratch[:0], v)
+	e.scratch = codec.AppendValueText(e.scratch[:0], v)
 	return e.scratch
 }
 

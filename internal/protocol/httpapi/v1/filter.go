@@ -68,7 +68,7 @@ func (f *filter) selects(e *encoder, m *galgo.Message) bool {
 	}
 	return len(f.contains) == 0 || f.isIn(e, m.Payload) || anyHeader(m, func(h galgo.Header) bool {
 		var text [2 * galgo.ValueMax]byte
-		return f.isIn(e, appendValue(text[:0], h.Key)) || f.isIn(e, appendValue(text[:0], h.Value))
+		return f.isIn(e, codec.AppendValueText(text[:0], h.Key)) || f.isIn(e, codec.AppendValueText(text[:0], h.Value))
 	})
 }
 
@@ -79,7 +79,7 @@ func (f *filter) isIn(e *encoder, text []byte) bool {
 
 func anyHeader(m *galgo.Message, is func(galgo.Header) bool) bool {
 	for h, rest, ok := codec.CutHeader(m.UserHeaders); ok; h, rest, ok = codec.CutHeader(rest) {
-		if hasText(h.Key) && hasText(h.Value) && is(h) {
+		if codec.HasText(h.Key) && codec.HasText(h.Value) && is(h) {
 			return true
 		}
 	}

@@ -15,6 +15,8 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/broker"
+	"galgo/internal/codec"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/record"
 )
@@ -38,7 +40,9 @@ type outgoing struct {
 	to               galgo.Partitioning // the kind is 0 for any partition
 }
 
-func randomID() galgo.MessageID { return uint128{rand.Uint64(), rand.Uint64()}.bytes() }
+func randomID() galgo.MessageID {
+	return codec.Uint128{High: rand.Uint64(), Low: rand.Uint64()}.Bytes()
+}
 
 func (s *sending) add(m outgoing) error {
 	if len(s.messages) == messagesMax {
@@ -176,14 +180,14 @@ func (r *request) store(s *sending) error {
 		return httpapi.Invalid("", "the body has no message")
 	}
 	var out []sentPart
-	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitions uint32) (parts []httpapi.Part) {
+	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitioner broker.Partitioner) (parts []httpapi.Part) {
 		out = nil
-		split := s.split(partitions)
+		split := s.split(partitioner)
 		for _, id := range slices.Sorted(maps.Keys(split)) {
 			messages, to := split[id], galgo.ToPartition(id)
 			if id == anyPartition {
 				to = galgo.Balanced()
-			} else if id >= partitions {
+			} else if id >= partitioner.Partitions {
 				r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
 			}
 			out = append(out, sentPart{Count: len(messages)})
@@ -206,14 +210,14 @@ const anyPartition = math.MaxUint32
 
 // split groups the messages by partition. Messages without a partition join the first message that
 // has one, so that no partition gets two batches.
-func (s *sending) split(partitions uint32) map[uint32][]galgo.Message {
+func (s *sending) split(partitioner broker.Partitioner) map[uint32][]galgo.Message {
 	choose := func(to galgo.Partitioning, otherwise uint32) uint32 {
 		if s.to.Kind != 0 {
 			to = s.to
 		}
 		switch to.Kind {
 		case galgo.PartitioningKey:
-			return galgo.KeyPartition(to.Key, partitions)
+			return partitioner.Of(to.Key)
 		case galgo.PartitioningPartition:
 			return to.PartitionID
 		}

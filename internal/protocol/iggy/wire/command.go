@@ -88,6 +88,8 @@ const (
 
 	CommandGetTransfers    Command = 9010 // the progress of the node in catching up, as JSON
 	CommandSetTransferRate Command = 9011 // the rate limit of that; the response is that of CommandGetTransfers
+
+	CommandFindTopic Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
 )
 
 // Plane says which component orders and serves a command.
@@ -183,6 +185,7 @@ var commandTable = []commandInfo{
 	{CommandGetUncommitted, "consumer_group.uncommitted", OperationNonReplicated, PlaneLocal},
 	{CommandGetTransfers, "cluster.transfers", OperationNonReplicated, PlaneLocal},
 	{CommandSetTransferRate, "cluster.transfer_rate", OperationNonReplicated, PlaneLocal},
+	{CommandFindTopic, "topic.find", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

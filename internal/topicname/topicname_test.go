@@ -1,10 +1,8 @@
-package kafka
+package topicname
 
 import (
 	"testing"
 	"unicode/utf8"
-
-	"galgo/internal/broker"
 )
 
 // Each path has a name that leads back to it, so no two have the same; and no path has two names.
@@ -22,22 +20,27 @@ func FuzzNames(f *testing.F) {
 		{"my shop", "ä", "_x.my_20shop._c3_a4"},
 		{"_x", "a.b", "_x._5fx.a_2eb"},
 	} {
-		if got := nameOf(broker.Path{Stream: tt[0], Topic: tt[1]}); got != tt[2] {
+		if got := Join(tt[0], tt[1]); got != tt[2] {
 			f.Errorf("%q is named %q", tt, got)
 		}
 		f.Add(tt[0], tt[1], tt[2])
 	}
 	f.Add("a", "b", "_x.a.b")
 	f.Fuzz(func(t *testing.T, stream, topic, name string) {
-		if p, ok := pathOf(name); ok && nameOf(p) != name {
-			t.Errorf("%q has the names %q and %q", p, name, nameOf(p))
+		if s, p, ok := Split(name); ok && IsLegal(name) && Join(s, p) != name {
+			t.Errorf("%q in %q has the names %q and %q", p, s, name, Join(s, p))
 		}
-		p := broker.Path{Stream: stream, Topic: topic}
-		if stream == "" || topic == "" || !utf8.ValidString(stream+"/"+topic) || len(nameOf(p)) > nameMax {
+		if stream == "" || topic == "" || !utf8.ValidString(stream+"/"+topic) {
 			return
 		}
-		if back, ok := pathOf(nameOf(p)); !ok || back != p {
-			t.Errorf("%q is named %q, which leads to %q", p, nameOf(p), back)
+		if s, p, ok := Split(Join(stream, topic)); !ok || s != stream || p != topic {
+			t.Errorf("%q in %q is named %q, which leads to %q in %q", topic, stream, Join(stream, topic), p, s)
 		}
 	})
+}
+
+func TestNameAsPeopleTypeIt(t *testing.T) {
+	if stream, topic, ok := Split("my shop.Käufe.neu"); !ok || stream != "my shop" || topic != "Käufe.neu" {
+		t.Errorf("%q, %q, %t", stream, topic, ok)
+	}
 }

@@ -1,0 +1,62 @@
+package client
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/topicname"
+)
+
+// TopicRef has the names and ids of a topic, and what decides the partition of a key.
+type TopicRef struct {
+	Name       string        `json:"name"` // the full name, which Kafka's clients use too
+	Stream     string        `json:"stream"`
+	Topic      string        `json:"topic"`
+	StreamID   uint32        `json:"stream_id"`
+	TopicID    uint32        `json:"topic_id"`
+	Partitions uint32        `json:"partitions"`
+	KeyHash    galgo.KeyHash `json:"key_hash"`
+}
+
+// FindTopic finds a topic by its full name: "shop.orders" is the topic orders of the stream shop, and a name
+// without a dot is in the stream kafka. Any permission on the topic is enough. If the topic or its stream is
+// missing, the error has CodeTopicIDNotFound.
+func (c *Client) FindTopic(ctx context.Context, name string) (TopicRef, error) {
+	if stream, topic, ok := topicname.Split(name); ok {
+		return c.FindTopicIn(ctx, galgo.NamedID(stream), galgo.NamedID(topic))
+	}
+	if id, ok := topicname.IDIn(name); ok {
+		stream, topic := topicname.Numbers(id)
+		if ref, err := c.FindTopicIn(ctx, galgo.NumericID(stream), galgo.NumericID(topic)); err != nil || ref.Name == name {
+			return ref, err
+		}
+	}
+	return TopicRef{}, &Error{Call: "find topic", Err: galgo.Errorf(galgo.CodeTopicIDNotFound, "no topic has the name %.300q; want STREAM.TOPIC", name)}
+}
+
+// FindTopicIn is FindTopic for a topic that is given by identifiers.
+func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier) (TopicRef, error) {
+	call := describe("find topic", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return TopicRef{}, err
+	}
+	ref, err := query(ctx, c, call, wire.CommandFindTopic, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[TopicRef])
+	if !refused(err, galgo.CodeInvalidCommand) {
+		return ref, err
+	}
+	// Iggy and earlier releases lack that command, and need the permission to read the topic.
+	t, err := c.Topic(ctx, stream, topic)
+	if err != nil {
+		return TopicRef{}, err
+	}
+	ref = TopicRef{Stream: stream.Name, StreamID: stream.ID, Topic: t.Name, TopicID: t.ID, Partitions: t.PartitionsCount}
+	if s, err := c.Stream(ctx, stream); err == nil {
+		ref.Stream, ref.StreamID = s.Name, s.ID
+	} else if !refused(err, galgo.CodeUnauthorized) {
+		return TopicRef{}, err
+	}
+	ref.Name = topicname.Of(ref.Stream, ref.Topic, topicname.NewID(t.CreatedAt, ref.StreamID, ref.TopicID))
+	return ref, nil
+}
