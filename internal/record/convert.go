@@ -143,10 +143,11 @@ func Encode(buf []byte, r *galgo.Record) (galgo.Message, []byte, error) {
 // encrypted ones.
 func hasOpaqueHeaders(r *galgo.Record) bool {
 	return len(r.Headers) == 1 && r.Headers[0].Name == nameRaw && r.Headers[0].NameKind == galgo.KindRaw &&
-		r.Key == nil && !r.Tombstone && !isList(r.Headers[0].Value)
+		r.Key == nil && !r.Tombstone && !IsList(r.Headers[0].Value)
 }
 
-func isList(headers []byte) (ok bool) {
+// IsList reports whether user headers are a list of headers, which encrypted ones are not.
+func IsList(headers []byte) (ok bool) {
 	for ok = true; ok && len(headers) > 0; {
 		_, headers, ok = codec.CutHeader(headers)
 	}

@@ -119,7 +119,7 @@ func valueOf(data []byte) galgo.Value {
 // valid list.
 func AppendKeyed(b, headers, key []byte) []byte {
 	w := Writer{Bytes: append(b, headers...)}
-	if isList(headers) {
+	if IsList(headers) {
 		w.Key(key)
 	}
 	return w.Bytes

@@ -1,0 +1,106 @@
+package messageline
+
+import (
+	"encoding/hex"
+	"slices"
+	"unicode/utf8"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/record"
+	"galgo/internal/when"
+)
+
+// Printed is the older form of a line, for encoding/json. message poll and tail keep it, because scripts read their output.
+type Printed struct {
+	Partition uint32          `json:"partition_id"`
+	Offset    uint64          `json:"offset"`
+	Timestamp string          `json:"timestamp"`
+	Origin    string          `json:"origin_timestamp"`
+	ID        string          `json:"id"`
+	Length    int             `json:"length"`
+	Payload   PrintedBytes    `json:"payload"`
+	Headers   []PrintedHeader `json:"headers,omitempty"`
+	// Key is a PrintedBytes. It is absent if there is no key, except that a tombstone then has null.
+	Key          any    `json:"key,omitempty"`
+	Tombstone    bool   `json:"tombstone,omitempty"`
+	OriginMicros string `json:"origin_timestamp_us,omitempty"` // for a time that Origin cannot hold
+}
+
+// PrintedBytes has text if the bytes are UTF-8, and base64 if not.
+type PrintedBytes struct {
+	Text   string `json:"text,omitempty"`
+	Base64 []byte `json:"base64,omitempty"`
+}
+
+// PrintedHeader is a header of Printed. It does not keep the type of its key.
+type PrintedHeader struct {
+	Key      string  `json:"key"`
+	Kind     string  `json:"kind"`
+	Value    *string `json:"value"`
+	Verbatim bool    `json:"verbatim,omitempty"`
+}
+
+// undecodableName is the key of the only header of Printed if the user headers are not a list.
+const undecodableName = "(undecodable)"
+
+// PrintedOf returns the older form of a record, and of the message from which it was decoded.
+func PrintedOf(r *galgo.Record, m *galgo.Message) Printed {
+	id := m.ID
+	slices.Reverse(id[:]) // It is printed as the number that the protocol defines.
+	p := Printed{
+		Partition: r.Partition, Offset: r.Offset, Timestamp: when.Timestamp(m.ServerTimestamp), Origin: when.Timestamp(m.Timestamp),
+		ID: hex.EncodeToString(id[:]), Length: len(r.Value), Payload: printedBytesOf(r.Value), Tombstone: r.Tombstone,
+	}
+	if needsMicros(r.Time) {
+		p.OriginMicros = string(appendMicros(nil, r.Time))
+	} else if !r.Time.IsZero() {
+		p.Origin = string(appendDate(nil, r.Time))
+	}
+	if r.Key != nil {
+		p.Key = printedBytesOf(r.Key)
+	} else if r.Tombstone {
+		p.Key = (*PrintedBytes)(nil)
+	}
+	if !record.HaveText(r.Headers) {
+		others, _ := record.CutKey(m.UserHeaders)
+		p.Headers = storedHeaders(others)
+		return p
+	}
+	for i := range r.Headers {
+		p.Headers = append(p.Headers, printedHeaderOf(&r.Headers[i]))
+	}
+	return p
+}
+
+func printedBytesOf(b []byte) PrintedBytes {
+	if utf8.Valid(b) {
+		return PrintedBytes{Text: string(b)}
+	}
+	return PrintedBytes{Base64: b}
+}
+
+func printedHeaderOf(h *galgo.RecordHeader) PrintedHeader {
+	text := func(b []byte, kind galgo.ValueKind) string {
+		if kindOf(b, kind) == galgo.KindRaw {
+			return hex.EncodeToString(b)
+		}
+		return string(b)
+	}
+	p := PrintedHeader{Key: text([]byte(h.Name), h.NameKind), Kind: kindOf(h.Value, h.Kind).String(), Verbatim: isVerbatim(h)}
+	if h.Value != nil {
+		p.Value = new(text(h.Value, h.Kind))
+	}
+	return p
+}
+
+// storedHeaders prints user headers entry by entry, for those that only Iggy's protocol can send.
+func storedHeaders(stored []byte) (all []PrintedHeader) {
+	if !record.IsList(stored) {
+		return []PrintedHeader{{Key: undecodableName, Kind: galgo.KindRaw.String(), Value: new(hex.EncodeToString(stored))}}
+	}
+	for h, rest, ok := codec.CutHeader(stored); ok; h, rest, ok = codec.CutHeader(rest) {
+		all = append(all, PrintedHeader{Key: h.Key.String(), Kind: h.Value.Kind.String(), Value: new(h.Value.String())})
+	}
+	return all
+}
