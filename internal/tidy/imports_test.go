@@ -152,6 +152,8 @@ var table = map[string]row{
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
 	"internal/cli": {internal: own(server + "client bookmark freeport messageline node/... position record search sim verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
+	"internal/cli/input": {external: []string{jx, "golang.org/x/text"},
+		why: "it reads text, and knows neither messages nor commands"},
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
 	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
