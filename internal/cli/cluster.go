@@ -175,27 +175,41 @@ func (a *nodeStatus) took() string {
 // queryTimeout limits the login and the queries at one node.
 const queryTimeout = 5 * time.Second
 
-// queryNodes connects to all nodes concurrently, and calls query for each.
+// loginWait limits how long the queries wait for the login at the slowest node.
+const loginWait = time.Second
+
+// queryNodes connects to all nodes concurrently, and calls query for each. A login and a logout are operations of the
+// metadata. So the queries follow all logins and precede all logouts, or a node that responds early would seem to lag.
 func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Option, query func(context.Context, *client.Client, *nodeStatus) error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	options = append(options, client.WithRetryBudget(queryTimeout))
-	var all sync.WaitGroup
+	loggingIn, loggedIn := context.WithTimeout(ctx, loginWait)
+	var logins, queries, all sync.WaitGroup
+	logins.Add(len(statuses))
+	queries.Add(len(statuses))
 	for i := range statuses {
 		a := &statuses[i]
 		a.Groups = []replicaStatus{}
 		all.Go(func() {
 			c, err := client.Dial(ctx, a.Address, options...)
+			logins.Done()
 			if err != nil {
 				a.Error = a.whyNoLogin(err)
+				queries.Done()
 				return
 			}
 			defer c.Close()
+			<-loggingIn.Done()
 			if err := query(ctx, c, a); err != nil {
 				a.Error = oneLine(err)
 			}
+			queries.Done()
+			queries.Wait()
 		})
 	}
+	logins.Wait()
+	loggedIn()
 	all.Wait()
 }
 

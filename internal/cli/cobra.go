@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -61,8 +62,8 @@ func execute(ctx context.Context, e *env, args []string) error {
 		_ = writeUsage(c.OutOrStdout(), c)
 	})
 	err := root.ExecuteContext(ctx)
-	if isCobraUsage(err) {
-		return usagef("%v", err)
+	if isCobraUsage(err) && !errors.Is(err, errUsage) {
+		return flagError(err)
 	}
 	return err
 }
@@ -89,7 +90,9 @@ func build(c *command, e *env) *cobra.Command {
 	addFlags(cc.Flags(), e, c)
 	cc.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
 	for _, sub := range c.subs {
-		cc.AddCommand(build(sub, e))
+		built := build(sub, e)
+		built.Aliases = aliasesOf(sub, c)
+		cc.AddCommand(built)
 	}
 	if c.run == nil {
 		cc.Args = func(cc *cobra.Command, args []string) error {
@@ -97,7 +100,9 @@ func build(c *command, e *env) *cobra.Command {
 				return nil
 			}
 			hint := ""
-			if near := cc.SuggestionsFor(args[0]); len(near) > 0 {
+			if ours := commandHints[strings.TrimPrefix(cc.CommandPath()+" "+args[0], rootUse+" ")]; ours != "" {
+				hint = ": here that is " + ours
+			} else if near := cc.SuggestionsFor(args[0]); len(near) > 0 {
 				hint = ": did you mean " + strings.Join(near, " or ") + "?"
 			}
 			return usagef("unknown command %q for %q%s", args[0], cc.CommandPath(), hint)
@@ -105,15 +110,23 @@ func build(c *command, e *env) *cobra.Command {
 		cc.RunE = func(cc *cobra.Command, _ []string) error { return cc.Help() }
 		return cc
 	}
-	cc.Args = func(cc *cobra.Command, args []string) error { return c.args.check(cc.UseLine(), len(args)) }
+	cc.Args = func(cc *cobra.Command, args []string) error { return c.acceptedArgs().check(cc.UseLine(), len(args)) }
+	cc.ValidArgsFunction = e.completeTopicNames(c)
 	cc.RunE = func(cc *cobra.Command, args []string) error {
 		if err := e.globals.check(); err != nil {
 			return err
 		}
-		if err := e.resolvePaths(c, cc.Flags(), args); err != nil {
+		if err := e.resolvePaths(c, cc.Flags()); err != nil {
 			return err
 		}
-		return c.run(cc.Context(), e, args)
+		args, err := e.splitTopicArgument(cc.Context(), c, args)
+		if err != nil {
+			return err
+		}
+		if err := e.resolvePathArguments(c, args); err != nil {
+			return err
+		}
+		return e.explainMissingTopic(c.run(cc.Context(), e, args))
 	}
 	return cc
 }
@@ -167,6 +180,9 @@ func writeUsage(w io.Writer, c *cobra.Command) error {
 	use := c.UseLine() + " [flags]"
 	if c.HasAvailableSubCommands() {
 		use = c.CommandPath() + " COMMAND"
+	}
+	if splitsTopic(c.Use) {
+		use = strings.Replace(use, streamAndTopic, "STREAM.TOPIC", 1) + "\n  " + use
 	}
 	section("Usage", "  "+use)
 	if len(c.Aliases) > 0 {

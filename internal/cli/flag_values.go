@@ -18,6 +18,9 @@ func flagError(err error) error {
 			return usagef("--%s %q: want %s", invalid.GetFlag().Name, invalid.GetValue(), forms)
 		}
 	}
+	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok && hintForFlag(missing) != "" {
+		return withHint(usagef("%v", err), hintForFlag(missing))
+	}
 	return usagef("%v", err)
 }
 

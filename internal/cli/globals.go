@@ -202,6 +202,7 @@ func (e *env) credentials() (credentials, error) {
 		if password, err = e.promptPassword(username); err != nil {
 			return credentials{}, err
 		}
+		g.password = password // A command that connects twice asks once.
 	}
 	return credentials{username: username, password: password}, nil
 }

@@ -42,9 +42,13 @@ func manualPage(c *command, parent string, date time.Time) string {
 	if len(c.subs) > 0 {
 		use = path + " COMMAND"
 	}
+	synopsis := roffLine(use)
+	if splitsTopic(c.use) {
+		synopsis = roffLine(strings.Replace(use, streamAndTopic, "STREAM.TOPIC", 1)) + ".br\n" + synopsis
+	}
 	fmt.Fprintf(&b, ".TH %s 1 %s galgo\n.nh\n.ad l\n", strings.ToUpper(pageName(path)), date.UTC().Format(time.DateOnly))
 	section("NAME", roffLine(pageName(path)+" - "+c.short))
-	section("SYNOPSIS", roffLine(use))
+	section("SYNOPSIS", synopsis)
 	section("DESCRIPTION", roffText(orElse(c.long, c.short+".")))
 	section("ALIASES", roffText(strings.Join(c.aliases, ", ")))
 	section("COMMANDS", roffCommands(path+" ", c.subs))

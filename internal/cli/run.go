@@ -61,6 +61,7 @@ type env struct {
 	// ignoreLogin makes the command log in without the saved login.
 	ignoreLogin    bool
 	addressPrinted sync.Once // see printAddress
+	fullName       string    // of the topic, if an argument has given it; see splitTopicArgument
 	shorthandNotes []string  // see legacyShorthand
 }
 

@@ -10,7 +10,7 @@ import (
 
 func streamCommand() *command {
 	return &command{
-		use: "stream", aliases: []string{"s"}, short: "Streams", connects: true,
+		use: "stream", aliases: []string{"s", "streams"}, short: "Streams, which group topics", connects: true,
 		long: "Streams.\n\n" + identifierHelp,
 		subs: []*command{
 			{use: "create NAME", aliases: []string{"c"}, short: "Create a stream", args: exactly(1), connects: true, run: streamCreate},

@@ -2,22 +2,21 @@ package cli
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/codec"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/when"
 )
 
 func topicCommand() *command {
 	return &command{
-		use: "topic", aliases: []string{"t"}, short: "Topics of a stream", connects: true,
-		long: "Topics of a stream.\n\n" + identifierHelp,
+		use: "topic", aliases: []string{"t", "topics"}, short: "Create, list, change and delete topics", connects: true,
+		long: "Topics. The full name of a topic is that of its stream, a dot, and its own, such\nas shop.orders. Kafka's clients use the same name.\n\n" + identifierHelp,
 		subs: []*command{
 			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
-			{use: "list STREAM", aliases: []string{"l"}, short: "List the topics of a stream", args: exactly(1), connects: true, run: topicList},
+			{use: "list [STREAM]", aliases: []string{"l"}, short: "List all topics, or those of a stream", args: between(0, 1), connects: true, run: topicList},
 			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
 			destructive(&command{use: "delete STREAM TOPIC", aliases: []string{"d"}, short: "Delete a topic and everything in it", args: exactly(2)}, topicDelete),
 			destructive(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
@@ -25,102 +24,16 @@ func topicCommand() *command {
 	}
 }
 
-// topicSettings has the flags with the options of a topic.
-type topicSettings struct {
-	maxSize string
-	set     []string
-}
-
-func (s *topicSettings) register(fs *flagSet) {
-	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
-	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, any option that galgo options topic lists (repeat)")
-}
-
-// options returns the options that flags and arguments give. words is [COMPRESSION [EXPIRY...]].
-func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
-	var all []galgo.Header
-	add := func(key, value string) {
-		if value != "" {
-			all = append(all, galgo.Header{Key: galgo.StringValue(key), Value: optionValue(key, value)})
-		}
-	}
-	if len(words) > 0 {
-		add(galgo.OptionCompressionAlgorithm, words[0])
-		add(galgo.OptionMessageExpiry, strings.Join(words[1:], " "))
-	}
-	add(galgo.OptionMaxTopicSize, s.maxSize)
-	for _, assignment := range s.set {
-		o, err := parseOption(assignment)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, o)
-	}
-	return all, nil
-}
-
-func topicCreateCommand() *command {
-	var s topicSettings
-	return &command{
-		use: "create STREAM NAME PARTITIONS [COMPRESSION [EXPIRY...]]", aliases: []string{"c"},
-		short:    "Create a topic",
-		long:     "Create a topic. COMPRESSION is none or gzip; EXPIRY is the age at which messages are deleted, such as 7 days, or never.",
-		example:  "  galgo topic create orders events 3\n  galgo topic create orders audit 1 none 7 days --set durability=persisted\n  galgo topic create orders customers 3 --set compaction=true --set compaction_max_lag=1h",
-		args:     atLeast(3),
-		connects: true,
-		flags:    s.register,
-		run: func(ctx context.Context, e *env, args []string) error {
-			partitions, err := parseUint32("PARTITIONS", args[2])
-			if err != nil {
-				return err
-			}
-			options, err := s.options(args[3:])
-			if err != nil {
-				return err
-			}
-			return topicCreate(ctx, e, args[0], client.TopicSpec{Name: args[1], Partitions: partitions, Options: schema.WithFittingSegments(options)})
-		},
-	}
-}
-
-func topicCreate(ctx context.Context, e *env, in string, spec client.TopicSpec) error {
-	return e.inStream(ctx, in, func(ctx context.Context, c *client.Client, stream galgo.Identifier) error {
-		d, err := c.CreateTopic(ctx, stream, spec)
-		if err != nil {
-			return explainOptions(err, spec.Options, func(block codec.Options) error {
-				_, err := schema.ParseTopicOptions(block, spec.Partitions)
-				return err
-			})
-		}
-		return e.print(topicOf(d.Topic), topicTable(d.Topic))
-	})
-}
-
-func topicUpdateCommand() *command {
-	var s topicSettings
-	return &command{
-		use: "update STREAM TOPIC NAME [COMPRESSION [EXPIRY...]]", aliases: []string{"u"},
-		short:    "Rename a topic, or change its options",
-		long:     "Set the name of a topic, which may be its current name, and the given options. Other options do not change.",
-		args:     atLeast(3),
-		connects: true,
-		flags:    s.register,
-		run: func(ctx context.Context, e *env, args []string) error {
-			options, err := s.options(args[3:])
-			if err != nil {
-				return err
-			}
-			return e.onTopic(ctx, args, "Topic %s of stream %s is updated.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-				return explainOptions(c.UpdateTopic(ctx, stream, topic, args[2], options...), options, schema.CheckTopicUpdate)
-			})
-		},
-	}
+type namedTopic struct {
+	client.Topic
+	fullName string
 }
 
 type topic struct {
 	ID          uint32            `json:"id"`
 	CreatedAt   string            `json:"created_at"`
 	Name        string            `json:"name"`
+	FullName    string            `json:"full_name"`
 	Size        uint64            `json:"size_bytes"`
 	MaxSize     string            `json:"max_topic_size_bytes"`
 	Compression string            `json:"compression"`
@@ -132,9 +45,9 @@ type topic struct {
 	client.TopicRetention
 }
 
-func topicOf(t client.Topic) topic {
+func topicOf(t namedTopic) topic {
 	v := topic{
-		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, Size: t.Size, MaxSize: limitOf(t.MaxSize),
+		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: limitOf(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: durationOf(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
 		Options: make(map[string]string),
 	}
@@ -144,18 +57,36 @@ func topicOf(t client.Topic) topic {
 	return v
 }
 
-func topicTable(topics ...client.Topic) table {
+// topicTable has the full names only for people, because scripts rely on its columns.
+func topicTable(humanized bool, topics ...namedTopic) table {
 	t := table{{"ID", "Created", "Name", inBytes("Size"), inBytes("Max Topic Size"), "Compression", "Message Expiry", "Messages", "Partitions"}}
-	for _, v := range topics {
+	if humanized {
+		t[0] = append(t[0], "Full Name")
+	}
+	for i, v := range topics {
 		t.add(v.ID, dateCell(v.CreatedAt), v.Name, sizeCell(v.Size), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), numberCell(v.MessagesCount), v.PartitionsCount)
+		if humanized {
+			t[i+1] = append(t[i+1], v.fullName)
+		}
 	}
 	return t
 }
 
+func topicViews(topics []namedTopic) []topic {
+	all := make([]topic, len(topics))
+	for i := range topics {
+		all[i] = topicOf(topics[i])
+	}
+	return all
+}
+
 func topicList(ctx context.Context, e *env, args []string) error {
+	if len(args) == 0 {
+		return topicListAll(ctx, e)
+	}
 	return e.inStream(ctx, args[0], func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-		topics, err := c.Topics(ctx, id)
-		if err = requireComplete(err, topics...); err != nil {
+		topics, err := topicsIn(ctx, c, id)
+		if err != nil {
 			return err
 		}
 		if len(topics) == 0 { // the list is also empty for a missing stream
@@ -163,12 +94,57 @@ func topicList(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
-		all := make([]topic, len(topics))
-		for i := range topics {
-			all[i] = topicOf(topics[i])
-		}
-		return e.print(all, topicTable(topics...))
+		return e.print(topicViews(topics), topicTable(e.humanized(), topics...))
 	})
+}
+
+func topicListAll(ctx context.Context, e *env) error {
+	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		topics, err := allTopics(ctx, c)
+		if isDenied(err) {
+			return withHint(err, "galgo topic list STREAM needs only the permission to read the topics of that stream.")
+		} else if err != nil {
+			return err
+		}
+		t := table{{"Topic", "Partitions", "Messages", inBytes("Size"), "Message Expiry", inBytes("Max Topic Size")}}
+		for _, v := range topics {
+			t.add(v.fullName, v.PartitionsCount, numberCell(v.MessagesCount), sizeCell(v.Size), durationCell(v.MessageExpiry), limitCell(v.MaxSize))
+		}
+		return e.print(topicViews(topics), t)
+	})
+}
+
+// allTopics returns the topics of all streams, sorted by their full names.
+func allTopics(ctx context.Context, c *client.Client) (all []namedTopic, err error) {
+	streams, err := c.Streams(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range streams {
+		topics, err := topicsIn(ctx, c, galgo.NamedID(s.Name))
+		if err != nil && !isMissing(err) { // The stream may have been deleted meanwhile.
+			return nil, err
+		}
+		all = append(all, topics...)
+	}
+	slices.SortFunc(all, func(a, b namedTopic) int { return strings.Compare(a.fullName, b.fullName) })
+	return all, nil
+}
+
+func topicsIn(ctx context.Context, c *client.Client, stream galgo.Identifier) ([]namedTopic, error) {
+	topics, err := c.Topics(ctx, stream)
+	if err = requireComplete(err, topics...); err != nil {
+		return nil, err
+	}
+	named := make([]namedTopic, len(topics))
+	for i, t := range topics {
+		name, err := fullNameOf(ctx, c, stream, t)
+		if err != nil {
+			return nil, err
+		}
+		named[i] = namedTopic{t, name}
+	}
+	return named, nil
 }
 
 func topicGet(ctx context.Context, e *env, args []string) error {
@@ -177,7 +153,11 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		v := topicOf(d.Topic)
+		fullName, err := fullNameOf(ctx, c, stream, d.Topic)
+		if err != nil {
+			return err
+		}
+		v := topicOf(namedTopic{d.Topic, fullName})
 		v.Partitions = partitionsOf(d.Partitions)
 		v.TopicRetention, err = ignoreUnsupported(c.TopicRetention(ctx, stream, name))
 		if err != nil {
@@ -187,6 +167,9 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		t.add("ID", d.ID)
 		t.add("Created", dateCell(d.CreatedAt))
 		t.add("Name", d.Name)
+		if e.humanized() { // Scripts take the rows after a fixed number as options.
+			t.add("Full Name", fullName)
+		}
 		t.add(inBytes("Size"), sizeCell(d.Size))
 		t.add("Messages", numberCell(d.MessagesCount))
 		t.add("Partitions", d.PartitionsCount)

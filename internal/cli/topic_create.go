@@ -1,0 +1,245 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/codec"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/topicname"
+)
+
+// topicSettings has the flags with the options of a topic.
+type topicSettings struct {
+	retention, maxSize, keyHash, replicas string
+	compact                               bool
+	set                                   []string
+}
+
+func (s *topicSettings) register(fs *flagSet) {
+	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted, as 7d, "12 hours" or never`)
+	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
+	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
+	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
+	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, any option that galgo options topic lists (repeat)")
+	fs.StringVar(&s.replicas, "replicas", "", "")
+	_ = fs.MarkHidden("replicas") // It cannot fail, because the flag exists.
+	aliasFlags(fs, map[string]string{
+		"max-age": "retention", "expiry": "retention", "message-expiry": "retention",
+		"max-bytes": "max-topic-size", "max-size": "max-topic-size", "replication-factor": "replicas",
+	})
+}
+
+// options returns the options that flags and arguments give. words is [COMPRESSION] [EXPIRY...].
+func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
+	var all []galgo.Header
+	add := func(key, value string) {
+		if value != "" {
+			all = append(all, galgo.Header{Key: galgo.StringValue(key), Value: optionValue(key, value)})
+		}
+	}
+	if len(words) > 0 && !beginsExpiry(words[0]) {
+		add(galgo.OptionCompressionAlgorithm, words[0])
+		words = words[1:]
+	}
+	if len(words) > 0 && s.retention != "" {
+		return nil, usagef("EXPIRY and --retention exclude each other")
+	}
+	add(galgo.OptionMessageExpiry, orElse(s.retention, strings.Join(words, " ")))
+	add(galgo.OptionMaxTopicSize, s.maxSize)
+	add(galgo.OptionKeyHash, s.keyHash)
+	add(galgo.OptionReplicationFactor, s.replicas)
+	if s.compact {
+		add(galgo.OptionCompaction, "true")
+	}
+	for _, assignment := range s.set {
+		o, err := parseOption(assignment)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+// beginsExpiry tells an expiry from a compression. none is both, and has always been the compression.
+func beginsExpiry(word string) bool {
+	_, err := schema.ParseExpiry(word)
+	return word != "" && !strings.EqualFold(word, "none") && (err == nil || word == "never" || '0' <= word[0] && word[0] <= '9')
+}
+
+type topicCreation struct {
+	topicSettings
+	partitions  string
+	ifNotExists bool
+}
+
+func topicCreateCommand() *command {
+	var f topicCreation
+	return &command{
+		use: "create NAME [PARTITIONS] [COMPRESSION] [EXPIRY...]", aliases: []string{"c"}, short: "Create a topic",
+		long: `Create a topic. NAME is STREAM.TOPIC, such as shop.orders; a missing stream is
+created too. A name without a dot is in the stream kafka. A topic has one
+partition unless you give more, and the server's default retention.
+
+NAME may also be two arguments, STREAM TOPIC, of which the stream must exist.
+COMPRESSION is none or gzip, and EXPIRY is the same as --retention.`,
+		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --retention 7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
+		args:     atLeast(1),
+		connects: true,
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			fs.StringVar(&f.partitions, "partitions", "", "number of partitions (default 1)")
+			fs.BoolVar(&f.ifNotExists, "if-not-exists", false, "succeed, and change nothing, if the topic exists")
+		},
+		run: f.run,
+	}
+}
+
+func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err error) {
+	fullName := f.hasFullName(args)
+	if fullName {
+		stream, topic, ok := topicname.Split(args[0])
+		if !ok {
+			return usagef("NAME %q: want STREAM.TOPIC", args[0])
+		}
+		args = append([]string{stream, topic}, args[1:]...)
+	}
+	spec, err := f.spec(&e.globals, args[1], args[2:])
+	if err != nil {
+		return err
+	}
+	create := func(ctx context.Context, c *client.Client, stream galgo.Identifier) error {
+		return f.create(ctx, e, c, stream, spec)
+	}
+	if !fullName {
+		err = e.inStream(ctx, args[0], create)
+		if code, _ := galgo.CodeOf(err); code == galgo.CodeStreamIDNotFound {
+			return withHint(err, "galgo topic create "+args[0]+"."+args[1]+" creates the stream too.")
+		}
+		return err
+	}
+	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		stream := galgo.NamedID(args[0])
+		if err := create(ctx, c, stream); !isMissing(err) {
+			return err
+		}
+		if err := checkOptions(spec.Options, checkForNewTopic(spec)); err != nil { // A refused topic must leave no stream behind.
+			return explainOptions(err, spec.Options, checkForNewTopic(spec))
+		}
+		switch _, err := c.CreateStream(ctx, args[0]); {
+		case err == nil:
+			e.say("Stream %s is created.", args[0])
+		case exitOf(err) != ExitExists:
+			return err
+		}
+		return create(ctx, c, stream)
+	})
+}
+
+// hasFullName tells the two forms apart. The released one, STREAM TOPIC PARTITIONS, has a number in third place.
+func (f *topicCreation) hasFullName(args []string) bool {
+	return len(args) == 1 || isID(args[1]) && (len(args) == 2 || !isID(args[2])) || strings.Contains(args[0], ".") && (len(args) == 2 || !isID(args[2]))
+}
+
+// spec describes the topic. words is [PARTITIONS] [COMPRESSION] [EXPIRY...].
+func (f *topicCreation) spec(g *globals, name string, words []string) (spec client.TopicSpec, err error) {
+	partitions := f.partitions
+	if partitions == "" && len(words) > 0 && (isID(words[0]) || !beginsExpiry(words[0])) {
+		partitions, words = words[0], words[1:]
+	}
+	if partitions == "" {
+		if err := g.refuseNumberAsPassword("--partitions"); err != nil {
+			return spec, err
+		}
+	}
+	count, err := parseUint32("PARTITIONS", orElse(partitions, "1"))
+	if err != nil {
+		return spec, err
+	}
+	options, err := f.options(words)
+	return client.TopicSpec{Name: name, Partitions: count, Options: schema.WithFittingSegments(options)}, err
+}
+
+func checkForNewTopic(spec client.TopicSpec) func(codec.Options) error {
+	return func(block codec.Options) error {
+		_, err := schema.ParseTopicOptions(block, spec.Partitions)
+		return err
+	}
+}
+
+func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
+	d, err := c.CreateTopic(ctx, stream, spec)
+	if f.ifNotExists && exitOf(err) == ExitExists {
+		e.say("The topic exists already, and is not changed.")
+		d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name))
+	}
+	if err != nil {
+		return explainOptions(err, spec.Options, checkForNewTopic(spec))
+	}
+	name, err := fullNameOf(ctx, c, stream, d.Topic)
+	t := namedTopic{d.Topic, name}
+	return errors.Join(err, e.print(topicOf(t), topicTable(e.humanized(), t)))
+}
+
+func topicUpdateCommand() *command {
+	var s topicSettings
+	return &command{
+		use: "update STREAM TOPIC [NAME [COMPRESSION] [EXPIRY...]]", aliases: []string{"u", "alter-config"},
+		short:    "Change the options of a topic, or rename it",
+		long:     "Set the given options of a topic, and with NAME rename it within its stream. Other options do not change.",
+		example:  "  galgo topic update shop.orders --retention 30d\n  galgo topic update shop.orders shop.sales",
+		args:     atLeast(2),
+		connects: true,
+		flags:    s.register,
+		run: func(ctx context.Context, e *env, args []string) error {
+			options, err := s.options(args[min(3, len(args)):])
+			if err != nil {
+				return err
+			}
+			name, err := e.newTopicName(args)
+			if err != nil {
+				return err
+			}
+			if name == "" && len(options) == 0 {
+				return usagef("nothing to change: give an option such as --retention, or a new NAME")
+			}
+			return e.onTopic(ctx, args, "Topic %s of stream %s is updated.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+				if name == "" {
+					d, err := c.Topic(ctx, stream, topic)
+					if err != nil {
+						return err
+					}
+					name = d.Name
+				}
+				return explainOptions(c.UpdateTopic(ctx, stream, topic, name, options...), options, schema.CheckTopicUpdate)
+			})
+		},
+	}
+}
+
+// newTopicName returns the argument NAME of topic update, or "". After a full name it may be a full name too.
+func (e *env) newTopicName(args []string) (string, error) {
+	if len(args) < 3 {
+		return "", nil
+	}
+	name := args[2]
+	stream, topic, _ := topicname.Split(name)
+	_, notNumber := strconv.Atoi(name)
+	_, notExpiry := schema.ParseExpiry(name)
+	switch {
+	case e.fullName == "":
+		return name, nil
+	case notNumber == nil || notExpiry == nil || name == "never" || strings.Contains(name, "="):
+		return "", usagef("%q would be the new name of the topic: give options as flags, such as --retention or --set, or write the new name as STREAM.TOPIC", name)
+	case !strings.Contains(name, "."):
+		return name, nil
+	case nameArgument(stream) != args[0]:
+		return "", usagef("NAME %s: a topic cannot move to another stream; galgo topic export and import copy its messages", name)
+	}
+	return topic, nil
+}

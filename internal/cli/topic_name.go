@@ -1,0 +1,148 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/topicname"
+)
+
+// A command whose usage has the words STREAM TOPIC also takes the full name of a topic in their place. That name is
+// split before the command runs, so commands know only the two arguments.
+const streamAndTopic = "STREAM TOPIC"
+
+// topicIndex returns the index of the argument that begins to name a topic, or -1. It may be STREAM or a TOPIC alone.
+func (c *command) topicIndex() int {
+	names := strings.Fields(c.use)[1:]
+	i := slices.IndexFunc(names, func(name string) bool { return strings.TrimSuffix(name, "...") == "TOPIC" })
+	if i > 0 && names[i-1] == "STREAM" {
+		return i - 1
+	}
+	return i
+}
+
+func splitsTopic(use string) bool { return strings.Contains(use+" ", " "+streamAndTopic+" ") }
+
+// acceptedArgs is the number of arguments that the user may give.
+func (c *command) acceptedArgs() argRange {
+	if splitsTopic(c.use) {
+		return argRange{c.args.min - 1, c.args.max}
+	}
+	return c.args
+}
+
+// splitTopicArgument replaces a full name in args by a stream and a topic.
+func (e *env) splitTopicArgument(ctx context.Context, c *command, args []string) ([]string, error) {
+	if !splitsTopic(c.use) || len(args) == c.args.max {
+		return args, nil
+	}
+	i := c.topicIndex()
+	if len(args) >= c.args.min { // The count fits both forms.
+		if !strings.Contains(args[i], ".") {
+			return args, nil
+		}
+		if isStream, err := e.namesStream(ctx, args[i:]); err != nil || isStream {
+			return args, err
+		}
+	}
+	stream, topic, ok := topicname.Split(args[i])
+	if !ok {
+		err := e.with(ctx, func(ctx context.Context, c *client.Client) error {
+			ref, err := c.FindTopic(ctx, args[i])
+			stream, topic = ref.Stream, ref.Topic
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	e.fullName = args[i]
+	return slices.Concat(args[:i], []string{nameArgument(stream), nameArgument(topic)}, args[i+1:]), nil
+}
+
+// namesStream reports whether the first argument, which has a dot, is a stream. That reading goes first, because
+// scripts relied on it before there were full names.
+func (e *env) namesStream(ctx context.Context, args []string) (is bool, err error) {
+	stream, topic, err := parseStreamTopic(args)
+	if stream.Validate() != nil {
+		return false, nil
+	}
+	isTopic := err == nil
+	err = e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		_, err := c.Stream(ctx, stream)
+		if isDenied(err) && isTopic {
+			_, err = c.FindTopicIn(ctx, stream, topic)
+		}
+		is = err == nil
+		if isMissing(err) || isDenied(err) {
+			return nil
+		}
+		return err
+	})
+	return is, err
+}
+
+// nameArgument returns the argument that is read as this name, and never as an id.
+func nameArgument(name string) string {
+	if id, err := parseID("", name); err == nil && id != galgo.NamedID(name) {
+		return namePrefix + name
+	}
+	return name
+}
+
+// explainMissingTopic adds a hint if a name without a dot may have been meant otherwise than it was read.
+func (e *env) explainMissingTopic(err error) error {
+	code, _ := galgo.CodeOf(err)
+	if e.fullName != "" && !strings.Contains(e.fullName, ".") && (code == galgo.CodeStreamIDNotFound || code == galgo.CodeTopicIDNotFound) {
+		return withHint(err, "A name without a dot is a topic of the stream "+topicname.DefaultStream+". Write STREAM.TOPIC; galgo topic list shows the names.")
+	}
+	return err
+}
+
+// findTopic returns the topic that has a full name.
+func findTopic(ctx context.Context, c *client.Client, name string) (client.TopicRef, error) {
+	ref, err := c.FindTopic(ctx, name)
+	if isMissing(err) {
+		err = withHint(galgo.Errorf(galgo.CodeTopicIDNotFound, "there is no topic %s", name), "galgo topic list shows the topics, and galgo topic create "+name+" creates this one.")
+	}
+	return ref, err
+}
+
+// fullNameOf returns the full name of a topic of a stream. It asks the server only if the names do not tell.
+func fullNameOf(ctx context.Context, c *client.Client, stream galgo.Identifier, t client.Topic) (string, error) {
+	if name := topicname.Join(stream.Name, t.Name); stream.Kind != galgo.IdentifierNumeric && len(name) <= topicname.Max {
+		return name, nil
+	}
+	ref, err := c.FindTopicIn(ctx, stream, galgo.NumericID(t.ID))
+	return ref.Name, err
+}
+
+const completionTimeout = 2 * time.Second
+
+// completeTopicNames offers the full names of topics to a shell, for the argument that takes one.
+func (e *env) completeTopicNames(c *command) cobra.CompletionFunc {
+	return func(cc *cobra.Command, args []string, typed string) (names []string, _ cobra.ShellCompDirective) {
+		if i := c.topicIndex(); i < 0 || len(args) < i || len(args) > i && !strings.HasSuffix(c.use, "TOPIC...") {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		e.program.Stdin, e.globals.quiet = nil, true // A prompt for a password would hang the shell.
+		ctx, cancel := context.WithTimeout(cc.Context(), completionTimeout)
+		defer cancel()
+		_ = e.with(ctx, func(ctx context.Context, c *client.Client) error { // A shell has no place for an error.
+			all, err := allTopics(ctx, c)
+			for _, t := range all {
+				if strings.HasPrefix(t.fullName, typed) {
+					names = append(names, t.fullName)
+				}
+			}
+			return err
+		})
+		return names, cobra.ShellCompDirectiveNoFileComp
+	}
+}
