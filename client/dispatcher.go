@@ -249,7 +249,7 @@ func (d *dispatcher) result(k *call, a response) (response, error) {
 
 // newCall returns the call for a command; body may be nil.
 func (d *dispatcher) newCall(name string, command wire.Command, body schema.Body) *call {
-	frame := d.frames.get()[:wire.HeaderSize]
+	frame := d.frames.get(wire.HeaderSize)[:wire.HeaderSize]
 	if body != nil {
 		frame = body.Append(frame)
 	}
@@ -304,7 +304,7 @@ func (d *dispatcher) releaseAbandoned(k *call) {
 
 // newSend returns the call that stores messages, unmodified, in a partition.
 func (d *dispatcher) newSend(key topicKey, partition uint32, messages []galgo.Message) (*call, error) {
-	frame := d.frames.get()[:wire.HeaderSize]
+	frame := d.frames.get(2*wire.HeaderSize + batch.Size(messages))[:wire.HeaderSize]
 	target := galgo.ToPartition(partition)
 	frame = wire.AppendSendTarget(frame, key.stream, key.topic, target, uint32(len(messages)))
 	frame, err := batch.Append(frame, messages)
