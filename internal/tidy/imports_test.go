@@ -76,7 +76,7 @@ var table = map[string]row{
 		why: "it declares interfaces for what it needs from the node"},
 	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi"), external: []string{jx, "github.com/segmentio/asm"},
 		why: "messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
-	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi jsonscan messageline position observe/logging search when"), external: []string{jx},
+	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi jsonscan messageline position observe/logging search topicname when"), external: []string{jx},
 		why: "jx reads and writes messages without reflection, and keeps the bytes of a value"},
 	"internal/protocol/httpapi/mcp": {internal: own("protocol/httpapi"), external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
 		why: "the tools for assistants are a client of /v1, and do not know the broker"},

@@ -9,7 +9,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/messageline"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/search"
 )
 
 const (
@@ -69,8 +71,8 @@ func event(name string, data any) []byte {
 type messageFeed struct {
 	eventFeed
 	reader *fetch.Reader
-	filter *filter
-	style  style
+	filter *search.Filter
+	style  messageline.Style
 	wake   func()
 
 	out        *encoder  // during a step
@@ -119,21 +121,21 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 	} else {
 		f.Wake()
 	}
-	f.reader.Keep(cap(f.out.Buf) + cap(f.out.scratch))
+	f.reader.Keep(f.out.held())
 	return f.send(r, f.out.Buf)
 }
 
 func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
 	f.writeGaps() // before any id that is past the gaps
 	f.moved = true
-	if !f.filter.selects(f.out, m) {
+	if !f.out.selects(f.filter, partition, m) {
 		return true
 	}
 	if f.reader.Partitions() <= idPartitionsMax {
 		f.writeID()
 	}
 	f.out.RawStr("data: ")
-	f.out.message(partition, m, f.style)
+	f.out.message(m, f.style)
 	f.out.RawStr("\n\n")
 	return len(f.out.Buf) < 2*eventBytes
 }
@@ -145,7 +147,7 @@ func (f *messageFeed) writeID() {
 
 func (f *messageFeed) writePosition() {
 	f.writeID()
-	f.out.number("event: position\ndata: {\"remaining\":", f.reader.Remaining())
+	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.Remaining())
 	f.out.RawStr("}\n\n")
 	f.positionAt = time.Now()
 }

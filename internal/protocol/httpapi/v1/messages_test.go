@@ -84,7 +84,7 @@ func TestBadSendsNameTheirCauseAndStoreNothing(t *testing.T) {
 		`{"json":1,"headers":{}}`:              "want a list",
 		`{"json":1,"headers":[{"kye":1}]}`:     "kye",
 		`{"json":1,"key":"a","key_base64":""}`: "only one of",
-		`{"json":1,"headers":[{"key":"a"}]}`:   "0 bytes",
+		`{"json":1,"headers":[{"key":"a"}]}`:   "may be null",
 		`{"json":1,"headers":[{"key":"a","type":"int8","value":128}]}`:   "not a valid int8",
 		`{"json":1,"headers":[{"key":"a","type":"uint128","value":-1}]}`: "not a valid uint128",
 	} {

@@ -11,7 +11,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/messageline"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/search"
 )
 
 const (
@@ -25,8 +27,8 @@ const (
 	carriedMax = 64 << 10
 )
 
-func (r *request) style() style {
-	return style{r.query.Get("encoding"), r.number("preview", math.MaxUint64, 0, math.MaxUint64)}
+func (r *request) style() messageline.Style {
+	return messageline.Style{Encoding: messageline.Encoding(r.query.Get("encoding")), Truncate: r.query.Has("preview"), Preview: r.number("preview", 0, 0, math.MaxUint64)}
 }
 
 func (r *request) wait() time.Duration {
@@ -79,8 +81,8 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 type messagePage struct {
 	*encoder
 	reader    *fetch.Reader
-	filter    *filter
-	style     style
+	filter    *search.Filter
+	style     messageline.Style
 	limit     int
 	separator string
 	scanned   uint64
@@ -128,13 +130,13 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	if err := p.await(r, wait); err != nil {
 		return err
 	}
-	p.endArray()
+	p.EndArray()
 	p.RawStr(`,"gaps":[`)
 	for _, g := range p.gaps {
 		p.gap(g)
 		p.Comma()
 	}
-	p.endArray()
+	p.EndArray()
 	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.Remaining())
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
@@ -153,7 +155,7 @@ func (p *messagePage) await(r *request, wait time.Duration) error {
 		if err := p.fill(r); err != nil || p.count > 0 || len(p.gaps) > 0 || p.reader.Remaining() > 0 {
 			return err
 		}
-		p.Buf, p.scratch = append([]byte(nil), p.Buf...), nil // does not hold large pooled buffers while waiting
+		p.shrink() // so that a waiting reader holds no large buffers
 		p.reader.Keep(0)
 		p.reader.Watch(woken.Wake)
 		select {
@@ -177,7 +179,7 @@ func (p *messagePage) fill(r *request) error {
 			}
 			return p.reader.Read(r.Context(), uint32(p.limit-p.count), p.visit)
 		})
-		p.reader.Keep(cap(p.Buf) + cap(p.scratch))
+		p.reader.Keep(p.held())
 		p.gaps = append(p.gaps, p.reader.TakeGaps()...)
 		if err != nil || p.count == p.limit || p.reader.Remaining() == 0 || len(p.Buf) > carriedMax || p.scanned > 0 && time.Since(begun) > readTime {
 			return err
@@ -187,8 +189,8 @@ func (p *messagePage) fill(r *request) error {
 
 func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
 	p.scanned++
-	if p.filter.selects(p.encoder, m) {
-		p.message(partition, m, p.style)
+	if p.selects(p.filter, partition, m) {
+		p.message(m, p.style)
 		p.RawStr(p.separator)
 	}
 	return p.count < p.limit
@@ -197,7 +199,8 @@ func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
 func getMessage(r *request) error {
 	s := r.style()
 	return r.respondWithMessage(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
-		e.message(partition, m, s)
+		e.selects(nil, partition, m)
+		e.message(m, s)
 		e.RawStr("\n")
 	})
 }
@@ -239,6 +242,6 @@ func (r *request) respondWithMessage(contentType string, write func(*encoder, ui
 			return err
 		}
 	}
-	reader.Keep(cap(e.Buf))
+	reader.Keep(e.held())
 	return r.Bytes(http.StatusOK, contentType, e.Buf)
 }

@@ -15,6 +15,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/jsonscan"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/when"
@@ -163,8 +164,8 @@ func (r *request) decode(v any) error {
 	if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
 		return httpapi.JSONError(err)
 	}
-	if hasHalfPair(text) {
-		return httpapi.Invalid("", "the body %v", errHalfPair)
+	if jsonscan.HasHalfPair(text) {
+		return httpapi.Invalid("", "the body %v", jsonscan.ErrHalfPair)
 	}
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()

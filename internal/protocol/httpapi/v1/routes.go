@@ -43,7 +43,7 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) [
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
 	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
 	open.Open = true
-	return []httpapi.Route{
+	return withFullNames([]httpapi.Route{
 		uncounted(open),
 		a.route("GET /v1/me", read, getMe),
 		a.route("GET /v1/overview", read, getOverview),
@@ -78,7 +78,7 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) [
 		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
 		a.route("GET "+messagePath, poll, getMessage),
 		a.route("GET "+messagePath+"/payload", poll, getPayload),
-	}
+	})
 }
 
 func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error) httpapi.Route {

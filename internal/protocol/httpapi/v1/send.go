@@ -17,27 +17,26 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
+	"galgo/internal/messageline"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/record"
 )
 
 // messageCost is about what a message takes in memory besides its bytes: an outgoing, a galgo.Message and the header of its frame.
-const messageCost = 320
+const messageCost = 352
 
-// sending is the messages of a request. Their bytes are in the body or in the arena.
+// sending is the messages of a request. Their bytes are in the body or in the buffer of lines.
 type sending struct {
 	messages []outgoing
 	to       galgo.Partitioning // for all messages; the kind is 0 if each message has its own
-	arena    []byte
+	lines    messageline.Reader
 	parser   jx.Decoder
 }
 
 type outgoing struct {
-	id               galgo.MessageID
-	payload, headers []byte
-	key              []byte // nil: none
-	tombstone        bool
-	to               galgo.Partitioning // the kind is 0 for any partition
+	galgo.Message
+	timed bool               // otherwise it gets the time of the request
+	to    galgo.Partitioning // the kind is 0 for any partition
 }
 
 func randomID() galgo.MessageID {
@@ -104,13 +103,16 @@ func isLines(mediaType string) bool {
 }
 
 func sendPayloads(r *request) error {
-	headers := r.headers()
-	s, body, err := r.beginSend(len(headers))
+	w := r.headers()
+	headers := len(w.Bytes)
+	s, body, err := r.beginSend(headers)
 	if err != nil {
 		return err
 	}
-	keyed := record.AppendKeyed(nil, headers, s.to.Key)
-	add := func(payload []byte) error { return s.add(outgoing{id: randomID(), payload: payload, headers: keyed}) }
+	w.Key(s.to.Key)
+	add := func(payload []byte) error {
+		return s.add(outgoing{Message: galgo.Message{ID: randomID(), Payload: payload, UserHeaders: w.Bytes}})
+	}
 	switch kind := r.MediaType(); {
 	case len(body) == 0:
 	case kind == jsonType || isLines(kind):
@@ -123,28 +125,33 @@ func sendPayloads(r *request) error {
 	if err != nil {
 		return err
 	}
-	if limit := r.Server.Config.HTTP.MaxRequestSize; len(headers)*len(s.messages) > int(limit) {
+	if limit := r.Server.Config.HTTP.MaxRequestSize; headers*len(s.messages) > int(limit) {
 		return httpapi.Refuse(http.StatusRequestEntityTooLarge, "the headers of all messages are longer than http.max_request_size, %v", limit).Advise("send less at a time")
 	}
 	return r.store(s)
 }
 
 // headers returns the user headers given in the query, in the stored encoding.
-func (r *request) headers() (b []byte) {
-	for _, p := range r.pairs("header", "KEY=VALUE or KEY:TYPE=VALUE") {
-		key, name := p.key, galgo.KindString.String()
-		if at := strings.LastIndexByte(key, ':'); at >= 0 {
-			key, name = key[:at], key[at+1:]
+func (r *request) headers() (w record.Writer) {
+	for _, text := range r.query["header"] {
+		name, value, ok := strings.Cut(text, "=")
+		if !ok || name == "" {
+			r.refuse("header", "header is %q, want KEY=VALUE or KEY:TYPE=VALUE", text)
 		}
-		kind, err := parseKind([]byte(name))
+		h := messageline.Header{Name: []byte(name), Value: []byte(value), NameKind: galgo.KindString, Kind: galgo.KindString}
+		var err error
+		if at := strings.LastIndexByte(name, ':'); at >= 0 {
+			h.Kind, err = messageline.ParseKind(h.Name[at+1:])
+			h.Name = h.Name[:at]
+		}
 		if err == nil {
-			b, err = appendHeader(b, galgo.Value{Kind: galgo.KindString, Data: []byte(key)}, galgo.Value{Kind: kind, Data: []byte(p.value)})
+			err = h.Store(&w)
 		}
 		if err != nil {
-			r.refuse("header", "header %q: %v", p.key, err)
+			r.refuse("header", "header %q: %v", name, err)
 		}
 	}
-	return b
+	return w
 }
 
 func sendMessages(r *request) error {
@@ -156,7 +163,7 @@ func sendMessages(r *request) error {
 	if err != nil {
 		return err
 	}
-	s.arena = make([]byte, 0, len(body))
+	s.lines = messageline.Reader{Buf: make([]byte, 0, len(body)), Key: s.to.Key}
 	if err := s.eachValue(body, isLines(kind), func(value []byte) error {
 		s.parser.ResetBytes(value)
 		if kind == jsonType {
@@ -192,6 +199,9 @@ func (r *request) store(s *sending) error {
 			}
 			out = append(out, sentPart{Count: len(messages)})
 			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
+				if err := record.FitTimes(messages); err != nil {
+					return nil, httpapi.Invalid("sent_at", "%v", err).Advise("send them in separate requests")
+				}
 				return batch.Append(make([]byte, 0, batch.Size(messages)), messages)
 			}})
 		}
@@ -229,7 +239,10 @@ func (s *sending) split(partitioner broker.Partitioner) map[uint32][]galgo.Messa
 	for i := range s.messages {
 		m := &s.messages[i]
 		id := choose(m.to, rest)
-		split[id] = append(split[id], galgo.Message{ID: m.id, Payload: m.payload, UserHeaders: m.headers, Timestamp: now})
+		if !m.timed {
+			m.Timestamp = now
+		}
+		split[id] = append(split[id], m.Message)
 	}
 	return split
 }
