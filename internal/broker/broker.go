@@ -41,6 +41,7 @@ type Broker struct {
 	sharedLogin await.Signal // wakes the sessionReporter
 	warnings    warningLog
 	counters    Counters
+	rates       rateSamples
 	maintenance maintenance
 	snapshot    sync.Mutex // held while diagnostics are packed
 

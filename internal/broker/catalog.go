@@ -109,7 +109,7 @@ type Listing struct {
 	Of       Level
 	In       Path   // a stream or a topic; zero for all
 	After    Path   // the last entry of the previous page
-	Contains string // a substring of any name in the path, ignoring case
+	Contains string // a substring of any name in the path or of the full name of the topic, ignoring case
 	Page     int    // the number of entries for which memory is reserved
 }
 
@@ -123,10 +123,13 @@ func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
 	}
 	text := strings.ToLower(l.Contains)
 	has := func(name string) bool { return text == "" || strings.Contains(strings.ToLower(name), text) }
+	matches := func(e Entry) bool {
+		p := e.Path()
+		return has(p.Stream) || has(p.Topic) || has(p.Group) || e.Topic != nil && has(e.FullName())
+	}
 	return func(yield func(Entry) bool) {
 		l.walk(q.view, func(e Entry) bool {
-			p := e.Path()
-			return p == l.After || !q.sees(e) || !(has(p.Stream) || has(p.Topic) || has(p.Group)) || yield(e)
+			return e.Path() == l.After || !q.sees(e) || !matches(e) || yield(e)
 		})
 	}, galgo.CodeOK
 }
@@ -227,4 +230,16 @@ func (b *Broker) activity(partitions iter.Seq[*metadata.Partition]) (sum uint64)
 		sum += f.Applied
 	}
 	return sum
+}
+
+// FindPartition returns the topic and the id of the partition that a consensus group replicates, if the session may see
+// the topic.
+func (q *Query) FindPartition(group uint64) (e Entry, id uint32, ok bool) {
+	p, ok := q.view.PartitionOf(group)
+	if !ok {
+		return e, 0, false
+	}
+	e.Stream, _ = q.view.Stream(galgo.NumericID(p.Stream))
+	e.Topic, _ = fetch.FindTopic(q.view, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+	return e, p.ID, q.sees(e)
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/broker"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
@@ -54,6 +55,7 @@ type cluster struct {
 	engine  atomic.Pointer[engine.Engine]
 	router  atomic.Pointer[router.Router]
 	monitor atomic.Pointer[connectivity.Monitor]
+	broker  atomic.Pointer[broker.Broker]
 
 	mu       sync.Mutex
 	reported []bool        // Which peers were last logged as connected.
@@ -411,6 +413,8 @@ func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if subject == peer.SubjectProbe {
 		answer(c.handleProbe(from))
+	} else if subject == router.SubjectLoad {
+		c.reportLoad(answer)
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
 	} else {

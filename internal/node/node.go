@@ -174,6 +174,8 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.cluster.watch(work); return nil })
 	loops.Go(func() error { n.scrub(work); return nil })
+	n.broker.SampleRates()
+	loops.Go(func() error { every(work, broker.RateInterval, n.broker.SampleRates); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
 	return queues, loops

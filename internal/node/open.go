@@ -128,10 +128,13 @@ func (n *Node) makeBroker() error {
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		Encrypted:         n.cfg.System.Encryption.Enabled,
-		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
+		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(), PeerLoad: n.cluster.peerLoad,
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
 	}, n.backend)
+	if n.cluster != nil {
+		n.cluster.broker.Store(n.broker)
+	}
 	n.iggy = iggy.New(iggy.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,
 		InflightSends: l.RequestsPerConnection, InflightBytes: int64(l.BytesPerConnection),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,8 @@ type Warning struct {
 	Details string    // The attributes of the latest record.
 	Time    time.Time // The time of the latest record.
 	Count   uint64
+	// Numbers has those attributes of the latest record that are unsigned integers, such as the id of a consensus group.
+	Numbers map[string]uint64
 }
 
 // Recent keeps the warnings and errors of the last hour. Records with the same message share one
@@ -104,11 +107,15 @@ func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
 	if strings.Contains(record.Message, h.secret) {
 		return nil
 	}
+	numbers := map[string]uint64{}
 	for a := range record.Attrs {
 		h.note(a)
+		if v := reflect.ValueOf(a.Value.Any()); v.CanUint() { // slog does not recognise named integer types.
+			numbers[a.Key] = v.Uint()
+		}
 	}
 	cut := func(text string) string { return fmt.Sprintf("%.*s", recentTextMax, strings.TrimSpace(text)) }
-	h.to.add(Warning{Level: record.Level, Message: cut(record.Message), Details: cut(h.details), Time: record.Time})
+	h.to.add(Warning{Level: record.Level, Message: cut(record.Message), Details: cut(h.details), Time: record.Time, Numbers: numbers})
 	return nil
 }
 

@@ -14,7 +14,7 @@ import (
 
 func TestCorruptionIsAProblem(t *testing.T) {
 	var o overview
-	o.addWarning(&logging.Warning{Level: slog.LevelWarn, Message: "cannot read messages for a poll"})
+	o.addWarning(logging.Warning{Level: slog.LevelWarn, Message: "cannot read messages for a poll"}, subject{})
 	if len(o.Problems) != 1 || !strings.Contains(o.Problems[0].Next, "galgo verify") {
 		t.Errorf("got %+v", o.Problems)
 	}

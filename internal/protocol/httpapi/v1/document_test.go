@@ -26,6 +26,7 @@ type operation struct {
 // bodies are good ones, by operation.
 var bodies = map[string]string{
 	"createStream": `{"name":"n"}`, "createTopic": `{"name":"n"}`, "createGroup": `{"name":"n"}`, "stepDown": `{"node":"n"}`,
+	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"galgo"
@@ -14,6 +15,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
 	"galgo/internal/observe/logging"
+	"galgo/internal/topicname"
 )
 
 // Thresholds for reporting a problem.
@@ -30,16 +32,23 @@ const (
 )
 
 type overview struct {
-	Time      timestamp         `json:"time"`
-	StartedAt timestamp         `json:"started_at"`
-	Problems  []problem         `json:"problems"`
-	Cluster   cluster           `json:"cluster"`
-	Disk      map[string]uint64 `json:"disk"`
-	Memory    map[string]uint64 `json:"memory"`
-	Totals    map[string]any    `json:"totals"`
-	Traffic   map[string]string `json:"traffic"`
-	Behind    []group           `json:"groups_behind"`
-	Log       []logEntry        `json:"log"`
+	Time      timestamp      `json:"time"`
+	StartedAt timestamp      `json:"started_at"`
+	Problems  []problem      `json:"problems"`
+	Cluster   cluster        `json:"cluster"`
+	Disk      diskLoad       `json:"disk"`
+	Memory    ownMemory      `json:"memory"`
+	Totals    map[string]any `json:"totals"`
+	Traffic   traffic        `json:"traffic"`
+	Behind    []group        `json:"groups_behind"`
+	Log       []logEntry     `json:"log"`
+
+	self string // the name of this node
+}
+
+type ownMemory struct {
+	memoryLoad
+	Budget uint64 `json:"budget"`
 }
 
 type problem struct {
@@ -47,6 +56,7 @@ type problem struct {
 	Code     string `json:"code"`
 	Reason   string `json:"reason"`
 	Next     string `json:"next"`
+	subject
 }
 
 type logEntry struct {
@@ -56,9 +66,10 @@ type logEntry struct {
 	Count    uint64    `json:"count"`
 	Time     timestamp `json:"time"`
 	Next     string    `json:"next"`
+	subject
 }
 
-// getOverview contacts no other node, because it is needed most when none responds.
+// getOverview depends on no other node, because it is needed most when none responds.
 func getOverview(r *request) error {
 	c, err := r.cluster()
 	if err != nil {
@@ -69,89 +80,84 @@ func getOverview(r *request) error {
 	q := r.Conn.QueryNode(ctx, r.Session)
 	defer q.Done()
 	s, code := q.Stats()
+	membership := r.Conn.Cluster()
+	loads, loaded := q.Loads(membership)
 	groups, listed := q.List(broker.Listing{Of: broker.LevelGroup})
-	if code = cmp.Or(code, listed); code != galgo.CodeOK {
+	if code = cmp.Or(code, loaded, listed); code != galgo.CodeOK {
 		return r.Refusal(code)
 	}
-	t := r.Server.Broker.Counters().Totals()
+	for i, l := range loads {
+		c.Nodes[i].Load = loadOf(l)
+	}
+	self := c.Nodes[membership.Self]
 	o := overview{
-		Time: timestamp(time.Now().UnixMicro()), StartedAt: timestamp(s.StartTime), Cluster: c, Problems: []problem{}, Log: []logEntry{},
-		Disk:   map[string]uint64{"free": s.FreeDiskSpace, "total": s.TotalDiskSpace},
-		Memory: map[string]uint64{"process": s.MemoryUsage, "available": s.AvailableMemory, "total": s.TotalMemory, "budget": uint64(r.Server.Config.System.MemoryBudget)},
+		Time: timestamp(time.Now().UnixMicro()), StartedAt: self.Load.StartedAt, Cluster: c, Problems: []problem{}, Log: []logEntry{},
+		Disk: self.Load.Disk, Memory: ownMemory{self.Load.Memory, uint64(r.Server.Config.System.MemoryBudget)}, Traffic: self.Load.Traffic,
 		Totals: map[string]any{
 			"streams": s.StreamsCount, "topics": s.TopicsCount, "partitions": s.PartitionsCount, "groups": s.ConsumerGroupsCount,
 			"messages": s.MessagesCount, "size": s.MessagesSize, "clients": s.ClientsCount,
 		},
-		Traffic: map[string]string{
-			"messages_in": fmt.Sprint(t.MessagesIn), "messages_out": fmt.Sprint(t.MessagesOut), "bytes_in": fmt.Sprint(t.BytesIn), "bytes_out": fmt.Sprint(t.BytesOut),
-		},
 		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
+		self:   self.Name,
 	}
 	o.checkLimits(r.Server.Broker.Limits().Read())
 	o.checkHolds(q, r.Server.Broker.HeldTopics(ctx))
-	o.findProblems(&s, r.warnings.Warnings())
+	for _, w := range r.warnings.Warnings() {
+		o.addWarning(withNames(q, membership.Nodes, w))
+	}
+	o.findProblems()
 	return r.JSON(http.StatusOK, o)
 }
 
-// findProblems collects the problems, errors first.
-func (o *overview) findProblems(s *backend.Stats, warnings []logging.Warning) {
+// findProblems adds the problems of the cluster and the groups, and puts errors first.
+func (o *overview) findProblems() {
 	o.checkCluster()
-	o.checkHost(s)
+	for _, n := range o.Cluster.Nodes {
+		if n.Load != nil {
+			o.checkLoad(n.Name, n.Load)
+		}
+	}
 	for _, g := range o.Behind {
 		o.checkGroup(&g)
-	}
-	for _, w := range warnings {
-		o.addWarning(&w)
 	}
 	slices.SortStableFunc(o.Problems, func(a, b problem) int { return cmp.Compare(a.Severity, b.Severity) })
 }
 
-func (o *overview) report(severity, code, reason, next string) {
-	o.Problems = append(o.Problems, problem{severity, code, reason, next})
+func (o *overview) report(severity, code string, about subject, reason, next string) {
+	o.Problems = append(o.Problems, problem{severity, code, reason, next, about})
 }
 
 func (o *overview) checkCluster() {
-	c := &o.Cluster
+	c, self := &o.Cluster, subject{Node: o.self}
 	if !c.Quorum {
-		o.report(severityError, "no_quorum", "this node has no quorum or no leader: nothing can be sent or changed through it", "start the nodes that are down, and check the network between the nodes")
+		o.report(severityError, "no_quorum", self, fmt.Sprintf("node %q has no quorum or no leader: nothing can be sent or changed through it", o.self), "start the nodes that are down, and check the network between the nodes")
 	} else if c.Leaderless > 0 {
-		o.report(severityError, "partitions_leaderless", fmt.Sprint("partitions without a leader: ", c.Leaderless), "if it lasts more than seconds: galgo cluster status --groups --unwell")
+		o.report(severityError, "partitions_leaderless", c.leaderless, fmt.Sprint("partitions without a leader: ", c.Leaderless, c.leaderless.inTopics()), "if it lasts more than seconds: galgo cluster status --groups --unwell")
 	}
 	for _, n := range c.Nodes {
+		about := subject{Node: n.Name}
 		if n.Status != statusNames[backend.NodeHealthy] {
-			o.report(severityWarning, "node_"+n.Status, fmt.Sprintf("node %q is %s", n.Name, n.Status), "check its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
+			o.report(severityWarning, "node_"+n.Status, about, fmt.Sprintf("node %q is %s", n.Name, n.Status), "check its process, its log and the network to "+n.Address+"; stop no other node meanwhile")
 		} else if n.CatchingUp && !n.Answering { // partitions_behind says more about this node.
-			o.report(severityWarning, "node_catching_up", fmt.Sprintf("node %q is catching up, so some partitions lack a copy", n.Name), "wait, and stop no other node meanwhile; galgo cluster status shows the progress")
+			o.report(severityWarning, "node_catching_up", about, fmt.Sprintf("node %q is catching up, so some partitions lack a copy", n.Name), "wait, and stop no other node meanwhile; galgo cluster status shows the progress")
 		}
 	}
 	if waiting := c.Damage.Waiting; len(waiting) > 0 {
-		o.report(severityError, "damage_waiting", fmt.Sprint("corrupt files or states on this node that are not repaired: ", len(waiting)), "galgo cluster status names them, and what to do")
+		o.report(severityError, "damage_waiting", self, fmt.Sprintf("corrupt files or states on node %q that are not repaired: %d", o.self, len(waiting)), "galgo cluster status names them, and what to do")
 	}
 	if n := c.Transfers.NoSpace; n > 0 {
-		o.report(severityError, "transfer_without_space", fmt.Sprint("partitions that this node has no room to catch up in: ", n), "free disk space, or lower the retention of their topics; the log names them")
+		o.report(severityError, "transfer_without_space", self, fmt.Sprintf("partitions that node %q has no room to catch up in: %d", o.self, n), "free disk space, or lower the retention of their topics; the log names them")
 	}
 	if c.Quorum && c.Behind > 0 {
-		o.report(severityWarning, "partitions_behind", fmt.Sprint("partitions in which this node is catching up: ", c.Behind), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
-	}
-}
-
-func (o *overview) checkHost(s *backend.Stats) {
-	if free := 100 * s.FreeDiskSpace; free < diskLowPercent*s.TotalDiskSpace {
-		severity := severityWarning
-		if free < diskFullPercent*s.TotalDiskSpace {
-			severity = severityError
-		}
-		o.report(severity, "disk_low", fmt.Sprintf("%d %% of the disk is free; when it is full, the node refuses new messages", free/s.TotalDiskSpace), "enlarge it, purge topics, or set their message_expiry or max_topic_size")
-	}
-	if free := 100 * s.AvailableMemory; free < memoryPercent*s.TotalMemory {
-		o.report(severityWarning, "memory_low", fmt.Sprintf("%d %% of the memory of the machine or container is available", free/s.TotalMemory), "lower system.memory_budget, give the container more, or move other programs away")
+		about := subject{Node: o.self, Topics: c.behind.Topics}
+		o.report(severityWarning, "partitions_behind", about, fmt.Sprintf("partitions in which node %q is catching up: %d%s", o.self, c.Behind, about.inTopics()), "wait, and stop no other node meanwhile; galgo cluster status --groups --unwell shows them")
 	}
 }
 
 func (o *overview) checkLimits(limits []limits.Limit) {
 	for _, l := range limits {
 		if l.NearlyReached() {
-			o.report(severityWarning, "limit_nearly_reached", fmt.Sprintf("the limit %s is at %d of %d", l.Name, l.Used, l.Max), limitAdvice)
+			o.report(severityWarning, "limit_nearly_reached", subject{Node: o.self}, fmt.Sprintf("the limit %s is at %d of %d", l.Name, l.Used, l.Max), limitAdvice)
 		}
 	}
 }
@@ -164,17 +170,36 @@ func (o *overview) checkGroup(g *group) {
 	if g.MemberCount == 0 {
 		next = "it has no members: start them, or delete the group if nobody needs it"
 	}
-	o.report(severityWarning, "group_behind", fmt.Sprintf("group %q of topic %q of stream %q is %v behind", g.Name, g.Topic, g.Stream, time.Duration(*g.Seconds)*time.Second), next)
+	about := subject{Topics: []topicRef{{g.Stream, g.Topic, topicname.Join(g.Stream, g.Topic)}}, Group: g.Name}
+	o.report(severityWarning, "group_behind", about, fmt.Sprintf("group %q of topic %q is %v behind", g.Name, about.Topics[0].FullName, time.Duration(*g.Seconds)*time.Second), next)
+}
+
+// replicaKeys are the attributes of log records that have the id of a replica.
+var replicaKeys = []string{"its primary", "primary", "replica"}
+
+// withNames returns a log message in which nodes have their names, and the partition that it is about.
+func withNames(q *broker.Query, nodes []backend.Node, w logging.Warning) (logging.Warning, subject) {
+	for _, key := range replicaKeys {
+		id, has := w.Numbers[key]
+		at := slices.IndexFunc(nodes, func(n backend.Node) bool { return uint64(n.Replica) == id })
+		if has && at >= 0 {
+			w.Details = strings.Replace(w.Details, fmt.Sprint(key, "=", id), key+"="+nodes[at].Name, 1)
+		}
+	}
+	if group, has := w.Numbers["group"]; has && group == 0 {
+		w.Details = strings.Replace(w.Details, "group=0", "group=metadata", 1)
+	}
+	return w, aboutConsensusGroup(q, w.Numbers["group"])
 }
 
 // addWarning lists a log message. Most warnings do not count as problems, because any client can
 // cause one.
-func (o *overview) addWarning(w *logging.Warning) {
-	a := adviceOn(w)
-	e := logEntry{severityWarning, w.Message, w.Details, w.Count, timestamp(w.Time.UnixMicro()), a.next}
+func (o *overview) addWarning(w logging.Warning, about subject) {
+	a := adviceOn(&w)
+	e := logEntry{severityWarning, w.Message, w.Details, w.Count, timestamp(w.Time.UnixMicro()), a.next, about}
 	if w.Level >= slog.LevelError || a.severe {
-		e.Severity = severityError
-		o.report(severityError, "logged_error", w.Message, e.Next)
+		e.Severity, about.Node = severityError, o.self
+		o.report(severityError, "logged_error", about, w.Message, e.Next)
 	}
 	o.Log = append(o.Log, e)
 }

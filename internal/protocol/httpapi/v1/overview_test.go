@@ -2,6 +2,7 @@ package v1
 
 import (
 	"log/slog"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -12,18 +13,21 @@ import (
 
 func TestProblems(t *testing.T) {
 	well := overview{Cluster: cluster{Quorum: true, Nodes: []node{{Status: "healthy"}}}, Behind: []group{{}, {lag: lag{Seconds: new(int64(299))}}}}
-	if well.findProblems(&backend.Stats{}, []logging.Warning{{Level: slog.LevelWarn}}); len(well.Problems) > 0 || len(well.Log) != 1 {
+	well.addWarning(logging.Warning{Level: slog.LevelWarn}, subject{})
+	if well.findProblems(); len(well.Problems) > 0 || len(well.Log) != 1 {
 		t.Errorf("got %+v, want no problem and one record", well)
 	}
 	ill := overview{Cluster: cluster{Quorum: true, Leaderless: 1, Behind: 1, Nodes: []node{{Status: "starting"}, {Status: "healthy", CatchingUp: true}}}, Behind: []group{{lag: lagOf(true, 1, 1)}}}
-	ill.findProblems(&backend.Stats{FreeDiskSpace: 2, TotalDiskSpace: 100, AvailableMemory: 4, TotalMemory: 100}, []logging.Warning{{Level: slog.LevelError}})
+	ill.Cluster.Nodes[1].Load = loadOf(&backend.Load{DiskFree: 2, DiskTotal: 100, MemoryAvailable: 4, MemoryTotal: 100})
+	ill.addWarning(logging.Warning{Level: slog.LevelError}, subject{})
+	ill.findProblems()
 	var got []string
 	for _, p := range ill.Problems {
 		if got = append(got, p.Code); p.Next == "" {
 			t.Errorf("%s has no next step", p.Code)
 		}
 	}
-	if want := []string{"partitions_leaderless", "disk_low", "logged_error", "node_starting", "node_catching_up", "partitions_behind", "memory_low", "group_behind"}; !slices.Equal(got, want) {
+	if want := []string{"logged_error", "partitions_leaderless", "disk_low", "node_starting", "node_catching_up", "partitions_behind", "memory_low", "group_behind"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -31,7 +35,7 @@ func TestProblems(t *testing.T) {
 func TestLimitThatIsNearlyReachedIsAProblem(t *testing.T) {
 	var o overview
 	o.checkLimits([]limits.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
-	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice}}; !slices.Equal(o.Problems, want) {
+	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice, subject{}}}; !reflect.DeepEqual(o.Problems, want) {
 		t.Errorf("got %v, want %v", o.Problems, want)
 	}
 }

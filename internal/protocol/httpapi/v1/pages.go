@@ -1,10 +1,12 @@
 package v1
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"iter"
 	"net/http"
+	"slices"
 
 	"galgo/internal/broker"
 )
@@ -17,7 +19,7 @@ const (
 // pageCursor is the last row of a page. It stays valid when rows are added or deleted.
 type pageCursor struct {
 	broker.Path
-	Lag uint64 `json:",omitempty"`
+	Lag uint64 `json:",omitempty"` // or whatever else the list is ranked by
 }
 
 func (c pageCursor) MarshalText() ([]byte, error) {
@@ -73,4 +75,36 @@ func list[T any](r *request, member string, of broker.Level, row func(*broker.Qu
 		rows, p.after.Path = append(rows, row(p.Query, e)), e.Path()
 	}
 	return r.JSON(http.StatusOK, map[string]any{member: rows})
+}
+
+// listRanked responds with one page, the highest rank first. It ranks every entry, but builds only the rows of the page.
+func listRanked[T any](r *request, member string, of broker.Level, row func(*broker.Query, broker.Entry) T, rank func(*broker.Query, broker.Entry) uint64) error {
+	p, err := r.page(of, true)
+	if err != nil {
+		return err
+	}
+	type ranked struct {
+		broker.Entry
+		place pageCursor
+	}
+	var top []ranked // with one entry beyond the page, which shows that there is another
+	for e := range p.entries {
+		place := pageCursor{e.Path(), rank(p.Query, e)}
+		at, _ := slices.BinarySearchFunc(top, place, func(t ranked, c pageCursor) int { return byRank(t.place, c) })
+		if at <= p.limit && (p.after == pageCursor{} || byRank(place, p.after) > 0) {
+			top = slices.Insert(top[:min(len(top), p.limit)], at, ranked{e, place})
+		}
+	}
+	rows := []T{}
+	for _, t := range top[:min(len(top), p.limit)] {
+		rows = append(rows, row(p.Query, t.Entry))
+	}
+	if len(top) > p.limit {
+		return r.JSON(http.StatusOK, map[string]any{member: rows, "cursor": top[p.limit-1].place})
+	}
+	return r.JSON(http.StatusOK, map[string]any{member: rows})
+}
+
+func byRank(a, b pageCursor) int {
+	return cmp.Or(cmp.Compare(b.Lag, a.Lag), cmp.Compare(a.Stream, b.Stream), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
 }

@@ -20,7 +20,8 @@ func (o *overview) checkHolds(q *broker.Query, all []broker.HeldTopic) {
 		}
 		shown++
 		first := t.Holders[0]
-		reason := fmt.Sprintf("%s %q keeps %d bytes of topic %q of stream %q beyond its retention", first.Kind, first.Name, first.Bytes, t.Topic.Name, t.Stream.Name)
-		o.report(severityWarning, "retention_held", reason, "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")
+		about := aboutTopic(t.Entry)
+		reason := fmt.Sprintf("%s %q keeps %d bytes of topic %q beyond its retention", first.Kind, first.Name, first.Bytes, about.Topics[0].FullName)
+		o.report(severityWarning, "retention_held", about, reason, "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")
 	}
 }

@@ -63,6 +63,8 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) [
 		a.route("POST "+streamPath+"/topics", change, createTopic),
 		a.route("GET "+topicPath, read, getTopic),
 		a.route("DELETE "+topicPath, change, operate(schema.OperationDeleteTopic)),
+		a.route("POST "+topicPath+"/options", change, setTopicOptions),
+		a.route("POST "+topicPath+"/partitions", change, addPartitions),
 		a.route("POST "+topicPath+"/purge", change, operate(schema.OperationPurgeTopic)),
 
 		a.route("GET /v1/groups", read, listGroups),

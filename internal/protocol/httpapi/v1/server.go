@@ -36,6 +36,8 @@ type cluster struct {
 	Lag        uint64                 `json:"replication_lag"`
 	Damage     backend.Corruption     `json:"damage"`
 	Transfers  backend.TransferStatus `json:"transfers"`
+
+	leaderless, behind subject // the first topics of the partitions that Leaderless and Behind count
 }
 
 type node struct {
@@ -48,6 +50,7 @@ type node struct {
 	Status     string `json:"status"`
 	Leads      int    `json:"partitions_led"`
 	CatchingUp bool   `json:"catching_up,omitempty"`
+	Load       *load  `json:"load,omitempty"` // only in the overview
 }
 
 var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
@@ -59,11 +62,12 @@ func (r *request) nodeIndex(replica uint8) int {
 }
 
 func (r *request) cluster() (cluster, error) {
-	_, groups, code := r.Conn.QueryNode(r.Context(), r.Session).ConsensusGroups()
+	q := r.Conn.QueryNode(r.Context(), r.Session)
+	_, groups, code := q.ConsensusGroups()
 	membership, reached := r.Conn.Cluster(), 0
 	c := cluster{Name: membership.Name, Version: r.Server.Broker.Version()}
 	for i, n := range membership.Nodes {
-		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == membership.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0, n.CatchingUp})
+		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == membership.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0, n.CatchingUp, nil})
 		if n.Status != backend.NodeUnreachable {
 			reached++
 		}
@@ -75,18 +79,20 @@ func (r *request) cluster() (cluster, error) {
 			c.Quorum = g.Led && reached > len(c.Nodes)/2 // a primary takes a while to notice that it is alone
 		case !g.Led:
 			c.Leaderless++
+			c.leaderless.addTopicOf(q, g.Group)
 		default:
 			c.Nodes[r.nodeIndex(g.Leader)].Leads++
 			if g.Transferring || !g.Readable {
 				c.Behind++
+				c.behind.addTopicOf(q, g.Group)
 			}
 		}
 	}
 	if code == galgo.CodeOK {
-		c.Damage, code = r.Conn.QueryNode(r.Context(), r.Session).Corruption()
+		c.Damage, code = q.Corruption()
 	}
 	if code == galgo.CodeOK {
-		c.Transfers, code = r.Conn.QueryNode(r.Context(), r.Session).Transfers()
+		c.Transfers, code = q.Transfers()
 	}
 	return c, r.Refusal(code)
 }

@@ -1,0 +1,98 @@
+package broker
+
+import (
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+// RateInterval is how often the node calls SampleRates. A rate covers between one and two intervals.
+const RateInterval = 10 * time.Second
+
+// Rate is how much a topic receives per second, through all nodes.
+type Rate struct {
+	Messages float64
+	Bytes    float64 // before compression
+}
+
+// topicIdentity tells a topic from an earlier one with the same ids.
+type topicIdentity struct {
+	stream, topic uint32
+	createdAt     uint64
+}
+
+func identityOf(t *metadata.Topic) topicIdentity { return topicIdentity{t.Stream, t.ID, t.CreatedAt} }
+
+// topicTotals are sums over the partitions of a topic.
+type topicTotals struct {
+	offsets, arrived, purges uint64
+	incomplete               bool // this node is still opening or copying a partition, so the sums rise without any send
+}
+
+// rateSample has the totals of all topics at one time.
+type rateSample struct {
+	time   time.Time
+	topics map[topicIdentity]topicTotals
+}
+
+// rateSamples are the two latest samples. Rates are measured from the older one, so that they never cover just a moment.
+type rateSamples struct{ older, newer atomic.Pointer[rateSample] }
+
+// totalsOf waits for no shard, so that it is cheap enough to be called for every topic.
+func (b *Broker) totalsOf(view *metadata.View, t *metadata.Topic) (sum topicTotals, size uint64) {
+	for p := range view.Partitions(t) {
+		f, ok := b.backend.Stats(p.Group)
+		sum.offsets += f.EndOffset
+		sum.arrived += f.Arrived
+		sum.purges += f.Generation
+		sum.incomplete = sum.incomplete || !ok || f.CatchingUp
+		size += f.SizeBytes
+	}
+	return sum, size
+}
+
+// SampleRates records the totals of all topics. Only one goroutine may call it.
+func (b *Broker) SampleRates() {
+	view := b.backend.View()
+	sample := &rateSample{b.clock.Now(), make(map[topicIdentity]topicTotals, view.Counts().Topics)}
+	all := Listing{Of: LevelTopic}
+	all.walk(view, func(e Entry) bool {
+		sample.topics[identityOf(e.Topic)], _ = b.totalsOf(view, e.Topic)
+		return true
+	})
+	previous := b.rates.newer.Swap(sample)
+	if previous == nil {
+		previous = sample
+	}
+	b.rates.older.Store(previous)
+}
+
+// Rate returns the rate of a topic. ok is false while this node is catching up in it, and for a short time after that.
+func (q *Query) Rate(t *metadata.Topic) (_ Rate, ok bool) {
+	b := q.conn.broker
+	sample := b.rates.older.Load()
+	if sample == nil {
+		return Rate{}, false
+	}
+	is, _ := b.totalsOf(q.view, t)
+	return rateBetween(sample.topics[identityOf(t)], is, b.clock.Now().Sub(sample.time)) // A newer topic began at zero.
+}
+
+func rateBetween(was, is topicTotals, elapsed time.Duration) (_ Rate, ok bool) {
+	if was.incomplete || is.incomplete {
+		return Rate{}, false
+	}
+	if is.purges > was.purges && is.offsets < was.offsets { // A purge restarts the offsets.
+		was.offsets = 0
+	}
+	seconds := max(elapsed.Seconds(), 1)
+	perSecond := func(was, is uint64) float64 { return float64(is-min(was, is)) / seconds } // Deleting partitions lowers the sums.
+	return Rate{perSecond(was.offsets, is.offsets), perSecond(was.arrived, is.arrived)}, true
+}
+
+// RoughSize returns the bytes of a topic. Unlike Size, it may lack the latest writes, and never waits.
+func (q *Query) RoughSize(t *metadata.Topic) uint64 {
+	_, size := q.conn.broker.totalsOf(q.view, t)
+	return size
+}

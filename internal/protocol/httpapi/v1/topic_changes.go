@@ -1,0 +1,151 @@
+package v1
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/httpapi"
+)
+
+// sentOptions are the options of a topic in a request.
+type sentOptions map[string]json.RawMessage
+
+func (o sentOptions) entries() (entries []galgo.Header, _ error) {
+	for _, key := range slices.Sorted(maps.Keys(o)) {
+		var value string
+		if json.Unmarshal(o[key], &value) != nil {
+			return nil, httpapi.Invalid("options", "the value of option %.60q is not a string", key).Advise("put it in quotes")
+		}
+		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
+	}
+	return entries, nil
+}
+
+func invalidOptions(err error) error {
+	return httpapi.Invalid("options", "options: %v", err).Advise("galgo options topic lists the options and their values")
+}
+
+func (r *request) checkPartitionCount(field string, n uint32) {
+	if n < 1 || n > metadata.PartitionsPerRequestMax {
+		r.refuse(field, "%s is %d, want 1 to %d", field, n, metadata.PartitionsPerRequestMax)
+	}
+}
+
+func createTopic(r *request) error {
+	in := struct {
+		Name       string      `json:"name"`
+		Partitions uint32      `json:"partition_count"`
+		Options    sentOptions `json:"options"`
+	}{Partitions: 1}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	r.checkPartitionCount("partition_count", in.Partitions)
+	entries, err := in.Options.entries()
+	if err != nil {
+		return err
+	}
+	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
+	if err == nil {
+		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())
+	}
+	if err == nil {
+		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would return only a code, without details
+	}
+	if err != nil {
+		return invalidOptions(err)
+	}
+	return r.create("topic", in.Name, schema.OperationCreateTopic, schema.CreateTopicRequest{
+		Stream: galgo.NamedID(r.path.Stream), Partitions: in.Partitions, Name: in.Name, Options: options,
+	})
+}
+
+// changeableOptions lists the options that can be changed after the creation of a topic.
+func changeableOptions() (keys []string) {
+	for _, o := range galgo.TopicOptionCatalogue() {
+		if o.Updatable {
+			keys = append(keys, o.Key)
+		}
+	}
+	return keys
+}
+
+func setTopicOptions(r *request) error {
+	var in struct {
+		Options sentOptions `json:"options"`
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	entries, err := in.Options.entries()
+	if err != nil {
+		return err
+	}
+	if len(entries) == 0 {
+		return httpapi.Invalid("options", "options is empty, want the options to change")
+	}
+	_, e, err := r.find()
+	if err != nil {
+		return err
+	}
+	options, err := checkUpdate(e.Topic, entries, r.Conn.View().Level())
+	if err != nil {
+		return err
+	}
+	r.ReleaseMemory() // The change may wait for a failover.
+	_, err = r.Change(schema.OperationUpdateTopic, schema.UpdateTopicRequest{
+		Stream: galgo.NamedID(r.path.Stream), Topic: galgo.NamedID(r.path.Topic), Name: r.path.Topic, Options: options,
+	})
+	if err != nil {
+		return err
+	}
+	return r.NoContent()
+}
+
+// checkUpdate makes the checks that the primary makes too, because the primary returns only a code, without details.
+func checkUpdate(t *metadata.Topic, entries []galgo.Header, level schema.Level) (codec.Options, error) {
+	changeable := changeableOptions()
+	for _, e := range entries {
+		if key := e.Key.String(); !slices.Contains(changeable, key) {
+			return nil, httpapi.Invalid("options", "option %.60q does not exist, or is fixed when a topic is created", key).
+				Advise("these can be changed: " + strings.Join(changeable, ", "))
+		}
+	}
+	options, err := codec.NewOptions(entries)
+	if err == nil {
+		err = schema.CheckOptionsLevel(options, level)
+	}
+	if err == nil {
+		_, err = t.Options.UpdateAtLevel(options, level)
+	}
+	if err != nil {
+		return nil, invalidOptions(err)
+	}
+	return options, nil
+}
+
+func addPartitions(r *request) error {
+	var in struct {
+		Count uint32 `json:"count"`
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	r.checkPartitionCount("count", in.Count)
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	_, err := r.Change(schema.OperationCreatePartitions, schema.PartitionsRequest{
+		Stream: galgo.NamedID(r.path.Stream), Topic: galgo.NamedID(r.path.Topic), Count: in.Count,
+	})
+	if err != nil {
+		return err
+	}
+	return r.NoContent()
+}

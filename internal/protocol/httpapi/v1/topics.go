@@ -1,0 +1,179 @@
+package v1
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"slices"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+type topic struct {
+	Stream         string            `json:"stream"`
+	StreamID       uint32            `json:"stream_id"`
+	ID             uint32            `json:"id"`
+	Name           string            `json:"name"`
+	FullName       string            `json:"full_name"`
+	CreatedAt      timestamp         `json:"created_at"`
+	PartitionCount uint32            `json:"partition_count"`
+	Groups         uint32            `json:"group_count"`
+	Messages       uint64            `json:"message_count"`
+	Size           uint64            `json:"size"`
+	CatchingUp     bool              `json:"catching_up,omitempty"`
+	Rate           *rate             `json:"rate,omitempty"`
+	Retention      retention         `json:"retention"`
+	Options        map[string]string `json:"options,omitzero"`
+	Changeable     []string          `json:"changeable_options,omitzero"`
+	Partitions     []topicPartition  `json:"partitions,omitzero"`
+	broker.TopicRetention
+	Compaction *topicCompaction `json:"compaction,omitempty"` // hides that of TopicRetention
+	Can        rights           `json:"can"`
+}
+
+type rate struct {
+	Messages float64 `json:"messages"`
+	Bytes    float64 `json:"bytes"`
+}
+
+func rateOf(q *broker.Query, t *metadata.Topic) *rate {
+	r, known := q.Rate(t)
+	return optional(rate{math.Round(r.Messages*100) / 100, math.Round(r.Bytes)}, known)
+}
+
+// retention has the options that decide how long messages stay.
+type retention struct {
+	Expiry     string `json:"message_expiry"`
+	Size       string `json:"max_topic_size"`
+	Compaction bool   `json:"compaction"`
+}
+
+func retentionOf(t *metadata.Topic) retention {
+	return retention{limitText(t.Options.MessageExpiry, timeUnits), limitText(t.Options.MaxTopicSize, sizeUnits), t.Options.Configs.Compacted()}
+}
+
+type topicPartition struct {
+	Partition int    `json:"partition"`
+	First     uint64 `json:"first_offset"`
+	End       uint64 `json:"end_offset"`
+	Messages  uint64 `json:"message_count"`
+	Size      uint64 `json:"size"`
+	Segments  uint64 `json:"segment_count"`
+	Leader    string `json:"leader,omitempty"`
+	*compactionProgress
+}
+
+type compactionProgress struct {
+	CompactedAt timestamp `json:"compacted_at,omitzero"`
+	Uncompacted uint64    `json:"uncompacted_messages"`
+}
+
+func progressOf(p broker.CompactionProgress) *compactionProgress {
+	return &compactionProgress{timestamp(max(p.CompactedAt.UnixMicro(), 0)), p.Uncompacted}
+}
+
+type topicCompaction struct {
+	Disabled string `json:"disabled_reason,omitempty"`
+	*compactionProgress
+}
+
+func topicRow(q *broker.Query, e broker.Entry) topic {
+	size, messages, catchingUp := q.Size(e)
+	return topic{
+		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
+		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
+		FullName: e.FullName(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic),
+		Can: rights{
+			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
+			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),
+		},
+	}
+}
+
+func listTopics(r *request) error {
+	switch r.query.Get("sort") {
+	case "size":
+		return listRanked(r, "topics", broker.LevelTopic, topicRow, func(q *broker.Query, e broker.Entry) uint64 { return q.RoughSize(e.Topic) })
+	case "rate":
+		return listRanked(r, "topics", broker.LevelTopic, topicRow, func(q *broker.Query, e broker.Entry) uint64 {
+			rate, _ := q.Rate(e.Topic)
+			return uint64(rate.Messages * 1000)
+		})
+	}
+	return list(r, "topics", broker.LevelTopic, topicRow)
+}
+
+func getTopic(r *request) error {
+	q, e, err := r.find()
+	if err != nil {
+		return err
+	}
+	t := topicRow(q, e)
+	t.Options, err = optionsOf(e.Topic)
+	if err != nil {
+		return err
+	}
+	t.TopicRetention, t.Changeable, t.Partitions = q.Retention(e.Topic), changeableOptions(), []topicPartition{}
+	nodes := r.Conn.Cluster().Nodes
+	for f := range q.PartitionStats(e) {
+		p := topicPartition{
+			Partition: len(t.Partitions), First: f.FirstOffset, End: f.EndOffset, Messages: f.Messages, Size: f.SizeBytes, Segments: f.Segments,
+		}
+		if f.Primary.Known {
+			p.Leader = nodes[r.nodeIndex(f.Primary.Replica)].Name
+		}
+		t.Partitions = append(t.Partitions, p)
+	}
+	if c := q.Compaction(e.Topic); c != nil {
+		t.Compaction = &topicCompaction{c.Disabled, progressOf(c.CompactionProgress)}
+		for i, p := range c.Partitions {
+			t.Partitions[i].compactionProgress = progressOf(p.CompactionProgress)
+		}
+	}
+	return r.JSON(http.StatusOK, t)
+}
+
+// optionsOf returns the options in a form that creates an identical topic.
+func optionsOf(t *metadata.Topic) (map[string]string, error) {
+	info := metadata.TopicInfo(t)
+	info.AddDurabilityOptions()
+	derived, err := info.DerivedOptions.Entries()
+	explicit, also := info.Options.Entries()
+	all := map[string]string{}
+	for _, o := range append(derived, explicit...) {
+		key := o.Key.String()
+		all[key] = o.Value.String()
+		if schema.IsCompactionOption(key) && o.Value.Kind == galgo.KindUint64 {
+			µs, _ := o.Value.Uint64() // The state machine has encoded it.
+			all[key] = limitText(µs, timeUnits)
+		}
+	}
+	if !t.Options.Explicit(galgo.OptionEnforceFsync) {
+		delete(all, galgo.OptionEnforceFsync) // an explicit false would turn syncs off
+	}
+	all[galgo.OptionMessageExpiry] = limitText(info.MessageExpiry, timeUnits)
+	all[galgo.OptionMaxTopicSize] = limitText(info.MaxTopicSize, sizeUnits)
+	return all, errors.Join(err, also)
+}
+
+type unit struct {
+	size uint64
+	name string
+}
+
+var (
+	timeUnits = []unit{{86400e6, "d"}, {3600e6, "h"}, {60e6, "m"}, {1e6, "s"}, {1, "us"}}
+	sizeUnits = []unit{{1 << 30, " GiB"}, {1 << 20, " MiB"}, {1, " B"}}
+)
+
+func limitText(n uint64, units []unit) string {
+	if n == galgo.Never {
+		return "unlimited"
+	}
+	u := units[slices.IndexFunc(units, func(u unit) bool { return n%u.size == 0 })]
+	return fmt.Sprint(n/u.size, u.name)
+}
