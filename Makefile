@@ -170,9 +170,16 @@ kafka-programs: ## Kafka's compaction tester, Streams, Connect and MirrorMaker; 
 sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
 	@$(GO) run ./test/clients -sample '$(KEY)'
 
+test/console/node_modules/.package-lock.json: test/console/package-lock.json
+	cd test/console && npm ci --ignore-scripts --no-audit --no-fund
+
+.PHONY: console-types
+console-types: test/console/node_modules/.package-lock.json ## check the JSDoc types of the web console; needs Node
+	cd test/console && npm run types
+
 .PHONY: console
-console: build ## lint the web console and test it in Chromium; needs Node
-	cd test/console && npm ci --ignore-scripts --no-audit --no-fund && npm run lint && npm test
+console: build test/console/node_modules/.package-lock.json ## lint the web console and test it in Chromium; needs Node
+	cd test/console && npm run lint && npm test
 
 .PHONY: bench
 bench: ## all benchmarks of the packages

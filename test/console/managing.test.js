@@ -37,7 +37,7 @@ test('a new server leads to a first topic; purging and deleting name the loss an
   await tab.click('Delete…');
   await tab.confirm('events');
   await tab.click('Delete topic');
-  await tab.seesRows(['by-command']);
+  await tab.seesRows(['first.by-command']);
   await tab.go('#/streams/first/topics/events');
   await tab.sees('topic "events" does not exist');
 });
@@ -90,7 +90,7 @@ test('buttons follow rights, and a missing right is explained and signs nobody o
   await node.galgo('user', 'create', 'reader', 'secret', ...rights('read_topic,poll_messages'));
   const tab = await visit(t, '#/', { user: 'reader', password: 'secret' });
   await tab.sees('the permission read_servers');
-  await tab.seesRows(['open']);
+  await tab.seesRows(['rights.open']);
   await tab.go(closed.address);
   await tab.sees(/lacks the permission.*galgo user grant/);
   await tab.go(`${topic.address}/details`);

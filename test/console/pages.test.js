@@ -41,7 +41,7 @@ test('the keyboard alone leads to a message and back, and the theme is remembere
   };
   await press('3', '/');
   await tab.page.keyboard.type('carts');
-  await tab.seesRows(['carts']);
+  await tab.seesRows(['shop.carts']);
   await press('ArrowDown', 'Enter', 'j', 'j', 'k', 'Enter', 'ArrowDown');
   const second = await tab.page.locator('[data-row]').nth(1).textContent();
   await tab.sees(`offset ${second.slice(2)}`, tab.detail);

@@ -16,6 +16,10 @@ const pretty = (json) =>
     .map((token) => token.text)
     .join('');
 
+test('escapes in JSON are shown as the letters that they stand for', () => {
+  assert.equal(pretty(String.raw`"Zo\u00eb \ud83d\ude00 \\u00eb \u0022\u0000\n\ud83d"`), String.raw`"Zoë 😀 \\u00eb \"\u0000\n\ud83d"`);
+});
+
 test('indenting JSON changes nothing but the space', () => {
   const value = { a: [], b: {}, 'c":': [1, [{ d: '\\', e: '{ , }' }], null], f: '' };
   assert.equal(pretty(JSON.stringify(value)), JSON.stringify(value, null, 2));

@@ -19,7 +19,8 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
       const text = (await tab.page.locator('.notice').allInnerTexts()).join();
       assert.ok(text.includes(reason.slice(1)) && text.includes(next.slice(1)) && !text.includes('All is well'), text);
     });
-  await tab.sees(new RegExp(`Disk at ${leader} \\d.* ${leader} leader healthy`));
+  await tab.sees(new RegExp(`Fullest disk \\d.* ${leader} leader healthy`));
+  await tab.sees(/(healthy \S+ \d+ \d+ [\d.]+ \/ s .*? % · .*?){3}/);
   await tab.click('Step down…');
   await tab.click('Step down');
   await tab.sees(new RegExp(`(${second.name}|${third.name}) leader`));
@@ -27,6 +28,9 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
   await third.kill();
   await tab.sees(`${third.name} unreachable`);
   await seesProblem((problem) => problem.reason.includes(third.name));
+  await tab.sees(third.name, tab.page.locator('.notice.critical').first());
+  await tab.follow(`Show ${third.name}`);
+  await tab.sees(third.name, tab.page.locator('mark'));
   await tab.sees(/of the last hour .*Lost the connection/);
   await second.kill();
   await seesProblem((problem) => problem.code === 'no_quorum');
@@ -112,8 +116,8 @@ test('pages cost the same with few topics and with many', async (t) => {
     ['Previous', 50],
   ]) {
     await tab.click(button);
-    await tab.seesRows(range(50, (i) => name(first + i)));
+    await tab.seesRows(range(50, (i) => `s0.${name(first + i)}`));
   }
   await tab.field('Filter topics').fill(name(many - 1));
-  await tab.seesRows([name(many - 1)]);
+  await tab.seesRows([`s${Math.floor((many - 1) / perStream)}.${name(many - 1)}`]);
 });

@@ -56,6 +56,8 @@ export async function tour(tab, { topic, group, needle }, look) {
     ['message', `${topic}?partition=0&from=start&message=0-0`, 'Send a copy…'],
     ['topic-groups', `${topic}/groups`, 'New group'],
     ['details', `${topic}/details`, 'Delete…'],
+    ['options', `${topic}/details`, 'Change…'],
+    ['partitions', `${topic}/details`, 'Add partitions…'],
     ['groups', '#/groups'],
     ['group', `${topic}/groups/${encodeURIComponent(group)}`, 'Move…'],
     ['settings', '#/settings'],

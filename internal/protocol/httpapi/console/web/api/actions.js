@@ -44,6 +44,14 @@ export function createTopic(stream, { name, partitions, expiry, size, compaction
   return post([...streamPath(stream), 'topics'], { name, partition_count: partitions, options }, command);
 }
 
+export function setTopicOptions(topic, options) {
+  const set = Object.entries(options).map(([key, value]) => `${key}=${value}`);
+  return post([...topicPath(topic), 'options'], { options }, galgo('topic update', [...topicArgs(topic), topic.name], { set }));
+}
+
+export const addPartitions = (topic, count) =>
+  post([...topicPath(topic), 'partitions'], { count }, galgo('partition create', [...topicArgs(topic), count]));
+
 export function seek(group, body) {
   const flags = { first: body.to === 'start', end: body.to === 'end', offset: body.offset, timestamp: body.time, partition: body.partitions };
   return post([...groupPath(group), 'seek'], body, galgo('group seek', groupArgs(group), flags));
@@ -73,8 +81,8 @@ export function follow(topic, { partition, contains, field, header }) {
   return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header }, accept: 'text/event-stream', command };
 }
 
-const fitsFlag = ({ key, key_type = 'string', type, value }) =>
-  key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
+const fitsFlag = ({ key, key_type = 'string', type, value, verbatim }) =>
+  key && value && !verbatim && key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
 
 function sendCommand(topic, { text, base64, tombstone, key, key_base64, partition, headers = [], headers_base64 }) {
   if (headers_base64 || !headers.every(fitsFlag)) return undefined;

@@ -8,10 +8,11 @@ import { ask, open } from './session.js';
 const silenceMax = 75_000; // the server sends comments more often
 const retryPause = 2000;
 const restMax = 5000;
+const tickPause = 3000;
 
 export const allKinds = ['metadata', 'messages', 'cluster'];
 
-/** The kinds of the last change. Beside those of the server there are heartbeat, and own for an action of this tab. */
+/** The kinds of the last change. Beside those of the server there are heartbeat, own for an action of this tab, and tick. */
 export const changes = store([]);
 
 /** The error that keeps changes from coming, if any. */
@@ -58,6 +59,19 @@ export function useTask(task, inputs) {
     task(control.signal);
     return () => control.abort();
   }, inputs);
+}
+
+let ticksWanted = 0;
+setInterval(() => ticksWanted > 0 && changes.set(['tick']), tickPause);
+
+/** Has changes of the kind tick announced, for figures that change without an event. */
+export function useTicks(wanted = true) {
+  useEffect(() => {
+    ticksWanted += wanted;
+    return () => {
+      ticksWanted -= wanted;
+    };
+  }, [wanted]);
 }
 
 export function useChanges(stream, topic) {

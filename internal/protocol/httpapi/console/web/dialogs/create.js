@@ -22,7 +22,7 @@ export function NewGroup({ topic }) {
   return html`<${Create} title="New group of ${label(topic.name)}" below=${[...topicPath(topic), 'groups']} build=${build} />`;
 }
 
-const compactions = [
+export const compactions = [
   ['', 'Off'],
   ['true', 'Keep only the last message of each key'],
 ];

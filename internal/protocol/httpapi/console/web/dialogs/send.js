@@ -3,10 +3,12 @@ import { address, go, href, placeOf, topicPath } from '../lib/address.js';
 import { label } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
 import { fromBase64, fromHex, ownHeaders, recognise, toBase64, toHex } from '../lib/payload.js';
+import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { tell } from '../ui/notice.js';
+import { TopicField, useTopics } from '../ui/topic-field.js';
 
 const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex', tombstone: 'Tombstone' });
 const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
@@ -47,14 +49,14 @@ function Headers({ headers, onChange }) {
   const row = (header, i) => {
     const bind = (name) => ({
       'aria-label': `Header ${i + 1} ${name}`,
-      value: header[name],
+      value: header[name] ?? '',
       onInput: (event) => onChange(headers.with(i, { ...header, [name]: event.target.value })),
     });
     return html`
       <div class="header-editor">
         <${Input} placeholder="key" ...${bind('key')} />
         <${Select} options=${types} ...${bind('type')} />
-        <${Input} placeholder=${header.type === 'raw' ? 'value in hex' : 'value'} ...${bind('value')} />
+        <${Input} placeholder=${header.value === null ? 'null' : header.type === 'raw' ? 'value in hex' : 'value'} ...${bind('value')} />
         <${Button} class="quiet" icon="close" name="Remove header ${i + 1}" onClick=${() => onChange(headers.toSpliced(i, 1))} />
       </div>`;
   };
@@ -62,23 +64,32 @@ function Headers({ headers, onChange }) {
   return html`<div class="stack tight">${headers.map(row)}<div><${Button} class="quiet" icon="plus" onClick=${add}>Add a header<//></div></div>`;
 }
 
-/** original is a message to begin with. */
-export function SendMessage({ topic, original = {} }) {
-  const [draft, bind, change] = useForm(() => draftOf(original));
-  const done = ({ partitions: [stored] }) => {
-    tell(`Stored in partition ${stored.partition} at offset ${stored.offset}.`);
-    if (topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
+/** original is a message to begin with. A copy of it may go to another topic. */
+export function SendMessage({ topic, original }) {
+  const [draft, bind, change] = useForm(() => ({ ...draftOf(original ?? {}), to: topic.full_name }));
+  const elsewhere = draft.to.trim() !== topic.full_name;
+  const topics = useTopics(elsewhere ? draft.to.trim() : undefined);
+  const target = elsewhere ? topics.find((one) => one.full_name === draft.to.trim()) : topic;
+  const build = () => {
+    if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
+    return sendMessage(target, messageOf(draft));
   };
+  const done = ({ partitions: [stored] }) => {
+    tell(`Stored in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`);
+    if (!elsewhere && topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
+  };
+  const chooseTopic = (event) => change({ to: event.target.value, partition: '' }); // There the key may belong in another partition.
   const tombstone = draft.encoding === 'tombstone';
   const doubtful = !tombstone && /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
   return html`
-    <${ActionDialog} title="Send a message to ${label(topic.name)}" verb="Send" build=${() => sendMessage(topic, messageOf(draft))} done=${done}>
+    <${ActionDialog} title=${original ? 'Send a copy' : `Send a message to ${label(topicTitle(topic))}`} verb="Send" build=${build} done=${done}>
+      ${original && html`<${TopicField} label="To topic" topics=${topics} value=${draft.to} onInput=${chooseTopic} />`}
       ${!tombstone && html`<${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />`}
       ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic. Send it to the partition that has the key.</p>`}
       ${doubtful && html`<p class="warning toned">This is not valid JSON. It would be sent as it is.</p>`}
       <div class="row">
         <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />
-        <${Field} label="Partition" options=${partitionOptions('Any, or by key', topic.partition_count)} ...${bind('partition')} />
+        <${Field} label="Partition" options=${partitionOptions('Any, or by key', target?.partition_count)} ...${bind('partition')} />
         <${Field} label="Key" placeholder=${draft.key_base64 === undefined ? 'optional' : 'as it is stored'} ...${bind('key')} />
       </div>
       ${draft.headers_base64 && html`<p class="dim">The headers are copied as they are stored.</p>`}

@@ -5,6 +5,8 @@ const grouped = new Intl.NumberFormat('en');
 export const number = (n) => grouped.format(n);
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+export const perSecond = (n) => (n === undefined ? '–' : `${number(n < 10 ? Math.ceil(n * 10) / 10 : Math.round(n))} / s`);
+
 // The messages and bytes of a stream or a topic. A node that is catching up has only some of them.
 export const contents = (thing) =>
   thing.catching_up

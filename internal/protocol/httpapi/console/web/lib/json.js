@@ -22,6 +22,10 @@ function kindOf(token) {
   return /^[-\d]/.test(token) ? 'number' : 'word';
 }
 
+/** A string with the letters that its escapes stand for. Quotes, backslashes and control characters stay escaped. */
+const unescaped = (string) =>
+  string.replace(/(?:\\u[\da-fA-F]{4})+|\\./g, (escapes) => (escapes.length > 2 ? JSON.stringify(JSON.parse(`"${escapes}"`)).slice(1, -1) : escapes));
+
 /** Yields {kind, text} for JSON or a first part of it. */
 function* tokens(json) {
   const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
@@ -32,7 +36,7 @@ function* tokens(json) {
       continue;
     }
     next.lastIndex = colon.lastIndex = stringEnd(json, next.lastIndex);
-    yield { kind: colon.test(json) ? 'key' : 'string', text: json.slice(found.index, next.lastIndex) };
+    yield { kind: colon.test(json) ? 'key' : 'string', text: unescaped(json.slice(found.index, next.lastIndex)) };
   }
 }
 

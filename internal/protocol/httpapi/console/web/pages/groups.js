@@ -16,15 +16,19 @@ export function LagCurve({ group, large }) {
 }
 
 const topicLink = (group) => html`<a class="dim" href=${href(topicPath(topicOf(group)))}>${label(group.stream)} / ${label(group.topic)}</a>`;
-const members = (group) => (group.member_count === 0 && group.lag > 0 ? html`<span class="badge warning">none</span>` : number(group.member_count));
+const members = (group) => (group.member_count === 0 && group.lag > 0 ? html`<span class="badge">none</span>` : number(group.member_count));
 
 export const groupColumns = {
-  name: ['Group', (group) => html`<${RowLink} to=${href(groupPath(group))} name=${group.name} />`, 'name'],
+  name: [
+    'Group',
+    (group) => html`<${RowLink} to=${href(groupPath(group))} name=${group.name} /><div class="narrow">${topicLink(group)}</div>`,
+    'name',
+  ],
   topic: ['Topic', topicLink, 'name wide'],
   members: ['Members', members, 'num wide'],
   curve: ['Trend', (group) => html`<${LagCurve} group=${group} />`, 'wide'],
   lag: ['Lag', lagOf, 'num'],
-  age: ['Oldest unread', ageOf, 'num'],
+  age: [html`Oldest<span class="wide"> unread</span>`, ageOf, 'num'],
 };
 
 const orders = Object.entries({ '': 'By name', lag: 'By lag' });

@@ -3,8 +3,10 @@ import { useData } from '../api/changes.js';
 import { NewGroup } from '../dialogs/create.js';
 import { DestroyButtons } from '../dialogs/destroy.js';
 import { SendMessage } from '../dialogs/send.js';
+import { AddPartitions, ChangeOptions } from '../dialogs/topic.js';
 import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
 import { contents, count, label, localTime, number, sentence, shortTime, size } from '../lib/format.js';
+import { retentionText } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Browser } from '../messages/browser.js';
 import { Button } from '../ui/controls.js';
@@ -49,8 +51,9 @@ function Compaction({ topic: { compaction, partitions = [] } }) {
 function Details({ topic }) {
   const columns = [
     ['Partition', ({ partition }) => html`<${RowLink} to=${href(topicPath(topic), { partition })} name=${String(partition)} />`],
+    ['Leader', (p) => (p.leader ? label(p.leader) : html`<span class="dot critical">none</span>`), 'wraps short'],
     ['First offset', (p) => p.first_offset, 'num wide'],
-    ['Next offset', (p) => p.end_offset, 'num'],
+    ['Next offset', (p) => p.end_offset, 'num wide'],
     ['Messages', (p) => number(p.message_count), 'num'],
     ['Segments', (p) => number(p.segment_count), 'num wide'],
     ['Size', (p) => size(p.size), 'num'],
@@ -60,14 +63,22 @@ function Details({ topic }) {
     ...Object.entries(topic.options ?? {}).map(([name, value]) => fact(name, value, !topic.options_without_effect?.includes(name))),
     ...(topic.kafka_configs ?? []).map((config) => fact(`Kafka: ${config.name}`, config.value, config.has_effect)),
   ];
-  const facts = [['id', `${topic.id} in stream ${topic.stream_id}`], ['created', localTime(topic.created_at).slice(0, 19)], ...options];
+  const change = (text, dialog) => html`<${Button} may=${topic.can.manage} right="manage_topic" onClick=${opens(dialog, { topic })}>${text}<//>`;
+  const facts = [
+    ['full name', topic.full_name],
+    ['id', `${topic.id} in stream ${topic.stream_id}`],
+    ['created', localTime(topic.created_at).slice(0, 19)],
+    ...options,
+  ];
   return html`
     <div class="halves">
       <div class="stack">
-        <${Card} title="Partitions"><${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." /><//>
+        <${Card} title="Partitions" tools=${change('Add partitions…', AddPartitions)}>
+          <${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." />
+        <//>
         <${Compaction} topic=${topic} />
       </div>
-      <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />`}>
+      <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />${change('Change…', ChangeOptions)}`}>
         <div class="padded"><${Facts} pairs=${facts} /></div>
         <div class="bottom row buttons"><${DestroyButtons} kind="topic" thing=${topic} /></div>
       <//>
@@ -91,7 +102,7 @@ function NotCompacted({ topic }) {
 function Topic({ topic, tab, query }) {
   const link = (text, ...part) => [text, href([...topicPath(topic), ...part]), part[0] === tab];
   const links = [link('Messages'), link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'), link('Details', 'details')];
-  const note = [...contents(topic), count(topic.partition_count, 'partition')];
+  const note = [topic.full_name, ...contents(topic), count(topic.partition_count, 'partition'), `retention: ${retentionText(topic.retention)}`];
   return html`
     <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>

@@ -1,25 +1,34 @@
-import { listTopics } from '../api/actions.js';
-import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
-import { label, number, size } from '../lib/format.js';
+import { listTopics, withQuery } from '../api/actions.js';
+import { useTicks } from '../api/changes.js';
+import { address, href, topicPath } from '../lib/address.js';
+import { number, perSecond, size } from '../lib/format.js';
+import { useStore } from '../lib/store.js';
+import { retentionText, topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Heading } from '../ui/layout.js';
-import { Listing, RowLink } from '../ui/table.js';
+import { Listing, RowLink, SortLink } from '../ui/table.js';
 
-const name = ['Topic', (topic) => html`<${RowLink} to=${href(topicPath(topic))} name=${topic.name} />`, 'name'];
-const inStream = ['Stream', (topic) => html`<a class="dim" href=${href(streamPath(streamOf(topic)))}>${label(topic.stream)}</a>`, 'name'];
+/** A rate falls after the last send, which is no change that the server reports. */
+function Rate({ topic: { rate } }) {
+  useTicks(rate?.messages !== 0);
+  return html`<span class=${rate?.messages ? undefined : 'dim'} title=${rate && `${size(rate.bytes)} / s`}>${perSecond(rate?.messages)}</span>`;
+}
 
-const figures = [
+const columns = [
+  [html`<${SortLink} name="Topic" />`, (topic) => html`<${RowLink} to=${href(topicPath(topic))} name=${topicTitle(topic)} />`, 'name'],
+  ['Retention', (topic) => retentionText(topic.retention), 'dim wide'],
   ['Partitions', (topic) => number(topic.partition_count), 'num wide'],
   ['Groups', (topic) => number(topic.group_count), 'num wide'],
-  ['Messages', (topic) => (topic.catching_up ? 'catching up' : number(topic.message_count)), 'num'],
-  ['Size', (topic) => (topic.catching_up ? '' : size(topic.size)), 'num wide'],
+  ['Messages', (topic) => (topic.catching_up ? '' : number(topic.message_count)), 'num wide'],
+  [html`<${SortLink} name="Size" by="size" />`, (topic) => (topic.catching_up ? 'catching up' : size(topic.size)), 'num'],
+  [html`<${SortLink} name="Rate" by="rate" />`, (topic) => html`<${Rate} topic=${topic} />`, 'num'],
 ];
 
 /** The topics of a stream, or of all. */
 export function TopicList({ stream }) {
-  const columns = stream ? [name, ...figures] : [name, inStream, ...figures];
+  const action = withQuery(listTopics(stream), { sort: useStore(address).query.sort });
   const empty = html`No topics to show. ${!stream && html`Topics are created in a <a href="#/streams">stream</a>.`}`;
-  return html`<${Listing} of="topics" action=${listTopics(stream)} columns=${columns} empty=${empty} />`;
+  return html`<${Listing} of="topics" action=${action} kinds=${['metadata', 'messages', 'tick']} columns=${columns} empty=${empty} />`;
 }
 
 export const TopicsPage = () => html`<${Heading} title="Topics" /><${TopicList} />`;

@@ -7,6 +7,7 @@ const paths = {
   command: 'M2.5 4l4 4-4 4M8.5 12.5h5',
   copy: 'M5.5 5.5h8v8h-8zM10.5 2.5h-8v8',
   critical: `${ring}M8 4.75v3.75M8 11v.1`,
+  down: 'M8 3.5v9M4.5 9l3.5 3.5L11.5 9',
   download: 'M8 2.5v7.5M5 7.5l3 3 3-3M3 13.5h10',
   good: `${ring}M5.25 8.25l2 2 3.5-4`,
   info: `${ring}M8 7.5v3.75M8 5v.1`,
@@ -18,7 +19,9 @@ const paths = {
   play: 'M4.5 3l8 5-8 5z',
   plus: 'M8 3.5v9M3.5 8h9',
   send: 'M14 2L2 6.5l5 2.5 2.5 5zM14 2L7 9',
+  sort: 'M5 6l3-3 3 3M5 10l3 3 3-3',
   theme: 'M13.5 9.5a5.75 5.75 0 1 1-7-7a5.2 5.2 0 0 0 7 7z',
+  up: 'M8 12.5v-9M4.5 7L8 3.5 11.5 7',
   warning: 'M8 2l6.5 11.5h-13zM8 6.5v3M8 11.5v.1',
 };
 

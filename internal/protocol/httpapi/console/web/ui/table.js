@@ -7,6 +7,7 @@ import { useStore } from '../lib/store.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib/view.js';
 import { Button, Input } from './controls.js';
 import { ShowCommand } from './dialog.js';
+import { Icon } from './icon.js';
 import { Loaded } from './notice.js';
 
 const pageSize = 50;
@@ -21,6 +22,15 @@ export function followRow(event) {
 }
 
 export const RowLink = ({ to, name }) => html`<a data-row href=${to} title=${label(name)}>${label(name)}</a>`;
+
+/** The title of a column by which the server can sort. by is the parameter sort of the address; without it, it sorts by name. */
+export function SortLink({ name, by }) {
+  const current = useStore(address).query.sort === by;
+  return html`
+    <a class="sort" href=${here({ sort: by, cursor: undefined })} aria-current=${current} title="Sort by ${name.toLowerCase()}">
+      ${name}<${Icon} name=${current ? (by ? 'down' : 'up') : 'sort'} />
+    </a>`;
+}
 
 function Pager({ note, previous, next }) {
   if (!previous && !next) return undefined;

@@ -1,0 +1,44 @@
+// @ts-check
+// The objects of /v1 and of the console, for tsc. No page loads this file. /v1/openapi.json describes the members.
+
+/** @typedef {{method?: string, path: (string | number)[], query?: object, body?: object, command?: string}} Action */
+/**
+ * @template T
+ * @typedef {[title: unknown, cell: (row: T) => unknown, classes?: string]} Column
+ */
+/** @typedef {Event & {target: HTMLInputElement}} FieldEvent */
+/** @typedef {{read_server: boolean, manage_server: boolean, read_users: boolean, manage_users: boolean}} ServerRights */
+/** @typedef {{can: ServerRights, me: {id: number, name: string}, path: string[], query: Record<string, string | undefined>}} PageProps */
+
+/** @typedef {{stream: string, name: string, full_name: string}} TopicName */
+/** @typedef {{message_expiry: string, max_topic_size: string, compaction: boolean}} Retention */
+/** @typedef {TopicName & {partition_count: number, retention: Retention, can: Record<string, boolean>}} TopicRow */
+/** @typedef {TopicRow & {options: Record<string, string>, changeable_options: string[]}} Topic */
+
+/** @typedef {'messages_in' | 'messages_out' | 'bytes_in' | 'bytes_out'} Counter */
+/**
+ * @typedef {object} Load
+ * @property {string} time
+ * @property {string} started_at
+ * @property {number} clients
+ * @property {{free: number, total: number}} disk
+ * @property {{process: number, available: number, total: number}} memory
+ * @property {Record<Counter, string>} traffic
+ */
+/**
+ * @typedef {object} Node
+ * @property {string} name
+ * @property {string} address
+ * @property {number} tcp_port
+ * @property {string} status
+ * @property {boolean} answering
+ * @property {boolean} leader
+ * @property {boolean} [catching_up]
+ * @property {number} partitions_led
+ * @property {Load} [load]
+ */
+/** @typedef {{node?: string, topics?: TopicName[], partition?: number, group?: string}} Subject */
+/** @typedef {Subject & {severity: string, code: string, reason: string, next: string}} Problem */
+/** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string}} Overview */
+
+export {};

@@ -1,0 +1,16 @@
+// @ts-check
+// How pages write a topic and its retention.
+/** @import {Retention, TopicName} from '../api/types.js' */
+
+/**
+ * The full name, unless that has escapes which hide the names that people gave.
+ * @param {TopicName} topic
+ */
+export const topicTitle = ({ stream, name, full_name }) =>
+  full_name === name || full_name === `${stream}.${name}` ? full_name : `${stream} / ${name}`;
+
+/** @param {Retention} retention */
+export function retentionText({ message_expiry, max_topic_size, compaction }) {
+  const limits = [message_expiry.replace(/^(\d+)(\D+)$/, '$1 $2').replace(/ m$/, ' min'), max_topic_size].filter((limit) => limit !== 'unlimited');
+  return [limits.join(' or '), compaction && 'compacted'].filter(Boolean).join(', ') || 'unlimited';
+}
