@@ -22,6 +22,9 @@ func (o sentOptions) entries() (entries []galgo.Header, _ error) {
 		if json.Unmarshal(o[key], &value) != nil {
 			return nil, httpapi.Invalid("options", "the value of option %.60q is not a string", key).Advise("put it in quotes")
 		}
+		if value == "" {
+			return nil, httpapi.Invalid("options", "option %.60q has no value", key)
+		}
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(key), Value: galgo.StringValue(value)})
 	}
 	return entries, nil
