@@ -50,10 +50,11 @@ var table = map[string]row{
 	"internal/jsonscan":  {external: []string{jx}, why: "it examines JSON text, for lines and for the search"},
 	"internal/messageline": {internal: own(". codec jsonscan record when"), external: []string{jx},
 		why: "it is the JSON form of a message, for commands and for HTTP"},
-	"internal/search":   {internal: own(". jsonscan"), external: []string{jx}, why: "it selects records, for commands and for HTTP"},
-	"internal/when":     {why: "it parses times, for commands and for HTTP"},
-	"internal/position": {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
-	"internal/bookmark": {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
+	"internal/search":     {internal: own(". jsonscan"), external: []string{jx}, why: "it selects records, for commands and for HTTP"},
+	"internal/permission": {internal: own(". topicname"), why: "it names permissions, for servers and clients"},
+	"internal/when":       {why: "it parses times, for commands and for HTTP"},
+	"internal/position":   {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
+	"internal/bookmark":   {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
 	"internal/config": {internal: own("storage/layout"), external: []string{toml},
 		why: "settings are plain values, which are passed to the packages that need them"},
 	"internal/clock":  {why: "it is an interface to time and concurrency"},
@@ -87,7 +88,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend batch broker/... clock codec compression metadata/... partition position topicname"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend batch broker/... clock codec compression metadata/... partition permission position topicname"), external: []string{xsync},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". auth backend metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -150,12 +151,12 @@ var table = map[string]row{
 	"internal/node": {internal: own(server + "node/host"), external: []string{xsync, xsys}, why: "it assembles a server, so it knows every part"},
 	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
-	"internal/cli": {internal: own(server + "client bookmark freeport messageline node/... position record search sim topicname verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: own(server + "client bookmark freeport messageline node/... permission position record search sim topicname verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"internal/cli/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
-	"client": {internal: own(". bookmark batch codec metadata/schema protocol/iggy/wire protocol/transport record topicname"),
+	"client": {internal: own(". bookmark batch codec metadata/schema permission protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
 	"client/galgotest": {internal: own(". client node config storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},
@@ -173,7 +174,7 @@ var table = map[string]row{
 }
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition protocol/iggy/wire record topicname "
+const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition permission protocol/iggy/wire record topicname "
 
 // server is everything that a node is made of.
 const server = ". auth backend batch broker/... clock cluster/... codec compression config engine metadata/... observe/... partition " +
