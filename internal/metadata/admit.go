@@ -21,7 +21,8 @@ import (
 // Some requests are rewritten before they reach Admit:
 //
 //   - The broker keeps secrets out of the log. Register becomes a Credential, and a request that
-//     sets a password or creates a token becomes a NewUser, NewPassword or NewToken.
+//     sets a password or creates a token becomes a NewUser, NewPassword, PasswordReset, NewToken
+//     or NewUserToken.
 //   - The broker turns a change of permissions into NewPermissions.
 //   - The primary looks up the segments for DeleteSegments; see Truncation.
 //
@@ -47,6 +48,12 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:
 		return admitted(op, body, schema.DecodeDeleteTokenRequest, canonical[schema.DeleteTokenRequest])
+	case schema.OperationResetPassword:
+		return admittedAtLevel3(v, op, body, DecodePasswordReset)
+	case schema.OperationCreateUserToken:
+		return admittedAtLevel3(v, op, body, DecodeNewUserToken)
+	case schema.OperationDeleteUserToken:
+		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
 	case schema.OperationUpdateStream:

@@ -45,8 +45,11 @@ func TestAdmitKnowsWhatIsNotThereYet(t *testing.T) {
 		_, _, err := Admit(v, op, nil)
 		code, _ := galgo.CodeOf(err)
 		want := galgo.CodeInvalidCommand
-		if op == schema.OperationLogout {
+		switch op {
+		case schema.OperationLogout:
 			want = galgo.CodeOK
+		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken:
+			want = galgo.CodeFeatureUnavailable
 		}
 		if code != want {
 			t.Errorf("operation %d is admitted with %v, want %v", op, err, want)
@@ -208,6 +211,9 @@ func FuzzAdmitThenApply(f *testing.F) {
 		{schema.OperationUpdatePermissions, NewPermissions{User: id(0), Permissions: scoped()}.Append(nil)},
 		{schema.OperationCreateToken, NewToken{Name: "ci", Expiry: 5}.Append(nil)},
 		{schema.OperationDeleteToken, schema.DeleteTokenRequest{Name: "ci"}.Append(nil)},
+		{schema.OperationResetPassword, PasswordReset{User: id(0), PasswordHash: "$h"}.Append(nil)},
+		{schema.OperationCreateUserToken, NewUserToken{id(0), NewToken{Name: "ci"}}.Append(nil)},
+		{schema.OperationDeleteUserToken, schema.DeleteUserTokenRequest{User: id(0), Name: "ci"}.Append(nil)},
 	} {
 		f.Add(uint8(r.op), r.body)
 	}

@@ -201,9 +201,10 @@ type NewToken struct {
 	Hash   TokenHash
 }
 
-func (n NewToken) Append(b []byte) []byte {
-	b = appendName(append(b, internalVersion), n.Name)
-	b = le.AppendUint64(b, n.Expiry)
+func (n NewToken) Append(b []byte) []byte { return n.appendFields(append(b, internalVersion)) }
+
+func (n NewToken) appendFields(b []byte) []byte {
+	b = le.AppendUint64(appendName(b, n.Name), n.Expiry)
 	return append(b, n.Hash[:]...)
 }
 
@@ -211,9 +212,14 @@ func (n NewToken) Append(b []byte) []byte {
 func DecodeNewToken(body []byte) (NewToken, error) {
 	r := reader{part: "create token body", b: body}
 	r.version(internalVersion)
+	n := r.newToken()
+	return n, r.end()
+}
+
+func (r *reader) newToken() NewToken {
 	n := NewToken{Name: r.name(1, NameMax), Expiry: r.u64()}
 	copy(n.Hash[:], r.bytes(uint64(len(n.Hash))))
-	return n, r.end()
+	return n
 }
 
 // refusal reads a code that must be 0 or one of codes.

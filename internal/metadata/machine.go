@@ -243,9 +243,17 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationUpdatePermissions:
 		return func(c call) result { return m.updatePermissions(c, decoded(in, DecodeNewPermissions)) }
 	case schema.OperationCreateToken:
-		return func(c call) result { return m.createToken(c, decoded(in, DecodeNewToken)) }
+		return func(c call) result { return m.createToken(c, c.user, decoded(in, DecodeNewToken)) }
 	case schema.OperationDeleteToken:
-		return func(c call) result { return m.deleteToken(c, decoded(in, schema.DecodeDeleteTokenRequest)) }
+		return func(c call) result {
+			return m.deleteToken(c, c.user, decoded(in, schema.DecodeDeleteTokenRequest).Name)
+		}
+	case schema.OperationResetPassword:
+		return func(c call) result { return m.resetPassword(c, decoded(in, DecodePasswordReset)) }
+	case schema.OperationCreateUserToken:
+		return func(c call) result { return m.createUserToken(c, decoded(in, DecodeNewUserToken)) }
+	case schema.OperationDeleteUserToken:
+		return func(c call) result { return m.deleteUserToken(c, decoded(in, schema.DecodeDeleteUserTokenRequest)) }
 	case schema.OperationCreateStream:
 		return func(c call) result { return m.createStream(c, decoded(in, schema.DecodeCreateStreamRequest)) }
 	case schema.OperationUpdateStream:

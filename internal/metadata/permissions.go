@@ -27,6 +27,7 @@ const (
 	RulePoll                     // on a topic: poll, and read and write consumer offsets
 	RuleSend                     // on a topic
 	RuleManageServer             // make a node transfer its leadership
+	ruleCount
 )
 
 // permits reports whether p passes the rule. stream and topic are ignored unless the rule applies
@@ -49,6 +50,33 @@ func permits(p *galgo.Permissions, rule Rule, stream, topic uint32) bool {
 	}
 	i, ok = findTopic(s, topic)
 	return ok && permitsInTopic(s.Topics[i], rule)
+}
+
+// covers reports whether p permits everything that other does, now and in streams and topics that are created later.
+func covers(p, other *galgo.Permissions) bool {
+	if other == nil {
+		return true
+	}
+	p = cmp.Or(p, new(galgo.Permissions))
+	for rule := range ruleCount {
+		if permitsGlobally(&p.Global, rule) {
+			continue
+		}
+		if permitsGlobally(&other.Global, rule) {
+			return false
+		}
+		for _, s := range other.Streams {
+			if i, ok := findStream(p, s.StreamID); ok && permitsInStream(&p.Streams[i], rule) {
+				continue
+			}
+			if permitsInStream(&s, rule) || slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool {
+				return permitsInTopic(t, rule) && !permits(p, rule, s.StreamID, t.TopicID)
+			}) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func findStream(p *galgo.Permissions, id uint32) (int, bool) {

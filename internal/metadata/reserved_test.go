@@ -5,10 +5,11 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/topicname"
 )
 
 func TestNoTopicGetsThePathOfTheOffsetsTopic(t *testing.T) {
-	r, kafka, other := newRig(t), galgo.NamedID(UnprefixedStream), galgo.NamedID("other")
+	r, kafka, other := newRig(t), galgo.NamedID(topicname.DefaultStream), galgo.NamedID("other")
 	run := func(want galgo.Code, op schema.Operation, body []byte) {
 		t.Helper()
 		if want == galgo.CodeOK {
@@ -29,16 +30,16 @@ func TestNoTopicGetsThePathOfTheOffsetsTopic(t *testing.T) {
 		t.Helper()
 		run(want, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: from, Name: to}.Append(nil))
 	}
-	r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: UnprefixedStream}.Append(nil))
+	r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: topicname.DefaultStream}.Append(nil))
 	r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: "other"}.Append(nil))
 	create(galgo.CodeOK, kafka, OffsetsTopic)
 	r.raise()
 	rename(galgo.CodeOK, OffsetsTopic, OffsetsTopic)
-	renameStream(galgo.CodeOK, kafka, UnprefixedStream)
+	renameStream(galgo.CodeOK, kafka, topicname.DefaultStream)
 	rename(galgo.CodeOK, OffsetsTopic, "old")
 	rename(galgo.CodeInvalidTopicName, "old", OffsetsTopic)
 	create(galgo.CodeInvalidTopicName, kafka, OffsetsTopic)
 	create(galgo.CodeOK, other, OffsetsTopic)
 	renameStream(galgo.CodeOK, kafka, "former")
-	renameStream(galgo.CodeInvalidStreamName, other, UnprefixedStream)
+	renameStream(galgo.CodeInvalidStreamName, other, topicname.DefaultStream)
 }

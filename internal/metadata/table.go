@@ -120,7 +120,7 @@ func fullCode(op schema.Operation) galgo.Code {
 	switch op {
 	case schema.OperationCreateUser:
 		return galgo.CodeUsersLimitReached
-	case schema.OperationCreateToken:
+	case schema.OperationCreateToken, schema.OperationCreateUserToken:
 		return galgo.CodePersonalAccessTokensLimitReached
 	case schema.OperationCreateStream:
 		return galgo.CodeTooManyStreams

@@ -5,20 +5,20 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers of operations on personal access tokens. Users manage only their own tokens, so
-// there is no permission to check.
+// The handlers of operations on personal access tokens. They check no permission: user is the caller,
+// or one whose tokens it may manage.
 
 // createToken stores the hash of a token that the broker has generated. The token itself is not
 // stored, so a retry cannot get the same reply; it gets "already exists" instead.
-func (m *Machine) createToken(c call, req NewToken) result {
+func (m *Machine) createToken(c call, user uint32, req NewToken) result {
 	s := &m.s
-	owner, _ := s.users.get(c.user)
+	owner, _ := s.users.get(user)
 	_, known := s.users.token(req.Hash)
 	expiresAt, inTime := expiryAt(c.timestamp, req.Expiry)
 	switch {
 	case owner.Tokens >= s.settings.TokensMax:
 		return rejected(galgo.CodePersonalAccessTokensLimitReached)
-	case s.users.tokens.has(keyOfToken(c.user, req.Name)) || known:
+	case s.users.tokens.has(keyOfToken(user, req.Name)) || known:
 		return rejected(galgo.CodePersonalAccessTokenAlreadyExists)
 	case !inTime:
 		return rejected(galgo.CodeInvalidPersonalAccessTokenExpiry)
@@ -39,9 +39,9 @@ func expiryAt(now, lifetime uint64) (at uint64, ok bool) {
 	return now + lifetime, now+lifetime > now
 }
 
-func (m *Machine) deleteToken(c call, req schema.DeleteTokenRequest) result {
+func (m *Machine) deleteToken(c call, user uint32, name string) result {
 	s := &m.s
-	t, ok := s.users.tokens.get(keyOfToken(c.user, req.Name))
+	t, ok := s.users.tokens.get(keyOfToken(user, name))
 	if !ok {
 		return rejected(galgo.CodeResourceNotFound)
 	}

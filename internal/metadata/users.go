@@ -85,7 +85,7 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	return result{ended: ended}
 }
 
-// changePassword always requires the user's current password, even from an administrator. The
+// changePassword requires the user's current password, even from an administrator. The
 // broker has verified it against the hash that op Verified set, and must verify it again if the
 // password has changed since. All sessions of the user except the caller's end, because somebody
 // who knew the old password may have opened them.
@@ -102,8 +102,11 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	case req.Refusal != galgo.CodeOK:
 		return rejected(req.Refusal)
 	}
-	u := *old
-	u.PasswordHash, u.PasswordOp = req.PasswordHash, c.op
+	return s.setPassword(c, *old, req.PasswordHash)
+}
+
+func (s *state) setPassword(c call, u User, hash string) result {
+	u.PasswordHash, u.PasswordOp = hash, c.op
 	ended := s.endSessions(&u, c)
 	s.users.put(&u)
 	return result{ended: ended}

@@ -200,6 +200,8 @@ var documented = []struct {
 	{formats, "metadata.NewUser", layout("metadata.NewUser")},
 	{formats, "metadata.NewPassword", layout("metadata.NewPassword")},
 	{formats, "metadata.NewToken", layout("metadata.NewToken")},
+	{formats, "metadata.PasswordReset", layout("metadata.PasswordReset")},
+	{formats, "metadata.NewUserToken", layout("metadata.NewUserToken")},
 	{formats, "schema.UpdateResourceRequest", layout("schema.UpdateResourceRequest")},
 	{formats, "metadata.NewPermissions", layout("metadata.NewPermissions")},
 	{formats, "metadata.newTopic", layout("metadata.newTopic")},

@@ -192,7 +192,7 @@ func (d *deriver) closedSession(old, now *metadata.Client) {
 	case u == nil:
 		at := slices.IndexFunc(d.Users, func(e metadata.Edit[metadata.User]) bool { return e.After == nil && e.Before.ID == old.User })
 		u, why = d.Users[at].Before, sessionRevoked
-	case u.SessionsFrom == d.in.Op || d.in.Operation == schema.OperationDeleteToken:
+	case u.SessionsFrom == d.in.Op || d.in.Operation == schema.OperationDeleteToken || d.in.Operation == schema.OperationDeleteUserToken:
 		why = sessionRevoked
 	case d.in.Operation == schema.OperationLogout:
 		why = sessionLogout

@@ -15,6 +15,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("user", DecodeUserRequest, codectest.Prefix),
 	codectest.Body("update user", DecodeUpdateUserRequest, codectest.Lenient),
 	codectest.Body("delete token", DecodeDeleteTokenRequest, codectest.Prefix),
+	codectest.Body("delete token of user", DecodeDeleteUserTokenRequest, codectest.Prefix),
 	codectest.Body("stream", DecodeStreamRequest, codectest.Prefix),
 	codectest.Body("create stream", DecodeCreateStreamRequest, codectest.Exact),
 	codectest.Body("update stream", DecodeUpdateStreamRequest, codectest.Exact),
@@ -183,7 +184,7 @@ func FuzzResult(f *testing.F) {
 	})
 }
 
-func TestFuzzTargetsReachEveryDecoder(t *testing.T) { codectest.FuzzedDecoders(t, 25) }
+func TestFuzzTargetsReachEveryDecoder(t *testing.T) { codectest.FuzzedDecoders(t, 26) }
 
 func TestDecodersRefuseHugeCounts(t *testing.T) {
 	codectest.RefuseHugeCounts(t, requestCoders)

@@ -110,6 +110,7 @@ func goldens(t testing.TB) []golden {
 			03 01 04 03000000 00 02 06000000 737461747573 02 08000000 696e616374697665
 			02 08000000 757365726e616d65 02 10000000 7665632d757365722d72656e616d6564`),
 		body(DeleteTokenRequest{"vec-pat"}, DecodeDeleteTokenRequest, `07 7665632d706174`),
+		body(DeleteUserTokenRequest{galgo.NamedID("app"), "ci"}, DecodeDeleteUserTokenRequest, `02 03 617070  02 6369`),
 
 		// Answers, in the client table: a result section, and what the operation made.
 		{result{}, AppendResultOK(nil), splitResult, `00000000`},
@@ -222,6 +223,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
 		OperationAlterTopic:            121, OperationBundle: 240, OperationUpdateResource: 150,
+		OperationResetPassword: 241, OperationCreateUserToken: 242, OperationDeleteUserToken: 243,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}
 	for o, want := range numbers {

@@ -80,6 +80,13 @@ const (
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
 const OperationBundle Operation = 240
 
+// The changes to the credentials of another user. They are galgo's own, and need Level3.
+const (
+	OperationResetPassword   Operation = 241
+	OperationCreateUserToken Operation = 242
+	OperationDeleteUserToken Operation = 243
+)
+
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
 	return o.IsChange() || o == OperationCreateConfiguredTopic || o == OperationAlterTopic
@@ -87,7 +94,12 @@ func (o Operation) InSession() bool {
 
 // IsChange is InSession without the operations that only Kafka's protocol has.
 func (o Operation) IsChange() bool {
-	return o >= OperationCreateStream && o <= OperationUpdateResource || o == OperationBundle
+	return o >= OperationCreateStream && o <= OperationUpdateResource || o >= OperationBundle && o <= OperationDeleteUserToken
+}
+
+// NeedsLevel3 reports whether a change exists only from Level3 on.
+func (o Operation) NeedsLevel3() bool {
+	return o == OperationUpdateResource || o >= OperationResetPassword && o <= OperationDeleteUserToken
 }
 
 // Logged returns the operation under which a request enters the log. If it differs, the logged body
@@ -116,6 +128,7 @@ var operationNames = map[Operation]string{
 	OperationJoinConsumerGroup: "join consumer group", OperationLeaveConsumerGroup: "leave consumer group",
 	OperationCreateUser: "create user", OperationUpdateUser: "update user", OperationDeleteUser: "delete user",
 	OperationChangePassword: "change password", OperationUpdatePermissions: "update permissions",
+	OperationResetPassword: "reset password", OperationCreateUserToken: "create token of user", OperationDeleteUserToken: "delete token of user",
 	OperationUpdateResource: "update resource",
 	OperationCreateToken:    "create token", OperationDeleteToken: "delete token",
 	OperationCreateTopicWithAssignments:      "create topic, resolved",

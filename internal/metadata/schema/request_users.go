@@ -70,3 +70,22 @@ func DecodeDeleteTokenRequest(body []byte) (DeleteTokenRequest, error) {
 	r := DeleteTokenRequest{Name: c.Name("name")}
 	return r, c.Err()
 }
+
+// DeleteUserTokenRequest removes a token of any user: [ident user][name].
+type DeleteUserTokenRequest struct {
+	User galgo.Identifier
+	Name string
+}
+
+func (r DeleteUserTokenRequest) Append(b []byte) []byte {
+	return codec.AppendBytes8(codec.AppendIdentifier(b, r.User), r.Name)
+}
+
+func DecodeDeleteUserTokenRequest(body []byte) (DeleteUserTokenRequest, error) {
+	c := codec.NewReader("delete token of user", body)
+	r := DeleteUserTokenRequest{User: c.Identifier("user"), Name: c.Name("name")}
+	if c.Err() != nil {
+		return DeleteUserTokenRequest{}, c.Err()
+	}
+	return r, nil
+}

@@ -90,6 +90,16 @@ const (
 	CommandSetTransferRate Command = 9011 // the rate limit of that; the response is that of CommandGetTransfers
 
 	CommandFindTopic Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
+
+	CommandResetPassword   Command = 9040 // sets the password of another user
+	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
+	CommandCreateUserToken Command = 9042
+	CommandDeleteUserToken Command = 9043
+	CommandGetGrants       Command = 9044 // the permissions of a user with the names of streams and topics, as JSON
+	CommandListConnections Command = 9045 // a page of the connections of one node or of all, as JSON
+	CommandListAudit       Command = 9046 // a page of the recent audit records of all nodes, as JSON
+	CommandListWholeGroups Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
+	CommandGetWholeGroup   Command = 9048 // one of those with its members and partitions, as JSON
 )
 
 // Plane says which component orders and serves a command.
@@ -186,6 +196,15 @@ var commandTable = []commandInfo{
 	{CommandGetTransfers, "cluster.transfers", OperationNonReplicated, PlaneLocal},
 	{CommandSetTransferRate, "cluster.transfer_rate", OperationNonReplicated, PlaneLocal},
 	{CommandFindTopic, "topic.find", OperationNonReplicated, PlaneLocal},
+	{CommandResetPassword, "user.reset_password", OperationResetPassword, PlaneMetadata},
+	{CommandGetUserTokens, "user.token_list", OperationNonReplicated, PlaneLocal},
+	{CommandCreateUserToken, "user.token_create", OperationCreateUserToken, PlaneMetadata},
+	{CommandDeleteUserToken, "user.token_delete", OperationDeleteUserToken, PlaneMetadata},
+	{CommandGetGrants, "user.grants", OperationNonReplicated, PlaneLocal},
+	{CommandListConnections, "client.connections", OperationNonReplicated, PlaneLocal},
+	{CommandListAudit, "audit.list", OperationNonReplicated, PlaneLocal},
+	{CommandListWholeGroups, "consumer_group.list_whole", OperationNonReplicated, PlaneLocal},
+	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

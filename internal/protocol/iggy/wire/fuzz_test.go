@@ -31,6 +31,8 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("permissions", DecodeUpdatePermissionsRequest, codectest.Lenient),
 	codectest.Body("password", DecodeChangePasswordRequest, codectest.Prefix),
 	codectest.Body("create token", DecodeCreateTokenRequest, codectest.Prefix),
+	codectest.Body("create token of user", DecodeCreateUserTokenRequest, codectest.Prefix),
+	codectest.Body("reset password", DecodeResetPasswordRequest, codectest.Prefix),
 	codectest.Body("send", DecodeSendMessagesRequest, codectest.Exact),
 	codectest.Body("poll", DecodePollMessagesRequest, codectest.Lenient),
 	codectest.Body("bind", DecodeBindRequest, codectest.Prefix),
@@ -190,7 +192,7 @@ func FuzzLogin(f *testing.F) {
 	})
 }
 
-func TestFuzzTargetsReachEveryDecoder(t *testing.T) { codectest.FuzzedDecoders(t, 38) }
+func TestFuzzTargetsReachEveryDecoder(t *testing.T) { codectest.FuzzedDecoders(t, 40) }
 
 func TestDecodersRefuseHugeCounts(t *testing.T) {
 	codectest.RefuseHugeCounts(t, requestCoders)

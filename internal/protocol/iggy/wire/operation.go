@@ -58,7 +58,11 @@ const (
 	OperationStoreConsumerOffset  Operation = 161
 	OperationDeleteConsumerOffset Operation = 162
 
-	OperationBundle = Operation(schema.OperationBundle) // galgo's own
+	// galgo's own.
+	OperationBundle          = Operation(schema.OperationBundle)
+	OperationResetPassword   = Operation(schema.OperationResetPassword)
+	OperationCreateUserToken = Operation(schema.OperationCreateUserToken)
+	OperationDeleteUserToken = Operation(schema.OperationDeleteUserToken)
 )
 
 // Internal operations are 64..127.
@@ -83,7 +87,7 @@ func (o Operation) Known() bool {
 func (o Operation) IsInternal() bool { return o >= internalFirst && o <= internalLast }
 
 // IsMetadata reports whether a client sends the operation to the metadata group:
-// 128..149, and a bundle. Register and Logout go there too, by their own procedures.
+// 128..150, and galgo's own. Register and Logout go there too, by their own procedures.
 func (o Operation) IsMetadata() bool { return schema.Operation(o).IsChange() }
 
 // IsPartition reports whether a client sends the operation to a partition's group.

@@ -3,6 +3,7 @@ package wire
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"testing"
 
 	"galgo"
@@ -42,14 +43,14 @@ func TestVersions(t *testing.T) {
 // where they go, and which replies have a result section.
 func TestOperations(t *testing.T) {
 	known := map[int]bool{}
-	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 150}, {160, 162}, {240, 240}} {
+	for _, span := range [][2]int{{1, 3}, {64, 68}, {128, 150}, {160, 162}, {240, 243}} {
 		for o := span[0]; o <= span[1]; o++ {
 			known[o] = true
 		}
 	}
 	for i := range 256 {
 		o := Operation(i)
-		metadata := i >= 128 && i <= 150 || i == 240
+		metadata := i >= 128 && i <= 150 || i >= 240 && i <= 243
 		partition := i >= 160 && i <= 162
 		framed := i == 1 || i >= 64 && i <= 68 || metadata && i != 138 || i == 161 || i == 162
 		if o.Known() != known[i] {
@@ -77,8 +78,8 @@ func TestOperations(t *testing.T) {
 
 // TestCommands holds the table of commands against that of operations.
 func TestCommands(t *testing.T) {
-	if len(commandTable) != 62+11 { // eleven are galgo's own
-		t.Errorf("%d commands", len(commandTable))
+	if n := slices.IndexFunc(commandTable, func(c commandInfo) bool { return c.command >= 9000 }); n != 62 {
+		t.Errorf("%d commands before galgo's own", n)
 	}
 	operations := map[Operation]int{}
 	for i, c := range commandTable {

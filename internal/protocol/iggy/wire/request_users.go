@@ -104,3 +104,41 @@ func DecodeCreateTokenRequest(body []byte) (CreateTokenRequest, error) {
 	}
 	return r, nil
 }
+
+// ResetPasswordRequest sets the password of another user: [ident user][u8 length, password]. The password is not logged.
+type ResetPasswordRequest struct {
+	User     galgo.Identifier
+	Password string
+}
+
+func (r ResetPasswordRequest) Append(b []byte) []byte {
+	return codec.AppendBytes8(codec.AppendIdentifier(b, r.User), r.Password)
+}
+
+func DecodeResetPasswordRequest(body []byte) (ResetPasswordRequest, error) {
+	c := codec.NewReader("reset password", body)
+	r := ResetPasswordRequest{User: c.Identifier("user"), Password: c.String8("password")}
+	if c.Err() != nil {
+		return ResetPasswordRequest{}, c.Err()
+	}
+	return r, nil
+}
+
+// CreateUserTokenRequest creates a personal access token of any user: [ident user][CreateTokenRequest].
+type CreateUserTokenRequest struct {
+	User  galgo.Identifier
+	Token CreateTokenRequest
+}
+
+func (r CreateUserTokenRequest) Append(b []byte) []byte {
+	return r.Token.Append(codec.AppendIdentifier(b, r.User))
+}
+
+func DecodeCreateUserTokenRequest(body []byte) (CreateUserTokenRequest, error) {
+	c := codec.NewReader("create token of user", body)
+	r := CreateUserTokenRequest{c.Identifier("user"), CreateTokenRequest{Name: c.Name("name"), Expiry: c.Uint64("expiry")}}
+	if c.Err() != nil {
+		return CreateUserTokenRequest{}, c.Err()
+	}
+	return r, nil
+}

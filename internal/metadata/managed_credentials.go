@@ -1,0 +1,158 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// A user with RuleManageUsers may reset the passwords of other users and manage their tokens. A new password or token lets
+// it act as that user, so it must have all permissions of the user itself. No other user can lock root out or act under
+// its name.
+
+// PasswordReset is the body of schema.OperationResetPassword.
+//
+//	off  size   field
+//	  0     1   version   1
+//	  1     4   refusal   41 if the broker has found that the request will fail; otherwise 0
+//	  5     n   user      identifier as on the wire
+//	        2+n password  encoded argon2id hash; empty with a refusal
+type PasswordReset struct {
+	Refusal      galgo.Code // as in NewUser
+	User         galgo.Identifier
+	PasswordHash string
+}
+
+func (n PasswordReset) Append(b []byte) []byte {
+	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
+	return appendHash(schema.UserRequest{User: n.User}.Append(b), n.PasswordHash)
+}
+
+// DecodePasswordReset reads the body of schema.OperationResetPassword.
+func DecodePasswordReset(body []byte) (PasswordReset, error) {
+	r := reader{part: "reset password body", b: body}
+	r.version(internalVersion)
+	n := PasswordReset{Refusal: r.refusal(galgo.CodeUnauthorized), User: r.identifier()}
+	n.PasswordHash = r.hashUnless(n.Refusal)
+	return n, r.end()
+}
+
+// NewUserToken is the body of schema.OperationCreateUserToken.
+//
+//	off  size  field
+//	  0     1  version  1
+//	  1     n  user     identifier as on the wire
+//	      1+n  name
+//	        8  expiry   µs from the timestamp on; 0 and 2^64-1: never
+//	       32  hash     SHA-256 of the token
+type NewUserToken struct {
+	User  galgo.Identifier
+	Token NewToken
+}
+
+func (n NewUserToken) Append(b []byte) []byte {
+	return n.Token.appendFields(schema.UserRequest{User: n.User}.Append(append(b, internalVersion)))
+}
+
+// DecodeNewUserToken reads the body of schema.OperationCreateUserToken.
+func DecodeNewUserToken(body []byte) (NewUserToken, error) {
+	r := reader{part: "create token of user body", b: body}
+	r.version(internalVersion)
+	n := NewUserToken{User: r.identifier(), Token: r.newToken()}
+	return n, r.end()
+}
+
+// admittedAtLevel3 is admitted for an operation that Level3 has added, and whose body needs no other check.
+func admittedAtLevel3[T schema.Body](v *View, op schema.Operation, body []byte, decode func([]byte) (T, error)) (schema.Operation, []byte, error) {
+	if v.s.level < schema.Level3 {
+		return 0, nil, needsLevel3(op.String())
+	}
+	return admitted(op, body, decode, canonical[T])
+}
+
+// tokenHolder finds a user whose tokens the caller may list and delete. Only a caller who may manage users learns
+// that a user does not exist.
+func (ut *userTable) tokenHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, ok := ut.User(id)
+	switch {
+	case ok && u.ID == caller:
+		return u, galgo.CodeOK
+	case !ut.allows(caller, RuleManageUsers, 0, 0):
+		return nil, galgo.CodeUnauthorized
+	case !ok:
+		return nil, galgo.CodeResourceNotFound
+	case u.ID == RootUser:
+		return nil, galgo.CodeCannotModifyRootUser
+	}
+	return u, galgo.CodeOK
+}
+
+// credentialHolder finds a user for whom the caller may make a new credential.
+func (ut *userTable) credentialHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, code := ut.tokenHolder(caller, id)
+	if code == galgo.CodeOK && !ut.covers(caller, u.Permissions) {
+		return nil, galgo.CodeUnauthorized
+	}
+	return u, code
+}
+
+func (ut *userTable) covers(user uint32, p *galgo.Permissions) bool {
+	u, ok := ut.get(user)
+	return user == RootUser || ok && covers(u.Permissions, p)
+}
+
+// Covers reports whether who may do everything that p permits.
+func (ut *userTable) Covers(who Actor, p *galgo.Permissions) bool {
+	return ut.exists(who) && ut.covers(who.User, p)
+}
+
+// resettable finds a user whose password the caller may reset. Nobody may reset their own, or a stolen token or session
+// of root would be enough to take over that account.
+func (ut *userTable) resettable(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, code := ut.credentialHolder(caller, id)
+	if code == galgo.CodeOK && u.ID == caller {
+		return nil, galgo.CodeInvalidCredentials
+	}
+	return u, code
+}
+
+// TokenHolder finds a user whose tokens who may list and delete.
+func (ut *userTable) TokenHolder(who Actor, id galgo.Identifier) (*User, galgo.Code) {
+	if !ut.exists(who) {
+		return nil, galgo.CodeUnauthorized
+	}
+	return ut.tokenHolder(who.User, id)
+}
+
+// MayResetPassword reports whether who may set the password of a user without knowing the current one.
+func (ut *userTable) MayResetPassword(who Actor, id galgo.Identifier) bool {
+	_, code := ut.resettable(who.User, id)
+	return ut.exists(who) && code == galgo.CodeOK
+}
+
+// resetPassword ends the sessions of the user, and keeps its tokens, as changePassword does.
+func (m *Machine) resetPassword(c call, req PasswordReset) result {
+	u, code := m.s.users.resettable(c.user, req.User)
+	switch {
+	case code != galgo.CodeOK:
+		return rejected(code)
+	case req.Refusal != galgo.CodeOK:
+		return outdated()
+	}
+	return m.s.setPassword(c, *u, req.PasswordHash)
+}
+
+func (m *Machine) createUserToken(c call, req NewUserToken) result {
+	u, code := m.s.users.credentialHolder(c.user, req.User)
+	if code != galgo.CodeOK {
+		return rejected(code)
+	}
+	return m.createToken(c, u.ID, req.Token)
+}
+
+func (m *Machine) deleteUserToken(c call, req schema.DeleteUserTokenRequest) result {
+	u, code := m.s.users.tokenHolder(c.user, req.User)
+	if code != galgo.CodeOK {
+		return rejected(code)
+	}
+	return m.deleteToken(c, u.ID, req.Name)
+}
