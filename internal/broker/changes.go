@@ -42,14 +42,14 @@ type RequestID struct {
 
 // Change runs a change at most once, and waits for its response.
 func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Change) metadata.Response {
-	if change.Operation == schema.OperationUpdateResource && c.View().Level() < schema.Level3 { // An older primary would not say why.
+	if change.Operation.NeedsLevel3() && c.View().Level() < schema.Level3 { // An older primary would not say why.
 		return refused(change.Operation, galgo.CodeFeatureUnavailable)
 	}
 	if notify := c.broker.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {
 		(*notify)()
 	}
-	s.token.noteChange(&change)
 	view := c.broker.backend.View()
+	s.token.noteChange(view, &change)
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
 		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: isRetry(view, s, r),
 	})

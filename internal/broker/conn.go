@@ -47,12 +47,13 @@ type Conn struct {
 	ID        uint32 // counts from 1; lists of clients show it
 	Transport Transport
 	Address   string // of the client; empty for a connection inside the process
-	Protocol  string // see Fork
+	Protocol  string // empty for Iggy's; set before the first request, or by Fork
 
 	broker        *Broker
 	link          Link
 	bound         atomic.Pointer[Session]
 	sessionless   atomic.Pointer[Session] // see BindSessionless
+	name          atomic.Pointer[string]  // what the client has called itself at its login
 	requested     atomic.Bool             // the client has sent a request
 	closing       atomic.Bool             // see CloseIfIsolated
 	liveness      liveness

@@ -56,12 +56,17 @@ type Token struct {
 	ExpiresAt uint64 // µs since the epoch, 0 is never
 }
 
-// Tokens lists the caller's access tokens. No user can list another user's tokens.
+// Tokens lists the caller's access tokens.
 func (q *Query) Tokens() (iter.Seq[Token], galgo.Code) {
-	u, ok := q.view.User(galgo.NumericID(q.by.Actor.User))
+	return q.TokensOf(galgo.NumericID(q.by.Actor.User))
+}
+
+// TokensOf lists the access tokens of the caller, or of a user whom it manages.
+func (q *Query) TokensOf(user galgo.Identifier) (iter.Seq[Token], galgo.Code) {
+	u, code := q.view.TokenHolder(q.by.Actor, user)
 	switch {
-	case !ok, u.Actor() != q.by.Actor:
-		return nil, galgo.CodeUnauthorized
+	case code != galgo.CodeOK:
+		return nil, code
 	case !q.reserve(int(u.Tokens) * tokenSize):
 		return nil, galgo.CodeTransientNotAccepted
 	}

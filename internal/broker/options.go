@@ -41,6 +41,11 @@ type Options struct {
 	Tracer Tracer
 	// Isolated reports whether this node has no contact with a quorum; nil: never.
 	Isolated func() bool
+	// RequestReport passes a request to Broker.Report at another node. It calls done once, with nil if that fails. It may be
+	// nil.
+	RequestReport func(replica uint8, request []byte, done func(response []byte))
+	// IsRebalancing reads the stored state of a coordinated group, whose format belongs to its protocol; nil: never.
+	IsRebalancing func(coordinatorState []byte) bool
 	// Clock is the only source of time, waiting and concurrency; nil: clock.System.
 	Clock clock.Clock
 	// Random is the source of the client ids that the broker generates. It must not fail; nil:

@@ -115,14 +115,43 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 	return c.changeWithSecret(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), password)
 }
 
-// CreateToken creates an access token for the caller, which expires after expiry µs; 0 and
-// galgo.Never mean never. Only the request that has created the token returns it. A refusal or a
-// retry returns "".
-func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, name string, expiry uint64) (a metadata.Response, token string) {
+// ResetPassword sets the password of another user, without the current one.
+func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, password string) metadata.Response {
+	const op = schema.OperationResetPassword
+	view := c.broker.backend.View()
+	reset := metadata.PasswordReset{User: user}
+	if view.Level() < schema.Level3 || !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
+		reset.Refusal = galgo.CodeUnauthorized // A refusal must not cost a hash. The metadata finds the exact code.
+	} else {
+		c.link.Flush()
+		var err error
+		if reset.PasswordHash, err = c.broker.options.Hasher.Hash(ctx, []byte(password)); err != nil {
+			return refused(op, galgo.CodeTransientNotAccepted)
+		}
+	}
+	return c.changeWithSecret(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), reset)
+}
+
+// NewToken describes an access token to create.
+type NewToken struct {
+	User   galgo.Identifier // zero for the caller; any other value needs feature level 3
+	Name   string
+	Expiry uint64 // µs from now; 0 and galgo.Never mean never
+}
+
+// CreateToken creates an access token. Only the request that has created the token returns it. A refusal or a retry
+// returns "".
+func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewToken) (a metadata.Response, token string) {
 	token = auth.NewToken()
-	a = c.changeWithSecret(ctx, s, r, schema.OperationCreateToken, []byte(name), metadata.NewToken{Name: name, Expiry: expiry, Hash: auth.HashToken(token)})
+	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token)}
+	op, about, fields := schema.OperationCreateToken, []byte(t.Name), schema.Body(stored)
+	if t.User != (galgo.Identifier{}) {
+		op, about, fields = schema.OperationCreateUserToken, schema.UserRequest{User: t.User}.Append(nil), metadata.NewUserToken{User: t.User, Token: stored}
+		about = append(about, t.Name...)
+	}
+	a = c.changeWithSecret(ctx, s, r, op, about, fields)
 	var ok [4]byte
-	if a.Outcome != metadata.OutcomeReply || a.Operation != schema.OperationCreateToken || !bytes.Equal(a.Body, schema.AppendResultOK(ok[:0])) {
+	if a.Outcome != metadata.OutcomeReply || a.Operation != op || !bytes.Equal(a.Body, schema.AppendResultOK(ok[:0])) {
 		return a, ""
 	}
 	return a, token

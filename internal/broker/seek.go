@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -55,46 +56,65 @@ func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy)
 	return q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to)
 }
 
+// SeekPlan is the moves of a group in one topic.
+type SeekPlan struct {
+	Entry
+	Moves []groups.Move
+}
+
 // Seek makes planned moves in order, and returns how many it has made. Partitions accept a group's offsets only from
-// members, so it joins the group with a temporary session. It returns CodeConsumerGroupPartitionNotOwned if the group has
-// other members, which would continue from their own positions. See groups.Consumer.Move for other codes.
-func (c *Conn) Seek(ctx context.Context, who *authn.Identity, e Entry, moves []groups.Move) (made int, code galgo.Code) {
-	defer func() { c.auditSeek(who.Actor, e, moves, made, code) }()
-	if e.Group.MemberCount() > 0 {
+// members, so it joins the group in every topic with a temporary session, before the first move. It returns
+// CodeConsumerGroupPartitionNotOwned if the group has other members, which would continue from their own positions. See
+// groups.Consumer.Move for other codes.
+func (c *Conn) Seek(ctx context.Context, who *authn.Identity, plans ...SeekPlan) (made int, code galgo.Code) {
+	defer func() { c.auditSeek(who.Actor, plans, made, code) }()
+	if slices.ContainsFunc(plans, func(p SeekPlan) bool { return p.Group.MemberCount() > 0 }) {
 		return 0, galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	step := func(run func() galgo.Code) galgo.Code {
+	var number uint64 // of the session's last request
+	step := func(run func() galgo.Code) bool {
 		c.Begin()
-		return c.Retry(ctx, run)
+		code = c.Retry(ctx, run)
+		return code == galgo.CodeOK
 	}
 	var s *Session
-	code = step(func() galgo.Code {
+	if !step(func() galgo.Code {
 		in, refusal := c.openSession(ctx, c.broker.sessionlessID(who.Actor, ""), who, metadata.SecretHash{}, schema.OperationLogout)
 		if refusal.End != 0 {
 			return galgo.CodeUnauthenticated
 		}
 		s = in.Session
 		return refusal.Code
-	})
-	if code != galgo.CodeOK {
+	}) {
 		return 0, code
 	}
 	defer c.closeSession(ctx, s)
-	// The requests identify the group by name, because the ids of streams and topics are reused.
-	g := schema.GroupRequest{Stream: galgo.NamedID(e.Stream.Name), Topic: galgo.NamedID(e.Topic.Name), Group: galgo.NamedID(e.Group.Name)}
-	code = step(func() galgo.Code { return c.joinAlone(ctx, s, g) })
-	for made < len(moves) && code == galgo.CodeOK {
-		code = step(func() galgo.Code { return c.consumer.Move(ctx, s.Caller(uint64(made)+2), g, moves[made]) })
-		if code == galgo.CodeOK {
+	for _, p := range plans {
+		number++
+		if !step(func() galgo.Code { return c.joinAlone(ctx, s, number, p.request()) }) {
+			return 0, code
+		}
+	}
+	for _, p := range plans {
+		for _, m := range p.Moves {
+			number++
+			if !step(func() galgo.Code { return c.consumer.Move(ctx, s.Caller(number), p.request(), m) }) {
+				return made, code
+			}
 			made++
 		}
 	}
 	return made, code
 }
 
+// request identifies the group by name, because the ids of streams and topics are reused.
+func (p *SeekPlan) request() schema.GroupRequest {
+	return schema.GroupRequest{Stream: galgo.NamedID(p.Stream.Name), Topic: galgo.NamedID(p.Topic.Name), Group: galgo.NamedID(p.Group.Name)}
+}
+
 // joinAlone joins a group, and fails if the group has another member afterwards.
-func (c *Conn) joinAlone(ctx context.Context, s *Session, g schema.GroupRequest) galgo.Code {
-	response := c.Change(ctx, s, RequestID{Number: 1}, ChangeOf(schema.OperationJoinConsumerGroup, g))
+func (c *Conn) joinAlone(ctx context.Context, s *Session, number uint64, g schema.GroupRequest) galgo.Code {
+	response := c.Change(ctx, s, RequestID{Number: number}, ChangeOf(schema.OperationJoinConsumerGroup, g))
 	if _, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeUnauthenticated); code != galgo.CodeOK {
 		return code
 	}
@@ -118,14 +138,17 @@ func (c *Conn) closeSession(ctx context.Context, s *Session) {
 }
 
 // auditSeek records the moves that a seek has made, and the one that failed.
-func (c *Conn) auditSeek(who metadata.Actor, e Entry, moves []groups.Move, made int, code galgo.Code) {
-	for i, m := range moves[:min(made+1, len(moves))] {
-		outcome := galgo.CodeOK
-		if i == made {
-			outcome = code
+func (c *Conn) auditSeek(who metadata.Actor, plans []SeekPlan, made int, code galgo.Code) {
+	for _, p := range plans {
+		for _, m := range p.Moves {
+			about := append(aboutGroup(p.Entry), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
+			if made == 0 {
+				c.Audit(who, "seek", code, about...)
+				return
+			}
+			c.Audit(who, "seek", galgo.CodeOK, about...)
+			made--
 		}
-		about := append(aboutGroup(e), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
-		c.Audit(who, "seek", outcome, about...)
 	}
 }
 

@@ -34,11 +34,21 @@ func (t *sessionToken) isRevoked(view *metadata.View, c clock.Clock) bool {
 
 // noteChange is called before a change is proposed, so that no later request finds the token
 // revoked.
-func (t *sessionToken) noteChange(change *Change) {
-	if t == nil || change.Operation != schema.OperationDeleteToken {
-		return
-	}
-	if req, err := schema.DecodeDeleteTokenRequest(change.Body); err == nil && req.Name == t.Name {
+func (t *sessionToken) noteChange(view *metadata.View, change *Change) {
+	if t != nil && t.isDeletedBy(view, change) {
 		t.deletedBySession.Store(true)
 	}
+}
+
+func (t *sessionToken) isDeletedBy(view *metadata.View, change *Change) bool {
+	switch change.Operation {
+	case schema.OperationDeleteToken:
+		req, err := schema.DecodeDeleteTokenRequest(change.Body)
+		return err == nil && req.Name == t.Name
+	case schema.OperationDeleteUserToken:
+		req, err := schema.DecodeDeleteUserTokenRequest(change.Body)
+		u, known := view.User(req.User)
+		return err == nil && known && u.ID == t.User && req.Name == t.Name
+	}
+	return false
 }

@@ -48,9 +48,10 @@ func (c *Conn) Sessionless(who *authn.Identity, key string) *Session {
 }
 
 // BindSessionless is Sessionless for all further requests of the connection, whose user then shows in lists of clients.
-// name is what the client calls itself, for the log.
+// name is what the client calls itself.
 func (c *Conn) BindSessionless(who *authn.Identity, name string) *Session {
 	s := c.Sessionless(who, "")
+	c.name.Store(clientName(name))
 	c.sessionless.Store(s)
 	c.NoteRequest()
 	c.debug("client logged in", slog.Uint64("user", uint64(s.Actor.User)), slog.String("name", fmt.Sprintf("%.100s", name)))

@@ -47,6 +47,7 @@ func (s Sessions) signIn(ctx context.Context, client galgo.ClientID, who *authn.
 		return SignedIn{}, authn.Refusal{End: schema.EndReplaced}
 	}
 	c.ClaimSlot(who)
+	c.name.Store(clientName(software, version))
 	c.consumer.SetCommandLine(software == commandLineSoftware)
 	c.debug("client logged in", slog.Uint64("user", uint64(who.Actor.User)), slog.String("client", client.String()),
 		slog.Uint64("session", in.Session.Epoch), slog.String("sdk", software), slog.String("sdk_version", version))

@@ -409,7 +409,9 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 
 // HandleCall implements peer.Handler.
 func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([]byte)) {
-	if subject == router.SubjectSurvey {
+	if subject == router.SubjectReport {
+		c.serveReport(question, answer)
+	} else if subject == router.SubjectSurvey {
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if subject == peer.SubjectProbe {
 		answer(c.handleProbe(from))

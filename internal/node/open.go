@@ -17,6 +17,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
+	"galgo/internal/protocol/kafka"
 	"galgo/internal/storage/disk"
 )
 
@@ -126,6 +127,7 @@ func (n *Node) makeBroker() error {
 	}
 	n.broker = broker.New(broker.Options{
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
+		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		Encrypted:         n.cfg.System.Encryption.Enabled,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(), PeerLoad: n.cluster.peerLoad,

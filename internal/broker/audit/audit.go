@@ -22,6 +22,7 @@ type Log struct {
 	log     *slog.Logger
 	clock   clock.Clock
 	backlog backlog
+	recent  recent
 
 	// Only the jobs of the backlog use these.
 	minute     int64
@@ -41,7 +42,8 @@ func New(log *slog.Logger, c clock.Clock) *Log {
 // Flush passes the records that are still waiting to the logger. Call it before the logger is closed.
 func (l *Log) Flush() { l.backlog.flush() }
 
-func (l *Log) enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
+// Enabled reports whether the node writes audit records.
+func (l *Log) Enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
 
 // admit reports whether a record is written, and how many of the user's records were suppressed before it.
 func (l *Log) admit(who metadata.Actor, at time.Time, refusal bool) (ok bool, suppressed int) {
@@ -83,7 +85,7 @@ func (l *Log) Begin(view *metadata.View, who metadata.Actor, address, action str
 
 // Write writes the record. CodeTransientNotAccepted is not recorded, because nothing happened and the client retries.
 func (r Record) Write(code galgo.Code, more ...slog.Attr) {
-	if r.log.enabled() {
+	if r.log.Enabled() {
 		at := r.log.clock.Now()
 		r.log.backlog.add(0, callbackMax, func() { r.format(at, code, more) })
 	}
@@ -94,7 +96,8 @@ func (r *Record) format(at time.Time, code galgo.Code, more []slog.Attr) {
 	if code == galgo.CodeTransientNotAccepted {
 		return
 	}
-	ok, suppressed := r.log.admit(r.who, at, code != galgo.CodeOK && !code.Retriable())
+	refusal := code != galgo.CodeOK && !code.Retriable()
+	ok, suppressed := r.log.admit(r.who, at, refusal)
 	if !ok {
 		return
 	}
@@ -113,6 +116,7 @@ func (r *Record) format(at time.Time, code galgo.Code, more []slog.Attr) {
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int("refusals_suppressed", suppressed))
 	}
+	r.log.recent.add(at, attrs, refusal)
 	// The logger would look up the caller's source line, which no output shows.
 	record := slog.NewRecord(at, slog.LevelInfo, "audit", 0)
 	record.AddAttrs(attrs...)

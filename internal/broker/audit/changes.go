@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 )
 
 // textMax bounds the lists of options and permissions in a record, in characters.
@@ -36,7 +38,7 @@ type Operation struct {
 // BeginChange starts the audit records of an operation, which the caller must not modify afterwards. Joining and leaving a
 // consumer group are routine, and are not recorded.
 func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address string, o Operation) *Change {
-	if o.Operation == schema.OperationJoinConsumerGroup || o.Operation == schema.OperationLeaveConsumerGroup || !l.enabled() {
+	if o.Operation == schema.OperationJoinConsumerGroup || o.Operation == schema.OperationLeaveConsumerGroup || !l.Enabled() {
 		l = nil
 	}
 	return &Change{l, view, who, address, o}
@@ -62,6 +64,7 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 		if update, ok := fields.(schema.UpdateResourceRequest); ok {
 			op = updateActions[update.Scope]
 		}
+		op = cmp.Or(tokenActions[op], op)
 		record.action, record.about = op.String(), names{c.view}.of(fields)
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))
@@ -92,6 +95,11 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 // updateActions gives an update the same action whichever operation the client has used.
 var updateActions = map[galgo.OptionScope]schema.Operation{
 	galgo.ScopeStream: schema.OperationUpdateStream, galgo.ScopeTopic: schema.OperationUpdateTopic, galgo.ScopeUser: schema.OperationUpdateUser,
+}
+
+// tokenActions gives the change of a token the same action whoever has the token. target_user names another user.
+var tokenActions = map[schema.Operation]schema.Operation{
+	schema.OperationCreateUserToken: schema.OperationCreateToken, schema.OperationDeleteUserToken: schema.OperationDeleteToken,
 }
 
 // fieldsOf decodes the body of a change that a client has encoded; nil if it is malformed.
@@ -125,6 +133,8 @@ func fieldsOf(op schema.Operation, body []byte) schema.Body {
 		return orNil(schema.DecodeUserRequest(body))
 	case schema.OperationDeleteToken:
 		return orNil(schema.DecodeDeleteTokenRequest(body))
+	case schema.OperationDeleteUserToken:
+		return orNil(schema.DecodeDeleteUserTokenRequest(body))
 	}
 	return nil
 }
@@ -184,6 +194,12 @@ func (n names) of(fields schema.Body) []slog.Attr {
 		return []slog.Attr{n.user(f.User)}
 	case metadata.NewPassword:
 		return []slog.Attr{n.user(f.User)}
+	case metadata.PasswordReset:
+		return []slog.Attr{n.user(f.User)}
+	case metadata.NewUserToken:
+		return []slog.Attr{n.user(f.User), slog.String("token_name", f.Token.Name)}
+	case schema.DeleteUserTokenRequest:
+		return []slog.Attr{n.user(f.User), slog.String("token_name", f.Name)}
 	case metadata.NewPermissions:
 		return []slog.Attr{n.user(f.User), listOf("rights", n.rights(f.Permissions))}
 	case metadata.NewToken:
@@ -269,27 +285,17 @@ func topicOptions(options codec.Options) (list []string) {
 
 // rights lists permissions as read_users, shop:poll_messages and shop/orders:send_messages.
 func (n names) rights(p *galgo.Permissions) (list []string) {
-	if p == nil {
-		return nil
-	}
-	add := func(prefix, rights string, held ...bool) {
-		for i, right := range strings.Fields(rights) {
-			if held[i] && len(list) < textMax {
-				list = append(list, prefix+right)
-			}
+	for _, g := range permission.Grants(p) {
+		var prefix string
+		switch on := g.Target; len(on) {
+		case 1:
+			prefix = n.stream(galgo.NumericID(on[0])).Value.String() + ":"
+		case 2:
+			path := n.topic(galgo.NumericID(on[0]), galgo.NumericID(on[1]))
+			prefix = path[0].Value.String() + "/" + path[1].Value.String() + ":"
 		}
-	}
-	g := p.Global
-	add("", "manage_servers read_servers manage_users read_users manage_streams read_streams manage_topics read_topics poll_messages send_messages",
-		g.ManageServers, g.ReadServers, g.ManageUsers, g.ReadUsers, g.ManageStreams, g.ReadStreams, g.ManageTopics, g.ReadTopics, g.PollMessages, g.SendMessages)
-	for _, s := range p.Streams {
-		id := galgo.NumericID(s.StreamID)
-		stream := n.stream(id).Value.String()
-		add(stream+":", "manage_stream read_stream manage_topics read_topics poll_messages send_messages",
-			s.ManageStream, s.ReadStream, s.ManageTopics, s.ReadTopics, s.PollMessages, s.SendMessages)
-		for _, t := range s.Topics {
-			add(stream+"/"+n.topic(id, galgo.NumericID(t.TopicID))[1].Value.String()+":", "manage_topic read_topic poll_messages send_messages",
-				t.ManageTopic, t.ReadTopic, t.PollMessages, t.SendMessages)
+		for _, name := range g.Names {
+			list = append(list, prefix+name)
 		}
 	}
 	return list

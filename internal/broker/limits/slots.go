@@ -50,6 +50,7 @@ type Slot struct {
 	address string
 	since   time.Time
 	close   func()
+	http    bool         // see MarkHTTP
 	holders []slotHolder // nil until it has signed in; then its user, and its user at its address
 }
 
@@ -69,6 +70,32 @@ func (s *Slots) Admit(address string, close func()) *Slot {
 	}
 	s.limits.Refused(Connections, slog.String("address", address), slog.String("setting", "limits.connections"))
 	return nil
+}
+
+// MarkHTTP makes HTTPClients list the connection once it has signed in.
+func (slot *Slot) MarkHTTP() {
+	slot.slots.mu.Lock()
+	defer slot.slots.mu.Unlock()
+	slot.http = true
+}
+
+// HTTPClient is an HTTP connection. Only its slot knows it, because the broker sees single requests.
+type HTTPClient struct {
+	Address string
+	Since   time.Time
+	User    metadata.Actor // of its first authenticated request
+}
+
+// HTTPClients lists the HTTP connections that have signed in.
+func (s *Slots) HTTPClients() (all []HTTPClient) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, slot := range s.all {
+		if slot.http && slot.holders != nil {
+			all = append(all, HTTPClient{slot.address, slot.since, slot.holders[0].user})
+		}
+	}
+	return all
 }
 
 // Release gives the slot back when its connection is closed.

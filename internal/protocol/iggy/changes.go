@@ -91,14 +91,34 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		if err != nil {
 			return c.undecodable(r)
 		}
-		result, token := r.worker.CreateToken(ctx, r.session, repeat, m.Name, m.Expiry)
-		if token != "" {
-			result.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
+		return withToken(r.worker.CreateToken(ctx, r.session, repeat, broker.NewToken{Name: m.Name, Expiry: m.Expiry})), true
+	case wire.OperationCreateUserToken:
+		m, err := wire.DecodeCreateUserTokenRequest(r.body)
+		if err != nil {
+			return c.undecodable(r)
 		}
-		return result, true
+		return withToken(r.worker.CreateToken(ctx, r.session, repeat, broker.NewToken{User: m.User, Name: m.Token.Name, Expiry: m.Token.Expiry})), true
+	case wire.OperationResetPassword:
+		m, err := wire.DecodeResetPasswordRequest(r.body)
+		if err != nil {
+			return c.undecodable(r)
+		}
+		if schema.ValidatePassword(m.Password) != nil {
+			c.refuse(r, galgo.CodeInvalidPassword)
+			return result, false
+		}
+		return r.worker.ResetPassword(ctx, r.session, repeat, m.User, m.Password), true
 	}
 	// The body needs no conversion: the metadata log stores changes in the encoding of this protocol.
 	return r.worker.Change(ctx, r.session, repeat, broker.Change{Operation: schema.Operation(r.Operation), Body: r.body}), true
+}
+
+// withToken adds a token to the result of its creation, unless it is empty.
+func withToken(result metadata.Response, token string) metadata.Response {
+	if token != "" {
+		result.Body = wire.CreatedToken{Token: token}.Append(schema.AppendResultOK(nil))
+	}
+	return result
 }
 
 // refusedOptions refuses a create request of protocol 0.12 for the keys of its options, with the codes that only this

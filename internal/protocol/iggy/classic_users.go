@@ -144,7 +144,7 @@ func (c *classicConn) createToken(ctx context.Context, r *classicRequest, m *cla
 	}
 	var token string
 	_, code := c.runChange(r, func(once broker.RequestID) (a metadata.Response) {
-		a, token = c.CreateToken(ctx, r.session, once, m.Name, m.Expiry)
+		a, token = c.CreateToken(ctx, r.session, once, broker.NewToken{Name: m.Name, Expiry: m.Expiry})
 		return a
 	})
 	switch {

@@ -2,6 +2,7 @@ package iggy
 
 import (
 	"context"
+	"iter"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -78,6 +79,12 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
 	wire.CommandGetMetadataChanges: (*reader).metadataChanges,
+	wire.CommandGetUserTokens:      (*reader).userTokens,
+	wire.CommandGetGrants:          (*reader).grants,
+	wire.CommandListConnections:    (*reader).connections,
+	wire.CommandListAudit:          (*reader).auditRecords,
+	wire.CommandListWholeGroups:    (*reader).wholeGroups,
+	wire.CommandGetWholeGroup:      (*reader).wholeGroup,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help
@@ -85,6 +92,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 var staleReads = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
+	wire.CommandListConnections: true, wire.CommandListAudit: true,
 }
 
 // refusal returns the status for an unsupported command.
@@ -190,8 +198,9 @@ func (a *reader) users([]byte) galgo.Code {
 	return galgo.CodeOK
 }
 
-func (a *reader) tokens([]byte) galgo.Code {
-	all, code := a.Tokens()
+func (a *reader) tokens([]byte) galgo.Code { return a.tokenList(a.Tokens()) }
+
+func (a *reader) tokenList(all iter.Seq[broker.Token], code galgo.Code) galgo.Code {
 	if code != galgo.CodeOK {
 		return code
 	}

@@ -15,6 +15,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 )
 
 type describedConfig = kmsg.DescribeConfigsResponseResourceConfig
@@ -51,6 +52,9 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 		e, code := r.topic(name, [16]byte{})
 		if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleGetTopic, e.Stream.ID, e.Topic.ID) {
 			code = r.code(galgo.CodeUnauthorized)
+		}
+		if code == kerr.TopicAuthorizationFailed.Code {
+			return nil, lacking(permission.ReadTopic, name)
 		}
 		if code != 0 {
 			return nil, topicError(code, name)

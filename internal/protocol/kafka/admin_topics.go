@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 )
 
 // commonReplicationFactor is accepted even by a single node: many applications request it, and do
@@ -101,7 +102,10 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	switch {
 	case code == galgo.CodeUnauthorized && !hasStream:
 		r.outcome = code
-		return newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create", plan.name, path.Stream)
+		return newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create; %s", plan.name, path.Stream, permission.Lacking(permission.ManageStreams))
+	case code == galgo.CodeUnauthorized:
+		r.outcome = code
+		return lacking(permission.ManageTopics, plan.name)
 	case code == galgo.CodeTooManyTopics:
 		r.outcome = code
 		return newAPIError(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",

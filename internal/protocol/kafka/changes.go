@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 	"galgo/internal/topicname"
 )
 
@@ -106,8 +107,14 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
 	}
 	if code == kerr.TopicAuthorizationFailed.Code {
 		r.audit(galgo.CodeUnauthorized, name)
+		return e, lacking(permission.ManageTopic, name)
 	}
 	return e, topicError(code, name)
+}
+
+// lacking is the refusal of a user who lacks a permission for a topic. name is as the client wrote it, or empty.
+func lacking(right permission.Name, name string) apiError {
+	return newAPIError(kerr.TopicAuthorizationFailed, "topic %.249q: %s; see galgo user grant", name, permission.Lacking(right))
 }
 
 // audit writes an audit record, named after the Kafka request, for a topic change that does not go

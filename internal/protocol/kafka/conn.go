@@ -58,6 +58,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	c.login.overdue = time.AfterFunc(loginTime, cancel)
 	defer c.login.overdue.Stop()
 	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
+	c.conn.Protocol = "kafka"
 	c.stalls = newStalls(c)
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
@@ -88,7 +89,7 @@ func (c *connection) readAll(ctx context.Context) error {
 }
 
 func (c *connection) admit(r *request) {
-	r.conn = c.conn.Fork("kafka")
+	r.conn = c.conn.Fork(c.conn.Protocol)
 	serve := c.gate(r)
 	if serve == nil && r.api.start != nil {
 		r.finish = r.api.start(r)

@@ -51,6 +51,12 @@ func (g *hostedGroup) Size() (members int, first metadata.Actor) {
 	return len(g.Members), first
 }
 
+// IsRebalancing implements broker.Options.IsRebalancing.
+func IsRebalancing(coordinatorState []byte) bool {
+	state := coordinator.SummaryOf(coordinatorState).State
+	return state != coordinator.Stable && state != coordinator.Empty
+}
+
 // Coordinate serves consumer groups until stop is called.
 func (s *Server) Coordinate() (stop func()) { return s.groups.Start() }
 

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/permission"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -96,6 +97,9 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 	p, err := records.Parse(raw)
 	session, b, checked := r.number(n, &p)
 	d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend)
+	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
+	}
 	if d.response.ErrorCode != 0 {
 		return
 	}

@@ -48,7 +48,7 @@ func createToken(r *httpapi.Request) error {
 	p.name(in.Name, galgo.CodeInvalidPersonalAccessTokenName)
 	var made tokenBody
 	_, err := p.changeBy(func(s *broker.Session, once broker.RequestID) (a metadata.Response) {
-		a, made.Token = r.Conn.CreateToken(r.Context(), s, once, in.Name, in.Expiry)
+		a, made.Token = r.Conn.CreateToken(r.Context(), s, once, broker.NewToken{Name: in.Name, Expiry: in.Expiry})
 		return a
 	})
 	if err != nil {

@@ -179,15 +179,22 @@ type move struct {
 	Skipped   uint64 `json:"skipped"`
 }
 
+func moveOf(m groups.Move) move {
+	return move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)}
+}
+
 func seekGroup(r *request) error {
 	var in seek
 	if err := r.decode(&in); err != nil {
 		return err
 	}
-	run := func() ([]byte, error) { return r.seek(&in) }
+	return r.respondToSeek(in.DryRun, func() ([]byte, error) { return r.seek(&in) })
+}
+
+func (r *request) respondToSeek(dryRun bool, run func() ([]byte, error)) error {
 	var response []byte
 	var err error
-	if in.DryRun {
+	if dryRun {
 		response, err = run()
 	} else {
 		response, err = r.RunOnce(run) // a retried seek to the end would skip the messages that arrived in between
@@ -204,13 +211,13 @@ func (r *request) seek(in *seek) ([]byte, error) {
 		return nil, err
 	}
 	if !in.DryRun {
-		if made, code := r.Conn.Seek(r.Context(), &r.Who, e, moves); code != galgo.CodeOK {
+		if made, code := r.Conn.Seek(r.Context(), &r.Who, broker.SeekPlan{Entry: e, Moves: moves}); code != galgo.CodeOK {
 			return nil, r.seekRefusal(code, moves[:made])
 		}
 	}
 	out := []move{}
 	for _, m := range moves {
-		out = append(out, move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)})
+		out = append(out, moveOf(m))
 	}
 	return json.Marshal(map[string]any{"dry_run": in.DryRun, "member_count": e.Group.MemberCount(), "partitions": out})
 }

@@ -1,0 +1,125 @@
+package broker
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/permission"
+)
+
+// Account is a user with what the caller may do to it.
+type Account struct {
+	*metadata.User
+	Grants []NamedGrant
+
+	MayManage, MayResetPassword, MayManageTokens, MayCreateToken bool
+}
+
+// NamedGrant is the permissions of a user on the server, a stream or a topic. A name is empty if its stream or topic does
+// not exist, or the caller may not see it. All protocols report it as JSON.
+type NamedGrant struct {
+	Stream   string   `json:"stream,omitempty"`
+	Topic    string   `json:"topic,omitempty"`
+	StreamID *uint32  `json:"stream_id,omitempty"`
+	TopicID  *uint32  `json:"topic_id,omitempty"`
+	Rights   []string `json:"rights"`
+	// CallerLacks has those of Rights that keep a caller who manages users from making a password or token for the user.
+	CallerLacks []string `json:"caller_lacks,omitempty"`
+}
+
+// grantSize estimates how many bytes of a response a byte of encoded permissions becomes.
+const grantSize = 80
+
+// Account is User with the names of the streams and topics in the permissions.
+func (q *Query) Account(id galgo.Identifier) (Account, galgo.Code) {
+	if _, code := q.User(id); code != galgo.CodeOK {
+		return Account{}, code
+	}
+	u, _ := q.view.User(id)
+	if !q.reserve(u.PermissionsSize() * grantSize) {
+		return Account{}, galgo.CodeTransientNotAccepted
+	}
+	return accountOf(q, u), galgo.CodeOK
+}
+
+// Accounts returns a page of the users that the session may see, by name. The page ends early if their permissions are long.
+func (q *Query) Accounts(r PageRequest) (page []Account, next Cursor, _ galgo.Code) {
+	all := q.allows(metadata.RuleReadUsers, 0, 0)
+	var users []*metadata.User
+	for u := range q.view.Users() {
+		if (all || u.Actor() == q.by.Actor) && r.matches(u.Name) {
+			users = append(users, u)
+		}
+	}
+	users, next = pageOf(users, func(u *metadata.User) Cursor { return Cursor(u.Name) }, r)
+	size := 0
+	for i, u := range users {
+		if size > accountsSizeMax {
+			users, next = users[:i], Cursor(users[i-1].Name)
+			break
+		}
+		size += userSize + u.PermissionsSize()*grantSize
+	}
+	if !q.reserve(size) {
+		return nil, "", galgo.CodeTransientNotAccepted
+	}
+	for _, u := range users {
+		page = append(page, accountOf(q, u))
+	}
+	return page, next, galgo.CodeOK
+}
+
+// accountsSizeMax is the estimated size in bytes at which a page of accounts ends.
+const accountsSizeMax = 8 << 20
+
+func accountOf(q *Query, u *metadata.User) Account {
+	id := galgo.NumericID(u.ID)
+	_, holder := q.view.TokenHolder(q.by.Actor, id)
+	a := Account{
+		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
+		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
+	}
+	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
+	// A user who manages users can give itself the permission to see any name.
+	seesAll := u.Actor() == q.by.Actor || q.allows(metadata.RuleManageUsers, 0, 0)
+	for _, g := range permission.Grants(u.Permissions) {
+		if len(g.Names) == 0 {
+			continue
+		}
+		named := namedGrant(q, g, seesAll)
+		if a.MayManageTokens && !a.MayCreateToken {
+			named.CallerLacks = lackedByCaller(q, g)
+		}
+		a.Grants = append(a.Grants, named)
+	}
+	return a
+}
+
+func lackedByCaller(q *Query, g permission.Grant) []string {
+	return slices.DeleteFunc(slices.Clone(g.Names), func(name string) bool {
+		var one galgo.Permissions
+		return permission.Set(&one, g.Target, []string{name}, true) == nil && q.view.Covers(q.by.Actor, &one)
+	})
+}
+
+func namedGrant(q *Query, g permission.Grant, seesAll bool) NamedGrant {
+	named := NamedGrant{Rights: g.Names}
+	if len(g.Target) == 0 {
+		return named
+	}
+	named.StreamID = &g.Target[0]
+	s, exists := q.view.Stream(galgo.NumericID(g.Target[0]))
+	if exists && (seesAll || q.allows(metadata.RuleGetStream, s.ID, 0)) {
+		named.Stream = s.Name
+	}
+	if len(g.Target) == 1 {
+		return named
+	}
+	named.TopicID = &g.Target[1]
+	t, err := q.view.Topic(galgo.NumericID(g.Target[0]), galgo.NumericID(g.Target[1]))
+	if err == nil && (seesAll || mayAccess(q.view, q.by, t)) {
+		named.Stream, named.Topic = s.Name, t.Name
+	}
+	return named
+}

@@ -1,0 +1,111 @@
+package broker
+
+import (
+	"encoding/json"
+	"net/netip"
+	"time"
+
+	"galgo/internal/backend"
+	"galgo/internal/metadata"
+)
+
+// Connections and audit records are not replicated. The node that lists them requests a page from every node, and merges
+// the pages.
+
+// reportTimeout limits the wait for the reports of other nodes.
+const reportTimeout = 2 * time.Second
+
+// reportRequest is the request for a report, as JSON. The requesting node has checked the user's permission.
+type reportRequest struct {
+	By          metadata.Actor      `json:"by"`
+	Connections *ConnectionsRequest `json:"connections,omitempty"`
+	Audit       *PageRequest        `json:"audit,omitempty"`
+}
+
+// report is the response, as JSON. A list has one row more than the page, if there are more.
+type report struct {
+	Connections   []reportedConnection `json:"connections,omitempty"`
+	Audit         []reportedRecord     `json:"audit,omitempty"`
+	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
+}
+
+// ReportingNode says whether a list includes the rows of a node.
+type ReportingNode struct {
+	Name     string `json:"name"`
+	Answered bool   `json:"answered"`
+	Disabled bool   `json:"disabled,omitempty"` // the node keeps no audit records
+}
+
+// Report serves what another node has sent through Options.RequestReport. It returns nil for a malformed request.
+func (b *Broker) Report(request []byte) []byte {
+	var r reportRequest
+	if json.Unmarshal(request, &r) != nil {
+		return nil
+	}
+	response, _ := json.Marshal(b.report(&r)) // Its types always encode.
+	return response
+}
+
+func (b *Broker) report(r *reportRequest) (out report) {
+	cluster := b.backend.Cluster(netip.Addr{})
+	node := cluster.Nodes[cluster.Self].Name
+	if r.Connections != nil {
+		out.Connections = b.reportConnections(node, r.By, r.Connections)
+	}
+	if r.Audit != nil {
+		out.Audit, out.AuditDisabled = b.reportAudit(node, *r.Audit), !b.audit.Enabled()
+	}
+	return out
+}
+
+// gather returns the merged reports of this node and, with others, of the other nodes that respond in time. It needs no
+// quorum.
+func (q *Query) gather(r reportRequest, others bool) (all report, nodes []ReportingNode) {
+	r.By = q.by.Actor
+	cluster := q.conn.Cluster()
+	responses := make([]chan []byte, len(cluster.Nodes))
+	if others {
+		responses = requestReports(q, &r, cluster)
+	}
+	for i, n := range cluster.Nodes {
+		var one report
+		answered := i == cluster.Self
+		switch {
+		case answered:
+			one = q.conn.broker.report(&r)
+		case !others:
+			continue
+		case len(responses[i]) > 0:
+			answered = json.Unmarshal(<-responses[i], &one) == nil // An earlier release responds with no bytes.
+		}
+		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
+		nodes = append(nodes, ReportingNode{n.Name, answered, one.AuditDisabled})
+	}
+	return all, nodes
+}
+
+// requestReports sends a request to the other nodes that are reachable, and waits for them. The channel of a node then holds
+// its response, if it has sent one.
+func requestReports(q *Query, r *reportRequest, cluster backend.Membership) []chan []byte {
+	send := q.conn.broker.options.RequestReport
+	request, _ := json.Marshal(r) // Its types always encode.
+	responses, pending := make([]chan []byte, len(cluster.Nodes)), []chan struct{}{}
+	for i, n := range cluster.Nodes {
+		if i == cluster.Self || n.Status == backend.NodeUnreachable || send == nil {
+			continue
+		}
+		arrived := make(chan struct{})
+		responses[i], pending = make(chan []byte, 1), append(pending, arrived)
+		send(n.Replica, request, func(response []byte) {
+			responses[i] <- response
+			close(arrived)
+		})
+	}
+	q.conn.link.Flush()
+	clock := q.conn.broker.clock
+	deadline := clock.Now().Add(reportTimeout)
+	for _, arrived := range pending {
+		clock.Wait(q.ctx, arrived, deadline)
+	}
+	return responses
+}

@@ -1,0 +1,24 @@
+package node
+
+import (
+	"bytes"
+
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/router"
+)
+
+// requestReport implements broker.Options.RequestReport. A single node has no other node to call it for.
+func (c *cluster) requestReport(replica uint8, request []byte, done func([]byte)) {
+	c.links.Call(replica, peer.Control, router.SubjectReport, nil, request, func(response []byte, _ error) { done(bytes.Clone(response)) })
+}
+
+// serveReport responds to another node's requestReport.
+func (c *cluster) serveReport(request []byte, respond func([]byte)) {
+	b := c.broker.Load()
+	if b == nil {
+		respond(nil)
+		return
+	}
+	request = bytes.Clone(request)
+	go func() { respond(b.Report(request)) }() // A long list must not hold up the connection.
+}

@@ -1,0 +1,49 @@
+package iggy
+
+import (
+	"encoding/json"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/metadata/schema"
+)
+
+func (a *reader) userTokens(body []byte) galgo.Code {
+	m, err := schema.DecodeUserRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.tokenList(a.TokensOf(m.User))
+}
+
+func (a *reader) grants(body []byte) galgo.Code {
+	m, err := schema.DecodeUserRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	account, code := a.Account(m.User)
+	return a.json(account.Grants, code)
+}
+
+func (a *reader) connections(body []byte) galgo.Code  { return serveJSON(a, body, a.Connections) }
+func (a *reader) auditRecords(body []byte) galgo.Code { return serveJSON(a, body, a.AuditRecords) }
+
+func (a *reader) wholeGroups(body []byte) galgo.Code {
+	return serveJSON(a, body, func(r broker.GroupsRequest) (broker.GroupPage, galgo.Code) {
+		return a.WholeGroups(new(groups.LagMeter), r)
+	})
+}
+
+func (a *reader) wholeGroup(body []byte) galgo.Code {
+	return serveJSON(a, body, func(name string) (broker.WholeGroup, galgo.Code) { return a.WholeGroup(new(groups.LagMeter), name) })
+}
+
+// serveJSON serves a command whose request and response are JSON.
+func serveJSON[Request, Response any](a *reader, body []byte, read func(Request) (Response, galgo.Code)) galgo.Code {
+	var r Request
+	if json.Unmarshal(body, &r) != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(read(r))
+}
