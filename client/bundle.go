@@ -243,7 +243,7 @@ func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
 		case i >= len(results):
 			again = append(again, r)
 		case results[i].Code != galgo.CodeOK:
-			r.done <- opResult{err: &Error{Call: r.call.name, Err: wire.Rejection(results[i].Code)}}
+			r.done <- opResult{err: &Error{Call: r.call.name, Err: r.call.explainDenial(wire.Rejection(results[i].Code))}}
 		default:
 			r.done <- opResult{payload: results[i].Body}
 		}

@@ -240,6 +240,7 @@ func (d *dispatcher) result(k *call, a response) (response, error) {
 	if k.succeededWithoutResult(&a) {
 		outcome = Applied
 	}
+	a.err = k.explainDenial(a.err)
 	d.releaseCall(k)
 	if a.err != nil {
 		return response{}, &Error{Call: k.name, Outcome: outcome, Err: a.err}

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Token describes a personal access token of the logged-in user. It does not contain the secret,
+// Token describes a personal access token. It does not contain the secret,
 // which only CreateToken returns.
 type Token struct {
 	Name      string
@@ -19,14 +19,16 @@ type Token struct {
 // Tokens lists the logged-in user's access tokens, sorted by name. Expired tokens are listed until
 // the server removes them.
 func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
-	return query(ctx, c, "list tokens", wire.CommandGetTokens, nil, func(payload []byte) ([]Token, error) {
-		infos, err := wire.DecodeTokens(payload)
-		tokens := make([]Token, len(infos))
-		for i, t := range infos {
-			tokens[i] = Token{Name: t.Name, ExpiresAt: t.ExpiresAt}
-		}
-		return tokens, err
-	})
+	return query(ctx, c, "list tokens", wire.CommandGetTokens, nil, decodeTokens)
+}
+
+func decodeTokens(payload []byte) ([]Token, error) {
+	infos, err := wire.DecodeTokens(payload)
+	tokens := make([]Token, len(infos))
+	for i, t := range infos {
+		tokens[i] = Token{Name: t.Name, ExpiresAt: t.ExpiresAt}
+	}
+	return tokens, err
 }
 
 // CreateToken creates an access token and returns it. Save it: it cannot be read again. The token
@@ -36,14 +38,23 @@ func (c *Client) Tokens(ctx context.Context) ([]Token, error) {
 // error is [Unknown], this call may have created the token and lost the response: delete the token
 // and create another.
 func (c *Client) CreateToken(ctx context.Context, name string, life time.Duration) (token string, err error) {
-	call := describe("create token", name)
+	return createToken(ctx, c, describe("create token", name), nil, name, life)
+}
+
+// createToken creates a token of a user, or of the caller if that is nil.
+func createToken(ctx context.Context, c *Client, call string, user *galgo.Identifier, name string, life time.Duration) (string, error) {
 	if err := checkName(call, name); err != nil {
 		return "", err
 	}
 	if life < 0 {
 		return "", &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidPersonalAccessTokenExpiry, "the lifetime of a token cannot be negative: %v", life)}
 	}
-	k := c.calls.newCall(call, wire.CommandCreateToken, wire.CreateTokenRequest{Name: name, Expiry: ceilMicros(life)})
+	token := wire.CreateTokenRequest{Name: name, Expiry: ceilMicros(life)}
+	command, request := wire.CommandCreateToken, schema.Body(token)
+	if user != nil {
+		command, request = wire.CommandCreateUserToken, wire.CreateUserTokenRequest{User: *user, Token: token}
+	}
+	k := c.calls.newCall(call, command, request)
 	a, err := c.do(ctx, k)
 	if refused(err, galgo.CodePersonalAccessTokenAlreadyExists) && k.maybeApplied {
 		return "", &Error{Call: call, Outcome: Unknown, Err: err}
@@ -53,7 +64,7 @@ func (c *Client) CreateToken(ctx context.Context, name string, life time.Duratio
 	}
 	created, err := wire.DecodeCreatedToken(a.payload)
 	if err != nil {
-		return "", undecodable(call, wire.CommandCreateToken, err)
+		return "", undecodable(call, command, err)
 	}
 	return created.Token, nil
 }

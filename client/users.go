@@ -114,8 +114,8 @@ func (c *Client) DeleteUser(ctx context.Context, user galgo.Identifier) error {
 	return c.change(ctx, call, wire.CommandDeleteUser, schema.UserRequest{User: user})
 }
 
-// ChangePassword replaces the password of a user. It needs the current password, even if an
-// administrator calls it. If the current password is wrong, the error has CodeInvalidCredentials.
+// ChangePassword replaces the password of a user. It needs the current password, unlike
+// [Admin.ResetPassword]. If the current password is wrong, the error has CodeInvalidCredentials.
 func (c *Client) ChangePassword(ctx context.Context, user galgo.Identifier, current, replacement string) error {
 	call := describe("change password of user", user)
 	if err := checkTarget(call, user); err != nil {

@@ -1,0 +1,124 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// Admin has the administrative calls that only galgo offers. Earlier releases and Apache Iggy respond to them with
+// CodeInvalidCommand.
+//
+// The calls for passwords and tokens need the permission manage_users, and those that make one also all permissions of its
+// user. They refuse the root user with CodeCannotModifyRootUser, unless root calls them. Those that change something return
+// CodeFeatureUnavailable below feature level 3.
+type Admin struct{ c *Client }
+
+// Admin returns the administrative calls. It sends no request.
+func (c *Client) Admin() Admin { return Admin{c} }
+
+// ResetPassword sets the password of another user without the current one. It ends the sessions of that user, and keeps its
+// tokens. For the caller's own user the error has CodeInvalidCredentials: use [Client.ChangePassword].
+func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, password string) error {
+	call := describe("reset password of user", user)
+	if err := checkTarget(call, user); err != nil {
+		return err
+	}
+	if err := schema.ValidatePassword(password); err != nil {
+		return &Error{Call: call, Err: err}
+	}
+	err := a.c.change(ctx, call, wire.CommandResetPassword, wire.ResetPasswordRequest{User: user, Password: password})
+	if refused(err, galgo.CodeInvalidCredentials) {
+		return &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidCredentials, "nobody may reset their own password; change it with the current one")}
+	}
+	return a.explainCredentialRefusal(ctx, user, err)
+}
+
+// explainCredentialRefusal names the permission of a user that keeps the caller from making a password or token for it.
+func (a Admin) explainCredentialRefusal(ctx context.Context, user galgo.Identifier, err error) error {
+	if e, ok := errors.AsType[*Error](err); ok && refused(err, galgo.CodeUnauthorized) {
+		grants, _ := a.Grants(ctx, user) // A caller who may not see the user lacks manage_users, as the error says.
+		for _, g := range grants {
+			if len(g.CallerLacks) > 0 {
+				reason := permission.LackingOf(user.String(), g.CallerLacks[0], g.Stream, g.Topic)
+				return &Error{Call: e.Call, Outcome: e.Outcome, Err: galgo.Errorf(galgo.CodeUnauthorized, "%s", reason)}
+			}
+		}
+	}
+	return explainAdmin(err)
+}
+
+// Tokens is [Client.Tokens] for any user.
+func (a Admin) Tokens(ctx context.Context, user galgo.Identifier) ([]Token, error) {
+	call := describe("list tokens of user", user)
+	if err := checkTarget(call, user); err != nil {
+		return nil, err
+	}
+	tokens, err := query(ctx, a.c, call, wire.CommandGetUserTokens, schema.UserRequest{User: user}, decodeTokens)
+	return tokens, explainAdmin(err)
+}
+
+// CreateToken is [Client.CreateToken] for any user. The token has the permissions of that user.
+func (a Admin) CreateToken(ctx context.Context, user galgo.Identifier, name string, life time.Duration) (string, error) {
+	call := describe("create token", name, " of user ", user)
+	if err := checkTarget(call, user); err != nil {
+		return "", err
+	}
+	token, err := createToken(ctx, a.c, call, &user, name, life)
+	return token, a.explainCredentialRefusal(ctx, user, err)
+}
+
+// DeleteToken is [Client.DeleteToken] for any user. It ends the sessions that the token has opened.
+func (a Admin) DeleteToken(ctx context.Context, user galgo.Identifier, name string) error {
+	call := describe("delete token", name, " of user ", user)
+	if err := checkTarget(call, user); err != nil {
+		return err
+	}
+	if err := checkName(call, name); err != nil {
+		return err
+	}
+	return explainAdmin(a.c.change(ctx, call, wire.CommandDeleteUserToken, schema.DeleteUserTokenRequest{User: user, Name: name}))
+}
+
+// Grant is the permissions of a user on the server, a stream or a topic.
+type Grant struct {
+	StreamID *uint32  `json:"stream_id"` // nil for the server
+	TopicID  *uint32  `json:"topic_id"`  // nil for the server or a stream
+	Stream   string   `json:"stream"`    // empty if it does not exist, or the caller may not see it
+	Topic    string   `json:"topic"`     // likewise
+	Rights   []string `json:"rights"`    // such as "send_messages"
+
+	// CallerLacks has those of Rights that keep a caller who manages users from making a password or token for the user.
+	CallerLacks []string `json:"caller_lacks"`
+}
+
+// Grants returns the permissions of a user by name. Every user may read its own.
+func (a Admin) Grants(ctx context.Context, user galgo.Identifier) ([]Grant, error) {
+	call := describe("get permissions of user", user)
+	if err := checkTarget(call, user); err != nil {
+		return nil, err
+	}
+	grants, err := query(ctx, a.c, call, wire.CommandGetGrants, schema.UserRequest{User: user}, decodeJSON[[]Grant])
+	return grants, explainAdmin(err)
+}
+
+var adminRefusals = map[galgo.Code]string{
+	galgo.CodeInvalidCommand:            "the server is too old for this request: upgrade it",
+	galgo.CodeFeatureUnavailable:        "this needs a cluster at level 3; galgo cluster status shows what holds the level back",
+	galgo.CodeCannotModifyRootUser:      "only root may manage the password and the tokens of root",
+	galgo.CodeConsumerGroupNameNotFound: "there is no such consumer group, or the user lacks the permission read_topic on its topics",
+}
+
+// explainAdmin says what the code of a refusal means for the calls of Admin.
+func explainAdmin(err error) error {
+	code, _ := galgo.CodeOf(err)
+	if e, ok := errors.AsType[*Error](err); ok && adminRefusals[code] != "" {
+		return &Error{Call: e.Call, Outcome: e.Outcome, Err: galgo.Errorf(code, "%s", adminRefusals[code])}
+	}
+	return err
+}

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// A server refuses a request with a code and no text. The client knows which permission each command needs, and takes the
+// stream and the topic from the request, so the error tells nothing that the caller did not know.
+
+var commandNeeds = map[permission.Name][]wire.Command{
+	permission.ReadServers: {
+		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
+		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections,
+	},
+	permission.ManageServers: {wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit},
+	permission.ReadUsers:     {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
+	permission.ManageUsers: {
+		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
+		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken,
+	},
+	permission.ReadStreams:   {wire.CommandGetStreams},
+	permission.ManageStreams: {wire.CommandCreateStream},
+	permission.ReadStream:    {wire.CommandGetStream},
+	permission.ManageStream:  {wire.CommandUpdateStream, wire.CommandDeleteStream, wire.CommandPurgeStream},
+	permission.ReadTopics:    {wire.CommandGetTopics},
+	permission.ManageTopics:  {wire.CommandCreateTopic},
+	permission.ReadTopic: {
+		wire.CommandGetTopic, wire.CommandGetRetention, wire.CommandGetOffsets, wire.CommandGetUncommitted, wire.CommandGetConsumerGroup, wire.CommandGetConsumerGroups,
+		wire.CommandCreateConsumerGroup, wire.CommandDeleteConsumerGroup, wire.CommandJoinConsumerGroup, wire.CommandLeaveConsumerGroup,
+	},
+	permission.ManageTopic: {
+		wire.CommandUpdateTopic, wire.CommandDeleteTopic, wire.CommandPurgeTopic, wire.CommandCreatePartitions, wire.CommandDeletePartitions, wire.CommandDeleteSegments,
+	},
+	permission.PollMessages: {wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset},
+	permission.SendMessages: {wire.CommandSendMessages},
+}
+
+// explainDenial adds the missing permission to a refusal with CodeUnauthorized. The call must still have its frame.
+func (k *call) explainDenial(err error) error {
+	if err == nil || !refused(err, galgo.CodeUnauthorized) {
+		return err
+	}
+	command := k.header.EffectiveCommand()
+	if command == wire.CommandFindTopic {
+		return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.LackingAny(k.path("")...))
+	}
+	for name, commands := range commandNeeds {
+		if slices.Contains(commands, command) {
+			return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.Lacking(name, k.path(name)...))
+		}
+	}
+	return err
+}
+
+// path decodes the stream and the topic of a request that needs a permission, as far as it has them.
+func (k *call) path(needs permission.Name) (ids []galgo.Identifier) {
+	body := codec.NewReader("request", k.frame[wire.HeaderSize:])
+	switch needs {
+	case permission.PollMessages:
+		body.Consumer()
+	case permission.SendMessages:
+		body.Uint32("length")
+	}
+	for range 2 {
+		if id := body.Identifier("target"); body.Err() == nil {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
