@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/permission"
 )
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
@@ -146,6 +147,9 @@ func (r *Request) Refusal(code galgo.Code) error {
 
 func (r *Request) refusal(code galgo.Code, detail string) *Error {
 	m := meanings[code]
+	if code == galgo.CodeUnauthorized && r.needs != "" {
+		m.reason = permission.Lacking(r.needs)
+	}
 	things := ""
 	for _, wildcard := range []string{"stream", "topic", "partition", "group", "user", "token", "client"} {
 		value := r.PathValue(wildcard)

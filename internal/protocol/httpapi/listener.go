@@ -36,6 +36,7 @@ func (s *Server) enter(c net.Conn) (leave func()) {
 	if slot == nil {
 		return nil
 	}
+	slot.MarkHTTP()
 	s.open.Add(1)
 	return func() {
 		s.open.Add(-1)

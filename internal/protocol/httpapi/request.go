@@ -8,6 +8,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/permission"
 )
 
 // Request is what a route gets. It belongs to the goroutine of the route, until the route returns.
@@ -23,6 +24,7 @@ type Request struct {
 	Client Client
 
 	w          http.ResponseWriter
+	needs      permission.Name // see Route.Needs
 	responding bool
 	status     int     // of the response, for its trace
 	token      *claims // nil unless the credentials are a login token

@@ -120,7 +120,7 @@ func storeWords(r *Request) ([]Stored, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.Send(galgo.NamedID(r.PathValue("stream")), galgo.NamedID(r.PathValue("topic")), func(uint32) (parts []Part) {
+	return r.Send(galgo.NamedID(r.PathValue("stream")), galgo.NamedID(r.PathValue("topic")), func(broker.Partitioner) (parts []Part) {
 		for word := range strings.FieldsSeq(string(text)) {
 			parts = append(parts, Part{Partitioning: galgo.Balanced(), Build: func() (batch.Batch, error) { return batch.Append(nil, []galgo.Message{{Payload: []byte(word)}}) }})
 		}

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/permission"
 )
 
 const anyPath = "/"
@@ -31,10 +32,36 @@ type Route struct {
 	// NamedOrigins rejects web pages that the OriginGuard does not allow, even with valid
 	// credentials.
 	NamedOrigins bool
+	// Needs is the permission that a 403 names. Sends, polls and offsets need not set it.
+	Needs permission.Name
 	// Serve writes the response, or returns an *Error or a *galgo.Error. An error after the
 	// response has begun aborts the connection, so that the client does not mistake a partial
 	// response for a complete one.
 	Serve func(*Request) error
+}
+
+func (r *Route) needs() permission.Name {
+	switch {
+	case r.Needs != "":
+		return r.Needs
+	case r.Kind == broker.KindSend:
+		return permission.SendMessages
+	case r.Kind == broker.KindPoll, r.Kind == broker.KindOffset:
+		return permission.PollMessages
+	}
+	return ""
+}
+
+// WithNeeds sets Route.Needs from a table of patterns, and returns the routes.
+func WithNeeds(needs map[permission.Name][]string, routes []Route) []Route {
+	for name, patterns := range needs {
+		for i := range routes {
+			if slices.Contains(patterns, routes[i].Pattern) {
+				routes[i].Needs = name
+			}
+		}
+	}
+	return routes
 }
 
 // Handle adds routes. Call it before Serve. It panics if two routes have the same pattern.
@@ -96,7 +123,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
-	r := &Request{Request: req, Server: s, Conn: s.Broker.NewRequestConn(broker.TransportHTTP, req.RemoteAddr), w: w}
+	r := &Request{Request: req, Server: s, Conn: s.Broker.NewRequestConn(broker.TransportHTTP, req.RemoteAddr), w: w, needs: route.needs()}
 	defer r.release()
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))

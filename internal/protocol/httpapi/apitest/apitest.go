@@ -76,7 +76,7 @@ func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer close(ready)
-		log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+		log := slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
 		if err := node.Run(ctx, node.Options{Config: c, Log: log, Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
 			t.Errorf("the node ended: %v", err)
 		}
@@ -193,4 +193,18 @@ func (a Response) Into(v any) {
 	if err := json.Unmarshal([]byte(a.Body), v); err != nil {
 		a.t.Fatalf("%s: %v in %.2000s", a.line, err, a.Body)
 	}
+}
+
+// warningsOnly prints only warnings and errors, but is enabled for INFO, because otherwise a node keeps no audit records.
+type warningsOnly struct{ slog.Handler }
+
+func (h warningsOnly) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level < slog.LevelWarn {
+		return nil
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h warningsOnly) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return warningsOnly{h.Handler.WithAttrs(attrs)}
 }

@@ -23,7 +23,7 @@ type handler = func(*httpapi.Request) error
 // Routes returns the routes of the API.
 func Routes() []httpapi.Route {
 	const read, change = broker.KindRead, broker.KindChange
-	return []httpapi.Route{
+	return httpapi.WithNeeds(needs, []httpapi.Route{
 		{Pattern: "GET /ping", Open: true, Uncounted: true, Serve: ping},
 		{Pattern: "POST /users/login", Kind: broker.KindLogin, Open: true, Serve: login},
 		{Pattern: "POST /personal-access-tokens/login", Kind: broker.KindLogin, Open: true, Serve: loginWithToken},
@@ -83,5 +83,5 @@ func Routes() []httpapi.Route {
 		{Pattern: "GET /metadata/changes", Kind: read, Serve: getMetadataChanges},
 		{Pattern: "GET /clients", Kind: read, Serve: listClients},
 		{Pattern: "GET /clients/{client}", Kind: read, Serve: getClient},
-	}
+	})
 }

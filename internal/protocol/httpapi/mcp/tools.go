@@ -83,6 +83,8 @@ func readingTools() []tool {
 			"/v1/groups", listing.and(properties{"stream": inStream, "topic": text("Only this topic; needs stream."), "sort": word("lag: furthest behind first.", "name", "lag")})},
 		{"get_group", "Show a consumer group", "Shows the members of a consumer group, and its offset and lag in each partition.",
 			topicPath + "/groups/{group}", details.and(properties{"group": text("Name of the group.")})},
+		{"list_whole_groups", "List groups across topics", "Lists consumer groups, each with all its topics, its state and its total lag." + paged,
+			"/v1/consumer-groups", listing.and(properties{"sort": word("lag: furthest behind first.", "name", "lag")})},
 		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64. A message with tombstone deletes its key." + continued + untrusted, topicPath + "/messages", reading},
 		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit." + continued + untrusted,
 			topicPath + "/messages", reading.and(properties{

@@ -27,6 +27,8 @@ type operation struct {
 var bodies = map[string]string{
 	"createStream": `{"name":"n"}`, "createTopic": `{"name":"n"}`, "createGroup": `{"name":"n"}`, "stepDown": `{"node":"n"}`,
 	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
+	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
+	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
@@ -39,7 +41,7 @@ func operations(n *apitest.Node) map[string]operation {
 		}
 	}
 	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
-	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0")
+	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k")
 	for at, methods := range d.Paths {
 		for method, o := range methods {
 			pattern := strings.ToUpper(method) + " " + at
@@ -90,10 +92,18 @@ func TestEveryRouteChecksRights(t *testing.T) {
 			continue
 		}
 		n.With("").Do(o.line, bodies[id]).Want(401)
-		if strings.HasPrefix(id, "list") {
+		switch {
+		case id == "getMe", id == "followChanges", id == "getRights":
+		case id == "listUsers":
+			user.Do(o.line, "").Want(200, `{"users":[{"id":1,"name":"nobody"`, `"tokens":true}}]}`)
+		case strings.HasPrefix(id, "list"):
 			user.Do(o.line, "").Want(200, `s":[]}`)
-		} else if id != "getMe" && id != "followChanges" {
-			user.Do(o.line, bodies[id]).Want(403)
+		case strings.HasSuffix(id, "WholeGroup"): // A 403 would tell that the group exists.
+			user.Do(o.line, bodies[id]).Want(404, "lacks the permission read_topic")
+		default:
+			if a := user.Do(o.line, bodies[id]).Want(403); strings.Contains(a.Body, "for this operation") {
+				t.Errorf("%s does not name the missing permission; add it to the table needs: %s", o.line, a.Body)
+			}
 		}
 	}
 }

@@ -29,6 +29,7 @@ type api struct {
 }
 
 const (
+	userPath    = "/v1/users/{user}"
 	streamPath  = "/v1/streams/{stream}"
 	topicPath   = streamPath + "/topics/{topic}"
 	groupPath   = topicPath + "/groups/{group}"
@@ -43,7 +44,7 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) [
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
 	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
 	open.Open = true
-	return withFullNames([]httpapi.Route{
+	return withFullNames(httpapi.WithNeeds(needs, []httpapi.Route{
 		uncounted(open),
 		a.route("GET /v1/me", read, getMe),
 		a.route("GET /v1/overview", read, getOverview),
@@ -74,13 +75,31 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) [
 		a.route("DELETE "+groupPath, change, operate(schema.OperationDeleteConsumerGroup)),
 		a.route("POST "+groupPath+"/seek", broker.KindOffset, seekGroup),
 
+		a.route("GET /v1/consumer-groups", read, listWholeGroups),
+		a.route("GET /v1/consumer-groups/{group}", read, getWholeGroup),
+		a.route("POST /v1/consumer-groups/{group}/seek", broker.KindOffset, seekWholeGroup),
+
+		a.route("GET /v1/rights", read, getRights),
+		a.route("GET /v1/users", read, listUsers),
+		a.route("POST /v1/users", change, createUser),
+		a.route("GET "+userPath, read, getUser),
+		a.route("PATCH "+userPath, change, updateUser),
+		a.route("DELETE "+userPath, change, deleteUser),
+		a.route("PUT "+userPath+"/grants", change, setGrants),
+		a.route("PUT "+userPath+"/password", change, setPassword),
+		a.route("GET "+userPath+"/tokens", read, getTokens),
+		a.route("POST "+userPath+"/tokens", change, createToken),
+		a.route("DELETE "+userPath+"/tokens/{token}", change, deleteToken),
+		a.route("GET /v1/clients", read, getClients),
+		a.route("GET /v1/audit", read, getAudit),
+
 		a.route("POST "+topicPath+"/payloads", broker.KindSend, sendPayloads),
 		a.route("POST "+topicPath+"/messages", broker.KindSend, sendMessages),
 		a.route("GET "+topicPath+"/messages", poll, readMessages),
 		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
 		a.route("GET "+messagePath, poll, getMessage),
 		a.route("GET "+messagePath+"/payload", poll, getPayload),
-	})
+	}))
 }
 
 func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error) httpapi.Route {

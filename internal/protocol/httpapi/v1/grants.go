@@ -1,0 +1,124 @@
+package v1
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/httpapi"
+)
+
+type right struct {
+	Name        permission.Name `json:"name"`
+	On          []string        `json:"on"`
+	Description string          `json:"description"`
+}
+
+func getRights(r *request) error {
+	var all []right
+	for _, p := range permission.All {
+		row := right{Name: p.Name, Description: p.Description}
+		for _, s := range p.Name.Scopes() {
+			row.On = append(row.On, s.String())
+		}
+		all = append(all, row)
+	}
+	return r.JSON(http.StatusOK, map[string]any{"rights": all})
+}
+
+func setGrants(r *request) error {
+	var in struct {
+		Grants []broker.NamedGrant `json:"grants"`
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	if in.Grants == nil {
+		r.refuse("grants", "grants is missing; an empty list revokes all permissions")
+	}
+	var g broker.Grant
+	var err error
+	if g.User, err = r.user(); err != nil {
+		return err
+	}
+	if g.Permissions, g.ExistingOnly, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grants); err != nil {
+		return err
+	}
+	return r.userChanged(r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
+		return r.Conn.SetPermissions(r.Context(), s, once, g)
+	}))
+}
+
+// grantsMax bounds the work of one request. The permissions of a user have no room for more entries.
+const grantsMax = 10_000
+
+// permissionsOf looks up the names in grants, for the user in the path. existingOnly says that the change must fail if one of
+// their streams or topics is deleted meanwhile.
+func (r *request) permissionsOf(op schema.Operation, grants []broker.NamedGrant) (p *galgo.Permissions, existingOnly bool, _ error) {
+	if len(grants) == 0 {
+		return nil, false, nil
+	}
+	if len(grants) > grantsMax {
+		return nil, false, httpapi.Invalid("grants", "there are %d grants, want at most %d", len(grants), grantsMax)
+	}
+	if err := r.CatchUp(); err != nil {
+		return nil, false, err
+	}
+	view := r.Conn.View()
+	if !view.Allows(r.Who.Actor, metadata.RuleManageUsers, 0, 0) { // The errors below would tell which names exist.
+		r.Conn.Audit(r.Who.Actor, op.String(), galgo.CodeUnauthorized, slog.String("target_user", r.PathValue("user")))
+		return nil, false, r.Refusal(galgo.CodeUnauthorized)
+	}
+	p, existingOnly = new(galgo.Permissions), view.Level() >= schema.Level3
+	for i, g := range grants {
+		on, exists, err := targetOf(view, g)
+		if err == nil {
+			err = permission.Set(p, on, g.Rights, true)
+		}
+		if err != nil {
+			return nil, false, httpapi.Invalid("grants", "grant %d: %v", i, err).Advise("GET /v1/rights lists the permissions, and GET /v1/topics the topics")
+		}
+		existingOnly = existingOnly && exists
+	}
+	permission.Prune(p)
+	return p, existingOnly, nil
+}
+
+// targetOf returns the target of a grant. A name must exist, whereas an id need not, as in the other protocols.
+func targetOf(view *metadata.View, g broker.NamedGrant) (on permission.Target, exists bool, _ error) {
+	hasTopic := g.Topic != "" || g.TopicID != nil
+	switch {
+	case g.Stream != "":
+		s, ok := view.Stream(galgo.NamedID(g.Stream))
+		if !ok {
+			return nil, false, fmt.Errorf("there is no stream %.255q", g.Stream)
+		}
+		on = permission.Target{s.ID}
+	case g.StreamID != nil:
+		on = permission.Target{*g.StreamID}
+	case hasTopic:
+		return nil, false, errors.New("it has a topic without a stream")
+	default:
+		return nil, true, nil
+	}
+	stream := galgo.NumericID(on[0])
+	switch {
+	case g.Topic != "":
+		t, err := view.Topic(stream, galgo.NamedID(g.Topic))
+		if err != nil {
+			return nil, false, fmt.Errorf("its stream has no topic %.255q", g.Topic)
+		}
+		return append(on, t.ID), true, nil
+	case hasTopic:
+		_, err := view.Topic(stream, galgo.NumericID(*g.TopicID))
+		return append(on, *g.TopicID), err == nil, nil
+	}
+	_, exists = view.Stream(stream)
+	return on, exists, nil
+}

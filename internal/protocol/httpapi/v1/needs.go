@@ -1,0 +1,20 @@
+package v1
+
+import "galgo/internal/permission"
+
+// needs lists the routes by the permission that their refusals name.
+var needs = map[permission.Name][]string{
+	permission.ReadServers:   {"GET /v1/overview", "GET /v1/cluster", "GET /v1/config", "GET /v1/clients"},
+	permission.ManageServers: {"POST /v1/cluster/step-down", "GET /v1/audit"},
+	permission.ReadUsers:     {"GET " + userPath},
+	permission.ManageUsers: {
+		"POST /v1/users", "PATCH " + userPath, "DELETE " + userPath, "PUT " + userPath + "/grants", "PUT " + userPath + "/password",
+		"GET " + userPath + "/tokens", "POST " + userPath + "/tokens", "DELETE " + userPath + "/tokens/{token}",
+	},
+	permission.ManageStreams: {"POST /v1/streams"},
+	permission.ReadStream:    {"GET " + streamPath},
+	permission.ManageStream:  {"DELETE " + streamPath, "POST " + streamPath + "/purge"},
+	permission.ManageTopics:  {"POST " + streamPath + "/topics"},
+	permission.ReadTopic:     {"GET " + topicPath, "POST " + topicPath + "/groups", "GET " + groupPath, "DELETE " + groupPath, "POST " + groupPath + "/seek"},
+	permission.ManageTopic:   {"DELETE " + topicPath, "POST " + topicPath + "/purge", "POST " + topicPath + "/options", "POST " + topicPath + "/partitions"},
+}
