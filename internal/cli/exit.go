@@ -58,6 +58,7 @@ var exitCodes = map[galgo.Code]Exit{
 	galgo.CodeInvalidConfiguration:           ExitUsage,
 	galgo.CodeInvalidIdentifier:              ExitUsage,
 
+	galgo.CodeCannotModifyRootUser:             ExitDenied,
 	galgo.CodeUserInactive:                     ExitDenied,
 	galgo.CodeUserAlreadyExists:                ExitExists,
 	galgo.CodePersonalAccessTokenAlreadyExists: ExitExists,

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/cli/escape"
+	"galgo/internal/permission"
 )
 
 func userPermissionsCommand() *command {
@@ -21,38 +22,42 @@ grant and revoke change single ones. In a script, where stdin is not a terminal,
 flags mean --none: use galgo user get there to show the permissions.
 
 ` + permissionsHelp,
-		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s 1:m_str",
+		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s shop:m_str",
 		flags: func(fs *flagSet) {
 			rights.register(fs)
 			fs.BoolVar(&none, "none", false, "revoke all permissions")
 			fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
-			p, err := rights.permissions()
+			grants, err := rights.parse()
 			switch {
 			case err != nil:
 				return err
-			case p != nil && none:
+			case grants != nil && none:
 				return usagef("--none excludes the flags that grant permissions")
-			case p == nil && !none && isTerminal(e.program.Stdin):
+			case grants == nil && !none && isTerminal(e.program.Stdin):
 				defer e.say("Nothing is changed. galgo user grant and revoke change single permissions; --none revokes all.")
 				return userGet(ctx, e, args)
 			}
-			return e.replacePermissions(ctx, args[0], p, yes)
+			return e.replacePermissions(ctx, args[0], grants, yes)
 		},
 	}
 }
 
 // replacePermissions asks for confirmation on a terminal if the user would lose permissions.
-func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Permissions, yes bool) error {
+func (e *env) replacePermissions(ctx context.Context, arg string, grants []grantArgument, yes bool) error {
 	return e.onUser(ctx, arg, func(limited context.Context, c *client.Client, user galgo.Identifier) error {
+		to, err := resolvePermissions(limited, c, grants)
+		if err != nil {
+			return err
+		}
 		var lost []string
 		if !yes && isTerminal(e.program.Stdin) {
 			u, err := c.User(limited, user)
 			if err != nil {
 				return err
 			}
-			lost = lostPermissions(u.Permissions, to, scopeNames{limited, c})
+			lost = lostPermissions(u.Permissions, to, fetchTargetNames(limited, c, u))
 		}
 		loss := func(context.Context) (string, error) {
 			return fmt.Sprintf("these permissions of user %s: %s", argumentFor(user), strings.Join(lost, "; ")), nil
@@ -67,88 +72,13 @@ func (e *env) replacePermissions(ctx context.Context, arg string, to *galgo.Perm
 	})
 }
 
-// scope is the target of permissions: global if it is empty, a stream with one id, and a topic with
-// two.
-type scope []uint32
-
-// permissionsIn returns the long names of the permissions that p has on exactly this scope.
-func (s scope) permissionsIn(p *galgo.Permissions) []string {
-	switch {
-	case p == nil:
-		return nil
-	case len(s) == 0:
-		return granted(&p.Global, globalPermissions)
-	case len(s) == 1:
-		return granted(new(p.Stream(s[0])), streamPermissions)
-	}
-	return granted(new(p.Stream(s[0]).Topic(s[1])), topicPermissions)
-}
-
-// set grants or revokes a list of permissions on the scope. It drops entries that have none left.
-func (s scope) set(p *galgo.Permissions, list string, to bool) error {
-	if len(s) == 0 {
-		return setPermissions(&p.Global, globalPermissions, list, to)
-	}
-	var err error
-	stream := p.Stream(s[0])
-	if len(s) == 1 {
-		err = setPermissions(&stream, streamPermissions, list, to)
-	} else {
-		topic := stream.Topic(s[1])
-		err = setPermissions(&topic, topicPermissions, list, to)
-		stream.Topics = slices.DeleteFunc(stream.Topics, func(t galgo.TopicPermissions) bool { return t.TopicID == s[1] })
-		if len(granted(&topic, topicPermissions)) > 0 {
-			stream.Topics = append(stream.Topics, topic)
-		}
-	}
-	p.Streams = slices.DeleteFunc(p.Streams, func(other galgo.StreamPermissions) bool { return other.StreamID == s[0] })
-	if len(stream.Topics) > 0 || len(granted(&stream, streamPermissions)) > 0 {
-		p.Streams = append(p.Streams, stream)
-	}
-	return err
-}
-
-// scopeNames fetches the names of streams and topics. Those that the caller may not read are shown
-// by id.
-type scopeNames struct {
-	ctx    context.Context
-	client *client.Client
-}
-
-func (n scopeNames) of(s scope) string {
-	if len(s) == 0 {
-		return "everything"
-	}
-	stream := fmt.Sprint("stream ", idPrefix, s[0])
-	if d, err := n.client.Stream(n.ctx, galgo.NumericID(s[0])); err == nil {
-		stream = "stream " + escape.Text(d.Name)
-	}
-	if len(s) == 1 {
-		return stream
-	}
-	if d, err := n.client.Topic(n.ctx, galgo.NumericID(s[0]), galgo.NumericID(s[1])); err == nil {
-		return "topic " + escape.Text(d.Name) + " of " + stream
-	}
-	return fmt.Sprint("topic ", idPrefix, s[1], " of ", stream)
-}
-
 // lostPermissions lists the permissions that from has and to lacks.
-func lostPermissions(from, to *galgo.Permissions, names scopeNames) (lost []string) {
-	if from == nil {
-		return nil
-	}
-	scopes := []scope{nil}
-	for _, s := range from.Streams {
-		scopes = append(scopes, scope{s.StreamID})
-		for _, t := range s.Topics {
-			scopes = append(scopes, scope{s.StreamID, t.TopicID})
-		}
-	}
-	for _, s := range scopes {
-		kept := s.permissionsIn(to)
-		gone := slices.DeleteFunc(s.permissionsIn(from), func(right string) bool { return slices.Contains(kept, right) })
+func lostPermissions(from, to *galgo.Permissions, names targetNames) (lost []string) {
+	for _, g := range permission.Grants(from) {
+		kept := permission.Held(to, g.Target)
+		gone := slices.DeleteFunc(g.Names, func(right string) bool { return slices.Contains(kept, right) })
 		if len(gone) > 0 {
-			lost = append(lost, strings.Join(gone, ", ")+" on "+names.of(s))
+			lost = append(lost, strings.Join(gone, ", ")+" on "+names.of(g.Target))
 		}
 	}
 	return lost
@@ -163,24 +93,25 @@ func userGrantCommand(to bool) *command {
 	return &command{
 		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
 		long: short + `. They apply globally, or to an
-existing stream or topic. The command reads all permissions and writes them back, so do
-not run it twice concurrently for one user.
+existing stream or topic, which may be written as STREAM.TOPIC. The command reads all
+permissions and writes them back, so do not run it twice concurrently for one user.
 
 ` + permissionNamesHelp,
-		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop orders\n  galgo user %[1]s ann read_servers", name),
+		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
 		run: func(ctx context.Context, e *env, args []string) error {
-			if err := make(scope, len(args)-2).set(new(galgo.Permissions), args[1], to); err != nil {
+			g := grantArgument{args[2:], permissionWords(args[1])}
+			if err := g.check(); err != nil {
 				return err
 			}
 			return e.onUser(ctx, args[0], func(ctx context.Context, c *client.Client, user galgo.Identifier) error {
-				return e.changePermissions(ctx, c, user, args[1], args[2:], to)
+				return e.changePermissions(ctx, c, user, g, to)
 			})
 		},
 	}
 }
 
-func (e *env) changePermissions(ctx context.Context, c *client.Client, user galgo.Identifier, list string, path []string, to bool) error {
-	s, err := resolveScope(ctx, c, path)
+func (e *env) changePermissions(ctx context.Context, c *client.Client, user galgo.Identifier, g grantArgument, to bool) error {
+	on, err := resolveTarget(ctx, c, g.path)
 	if err != nil {
 		return err
 	}
@@ -188,38 +119,23 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 	if err != nil {
 		return err
 	}
-	p, names := u.Permissions, scopeNames{ctx, c}
-	if p == nil {
-		p = new(galgo.Permissions)
+	p, names := cmp.Or(u.Permissions, new(galgo.Permissions)), fetchTargetNames(ctx, c, u)
+	before := permission.Held(p, on)
+	if err := permission.Set(p, on, g.words, to); err != nil {
+		return usagef("%v", err)
 	}
-	before := s.permissionsIn(p)
-	if err := s.set(p, list, to); err != nil {
-		return err
-	}
-	if slices.Equal(before, s.permissionsIn(p)) {
+	permission.Prune(p)
+	after := permission.Held(p, on)
+	if slices.Equal(before, after) {
 		e.say("Nothing is changed.")
 	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
 		return err
 	}
-	e.say("User %s has on %s: %s.", argumentFor(user), names.of(s), orElse(strings.Join(s.permissionsIn(p), ", "), "no permissions"))
-	for i := range s {
-		if wider := s[:i].permissionsIn(p); !to && len(wider) > 0 {
-			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(s[:i]))
+	e.say("User %s has on %s: %s.", argumentFor(user), names.of(on), orElse(strings.Join(after, ", "), "no permissions"))
+	for i := range on {
+		if wider := permission.Held(p, on[:i]); !to && len(wider) > 0 {
+			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(on[:i]))
 		}
 	}
 	return nil
-}
-
-// resolveScope returns the ids of the stream and topic that the arguments [STREAM [TOPIC]] name.
-func resolveScope(ctx context.Context, c *client.Client, path []string) (scope, error) {
-	given, err := resolvePath(ctx, c, path)
-	if err != nil || len(path) == 0 {
-		return nil, err
-	}
-	stream, err := c.Stream(ctx, *given[0])
-	if err != nil || len(path) == 1 {
-		return scope{stream.ID}, err
-	}
-	topic, err := c.Topic(ctx, *given[0], *given[1])
-	return scope{stream.ID, topic.ID}, err
 }

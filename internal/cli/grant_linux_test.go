@@ -36,7 +36,7 @@ func TestChangingSinglePermissions(t *testing.T) {
 	must(t, environ, "user revoke ann read_users")
 	must(t, environ, "user grant ann poll_messages,s_msg shop orders")
 	must(t, environ, "user grant ann p_msg shop")
-	want(`"permissions":{"global":["read_servers"],"streams":[{"stream_id":1,"rights":["poll_messages"],"topics":[{"topic_id":0,"rights":["poll_messages","send_messages"]}]}]}`)
+	want(`"permissions":{"global":["read_servers"],"streams":[{"stream_id":1,"stream":"shop","rights":["poll_messages"],"topics":[{"topic_id":0,"topic":"orders","rights":["poll_messages","send_messages"]}]}]}`)
 	if r := must(t, environ, "user revoke ann p_msg,s_msg shop orders"); !strings.Contains(r.stderr, "still has poll_messages on stream shop") {
 		t.Errorf("the wider right is not named: %q", r.stderr)
 	}

@@ -13,12 +13,12 @@ import (
 
 func groupCommand() *command {
 	return &command{
-		use: "group", aliases: []string{"consumer-group", "g"}, short: "Consumer groups of a topic", connects: true,
-		long: "Consumer groups of a topic.\n\n" + identifierHelp,
+		use: "group", aliases: []string{"consumer-group", "g"}, short: "Consumer groups", connects: true,
+		long: "Consumer groups. Those with the same name in several topics are one group, unless a\ncommand names a topic, as STREAM TOPIC or as STREAM.TOPIC.\n\n" + identifierHelp,
 		subs: []*command{
 			{use: "create STREAM TOPIC NAME", aliases: []string{"c"}, short: "Create a consumer group", args: exactly(3), connects: true, run: groupCreate},
-			{use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the consumer groups of a topic", args: exactly(2), connects: true, run: groupList},
-			{use: "get STREAM TOPIC GROUP", aliases: []string{"g"}, short: "Show a consumer group, its members and their partitions", args: exactly(3), connects: true, run: groupGet},
+			{use: "list [STREAM TOPIC]", aliases: []string{"l"}, short: "List all consumer groups with their lag, or those of a topic", args: between(0, 2), connects: true, run: groupList},
+			{use: "get [STREAM TOPIC] GROUP", aliases: []string{"g"}, short: "Show a consumer group, its members and their partitions", args: between(1, 3), connects: true, run: groupGet},
 			destructive(&command{use: "delete STREAM TOPIC GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: exactly(3)}, groupDelete),
 			groupSeekCommand(),
 			groupLagCommand(),
@@ -61,7 +61,13 @@ func groupCreate(ctx context.Context, e *env, args []string) error {
 	})
 }
 
-func groupList(ctx context.Context, e *env, args []string) error {
+func groupList(ctx context.Context, e *env, args []string) (err error) {
+	if len(args) == 0 {
+		return wholeGroupList(ctx, e)
+	}
+	if args, err = e.splitTopicArgument(ctx, &command{use: "list STREAM TOPIC", args: exactly(2)}, args); err != nil {
+		return err
+	}
 	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		all, err := c.ConsumerGroups(ctx, stream, topic)
 		if err != nil {
@@ -75,7 +81,18 @@ func groupList(ctx context.Context, e *env, args []string) error {
 	})
 }
 
-func groupGet(ctx context.Context, e *env, args []string) error {
+// splitGroupArguments turns STREAM.TOPIC GROUP into STREAM TOPIC GROUP.
+func splitGroupArguments(ctx context.Context, e *env, args []string) ([]string, error) {
+	return e.splitTopicArgument(ctx, &command{use: "get STREAM TOPIC GROUP", args: exactly(3)}, args)
+}
+
+func groupGet(ctx context.Context, e *env, args []string) (err error) {
+	if len(args) == 1 {
+		return wholeGroupGet(ctx, e, args[0])
+	}
+	if args, err = splitGroupArguments(ctx, e, args); err != nil {
+		return err
+	}
 	return e.onGroup(ctx, args, func(ctx context.Context, c *client.Client, stream, topic, group galgo.Identifier) error {
 		d, err := c.ConsumerGroup(ctx, stream, topic, group)
 		if err != nil {

@@ -5,36 +5,54 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/position"
+	"galgo/internal/topicname"
 	"galgo/internal/when"
 )
 
 func groupLagCommand() *command {
-	over := int64(-1)
+	over, name := int64(-1), ""
 	return &command{
 		use: "lag [STREAM [TOPIC [GROUP]]]", short: "Show the lag of consumer groups",
 		long: `Show the lag of all consumer groups, of those of a stream or topic, or of one group.
 For each partition it prints the number of unread messages and the age of the oldest.
 Without a stored offset all messages are unread; messages that retention has deleted
 do not count. Where a group of Kafka clients has no commit, its lag is unknown and
-counts as 0.`,
-		example:  "  galgo group lag orders\n  galgo group lag orders events workers --over 1000 || echo workers are slow",
+counts as 0.
+
+A single name that is no stream's is a group with all its topics, or else STREAM.TOPIC.
+--over then applies to the total of all topics. --group always means a group.`,
+		example:  "  galgo group lag workers\n  galgo group lag orders events workers --over 1000 || echo workers are slow",
 		args:     between(0, 3),
 		connects: true,
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&over, "over", over, "exit with status 1 if a group's total lag exceeds this many messages")
 			acceptCommas(fs, "over")
+			fs.StringVar(&name, "group", "", "the group with this name, in all its topics")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			if over < -1 {
 				return usagef("--over %d: want a number of messages", over)
 			}
-			return groupLag(ctx, e, over, args)
+			if name != "" && len(args) > 0 {
+				return usagef("--group excludes arguments")
+			}
+			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+				if name == "" {
+					return groupLag(ctx, e, c, over, args)
+				}
+				g, err := c.Admin().Group(ctx, name)
+				if err != nil {
+					return hintAtTopic(err)
+				}
+				return printWholeLag(e, g, over)
+			})
 		},
 	}
 }
@@ -51,43 +69,85 @@ type lagView struct {
 	Age       *int64 `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
 }
 
-func groupLag(ctx context.Context, e *env, over int64, args []string) error {
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		ids, err := resolvePath(ctx, c, args)
-		if err != nil {
-			return err
+func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []string) error {
+	ids, err := resolvePath(ctx, c, args)
+	notStream := isMissing(err) || isDenied(err) // Only then is the first argument read otherwise, because scripts rely on it.
+	if notStream && len(args) == 1 {
+		if g, err := c.Admin().Group(ctx, args[0]); err == nil {
+			return printWholeLag(e, g, over)
 		}
-		views, slow := []lagView{}, []error(nil)
-		err = eachGroup(ctx, c, ids, func(g groupRef) error {
-			lags, total, err := g.lag(ctx, c, time.Now())
-			if over >= 0 && total > uint64(over) {
-				slow = append(slow, fmt.Errorf("group %s of topic %s of stream %s is %s behind, more than %s",
-					escape.Text(g.group.Name), escape.Text(g.topic.Name), escape.Text(g.stream.Name), count(total, "message"), withCommas(uint64(over))))
-			}
-			views = append(views, lags...)
-			return err
-		})
-		if err != nil {
-			return err
+	}
+	if notStream && len(args) < 3 && strings.Contains(args[0], ".") {
+		if stream, topic, ok := topicname.Split(args[0]); ok {
+			ids, err = resolvePath(ctx, c, append([]string{nameArgument(stream), nameArgument(topic)}, args[1:]...))
 		}
-		return errors.Join(e.print(views, lagTable(views)), errors.Join(slow...))
+	}
+	if isMissing(err) && len(args) == 1 {
+		return withHint(err, "No group has that name either: galgo group list shows the groups.")
+	}
+	if err != nil {
+		return err
+	}
+	views, slow := []lagView{}, []error(nil)
+	err = eachGroup(ctx, c, ids, func(g groupRef) error {
+		lags, total, err := g.lag(ctx, c, time.Now())
+		slow = append(slow, checkLag(fmt.Sprintf("%s of topic %s of stream %s", g.group.Name, g.topic.Name, g.stream.Name), total, over))
+		views = append(views, lags...)
+		return err
 	})
+	if err != nil {
+		return err
+	}
+	return errors.Join(e.print(views, lagTable(views)), errors.Join(slow...))
+}
+
+// checkLag returns an error if the total lag of a group exceeds --over.
+func checkLag(group string, total uint64, over int64) error {
+	if over < 0 || total <= uint64(over) {
+		return nil
+	}
+	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), count(total, "message"), withCommas(uint64(over)))
+}
+
+func printWholeLag(e *env, g client.WholeGroup, over int64) error {
+	views, total := []lagView{}, uint64(0)
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if p.Lag == nil && !p.NoCommit {
+				return fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(t.Name))
+			}
+			v := lagView{Stream: t.Stream, Topic: t.Topic, Group: g.Name, Partition: p.Partition, NoCommit: p.NoCommit, Age: ageOf(p.Backlog)}
+			if p.Lag != nil {
+				v.Lag = *p.Lag
+			}
+			if v.Age != nil {
+				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
+			}
+			views, total = append(views, v), total+v.Lag
+		}
+	}
+	err := e.print(views, lagTable(views))
+	e.say("Group %s is %s behind in %s.", g.Name, count(total, "message"), count(uint64(len(g.Topics)), "topic"))
+	return errors.Join(err, checkLag(g.Name, total, over))
 }
 
 func lagTable(views []lagView) table {
 	t := table{{"Stream", "Topic", "Group", "Partition", "Lag", "Oldest Unread"}}
 	for _, v := range views {
-		age := any("-")
-		if v.Age != nil {
-			age = dualCell{durationOf(uint64(*v.Age)*1e6) + " ago", humanAge(uint64(*v.Age)) + " ago"}
-		}
 		lag := any(numberCell(v.Lag))
 		if v.NoCommit {
 			lag = "unknown"
 		}
-		t.add(v.Stream, v.Topic, v.Group, v.Partition, lag, age)
+		t.add(v.Stream, v.Topic, v.Group, v.Partition, lag, ageCell(v.Age))
 	}
 	return t
+}
+
+func ageCell(seconds *int64) any {
+	if seconds == nil {
+		return "-"
+	}
+	return dualCell{durationOf(uint64(*seconds)*1e6) + " ago", humanAge(uint64(*seconds)) + " ago"}
 }
 
 // groupRef is a consumer group with its topic and stream.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"galgo"
@@ -16,7 +17,7 @@ type seekFlags struct {
 	to                    string
 	first, end            bool
 	offset, timestamp, by string
-	partitions            []string
+	partitions, topics    []string
 	dryRun                bool
 }
 
@@ -28,8 +29,8 @@ func groupSeekCommand() *command {
 Give the target with exactly one of --to, --first, --end, --offset, --timestamp and
 --by. A target outside a partition is clamped to its first message or its end.
 Prints the old and new offsets, and how many messages are redelivered or skipped.
-GROUP alone is enough if no other topic has a group of that name; with --to it may
-also come before STREAM and TOPIC.
+GROUP alone moves the group in all its topics, or in those of --topic; all are checked
+before any is changed. With --to, GROUP may also come before STREAM and TOPIC.
 
 The group must have no members, as they would keep their positions. The command
 joins the group briefly. A group that is reset to offset 0 has no stored offset,
@@ -45,6 +46,7 @@ like a new group, and retention does not wait for it.`,
 			fs.StringVar(&f.timestamp, "timestamp", "", "to the first batch stored then or later; times as for message poll")
 			fs.StringVar(&f.by, "by", "", "by this many messages: -100 is back, 100 is forward")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")
+			fs.StringSliceVar(&f.topics, "topic", nil, "with GROUP alone: only in this topic, as STREAM.TOPIC (repeat)")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "print what would be done, and do nothing")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return groupSeek(ctx, e, &f, args) },
@@ -118,13 +120,15 @@ func moved(offset uint64, n int64) uint64 {
 
 // seekStep is what a seek does in a partition.
 type seekStep struct {
+	Topic     string `json:"topic,omitempty"` // only if there are several
 	Partition uint32 `json:"partition_id"`
 	From      uint64 `json:"from_offset"`
 	To        uint64 `json:"to_offset"`
 	Again     uint64 `json:"messages_again"`
 	Passed    uint64 `json:"messages_passed_over"`
 
-	at partitionRef
+	at    partitionRef
+	group galgo.Identifier
 }
 
 func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
@@ -140,45 +144,77 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		}
 		only = append(only, p)
 	}
+	if len(args) > 1 && len(f.topics) > 0 {
+		return usagef("--topic needs GROUP alone")
+	}
 	if len(args) == 2 {
-		return usagef("2 arguments: want STREAM TOPIC GROUP, or GROUP alone")
+		if !strings.Contains(args[0], ".") {
+			return usagef("2 arguments: want STREAM TOPIC GROUP, STREAM.TOPIC GROUP, or GROUP alone")
+		}
+		if args, err = splitGroupArguments(ctx, e, args); err != nil {
+			return err
+		}
 	}
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		args, err := e.seekArguments(ctx, c, f, args)
+		parts, err := e.seekParts(ctx, c, f, args)
 		if err != nil {
 			return err
 		}
-		ids, err := resolvePath(ctx, c, args)
-		if err != nil {
-			return err
+		seek := func() error { return seekAll(ctx, e, c, parts, only, target, f.dryRun) }
+		if !f.dryRun {
+			return whileAllIdle(ctx, c, parts, seek)
 		}
-		stream, topic, group := *ids[0], *ids[1], *ids[2]
-		seek := func() error {
-			steps, err := planSeek(ctx, partitionRef{client: c, stream: stream, topic: topic}, group, only, target)
+		members := 0
+		for _, p := range parts {
+			d, err := c.ConsumerGroup(ctx, p.stream, p.topic, p.group)
 			if err != nil {
 				return err
 			}
-			if !f.dryRun {
-				for _, s := range steps {
-					if err := s.do(ctx, group); err != nil {
-						return fmt.Errorf("the offsets of partition %d and later ones are unchanged: %w", s.Partition, err)
-					}
-				}
-			}
-			return e.print(steps, seekTable(steps))
+			members = max(members, len(d.Members))
 		}
-		if f.dryRun {
-			d, err := c.ConsumerGroup(ctx, stream, topic, group)
-			if err != nil {
-				return err
-			}
-			if len(d.Members) > 0 {
-				e.say("The group has members (%d): stop them before you seek.", len(d.Members))
-			}
-			return seek()
+		if members > 0 {
+			e.say("The group has members (%d): stop them before you seek.", members)
 		}
-		return whileIdle(ctx, c, stream, topic, group, seek)
+		return seek()
 	})
+}
+
+// groupPart is a consumer group in one topic.
+type groupPart struct {
+	stream, topic, group galgo.Identifier
+	topicName            string // empty if the command line has named the topic
+}
+
+// whileAllIdle is whileIdle for all parts at once.
+func whileAllIdle(ctx context.Context, c *client.Client, parts []groupPart, do func() error) error {
+	if len(parts) == 0 {
+		return do()
+	}
+	p := parts[0]
+	return whileIdle(ctx, c, p.stream, p.topic, p.group, func() error { return whileAllIdle(ctx, c, parts[1:], do) })
+}
+
+// seekAll plans the steps in all topics before it makes the first.
+func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, only []uint32, target seekTo, dryRun bool) error {
+	all := []seekStep{}
+	for _, p := range parts {
+		steps, err := planSeek(ctx, partitionRef{client: c, stream: p.stream, topic: p.topic}, p.group, only, target)
+		if err != nil {
+			return err
+		}
+		for _, s := range steps {
+			if len(parts) > 1 {
+				s.Topic = p.topicName
+			}
+			all = append(all, s)
+		}
+	}
+	for i := 0; i < len(all) && !dryRun; i++ {
+		if err := all[i].do(ctx); err != nil {
+			return fmt.Errorf("the offsets of %s and later ones are unchanged: %w", strings.TrimSpace(fmt.Sprint(all[i].Topic, " partition ", all[i].Partition)), err)
+		}
+	}
+	return e.print(all, seekTable(all))
 }
 
 // planSeek computes the seek for each partition of a topic, or for those in only.
@@ -212,15 +248,15 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		steps = append(steps, seekStep{
 			Partition: p.partition, From: from.Offset, To: to.Offset,
 			Again: position.Repeated(from.Offset, to.Offset), Passed: position.Skipped(from.Offset, to.Offset),
-			at: p,
+			at: p, group: group,
 		})
 	}
 	return steps, nil
 }
 
 // do commits the new position of the group.
-func (s *seekStep) do(ctx context.Context, group galgo.Identifier) error {
-	consumer := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}
+func (s *seekStep) do(ctx context.Context) error {
+	consumer := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: s.group}
 	if offset, store := position.Before(s.To); store {
 		return s.at.client.StoreOffset(ctx, consumer, s.at.stream, s.at.topic, s.Partition, offset)
 	}
@@ -244,6 +280,12 @@ func seekTable(steps []seekStep) table {
 			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), withCommas(s.Passed) + " are passed over"}
 		}
 		t.add(s.Partition, s.From, s.To, what)
+	}
+	if len(steps) > 0 && steps[0].Topic != "" {
+		t[0] = slices.Insert(t[0], 0, "Topic")
+		for i, s := range steps {
+			t[i+1] = slices.Insert(t[i+1], 0, any(s.Topic))
+		}
 	}
 	return t
 }

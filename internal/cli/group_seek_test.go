@@ -129,14 +129,14 @@ func TestGroupSeekWithTheGroupFirst(t *testing.T) {
 			t.Errorf("%s: the group goes on at %q, want %q", line, got, want)
 		}
 	}
-	wantExit(t, environ, "group seek nobody --to end", ExitNotFound, "no consumer group nobody")
+	wantExit(t, environ, "group seek nobody --to end", ExitNotFound, "nobody", "no such consumer group")
 	wantExit(t, environ, "group seek workers --to soon", ExitUsage, "want start, end")
 	wantExit(t, environ, "group seek workers --to end --first", ExitUsage, "exactly one")
 	wantExit(t, environ, "group seek workers --to 1769860800", ExitUsage, "--offset 1769860800 or --timestamp")
 	for _, line := range []string{"stream create workers", "topic create workers orders 1", "group create workers orders events", "group create workers orders workers"} {
 		must(t, environ, line)
 	}
-	wantExit(t, environ, "group seek workers --to end", ExitUsage, "of stream orders", "of stream workers")
+	wantOutput(t, environ, "group seek workers --to end --dry-run", "orders.events 0", "workers.orders 0")
 	wantExit(t, environ, "group seek workers orders events --to end", ExitUsage, "write name:STREAM")
 	must(t, environ, "group seek name:workers orders events --to end")
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/topicname"
 	"galgo/internal/when"
 )
 
@@ -43,12 +45,24 @@ func parseSeekTo(s string) (f seekFlags, err error) {
 	return f, nil
 }
 
-// seekArguments returns STREAM TOPIC GROUP for arguments that may begin with the name of the group: GROUP alone,
-// or with --to also GROUP STREAM TOPIC.
-func (e *env) seekArguments(ctx context.Context, c *client.Client, f *seekFlags, args []string) ([]string, error) {
+// seekParts returns the consumer groups that the arguments name.
+func (e *env) seekParts(ctx context.Context, c *client.Client, f *seekFlags, args []string) ([]groupPart, error) {
 	if len(args) == 1 {
-		return e.onlyGroupNamed(ctx, c, args[0])
+		return e.partsInTopics(ctx, c, args[0], f.topics)
 	}
+	args, err := seekArguments(ctx, c, f, args)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := resolvePath(ctx, c, args)
+	if err != nil {
+		return nil, err
+	}
+	return []groupPart{{stream: *ids[0], topic: *ids[1], group: *ids[2]}}, nil
+}
+
+// seekArguments returns STREAM TOPIC GROUP for arguments that with --to may also be GROUP STREAM TOPIC.
+func seekArguments(ctx context.Context, c *client.Client, f *seekFlags, args []string) ([]string, error) {
 	if f.to == "" || args[0] == args[1] && args[1] == args[2] {
 		return args, nil
 	}
@@ -67,24 +81,46 @@ func (e *env) seekArguments(ctx context.Context, c *client.Client, f *seekFlags,
 	return nil, usagef("%s names one group as STREAM TOPIC GROUP and another as GROUP STREAM TOPIC: write name:STREAM TOPIC GROUP", escape.Text(strings.Join(args, " ")))
 }
 
-// onlyGroupNamed finds the one group of this name among those of all topics.
-func (e *env) onlyGroupNamed(ctx context.Context, c *client.Client, name string) (args []string, err error) {
-	var topics []string
+// partsInTopics returns the groups with a name in the given topics, or in all topics if none is given.
+func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, topics []string) ([]groupPart, error) {
+	parts, err := partsNamed(ctx, c, name)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range topics {
+		if !slices.ContainsFunc(parts, func(p groupPart) bool { return p.topicName == topic }) {
+			return nil, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name), "topic", galgo.NamedID(topic))
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(p groupPart) bool { return len(topics) > 0 && !slices.Contains(topics, p.topicName) })
+	if p := parts[0]; len(parts) == 1 {
+		e.say("Group %s of topic %s of stream %s:", escape.Text(name), escape.Text(p.topic.Name), escape.Text(p.stream.Name))
+	}
+	return parts, nil
+}
+
+func partsNamed(ctx context.Context, c *client.Client, name string) (parts []groupPart, _ error) {
+	add := func(stream, topic, fullName string) {
+		parts = append(parts, groupPart{galgo.NamedID(stream), galgo.NamedID(topic), galgo.NamedID(name), fullName})
+	}
+	g, err := c.Admin().Group(ctx, name)
+	for _, t := range g.Topics {
+		add(t.Stream, t.Topic, t.Name)
+	}
+	if !isTooOld(err) {
+		return parts, err
+	}
 	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
 		if g.group.Name == name {
-			args = []string{namePrefix + g.stream.Name, namePrefix + g.topic.Name, namePrefix + name}
-			topics = append(topics, escape.Text(fmt.Sprintf("topic %s of stream %s", g.topic.Name, g.stream.Name)))
+			add(g.stream.Name, g.topic.Name, topicname.Join(g.stream.Name, g.topic.Name))
 		}
 		return nil
 	})
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", escape.Text(name), err)
-	case len(topics) == 0:
+	case len(parts) == 0:
 		return nil, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
-	case len(topics) > 1:
-		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP", escape.Text(name), strings.Join(topics, " and in "))
 	}
-	e.say("Group %s of %s:", escape.Text(name), topics[0])
-	return args, nil
+	return parts, nil
 }

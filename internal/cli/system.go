@@ -147,52 +147,6 @@ func meCommand() *command {
 	}
 }
 
-func clientCommand() *command {
-	return &command{
-		use: "client", aliases: []string{"c"}, short: "Connections of the server", connects: true,
-		subs: []*command{
-			{
-				use: "list", aliases: []string{"l"}, short: "List the connections", args: exactly(0), connects: true,
-				run: clientList,
-			},
-			{
-				use: "get CLIENT_ID", aliases: []string{"g"}, short: "Show a connection", args: exactly(1), connects: true,
-				run: clientGet,
-			},
-		},
-	}
-}
-
-func clientList(ctx context.Context, e *env, _ []string) error {
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		infos, err := c.Clients(ctx)
-		if err != nil {
-			return err
-		}
-		all, t := []connection{}, table{{"Client ID", "User ID", "Address", "Transport", "Consumer Groups"}}
-		for _, i := range infos {
-			c := connectionOf(i)
-			all = append(all, c)
-			t.add(c.ID, c.user(), c.Address, c.Transport, c.Groups)
-		}
-		return e.print(all, t)
-	})
-}
-
-func clientGet(ctx context.Context, e *env, args []string) error {
-	id, err := parseUint32("CLIENT_ID", args[0])
-	if err != nil {
-		return err
-	}
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		d, err := c.ClientByID(ctx, id)
-		if err != nil {
-			return err
-		}
-		return printConnection(e, d)
-	})
-}
-
 func clusterCommand() *command {
 	return &command{
 		use: "cluster", aliases: []string{"cl"}, short: "The cluster", connects: true,

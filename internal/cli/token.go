@@ -12,20 +12,74 @@ import (
 	"galgo/internal/when"
 )
 
+// tokenCommands holds the flags of the commands for access tokens.
+type tokenCommands struct{ user string }
+
 func tokenCommand() *command {
+	var t tokenCommands
+	userFlag := func(fs *flagSet) {
+		fs.StringVar(&t.user, "user", "", "the user who has the tokens, if not the logged-in one; needs manage_users")
+	}
+	deletion := destructive(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, t.delete)
+	yesFlag := deletion.flags
+	deletion.flags = func(fs *flagSet) {
+		yesFlag(fs)
+		userFlag(fs)
+	}
 	return &command{
-		use: "pat", short: "Personal access tokens of the logged-in user", connects: true,
+		use: "token", aliases: []string{"pat"}, short: "Access tokens, your own or those of another user", connects: true,
 		subs: []*command{
 			{
 				use: "create NAME [EXPIRY...]", aliases: []string{"c"}, short: "Create a token and print it", args: atLeast(1), connects: true,
 				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.",
-				example: "  galgo pat create ci 30 days > token\n  galgo --token \"$(cat token)\" stream list",
-				run:     tokenCreate,
+				example: "  galgo token create ci 30 days --user shop-service > token\n  galgo --token \"$(cat token)\" stream list",
+				flags:   userFlag, run: t.create,
 			},
-			{use: "list", aliases: []string{"l"}, short: "List the tokens", args: exactly(0), connects: true, run: tokenList},
-			destructive(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, tokenDelete),
+			{use: "list", aliases: []string{"l"}, short: "List the tokens", args: exactly(0), connects: true, flags: userFlag, run: t.list},
+			deletion,
 		},
 	}
+}
+
+// tokenStore is the tokens of one user. A client is that of its own user.
+type tokenStore interface {
+	Tokens(ctx context.Context) ([]client.Token, error)
+	CreateToken(ctx context.Context, name string, life time.Duration) (string, error)
+	DeleteToken(ctx context.Context, name string) error
+}
+
+type userTokens struct {
+	admin client.Admin
+	user  galgo.Identifier
+}
+
+func (u userTokens) Tokens(ctx context.Context) ([]client.Token, error) {
+	return u.admin.Tokens(ctx, u.user)
+}
+
+func (u userTokens) CreateToken(ctx context.Context, name string, life time.Duration) (string, error) {
+	return u.admin.CreateToken(ctx, u.user, name, life)
+}
+
+func (u userTokens) DeleteToken(ctx context.Context, name string) error {
+	return u.admin.DeleteToken(ctx, u.user, name)
+}
+
+// with connects and calls do with the tokens of the user that --user names.
+func (t *tokenCommands) with(ctx context.Context, e *env, do func(context.Context, tokenStore) error) error {
+	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		if t.user == "" {
+			return do(ctx, c)
+		}
+		user, err := resolveUser(ctx, c, t.user)
+		if err != nil {
+			return err
+		}
+		if _, err := c.User(ctx, user); isMissing(err) { // A missing token has the same code.
+			return missing(galgo.CodeResourceNotFound, "user", user)
+		}
+		return do(ctx, userTokens{c.Admin(), user})
+	})
 }
 
 // parseTTL parses the lifetime of a token; 0 means no expiry.
@@ -34,10 +88,10 @@ func parseTTL(words []string) (time.Duration, error) {
 		return 0, nil
 	}
 	text := strings.Join(words, " ")
-	if strings.EqualFold(text, "never") { // as galgo pat list prints it
+	if strings.EqualFold(text, "never") { // as galgo token list prints it
 		return 0, nil
 	}
-	if end, ok := when.ParseZoned(text); ok { // an expiry time, as galgo pat list prints it
+	if end, ok := when.ParseZoned(text); ok { // an expiry time, as galgo token list prints it
 		if ttl := time.Until(end).Truncate(time.Microsecond); ttl > 0 {
 			return ttl, nil
 		}
@@ -53,12 +107,12 @@ func parseTTL(words []string) (time.Duration, error) {
 	return time.Duration(ttl) * time.Microsecond, nil
 }
 
-func tokenCreate(ctx context.Context, e *env, args []string) error {
+func (t *tokenCommands) create(ctx context.Context, e *env, args []string) error {
 	ttl, err := parseTTL(args[1:])
 	if err != nil {
 		return err
 	}
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+	return t.with(ctx, e, func(ctx context.Context, c tokenStore) error {
 		token, err := c.CreateToken(ctx, args[0], ttl)
 		if err != nil {
 			return err
@@ -76,27 +130,27 @@ type tokenView struct {
 	Expires string `json:"expires_at"`
 }
 
-func tokenList(ctx context.Context, e *env, _ []string) error {
-	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
+	return t.with(ctx, e, func(ctx context.Context, c tokenStore) error {
 		tokens, err := c.Tokens(ctx)
 		if err != nil {
 			return err
 		}
-		all, t := []tokenView{}, table{{"Name", "Token Expiry Time"}}
+		all, rows := []tokenView{}, table{{"Name", "Token Expiry Time"}}
 		for _, token := range tokens {
 			v, shown := tokenView{token.Name, "never"}, any("never")
 			if token.ExpiresAt != 0 {
 				v.Expires, shown = when.Timestamp(token.ExpiresAt), dateCell(token.ExpiresAt)
 			}
 			all = append(all, v)
-			t.add(v.Name, shown)
+			rows.add(v.Name, shown)
 		}
-		return e.print(all, t)
+		return e.print(all, rows)
 	})
 }
 
-func tokenDelete(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+func (t *tokenCommands) delete(ctx context.Context, e *env, yes bool, args []string) error {
+	return t.with(ctx, e, func(limited context.Context, c tokenStore) error {
 		loss := func(context.Context) (string, error) {
 			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
 		}

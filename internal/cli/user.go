@@ -26,6 +26,11 @@ func userCommand() *command {
 				long: "Change the password of a user, which requires the current one. Prompts for passwords\nthat are not given.",
 				run:  userPassword,
 			},
+			{
+				use: "reset-password USER [NEW]", short: "Set the password of another user without the current one", args: between(1, 2), connects: true,
+				long: "Set the password of another user without the current one, and end that user's sessions.\nIts access tokens stay valid. Needs manage_users and all permissions of the user, and\nworks neither for root nor for yourself.\nPrompts for the password if it is not given.",
+				run:  userResetPassword,
+			},
 		},
 	}
 }
@@ -36,7 +41,7 @@ func userCreateCommand() *command {
 	return &command{
 		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
 		long:             "Create a user. Prompts for the password if it is not given.\n\n" + permissionsHelp,
-		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s 1:r_str#2:s_msg",
+		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s shop:poll_messages -s shop.orders:send_messages",
 		legacyShorthands: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
 			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may log in")
@@ -49,18 +54,22 @@ func userCreateCommand() *command {
 				return err
 			}
 			spec.Inactive = parsed == galgo.UserInactive
-			if spec.Permissions, err = rights.permissions(); err != nil {
+			grants, err := rights.parse()
+			if err != nil {
 				return err
 			}
 			if spec.Password, err = e.passwordArg(args, 1, "Password for "+args[0]); err != nil {
 				return err
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+				if spec.Permissions, err = resolvePermissions(ctx, c, grants); err != nil {
+					return err
+				}
 				u, err := c.CreateUser(ctx, spec)
 				if err != nil {
 					return err
 				}
-				return printUser(e, u, scopeNames{ctx, c})
+				return printUser(e, u, fetchTargetNames(ctx, c, u))
 			})
 		},
 	}
@@ -95,20 +104,15 @@ func userOf(u client.User) userView {
 	return userView{ID: u.ID, CreatedAt: when.Timestamp(u.CreatedAt), Status: u.Status.String(), Username: u.Name}
 }
 
-func printUser(e *env, d client.UserDetails, names scopeNames) error {
+func printUser(e *env, d client.UserDetails, names targetNames) error {
 	v := userOf(d.User)
-	v.Permissions = permissionsOf(d.Permissions)
+	v.Permissions = permissionsOf(d.Permissions, names)
 	t := table{{"Property", "Value"}}
 	t.add("ID", v.ID)
 	t.add("Created", dateCell(d.CreatedAt))
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
-	v.Permissions.addTo(&t, func(numbers string, s scope) any {
-		if e.globals.output == outputJSON || !e.humanized() {
-			return numbers
-		}
-		return "On " + names.of(s)
-	})
+	v.Permissions.addTo(&t, names, e.globals.output != outputJSON && e.humanized())
 	return e.print(v, t)
 }
 
@@ -134,7 +138,7 @@ func userGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		return printUser(e, u, scopeNames{ctx, c})
+		return printUser(e, u, fetchTargetNames(ctx, c, u))
 	})
 }
 
@@ -181,6 +185,21 @@ func userPassword(ctx context.Context, e *env, args []string) error {
 	}
 	return e.changeUser(ctx, args[0], "The password of user %s is changed.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
 		return c.ChangePassword(ctx, id, current, replacement)
+	})
+}
+
+func userResetPassword(ctx context.Context, e *env, args []string) error {
+	password, err := e.passwordArg(args, 1, "New password of "+args[0])
+	if err != nil {
+		return err
+	}
+	const done = "The password of user %s is reset. Its access tokens stay valid: galgo token list --user %[1]s"
+	return e.changeUser(ctx, args[0], done, func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
+		err := c.Admin().ResetPassword(ctx, id, password)
+		if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCredentials {
+			return withHint(err, "Use galgo user password.")
+		}
+		return err
 	})
 }
 

@@ -51,7 +51,7 @@ func TestUserCommands(t *testing.T) {
 
 func TestUserUsageErrors(t *testing.T) {
 	for _, line := range []string{
-		"user create ann secret -g nonsense", "user create ann secret -s orders:m_str", "user create ann secret -s 1:r_usr", "user create ann secret -s 1#x",
+		"user create ann secret -g nonsense", "user create ann secret -s orders:m_usr", "user create ann secret -s 1:r_usr", "user create ann secret -s 1#x",
 		"user create ann secret -s 1 -s 1", "user create ann secret -s 1#2#2", "user create ann", "user create ann secret -u asleep", "user status ann asleep",
 		"user password ann", "pat create", "pat create ci tomorrow",
 	} {

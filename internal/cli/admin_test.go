@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"galgo/internal/protocol/httpapi/apitest"
+)
+
+func TestPermissionsAndCredentialsOfAService(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create shop.orders")
+	must(t, environ, "topic create shop.secret")
+	wantOutput(t, environ, "user create app secret -s shop.orders:s_msg", "Stream 0, topic 0 send_messages", "On shop.orders send_messages")
+	wantExit(t, environ, "user create other secret -s absent:p_msg", ExitNotFound, "no stream absent")
+	wantExit(t, environ, "user create other secret -s shop", ExitUsage, "after a colon")
+	wantExit(t, environ, "user create other secret -s shop.orders:r_str", ExitUsage, "read_topic")
+
+	asApp := "--token " + strings.TrimSpace(must(t, environ, "token create ci 1 day --user app").stdout) + " "
+	wantOutput(t, environ, asApp+"user get app -o json", `"stream":"shop"`, `"topic":"orders"`)
+	wantExit(t, environ, asApp+"topic purge shop.orders", ExitDenied, "lacks the permission manage_topic on topic shop.orders")
+	wantExit(t, environ, asApp+"stream delete shop", ExitDenied, `lacks the permission manage_stream on stream "shop"`)
+	wantExit(t, environ, asApp+"token list --user iggy", ExitDenied, "lacks the permission manage_users")
+	wantExit(t, environ, asApp+"audit", ExitDenied, "lacks the permission manage_servers")
+	must(t, environ, "user grant app read_topic shop.orders")
+	wantOutput(t, environ, "user get app -o words", "On topic orders of stream shop read_topic send_messages")
+	must(t, environ, "user permissions app -s shop:p_msg#secret:s_msg")
+	wantOutput(t, environ, "user get app", "On shop poll_messages", "On shop.secret send_messages")
+
+	must(t, environ, "user reset-password app another")
+	must(t, environ, "--username app --password another me")
+	wantExit(t, environ, "--username app --password secret me", ExitDenied)
+	wantExit(t, environ, "user reset-password iggy another", ExitDenied, "galgo user password")
+	wantOutput(t, environ, "pat list --user app", "ci")
+	wantExit(t, environ, "token list --user absent", ExitNotFound, "no user absent")
+	must(t, environ, "token delete ci --user app")
+	wantExit(t, environ, asApp+"me", ExitDenied)
+	wantOutput(t, environ, "client list", "tcp 0 iggy iggy", "galgo-cli")
+}
+
+func TestAGroupInSeveralTopics(t *testing.T) {
+	environ := startNode(t)
+	for _, line := range []string{
+		"topic create shop.a", "topic create shop.b 2", "group create shop.a workers", "group create shop.b workers",
+		"message send shop.a one two", "message send shop.b three --partition-id 1",
+	} {
+		must(t, environ, line)
+	}
+	wantOutput(t, environ, "group list", "workers iggy empty 0 3", "shop.a,shop.b")
+	wantOutput(t, environ, "group describe workers", "shop.a 0 0 2 2", "shop.b 1 0 1 1")
+	wantOutput(t, environ, "group list shop.b", "workers 2 0")
+	wantOutput(t, environ, "group get shop.b workers -o json", `"partitions_count":2`)
+	wantOutput(t, environ, "group lag shop.b workers", "shop b workers 1 1")
+	wantExit(t, environ, "group lag workers --over 2", ExitError, "group workers is 3 messages behind")
+	wantExit(t, environ, "group get absent", ExitNotFound)
+
+	wantExit(t, environ, "group seek workers --to end --partition 1", ExitNotFound, "no partition 1")
+	wantOutput(t, environ, "group list", "empty 0 3")
+	wantOutput(t, environ, "group seek workers --to end", "shop.a 0 0 2", "shop.b 1 0 1")
+	must(t, environ, "group lag --group workers --over 0")
+	must(t, environ, "group seek workers --to start --topic shop.b")
+	wantOutput(t, environ, "group list", "empty 0 1")
+}
+
+func TestAudit(t *testing.T) {
+	n := apitest.Start(t)
+	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + n.Node.Bound().TCP, "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy"}
+	must(t, environ, "user create app secret")
+	must(t, environ, "token create ci --user app")
+	wantOutput(t, environ, "audit --limit 1", "iggy create token done", `target_user="app" token_name="ci"`)
+}
