@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { encode } from '@msgpack/msgpack';
 import { Tab } from './support/browser.js';
@@ -11,11 +10,6 @@ const { node, visit } = await suite();
 const base64 = (bytes) => ({ base64: Buffer.from(bytes).toString('base64') });
 const numbered = (length) => range(length, (n) => ({ json: { n } }));
 const down = (from, length) => range(length, (i) => `0:${from - i}`);
-
-async function downloaded(tab, button) {
-  const [file] = await Promise.all([tab.page.waitForEvent('download'), tab.click(button)]);
-  return readFileSync(await file.path(), 'utf8');
-}
 
 test('a message is readable in its row, whole on one click, and has an address', async (t) => {
   const topic = await node.topic('s', 'formats');
@@ -54,7 +48,7 @@ test('a message is readable in its row, whole on one click, and has an address',
 
   await tab.follow('0:5');
   await tab.sees('the first 1.0 MiB of 1.2 MiB');
-  assert.ok((await downloaded(tab, 'Download the payload')) === huge);
+  assert.ok((await tab.downloaded('Download the payload')) === huge);
 });
 
 test('messages are found by text, field, header, offset and time, and hits are exported', async (t) => {
@@ -74,7 +68,7 @@ test('messages are found by text, field, header, offset and time, and hits are e
   await tab.sees('1 hit in 3,001 of 3,001 messages');
   await tab.sees('Needle (', tab.page.locator('mark'));
   await tab.click('Export');
-  assert.match(await downloaded(tab, 'Save'), /^[^\n]*"big":18446744073709551615[^\n]*\n$/);
+  assert.match(await tab.downloaded('Save'), /^[^\n]*"big":18446744073709551615[^\n]*\n$/);
 
   await search('Search in', 'JSON field', 'Search for', 'user.id');
   await tab.sees('Write a name, = and a value');
@@ -114,7 +108,7 @@ test('a search says how far it is, stops, and goes on there', async (t) => {
 
   await tab.go(topic.address);
   await tab.click('Export');
-  const lines = (await downloaded(tab, 'Save')).trimEnd().split('\n');
+  const lines = (await tab.downloaded('Save')).trimEnd().split('\n');
   assert.deepEqual(
     lines.map((line) => `0:${JSON.parse(line).offset}`),
     down(11_999, 12_000),
@@ -226,8 +220,8 @@ test('a tombstone is sent, shown and copied as one', async (t) => {
   await tab.sees('Partition 0, offset 3');
   const { messages } = await topic.ask('GET', '/messages');
   assert.deepEqual(
-    messages.map((m) => [m.key, m.tombstone, m.headers.length]),
-    range(4, () => ['zoe', true, 1]),
+    messages.map((m) => [m.key, m.tombstone, m.headers]),
+    range(4, () => ['zoe', true, undefined]),
   );
 });
 

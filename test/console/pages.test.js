@@ -27,7 +27,7 @@ test('pages and dialogs pass axe, light and dark', async (t) => {
     await tab.page.emulateMedia({ colorScheme: 'dark' });
     await check(`${name}, dark`, { runOnly: 'color-contrast' });
   };
-  await tour(tab, { topic: orders.address, group: 'billing', needle: '4820' }, look);
+  await tour(tab, { topic: orders.address, group: 'billing', user: 'checkout', needle: '4820' }, look);
   await tab.click('Sign out');
   await look('sign-in');
   assert.deepEqual(found, []);
@@ -74,7 +74,9 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
   await topic.send([{ json: { [hostile]: hostile }, headers }, { text: hostile }, { json: { type: 'img', props: { id: 'injected' } } }]);
   await topic.send([{ text: '['.repeat(20_000) + ']'.repeat(20_000) }]);
   await topic.group(hostile);
-  await node.galgo('user', 'create', markup, 'secret', '-g', 'r_srv,m_str,p_msg,s_msg');
+  await node.galgo('user', 'create', markup, 'secret', '-g', 'm_srv,m_usr,m_str,p_msg,s_msg');
+  await node.galgo('user', 'grant', '--', markup, 'read_topic', hostile, hostile);
+  await node.galgo('token', 'create', markup.slice(0, 30), '--user', markup);
   const tab = await visit(t, '#/', { user: markup, password: 'secret' });
   const look = async (name) => {
     if (name !== 'settings') await tab.sees(markup.slice(1), tab.page.locator('main'));
@@ -85,7 +87,7 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
   };
   for (const viewport of [narrow, wide]) {
     await tab.page.setViewportSize(viewport);
-    await tour(tab, { topic: topic.address, group: hostile, needle: '<img' }, look);
+    await tour(tab, { topic: topic.address, group: hostile, user: markup, needle: '<img' }, look);
   }
   const text = encodeURIComponent(`${markup}\u202e`);
   for (const address of [

@@ -37,7 +37,7 @@ async function everyPage() {
   await look('sign-in');
   await tab.signIn();
   await orders.join('billing');
-  await tour(tab, { topic: orders.address, group: 'billing', needle: 'refunded' }, look);
+  await tour(tab, { topic: orders.address, group: 'billing', user: 'checkout', needle: 'refunded' }, look);
   await tab.go('#/streams/shop/topics/dead-letters?live=1&message=0-2');
   await look('formats');
   await tab.go('#/');

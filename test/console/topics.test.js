@@ -63,7 +63,7 @@ test('a copy of a message goes to another topic', async (t) => {
   assert.deepEqual(copies, ['again,zoe,1', 'again,zoe,1']);
 });
 
-test('on a phone names are whole, and the rows of a group in two topics differ', async (t) => {
+test('on a phone names are whole, also those of the topics of a group', async (t) => {
   const names = ['customer-orders-europe-west', 'customer-orders-europe-north'];
   for (const name of names) {
     const topic = await node.topic('narrow', name);

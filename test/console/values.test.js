@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import * as MessagePack from '@msgpack/msgpack';
 import { parseTime, parseWhole } from '../../internal/protocol/httpapi/console/web/lib/format.js';
-import { indented } from '../../internal/protocol/httpapi/console/web/lib/json.js';
+import { indented, parseMessages } from '../../internal/protocol/httpapi/console/web/lib/json.js';
 import { fromHex, fromText, recognise } from '../../internal/protocol/httpapi/console/web/lib/payload.js';
 import { quote } from '../../internal/protocol/httpapi/console/web/lib/shell.js';
 
@@ -26,6 +26,15 @@ test('indenting JSON changes nothing but the space', () => {
   const exact = '{"2":1.10,"1":18446744073709551615,"1":1e999}';
   assert.equal(pretty(exact).replace(/\s/g, ''), exact);
   assert.equal(pretty('{"cut":"in a stri\\'), '{\n  "cut": "in a stri\\');
+});
+
+test('decoded payloads keep their text', () => {
+  const payloads = ['{"json":18446744073709551615,"2":["}",{"json":"\\""}],"1":1.10}', '"a,b"', '7', 'null', '[]'];
+  const messages = payloads.map((json, i) => `{"key":"\\"json\\":","decoded":{"json":${json}${i % 2 ? ',"schema":"s"' : ''}}}`);
+  assert.deepEqual(
+    parseMessages(`{"messages":[${messages}]}`).messages.map(({ key, decoded }) => [key, decoded.json]),
+    payloads.map((json) => ['"json":', json]),
+  );
 });
 
 test('formats are told apart', () => {

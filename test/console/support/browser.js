@@ -1,6 +1,6 @@
 // Chromium: the one on PATH, or the one that TEST_CHROMIUM names.
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { chromium } from 'playwright-core';
 import { eventually, patience } from './server.js';
@@ -75,6 +75,12 @@ export class Tab {
 
   /** Waits until the links of the rows are these. */
   seesRows = (wanted) => eventually(async () => assert.deepEqual(await this.page.locator('[data-row]').allTextContents(), wanted));
+
+  /** Clicks a button, and returns the text of the file that the browser saves. */
+  async downloaded(button) {
+    const [file] = await Promise.all([this.page.waitForEvent('download'), this.click(button)]);
+    return readFileSync(await file.path(), 'utf8');
+  }
 
   /** The command line and the HTTP request of the open dialog. */
   async commands() {

@@ -41,11 +41,20 @@ export async function fillShop(node) {
   for (const [i, name] of ['shop/carts', 'shop/payments', 'shop/dead-letters', 'warehouse/scans', 'warehouse/stock', 'web/clicks'].entries()) {
     await (await node.topic(...name.split('/'), 1 + (i % 2))).send(range(40 + (hash(i) % 900), mixed));
   }
+  await node.ask('POST', '/v1/streams/shop/topics/payments/groups', { name: 'billing' });
+  const grants = [
+    { rights: ['read_servers'] },
+    { stream: 'warehouse', rights: ['read_stream'] },
+    { stream: 'shop', topic: 'orders', rights: ['poll_messages', 'send_messages'] },
+  ];
+  await node.ask('POST', '/v1/users', { name: 'checkout', password: 'a secret', grants });
+  await node.ask('POST', '/v1/users', { name: 'former-colleague', password: 'a secret', active: false });
+  await node.ask('POST', '/v1/users/checkout/tokens', { name: 'production', expires_in: '90d' });
   return orders;
 }
 
 /** Calls look(name) at each page and dialog. topic is an address; the topic has the group and a message 0:0. */
-export async function tour(tab, { topic, group, needle }, look) {
+export async function tour(tab, { topic, group, user, needle }, look) {
   const stops = [
     ['overview', '#/'],
     ['streams', '#/streams', 'New stream'],
@@ -59,7 +68,12 @@ export async function tour(tab, { topic, group, needle }, look) {
     ['options', `${topic}/details`, 'Change…'],
     ['partitions', `${topic}/details`, 'Add partitions…'],
     ['groups', '#/groups'],
-    ['group', `${topic}/groups/${encodeURIComponent(group)}`, 'Move…'],
+    ['group', `#/groups/${encodeURIComponent(group)}`, 'Move…'],
+    ['clients', '#/clients'],
+    ['users', '#/users', 'New user'],
+    ['user', `#/users/${encodeURIComponent(user)}`, 'Grant…'],
+    ['token', `#/users/${encodeURIComponent(user)}`, 'New token'],
+    ['audit', '#/audit'],
     ['settings', '#/settings'],
   ];
   for (const [name, address, button] of stops) {

@@ -1,10 +1,12 @@
 // The frame of the console, and which page an address leads to.
 import { outage, useChanges, useData } from './api/changes.js';
 import { session, signOut } from './api/session.js';
-import { address, href } from './lib/address.js';
+import { address, href, userPath } from './lib/address.js';
 import { label, sentence } from './lib/format.js';
 import { useStore } from './lib/store.js';
 import { html, render, useErrorBoundary, useLayoutEffect, useRef } from './lib/view.js';
+import { AuditPage } from './pages/audit.js';
+import { ClientsPage } from './pages/clients.js';
 import { GroupPage } from './pages/group.js';
 import { GroupsPage } from './pages/groups.js';
 import { OverviewPage } from './pages/overview.js';
@@ -13,6 +15,8 @@ import { SignInPage } from './pages/sign-in.js';
 import { StreamPage, StreamsPage } from './pages/streams.js';
 import { TopicPage } from './pages/topic.js';
 import { TopicsPage } from './pages/topics.js';
+import { UserPage } from './pages/user.js';
+import { UsersPage } from './pages/users.js';
 import { Button } from './ui/controls.js';
 import { closeDialog, OpenDialog, opens } from './ui/dialog.js';
 import { KeysDialog, onKey } from './ui/keys.js';
@@ -20,7 +24,16 @@ import { Heading, Links } from './ui/layout.js';
 import { Loaded, Notice, Toast, tell } from './ui/notice.js';
 import { switchTheme } from './ui/theme.js';
 
-const sections = { Overview: '#/', Streams: '#/streams', Topics: '#/topics', Groups: '#/groups', Settings: '#/settings' };
+const sections = {
+  Overview: '#/',
+  Streams: '#/streams',
+  Topics: '#/topics',
+  Groups: '#/groups',
+  Clients: '#/clients',
+  Users: '#/users',
+  Audit: '#/audit',
+  Settings: '#/settings',
+};
 
 // Every second part of a path is a name.
 const routes = {
@@ -32,7 +45,12 @@ const routes = {
   '/streams/*/topics/*/groups': ['Topics', TopicPage],
   '/streams/*/topics/*/details': ['Topics', TopicPage],
   '/groups': ['Groups', GroupsPage],
-  '/streams/*/topics/*/groups/*': ['Groups', GroupPage],
+  '/groups/*': ['Groups', GroupPage],
+  '/streams/*/topics/*/groups/*': ['Groups', GroupPage], // Earlier releases have given out this address.
+  '/clients': ['Clients', ClientsPage],
+  '/users': ['Users', UsersPage],
+  '/users/*': ['Users', UserPage],
+  '/audit': ['Audit', AuditPage],
   '/settings': ['Settings', SettingsPage],
 };
 
@@ -45,7 +63,7 @@ function Bar({ section, user = '' }) {
     <header class="bar">
       <a class="brand" href="#/"><img src="console/icon.svg" alt="" width="22" height="22" />galgo</a>
       <${Links} class="sections" name="Sections" links=${Object.entries(sections).map(([name, to]) => [name, to, name === section])} />
-      <span class="user">${label(user)}</span>
+      <span class="user">${user && html`<a href=${href(userPath({ name: user }))} title="Your password and tokens">${label(user)}</a>`}</span>
       <${Button} class="quiet wide" icon="keys" name="Keys" aria-keyshortcuts="?" onClick=${opens(KeysDialog)} />
       <${Button} class="quiet" icon="theme" name="Light or dark" onClick=${switchTheme} />
       <${Button} class="quiet" icon="leave" name="Sign out" onClick=${leave} />
@@ -80,11 +98,12 @@ function Frame() {
   const { path, query } = useStore(address);
   const [section, page = NoPage] = routes[`/${path.map((part, i) => (i % 2 ? '*' : part)).join('/')}`] ?? [];
   const me = useData({ path: ['me'] }, ['metadata']);
-  useChanges(path[1], path[3]);
+  const [, stream, , topic] = page === StreamPage || page === TopicPage ? path : [];
+  useChanges(stream, topic);
   return html`
     <${Bar} section=${section} user=${me.data?.name} />
     <${Main} key=${href(page === TopicPage ? path.slice(0, 4) : path)}>
-      <${Loaded} result=${me}>${({ can }) => html`<${page} can=${can} path=${path} query=${query} />`}<//>
+      <${Loaded} result=${me}>${(user) => html`<${page} me=${user} can=${user.can} path=${path} query=${query} />`}<//>
     <//>
     <${OpenDialog} />`;
 }

@@ -1,20 +1,23 @@
 // What the console does, each as the request that it sends and the command of galgo that does the same, if there is one.
-import { groupPath, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
+import { partOf, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
 import { fromText, toBase64 } from '../lib/payload.js';
 import { galgo, quote } from '../lib/shell.js';
 
 const topicArgs = (topic) => [streamOf(topic), topic];
 const groupArgs = (group) => [...topicArgs(topicOf(group)), group];
+const partPath = (group) => [...topicPath(topicOf(group)), 'groups', group.name];
 const post = (path, body, command) => ({ method: 'POST', path, body, command });
 
 const kinds = {
   stream: { path: streamPath, args: (stream) => [stream] },
   topic: { path: topicPath, args: topicArgs },
-  group: { path: groupPath, args: groupArgs },
+  group: { path: partPath, args: groupArgs },
 };
 
 export const overview = { path: ['overview'], command: galgo('cluster status') };
 export const settings = { path: ['config'] };
+export const listClients = { path: ['clients'], command: galgo('client list', [], { 'all-nodes': true }) };
+export const listAudit = { path: ['audit'], command: galgo('audit') };
 export const stepDown = (node) => post(['cluster', 'step-down'], { node }, galgo('cluster step-down', [node]));
 
 export const get = (kind, thing) => ({ path: kinds[kind].path(thing), command: galgo(`${kind} get`, kinds[kind].args(thing)) });
@@ -26,13 +29,17 @@ export const remove = (kind, thing) => ({
 export const purge = (kind, thing) => post([...kinds[kind].path(thing), 'purge'], undefined, galgo(`${kind} purge`, kinds[kind].args(thing)));
 
 export const listStreams = { path: ['streams'], command: galgo('stream list') };
-export const listTopics = (stream) => ({ path: ['topics'], query: { stream: stream?.name }, command: stream && galgo('topic list', [stream]) });
+export const listTopics = (stream) => ({ path: ['topics'], query: { stream: stream?.name }, command: galgo('topic list', stream ? [stream] : []) });
 
 export function listGroups(topic, sort) {
-  return { path: ['groups'], query: { stream: topic?.stream, topic: topic?.name, sort }, command: galgo('group lag', topic && topicArgs(topic)) };
+  if (!topic) return { path: ['consumer-groups'], query: { sort }, command: galgo('group list') };
+  return { path: ['groups'], query: { stream: topic.stream, topic: topic.name, sort }, command: galgo('group lag', topicArgs(topic)) };
 }
 
-export const groupLag = (group) => ({ path: groupPath(group), command: galgo('group lag', groupArgs(group)) });
+// A whole group has no id that could stand for a name which no argument can hold.
+const groupCommand = (command, group, flags) => (group.name.includes('\0') ? undefined : galgo(command, [group], flags));
+
+export const wholeGroup = (group) => ({ path: ['consumer-groups', group.name], command: groupCommand('group get', group) });
 
 export const createStream = (name) => post(['streams'], { name }, galgo('stream create', [name]));
 export const createGroup = (topic, name) => post([...topicPath(topic), 'groups'], { name }, galgo('group create', [...topicArgs(topic), name]));
@@ -52,9 +59,12 @@ export function setTopicOptions(topic, options) {
 export const addPartitions = (topic, count) =>
   post([...topicPath(topic), 'partitions'], { count }, galgo('partition create', [...topicArgs(topic), count]));
 
-export function seek(group, body) {
+/** Moves a group in all its topics, or in one of them. */
+export function seek(group, topic, body) {
   const flags = { first: body.to === 'start', end: body.to === 'end', offset: body.offset, timestamp: body.time, partition: body.partitions };
-  return post([...groupPath(group), 'seek'], body, galgo('group seek', groupArgs(group), flags));
+  if (!topic) return post([...wholeGroup(group).path, 'seek'], body, groupCommand('group seek', group, flags));
+  const part = partOf(group, topic);
+  return post([...partPath(part), 'seek'], body, galgo('group seek', groupArgs(part), flags));
 }
 
 export function getMessage(topic, partition, offset) {
@@ -62,8 +72,8 @@ export function getMessage(topic, partition, offset) {
   return { path: [...topicPath(topic), 'partitions', partition, 'messages', offset], command };
 }
 
-function readCommand(topic, { partition, from, time, offset, contains, field, header, order, limit }) {
-  if (field || header) return undefined;
+function readCommand(topic, { partition, from, time, offset, contains, field, header, key, order, limit }) {
+  if (field || header || key) return undefined;
   const only = partition ?? (topic.partition_count === 1 ? 0 : undefined);
   if (only !== undefined && !contains) {
     const flags = { first: from === 'start', last: order === 'newest', timestamp: time, offset, 'message-count': limit };
@@ -76,9 +86,9 @@ function readCommand(topic, { partition, from, time, offset, contains, field, he
 
 export const read = (topic, query) => ({ path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) });
 
-export function follow(topic, { partition, contains, field, header }) {
-  const command = partition || field || header ? undefined : galgo('tail', topicArgs(topic), { grep: contains });
-  return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header }, accept: 'text/event-stream', command };
+export function follow(topic, { partition, contains, field, header, key }) {
+  const command = partition || field || header || key ? undefined : galgo('tail', topicArgs(topic), { grep: contains });
+  return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header, key }, accept: 'text/event-stream', command };
 }
 
 const fitsFlag = ({ key, key_type = 'string', type, value, verbatim }) =>
@@ -86,7 +96,7 @@ const fitsFlag = ({ key, key_type = 'string', type, value, verbatim }) =>
 
 function sendCommand(topic, { text, base64, tombstone, key, key_base64, partition, headers = [], headers_base64 }) {
   if (headers_base64 || !headers.every(fitsFlag)) return undefined;
-  if (key_base64 !== undefined) return undefined;
+  if (key_base64 !== undefined || key === null) return undefined;
   const flags = { 'message-key': key, 'partition-id': partition, headers: headers.map((h) => `${h.key}:${h.type}:${h.value}`) };
   if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone });
   if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);

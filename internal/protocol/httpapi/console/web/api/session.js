@@ -1,5 +1,6 @@
 // The login, and requests with it. All tabs share it, so that a pasted address opens without another password.
 import { clock, now } from '../lib/clock.js';
+import { parseMessages } from '../lib/json.js';
 import { saved, whenVisible } from '../lib/store.js';
 import { send, unanswered } from './http.js';
 
@@ -44,8 +45,9 @@ export async function open(request, options) {
   }
 }
 
-/** Is open, and returns the JSON of the answer. */
+/** Is open, and returns the JSON of the answer. That of a request with decode=true has exact numbers in its payloads. */
 export async function ask(request, options) {
   const response = await open(request, options);
-  return response.status === 204 ? undefined : response.json().catch(unanswered);
+  if (response.status === 204) return undefined;
+  return (request.query?.decode ? response.text().then(parseMessages) : response.json()).catch(unanswered);
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The objects of /v1 and of the console, for tsc. No page loads this file. /v1/openapi.json describes the members.
 
-/** @typedef {{method?: string, path: (string | number)[], query?: object, body?: object, command?: string}} Action */
+/** @typedef {{method?: string, path: (string | number)[], query?: object, body?: object, shownBody?: object, command?: string}} Action */
 /**
  * @template T
  * @typedef {[title: unknown, cell: (row: T) => unknown, classes?: string]} Column
@@ -40,5 +40,46 @@
 /** @typedef {{node?: string, topics?: TopicName[], partition?: number, group?: string}} Subject */
 /** @typedef {Subject & {severity: string, code: string, reason: string, next: string}} Problem */
 /** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string}} Overview */
+
+/** @typedef {{stream?: string, topic?: string, stream_id?: number, topic_id?: number}} Target What a permission is granted on. */
+/** @typedef {Target & {rights: string[]}} Grant */
+/** @typedef {{name: string, on: string[], description: string}} Right */
+/** @typedef {{name: string, expires_at?: string}} Token */
+/**
+ * @typedef {object} User
+ * @property {number} id
+ * @property {string} name
+ * @property {string} created_at
+ * @property {boolean} active
+ * @property {boolean} [root]
+ * @property {number} token_count
+ * @property {Grant[]} grants
+ * @property {{manage: boolean, reset_password: boolean, tokens: boolean}} can
+ */
+
+/** @typedef {{name: string, answered: boolean, disabled?: boolean}} ReportingNode */
+/**
+ * @typedef {object} Client
+ * @property {string} node
+ * @property {string} protocol
+ * @property {string} transport
+ * @property {string} [name]
+ * @property {string} [user]
+ * @property {number} [user_id]
+ * @property {string} address
+ * @property {string} connected_at
+ * @property {string[]} groups
+ */
+/**
+ * @typedef {object} AuditRecord
+ * @property {string} time
+ * @property {string} node
+ * @property {string} action
+ * @property {string} user
+ * @property {string} address
+ * @property {string} outcome
+ * @property {string} [reason]
+ * @property {Record<string, string>} details
+ */
 
 export {};

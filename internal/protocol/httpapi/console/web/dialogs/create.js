@@ -1,5 +1,5 @@
 import { createGroup, createStream, createTopic } from '../api/actions.js';
-import { go, href, streamPath, topicPath } from '../lib/address.js';
+import { go, href, streamPath } from '../lib/address.js';
 import { label, parseWhole } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Field, useForm } from '../ui/controls.js';
@@ -19,7 +19,7 @@ export const NewStream = () => html`<${Create} title="New stream" below=${['stre
 
 export function NewGroup({ topic }) {
   const build = (name) => createGroup(topic, name);
-  return html`<${Create} title="New group of ${label(topic.name)}" below=${[...topicPath(topic), 'groups']} build=${build} />`;
+  return html`<${Create} title="New group of ${label(topic.name)}" below=${['groups']} build=${build} />`;
 }
 
 export const compactions = [

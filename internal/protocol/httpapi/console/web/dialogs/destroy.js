@@ -1,7 +1,7 @@
 // Actions that cannot be undone. They name what is lost as of now, and want the name typed.
 import { get, purge, remove } from '../api/actions.js';
 import { useData } from '../api/changes.js';
-import { go, href, topicOf, topicPath } from '../lib/address.js';
+import { go, href } from '../lib/address.js';
 import { contents, count, label } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
@@ -13,7 +13,7 @@ const messages = (thing) => `${contents(thing)[0]} (${contents(thing)[1]})`;
 const losses = {
   stream: (stream) => `${count(stream.topic_count, 'topic')} with ${messages(stream)}, and all their groups and offsets.`,
   topic: (topic) => `${messages(topic)} in ${count(topic.partition_count, 'partition')}, ${count(topic.group_count, 'group')}, and all offsets.`,
-  group: (group) => `the offsets of the group, which has ${count(group.member_count, 'member')}. The messages stay.`,
+  group: (group) => `the offsets of the group in this topic, where it has ${count(group.member_count, 'member')}. The messages stay.`,
 };
 
 function Destroy({ verb, kind, thing, action, loss, done }) {
@@ -25,9 +25,11 @@ function Destroy({ verb, kind, thing, action, loss, done }) {
     <//>`;
 }
 
-export function Delete({ kind, thing }) {
+/** stays says that a group has other topics, in which it remains. */
+export function Delete({ kind, thing, stays }) {
   const done = () => {
-    go(href(kind === 'group' ? [...topicPath(topicOf(thing)), 'groups'] : [`${kind}s`]), { replace: true });
+    if (stays) return tell(`The group ${label(thing.name)} is deleted in ${label(thing.topic)}, and stays in its other topics.`);
+    go(href([`${kind}s`]), { replace: true });
     tell(`The ${kind} ${label(thing.name)} is deleted.`);
   };
   return html`<${Destroy} verb="Delete" kind=${kind} thing=${thing} action=${remove} loss=${losses[kind]} done=${done} />`;

@@ -50,7 +50,7 @@ export function ExportHits({ topic, search }) {
   const [found, setFound] = useState(nothing);
   useTask((signal) => collect(action, signal, setFound), []);
   const finish = () => {
-    save(`${topic.stream}-${topic.name}.jsonl`, found.parts);
+    save(`${topic.full_name}.jsonl`, found.parts);
     closeDialog();
   };
   return html`

@@ -10,7 +10,7 @@ import { Table } from '../ui/table.js';
 const targets = Object.entries({ start: 'The start', end: 'The end', time: 'A time', offset: 'An offset' });
 
 const columns = [
-  ['Partition', (move) => move.partition],
+  ['Partition', (move) => html`${move.topic && html`<span class="dim">${label(move.topic)}</span> `}${move.partition}`, 'name'],
   ['Next offset', (move) => `${move.from_offset} → ${move.to_offset}`, 'num'],
   ['Again', (move) => number(move.repeated), 'num'],
   ['Skipped', (move) => number(move.skipped), 'num'],
@@ -38,12 +38,16 @@ function Preview({ result, time }) {
 }
 
 export function MoveGroup({ group }) {
-  const [values, bind] = useForm({ to: 'start', time: '1h ago', offset: '0', partition: '' });
+  const [values, bind, change] = useForm({ to: 'start', time: '1h ago', offset: '0', topic: '', partition: '' });
+  const several = group.topics.length > 1;
+  const topic = several ? group.topics.find(({ name }) => name === values.topic) : group.topics[0];
+  const topics = [['', 'All topics'], ...group.topics.map(({ name }) => [name, name])];
+  const chooseTopic = (event) => change({ topic: event.target.value, partition: '' });
   // Read once for each edit, so that "1h ago" is the same moment in the preview and in the move.
   const { value: target, error } = useMemo(() => attempt(() => targetOf(values)), [values]);
-  const preview = useData(target && seek(group, { ...target, dry_run: true }));
+  const preview = useData(target && seek(group, topic, { ...target, dry_run: true }));
   const ready = !preview.stale && !preview.error && preview.data?.member_count === 0;
-  const build = () => seek(group, target ?? targetOf(values));
+  const build = () => seek(group, topic, target ?? targetOf(values));
   const done = (result) => tell(`The group is moved: it ${effect(result)}.`);
   const shown = html`<${Loaded} result=${preview}>${(result) => html`<${Preview} result=${result} time=${target.time} />`}<//>`;
   return html`
@@ -52,7 +56,8 @@ export function MoveGroup({ group }) {
         <${Field} label="Move to" options=${targets} ...${bind('to')} />
         ${values.to === 'time' && html`<${Field} label="Time" placeholder=${timeExamples} ...${bind('time')} />`}
         ${values.to === 'offset' && html`<${Field} label="Offset" inputmode="numeric" ...${bind('offset')} />`}
-        <${Field} label="In" options=${partitionOptions('All partitions', group.partitions?.length)} ...${bind('partition')} />
+        ${several && html`<${Field} label="Topic" options=${topics} value=${values.topic} onInput=${chooseTopic} />`}
+        ${topic && html`<${Field} label="Partition" options=${partitionOptions('All partitions', topic.partitions?.length)} ...${bind('partition')} />`}
       </div>
       ${error ? html`<p class="dim">${error.message}</p>` : shown}
     <//>`;

@@ -2,7 +2,7 @@ import { sendMessage } from '../api/actions.js';
 import { address, go, href, placeOf, topicPath } from '../lib/address.js';
 import { label } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
-import { fromBase64, fromHex, ownHeaders, recognise, toBase64, toHex } from '../lib/payload.js';
+import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
 import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
@@ -13,9 +13,10 @@ import { TopicField, useTopics } from '../ui/topic-field.js';
 const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex', tombstone: 'Tombstone' });
 const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
 const types = ['string', 'bool', ...integers, 'float32', 'float64', 'raw'].map((type) => [type, type]);
+const blankHeader = { key: '', type: 'string', value: '' };
 
 function draftOf(original) {
-  const { base64 = '', tombstone, partition = '', key = '', key_base64, headers_base64 } = original;
+  const { base64 = '', tombstone, partition = '', key, key_base64, headers = [], headers_base64 } = original;
   const bytes = fromBase64(base64);
   const { text } = recognise(bytes);
   const encoding = text === undefined ? 'hex' : 'text';
@@ -23,9 +24,10 @@ function draftOf(original) {
     payload: text ?? toHex(bytes),
     encoding: tombstone ? 'tombstone' : encoding,
     partition: String(partition),
-    key,
+    key: key ?? '',
+    keyless: key === null,
     key_base64,
-    headers: (ownHeaders(original) ?? []).map((header) => ({ type: 'string', ...header })),
+    headers: headers,
     headers_base64,
   };
 }
@@ -35,12 +37,12 @@ function payloadOf(payload, encoding) {
   return encoding === 'hex' ? { base64: toBase64(fromHex(payload)) } : { text: payload };
 }
 
-function messageOf({ payload, encoding, partition, key, key_base64, headers, headers_base64 }) {
-  const filled = headers.filter((header) => header.key || header.value);
+function messageOf({ payload, encoding, partition, key, keyless, key_base64, headers, headers_base64 }) {
+  const filled = headers.filter((header) => header !== blankHeader);
   return {
     ...payloadOf(payload, encoding),
     ...(partition && { partition: Number(partition) }),
-    ...(key ? { key } : { key_base64 }),
+    ...(key ? { key } : keyless ? { key: null } : { key_base64 }),
     ...(filled.length > 0 ? { headers: filled } : { headers_base64 }),
   };
 }
@@ -60,7 +62,7 @@ function Headers({ headers, onChange }) {
         <${Button} class="quiet" icon="close" name="Remove header ${i + 1}" onClick=${() => onChange(headers.toSpliced(i, 1))} />
       </div>`;
   };
-  const add = () => onChange([...headers, { key: '', type: 'string', value: '' }]);
+  const add = () => onChange([...headers, blankHeader]);
   return html`<div class="stack tight">${headers.map(row)}<div><${Button} class="quiet" icon="plus" onClick=${add}>Add a header<//></div></div>`;
 }
 

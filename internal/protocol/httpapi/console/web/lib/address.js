@@ -37,11 +37,14 @@ export function go(target, { replace = false } = {}) {
   address.set(read());
 }
 
-// A thing has the same path in the console and below /v1.
+// Streams, topics and users have the same path in the console and below /v1.
 export const streamPath = (stream) => ['streams', stream.name];
 export const topicPath = (topic) => ['streams', topic.stream, 'topics', topic.name];
-export const groupPath = (group) => ['streams', group.stream, 'topics', group.topic, 'groups', group.name];
+export const userPath = (user) => ['users', user.name];
+export const groupPath = (group) => ['groups', group.name];
 
 export const streamOf = (thing) => ({ name: thing.stream, id: thing.stream_id });
 export const topicOf = (group) => ({ stream: group.stream, stream_id: group.stream_id, name: group.topic, id: group.topic_id });
+/** A group in one of its topics, as the routes below a topic have it. */
+export const partOf = (group, topic) => ({ ...topic, name: group.name });
 export const placeOf = (message) => `${message.partition}-${message.offset}`;

@@ -79,3 +79,7 @@ export const label = (name) => legible(name).replaceAll('\n', '\\n').replaceAll(
 
 /** A message of the server as a sentence. */
 export const sentence = (text) => label(text).replace(/^(?!galgo|\w+[._])./, (first) => first.toUpperCase());
+
+const protocolNames = { iggy: 'Iggy', kafka: 'Kafka', mixed: 'Iggy and Kafka', http: 'HTTP', quic: 'QUIC', websocket: 'WebSocket' };
+
+export const protocolName = (protocol) => protocolNames[protocol] ?? protocol;

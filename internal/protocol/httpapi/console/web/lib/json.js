@@ -17,6 +17,32 @@ function stringEnd(text, from) {
   return at + 1;
 }
 
+function valueEnd(text, from) {
+  const next = /[{}[\],"]/g;
+  next.lastIndex = from;
+  for (let depth = 0, found = next.exec(text); found; found = next.exec(text)) {
+    if (found[0] === '"') next.lastIndex = stringEnd(text, next.lastIndex);
+    else if ('{['.includes(found[0])) depth++;
+    else if (depth === 0) return found.index;
+    else if (found[0] !== ',') depth--;
+  }
+  return text.length;
+}
+
+/** Parses a response with messages, in which the value of each member "json" stays its text. */
+export function parseMessages(text) {
+  const member = '"json":';
+  const parts = [];
+  let done = 0;
+  for (let at = text.indexOf(member); at >= 0; at = text.indexOf(member, done)) {
+    const from = at + member.length;
+    parts.push(text.slice(done, from));
+    done = valueEnd(text, from);
+    parts.push(JSON.stringify(text.slice(from, done)));
+  }
+  return JSON.parse(parts.join('') + text.slice(done));
+}
+
 function kindOf(token) {
   if ('{}[],:'.includes(token)) return 'sign';
   return /^[-\d]/.test(token) ? 'number' : 'word';

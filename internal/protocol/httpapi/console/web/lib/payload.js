@@ -78,8 +78,10 @@ export function recognise(bytes, cut = false) {
   return structured ? { format: 'JSON', text, json: text } : { format: 'Text', text };
 }
 
-/** The headers of a message without the one that marks a tombstone; undefined if there are none. */
-export function ownHeaders({ headers, tombstone }) {
-  const own = tombstone ? headers?.filter((header) => header.key !== 'galgo.null') : headers;
-  return own?.length > 0 ? own : undefined;
-}
+/** The key of a message as the search takes it: its text, or hex. It is undefined if the message has none. */
+export const keyText = ({ key, key_base64 }) => key ?? (key_base64 === undefined ? undefined : toHex(fromBase64(key_base64), ''));
+
+const formatNames = { avro: 'Avro', protobuf: 'Protobuf', 'json-schema': 'JSON Schema' };
+
+/** The name of the format in which the server has decoded a payload. */
+export const formatName = ({ format }) => formatNames[format] ?? format;

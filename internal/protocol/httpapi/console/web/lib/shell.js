@@ -12,7 +12,7 @@ export function quote(value) {
   return `$'${word.replace(escaped, (letter) => (letter === '\n' ? '\\n' : `\\x${toHex(fromText(letter), '\\x')}`))}'`;
 }
 
-/** A stream, topic or group as an argument: with a prefix if the command would read its name as something else. */
+/** A stream, topic, group or user as an argument: with a prefix if the command would read its name as something else. */
 function argument(value) {
   if (typeof value !== 'object') return String(value);
   if (value.name.includes('\0')) return `id:${value.id}`; // no argument can hold it
@@ -21,7 +21,7 @@ function argument(value) {
 
 function flagWords(name, value) {
   if (value === true) return [`--${name}`];
-  return value === undefined || value === false || value === '' ? [] : [`--${name}`, value];
+  return value === undefined || value === false || value === '' ? [] : [`--${name}`, argument(value)];
 }
 
 /** A command of galgo. A flag whose value is an array is repeated. */
@@ -32,9 +32,10 @@ export function galgo(command, args = [], flags = {}) {
   return ['galgo', command, ...rest.map(quote)].join(' ');
 }
 
-export function curl({ method = 'GET', body, accept }, url) {
+/** An action whose body has secrets gives shownBody without them. */
+export function curl({ method = 'GET', body, shownBody = body, accept }, url) {
   const lines = [`curl${accept ? ' -N' : ''}${method === 'GET' ? '' : ` -X ${method}`} ${quote(url)}`, '-H "Authorization: Bearer $GALGO_TOKEN"'];
   if (accept) lines.push(`-H ${quote(`Accept: ${accept}`)}`);
-  if (body) lines.push("-H 'Content-Type: application/json'", `-d ${quote(JSON.stringify(body))}`);
+  if (shownBody) lines.push("-H 'Content-Type: application/json'", `-d ${quote(JSON.stringify(shownBody))}`);
   return lines.join(' \\\n  ');
 }

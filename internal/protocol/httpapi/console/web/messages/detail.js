@@ -7,26 +7,30 @@ import { absolute, go, here, href, placeOf, topicPath } from '../lib/address.js'
 import { save } from '../lib/export.js';
 import { label, localTime, sentence, size } from '../lib/format.js';
 import { indented } from '../lib/json.js';
-import { fromBase64, hexDump, ownHeaders, recognise, toHex } from '../lib/payload.js';
+import { formatName, fromBase64, hexDump, keyText, recognise, toHex } from '../lib/payload.js';
 import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
 import { Button, Choice, Copy } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
 import { Facts } from '../ui/layout.js';
 import { Loaded, Notice, tell } from '../ui/notice.js';
-import { coloured, joined, marked } from './text.js';
+import { coloured, headerValue, joined, marked } from './text.js';
 
 const shownBytesMax = 1 << 20;
+const linkedLettersMax = 256; // A longer key or header would make an address that nobody can share.
 
 /** The ways to show a payload, the best first. Each returns what is shown and what is copied. */
-function viewsOf({ base64 = '', truncated }, needle) {
+function viewsOf({ base64 = '', truncated, decoded }, needle) {
   const bytes = fromBase64(base64);
   const { format, json, text } = recognise(bytes, truncated);
-  const structure = () => {
-    const tokens = indented(json);
-    return [html`<pre>${coloured(tokens, needle)}</pre>`, text ?? joined(tokens)];
+  const structure = (source, exact) => () => {
+    const tokens = indented(source);
+    return [html`<pre>${coloured(tokens, needle)}</pre>`, exact ?? joined(tokens)];
   };
+  const byServer = decoded?.json && { [formatName(decoded)]: structure(decoded.json) };
   return {
-    ...(json && { [format]: structure }),
+    ...(decoded?.schema && byServer),
+    ...(json && { [format]: structure(json, text) }),
+    ...byServer,
     ...(text !== undefined && { Text: () => [html`<pre>${marked(text, needle)}</pre>`, text] }),
     Hex: () => [html`<pre class="dump" tabindex="0">${hexDump(bytes)}</pre>`, toHex(bytes)],
   };
@@ -39,6 +43,13 @@ async function download(topic, message) {
   } catch (error) {
     tell(sentence(error.message));
   }
+}
+
+function Decoding({ decoded, view }) {
+  if (!decoded) return undefined;
+  if (decoded.error) return html`<${Notice} tone="warning" title="Not decoded as ${formatName(decoded)}">${sentence(decoded.error)}<//>`;
+  if (view !== formatName(decoded)) return undefined;
+  return html`<p class="dim">${decoded.schema ? `Schema: ${label(decoded.schema)}` : 'Without a schema, fields have numbers and their types are guessed.'}</p>`;
 }
 
 function Payload({ topic, message, needle }) {
@@ -55,19 +66,21 @@ function Payload({ topic, message, needle }) {
         <${Button} class="quiet" icon="download" name="Download the payload" onClick=${() => download(topic, message)} />
       </div>
       ${message.truncated && html`<${Notice}>This is the first ${size(shownBytesMax)} of ${size(message.size)}. The download has the whole payload.<//>`}
+      <${Decoding} decoded=${message.decoded} view=${view} />
       ${shown}
     </div>`;
 }
 
 function Headers({ topic, message, needle }) {
-  const [headers, { headers_base64 }] = [ownHeaders(message), message];
+  const { headers, headers_base64 } = message;
   if (!headers && !headers_base64) return undefined;
   const pair = ({ key, value, type = 'string' }) => {
     const same = href(topicPath(topic), { header: `${key}=${value}` });
-    return [
-      html`<code>${label(key)}</code>`,
-      html`<a class="mono" href=${same} title="Find messages with this header">${marked(value, needle)}</a> <span class="badge">${type}</span>`,
-    ];
+    const shown =
+      value && value.length <= linkedLettersMax
+        ? html`<a class="mono lines" href=${same} title="Find messages with this header">${marked(value, needle)}</a>`
+        : html`<span class="mono lines">${headerValue(value, needle)}</span>`;
+    return [html`<code>${label(key)}</code>`, html`${shown} ${type !== 'string' && html`<span class="badge">${type}</span>`}`];
   };
   return html`
     <div class="stack tight">
@@ -76,21 +89,30 @@ function Headers({ topic, message, needle }) {
     </div>`;
 }
 
-function Key({ message: { key, key_base64 }, needle }) {
-  if (key === undefined && key_base64 === undefined) return undefined;
-  const shown = key ? marked(key, needle) : hexDump(fromBase64(key_base64)) || '(empty)';
-  return html`<div class="stack tight"><h3>Key</h3><pre class="dump" tabindex="0">${shown}</pre></div>`;
+function Key({ topic, message, needle }) {
+  const key = keyText(message);
+  if (key === undefined) return undefined;
+  const shown = message.key ? marked(key, needle) : hexDump(fromBase64(message.key_base64)) || '(empty)';
+  const same = key && key.length <= linkedLettersMax && html`<a href=${href(topicPath(topic), { key })}>Find messages with this key</a>`;
+  return html`
+    <div class="stack tight"><div class="row"><h3 class="grow">Key</h3>${same}</div><pre class="dump" tabindex="0">${shown}</pre></div>`;
 }
 
 function Message({ topic, message, needle }) {
   const { partition, offset } = message;
   const around = href(topicPath(topic), { partition, offset: Math.max(offset - 10, 0), message: placeOf(message) });
   const time = (text) => html`<span title=${text}>${localTime(text)}</span>`;
-  const facts = { Stored: time(message.time), Sent: time(message.sent_at), Size: size(message.size), Id: html`<code>${message.id}</code>` };
+  const given = (member) => !message.placeholders?.includes(member);
+  const facts = {
+    Stored: time(message.time),
+    ...(given('sent_at') && { Sent: message.sent_at_us ? `${message.sent_at_us} µs from 1970` : time(message.sent_at) }),
+    Size: size(message.size),
+    ...(given('id') && { Id: html`<code>${message.id}</code>` }),
+  };
   return html`
     ${message.tombstone && html`<${Notice}>This is a tombstone. It has no payload, and deletes its key from a compacted topic.<//>`}
     ${!message.tombstone && html`<${Payload} topic=${topic} message=${message} needle=${needle} />`}
-    <${Key} message=${message} needle=${needle} />
+    <${Key} topic=${topic} message=${message} needle=${needle} />
     <${Headers} topic=${topic} message=${message} needle=${needle} />
     <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>
     <div class="row">

@@ -4,13 +4,18 @@ import { html, useLayoutEffect, useState } from '../lib/view.js';
 import { attempt, Button, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { Failure } from '../ui/notice.js';
 
-const modes = { contains: 'Text', field: 'JSON field', header: 'Header' };
-const hints = { contains: 'Search payloads and headers', field: 'customer.id=7', header: 'source=web' };
+const modes = { contains: 'Text', field: 'JSON field', header: 'Header', key: 'Key' };
+const hints = {
+  contains: 'Search payloads, keys and headers',
+  field: 'customer.id=7',
+  header: 'source=web',
+  key: 'A whole key; a binary one in hex',
+};
 const starts = { newest: 'Newest first', start: 'From the start', time: 'From a time', offset: 'From an offset' };
 
 /** The parameters of the API for those of an address. */
-export function searchOf({ partition, contains, field, header, from, time, offset }) {
-  return { partition, contains, field, header, from, time, offset, order: from || time || offset ? undefined : 'newest' };
+export function searchOf({ partition, contains, field, header, key, from, time, offset }) {
+  return { partition, contains, field, header, key, from, time, offset, order: from || time || offset ? undefined : 'newest' };
 }
 
 export const filterOf = (search) => Object.keys(modes).find((mode) => search[mode]);
@@ -28,7 +33,7 @@ function formOf(search) {
 }
 
 function condition(mode, text) {
-  if (mode === 'contains' || !text) return text;
+  if (mode === 'contains' || mode === 'key' || !text) return text;
   const pair = /^([^=]+?)\s*=\s*(.+)$/.exec(text);
   if (!pair) throw new Error(`Write a name, = and a value, as in ${hints[mode]}.`);
   return `${pair[1]}=${pair[2]}`;

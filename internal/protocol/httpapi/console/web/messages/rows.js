@@ -1,15 +1,16 @@
 import { here, placeOf } from '../lib/address.js';
 import { shortTime, size } from '../lib/format.js';
 import { oneLine } from '../lib/json.js';
-import { fromBase64, ownHeaders, recognise, toHex } from '../lib/payload.js';
+import { formatName, fromBase64, keyText, recognise, toHex } from '../lib/payload.js';
 import { html, useMemo } from '../lib/view.js';
 import { followRow } from '../ui/table.js';
-import { coloured, joined, marked, patternOf } from './text.js';
+import { coloured, headerValue, joined, marked, patternOf } from './text.js';
 
 const lettersMax = 240;
 const lettersBeforeHit = 30;
 const headersMax = 6;
 const keyMax = 40;
+const headerLettersMax = 80;
 
 /** The part of a line that fits a row. It begins shortly before a hit that would be out of sight. */
 function excerpt(tokens, needle) {
@@ -29,18 +30,28 @@ function content(message, needle) {
   if (message.size === 0) return html`<span class="badge">${message.tombstone ? 'tombstone' : 'empty'}</span>`;
   const bytes = fromBase64(message.base64);
   const { format, text, json } = recognise(bytes, message.truncated);
+  const { decoded } = message;
+  // Without a schema, Protobuf is a guess that many bytes fit.
+  if (decoded?.json && (decoded.schema || !json)) {
+    return html`<span class="badge" title=${decoded.schema}>${formatName(decoded)}</span>${coloured(excerpt(oneLine(decoded.json), needle), needle)}`;
+  }
+  const failed = decoded?.error && html`<span class="badge warning" title=${decoded.error}>not decoded</span>`;
   const tokens = json ? oneLine(json) : [{ kind: 'text', text: text ?? toHex(bytes.subarray(0, lettersMax / 3)) }];
-  return html`${text === undefined && html`<span class="badge">${format}</span>`}${coloured(excerpt(tokens, needle), needle)}`;
+  return html`${failed}${text === undefined && html`<span class="badge">${format}</span>`}${coloured(excerpt(tokens, needle), needle)}`;
 }
 
 function headers(message, needle) {
   const pair = ({ key, value, type = 'string' }) => html`
-    <span title=${type}><span class="dim">${marked(key, needle)}=</span>${marked(value, needle)} </span>`;
-  return ownHeaders(message)?.slice(0, headersMax).map(pair);
+    <span title=${type}><span class="dim">${marked(key, needle)}=</span>${headerValue(value?.slice(0, headerLettersMax), needle)} </span>`;
+  return message.headers?.slice(0, headersMax).map(pair);
 }
 
-function keyOf({ key }, needle) {
-  return key && html`<span class="badge" title="Key">${marked(key.slice(0, keyMax), needle)}</span>${' '}`;
+function keyOf(message, needle) {
+  const key = keyText(message);
+  if (key === undefined) return undefined;
+  const shown = key.length > keyMax ? `${key.slice(0, keyMax)}…` : key;
+  const binary = !message.key && key !== '';
+  return html`<span class="badge accent" title="Key">${binary && html`<i>hex </i>`}${marked(shown, needle) || 'empty key'}</span>${' '}`;
 }
 
 function Row({ message, opened, needle, withHeaders }) {
@@ -68,7 +79,7 @@ function Row({ message, opened, needle, withHeaders }) {
 
 export function Rows({ rows, opened, needle, empty }) {
   if (rows.length === 0) return html`<p class="empty">${empty}</p>`;
-  const withHeaders = rows.some(ownHeaders);
+  const withHeaders = rows.some((message) => message.headers);
   const row = (message) => html`
     <${Row} key=${message.serial} message=${message} opened=${placeOf(message) === opened} needle=${needle} withHeaders=${withHeaders} />`;
   return html`

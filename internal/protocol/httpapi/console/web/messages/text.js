@@ -13,6 +13,9 @@ export function marked(text, needle) {
   return parts.map((part, i) => (i % 2 ? html`<mark>${legible(part)}</mark>` : legible(part)));
 }
 
+/** Null and empty values differ, and both are named. */
+export const headerValue = (value, needle) => (value ? marked(value, needle) : html`<i class="dim">${value === '' ? 'empty' : 'null'}</i>`);
+
 export const joined = (tokens) => tokens.map((token) => token.text).join('');
 
 export function coloured(tokens, needle) {

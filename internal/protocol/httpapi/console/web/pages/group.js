@@ -1,53 +1,71 @@
-import { groupLag } from '../api/actions.js';
+// One consumer group, with all its topics.
+import { wholeGroup } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { Delete } from '../dialogs/destroy.js';
 import { MoveGroup } from '../dialogs/move.js';
-import { href, placeOf, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
-import { count, label, localTime, number } from '../lib/format.js';
+import { href, partOf, placeOf, topicOf, topicPath } from '../lib/address.js';
+import { count, label, localTime, number, protocolName } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Figure, Heading } from '../ui/layout.js';
 import { Loaded } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
-import { ageOf, LagCurve, lagOf } from './groups.js';
+import { ageOf, LagCurve, lagOf, TopicLink } from './groups.js';
+
+// Members are numbered, because all consumers of a program may have one client id.
+const memberName = (member) =>
+  html`<span class="badge">${member.number}</span> ${label(member.client_id ?? `${protocolName(member.protocol)} client`)}`;
+
+function assignments(member) {
+  const lines = member.assignments.filter(({ partitions }) => partitions.length > 0);
+  return lines.length > 0
+    ? lines.map(({ topic, partitions }) => html`<div><span class="dim">${label(topic)}</span> ${partitions.join(', ')}</div>`)
+    : 'none';
+}
 
 const memberColumns = [
-  ['Member', (member) => (member.kafka_client_id === undefined ? member.id : label(`${member.id} (Kafka: ${member.kafka_client_id})`))],
-  ['Address', (member) => member.address ?? '–', 'wide'],
-  ['At node', (member) => label(member.node ?? '–')],
-  ['Partitions', (member) => member.partitions.join(', ') || 'none', 'wraps'],
+  ['Member', (member) => html`${memberName(member)}<div class="dim">${member.address}${member.node && ` at ${label(member.node)}`}</div>`, 'wraps'],
+  ['Partitions', assignments, 'wraps'],
 ];
 
-function Partitions({ group }) {
+function Partitions({ group, topic, members }) {
   const next = ({ partition, next_offset: offset, lag }) => {
-    const to = href(topicPath(topicOf(group)), { partition, offset, message: placeOf({ partition, offset }) });
+    const to = href(topicPath(topicOf(topic)), { partition, offset, message: placeOf({ partition, offset }) });
     return lag > 0 ? html`<a data-row href=${to} title="Show the next message">${offset}</a>` : offset;
+  };
+  const owner = ({ partition }) => {
+    const found = members.find((member) => member.assignments.some((one) => one.topic === topic.name && one.partitions.includes(partition)));
+    return found ? memberName(found) : '–';
   };
   const columns = [
     ['Partition', (p) => p.partition],
-    ['Member', (p) => group.members?.find((member) => member.partitions.includes(p.partition))?.id ?? '–', 'wide'],
+    ['Member', owner, 'name wide'],
     ['Next offset', next, 'num'],
     ['End', (p) => p.end_offset, 'num wide'],
     ['Lag', lagOf, 'num'],
-    ['Oldest unread', ageOf, 'num'],
+    [html`Oldest<span class="wide"> unread</span>`, ageOf, 'num'],
   ];
-  return html`<${Card} title="Partitions"><${Table} columns=${columns} rows=${group.partitions ?? []} empty="The topic has no partitions." /><//>`;
+  const several = group.topics.length > 1;
+  const remove = opens(Delete, { kind: 'group', thing: partOf(group, topic), stays: several });
+  const tools = html`
+    ${several && html`<span class="dim">lag ${lagOf(topic)}</span>`}
+    <${Button} class="quiet" name=${several ? `Delete the group in ${label(topic.name)}` : 'Delete the group'} onClick=${remove}>Delete…<//>`;
+  return html`
+    <${Card} title=${label(topic.name)} heading=${html`<${TopicLink} topic=${topic} />`} tools=${tools}>
+      <${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." />
+    <//>`;
 }
 
 function Group({ group }) {
-  const above = [
-    [group.stream, href(streamPath(streamOf(group)))],
-    [group.topic, href([...topicPath(topicOf(group)), 'groups'])],
-  ];
   const deserted = group.member_count === 0 && group.lag > 0;
+  const members = (group.members ?? []).map((member, i) => ({ ...member, number: i + 1 }));
+  const curve = html`<${Card} title="Lag while you watch"><div class="padded stack tight"><${LagCurve} group=${group} large /></div><//>`;
+  const note = ['Consumer group', protocolName(group.protocol), group.state, count(group.topics.length, 'topic')];
   return html`
-    <${Heading} title=${group.name} above=${above} note=${['Consumer group', `id ${group.id}`]}>
-      <${ShowCommand} action=${groupLag(group)} />
-      <${Button} class="critical toned" may=${group.can.delete} right="read_topic" onClick=${opens(Delete, { kind: 'group', thing: group })}>
-        Delete…
-      <//>
-      <${Button} may=${group.can.seek} right="poll_messages" onClick=${opens(MoveGroup, { group })}>Move…<//>
+    <${Heading} title=${group.name} above=${[['Groups', '#/groups']]} note=${note}>
+      <${ShowCommand} action=${wholeGroup(group)} />
+      <${Button} onClick=${opens(MoveGroup, { group })}>Move…<//>
     <//>
     <dl class="card figures">
       <${Figure} name="Lag" value=${lagOf(group)}>
@@ -59,12 +77,14 @@ function Group({ group }) {
       <//>
     </dl>
     <div class="halves">
-      <${Partitions} group=${group} />
+      <div class="stack">${group.topics.map((topic) => html`<${Partitions} key=${topic.name} group=${group} topic=${topic} members=${members} />`)}</div>
       <div class="stack">
-        <${Card} title="Lag while you watch"><div class="padded stack tight"><${LagCurve} group=${group} large /></div><//>
-        <${Card} title="Members"><${Table} columns=${memberColumns} rows=${group.members ?? []} empty="The group has no members." /><//>
+        ${group.lag !== undefined && curve}
+        <${Card} title="Members"><${Table} columns=${memberColumns} rows=${members} empty="The group has no members." /><//>
       </div>
     </div>`;
 }
 
-export const GroupPage = ({ path }) => html`<${Loaded} result=${useData({ path })}>${(group) => html`<${Group} group=${group} />`}<//>`;
+export function GroupPage({ path }) {
+  return html`<${Loaded} result=${useData(wholeGroup({ name: path.at(-1) }))}>${(group) => html`<${Group} group=${group} />`}<//>`;
+}

@@ -65,7 +65,9 @@ export function Figures({ data: { problems, cluster, totals }, rateOf }) {
       <${Figure} name="Messages" value=${number(totals.messages)}>${size(totals.size)}<//>
       ${traffic('Incoming', 'messages_in')}
       ${traffic('Outgoing', 'messages_out')}
-      <${Figure} name="Clients${some}" value=${number(loaded.reduce((total, node) => total + node.load.clients, 0))} />
+      <${Figure} name="Clients${some}" value=${number(loaded.reduce((total, node) => total + node.load.clients, 0))}>
+        <a href="#/clients">Kafka and Iggy</a>
+      <//>
       <${Figure} name=${loaded.length > 1 ? 'Fullest disk' : 'Disk'} tone=${toneAt(problems, 'disk_low', fullest)}
         value=${disk.total > 0 ? `${diskPercent(fullest.load)} % used` : 'unknown'}>
         ${disk.total > 0 && html`<${Gauge} part=${disk.total - disk.free} whole=${disk.total} />${size(disk.free)} free`}

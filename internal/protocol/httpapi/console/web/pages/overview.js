@@ -1,4 +1,4 @@
-import { overview } from '../api/actions.js';
+import { listGroups, overview, withQuery } from '../api/actions.js';
 import { allKinds, outage, useData, useTicks } from '../api/changes.js';
 import { count, duration, label, localTime, number, sentence, size } from '../lib/format.js';
 import { useStore } from '../lib/store.js';
@@ -12,6 +12,8 @@ import { groupColumns } from './groups.js';
 import { Figures, Nodes, useRates } from './nodes.js';
 import { SubjectLinks, toneOf, Verdict } from './problems.js';
 import { TopicList } from './topics.js';
+
+const groupsShown = 5;
 
 function CatchingUp({ cluster: { nodes, transfers } }) {
   const { partitions, bytes_done: done, bytes_left: left, bytes_per_second: rate, rate_limit: limit, seconds_left: seconds } = transfers;
@@ -38,22 +40,30 @@ const logColumns = [
   ['Last', (entry) => html`<span title=${localTime(entry.time)}><${Age} since=${entry.time} /> ago</span>`, 'num'],
 ];
 
+function GroupsBehind() {
+  const { name, topics, curve, lag, age } = groupColumns;
+  const result = useData(withQuery(listGroups(undefined, 'lag'), { limit: groupsShown }));
+  const table = ({ groups }) => html`
+    <${Table} columns=${[name, topics, curve, lag, age]} rows=${groups.filter((group) => group.lag > 0)} empty="No group is known to be behind." />`;
+  return html`
+    <${Card} title="Groups furthest behind" tools=${html`<a href="#/groups?sort=lag">All groups</a>`}>
+      ${result.error && !result.data ? html`<p class="empty">The lag cannot be measured now.</p>` : html`<${Loaded} result=${{ data: result.data }}>${table}<//>`}
+    <//>`;
+}
+
 function Health({ can, query }) {
   useTicks();
   const result = useData(overview, [...allKinds, 'tick']); // Traffic, disks and the age of a lag change without an event.
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
-  const { name, topic, curve, lag, age } = groupColumns;
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
     ${cluster.transfers.partitions > 0 && html`<${CatchingUp} cluster=${cluster} />`}
     <${Figures} data=${data} rateOf=${rateOf} />
     <${Nodes} data=${data} can=${can} rateOf=${rateOf} chosen=${query.node} />
-    <${Card} title="Groups furthest behind" tools=${html`<a href="#/groups?sort=lag">All groups</a>`}>
-      <${Table} columns=${[name, topic, curve, lag, age]} rows=${data.groups_behind} empty="No group is known to be behind." />
-    <//>
+    <${GroupsBehind} />
     <${Card} title="Errors and warnings of the last hour"><${Table} columns=${logColumns} rows=${data.log} empty="None at this node." /><//>`;
   return html`
     <${Heading} title="Overview" note=${cluster && [label(cluster.name), `galgo ${cluster.version}`]}><${ShowCommand} action=${overview} /><//>

@@ -1,10 +1,11 @@
 // @ts-check
 // The problems of the overview. Red is for what is broken, amber for what will be, and lag is only mentioned.
 /** @import {Overview, Problem, Subject} from '../api/types.js' */
-import { href, topicPath } from '../lib/address.js';
+import { groupPath, href, topicPath } from '../lib/address.js';
 import { count, label, sentence } from '../lib/format.js';
 import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
+import { listed } from '../ui/layout.js';
 import { Notice } from '../ui/notice.js';
 
 const problemsShown = 3;
@@ -12,9 +13,6 @@ const groupsShown = 3;
 
 /** @param {Problem} problem */
 export const toneOf = ({ severity, code }) => (severity === 'error' || code === 'node_unreachable' ? 'critical' : 'warning');
-
-/** @param {unknown[]} links */
-const listed = (links) => links.map((link, i) => html`${i > 0 && ', '}${link}`);
 
 /**
  * Links to what a problem or a log entry is about.
@@ -29,11 +27,9 @@ export function SubjectLinks({ about: { node, topics = [], partition } }) {
 
 /** @param {{problems: Problem[]}} props */
 function Lag({ problems }) {
-  const groups = [...new Map(problems.map((problem) => [problem.group ?? '', problem]))];
+  const groups = [...new Set(problems.map((problem) => problem.group ?? ''))];
   if (groups.length === 0) return undefined;
-  const links = groups
-    .slice(0, groupsShown)
-    .map(([name, { topics = [] }]) => html`<a href=${href([...topicPath(topics[0]), 'groups', name])}>${label(name)}</a>`);
+  const links = groups.slice(0, groupsShown).map((name) => html`<a href=${href(groupPath({ name }))}>${label(name)}</a>`);
   return html`
     <${Notice}>
       More than 5 minutes behind: ${listed(links)}${groups.length > groupsShown && ' and others'}. <a href="#/groups?sort=lag">See all lag</a>

@@ -44,6 +44,12 @@ export function Field({ label, ...rest }) {
   return html`<div class="field"><label for=${id}>${label}</label><${rest.options ? Select : Input} id=${id} ...${rest} /></div>`;
 }
 
+/** A Field that suggests values, and takes others too. */
+export function SuggestingField({ suggestions, ...rest }) {
+  const id = useId();
+  return html`<${Field} list=${id} ...${rest} /><datalist id=${id}>${suggestions.map((value) => html`<option value=${value} />`)}</datalist>`;
+}
+
 export function Choice({ options, value, onChange }) {
   return options.map((option) => html`<${Button} class="quiet" aria-pressed=${option === value} onClick=${() => onChange(option)}>${option}<//>`);
 }

@@ -52,7 +52,7 @@ export function Commands({ action }) {
       <${Command} name="HTTP request" text=${curl(action, urlOf(action))} />
       <p class="dim">
         ${action.command ? 'galgo uses the server of its context or of GALGO_ADDRESS. ' : 'galgo has no command for exactly this. '}
-        <code>galgo pat create NAME</code> makes a token.
+        <code>galgo token create NAME</code> makes a token.
       </p>
     </div>`;
 }

@@ -4,7 +4,7 @@ import { Dialog } from './dialog.js';
 import { Facts } from './layout.js';
 
 const help = [
-  ['1 … 5', 'Go to a section'],
+  ['1 … 8', 'Go to a section'],
   ['/', 'Filter or search; ↓ moves to the rows'],
   ['j  k', 'Next and previous row; in a table also ↓ ↑'],
   ['Enter', 'Open the row'],

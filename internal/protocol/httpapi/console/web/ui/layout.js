@@ -6,18 +6,19 @@ export function Heading({ title, above = [], note, children }) {
   useEffect(() => {
     document.title = `${label(title)} · galgo`;
   }, [title]);
+  const facts = note?.join(' · ').replace(/(?<=\d) (?=\w)/g, '\u00a0'); // A line does not end between a number and its noun.
   const crumbs = above.map(([name, to]) => html`<a class="crumb" href=${to}><bdi>${label(name)}</bdi></a><span class="crumb"> / </span>`);
   return html`
     <div class="row">
-      <div class="grow title"><h1>${crumbs}<bdi>${label(title)}</bdi></h1>${note && html`<p class="dim">${note.join(' · ')}</p>`}</div>
+      <div class="grow title"><h1>${crumbs}<bdi>${label(title)}</bdi></h1>${note && html`<p class="dim">${facts}</p>`}</div>
       <div class="row">${children}</div>
     </div>`;
 }
 
-export function Card({ title, tools, children }) {
+export function Card({ title, heading = title, tools, children }) {
   return html`
     <section class="card" aria-label=${title}>
-      <div class="top row"><h2 class="grow">${title}</h2>${tools}</div>
+      <div class="top row"><h2 class="grow">${heading}</h2>${tools}</div>
       ${children}
     </section>`;
 }
@@ -35,3 +36,6 @@ export function Figure({ name, value, tone, children }) {
 }
 
 export const Facts = ({ pairs }) => html`<dl class="facts">${pairs.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
+
+/** Puts commas between elements. */
+export const listed = (elements) => elements.map((element, i) => html`${i > 0 && ', '}${element}`);

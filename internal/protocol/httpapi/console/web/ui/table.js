@@ -75,8 +75,8 @@ export function Filter({ name }) {
     </div>`;
 }
 
-/** Shows a list that the server filters and cuts into pages. of names the member of the answer. */
-export function Listing({ of, action, kinds, columns, empty, children }) {
+/** Shows a list that the server filters and cuts into pages. of names the member of the answer, and above is a component that gets the answer. */
+export function Listing({ of, action, kinds, columns, above, empty, children }) {
   const { q, cursor } = useStore(address).query;
   const request = withQuery(action, { q: q?.trim(), cursor, limit: pageSize });
   const result = useData(request, kinds);
@@ -87,6 +87,7 @@ export function Listing({ of, action, kinds, columns, empty, children }) {
   };
   if (result.data && !result.stale) before.set(result.data.cursor, cursor);
   const page = (data) => html`
+    ${above && html`<${above} ...${data} />`}
     <${Table} columns=${columns} rows=${data[of]} empty=${q ? `No ${of} match “${label(q)}”.` : empty} />
     <${Pager} previous=${cursor && (() => turn(before.get(cursor)))} next=${data.cursor && (() => turn(data.cursor))} />`;
   return html`

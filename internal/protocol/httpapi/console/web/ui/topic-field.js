@@ -3,8 +3,8 @@
 /** @import {TopicRow} from '../api/types.js' */
 import { listTopics, withQuery } from '../api/actions.js';
 import { useData } from '../api/changes.js';
-import { html, useId } from '../lib/view.js';
-import { Field } from './controls.js';
+import { html } from '../lib/view.js';
+import { SuggestingField } from './controls.js';
 
 /**
  * Returns the topics whose names have a text. Without a text it requests nothing.
@@ -19,6 +19,5 @@ export function useTopics(text) {
 
 /** @param {{topics: TopicRow[]}} props The other properties are those of a Field. */
 export function TopicField({ topics, ...rest }) {
-  const id = useId();
-  return html`<${Field} list=${id} ...${rest} /><datalist id=${id}>${topics.map((topic) => html`<option value=${topic.full_name} />`)}</datalist>`;
+  return html`<${SuggestingField} suggestions=${topics.map((topic) => topic.full_name)} ...${rest} />`;
 }

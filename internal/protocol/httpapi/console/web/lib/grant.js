@@ -1,0 +1,17 @@
+// @ts-check
+// How pages write what a permission is granted on.
+/** @import {Target} from '../api/types.js' */
+
+/** @param {Target} target It comes from the server, so it has ids. */
+export const scopeOf = ({ stream_id, topic_id }) => (stream_id === undefined ? 'server' : topic_id === undefined ? 'stream' : 'topic');
+
+/** @param {Target} target */
+export function targetText(target) {
+  const { stream = `id ${target.stream_id}`, topic } = target;
+  const texts = {
+    server: 'everything',
+    stream: `stream ${stream}`,
+    topic: topic === undefined ? `topic id ${target.topic_id} of stream ${stream}` : `topic ${stream}.${topic}`,
+  };
+  return texts[scopeOf(target)];
+}

@@ -1,0 +1,82 @@
+// @ts-check
+// One user, with its permissions and tokens.
+/** @import {Column, Grant, PageProps, Token, User} from '../api/types.js' */
+import { useData } from '../api/changes.js';
+import { getUser, listTokens } from '../api/users.js';
+import { ChangeRights } from '../dialogs/rights.js';
+import { DeleteToken, NewToken } from '../dialogs/token.js';
+import { DeleteUser, RenameUser, SetPassword, SwitchUser } from '../dialogs/user.js';
+import { label, localTime } from '../lib/format.js';
+import { targetText } from '../lib/grant.js';
+import { html } from '../lib/view.js';
+import { Button } from '../ui/controls.js';
+import { opens, ShowCommand } from '../ui/dialog.js';
+import { Card, Heading } from '../ui/layout.js';
+import { Loaded, MissingRight, Notice } from '../ui/notice.js';
+import { Table } from '../ui/table.js';
+
+/** @param {{user: User}} props */
+function Rights({ user }) {
+  if (user.root) return html`<${Card} title="Permissions"><p class="empty">The root user has all permissions, and keeps them.</p><//>`;
+  const may = { may: user.can.manage, right: 'manage_users' };
+  const change = (/** @type {Grant} */ grant) => html`
+    <${Button} class="quiet" name="Change those on ${label(targetText(grant))}" ...${may} onClick=${opens(ChangeRights, { user, grant })}>Change…<//>`;
+  /** @type {Column<Grant>[]} */
+  const columns = [
+    ['On', (grant) => html`${label(targetText(grant))}<div class="narrow dim">${grant.rights.join(', ')}</div>`, 'wraps'],
+    ['Permissions', (grant) => grant.rights.join(', '), 'wraps wide'],
+    [html`<span class="unseen">Actions</span>`, change, 'num'],
+  ];
+  const grant = html`<${Button} icon="plus" ...${may} onClick=${opens(ChangeRights, { user })}>Grant…<//>`;
+  return html`
+    <${Card} title="Permissions" tools=${grant}>
+      <${Table} columns=${columns} rows=${user.grants} empty="None. The user can sign in, and sees no stream or topic." />
+    <//>`;
+}
+
+/** @param {{user: User}} props */
+function Tokens({ user }) {
+  const action = listTokens(user);
+  const remove = (/** @type {Token} */ token) => html`
+    <${Button} class="quiet" name="Delete the token ${label(token.name)}" onClick=${opens(DeleteToken, { user, token })}>Delete…<//>`;
+  /** @type {Column<Token>[]} */
+  const columns = [
+    ['Token', (token) => label(token.name), 'wraps short'],
+    ['Expires', (token) => (token.expires_at ? localTime(token.expires_at).slice(0, 16) : 'never')],
+    [html`<span class="unseen">Actions</span>`, remove, 'num'],
+  ];
+  const table = (/** @type {{tokens: Token[]}} */ { tokens }) =>
+    html`<${Table} columns=${columns} rows=${tokens} empty="None. A program signs in with a token instead of a password." />`;
+  const tools = html`<${ShowCommand} action=${action} /><${Button} icon="plus" onClick=${opens(NewToken, { user })}>New token<//>`;
+  return html`<${Card} title="Access tokens" tools=${tools}><${Loaded} result=${useData(action, ['metadata'])}>${table}<//><//>`;
+}
+
+/** @param {{user: User, own: boolean}} props */
+function Actions({ user, own }) {
+  /** @type {(text: string, dialog: unknown, may: boolean, classes?: string) => unknown} */
+  const button = (text, dialog, may, classes) =>
+    html`<${Button} class=${classes} may=${may} right="manage_users" onClick=${opens(dialog, { user, own })}>${text}…<//>`;
+  const password = own ? button('Change password', SetPassword, true) : button('Reset password', SetPassword, user.can.reset_password);
+  if (user.root) return own && password; // No permission lets anybody else change root.
+  return [
+    button('Delete', DeleteUser, user.can.manage, 'critical toned'),
+    button(user.active ? 'Deactivate' : 'Activate', SwitchUser, user.can.manage),
+    button('Rename', RenameUser, user.can.manage),
+    password,
+  ];
+}
+
+/** @param {PageProps} props */
+export function UserPage({ me, path }) {
+  const page = (/** @type {User} */ user) => html`
+    <${Heading} title=${user.name} above=${[['Users', '#/users']]} note=${[`id ${user.id}`, user.root ? 'root' : `created ${localTime(user.created_at).slice(0, 16)}`]}>
+      <${ShowCommand} action=${getUser(user)} />
+      <${Actions} user=${user} own=${user.id === me.id} />
+    <//>
+    ${!user.active && html`<${Notice} tone="warning" title="This user is inactive">It cannot sign in, with its password or with a token.<//>`}
+    <div class="halves">
+      <${Rights} user=${user} />
+      ${user.can.tokens ? html`<${Tokens} user=${user} />` : !user.root && html`<${MissingRight} to="see the tokens of this user" right="manage_users" />`}
+    </div>`;
+  return html`<${Loaded} result=${useData({ path }, ['metadata'])}>${page}<//>`;
+}
