@@ -1,8 +1,7 @@
 package broker
 
 import (
-	"context"
-	"sync"
+	"encoding/json"
 	"time"
 
 	"galgo"
@@ -10,42 +9,49 @@ import (
 	"galgo/internal/metadata"
 )
 
-// peerLoadTimeout is how long Loads waits for a node that has stopped responding, until the failure detector has
-// noticed that.
-const peerLoadTimeout = 300 * time.Millisecond
+// loadTimeout is how long Loads waits for a node that has stopped responding, until the failure detector has noticed that.
+// It is shorter than reportTimeout, because the overview is needed most when nodes fail.
+const loadTimeout = 300 * time.Millisecond
 
-// Load returns the load of this node. It may wait for the operating system.
-func (b *Broker) Load() backend.Load {
+// Load is what a node uses and has served, as it reports it to the other nodes. Sizes are in bytes and times in µs. A value
+// that the system does not report is 0.
+type Load struct {
+	Time            uint64 `json:"time"` // by the clock of the node
+	StartTime       uint64 `json:"start_time"`
+	DiskFree        uint64 `json:"disk_free"`
+	DiskTotal       uint64 `json:"disk_total"`
+	MemoryProcess   uint64 `json:"memory_process"`
+	MemoryAvailable uint64 `json:"memory_available"`
+	MemoryTotal     uint64 `json:"memory_total"`
+	Clients         uint64 `json:"clients"`
+	MessagesIn      uint64 `json:"messages_in"` // since the start, like the three below
+	BytesIn         uint64 `json:"bytes_in"`
+	MessagesOut     uint64 `json:"messages_out"`
+	BytesOut        uint64 `json:"bytes_out"`
+}
+
+// reportLoad may wait for the operating system.
+func (b *Broker) reportLoad() *Load {
 	s, c := b.backend.Host(), &b.counters
-	return backend.Load{
+	return &Load{
 		Time: uint64(b.clock.Now().UnixMicro()), StartTime: s.StartTime, DiskFree: s.FreeDiskSpace, DiskTotal: s.TotalDiskSpace,
 		MemoryProcess: s.MemoryUsage, MemoryAvailable: s.AvailableMemory, MemoryTotal: s.TotalMemory, Clients: uint64(b.registry.count()),
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), MessagesOut: c.messagesOut.Load(), BytesOut: c.bytesOut.Load(),
 	}
 }
 
-// Loads returns the load of each node of a membership, or nil for a node that does not report it in time. It does not
-// wait for nodes that are known to be unhealthy.
-func (q *Query) Loads(m backend.Membership) ([]*backend.Load, galgo.Code) {
+// Loads returns the load of each node of a membership, or nil for a node that does not report it in time.
+func (q *Query) Loads(m backend.Membership) ([]*Load, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	b := q.conn.broker
-	loads := make([]*backend.Load, len(m.Nodes))
-	loads[m.Self] = new(b.Load())
-	ctx, cancel := context.WithTimeout(q.ctx, peerLoadTimeout)
-	defer cancel()
-	var requests sync.WaitGroup
-	for i, n := range m.Nodes {
-		if i == m.Self || n.Status != backend.NodeHealthy || b.options.PeerLoad == nil {
-			continue
+	loads := make([]*Load, len(m.Nodes))
+	for i, response := range requestReports(q, &reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
+		var one report
+		if len(response) > 0 && json.Unmarshal(<-response, &one) == nil {
+			loads[i] = one.Load
 		}
-		requests.Go(func() {
-			if load, ok := b.options.PeerLoad(ctx, n.Replica); ok {
-				loads[i] = &load
-			}
-		})
 	}
-	requests.Wait()
+	loads[m.Self] = q.conn.broker.reportLoad()
 	return loads, galgo.CodeOK
 }

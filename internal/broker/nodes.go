@@ -9,8 +9,8 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Connections and audit records are not replicated. The node that lists them requests a page from every node, and merges
-// the pages.
+// Connections, audit records and loads are not replicated. The node that lists them requests a report from every node, and
+// merges the reports.
 
 // reportTimeout limits the wait for the reports of other nodes.
 const reportTimeout = 2 * time.Second
@@ -20,6 +20,7 @@ type reportRequest struct {
 	By          metadata.Actor      `json:"by"`
 	Connections *ConnectionsRequest `json:"connections,omitempty"`
 	Audit       *PageRequest        `json:"audit,omitempty"`
+	Load        bool                `json:"load,omitempty"`
 }
 
 // report is the response, as JSON. A list has one row more than the page, if there are more.
@@ -27,6 +28,7 @@ type report struct {
 	Connections   []reportedConnection `json:"connections,omitempty"`
 	Audit         []reportedRecord     `json:"audit,omitempty"`
 	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
+	Load          *Load                `json:"load,omitempty"`
 }
 
 // ReportingNode says whether a list includes the rows of a node.
@@ -55,6 +57,9 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	if r.Audit != nil {
 		out.Audit, out.AuditDisabled = b.reportAudit(node, *r.Audit), !b.audit.Enabled()
 	}
+	if r.Load {
+		out.Load = b.reportLoad()
+	}
 	return out
 }
 
@@ -65,7 +70,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 	cluster := q.conn.Cluster()
 	responses := make([]chan []byte, len(cluster.Nodes))
 	if others {
-		responses = requestReports(q, &r, cluster)
+		responses = requestReports(q, &r, cluster, reportTimeout)
 	}
 	for i, n := range cluster.Nodes {
 		var one report
@@ -86,7 +91,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 
 // requestReports sends a request to the other nodes that are reachable, and waits for them. The channel of a node then holds
 // its response, if it has sent one.
-func requestReports(q *Query, r *reportRequest, cluster backend.Membership) []chan []byte {
+func requestReports(q *Query, r *reportRequest, cluster backend.Membership, timeout time.Duration) []chan []byte {
 	send := q.conn.broker.options.RequestReport
 	request, _ := json.Marshal(r) // Its types always encode.
 	responses, pending := make([]chan []byte, len(cluster.Nodes)), []chan struct{}{}
@@ -103,7 +108,7 @@ func requestReports(q *Query, r *reportRequest, cluster backend.Membership) []ch
 	}
 	q.conn.link.Flush()
 	clock := q.conn.broker.clock
-	deadline := clock.Now().Add(reportTimeout)
+	deadline := clock.Now().Add(timeout)
 	for _, arrived := range pending {
 		clock.Wait(q.ctx, arrived, deadline)
 	}

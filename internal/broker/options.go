@@ -2,7 +2,6 @@ package broker
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"log/slog"
 	"time"
 
-	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
@@ -28,9 +26,6 @@ const (
 
 // Options configures a broker. Only Hasher is required.
 type Options struct {
-	// PeerLoad requests the load of another node. It may be nil.
-	PeerLoad func(ctx context.Context, replica uint8) (_ backend.Load, ok bool)
-
 	// Hasher hashes and checks passwords.
 	Hasher authn.Passwords
 	// Logger gets the records about clients, including the audit log; nil: slog.Default.

@@ -415,8 +415,6 @@ func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if subject == peer.SubjectProbe {
 		answer(c.handleProbe(from))
-	} else if subject == router.SubjectLoad {
-		c.reportLoad(answer)
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
 	} else {

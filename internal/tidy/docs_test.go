@@ -194,7 +194,6 @@ var documented = []struct {
 	{formats, "metadata.Bootstrap", layout("metadata.Bootstrap")},
 	{formats, "metadata.Configure", layout("metadata.Configure")},
 	{formats, "router.SurveyResponse", layout("router.SurveyResponse")},
-	{formats, "router.AppendLoad", layout("router.AppendLoad")},
 	{formats, "metadata.RaiseLevel", layout("metadata.RaiseLevel")},
 	{formats, "metadata.Credential", layout("metadata.Credential")},
 	{formats, "metadata.NewUser", layout("metadata.NewUser")},

@@ -31,19 +31,14 @@ func (s SurveyResponse) Append(b []byte) []byte {
 // Survey requests the wall clock and the highest allowed feature level of a node. ok is false if
 // the node is unreachable, runs a schema.Level1 release, or has not responded when ctx ends.
 func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
-	return decodeSurvey(callEmpty(ctx, links, replica, subjectSurvey))
-}
-
-// callEmpty sends an empty request. It returns no bytes if the request fails, or ctx ends first.
-func callEmpty(ctx context.Context, links Peers, replica, subject uint8) []byte {
 	onResponse := make(chan []byte, 1)
-	cancel := links.Call(replica, peer.Control, subject, nil, nil, func(response []byte, _ error) { onResponse <- response })
+	cancel := links.Call(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
 	select {
 	case response := <-onResponse:
-		return response
+		return decodeSurvey(response)
 	case <-ctx.Done():
 		cancel()
-		return nil
+		return SurveyResponse{}, false
 	}
 }
 

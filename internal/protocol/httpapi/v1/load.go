@@ -3,7 +3,7 @@ package v1
 import (
 	"fmt"
 
-	"galgo/internal/backend"
+	"galgo/internal/broker"
 )
 
 // load is what one node uses and has served.
@@ -34,7 +34,7 @@ type traffic struct {
 	BytesOut    uint64 `json:"bytes_out,string"`
 }
 
-func loadOf(l *backend.Load) *load {
+func loadOf(l *broker.Load) *load {
 	if l == nil {
 		return nil
 	}

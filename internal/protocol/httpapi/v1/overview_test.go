@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/backend"
+	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
 	"galgo/internal/observe/logging"
 )
@@ -18,7 +18,7 @@ func TestProblems(t *testing.T) {
 		t.Errorf("got %+v, want no problem and one record", well)
 	}
 	ill := overview{Cluster: cluster{Quorum: true, Leaderless: 1, Behind: 1, Nodes: []node{{Status: "starting"}, {Status: "healthy", CatchingUp: true}}}, Behind: []group{{lag: lagOf(true, 1, 1)}}}
-	ill.Cluster.Nodes[1].Load = loadOf(&backend.Load{DiskFree: 2, DiskTotal: 100, MemoryAvailable: 4, MemoryTotal: 100})
+	ill.Cluster.Nodes[1].Load = loadOf(&broker.Load{DiskFree: 2, DiskTotal: 100, MemoryAvailable: 4, MemoryTotal: 100})
 	ill.addWarning(logging.Warning{Level: slog.LevelError}, subject{})
 	ill.findProblems()
 	var got []string
