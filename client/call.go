@@ -54,6 +54,8 @@ type call struct {
 	detached bool
 	// hasTurn means that the bundler has already acquired the metadata turn for this call.
 	hasTurn bool
+	// waits marks a call that waits at the server. It does not count towards WithMaxInFlight.
+	waits bool
 
 	// -----
 

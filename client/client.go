@@ -19,6 +19,7 @@ type Client struct {
 	bundler *bundler
 	conn    *connector
 	topics  topicCache
+	readers readerState
 
 	stop      context.CancelFunc // stops the connector
 	done      chan struct{}      // closed when the connector has stopped

@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
 	"galgo"
 	"galgo/internal/bookmark"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // Defaults of a Consumer.
@@ -18,7 +20,7 @@ const (
 
 // ConsumerSpec selects the partition that a Consumer reads, where it starts, and when it commits.
 type ConsumerSpec struct {
-	Consumer  galgo.Consumer
+	Consumer  galgo.Consumer // if zero, no offset is read or stored
 	Stream    galgo.Identifier
 	Topic     galgo.Identifier
 	Partition uint32
@@ -30,8 +32,8 @@ type ConsumerSpec struct {
 	CommitInterval time.Duration
 	// Count is the maximum number of messages per batch; 0 means 1000.
 	Count uint32
-	// PollInterval is the longest pause between polls while there are no messages; 0 means 100 ms.
-	// The first pause is 1 ms, and each is twice as long as the one before.
+	// PollInterval is the longest pause between polls if the consumer cannot wait at the server, as over QUIC and
+	// with older servers; 0 means 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
@@ -61,17 +63,21 @@ type Consumer struct {
 	position    position
 	beforeBatch position // position before the batch
 	cursor      cursor
+	waiter      waiter
 	awaitsStart bool // the partition has not reached the offset of Start yet
 }
 
 // NewConsumer returns a consumer. It sends no request until Next or Run is called.
 func (c *Client) NewConsumer(spec ConsumerSpec) *Consumer {
-	if spec.Start == (galgo.PollingStrategy{}) {
+	if spec.Consumer == (galgo.Consumer{}) && spec.Commit == CommitOnNext {
+		spec.Commit = CommitManually
+	}
+	if spec.Start == (galgo.PollingStrategy{}) && spec.Consumer != (galgo.Consumer{}) {
 		spec.Start = galgo.FromNext()
 	}
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &Consumer{
-		spec: spec, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start,
+		spec: spec, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), strategy: spec.Start, waiter: waiter{client: c},
 		awaitsStart: spec.Start.Kind == galgo.PollFromOffset && !spec.Resumes,
 		cursor: cursor{client: c, request: PollRequest{
 			Consumer: spec.Consumer, Stream: spec.Stream, Topic: spec.Topic, Partition: spec.Partition,
@@ -102,12 +108,29 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 			return nil, err
 		}
 		if k.batch.Len() > 0 {
+			k.waiter.misled = false
 			k.advance()
 			return &k.batch, nil
 		}
-		if err := sleep(ctx, min(delay, k.spec.PollInterval)); err != nil {
+		if err := k.waiter.pause(ctx, k.awaited(), min(delay, k.spec.PollInterval)); err != nil {
 			return nil, err
 		}
+	}
+}
+
+// awaited returns what an idle consumer waits for. Only an offset or the stored offset can be named, so a consumer that
+// has found nothing at another start waits for the next message.
+func (k *Consumer) awaited() wire.FetchRequest {
+	from := k.strategy
+	if from.Kind != galgo.PollFromOffset && from.Kind != galgo.PollNext {
+		from = galgo.FromOffset(0)
+		if current := k.batch.CurrentOffset; current > 0 {
+			from.Value = current + 1
+		}
+	}
+	return wire.FetchRequest{
+		Consumer: cmp.Or(k.spec.Consumer, anonymous), Stream: k.spec.Stream, Topic: k.spec.Topic,
+		Targets: []wire.FetchTarget{{Partition: k.spec.Partition, Strategy: from}},
 	}
 }
 

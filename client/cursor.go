@@ -89,7 +89,7 @@ func (p *cursor) fetch(ctx context.Context, from galgo.PollingStrategy, b *Batch
 func (p *cursor) peek(ctx context.Context) bookmark.Peek {
 	return func(from galgo.PollingStrategy) (iter.Seq[galgo.Message], error) {
 		r := p.request
-		r.Consumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
+		r.Consumer = anonymous
 		r.Strategy, r.Count, r.AutoCommit = from, 1, false
 		b, err := p.client.Poll(ctx, r)
 		return b.Messages(), err

@@ -36,7 +36,10 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ManageTopic: {
 		wire.CommandUpdateTopic, wire.CommandDeleteTopic, wire.CommandPurgeTopic, wire.CommandCreatePartitions, wire.CommandDeletePartitions, wire.CommandDeleteSegments,
 	},
-	permission.PollMessages: {wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset},
+	permission.PollMessages: {
+		wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset,
+		wire.CommandFetch, wire.CommandAwait, wire.CommandLocate, wire.CommandRelease,
+	},
 	permission.SendMessages: {wire.CommandSendMessages},
 }
 

@@ -78,6 +78,9 @@ func (d *dispatcher) acquire(ctx context.Context, k *call) error {
 	if !k.hasTurn && !d.acquireTurn(ctx, k) {
 		return d.interrupted(ctx)
 	}
+	if k.waits {
+		return nil
+	}
 	select {
 	case d.slots <- struct{}{}:
 		return nil
@@ -129,7 +132,9 @@ func (d *dispatcher) releaseCall(k *call) {
 	if !d.pending.writing(k) {
 		d.frames.put(k.frame)
 	}
-	<-d.slots
+	if !k.waits {
+		<-d.slots
+	}
 	d.passTurn(k)
 }
 
@@ -298,7 +303,7 @@ func (d *dispatcher) releaseAbandoned(k *call) {
 	if !k.writing {
 		d.frames.put(k.frame)
 	}
-	if !k.detached {
+	if !k.detached && !k.waits {
 		<-d.slots
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/bookmark"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 const (
@@ -32,8 +33,8 @@ type GroupConsumerSpec struct {
 	CommitInterval time.Duration
 	// Count is the maximum number of messages per batch; 0 means 1000.
 	Count uint32
-	// PollInterval is the longest pause between polls while there are no messages; 0 means 100 ms.
-	// The first pause is 1 ms, and each is twice as long as the one before.
+	// PollInterval is the longest pause between polls if the consumer cannot wait at the server, as over QUIC and
+	// with older servers; 0 means 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.
@@ -55,6 +56,7 @@ type GroupConsumer struct {
 	spec   GroupConsumerSpec
 	policy commitPolicy
 	batch  Batch
+	waiter waiter
 
 	assigned    []uint32
 	generation  uint64
@@ -74,7 +76,7 @@ type partitionState struct {
 func (c *Client) NewGroupConsumer(spec GroupConsumerSpec) *GroupConsumer {
 	pollDefaults(&spec.Count, &spec.PollInterval)
 	return &GroupConsumer{
-		client: c, spec: spec, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*partitionState{},
+		client: c, spec: spec, waiter: waiter{client: c}, policy: newCommitPolicy(spec.Commit, spec.CommitInterval), positions: map[uint32]*partitionState{},
 	}
 }
 
@@ -100,16 +102,37 @@ func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 			return nil, err
 		}
 		if found {
+			k.waiter.misled = false
 			return &k.batch, nil
 		}
-		if err := sleep(ctx, min(delay, k.spec.PollInterval)); err != nil {
+		if err := k.waiter.pause(ctx, k.awaited(), min(delay, k.spec.PollInterval)); err != nil {
 			return nil, err
 		}
 	}
 }
 
+// awaited returns what an idle member waits for. It has no targets if the assignment is out of date.
+func (k *GroupConsumer) awaited() wire.FetchRequest {
+	r := wire.FetchRequest{Consumer: k.consumer(), Stream: k.spec.Stream, Topic: k.spec.Topic}
+	if k.syncedAt.IsZero() {
+		return r
+	}
+	for _, partition := range k.assigned {
+		from := galgo.FromNext()
+		if p := k.positionOf(partition); p.dirty {
+			from = p.next()
+		}
+		r.Targets = append(r.Targets, wire.FetchTarget{Partition: partition, Strategy: from})
+	}
+	return r
+}
+
 // round polls the assigned partitions in turn until one has messages.
 func (k *GroupConsumer) round(ctx context.Context) (found bool, err error) {
+	if i := slices.IndexFunc(k.assigned, k.waiter.isReady); i >= 0 {
+		k.turn = i
+	}
+	k.waiter.ready = nil
 	for range k.assigned {
 		partition := k.assigned[k.turn%len(k.assigned)]
 		k.turn++
@@ -194,24 +217,33 @@ func (k *GroupConsumer) refresh(ctx context.Context) error {
 // join makes the client a member. It forgets the positions of an earlier membership, as
 // other members may have read further since.
 func (k *GroupConsumer) join(ctx context.Context) error {
-	err := k.joinOrCreate(ctx)
+	err := joinGroup(ctx, k.client, topicKey{k.spec.Stream, k.spec.Topic}, k.spec.Group, k.spec.Create)
 	if err == nil {
 		clear(k.positions)
 	}
 	return err
 }
 
-// joinOrCreate joins the group. If the group does not exist and Create is set, it creates it first.
-func (k *GroupConsumer) joinOrCreate(ctx context.Context) error {
-	err := k.client.JoinConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group)
-	if !k.spec.Create || k.spec.Group.Kind != galgo.IdentifierNamed || !refused(err, galgo.CodeConsumerGroupIDNotFound) {
+// joinGroup joins a group. If the group does not exist and create is set, it creates it first.
+func joinGroup(ctx context.Context, c *Client, in topicKey, group galgo.Identifier, create bool) error {
+	err := c.JoinConsumerGroup(ctx, in.stream, in.topic, group)
+	if !create || group.Kind != galgo.IdentifierNamed || !refused(err, galgo.CodeConsumerGroupIDNotFound) {
 		return err
 	}
-	_, err = k.client.CreateConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group.Name)
+	_, err = c.CreateConsumerGroup(ctx, in.stream, in.topic, group.Name)
 	if err != nil && !refused(err, galgo.CodeConsumerGroupNameAlreadyExists) {
 		return err
 	}
-	return k.client.JoinConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group)
+	return c.JoinConsumerGroup(ctx, in.stream, in.topic, group)
+}
+
+// leaveGroup leaves a group, and succeeds if the client is not a member.
+func leaveGroup(ctx context.Context, c *Client, in topicKey, group galgo.Identifier) error {
+	err := c.LeaveConsumerGroup(ctx, in.stream, in.topic, group)
+	if refused(err, galgo.CodeConsumerGroupMemberNotFound) || refused(err, galgo.CodeConsumerGroupIDNotFound) {
+		return nil
+	}
+	return err
 }
 
 // assign replaces the assignment.
@@ -327,11 +359,5 @@ func (k *GroupConsumer) Close(ctx context.Context) error {
 	}
 	k.assigned, k.syncedAt = nil, time.Time{}
 	clear(k.positions)
-	left := k.client.LeaveConsumerGroup(ctx, k.spec.Stream, k.spec.Topic, k.spec.Group)
-	for _, code := range []galgo.Code{galgo.CodeConsumerGroupMemberNotFound, galgo.CodeConsumerGroupIDNotFound} {
-		if refused(left, code) {
-			left = nil // the client is already not a member
-		}
-	}
-	return errors.Join(err, left)
+	return errors.Join(err, leaveGroup(ctx, k.client, topicKey{k.spec.Stream, k.spec.Topic}, k.spec.Group))
 }

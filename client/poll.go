@@ -15,16 +15,19 @@ import (
 // PollRequest selects the partition to read, the consumer, the starting position and the number of
 // messages.
 type PollRequest struct {
-	Consumer  galgo.Consumer
+	Consumer  galgo.Consumer // may be zero, unless the poll reads or stores an offset
 	Stream    galgo.Identifier
 	Topic     galgo.Identifier
 	Partition uint32
-	Strategy  galgo.PollingStrategy
-	Count     uint32 // maximum number of messages to return
+	Strategy  galgo.PollingStrategy // zero means the first message
+	Count     uint32                // maximum number of messages to return
 	// AutoCommit makes the server store the offset of the last message when it returns them. Each
 	// message is delivered at most once.
 	AutoCommit bool
 }
+
+// anonymous is the consumer of polls that neither read nor store an offset.
+var anonymous = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
 
 // Batch has the messages that a poll returned, in one buffer.
 type Batch struct {
@@ -98,6 +101,12 @@ func (c *Client) Poll(ctx context.Context, r PollRequest) (*Batch, error) {
 // PollInto is like Poll, but reuses the memory of b. The previous messages of b become invalid,
 // even after an error.
 func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
+	if r.Consumer == (galgo.Consumer{}) && r.Strategy.Kind != galgo.PollNext && !r.AutoCommit {
+		r.Consumer = anonymous
+	}
+	if r.Strategy == (galgo.PollingStrategy{}) {
+		r.Strategy = galgo.FromFirst()
+	}
 	if err := r.check(); err != nil {
 		return &Error{Call: "poll", Err: err}
 	}
@@ -124,6 +133,9 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 }
 
 func (r *PollRequest) check() error {
+	if r.Consumer == (galgo.Consumer{}) {
+		return galgo.Errorf(galgo.CodeInvalidCommand, "a stored offset belongs to a consumer: set Consumer, or poll from an offset without auto-commit")
+	}
 	if k := r.Consumer.Kind; k != galgo.ConsumerSingle && k != galgo.ConsumerGroup {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "%v is neither a single consumer (1) nor a group (2)", k)
 	}
@@ -137,9 +149,14 @@ func (r *PollRequest) check() error {
 // the checksums; see Verify.
 func (b *Batch) decode(a response) error {
 	p, records, err := wire.DecodePollPrefix(a.payload)
-	if err != nil {
-		return err
+	if err == nil {
+		err = b.fill(p, records, a.frame)
 	}
+	return err
+}
+
+// fill is decode for the batches of one partition, which lie in buffer.
+func (b *Batch) fill(p wire.PollPrefix, records, buffer []byte) (err error) {
 	count, last := uint64(0), batch.Batch(nil)
 	for rest := records; len(rest) > 0; {
 		var record batch.Batch
@@ -157,7 +174,7 @@ func (b *Batch) decode(a response) error {
 	}
 	*b = Batch{
 		PartitionID: p.PartitionID, CurrentOffset: p.CurrentOffset,
-		count: p.Count, last: lastMessage(last), records: records, buffer: a.frame,
+		count: p.Count, last: lastMessage(last), records: records, buffer: buffer,
 	}
 	return nil
 }

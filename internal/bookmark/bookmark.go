@@ -74,6 +74,12 @@ type Bookmark struct {
 	shortSince time.Time // since when it ends there; zero if it does not
 }
 
+// At returns the bookmark of a reader that has just read a message, and has missed none before it.
+func At(last galgo.Message) (b Bookmark) {
+	b.seen(markOf(&last))
+	return b
+}
+
 // EndsAt records the partition's last offset from a poll that is about to be checked. This avoids
 // some checks.
 func (b *Bookmark) EndsAt(current uint64) { b.end = current + 1 }

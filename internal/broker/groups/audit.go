@@ -28,15 +28,15 @@ type storedKey struct {
 }
 
 // isSeek reports whether a write comes from the command line, moves an offset back, or is the first write of a
-// connection that has not polled.
-func (d *seekDetector) isSeek(r *partition.OffsetRequest) bool {
+// connection that has not polled. The command line also consumes, and its writes then name a position.
+func (d *seekDetector) isSeek(r *partition.OffsetRequest, positioned bool) bool {
 	key := storedKey{r.Group, r.Kind, r.Key}
 	last, known := d.stored[key]
 	if d.stored == nil || !known && len(d.stored) == storedOffsetsMax {
 		d.stored = map[storedKey]uint64{}
 	}
 	d.stored[key] = r.Offset
-	return d.commandLine.Load() || known && r.Offset < last || !known && !d.polled.Load()
+	return d.commandLine.Load() && !positioned || known && r.Offset < last || !known && !d.polled.Load()
 }
 
 // ExpectSeek audits the next stored offsets as seeks. A sessionless request has no history from which to detect one.

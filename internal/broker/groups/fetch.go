@@ -45,6 +45,8 @@ type Fetch struct {
 	// Wait is how long to wait until the targets have MinCount messages, or about Bytes.
 	Wait     time.Duration
 	MinCount uint32
+	// WaitOnly makes a fetch with a Wait read nothing. It sets Section.Ready instead.
+	WaitOnly bool
 	// Cancel, which may be nil, ends the wait, and the fetch then reads and commits nothing. It must end when the
 	// context of the call does.
 	Cancel context.Context
@@ -74,6 +76,7 @@ type Section struct {
 	Op        uint64          // of the metadata from which the position was read
 	Current   uint64          // offset of the last message of the partition; 0 if it is empty
 	Messages  *fetch.Messages // nil if there are none
+	Ready     bool            // a poll may find messages; only with Fetch.WaitOnly
 }
 
 // Sections are the results of a Fetch, in the order of its targets.

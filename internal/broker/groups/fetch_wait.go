@@ -33,6 +33,12 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 	for counted := false; ; counted = true {
 		last := !clock.Now().Before(deadline)
 		if enough := f.measure(); enough || last {
+			if f.WaitOnly {
+				for i := range f.sections {
+					f.sections[i].Ready = f.cursors[i].ready
+				}
+				return galgo.CodeOK
+			}
 			if found, code := f.read(ctx); found || last || code != galgo.CodeOK {
 				return code
 			}

@@ -26,6 +26,7 @@ type OffsetTarget struct {
 	request    partition.OffsetRequest
 	consumer   galgo.Consumer // for the audit log
 	hasSession bool
+	positioned bool // the offset comes from a position that was read
 }
 
 // OffsetTarget looks up a consumer's offset in a partition and checks the permission to write it. The write itself
@@ -65,7 +66,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		}
 		request.OwnerEpoch = who.Fences.Epoch(group, who.Member, p)
 	}
-	return OffsetTarget{p, request, consumer, who.Login.IsBound()}, galgo.CodeOK
+	return OffsetTarget{p, request, consumer, who.Login.IsBound(), false}, galgo.CodeOK
 }
 
 // Expect checks the position from which the caller has taken an offset. The write then fails if the partition is purged
@@ -80,7 +81,7 @@ func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 		epoch, owns = g.OwnerEpoch(to.request.Member, to.Partition.ID)
 	}
 	if want.Incarnation != 0 {
-		to.request.Generation = to.Partition.PurgeGeneration
+		to.request.Generation, to.positioned = to.Partition.PurgeGeneration, true
 	}
 	if want.OwnerEpoch != 0 {
 		to.request.OwnerEpoch = want.OwnerEpoch
@@ -98,7 +99,7 @@ func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partit
 		}
 		done(r)
 	}
-	if c.seeks.expected || to.hasSession && c.seeks.isSeek(&to.request) {
+	if c.seeks.expected || to.hasSession && c.seeks.isSeek(&to.request, to.positioned) {
 		finish = c.audited("store offset", to, finish, slog.Uint64("offset", offset))
 	}
 	c.offsets.write(backend.StoreOffset, to.request, finish)

@@ -25,6 +25,8 @@ type conn struct {
 	// Used only by the reading goroutine, unless v012.
 	stable    bool // the client is of a stable release, see wire.ClientVersion
 	attaching *attaching
+	workers   *workers // before protocol 0.12, nil until the first command for readers
+	routes    routes   // safe for concurrent use
 	header    [wire.HeaderSize]byte
 	scratch   []byte // reusable buffer for the bodies of non-replicated commands
 }
@@ -54,7 +56,7 @@ func newConn(l *baseConn) *conn {
 	return c
 }
 
-func (c *conn) idle() bool { return c.sends.idle() && (!c.v012 || c.as012.workers.idle()) }
+func (c *conn) idle() bool { return c.sends.idle() && (c.workers == nil || c.workers.idle()) }
 
 func (c *conn) sessionEnded(why schema.SessionEnd) {
 	c.evict(c.transportID(), wire.EvictionReason(why))
@@ -67,8 +69,8 @@ func (c *conn) readFrame(ctx context.Context) error {
 		transport.QuickAck(c.socket)
 	}
 	if err := c.waitForFrame(c.header[:]); err != nil {
-		if c.v012 && err == io.EOF {
-			c.as012.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.
+		if c.workers != nil && err == io.EOF {
+			c.workers.cancelAll() // The client may be gone, and a poll must not commit messages that nobody receives.
 		}
 		return err
 	}
@@ -170,7 +172,7 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 	if r.Operation.IsPartition() && !c.waitUntil(ctx, func() bool { return c.sends.fits(size) }) {
 		return false
 	}
-	if c.v012 && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.as012.workers.available) {
+	if c.workers != nil && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.workers.available) {
 		return false
 	}
 	if r.Operation == wire.OperationNonReplicated {
@@ -184,7 +186,7 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 // readLocal reads the body of a non-replicated command into the scratch buffer and serves it. The
 // fields of every such command fit into that buffer, and trailing bytes are ignored.
 func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
-	if c.v012 { // The request outlives the reading of the next one.
+	if c.v012 || r.Command.ForReaders() { // The request outlives the reading of the next one.
 		r.body = make([]byte, min(size, fetchBodyMax))
 	} else {
 		if c.scratch == nil {

@@ -47,19 +47,22 @@ func (c *conn012) pollDeferred(ctx context.Context, r *request, f *groups.Fetch)
 }
 
 // fetch serves a poll of several partitions. The reply leaves out those that have neither messages nor an error.
-func (c *conn012) fetch(ctx context.Context, r *request, f *groups.Fetch) {
+func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 	m, err := wire.DecodeFetchRequest(r.body)
-	if err != nil || !r.whole {
+	if err != nil || !r.whole || m.AutoCommit && !c.v012 {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
 	targets := make([]groups.Target, len(m.Targets))
 	for i, t := range m.Targets {
 		targets[i] = groups.Target{Partition: t.Partition, Strategy: t.Strategy, Bytes: int(t.MaxBytes), Expect: expected(t.Incarnation, t.OwnerGeneration)}
+		if !c.v012 {
+			targets[i].Expect.Incarnation = t.Incarnation
+		}
 	}
 	key := fetchKey{m.Stream, m.Topic, targets[0].Partition}
 	f.Consumer, f.Stream, f.Topic, f.Count, f.Commit = m.Consumer, m.Stream, m.Topic, m.Count, m.AutoCommit
-	f.Targets, f.Strict = c.routes.rotate(key, targets), true
+	f.Targets, f.Strict, f.WaitOnly = c.routes.rotate(key, targets), c.v012, r.Command == wire.CommandAwait
 	f.Bytes = max(min(int(m.Wait.MaxBytes), c.responseMax-wire.HeaderSize-4-len(targets)*wire.FetchSectionSize), 1)
 	sections, code := c.runFetch(ctx, r, f, m.Wait)
 	if code != galgo.CodeOK {
@@ -79,13 +82,18 @@ func (c *conn012) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 			})
 			batches = append(batches, s.Messages.Chunks...)
 			c.routes.noteServed(key, s.Partition)
+		case s.Ready:
+			table = append(table, wire.FetchSection{Partition: s.Partition, CurrentOffset: s.Current, Context: contextOf(s)})
 		}
 	}
 	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release)
 }
 
-func (c *conn012) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
-	f.Wait, f.MinCount, f.Refuse = time.Duration(wait.For)*time.Microsecond, wait.MinCount, c.refuseBackup
+func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
+	f.Wait, f.MinCount = time.Duration(wait.For)*time.Microsecond, wait.MinCount
+	if c.v012 {
+		f.Refuse = c.as012.refuseBackup
+	}
 	if f.Commit && wait.TimeLeft > 0 { // The client would drop a later reply, and so skip its messages.
 		var cancel context.CancelFunc
 		f.Cancel, cancel = context.WithDeadline(f.Cancel, r.worker.Begun().Add(time.Duration(wait.TimeLeft)*time.Microsecond))

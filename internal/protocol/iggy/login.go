@@ -131,7 +131,7 @@ func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.Signed
 	case !v.Is012():
 		c.stable = v.IsStable()
 	case !c.decided:
-		c.v012, c.stable, c.as012 = true, true, &conn012{conn: c, workers: newWorkers(c)}
+		c.v012, c.stable, c.as012, c.workers = true, true, &conn012{c}, newWorkers(c)
 	}
 	c.decided = true
 	transport.SignedIn(c.socket, c.v012)

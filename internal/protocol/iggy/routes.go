@@ -16,7 +16,7 @@ const (
 	rotationsMax = 256
 )
 
-// routes is what a connection of protocol 0.12 remembers about partitions. It is safe for concurrent use.
+// routes is what a connection remembers about partitions. It is safe for concurrent use.
 type routes struct {
 	mu         sync.Mutex
 	redirected map[uint64]uint32   // by consensus group: the view in which the client was sent to the primary

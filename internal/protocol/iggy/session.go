@@ -57,6 +57,8 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidFormat)
 	case r.Operation == wire.OperationLogout:
 		c.logout(ctx, r)
+	case r.Command.ForReaders():
+		c.serveReader(ctx, r)
 	case r.Operation == wire.OperationNonReplicated:
 		c.serveLocal(ctx, r)
 	case r.Operation == wire.OperationDeleteSegments && !decodes(r.body, schema.DecodeDeleteSegmentsRequest):
@@ -83,7 +85,7 @@ func (r *request) kind() broker.Kind {
 		return broker.KindChange
 	}
 	switch r.Command {
-	case wire.CommandPollMessages, wire.CommandPollOnPrimary, wire.CommandPollDeferred, wire.CommandFetchMessages:
+	case wire.CommandPollMessages, wire.CommandPollOnPrimary, wire.CommandPollDeferred, wire.CommandFetchMessages, wire.CommandFetch, wire.CommandLocate:
 		return broker.KindPoll
 	case wire.CommandGetConsumerOffset:
 		return broker.KindOffset

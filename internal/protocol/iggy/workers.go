@@ -18,7 +18,7 @@ const (
 	pollsMax = 256
 )
 
-// workers runs the requests of a connection of protocol 0.12 concurrently, so that a poll that waits holds up nothing.
+// workers runs requests of a connection concurrently, so that a poll that waits holds up nothing.
 // Only the reading goroutine starts and cancels requests.
 type workers struct {
 	conn       *conn

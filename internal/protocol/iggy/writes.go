@@ -101,5 +101,8 @@ func (c *conn) offsetTarget(r *request, consumer galgo.Consumer, stream, topic g
 		return groups.OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
 	target, code := c.Consumer().OffsetTarget(who, consumer, stream, topic, p)
+	if code == galgo.CodeOK && c.workers != nil && r.Context.Incarnation != 0 { // Only a client of the commands for readers knows one.
+		code = target.Expect(c.View(), groups.Position{Incarnation: r.Context.Incarnation})
+	}
 	return target, missingTarget(code)
 }

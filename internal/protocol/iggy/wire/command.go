@@ -91,6 +91,12 @@ const (
 
 	CommandFindTopic Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
 
+	// These give sessions of protocol 0.11 polls that wait, and positions that name an incarnation.
+	CommandFetch   Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
+	CommandAwait   Command = 9026 // waits like CommandFetch, and responds with no sections if it has waited in vain
+	CommandLocate  Command = 9027 // see LocateRequest
+	CommandRelease Command = 9028 // a member gives up the revoked partitions of a LocateRequest
+
 	CommandResetPassword   Command = 9040 // sets the password of another user
 	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
 	CommandCreateUserToken Command = 9042
@@ -196,6 +202,10 @@ var commandTable = []commandInfo{
 	{CommandGetTransfers, "cluster.transfers", OperationNonReplicated, PlaneLocal},
 	{CommandSetTransferRate, "cluster.transfer_rate", OperationNonReplicated, PlaneLocal},
 	{CommandFindTopic, "topic.find", OperationNonReplicated, PlaneLocal},
+	{CommandFetch, "reader.fetch", OperationNonReplicated, PlaneLocal},
+	{CommandAwait, "reader.await", OperationNonReplicated, PlaneLocal},
+	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},
+	{CommandRelease, "reader.release", OperationNonReplicated, PlaneLocal},
 	{CommandResetPassword, "user.reset_password", OperationResetPassword, PlaneMetadata},
 	{CommandGetUserTokens, "user.token_list", OperationNonReplicated, PlaneLocal},
 	{CommandCreateUserToken, "user.token_create", OperationCreateUserToken, PlaneMetadata},
@@ -230,6 +240,9 @@ func (c Command) Since012() bool {
 	}
 	return false
 }
+
+// ForReaders reports whether the command is one of galgo's for reading several partitions in protocol 0.11.
+func (c Command) ForReaders() bool { return c >= CommandFetch && c <= CommandRelease }
 
 // RetiredIn012 reports whether protocol 0.12 has removed the command.
 func (c Command) RetiredIn012() bool {

@@ -43,6 +43,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("get offset", DecodeGetOffsetRequest, codectest.Lenient),
 	codectest.Body("store offset", DecodeStoreOffsetRequest, codectest.Lenient),
 	codectest.Body("delete offset", DecodeDeleteOffsetRequest, codectest.Lenient),
+	codectest.Body("locate", DecodeLocateRequest, codectest.Lenient),
 }
 
 var replyCoders = []codectest.Coder{
@@ -60,6 +61,7 @@ var replyCoders = []codectest.Coder{
 	codectest.List("options", DecodeOptionDescriptions, AppendOptionDescriptions),
 	codectest.List("clients", DecodeClients, AppendClients),
 	codectest.List("tokens", DecodeTokens, AppendTokens),
+	codectest.List("locations", DecodeLocations, AppendLocations),
 	codectest.List("confirmations", DecodeSendConfirmations, func(b []byte, c []SendConfirmation) []byte { return AppendSendConfirmations(b, c...) }),
 }
 

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+const (
+	// fetchWait is how long a fetch waits at the server. It is below probeAfter, so an idle server never looks silent.
+	fetchWait = 500 * time.Millisecond
+	// fetchBytes limits the response to a fetch, unless its first message is larger.
+	fetchBytes = 1 << 20
+)
+
+// errNoFetches means that the server lacks galgo's commands for readers, so the caller must poll.
+var errNoFetches = errors.New("client: the server has no waiting polls")
+
+// readerState is what the readers and consumers of a client share.
+type readerState struct {
+	unsupportedOn atomic.Uint64 // the connection whose server has refused a command for readers
+	members       sync.Map      // holds a membership for each group of an open Reader
+}
+
+// doReaderCall runs one of the commands for readers.
+func doReaderCall(ctx context.Context, c *Client, k *call) (response, error) {
+	connection := c.calls.pending.connection()
+	if c.readers.unsupportedOn.Load() == connection {
+		return response{}, errNoFetches
+	}
+	a, err := c.calls.do(ctx, k)
+	if refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable) {
+		c.readers.unsupportedOn.Store(connection)
+		return response{}, errNoFetches
+	}
+	return a, err
+}
+
+// waitOf returns how long the fetches of a client may wait. Over QUIC responses are read in order, so a fetch that
+// waits would delay all other calls.
+func waitOf(c *Client) time.Duration {
+	o := &c.conn.opts
+	if o.dial == nil && o.transport == QUIC {
+		return 0
+	}
+	return min(fetchWait, o.responseTimeout/2, o.retryBudget/2)
+}
+
+// newFetch completes a request with its limits, and returns its call.
+func newFetch(c *Client, command wire.Command, r *wire.FetchRequest, wait time.Duration) *call {
+	bytes := uint32(max(min(fetchBytes, int(c.calls.frameMax))-fetchOverhead(len(r.Targets)), wire.DeferredBytesMin))
+	µs := uint64(wait.Microseconds())
+	r.Count, r.Wait = fetchBytes, wire.Wait{For: µs, TimeLeft: µs + wire.ReplyMargin, MinCount: 1, MaxBytes: bytes}
+	for i := range r.Targets {
+		r.Targets[i].MaxBytes = bytes
+	}
+	k := c.calls.newCall("fetch", command, r)
+	k.waits = wait > 0
+	return k
+}
+
+// fetchOverhead is the size of a response without its messages.
+func fetchOverhead(targets int) int { return wire.HeaderSize + 4 + targets*wire.FetchSectionSize }
+
+// waiter lets an idle Consumer or GroupConsumer wait at the server between its polls.
+type waiter struct {
+	client *Client
+	ready  []wire.FetchSection // the partitions that have ended the last wait
+	// misled says that the polls since the last wait have found nothing, although the server did not wait. The next
+	// wait would end at once too.
+	misled bool
+}
+
+// pause waits until a target may have messages. If the server cannot wait, it sleeps for delay. The next poll reports any
+// error of the server.
+func (w *waiter) pause(ctx context.Context, r wire.FetchRequest, delay time.Duration) error {
+	wait := waitOf(w.client)
+	if n := len(r.Targets); w.misled || wait == 0 || n == 0 || n > wire.FetchTargetsMax {
+		w.misled = false
+		return sleep(ctx, delay)
+	}
+	a, err := doReaderCall(ctx, w.client, newFetch(w.client, wire.CommandAwait, &r, wait))
+	if err == nil {
+		w.ready, _, err = wire.DecodeFetchSections(a.payload)
+	}
+	if err != nil {
+		return sleep(ctx, delay)
+	}
+	w.misled = len(w.ready) > 0
+	return nil
+}
+
+func (w *waiter) isReady(partition uint32) bool {
+	return slices.ContainsFunc(w.ready, func(s wire.FetchSection) bool { return s.Partition == partition })
+}

@@ -1,0 +1,205 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"galgo"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// decodeNext moves to the next record that was fetched, and reports whether there is one.
+func (r *Reader) decodeNext() bool {
+	for r.current != nil {
+		p, m := r.current.nextMessage()
+		switch {
+		case p == nil:
+			r.client.calls.frames.put(r.current.frame)
+			r.current = nil
+		case m.Offset >= p.stop:
+		case r.cfg.End.kind == atTime && m.ServerTimestamp >= r.cfg.End.value:
+			p.stop = m.Offset
+		default:
+			r.record.Topic, r.record.Partition = p.topic.name, p.id
+			r.decoder.Decode(m, &r.record)
+			r.unhandled, r.offset = p, m.Offset
+			return true
+		}
+	}
+	return false
+}
+
+// receive waits for the result of a fetch, or until maintenance is due.
+func (r *Reader) receive(ctx context.Context) error {
+	finished := true
+	for _, t := range r.topics {
+		r.startFetches(t, false)
+		finished = finished && t.ended && len(t.fetches) == 0
+	}
+	if finished {
+		return io.EOF
+	}
+	if len(r.results) == 0 && r.cfg.OnIdle != nil {
+		r.cfg.OnIdle()
+	}
+	select {
+	case f := <-r.results:
+		return r.accept(f)
+	case <-r.woken:
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// startFetches fetches the partitions of a topic that have not reached their end, unless that is under way. Each fetch
+// covers one range of wire.FetchTargetsMax ids.
+func (r *Reader) startFetches(t *readerTopic, backOff bool) {
+	fetching := map[uint32]bool{}
+	for _, f := range t.fetches {
+		fetching[f.targets[0].partition.id/wire.FetchTargetsMax] = true
+	}
+	if len(t.fetches) == 1 && len(t.fetches[0].targets) == len(t.partitions) {
+		return
+	}
+	var f *fetch
+	for _, p := range t.all() {
+		part := p.id / wire.FetchTargetsMax
+		if p.next >= p.stop || fetching[part] {
+			continue
+		}
+		if f == nil || f.targets[0].partition.id/wire.FetchTargetsMax != part {
+			r.start(f)
+			f = &fetch{topic: t, backOff: backOff, targets: make([]fetchTarget, 0, min(len(t.partitions), wire.FetchTargetsMax))}
+		}
+		f.targets = append(f.targets, fetchTarget{partition: p, next: p.next, end: p.end, bookmark: p.bookmark, checkedOn: p.checkedOn})
+	}
+	r.start(f)
+}
+
+// start runs a fetch, which may be nil.
+func (r *Reader) start(f *fetch) {
+	if f == nil {
+		return
+	}
+	t := f.topic
+	if t.idle > 0 {
+		f.delay = min(pollDelayMin<<min(t.idle, 10), pollIntervalDefault)
+	}
+	if r.client.readers.unsupportedOn.Load() != 0 { // A newer server takes the partitions in turn itself.
+		t.turn++
+		at := t.turn % len(f.targets)
+		f.targets = slices.Concat(f.targets[at:], f.targets[:at])
+	}
+	ctx, cancel := context.WithCancel(r.ctx)
+	f.cancel, t.fetches = cancel, append(t.fetches, f)
+	r.running.Go(func() {
+		defer cancel()
+		f.err = f.run(ctx)
+		select {
+		case r.results <- f:
+		case <-ctx.Done():
+		}
+	})
+}
+
+// cancelFetches discards the fetches of a topic whose partitions or positions have changed.
+func (t *readerTopic) cancelFetches() {
+	for _, f := range t.fetches {
+		f.cancel()
+	}
+	t.fetches = nil
+}
+
+// accept makes the records of a fetch the next ones, and starts the fetch that follows it.
+func (r *Reader) accept(f *fetch) (err error) {
+	t := f.topic
+	i := slices.Index(t.fetches, f)
+	if i < 0 {
+		return nil
+	}
+	t.fetches, t.idle = slices.Delete(t.fetches, i, i+1), t.idle+1
+	failed := f.err != nil
+	switch {
+	case isGroupGone(f.err), refused(f.err, galgo.CodePartitionNotFound):
+		r.due.Store(true)
+	case isOutage(f.err):
+		if r.cfg.OnOutage != nil {
+			r.cfg.OnOutage(f.err)
+		}
+	case failed:
+		return f.err
+	default:
+		r.current = f
+		for i := range f.targets {
+			failed = failed || f.targets[i].code != galgo.CodeOK
+			err = cmp.Or(err, r.apply(&f.targets[i]))
+		}
+	}
+	r.startFetches(t, failed)
+	return err
+}
+
+// apply moves a partition past what a fetch has found.
+func (r *Reader) apply(x *fetchTarget) error {
+	p, t := x.partition, x.partition.topic
+	p.bookmark, p.checkedOn = x.bookmark, x.checkedOn
+	switch {
+	case x.changed:
+		return t.failure(fmt.Errorf("partition %d: %w", p.id, ErrPartitionChanged))
+	case x.code == galgo.CodeHistoryUnavailable:
+		r.restart(p, x.gap)
+	case x.code == galgo.CodePartitionNotFound && len(r.cfg.Partitions) == 0, x.code == galgo.CodeConsumerGroupPartitionNotOwned:
+		r.due.Store(true)
+	case x.code.Retriable():
+		p.refusedSince = cmp.Or(p.refusedSince, time.Now())
+		if calls := r.client.calls; calls.refusals.expired(p.refusedSince) {
+			calls.pending.reportReadRefused()
+		}
+	case x.code != galgo.CodeOK:
+		return t.failure(fmt.Errorf("partition %d: %w", p.id, wire.Rejection(x.code)))
+	default:
+		if !p.refusedSince.IsZero() {
+			p.refusedSince = time.Time{}
+			r.client.calls.refusals.reset()
+		}
+		r.advance(p, x)
+	}
+	return nil
+}
+
+func (r *Reader) advance(p *readerPartition, x *fetchTarget) {
+	if x.gap != nil && (x.gap.Incarnation == p.incarnation || x.gap.Incarnation == 0 || p.incarnation == 0) {
+		resumed := x.gap.Offset
+		if x.messages.Len() > 0 {
+			resumed = x.messages.first().Offset
+		}
+		if retained := min(x.gap.First, resumed, p.stop); retained > p.next {
+			r.lost = append(r.lost, &LostError{TopicPartition: p.name(), Offset: p.next, Count: retained - p.next})
+		}
+		p.next = max(p.next, resumed)
+	}
+	if x.messages.Len() > 0 {
+		p.next, p.end, p.topic.idle = x.messages.LastOffset()+1, x.messages.CurrentOffset+1, 0
+	}
+}
+
+// restart reads a partition from its beginning after a purge.
+func (r *Reader) restart(old *readerPartition, l *wire.Location) {
+	lost, t := &LostError{TopicPartition: old.name(), Offset: old.next, Count: l.Purged, Purged: true}, old.topic
+	unread := l.Purged > 0
+	if l.Purged == wire.PurgedUnknown || l.Incarnation == old.incarnation {
+		// A partition that has been empty on this connection is not reported, or each purge of a topic with an unused
+		// partition would be.
+		lost.Count, unread = 0, old.end > 0 || old.checkedOn != r.client.calls.pending.connection()
+	}
+	if unread {
+		r.lost = append(r.lost, lost)
+	}
+	r.drop(old)
+	delete(t.bounds, old.id)
+	t.begin(old.id, l, 0)
+}

@@ -1,0 +1,264 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/bookmark"
+	"galgo/internal/codec"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// readerTopic is the state of a Reader in one topic. Only the goroutine that reads changes it.
+type readerTopic struct {
+	client *Client
+	cfg    *ReaderConfig
+	given  string // the name in the configuration
+
+	name   string
+	key    topicKey
+	bounds map[uint32]bounds // of the partitions that existed at the start; nil before open
+	ended  bool              // bounds has the ends; a time in the future has none yet
+	joined bool
+
+	partitions map[uint32]*readerPartition
+	fetches    []*fetch // in flight, or not received yet
+	turn       int      // rotates the partitions that are polled at an older server
+	idle       int      // fetches in a row that had no records
+}
+
+// bounds are the offsets of the configured Start and End.
+type bounds struct{ incarnation, start, stop uint64 }
+
+// readerPartition is a position in one incarnation of a partition. A seek or a purge replaces it.
+type readerPartition struct {
+	topic       *readerTopic
+	id          uint32
+	incarnation uint64 // 0 at an older server
+
+	next    uint64 // the offset to fetch
+	end     uint64 // the partition has reached this offset
+	stop    uint64 // the offset before which to stop, or never
+	handled uint64 // the offset to commit: all records before it are handled
+	dirty   bool   // handled is not committed
+	dropped bool
+
+	// The bookmark detects what the incarnation cannot: a restore from a backup, and any change at an older server.
+	bookmark     bookmark.Bookmark
+	checkedOn    uint64 // the connection on which the position was last confirmed
+	refusedSince time.Time
+}
+
+func (p *readerPartition) name() TopicPartition { return TopicPartition{p.topic.name, p.id} }
+
+func (t *readerTopic) group() galgo.Consumer {
+	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID(t.cfg.Group)}
+}
+
+func (t *readerTopic) consumer() galgo.Consumer {
+	if t.cfg.Group == "" {
+		return anonymous
+	}
+	return t.group()
+}
+
+// all returns the partitions in the order of their ids.
+func (t *readerTopic) all() []*readerPartition {
+	return slices.SortedFunc(maps.Values(t.partitions), func(a, b *readerPartition) int { return cmp.Compare(a.id, b.id) })
+}
+
+func idsOf(partitions []*readerPartition) (ids []uint32) {
+	for _, p := range partitions {
+		ids = append(ids, p.id)
+	}
+	return ids
+}
+
+func idsBelow(n uint32) (ids []uint32) {
+	for id := range n {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+func targetsAt(ids []uint32, from galgo.PollingStrategy) (targets []wire.LocateTarget) {
+	for _, id := range ids {
+		targets = append(targets, wire.LocateTarget{Partition: id, Strategy: from})
+	}
+	return targets
+}
+
+// open finds the topic, and the offsets of Start. They are fixed now, however late a partition is assigned.
+func (t *readerTopic) open(ctx context.Context) error {
+	if t.bounds != nil {
+		return nil
+	}
+	ref, err := t.client.FindTopic(ctx, t.given)
+	if err != nil {
+		return err
+	}
+	t.name, t.key = ref.Name, ref.key()
+	ids := t.cfg.Partitions
+	if len(ids) == 0 {
+		ids = idsBelow(ref.Partitions)
+	} else if last := slices.Max(ids); last >= ref.Partitions {
+		return t.failure(galgo.Errorf(galgo.CodePartitionNotFound, "there is no partition %d: the topic has %d, numbered from 0", last, ref.Partitions))
+	}
+	found, err := t.locate(ctx, anonymous, targetsAt(ids, t.cfg.Start.strategy()))
+	if err != nil {
+		return err
+	}
+	t.bounds, t.ended = map[uint32]bounds{}, t.cfg.End.kind != 0 && t.cfg.End.kind != atTime
+	for i, id := range ids {
+		b := bounds{found[i].Incarnation, t.cfg.Start.offsetIn(&found[i]), never}
+		if t.ended {
+			found[i].Offset = found[i].First
+			b.stop = t.cfg.End.offsetIn(&found[i])
+		}
+		t.bounds[id] = b
+	}
+	return nil
+}
+
+// resolveEnd finds the offsets of an End that is a time, once that time has come.
+func (t *readerTopic) resolveEnd(ctx context.Context) error {
+	if t.ended || t.cfg.End.kind != atTime || now() < t.cfg.End.value {
+		return nil
+	}
+	ids := slices.Concat(slices.Collect(maps.Keys(t.bounds)), idsOf(t.all()))
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	found, err := t.locate(ctx, anonymous, targetsAt(ids, t.cfg.End.strategy()))
+	if err != nil {
+		return err
+	}
+	for i, id := range ids {
+		b := t.bounds[id]
+		if b.incarnation != found[i].Incarnation {
+			b = bounds{incarnation: found[i].Incarnation}
+		}
+		b.stop = found[i].Offset
+		t.bounds[id] = b
+		if p := t.partitions[id]; p != nil {
+			p.stop = min(p.stop, b.stop)
+		}
+	}
+	t.ended = true
+	t.cancelFetches()
+	return nil
+}
+
+// begin starts to read a partition at an offset.
+func (t *readerTopic) begin(id uint32, l *wire.Location, next uint64) *readerPartition {
+	p := &readerPartition{
+		topic: t, id: id, incarnation: l.Incarnation, next: next, handled: next, end: l.End, stop: never,
+		checkedOn: t.client.calls.pending.connection(),
+	}
+	if b, known := t.bounds[id]; known && b.incarnation == l.Incarnation {
+		p.stop = b.stop
+	} else if t.ended { // All records of the partition are newer than the end.
+		p.stop = 0
+	}
+	t.partitions[id] = p
+	t.cancelFetches()
+	return p
+}
+
+// failure names the topic in an error.
+func (t *readerTopic) failure(err error) error {
+	if e, ok := err.(*Error); ok {
+		err = e.Err
+	}
+	if err == nil {
+		return nil
+	}
+	return &Error{Call: "read " + t.name, Err: err}
+}
+
+// ask runs a command whose body is a wire.LocateRequest.
+func (t *readerTopic) ask(ctx context.Context, command wire.Command, who galgo.Consumer, targets []wire.LocateTarget) (all []wire.Location, err error) {
+	for chunk := range slices.Chunk(targets, wire.FetchTargetsMax) {
+		body := wire.LocateRequest{Consumer: who, Stream: t.key.stream, Topic: t.key.topic, Targets: chunk}
+		a, err := doReaderCall(ctx, t.client, t.client.calls.newCall("locate", command, body))
+		if err != nil {
+			return nil, t.failure(err)
+		}
+		found, err := wire.DecodeLocations(a.payload)
+		if err != nil {
+			return nil, t.failure(undecodable("", command, err))
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// locate returns a location for each target.
+func (t *readerTopic) locate(ctx context.Context, who galgo.Consumer, targets []wire.LocateTarget) ([]wire.Location, error) {
+	found, err := t.ask(ctx, wire.CommandLocate, who, targets)
+	if errors.Is(err, errNoFetches) {
+		found, err = make([]wire.Location, len(targets)), nil
+		for i := 0; i < len(targets) && err == nil; i++ {
+			found[i], err = t.locateByPolls(ctx, who, targets[i])
+		}
+	}
+	if err == nil && len(found) != len(targets) {
+		err = t.failure(fmt.Errorf("%w: %d locations for %d partitions", ErrProtocol, len(found), len(targets)))
+	}
+	return found, err
+}
+
+// commit stores the offsets of partitions concurrently.
+func (t *readerTopic) commit(ctx context.Context, partitions []*readerPartition) error {
+	var commits sync.WaitGroup
+	errs := make([]error, len(partitions))
+	for i, p := range partitions {
+		if p.dirty && t.cfg.Group != "" {
+			commits.Go(func() { errs[i] = p.commit(ctx) })
+		}
+	}
+	commits.Wait()
+	return cmp.Or(errs...)
+}
+
+func (p *readerPartition) commit(ctx context.Context) (err error) {
+	t := p.topic
+	if p.incarnation == 0 && p.handled > 0 {
+		c := t.cursor(p.id, p.bookmark)
+		if _, err = c.store(ctx, p.handled-1, false); err == nil {
+			err = c.finishCheck(ctx)
+		}
+	} else {
+		k := p.newCommit()
+		k.header.Context.Incarnation = p.incarnation // The server refuses the offset after a purge.
+		_, err = t.client.do(ctx, k)
+	}
+	switch code, _ := galgo.CodeOf(err); {
+	case err == nil, code == galgo.CodeConsumerOffsetNotFound:
+		p.dirty = false
+	case isGone(err), isGroupGone(err), code == galgo.CodeConsumerGroupPartitionNotOwned: // The next assignment shows that.
+	case code == galgo.CodeHistoryUnavailable, code == galgo.CodeInvalidOffset: // It was purged, or has not reached the start.
+	default:
+		return err
+	}
+	return nil
+}
+
+// newCommit returns the call that stores the last handled offset. A group continues at 0 only if it has none.
+func (p *readerPartition) newCommit() *call {
+	t, id := p.topic, codec.Partition(p.id)
+	name := describe("commit", t.name, "/", p.id)
+	if p.handled == 0 {
+		return t.client.calls.newCall(name, wire.CommandDeleteConsumerOffset, wire.DeleteOffsetRequest{
+			Consumer: t.group(), Stream: t.key.stream, Topic: t.key.topic, Partition: id, Ack: galgo.AckQuorum,
+		})
+	}
+	return t.client.calls.newCall(name, wire.CommandStoreConsumerOffset, wire.StoreOffsetRequest{
+		Consumer: t.group(), Stream: t.key.stream, Topic: t.key.topic, Partition: id, Offset: p.handled - 1, Ack: galgo.AckQuorum,
+	})
+}

@@ -1,0 +1,98 @@
+package groups
+
+import (
+	"context"
+	"math"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// unknown is the value of Location.Commit and Location.Purged if there is none.
+const unknown = math.MaxUint64
+
+// Location describes the partition of a Target.
+type Location struct {
+	Incarnation uint64
+	First, End  uint64 // see fetch.Span
+	Offset      uint64 // of the message at which the target begins; End if there is none
+	Commit      uint64 // the offset after the one that a group has stored
+	Purged      uint64 // the messages from the target's offset on, if the target expects an incarnation that has ended
+}
+
+// targets resolves the targets of a request that reads no messages.
+func (c *Consumer) targets(who Caller, request *Fetch) (*fetching, galgo.Code) {
+	n := len(request.Targets)
+	f := &fetching{Fetch: request, c: c, who: who, cursors: make([]cursor, n), sections: make(Sections, n)}
+	return f, f.resolve()
+}
+
+// Locate finds where the targets of a fetch begin; galgo.PollLast means the end. A member fences the partitions that it
+// may poll, so the commits that it gets for them are the last ones of their previous owners.
+func (c *Consumer) Locate(ctx context.Context, who Caller, request *Fetch) ([]Location, galgo.Code) {
+	f, code := c.targets(who, request)
+	all := make([]Location, len(request.Targets))
+	for i := 0; i < len(all) && code == galgo.CodeOK; i++ {
+		all[i], code = f.locateTarget(ctx, i)
+	}
+	return all, code
+}
+
+func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code galgo.Code) {
+	t, p, g := &f.Targets[i], f.cursors[i].partition, f.cursors[i].group
+	if p == nil {
+		return l, galgo.CodePartitionNotFound
+	}
+	l.Incarnation, l.Commit = p.Incarnation(), unknown
+	if g != nil {
+		if _, code := f.c.fence(ctx, &f.who, f.view, g, p); code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
+			return l, code
+		}
+		switch r := f.c.readGroupOffset(ctx, p, g.ID); {
+		case r.Code != galgo.CodeOK:
+			return l, r.Code
+		case r.Found:
+			l.Commit = r.Stored + 1
+		}
+	}
+	// Compaction may have removed the message at an offset, and only a read finds the next one.
+	spot, span, code := f.c.fetcher.Peek(ctx, p, t.Strategy, t.Strategy.Kind == galgo.PollFromOffset)
+	if code == galgo.CodeOK && span.Generation != p.PurgeGeneration {
+		code = galgo.CodeTransientNotAccepted
+	}
+	l.First, l.End, l.Offset = span.First, span.End, spot.Offset
+	if old := t.Expect.Incarnation; old != 0 && old != l.Incarnation {
+		l.Purged = f.c.purgedFrom(p, old, t.Strategy.Value)
+	}
+	return l, code
+}
+
+// purgedFrom counts the messages that an earlier incarnation had from an offset on. A replica remembers only its last purge
+// that deleted any.
+func (c *Consumer) purgedFrom(p *metadata.Partition, incarnation, offset uint64) uint64 {
+	stats, _ := c.cfg.Backend.Stats(p.Group)
+	if stats.Purged == nil {
+		return unknown
+	}
+	then := metadata.Partition{Group: p.Group, PurgeGeneration: stats.Purged.Generation}
+	if then.Incarnation() == incarnation {
+		return stats.Purged.End - min(stats.Purged.End, offset)
+	}
+	return unknown
+}
+
+// Release lets the revoked partitions among the targets move at once. Their owner has discarded the messages that it has
+// received and not committed, so the commit that the handover waits for would never come.
+func (c *Consumer) Release(who Caller, request *Fetch) galgo.Code {
+	f, code := c.targets(who, request)
+	if code != galgo.CodeOK || who.isSuperseded(f.view) {
+		return code
+	}
+	for i := range f.cursors {
+		if g, p := f.cursors[i].group, f.cursors[i].partition; g != nil && g.Owns(who.Member, p.ID) && !g.MayPoll(who.Member, p.ID) {
+			c.cfg.Backend.Stored(partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Offset: math.MaxUint64})
+		}
+	}
+	return galgo.CodeOK
+}

@@ -1,0 +1,88 @@
+package wire
+
+import (
+	"math"
+
+	"galgo"
+	"galgo/internal/codec"
+)
+
+const (
+	locateTargetSize = 21
+	locationSize     = 48
+
+	// NoCommit is the Commit of a Location if the group has stored no offset.
+	NoCommit = math.MaxUint64
+	// PurgedUnknown is the Purged of a Location if the node cannot count the messages.
+	PurgedUnknown = math.MaxUint64
+)
+
+// LocateRequest asks where polls would begin: [consumer][ident stream][ident topic][u32 targets] and at most
+// FetchTargetsMax targets. The response is a Location for each target.
+type LocateRequest struct {
+	Consumer      galgo.Consumer
+	Stream, Topic galgo.Identifier
+	Targets       []LocateTarget
+}
+
+// LocateTarget is [u32 partition][strategy][u64 incarnation]. galgo.PollLast means the end of the partition.
+type LocateTarget struct {
+	Partition   uint32
+	Strategy    galgo.PollingStrategy
+	Incarnation uint64 // to which the offset of the strategy belongs; 0 for the current one
+}
+
+func (r LocateRequest) Append(b []byte) []byte {
+	b = codec.AppendIdentifier(codec.AppendIdentifier(codec.AppendConsumer(b, r.Consumer), r.Stream), r.Topic)
+	b = le.AppendUint32(b, uint32(len(r.Targets)))
+	for _, t := range r.Targets {
+		b = le.AppendUint64(codec.AppendStrategy(le.AppendUint32(b, t.Partition), t.Strategy), t.Incarnation)
+	}
+	return b
+}
+
+func DecodeLocateRequest(body []byte) (LocateRequest, error) {
+	c := codec.NewReader("locate", body)
+	r := LocateRequest{Consumer: c.ConsumerUpTo(galgo.ConsumerGroup), Stream: c.Identifier("stream"), Topic: c.Identifier("topic")}
+	for range c.Count("targets", locateTargetSize) {
+		r.Targets = append(r.Targets, LocateTarget{c.Uint32("partition"), c.Strategy(), c.Uint64("incarnation")})
+	}
+	if len(r.Targets) > FetchTargetsMax {
+		c.Fail("targets", "more than 1000")
+	}
+	if err := c.End(); err != nil {
+		return LocateRequest{}, err
+	}
+	return r, nil
+}
+
+// Location describes a partition. Each field is a u64.
+type Location struct {
+	Incarnation uint64
+	First, End  uint64 // the oldest retained offset, and that of the next message to be sent
+	Offset      uint64 // of the message at which the poll would begin; End if there is none
+	Commit      uint64 // the offset after the one that the group has stored
+	Purged      uint64 // how many messages the target's incarnation had from the target's offset on, if it has ended
+}
+
+// AppendLocations appends [u32 count] and the locations.
+func AppendLocations(b []byte, all []Location) []byte {
+	b = le.AppendUint32(b, uint32(len(all)))
+	for _, l := range all {
+		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged} {
+			b = le.AppendUint64(b, field)
+		}
+	}
+	return b
+}
+
+func DecodeLocations(body []byte) (all []Location, err error) {
+	c := codec.NewReader("locations", body)
+	for range c.Count("locations", locationSize) {
+		all = append(all, Location{c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("purged")})
+	}
+	if err := c.End(); err != nil {
+		return nil, err
+	}
+	return all, nil
+}
