@@ -1,70 +1,355 @@
 package galgotest_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/client"
-	"galgo/client/galgotest"
+	"galgo/internal/protocol/iggy/wire"
 )
 
-func TestWriterAndReader(t *testing.T) {
-	c, ctx := galgotest.Start(t).Client(client.WithMaxInFlight(1)), t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
+func TestRecordsComeBackUnchanged(t *testing.T) {
+	withEachServer(t, 1, func(s *shop) {
+		at := time.UnixMicro(1_700_000_000_123_456)
+		sent := []galgo.Record{
+			{Key: []byte("k"), Value: []byte("v")},
+			{Key: []byte{}, Value: []byte{}},
+			{Key: bytes.Repeat([]byte{0xff}, 700), Tombstone: true},
+			{Value: bytes.Repeat([]byte("larger than a fetch "), 150_000)},
+			{Value: []byte("v"), Headers: []galgo.RecordHeader{
+				{Name: "error", Value: bytes.Repeat([]byte("e"), 853)}, {Name: "empty", Value: []byte{}}, {Name: "null"}, {Name: "error", Value: []byte("again")},
+			}},
 		}
-	}
-	_, err := c.CreateStream(ctx, "shop")
-	must(err)
-	topics, w := []string{"shop.orders", "shop.returns"}, client.NewWriter(c, client.WriterConfig{})
-	for _, name := range topics {
-		_, err = c.CreateTopic(ctx, galgo.NamedID("shop"), client.TopicSpec{Name: name[len("shop."):], Partitions: 4})
-		must(err)
-		for i := range 100 {
-			must(w.Send(ctx, galgo.Record{Topic: name, Key: fmt.Append(nil, i), Value: []byte("v")}, nil))
+		for i := range sent {
+			sent[i].Time, sent[i].ID = at, galgo.MessageID{byte(i + 1)}
 		}
-	}
-	must(w.Flush(ctx))
-
-	// The second member of the group continues at the record that the first has refused.
-	seen, refusal := map[string]int{}, errors.New("refused")
-	for _, want := range []error{refusal, nil} {
-		r, err := client.NewReader(c, client.ReaderConfig{Topics: topics, Group: "g", End: client.End()})
-		must(err)
-		err = r.Run(ctx, func(_ context.Context, record *galgo.Record) error {
-			key := record.Topic + string(record.Key)
-			if want != nil && len(seen) == 77 {
-				return want
+		w := client.NewWriter(s.client(), client.WriterConfig{Topic: orders})
+		s.must(errors.Join(w.Write(s.Context(), sent...), w.Close(s.Context())))
+		r := s.reader(client.ReaderConfig{End: client.End()})
+		for i, want := range sent {
+			record, err := r.Next(s.Context())
+			s.must(err)
+			got := *record
+			if got.StoredAt.Before(at) || !got.Time.Equal(at) || !bytes.Equal(got.Value, want.Value) {
+				s.Errorf("record %d has %d bytes, and the times %v and %v", i, len(got.Value), got.Time, got.StoredAt)
 			}
-			if seen[key]++; seen[key] > 1 || record.Partition != galgo.KeyPartition(record.Key, 4) {
-				t.Errorf("got %s %d times, in partition %d", key, seen[key], record.Partition)
+			got.StoredAt, got.Time, got.Value, want.Value = time.Time{}, at, nil, nil
+			if len(got.Headers) == 0 {
+				got.Headers = nil
 			}
-			return nil
-		})
-		if err != want {
-			t.Fatalf("Run returned %v, want %v", err, want)
+			if !reflect.DeepEqual(got, want) {
+				s.Errorf("record %d is\n%+v, want\n%+v", i, got, want)
+			}
 		}
-		must(r.Close(ctx))
-	}
-	if len(seen) != 200 {
-		t.Fatalf("the group got %d records, want 200", len(seen))
-	}
+		s.wantEnd(r)
+	})
+}
 
-	r, err := client.NewReader(c, client.ReaderConfig{Topics: topics[:1], Partitions: []uint32{0}, Start: client.End()})
-	must(err)
-	must(r.Seek(ctx, client.Last(3)))
-	if lags, err := r.Lag(ctx); err != nil || len(lags) != 1 || lags[0].Lag != 3 {
-		t.Fatalf("lag after a seek: %+v, %v", lags, err)
+func TestWriterPlacesKeysByTheHashOfTheTopic(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 6)
+	s.createTopic("java", 6, client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("kafka")))
+	w := client.NewWriter(s.client(), client.WriterConfig{})
+	for topic, hash := range map[string]galgo.KeyHash{orders: galgo.KeyHashIggy, "shop.java": galgo.KeyHashKafka} {
+		var records []galgo.Record
+		for i := range 12 {
+			records = append(records, galgo.Record{Topic: topic, Key: fmt.Append(nil, "k", i)})
+		}
+		s.must(w.Write(s.Context(), records...))
+		for _, r := range records {
+			if want := hash.Partition(r.Key, 6); r.Partition != want {
+				t.Errorf("%s of %s is in partition %d, want %d", r.Key, topic, r.Partition, want)
+			}
+		}
 	}
-	must(c.PurgeTopic(ctx, galgo.NamedID("shop"), galgo.NamedID("orders")))
-	_, err = r.Next(ctx)
-	if lost, ok := err.(*client.LostError); !ok || !lost.Purged || lost.Count != 3 {
-		t.Fatalf("after a purge: %v", err)
+	s.must(w.Close(s.Context()))
+}
+
+func TestReaderStartsAndEnds(t *testing.T) {
+	withEachServer(t, 2, func(s *shop) {
+		var stored []time.Time
+		all := s.reader(client.ReaderConfig{})
+		for _, v := range []string{"a", "b", "c", "d"} {
+			s.write(1, v)
+			r, err := all.Next(s.Context())
+			s.must(err)
+			stored = append(stored, r.StoredAt)
+		}
+		for _, c := range []struct {
+			start, end client.Position
+			want       string
+		}{
+			{client.Position{}, client.End(), "abcd"},
+			{client.End(), client.End(), ""},
+			{client.Last(1), client.End(), "d"},
+			{client.Last(9), client.Last(1), "abc"},
+			{client.AtOffset(2), client.End(), "cd"},
+			{client.AtTime(stored[1]), client.AtTime(stored[3]), "bc"},
+			{client.AtTime(stored[3].Add(time.Hour)), client.End(), ""},
+			{client.Beginning(), client.AtTime(time.Now().Add(50 * time.Millisecond)), "abcd"},
+		} {
+			r := s.reader(client.ReaderConfig{Start: c.start, End: c.end})
+			s.want(r, strings.Split(c.want, "")...)
+			s.wantEnd(r)
+		}
+
+		ahead := s.reader(client.ReaderConfig{Partitions: []uint32{1}, Start: client.AtOffset(5), End: client.AtOffset(6)})
+		fromEnd, toEnd := s.reader(client.ReaderConfig{Start: client.End()}), s.reader(client.ReaderConfig{Start: client.Last(1), End: client.End()})
+		if got := []uint64{s.lag(ahead), s.lag(fromEnd), s.lag(toEnd)}; !slices.Equal(got, []uint64{0, 0, 1}) {
+			s.Errorf("the lags are %v", got)
+		}
+		s.write(1, "e", "f", "g")
+		s.want(fromEnd, "e", "f", "g")
+		s.want(toEnd, "d")
+		s.wantEnd(toEnd)
+		s.want(ahead, "f")
+		s.wantEnd(ahead)
+	})
+}
+
+func TestReaderSeeksAndKnowsItsLag(t *testing.T) {
+	withEachServer(t, 2, func(s *shop) {
+		s.write(1, "a", "b", "c", "d")
+		cfg, one := client.ReaderConfig{Group: "g"}, client.TopicPartition{Topic: orders, Partition: 1}
+		r := s.reader(cfg)
+		s.want(r, "a", "b", "c")
+		lags, err := r.Lag(s.Context())
+		want := []client.PartitionLag{{TopicPartition: client.TopicPartition{Topic: orders}}, {TopicPartition: one, Next: 3, End: 4, Lag: 1}}
+		if err != nil || !slices.Equal(lags, want) {
+			s.Errorf("lag: %+v, %v", lags, err)
+		}
+		s.must(r.Commit(s.Context()))
+		s.must(r.Seek(s.Context(), client.AtOffset(1), one))
+		s.want(r, "b")
+		if code, _ := galgo.CodeOf(r.Seek(s.Context(), client.End(), client.TopicPartition{Topic: orders, Partition: 2})); code != galgo.CodePartitionNotFound {
+			s.Errorf("a seek in a missing partition gives %v", code)
+		}
+
+		// The group keeps a seek, also one to the first offset.
+		for _, c := range []struct {
+			to  client.Position
+			lag uint64
+		}{{client.Beginning(), 4}, {client.End(), 0}, {client.Last(1), 1}} {
+			s.must(errors.Join(r.Seek(s.Context(), c.to), r.Close(s.Context())))
+			if r = s.reader(cfg); s.lag(r) != c.lag {
+				s.Errorf("after a seek to %v the next member has a lag of %d, want %d", c.to, s.lag(r), c.lag)
+			}
+		}
+		s.want(r, "d")
+	})
+}
+
+func TestReaderFollowsAddedPartitions(t *testing.T) {
+	withEachServer(t, 1, func(s *shop) {
+		s.write(0, "old")
+		alone, member := s.reader(client.ReaderConfig{Start: client.End()}), s.reader(client.ReaderConfig{Group: "g", Start: client.End()})
+		s.lag(alone)
+		s.lag(member)
+		s.must(s.admin.CreatePartitions(s.Context(), shopID, ordersID, 2))
+		s.write(2, "a", "b")
+		s.want(alone, "a", "b")
+		s.want(member, "a", "b")
+
+		s.must(s.admin.DeletePartitions(s.Context(), shopID, ordersID, 1))
+		s.write(1, "c")
+		s.want(alone, "c")
+		s.want(member, "c")
+	})
+}
+
+func TestReaderReportsWhatRetentionHasDeleted(t *testing.T) {
+	withEachServer(t, 1, func(s *shop) {
+		var reported []client.LostError
+		told := s.reader(client.ReaderConfig{Group: "g", OnLost: func(e *client.LostError) { reported = append(reported, *e) }})
+		failing := s.reader(client.ReaderConfig{})
+		s.lag(told)
+		s.lag(failing)
+		for range 4 {
+			s.write(0, strings.Repeat("x", 600_000))
+		}
+		var first uint64
+		for first == 0 {
+			s.must(s.admin.DeleteSegments(s.Context(), shopID, ordersID, 0, 1))
+			b, err := s.admin.Poll(s.Context(), client.PollRequest{Stream: shopID, Topic: ordersID, Count: 1})
+			s.must(err)
+			first = b.LastOffset()
+		}
+		want := client.LostError{TopicPartition: client.TopicPartition{Topic: orders}, Count: first}
+		if lost := s.wantLost(failing); lost != want {
+			s.Errorf("lost %+v, want %+v", lost, want)
+		}
+		for _, r := range []*client.Reader{told, failing} {
+			if record, err := r.Next(s.Context()); err != nil || record.Offset != first {
+				s.Errorf("read %s, want offset %d", describe(record, err), first)
+			}
+		}
+		if !slices.Equal(reported, []client.LostError{want}) {
+			s.Errorf("OnLost got %+v", reported)
+		}
+	}, client.TopicOption(galgo.OptionSegmentSize, galgo.StringValue("1 MiB")))
+}
+
+func TestReaderStartsAgainAfterAPurge(t *testing.T) {
+	withEachServer(t, 1, func(s *shop) {
+		purge := func() { s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID)) }
+		recreate := func() {
+			s.must(s.admin.DeleteTopic(s.Context(), shopID, ordersID))
+			s.createTopic("orders", 1)
+		}
+		for _, renew := range []func(){purge, recreate} {
+			for _, group := range []string{"", "g"} {
+				purge()
+				s.write(0, "a", "b")
+				// The idle function runs after the reader has returned all that it has fetched.
+				var once sync.Once
+				read, ctx := false, s.Context()
+				r := s.reader(client.ReaderConfig{Group: group, OnLost: func(*client.LostError) {}, OnIdle: func() {
+					if read {
+						once.Do(func() { renew(); s.write(0, "c", "d", "e") })
+					}
+				}})
+				s.want(r, "a", "b")
+				read = true
+				record, err := r.Next(ctx)
+				for code, _ := galgo.CodeOf(err); code == galgo.CodeTopicIDNotFound; code, _ = galgo.CodeOf(err) {
+					record, err = r.Next(ctx)
+				}
+				if err != nil || string(record.Value) != "c" || record.Offset != 0 {
+					s.Fatalf("group %q read %s", group, describe(record, err))
+				}
+				s.must(r.Close(ctx))
+			}
+		}
+	})
+}
+
+func TestReaderCountsWhatAPurgeHasDeleted(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 2)
+	s.write(0, "a", "b", "c", "d")
+	r := s.reader(client.ReaderConfig{Start: client.Last(3)})
+	s.lag(r)
+	s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID))
+	want := client.LostError{TopicPartition: client.TopicPartition{Topic: orders}, Offset: 1, Count: 3, Purged: true}
+	if lost := s.wantLost(r); lost != want {
+		t.Errorf("lost %+v, want %+v", lost, want)
 	}
-	must(errors.Join(r.Close(ctx), w.Close(ctx)))
+	s.write(1, "e")
+	s.want(r, "e")
+}
+
+func TestIdleConsumersWaitAtTheServer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 2)
+	waits := make(chan struct{}, 1)
+	watched := func() *client.Client {
+		return s.client(client.WithMaxInFlight(1), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+			return dialThrough(ctx, addr, func(h *wire.RequestHeader) {
+				if h.Command == wire.CommandFetch || h.Command == wire.CommandAwait {
+					select {
+					case waits <- struct{}{}:
+					default:
+					}
+				}
+			})
+		}))
+	}
+	next := map[string]func(*client.Client) error{
+		"Reader": func(c *client.Client) error {
+			r, _ := client.NewReader(c, client.ReaderConfig{Topics: []string{orders}})
+			_, err := r.Next(s.Context())
+			return errors.Join(err, r.Close(s.Context()))
+		},
+		"Consumer": func(c *client.Client) error {
+			_, err := c.NewConsumer(client.ConsumerSpec{Stream: shopID, Topic: ordersID, Partition: 1}).Next(s.Context())
+			return err
+		},
+		"GroupConsumer": func(c *client.Client) error {
+			_, err := c.NewGroupConsumer(client.GroupConsumerSpec{Stream: shopID, Topic: ordersID, Group: galgo.NamedID("g"), Create: true}).Next(s.Context())
+			return err
+		},
+	}
+	for name, read := range next {
+		s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID))
+		c, done := watched(), make(chan error)
+		go func() { done <- read(c) }()
+		<-waits
+		s.must(c.Ping(s.Context())) // The wait holds up no other call.
+		s.write(1, "a")
+		if err := errors.Join(<-done, c.Close()); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		for len(waits) > 0 {
+			<-waits
+		}
+	}
+}
+
+func TestOnePermissionIsEnough(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 2)
+	user := func(name string, p galgo.GlobalPermissions) *client.Client {
+		_, err := s.admin.CreateUser(s.Context(), client.UserSpec{Name: name, Password: "secret", Permissions: &galgo.Permissions{Global: p}})
+		s.must(err)
+		return s.client(client.WithPassword(name, "secret"))
+	}
+	write := func(c *client.Client) error {
+		w := client.NewWriter(c, client.WriterConfig{Topic: orders})
+		return errors.Join(w.Write(s.Context(), galgo.Record{Key: []byte("k")}, galgo.Record{}), w.Close(s.Context()))
+	}
+	read := func(c *client.Client, group string) error {
+		r, err := client.NewReader(c, client.ReaderConfig{Topics: []string{orders}, Group: group})
+		s.must(err)
+		if _, err = r.Next(s.Context()); err == nil {
+			_, err = r.Lag(s.Context())
+			err = errors.Join(err, r.Commit(s.Context()))
+		}
+		return errors.Join(err, r.Close(s.Context()))
+	}
+	sender, poller := user("sender", galgo.GlobalPermissions{SendMessages: true}), user("poller", galgo.GlobalPermissions{PollMessages: true})
+	s.must(write(sender))
+	s.must(read(poller, ""))
+	s.must(read(user("member", galgo.GlobalPermissions{ReadTopics: true}), "g"))
+	for what, err := range map[string]error{"write": write(poller), "read": read(sender, ""), "join": read(poller, "g")} {
+		if code, _ := galgo.CodeOf(err); code != galgo.CodeUnauthorized || strings.Contains(err.Error(), "\n") {
+			t.Errorf("%s without the permission: %v", what, err)
+		}
+	}
+}
+
+func TestReaderNamesWhatIsWrong(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 2)
+	topics := []string{orders}
+	for want, cfg := range map[string]client.ReaderConfig{
+		"no Topics":                  {},
+		"twice":                      {Topics: []string{orders, orders}},
+		"either Group or Partitions": {Topics: topics, Group: "g", Partitions: []uint32{0}},
+		"leave out ManualCommit":     {Topics: topics, ManualCommit: true},
+		"name of the group":          {Topics: topics, Group: strings.Repeat("g", 256)},
+		"shop/order":                 {Topics: []string{"shop.order"}},
+		"no partition 2":             {Topics: topics, Partitions: []uint32{2}},
+	} {
+		r, err := client.NewReader(s.admin, cfg)
+		if err == nil {
+			_, err = r.Next(s.Context())
+			s.must(r.Close(s.Context()))
+			if _, err := r.Next(s.Context()); err != client.ErrReaderClosed {
+				t.Errorf("a closed reader gives %v", err)
+			}
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
 }
