@@ -138,6 +138,19 @@ test('a user without permissions manages its own password and tokens, and is tol
   await eventually(async () => assert.equal(await statusWith(basic('plain', 'another')), 200));
 });
 
+test('who lacks a permission of a user is told so, and gets no token or password for it', async (t) => {
+  await node.galgo('user', 'create', 'helpdesk', 'secret', '-g', 'manage_users');
+  await node.galgo('user', 'create', 'operator', 'secret', '-g', 'manage_servers');
+  const tab = await visit(t, '#/users/operator', { user: 'helpdesk', password: 'secret' });
+  assert.ok(await tab.button('Reset password…').isDisabled());
+  await tab.button('New token').press('Enter');
+  await tab.sees('This needs the permission manage_servers on everything, which this user has');
+  await tab.click('Change those on everything');
+  await tick(tab, 'manage_servers');
+  await tab.click('Save');
+  await tab.button('New token').click({ trial: true });
+});
+
 test('clients and audit records are those of all nodes, and a node that is missing is named', async (t) => {
   const nodes = await startCluster();
   t.after(() => Promise.all(nodes.map((one) => one.kill())));

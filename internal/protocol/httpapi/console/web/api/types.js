@@ -42,7 +42,7 @@
 /** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string}} Overview */
 
 /** @typedef {{stream?: string, topic?: string, stream_id?: number, topic_id?: number}} Target What a permission is granted on. */
-/** @typedef {Target & {rights: string[]}} Grant */
+/** @typedef {Target & {rights: string[], caller_lacks?: string[]}} Grant */
 /** @typedef {{name: string, on: string[], description: string}} Right */
 /** @typedef {{name: string, expires_at?: string}} Token */
 /**
@@ -54,7 +54,7 @@
  * @property {boolean} [root]
  * @property {number} token_count
  * @property {Grant[]} grants
- * @property {{manage: boolean, reset_password: boolean, tokens: boolean}} can
+ * @property {{manage: boolean, reset_password: boolean, tokens: boolean, create_token: boolean}} can
  */
 
 /** @typedef {{name: string, answered: boolean, disabled?: boolean}} ReportingNode */

@@ -38,6 +38,6 @@ export function AuditPage({ can }) {
   useTicks(); // A refusal is recorded without an event.
   const list = html`<${Listing} of="records" action=${listAudit} kinds=${['metadata', 'tick']} columns=${columns} above=${MissingNodes} empty="No records to show." />`;
   return html`
-    <${Heading} title="Audit records" note=${['The last 1,000 of each node since it started. Its log has the older ones.']} />
+    <${Heading} title="Audit records" note=${['The last 1,000 changes and 1,000 refusals of each node since it started. Its log has the older ones.']} />
     ${can.manage_server ? list : html`<${MissingRight} to="see the audit records" right="manage_servers" />`}`;
 }

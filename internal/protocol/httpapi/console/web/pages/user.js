@@ -15,6 +15,15 @@ import { Card, Heading } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
 
+/**
+ * The permission that is missing for a token or a password of a user. Either would give all permissions of that user.
+ * @param {User} user
+ */
+function lacking(user) {
+  const grant = user.can.manage ? user.grants.find((one) => one.caller_lacks?.length) : undefined;
+  return grant ? `${grant.caller_lacks?.[0]} on ${label(targetText(grant))}, which this user has` : 'manage_users';
+}
+
 /** @param {{user: User}} props */
 function Rights({ user }) {
   if (user.root) return html`<${Card} title="Permissions"><p class="empty">The root user has all permissions, and keeps them.</p><//>`;
@@ -47,7 +56,9 @@ function Tokens({ user }) {
   ];
   const table = (/** @type {{tokens: Token[]}} */ { tokens }) =>
     html`<${Table} columns=${columns} rows=${tokens} empty="None. A program signs in with a token instead of a password." />`;
-  const tools = html`<${ShowCommand} action=${action} /><${Button} icon="plus" onClick=${opens(NewToken, { user })}>New token<//>`;
+  const tools = html`
+    <${ShowCommand} action=${action} />
+    <${Button} icon="plus" may=${user.can.create_token} right=${lacking(user)} onClick=${opens(NewToken, { user })}>New token<//>`;
   return html`<${Card} title="Access tokens" tools=${tools}><${Loaded} result=${useData(action, ['metadata'])}>${table}<//><//>`;
 }
 
@@ -55,7 +66,7 @@ function Tokens({ user }) {
 function Actions({ user, own }) {
   /** @type {(text: string, dialog: unknown, may: boolean, classes?: string) => unknown} */
   const button = (text, dialog, may, classes) =>
-    html`<${Button} class=${classes} may=${may} right="manage_users" onClick=${opens(dialog, { user, own })}>${text}…<//>`;
+    html`<${Button} class=${classes} may=${may} right=${lacking(user)} onClick=${opens(dialog, { user, own })}>${text}…<//>`;
   const password = own ? button('Change password', SetPassword, true) : button('Reset password', SetPassword, user.can.reset_password);
   if (user.root) return own && password; // No permission lets anybody else change root.
   return [
