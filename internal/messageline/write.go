@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -124,7 +123,7 @@ func (w *Writer) id(id galgo.MessageID) {
 func (w *Writer) content(r *galgo.Record, s Style) {
 	w.Number(`,"size":`, uint64(len(r.Value)))
 	switch {
-	case len(r.Key) > 0 && len(r.Key) <= headerTextMax && isText(r.Key):
+	case len(r.Key) > 0 && len(r.Key) <= headerTextMax && jsonscan.IsText(r.Key):
 		w.RawStr(`,"key":`)
 		w.ByteStr(r.Key)
 	case r.Key != nil:
@@ -217,18 +216,13 @@ func (w *Writer) value(whole []byte, s Style) {
 			return
 		}
 		w.Buf = jsonscan.AppendCompact(w.Buf, value) // The line cannot hold its white space, so text has the exact bytes.
-	} else if slices.ContainsFunc(text, isBinary) {
+	} else if !jsonscan.IsText(text) {
 		w.base64(`,"base64":`, shown)
 		return
 	}
 	w.RawStr(`,"text":`)
 	w.ByteStr(text)
 }
-
-func isText(p []byte) bool { return utf8.Valid(p) && !slices.ContainsFunc(p, isBinary) }
-
-// isBinary reports whether a byte would need a six-byte escape in a JSON string.
-func isBinary(c byte) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' }
 
 // embeds reports whether a value is JSON that no usual parser refuses. null is excluded, because many clients cannot
 // tell it from an absent member.

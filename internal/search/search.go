@@ -129,7 +129,7 @@ func (m *Matcher) is(data []byte, kind galgo.ValueKind, want string) bool {
 }
 
 func isRaw(data []byte, kind galgo.ValueKind) bool {
-	return kind == galgo.KindRaw || !utf8.Valid(data)
+	return kind == galgo.KindRaw || !jsonscan.IsText(data)
 }
 
 func (m *Matcher) hex(data []byte) []byte {
