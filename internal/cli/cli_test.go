@@ -364,7 +364,7 @@ func TestCredentials(t *testing.T) {
 func TestGlobalFlagsBeforeTheCommand(t *testing.T) {
 	_, environ := start(t)
 	r := run([]string{"-u", "iggy", "-p", "iggy", "-o", "json", "message", "poll", "orders", "events", "1", "-o", "10"}, environ, "")
-	if r.status != 0 || !strings.HasPrefix(r.stdout, `{"offset":10`) {
+	if r.status != 0 || !strings.HasPrefix(r.stdout, `{"partition_id":1,"offset":10`) {
 		t.Fatalf("exit %d, %q, %q, want JSON from offset 10", r.status, r.stdout, r.stderr)
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,12 +15,16 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/input"
 	"galgo/internal/when"
 )
 
 const exportPollCount = 1000
 
-type exportFlags struct{ resume, skipRemoved bool }
+type exportFlags struct {
+	resume, skipRemoved bool
+	encoder             messageEncoder
+}
 
 func topicExportCommand() *command {
 	var f exportFlags
@@ -37,6 +42,7 @@ After any interruption, --resume completes the FILE.`,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.resume, "resume", false, "complete the export in FILE, if there is one")
 			fs.BoolVar(&f.skipRemoved, "skip-removed", false, "continue if retention deletes messages before they are exported")
+			f.encoder.register(fs)
 		},
 		run: f.run,
 	}
@@ -150,15 +156,19 @@ func (x *exporter) writeFile(ctx context.Context, name string) (err error) {
 // resumeFrom reads a partial export, and truncates the file after its last complete line. The file
 // is the only state of an export, so a kill at any point leaves nothing inconsistent.
 func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, err error) {
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
 		return false, errors.Join(err, fmt.Errorf("%s is not a regular file: omit FILE to write to stdout", f.Name()))
 	}
-	r := newExportReader(f.Name(), f)
-	r.wholeLines = true
-	if first, _ := r.in.Peek(len(exportBegins)); !strings.HasPrefix(exportBegins, string(first)) {
+	if first, _ := bufio.NewReader(f).Peek(len(exportBegins)); !strings.HasPrefix(exportBegins, string(first)) {
 		return false, fmt.Errorf("%s is not an export, and was not changed: give another FILE", f.Name())
 	}
-	if err := r.each(func(inputMessage) error { return ctx.Err() }); err != nil && !errors.Is(err, errTruncated) {
+	whole, err := lengthOfWholeLines(f, info.Size())
+	if err != nil {
+		return false, err
+	}
+	r := newExportReader(io.NewSectionReader(f, 0, whole), input.Options{Name: f.Name(), Encoding: input.UTF8})
+	if err := r.eachSoFar(func(inputMessage) error { return ctx.Err() }); err != nil {
 		return false, err
 	}
 	if r.plan != nil {
@@ -170,11 +180,26 @@ func (x *exporter) resumeFrom(ctx context.Context, f *os.File) (complete bool, e
 	if r.ended {
 		return true, nil
 	}
-	if err := f.Truncate(r.validBytes); err != nil {
+	if err := f.Truncate(whole); err != nil {
 		return false, err
 	}
-	_, err = f.Seek(r.validBytes, io.SeekStart)
+	_, err = f.Seek(whole, io.SeekStart)
 	return false, err
+}
+
+// lengthOfWholeLines returns the position after the last line feed before end.
+func lengthOfWholeLines(f io.ReaderAt, end int64) (int64, error) {
+	for buf := make([]byte, 64<<10); end > 0; {
+		part := buf[:min(end, int64(len(buf)))]
+		end -= int64(len(part))
+		if _, err := f.ReadAt(part, end); err != nil {
+			return 0, err
+		}
+		if i := bytes.LastIndexByte(part, '\n'); i >= 0 {
+			return end + int64(i) + 1, nil
+		}
+	}
+	return 0, nil
 }
 
 func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
@@ -184,8 +209,7 @@ func (x *exporter) write(ctx context.Context, to io.Writer) (err error) {
 			err = flushErr
 		}
 	}()
-	x.out = json.NewEncoder(w)
-	x.out.SetEscapeHTML(false)
+	x.out = newLineEncoder(w)
 	x.progress.total = x.progress.done + x.plan.left()
 	if !x.begun {
 		if err := x.out.Encode(exportMarker{Begin: x.plan}); err != nil {
@@ -240,7 +264,8 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 				return err
 			}
 		}
-		if err := x.out.Encode(messageLineOf(r.Partition, m)); err != nil {
+		x.encoder.decode(r.Partition, &m)
+		if err := x.out.Encode(x.encoder.exported(&m)); err != nil {
 			return err
 		}
 		r.First++

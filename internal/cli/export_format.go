@@ -1,25 +1,18 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"strings"
-	"unicode/utf8"
 )
 
 const (
 	exportVersion = 1
 	exportBegins  = `{"galgo_export":`
-	exportLineMax = 128 << 20 // the largest message of a server fits, in base64
 )
 
 // exportMarker is a line of an export that is not a message; exactly one field is set. The first
 // line of an export is Begin, and the last is End. Between them, each offset that Begin or Extended
-// announces appears in order, as a messageLine or in a Removed range.
+// announces appears in order, as a message or in a Removed range.
 type exportMarker struct {
 	Begin    *exportPlan  `json:"galgo_export,omitempty"`
 	Removed  *offsetRange `json:"galgo_export_removed,omitempty"`
@@ -90,155 +83,4 @@ func (p *exportPlan) extend(more offsetRange) error {
 	r := &p.Partitions[more.Partition]
 	r.End, r.LastStored = more.End, more.LastStored
 	return nil
-}
-
-var errTruncated = errors.New("is truncated")
-
-// exportReader reads and validates an export, or message lines without markers.
-type exportReader struct {
-	name string
-	in   *bufio.Reader
-	// wholeLines treats a last line without a line feed as truncated.
-	wholeLines bool
-
-	plan       *exportPlan // nil without markers
-	ended      bool
-	line       int
-	messages   uint64
-	validBytes int64 // bytes up to the end of the last good line
-}
-
-func newExportReader(name string, in io.Reader) *exportReader {
-	return &exportReader{name: name, in: bufio.NewReaderSize(in, sendBatchBytes)}
-}
-
-// each calls do with every message.
-func (r *exportReader) each(do func(inputMessage) error) error {
-	for {
-		r.line++
-		line, err := readLine(r.in, exportLineMax)
-		last := err == io.EOF
-		switch {
-		case last && (len(line) == 0 || r.wholeLines):
-			return r.checkEnd()
-		case err != nil && !last:
-			return fmt.Errorf("%s, line %d: %w", r.name, r.line, err)
-		}
-		m, err := r.decode(line)
-		switch {
-		case last && errors.Is(err, errHalfLine):
-			return r.truncated(fmt.Sprint("within line ", r.line))
-		case err != nil:
-			return fmt.Errorf("%s, line %d: %w", r.name, r.line, err)
-		}
-		r.validBytes += int64(len(line))
-		if m != nil {
-			r.messages++
-			if err := do(*m); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-func (r *exportReader) checkEnd() error {
-	switch {
-	case r.plan == nil && r.messages == 0:
-		return r.truncated("before its first line, or empty")
-	case r.plan != nil && !r.ended:
-		return r.truncated("after " + withCommas(r.messages) + " of " + count(r.messages+r.plan.left(), "message"))
-	}
-	return nil
-}
-
-func (r *exportReader) truncated(where string) error {
-	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errTruncated, where)
-}
-
-// decode returns the message of a line; nil for a marker or a blank line.
-func (r *exportReader) decode(line []byte) (*inputMessage, error) {
-	line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte("\ufeff")))
-	if len(line) == 0 {
-		return nil, nil
-	}
-	var l struct {
-		exportMarker
-		messageLine
-	}
-	switch err := decodeObject(line, &l); {
-	case err != nil:
-		return nil, err
-	case r.ended:
-		return nil, errors.New("the export has ended before this line; import one export at a time")
-	case l.exportMarker != exportMarker{} && (l.Payload != nil || l.Tombstone):
-		return nil, errors.New("the line has both a message and an export marker; put each on its own line")
-	case l.exportMarker != exportMarker{}:
-		return nil, r.mark(l.exportMarker)
-	}
-	m, err := l.message()
-	if err == nil && r.plan != nil {
-		err = r.plan.take(offsetRange{Partition: l.Partition, First: l.Offset, End: l.Offset + 1})
-	}
-	m.line = r.line
-	return &m, err
-}
-
-func (r *exportReader) mark(m exportMarker) error {
-	switch {
-	case m.Begin != nil && (r.plan != nil || r.messages > 0):
-		return errors.New("this line begins another export in the same input; import one export at a time")
-	case m.Begin != nil:
-		r.plan = m.Begin
-		return r.plan.check()
-	case r.plan == nil:
-		return errors.New("the beginning of this export is missing; " + hintEdited)
-	case m.Removed != nil:
-		return r.plan.take(*m.Removed)
-	case m.Extended != nil:
-		return r.plan.extend(*m.Extended)
-	case r.plan.left() > 0:
-		return fmt.Errorf("the export reaches its end marker, but lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
-	}
-	r.ended = true
-	return nil
-}
-
-const lineForm = `want a JSON object on each line, such as {"payload":{"text":"hello"}}`
-
-var errHalfLine = errors.New("the line ends within an object; " + lineForm + ": jq -c converts indented JSON to this form")
-
-// decodeObject decodes a line, and refuses input that encoding/json would silently drop or replace.
-func decodeObject(line []byte, v any) error {
-	if line[0] != '{' || bytes.HasPrefix(line, []byte("{\x00")) {
-		return errors.New(whyNoObject(string(line[:min(len(line), 2)])))
-	}
-	d := json.NewDecoder(bytes.NewReader(line))
-	d.DisallowUnknownFields()
-	err := d.Decode(v)
-	switch kind, wrongKind := errors.AsType[*json.UnmarshalTypeError](err); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errHalfLine
-	case wrongKind:
-		return fmt.Errorf("%q cannot be a JSON %.40s; %s", kind.Field[strings.LastIndexByte(kind.Field, '.')+1:], kind.Value, lineForm)
-	case err != nil:
-		return fmt.Errorf("%.200s; %s", strings.TrimPrefix(err.Error(), "json: "), lineForm)
-	case d.InputOffset() < int64(len(line)):
-		return errors.New("more follows the JSON object on the same line; " + lineForm)
-	case !utf8.Valid(line):
-		return errors.New("the text is not UTF-8: convert the input to UTF-8")
-	}
-	return nil
-}
-
-// whyNoObject guesses from its first bytes what a line is, if not a JSON object.
-func whyNoObject(first string) string {
-	switch {
-	case first == "\xff\xfe" || first == "\xfe\xff" || first == "{\x00" || first == "\x00{":
-		return "the text is UTF-16, as > of Windows PowerShell writes it: save it as UTF-8, or give topic export a FILE"
-	case first == "\x1f\x8b":
-		return "the input is compressed: pipe it through gunzip"
-	case first[0] == '[':
-		return lineForm + ": jq -c '.[]' makes that of an array"
-	}
-	return lineForm + "; galgo message send takes lines of text"
 }

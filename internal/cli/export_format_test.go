@@ -1,18 +1,21 @@
 package cli
 
 import (
-	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"galgo"
+	"galgo/internal/cli/input"
+	"galgo/internal/messageline"
 )
 
 func readExport(text string) (all []fingerprint, err error) {
-	err = newExportReader("input", strings.NewReader(text)).each(func(m inputMessage) error {
+	err = newExportReader(strings.NewReader(text), input.Options{Name: "input"}).each(func(m inputMessage) error {
 		all = append(all, fingerprintOf(m.Message))
 		return nil
 	})
@@ -21,10 +24,8 @@ func readExport(text string) (all []fingerprint, err error) {
 
 func TestTruncatedExportIsDetected(t *testing.T) {
 	whole := strings.TrimSpace(readFile(t, "testdata/export-1.ndjson"))
-	in := bufio.NewReaderSize(nil, sendBatchBytes) // one for all
 	for n := range len(whole) {
-		in.Reset(strings.NewReader(whole[:n]))
-		if err := newExportReader("input", in).each(func(inputMessage) error { return nil }); !errors.Is(err, errTruncated) {
+		if _, err := readExport(whole[:n]); !errors.Is(err, errTruncated) {
 			t.Fatalf("the first %d bytes: %v", n, err)
 		}
 	}
@@ -34,7 +35,7 @@ func TestInputsAsPeopleSaveThem(t *testing.T) {
 	whole := readFile(t, "testdata/export-1.ndjson")
 	want, err := readExport(whole)
 	noError(t, err)
-	for _, same := range []string{"\ufeff" + whole, strings.ReplaceAll(whole, "\n", " \r\n\r\n"), strings.TrimSpace(whole), strings.ReplaceAll(whole, `Z"`, `+0000"`)} {
+	for _, same := range []string{"\ufeff" + whole, strings.ReplaceAll(whole, "\n", " \r\n\r\n"), strings.TrimSpace(whole), string(utf16LE(whole)), "[" + strings.ReplaceAll(strings.TrimSpace(whole), "\n", ",\n") + "]", strings.ReplaceAll(whole, `Z"`, `+0000"`)} {
 		if got, err := readExport(same); err != nil || !slices.Equal(got, want) {
 			t.Errorf("%.40q: %d messages, %v", same, len(got), err)
 		}
@@ -47,19 +48,18 @@ func TestInputsAsPeopleSaveThem(t *testing.T) {
 		{without(len(lines) - 2), "lacks 1 message"},
 		{whole + whole, "one export at a time"},
 		{`{"galgo_export":{"version":2}}`, "version 2"},
-		{"\xff\xfe{\x00", "UTF-16"},
+		{`{"galgo_export_later":1}`, "later release"},
 		{"\x1f\x8b", "gunzip"},
-		{"[{}]", "array"},
-		{"{\n}", "indented"},
-		{"{}", `want "payload"`},
-		{`{"payload":"a"}`, `"payload" cannot be a JSON string`},
-		{`{"payload":{},"header":[]}`, `unknown field "header"`},
-		{`{"payload":{}}{"payload":{}}`, "more follows"},
+		{"{}", "exactly one of"},
+		{`{"id":1,"name":"x"}`, "galgo produce"},
+		{`{"payload":"a"}`, `"payload": is a JSON string`},
+		{`{"payload":{},"header":[]}`, `"header": a message has no such member`},
+		{`{"key":"k","text":"","headers_base64":"AQ=="}`, "not a list"},
 		{"{\"payload\":{\"text\":\"\xfc\"}}", "not UTF-8"},
-		{`{"payload":{"text":"ab"},"length":1}`, `"length" is 1`},
-		{`{"payload":{},"id":"12"}`, "32 hexadecimal digits"},
+		{`{"payload":{"text":"ab"},"length":1}`, `"length": is 1`},
+		{`{"payload":{},"id":"1x"}`, "32 hexadecimal digits"},
 		{`{"payload":{},"origin_timestamp":"01/02/2026"}`, "with its zone"},
-		{`{"payload":{},"headers":[{"key":"k","kind":"uint128","value":"-1"}]}`, "not a value of kind uint128"},
+		{`{"payload":{},"headers":[{"key":"k","kind":"uint128","value":"-1"}]}`, "not a valid uint128"},
 	} {
 		if _, err := readExport(tc[0]); err == nil || !strings.Contains(err.Error(), tc[1]) {
 			t.Errorf("%.60q: %v, want %q", tc[0], err, tc[1])
@@ -67,18 +67,32 @@ func TestInputsAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-// Any message comes back from its line, and no input makes the reader panic.
+func utf16LE(s string) []byte {
+	b := []byte{0xff, 0xfe}
+	for _, u := range utf16.Encode([]rune(s)) {
+		b = append(b, byte(u), byte(u>>8))
+	}
+	return b
+}
+
+// Any message comes back from an export as the same record, and no input makes the reader panic.
 func FuzzMessageLine(f *testing.F) {
+	exported := func(m galgo.Message) []byte {
+		var e messageEncoder
+		e.decode(0, &m)
+		line, _ := json.Marshal(e.exported(&m))
+		return line
+	}
 	for _, m := range append(printableMessages(), oddMessages()...) {
-		line, _ := json.Marshal(messageLineOf(0, m))
-		f.Add(line, m.UserHeaders, m.Timestamp)
+		f.Add(exported(m), m.UserHeaders, m.Timestamp)
 	}
 	f.Fuzz(func(t *testing.T, payload, headers []byte, origin uint64) {
 		_, _ = readExport(string(payload))
 		m := galgo.Message{Payload: payload, UserHeaders: headers, Timestamp: origin}
-		line, err := json.Marshal(messageLineOf(0, m))
-		noError(t, err)
-		if got, err := readExport(string(line)); err != nil || got[0] != fingerprintOf(m) {
+		line := exported(m)
+		got, err := new(messageline.Reader).Read(line)
+		sameBytes := fingerprintOf(got.Message) == fingerprintOf(m)
+		if err != nil || !sameBytes && (!bytes.Contains(headers, []byte("galgo.")) || !bytes.Equal(exported(got.Message), line)) {
 			t.Fatalf("%s is read as another message: %v", line, err)
 		}
 	})

@@ -126,7 +126,7 @@ func oddMessages() []galgo.Message {
 		{Timestamp: someTime * 1000, UserHeaders: fields(galgo.Uint8Value(7), key)},
 		{Timestamp: math.MaxUint64, UserHeaders: fields(key, galgo.StringValue("\xff"))},
 		{UserHeaders: fields(key, galgo.Float32Value(math.Float32frombits(0x7fc00123)))},
-		{UserHeaders: fields(galgo.StringValue(undecodableKey), galgo.RawValue([]byte{1}))},
+		{UserHeaders: fields(galgo.StringValue("(undecodable)"), galgo.RawValue([]byte{1}))},
 	}
 }
 

@@ -12,22 +12,25 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/input"
 )
 
 type importFlags struct {
 	resume, append bool
 	from           []uint
 	partition      int64
+	encoding       input.Encoding
 }
 
 func topicImportCommand() *command {
 	var f importFlags
 	return &command{
 		use: "import STREAM TOPIC [FILE]", short: "Send the messages of an export to a topic",
-		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, or
-what message poll and tail print with --output json. They keep their partition (0 if
-a line has none), order, id, origin time, payload and headers. A FILE is checked
-before anything is sent. The topic must exist, and be empty unless --append is given.
+		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, an
+export of the console, or what consume, message poll and tail print with --output
+json. They keep their partition, order, id, origin time, key, payload and headers.
+A FILE is checked before anything is sent.
+The topic must exist, and be empty unless --append is given.
 
 After any interruption, run it again with --resume and the same input. It reads
 what the topic has, and sends the rest.`,
@@ -39,6 +42,7 @@ what the topic has, and sends the rest.`,
 			fs.BoolVar(&f.append, "append", false, "append all messages to those that the topic has")
 			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
 			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
+			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
 		},
 		run: f.run,
 	}
@@ -76,6 +80,7 @@ type importer struct {
 	*importFlags
 	e          *env
 	topic      partitionRef
+	keyHash    galgo.KeyHash
 	partitions []importedPartition
 	resumeWith string // the flags that resume this import
 	held       int    // bytes buffered since the last sendAll
@@ -97,6 +102,11 @@ func (m *importer) open(ctx context.Context) error {
 	if m.from != nil && len(m.from) != len(has.Partitions) {
 		return usagef("--from-offsets has %s, and the topic %s: give one offset per partition", count(uint64(len(m.from)), "offset"), count(uint64(len(has.Partitions)), "partition"))
 	}
+	ref, err := m.topic.client.FindTopicIn(ctx, m.topic.stream, m.topic.topic)
+	if err != nil {
+		return err
+	}
+	m.keyHash = ref.KeyHash
 	var begins []string
 	for i, r := range has.Partitions {
 		stored := storedMessages{partitionRef: m.topic.withPartition(r.Partition), end: r.End, shared: m.from != nil}
@@ -135,7 +145,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 	case info.IsDir():
 		return usagef("FILE %s is a directory", name)
 	case info.Mode().IsRegular():
-		r, checked := newExportReader(name, f), progressLines{e: m.e, verb: "Checking"}
+		r, checked := newExportReader(f, input.Options{Name: name, Encoding: m.encoding}), progressLines{e: m.e, verb: "Checking"}
 		err := r.each(func(message inputMessage) error {
 			if r.messages%sendBatchMessages == 0 {
 				checked.add(sendBatchMessages)
@@ -160,16 +170,26 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	}
 	in := interruptible(ctx, from)
 	defer in.Close()
-	r := newExportReader(name, in)
+	r := newExportReader(in, input.Options{Name: name, Encoding: m.encoding, Note: func(s string) { m.e.say("%s", s) }})
+	sendFailed := false
 	err := r.each(func(message inputMessage) error {
 		if r.plan != nil && r.messages == 1 && m.progress.total == 0 {
 			m.progress.total = 1 + r.plan.left()
 		}
-		if err := m.add(ctx, message); err != nil || m.held < importHeldMax && r.in.Buffered() > 0 {
+		p, err := m.partitionOf(message)
+		if err != nil {
 			return err
 		}
-		return m.sendAll(ctx) // the next line may take long to arrive, as from galgo tail
+		if err = m.add(ctx, p, message); err == nil && (m.held >= importHeldMax || !r.in.Buffered()) {
+			err = m.sendAll(ctx) // the next line may take long to arrive, as from galgo tail
+		}
+		sendFailed = err != nil
+		return err
 	})
+	completion := m.resumeWith + " completes the import"
+	if err != nil && !sendFailed && ctx.Err() == nil {
+		completion = "once that is corrected, " + completion
+	}
 	if err == nil {
 		err = m.sendAll(ctx)
 	}
@@ -180,7 +200,7 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	if _, final := errors.AsType[*hinted](err); final {
 		return fmt.Errorf("%w\nthis run has imported %s", err, count(sent, "message"))
 	} else if err != nil {
-		return fmt.Errorf("%w\nthis run has imported %s for certain; %s completes the import", err, count(sent, "message"), m.resumeWith)
+		return fmt.Errorf("%w\nthis run has imported %s for certain; %s", err, count(sent, "message"), completion)
 	}
 	return m.e.print(struct {
 		Imported uint64 `json:"messages_imported"`
@@ -188,22 +208,25 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	}{sent, m.passed}, table{{"Imported", "Already There"}, {numberCell(sent), numberCell(m.passed)}})
 }
 
+// partitionOf returns the partition of a message, or the reason why the topic cannot take it.
 func (m *importer) partitionOf(message inputMessage) (*importedPartition, error) {
-	id := message.partition
-	if m.partition >= 0 {
-		id = uint32(m.partition)
+	if err := checkMessageSize(message.Message); err != nil {
+		return nil, fmt.Errorf("line %d: %w", message.number, err)
 	}
-	if n := uint32(len(m.partitions)); id >= n {
-		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, and --partition sends all messages to one partition", message.line, m.topic.withPartition(id).noPartition(n))
+	id, n := message.Partition, uint32(len(m.partitions))
+	switch {
+	case m.partition >= 0:
+		id = uint32(m.partition)
+	case !message.HasPartition && message.Key != nil && !message.Printed && n > 0: // In the older form, no partition has always meant 0.
+		id = m.keyHash.Partition(message.Key, n)
+	}
+	if id >= n {
+		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, and --partition sends all messages to one partition", message.number, m.topic.withPartition(id).noPartition(n))
 	}
 	return &m.partitions[id], nil
 }
 
-func (m *importer) add(ctx context.Context, message inputMessage) error {
-	p, err := m.partitionOf(message)
-	if err != nil {
-		return err
-	}
+func (m *importer) add(ctx context.Context, p *importedPartition, message inputMessage) error {
 	switch there, err := p.stored.pass(ctx, message); {
 	case err != nil:
 		return err

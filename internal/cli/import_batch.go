@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
 )
 
 // importedPartition is a target partition of an import, and its pending batch.
@@ -25,16 +24,12 @@ type importedPartition struct {
 
 // complete fills in the id and the origin timestamp of a message if its input line has none.
 func (m *inputMessage) complete() {
-	if !m.hasID {
+	if !m.HasID {
 		rand.Read(m.ID[:]) // never fails
 	}
-	if !m.hasOrigin {
+	if !m.HasTime {
 		m.Timestamp = uint64(time.Now().UnixMicro())
 	}
-}
-
-func sizeInBatch(m galgo.Message) int {
-	return batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
 }
 
 // fits reports whether a message fits into the batch, whose timestamp deltas have 32 bits.
@@ -59,7 +54,7 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	}
 	placement, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
 	if err != nil {
-		return fmt.Errorf("messages from line %d on: %w", p.first.line, err)
+		return fmt.Errorf("messages from line %d on: %w", p.first.number, err)
 	}
 	done.add(len(p.batch))
 	if err := p.checkBaseOffset(ctx, placement.BaseOffset); err != nil {
@@ -84,7 +79,7 @@ func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) er
 	twice, err := between.pass(ctx, p.first)
 	if twice {
 		return withHint(fmt.Errorf("partition %d has the message of line %d twice, at offsets %d and %d: another import of this input has sent it meanwhile",
-			p.partition, p.first.line, between.next-1, base), hintNewTopic)
+			p.partition, p.first.number, between.next-1, base), hintNewTopic)
 	}
 	return err
 }

@@ -65,15 +65,15 @@ func fingerprintOf(m galgo.Message) fingerprint {
 
 // identified reports whether the message has an id that distinguishes it from those of other
 // producers.
-func (m *inputMessage) identified() bool { return m.hasID && m.ID != galgo.MessageID{} }
+func (m *inputMessage) identified() bool { return m.HasID && m.ID != galgo.MessageID{} }
 
 // is reports whether m matches a stored message, ignoring the fields that its line omits.
 func (m *inputMessage) is(stored fingerprint) bool {
 	own := fingerprintOf(m.Message)
-	if !m.hasID {
+	if !m.HasID {
 		own.id = stored.id
 	}
-	if !m.hasOrigin {
+	if !m.HasTime {
 		own.origin = stored.origin
 	}
 	return own == stored
@@ -146,7 +146,7 @@ func (s *storedMessages) differs(m inputMessage) error {
 	} else if s.shared {
 		hint = "The stored message and the line have the same id: the input has changed. " + hintNewTopic
 	}
-	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.line), hint)
+	return withHint(fmt.Errorf("cannot determine what was already imported: offset %d of partition %d is not the message of line %d", s.next-1, s.partition, m.number), hint)
 }
 
 func (s *storedMessages) readAhead(ctx context.Context) error {

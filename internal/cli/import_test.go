@@ -85,7 +85,7 @@ func (x *copying) awaitImported(n int) {
 func TestImportTakesPollAndTail(t *testing.T) {
 	x := newCopying(t)
 	x.fill(1, printableMessages()...)
-	x.pipe(x.must("message poll s from 1 --first -m 10 -o json").stdout, "topic import s to --partition 1", ExitOK, "")
+	x.pipe(x.must("message poll s from 1 --first -m 10 -o json").stdout, "topic import s to", ExitOK, "")
 	x.wantCopy()
 	x.anew()
 	in, out := io.Pipe()

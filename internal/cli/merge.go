@@ -26,13 +26,12 @@ type mergedPartition struct {
 
 // open finds the partitions and where to begin in each.
 func (m *merger) open(ctx context.Context, begin func(partitionRef) (galgo.PollingStrategy, error)) error {
-	d, err := m.client.Topic(ctx, m.stream, m.topic)
+	topic, err := m.client.FindTopicIn(ctx, m.stream, m.topic)
 	if err != nil {
 		return err
 	}
-	for _, partition := range d.Partitions {
-		p := m.partitionRef
-		p.partition = partition.ID
+	for partition := range topic.Partitions {
+		p := m.withPartition(partition)
 		from, err := begin(p)
 		if err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"galgo"
 	"galgo/internal/cli/escape"
@@ -84,17 +83,4 @@ func limitOf(size uint64) string {
 		return "unlimited"
 	}
 	return strconv.FormatUint(size, 10)
-}
-
-// text is a payload in JSON: a string if it is UTF-8, and base64 if not.
-type text struct {
-	Text   string `json:"text,omitempty"`
-	Base64 []byte `json:"base64,omitempty"`
-}
-
-func textOf(b []byte) text {
-	if utf8.Valid(b) {
-		return text{Text: string(b)}
-	}
-	return text{Base64: b}
 }

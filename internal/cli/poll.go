@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"os"
@@ -12,8 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/record"
-	"galgo/internal/when"
+	"galgo/internal/messageline"
 )
 
 type pollFlags struct {
@@ -24,6 +22,7 @@ type pollFlags struct {
 	consumer, group   string
 	headers           bool
 	file              string
+	encoder           messageEncoder
 }
 
 func messagePollCommand() *command {
@@ -58,12 +57,16 @@ required only without --group.`,
 			fs.StringVarP(&f.group, "group", "g", "", "poll as a member of this consumer group, a number or a name")
 			fs.BoolVarP(&f.headers, "show-headers", "s", false, "print user headers, a column each")
 			fs.StringVar(&f.file, "output-file", "", "write the payloads here, back to back, instead of printing")
+			f.encoder.register(fs)
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return messagePoll(ctx, e, &f, args) },
 	}
 }
 
 func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error {
+	if f.encoder.v1 {
+		e.globals.output = outputJSON
+	}
 	r := client.PollRequest{Count: f.count}
 	var err error
 	if r.Stream, r.Topic, err = parseStreamTopic(args); err != nil {
@@ -129,7 +132,7 @@ func (f *pollFlags) write(e *env, batches []*client.Batch) error {
 	if f.file != "" {
 		return writePayloads(f.file, batches)
 	}
-	return printMessages(e, batches, f.headers)
+	return f.print(e, batches)
 }
 
 // who returns the consumer or the group that polls.
@@ -148,12 +151,12 @@ func (f *pollFlags) who(partition bool) (galgo.Consumer, error) {
 	return galgo.Consumer{Kind: galgo.ConsumerGroup, ID: id}, err
 }
 
-// messagesOf yields the messages of all batches.
-func messagesOf(batches []*client.Batch) iter.Seq[galgo.Message] {
-	return func(yield func(galgo.Message) bool) {
+// messagesOf yields the messages of all batches, each with its partition.
+func messagesOf(batches []*client.Batch) iter.Seq2[uint32, galgo.Message] {
+	return func(yield func(uint32, galgo.Message) bool) {
 		for _, b := range batches {
 			for m := range b.Messages() {
-				if !yield(m) {
+				if !yield(b.PartitionID, m) {
 					return
 				}
 			}
@@ -197,7 +200,7 @@ func writePayloads(name string, batches []*client.Batch) error {
 	if err != nil {
 		return err
 	}
-	for m := range messagesOf(batches) {
+	for _, m := range messagesOf(batches) {
 		if _, err := out.Write(m.Payload); err != nil {
 			out.Close()
 			return err
@@ -206,99 +209,41 @@ func writePayloads(name string, batches []*client.Batch) error {
 	return out.Close()
 }
 
-// polled is a message as it is printed.
-type polled struct {
-	Offset    uint64   `json:"offset"`
-	Timestamp string   `json:"timestamp"`
-	Origin    string   `json:"origin_timestamp"`
-	ID        string   `json:"id"`
-	Length    int      `json:"length"`
-	Payload   text     `json:"payload"`
-	Headers   []header `json:"headers,omitempty"`
-	Key       *text    `json:"key,omitempty"`
-	Tombstone bool     `json:"tombstone,omitempty"`
-}
-
-type header struct {
-	Key   string `json:"key"`
-	Kind  string `json:"kind"`
-	Value string `json:"value"`
-}
-
-// undecodableKey is the key of the pseudo-header that shows header bytes which cannot be decoded.
-const undecodableKey = "(undecodable)"
-
-func polledOf(m galgo.Message) polled {
-	p := polled{
-		Offset: m.Offset, Timestamp: when.Timestamp(m.ServerTimestamp), Origin: when.Timestamp(m.Timestamp),
-		ID: idText(m.ID), Length: len(m.Payload), Payload: textOf(m.Payload), Tombstone: client.IsTombstone(m),
-	}
-	if others, key := record.CutKey(m.UserHeaders); key != nil {
-		m.UserHeaders, p.Key = others, new(textOf(key))
-	}
-	headers, err := client.Headers(m)
-	if err != nil { // the producer has not encoded them as headers
-		p.Headers = []header{{undecodableKey, "raw", fmt.Sprintf("%x", m.UserHeaders)}}
-		return p
-	}
-	for _, h := range headers {
-		p.Headers = append(p.Headers, header{h.Key.String(), h.Value.Kind.String(), h.Value.String()})
-	}
-	return p
-}
-
-// idText formats a message id in hexadecimal, as the number that the protocol defines.
-func idText(id galgo.MessageID) string {
-	return fmt.Sprintf("%016x%016x", binary.LittleEndian.Uint64(id[8:]), binary.LittleEndian.Uint64(id[:8]))
-}
-
-func printMessages(e *env, batches []*client.Batch, withHeaders bool) error {
+func (f *pollFlags) print(e *env, batches []*client.Batch) error {
 	if e.globals.output == outputJSON {
-		for m := range messagesOf(batches) {
-			if err := e.printJSON(polledOf(m)); err != nil {
+		for partition, m := range messagesOf(batches) {
+			f.encoder.decode(partition, &m)
+			if err := e.printJSON(f.encoder.printed(&m)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	var all []polled
-	for m := range messagesOf(batches) {
-		p := polledOf(m)
-		if p.Payload.Base64 != nil {
-			p.Payload.Text = string(m.Payload) // the table quotes it
-		}
-		if p.Tombstone && e.humanized() {
+	var all []messageline.Printed
+	keys := map[int]string{} // by index in all
+	for partition, m := range messagesOf(batches) {
+		r := f.encoder.decode(partition, &m)
+		p := messageline.PrintedOf(r, &m)
+		p.Payload.Text = string(r.Value) // The table quotes what is not text.
+		if r.Tombstone && e.humanized() {
 			p.Payload.Text = "(tombstone)"
+		}
+		if r.Key != nil {
+			keys[len(all)] = string(r.Key)
 		}
 		all = append(all, p)
 	}
-	t := messageTable(all, withHeaders)
-	if e.humanized() { // piped output keeps its columns, for scripts
-		addKeys(t, all)
+	t := messageTable(all, f.headers)
+	if e.humanized() && len(keys) > 0 { // Piped output keeps its columns, for scripts.
+		t[0] = append(t[0], "Key")
+		for i := range all {
+			t[i+1] = append(t[i+1], keys[i])
+		}
 	}
 	return e.print(nil, t)
 }
 
-// addKeys adds a column if any message has a key.
-func addKeys(t table, all []polled) {
-	if !slices.ContainsFunc(all, func(p polled) bool { return p.Key != nil }) {
-		return
-	}
-	t[0] = append(t[0], "Key")
-	for i, p := range all {
-		t[i+1] = append(t[i+1], string(p.Key.bytes()))
-	}
-}
-
-// bytes returns nil only if t is nil.
-func (t *text) bytes() []byte {
-	if t == nil {
-		return nil
-	}
-	return append([]byte(t.Text), t.Base64...)
-}
-
-func messageTable(all []polled, withHeaders bool) table {
+func messageTable(all []messageline.Printed, withHeaders bool) table {
 	var keys []string
 	if withHeaders {
 		for _, p := range all {
@@ -316,18 +261,23 @@ func messageTable(all []polled, withHeaders bool) table {
 	for _, p := range all {
 		row := []any{p.Offset, p.Timestamp, p.ID, sizeCell(uint64(p.Length)), p.Payload.Text}
 		for _, key := range keys {
-			row = append(row, p.header(key))
+			row = append(row, headerCell(p.Headers, key))
 		}
 		t.add(row...)
 	}
 	return t
 }
 
-func (p *polled) header(key string) string {
+// headerCell joins the values of the headers that have a key.
+func headerCell(headers []messageline.PrintedHeader, key string) string {
 	var values []string
-	for _, h := range p.Headers {
-		if h.Key == key {
-			values = append(values, h.Value)
+	for _, h := range headers {
+		switch {
+		case h.Key != key:
+		case h.Value == nil:
+			values = append(values, "(null)")
+		default:
+			values = append(values, *h.Value)
 		}
 	}
 	return strings.Join(values, ", ")

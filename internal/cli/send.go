@@ -1,24 +1,25 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
-	"os"
+	"strings"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/input"
+	"galgo/internal/messageline"
 	"galgo/internal/record"
 )
 
-// Limits of a batch and of a message.
+// Limits of a batch.
 const (
 	sendBatchMessages = 1000
 	sendBatchBytes    = 1 << 20
-	sendInputMax      = 32 << 20 // one line, or one input file
 )
 
 type sendFlags struct {
@@ -27,6 +28,7 @@ type sendFlags struct {
 	headers   []string
 	file      string
 	tombstone bool
+	encoding  input.Encoding
 }
 
 func messageSendCommand() *command {
@@ -34,25 +36,29 @@ func messageSendCommand() *command {
 	return &command{
 		use: "send STREAM TOPIC [MESSAGE...]", aliases: []string{"s"}, short: "Send messages",
 		long: `Send messages: those of the command line, or the content of a file as one
-message, or without either the lines of stdin. Without a partition or a key the
-batches go to the partitions in turn. Prints where the messages were stored.
+message, or the lines of stdin if there is neither or the only MESSAGE is -.
+Without a partition or a key the batches go to the partitions in turn. Prints
+where the messages were stored. galgo produce also takes a key for each line.
 
 Every line of stdin is a message; a blank line has an empty payload. The line
-ending, LF or CRLF, is not part of the message.
+ending and a byte order mark are not part of the message, and UTF-16 is converted
+to UTF-8. --encoding binary keeps every byte but LF.
 
 --tombstone deletes a key from a compacted topic. It must go to the partition
-that has the key. Kafka's clients hash keys differently, so for their messages
-give --partition-id too.`,
+that has the key. Unless the topic has key_hash=kafka, Kafka's clients hash keys
+differently, so for their messages give --partition-id too.`,
 		example:          "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1\n  galgo message send orders customers --message-key ada --tombstone",
 		args:             atLeast(2),
 		connects:         true,
 		legacyShorthands: map[string]string{"p": "partition-id"},
 		flags: func(fs *flagSet) {
 			fs.Int64Var(&f.partition, "partition-id", -1, "partition to send to")
-			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message; without --partition-id its hash picks the partition")
+			fs.StringVarP(&f.key, "message-key", "m", "", "key of every message, also as --key; without --partition-id its hash picks the partition")
 			fs.BoolVar(&f.tombstone, "tombstone", false, "send one tombstone for --message-key, instead of messages")
-			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY:KIND:VALUE, a user header of every message (repeat)")
+			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
+			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
+			aliasFlags(fs, map[string]string{"key": "message-key", "header": "headers", "partition": "partition-id"})
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return messageSend(ctx, e, &f, args) },
 	}
@@ -94,18 +100,17 @@ func (f *sendFlags) partitioning() (galgo.Partitioning, error) {
 }
 
 func (f *sendFlags) encodeHeaders() ([]byte, error) {
-	var headers []galgo.Header
+	var w record.Writer
 	for _, s := range f.headers {
 		h, err := parseHeader(s)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			err = h.Store(&w)
 		}
-		headers = append(headers, h)
+		if err != nil {
+			return nil, usagef("header %.100q: %v", s, err)
+		}
 	}
-	encoded, err := client.EncodeHeaders(headers...)
-	if err != nil {
-		return nil, usagef("--headers: %v", err)
-	}
+	encoded := w.Bytes
 	switch {
 	case f.tombstone && f.key == "":
 		return nil, usagef("--tombstone needs --message-key")
@@ -117,81 +122,23 @@ func (f *sendFlags) encodeHeaders() ([]byte, error) {
 	return encoded, nil
 }
 
-// source returns the payloads to send: of the file, the arguments or stdin.
-func (f *sendFlags) source(e *env, args []string) (*payloads, error) {
+// parseHeader reads KEY:KIND:VALUE, or else a form with an equals sign. The first goes first, because its key may have one.
+func parseHeader(s string) (messageline.Header, error) {
+	name, rest, _ := strings.Cut(s, ":")
+	kindName, value, ok := strings.Cut(rest, ":")
+	kind, err := messageline.ParseKind([]byte(kindName))
 	switch {
-	case f.tombstone && (f.file != "" || len(args) > 0):
-		return nil, usagef("a tombstone has no payload: leave out the messages and --input-file")
-	case f.tombstone:
-		return &payloads{fixed: [][]byte{nil}}, nil
-	case f.file != "" && len(args) > 0:
-		return nil, usagef("--input-file and messages exclude each other")
-	case f.file != "":
-		b, err := readFileMax(f.file, sendInputMax)
-		return &payloads{fixed: [][]byte{b}}, err
-	case len(args) > 0:
-		p := &payloads{}
-		for _, a := range args {
-			p.fixed = append(p.fixed, []byte(a))
+	case ok && name != "" && err == nil:
+		if kind == galgo.KindRaw { // This form has the bytes themselves.
+			value = hex.EncodeToString([]byte(value))
 		}
-		return p, nil
+		return messageline.Header{Name: []byte(name), Value: []byte(value), NameKind: galgo.KindString, Kind: kind}, nil
+	case strings.Contains(s, "="):
+		return messageline.ParseHeader(s)
+	case ok && name != "":
+		return messageline.Header{}, err
 	}
-	if isTerminal(e.program.Stdin) {
-		e.say("Type messages, one per line; end with Ctrl-D.")
-	}
-	return &payloads{lines: bufio.NewReaderSize(e.program.Stdin, 64<<10)}, nil
-}
-
-func readFileMax(name string, limit int64) ([]byte, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit+1))
-	if err == nil && int64(len(b)) > limit {
-		err = fmt.Errorf("%s is larger than %s, the most for one message", name, humanLimit(uint64(limit)))
-	}
-	return b, err
-}
-
-// payloads has the payloads to send: those in fixed, or the lines of a reader.
-type payloads struct {
-	fixed [][]byte
-	lines *bufio.Reader
-}
-
-// next returns the next payload, or io.EOF at the end.
-func (p *payloads) next() ([]byte, error) {
-	if p.lines == nil {
-		if len(p.fixed) == 0 {
-			return nil, io.EOF
-		}
-		first := p.fixed[0]
-		p.fixed = p.fixed[1:]
-		return first, nil
-	}
-	return p.line()
-}
-
-func (p *payloads) line() ([]byte, error) {
-	line, err := readLine(p.lines, sendInputMax)
-	switch {
-	case err == io.EOF && len(line) > 0:
-		return line, nil
-	case err != nil:
-		return nil, err
-	}
-	return bytes.TrimSuffix(line[:len(line)-1], []byte("\r")), nil
-}
-
-// more reports whether next would return without blocking. If not, the caller first sends its
-// partial batch.
-func (p *payloads) more() bool {
-	if p.lines == nil {
-		return len(p.fixed) > 0
-	}
-	return p.lines.Buffered() > 0
+	return messageline.Header{}, errors.New("want KEY=VALUE, or KEY:KIND:VALUE such as n:uint32:7")
 }
 
 // sender sends one batch after the other, so that the messages keep their order.
@@ -215,18 +162,23 @@ type sentRange struct {
 	Count     int    `json:"messages"`
 }
 
-func (s *sender) run(ctx context.Context, source *payloads) error {
+func (s *sender) run(ctx context.Context, source payloads) error {
 	for {
-		payload, err := source.next()
+		payload, err := source.Next()
 		if err == io.EOF {
 			return s.send(ctx)
 		}
-		if err != nil {
+		m := galgo.Message{Payload: bytes.Clone(payload), UserHeaders: s.headers}
+		if err = cmp.Or(err, checkMessageSize(m)); err != nil {
 			return errors.Join(err, s.send(ctx))
 		}
-		s.batch = append(s.batch, galgo.Message{Payload: payload, UserHeaders: s.headers})
-		s.bytes += len(payload) + len(s.headers)
-		if len(s.batch) >= sendBatchMessages || s.bytes >= sendBatchBytes || !source.more() {
+		if s.bytes+sizeInBatch(m) > messageMax {
+			if err := s.send(ctx); err != nil {
+				return err
+			}
+		}
+		s.batch, s.bytes = append(s.batch, m), s.bytes+sizeInBatch(m)
+		if len(s.batch) >= sendBatchMessages || s.bytes >= sendBatchBytes || !source.Buffered() {
 			if err := s.send(ctx); err != nil {
 				return err
 			}

@@ -2,9 +2,7 @@ package cli
 
 import (
 	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -12,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/search"
 	"galgo/internal/when"
 )
 
@@ -24,9 +23,10 @@ const (
 )
 
 type tailFlags struct {
-	since string
-	last  uint32
-	grep  string
+	since   string
+	last    uint32
+	search  searchFlags
+	encoder messageEncoder
 }
 
 func tailCommand() *command {
@@ -36,7 +36,8 @@ func tailCommand() *command {
 		long: `Print the new messages of all partitions of a topic as they arrive, until it is
 interrupted. Existing messages are merged in timestamp order. It
 stores no offsets and joins no group, so it does not affect other consumers. With
---output json each message is one line.`,
+--output json each message is one line. --grep, --field, --header and --key select
+among the messages that --since or --lines has chosen.`,
 		example:  "  galgo tail orders events -n 10\n  galgo tail orders events --since 1h --grep error",
 		args:     exactly(2),
 		connects: true,
@@ -44,7 +45,8 @@ stores no offsets and joins no group, so it does not affect other consumers. Wit
 			fs.StringVar(&f.since, "since", "", "begin with the messages stored then or later; times as for message poll")
 			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with the last N messages")
 			acceptCommas(fs, "lines")
-			fs.StringVar(&f.grep, "grep", "", "print only messages whose payload has this text")
+			f.search.register(fs)
+			f.encoder.register(fs)
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return tail(ctx, e, &f, args) },
 	}
@@ -63,13 +65,16 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 			return err
 		}
 	}
+	out := &tailPrinter{humanized: e.humanized(), json: e.globals.output == outputJSON || f.encoder.v1, encoder: f.encoder, out: bufio.NewWriter(e.program.Stdout)}
+	if out.filter, err = f.search.filter(); err != nil {
+		return err
+	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		return f.follow(ctx, e, partitionRef{client: c, stream: stream, topic: topic}, since) // without a deadline
+		return f.follow(ctx, e, partitionRef{client: c, stream: stream, topic: topic}, since, out) // without a deadline
 	})
 }
 
-func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64) (err error) {
-	out := &tailPrinter{humanized: e.humanized(), json: e.globals.output == outputJSON, grep: []byte(f.grep), out: bufio.NewWriter(e.program.Stdout)}
+func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64, out *tailPrinter) (err error) {
 	m := merger{partitionRef: topic}
 	switch {
 	case f.since != "":
@@ -93,28 +98,26 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 type tailPrinter struct {
 	json      bool
 	humanized bool
-	grep      []byte
+	filter    *search.Filter
+	matcher   search.Matcher
+	encoder   messageEncoder
 	out       *bufio.Writer
 }
 
 func (p *tailPrinter) print(m tailed) error {
-	if !bytes.Contains(m.Payload, p.grep) {
+	r := p.encoder.decode(m.partition, &m.Message)
+	if !p.matcher.Matches(p.filter, r, nil) {
 		return nil
 	}
-	if !p.json {
-		shown := string(m.Payload)
-		if p.humanized && client.IsTombstone(m.Message) {
-			shown = fmt.Sprintf("(tombstone of %s)", client.Key(m.Message))
-		}
-		_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(shown))
-		return err
+	if p.json {
+		return newLineEncoder(escape.JSON(p.out)).Encode(p.encoder.printed(&m.Message))
 	}
-	enc := json.NewEncoder(escape.JSON(p.out))
-	enc.SetEscapeHTML(false)
-	return enc.Encode(struct {
-		Partition uint32 `json:"partition_id"`
-		polled
-	}{m.partition, polledOf(m.Message)})
+	shown := string(r.Value)
+	if p.humanized && r.Tombstone {
+		shown = fmt.Sprintf("(tombstone of %s)", r.Key)
+	}
+	_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(shown))
+	return err
 }
 
 // tailed is a message and its partition.

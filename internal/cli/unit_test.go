@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"math"
 	"runtime"
 	"strings"
 	"testing"
@@ -12,17 +14,20 @@ import (
 func runtimeVersion() string { return runtime.Version() }
 
 func TestParseHeader(t *testing.T) {
+	k := galgo.StringValue("k")
 	for s, want := range map[string]galgo.Value{
-		"k:string:a:b": galgo.StringValue("a:b"), "k:int8:-1": galgo.Int8Value(-1), "k:uint64:7": galgo.Uint64Value(7),
-		"k:bool:true": galgo.BoolValue(true), "k:float64:1.5": galgo.Float64Value(1.5), "k:raw:x": galgo.RawValue([]byte("x")),
+		"k:string:a:b": galgo.StringValue("a:b"), "k:int8:-1": galgo.Int8Value(-1), "k:uint64:007": galgo.Uint64Value(7),
+		"k:bool:T": galgo.BoolValue(true), "k:float64:1.5": galgo.Float64Value(1.5), "k:raw:x": galgo.RawValue([]byte("x")),
+		"k:float64:NaN": galgo.Float64Value(math.NaN()), "k:float32:+Inf": galgo.Float32Value(float32(math.Inf(1))), "k:string:\xff": galgo.StringValue("\xff"),
+		"k=b": galgo.StringValue("b"), "k=http://a:80/?b=c": galgo.StringValue("http://a:80/?b=c"), "k:string:a=b": galgo.StringValue("a=b"), "k:uint8=1": galgo.Uint8Value(1),
 	} {
-		if h, err := parseHeader(s); err != nil || h.Value.Kind != want.Kind || string(h.Value.Data) != string(want.Data) || h.Key.String() != "k" {
-			t.Errorf("%s is %v, %v, want %v", s, h, err, want)
+		if got, err := (&sendFlags{headers: []string{s}}).encodeHeaders(); err != nil || !bytes.Equal(got, fields(k, want)) {
+			t.Errorf("%s is %x, %v, want %v", s, got, err, want)
 		}
 	}
-	for _, s := range []string{"", "k", "k:string", ":string:x", "k:int8:300", "k:nothing:1", "k:uint8:-1"} {
-		if h, err := parseHeader(s); err == nil {
-			t.Errorf("%q is %v, want an error", s, h)
+	for _, s := range []string{"", "k", "=v", "k:string", ":string:x", "k:int8:300", "k:nothing:1", "k:uint8:-1"} {
+		if got, err := (&sendFlags{headers: []string{s}}).encodeHeaders(); err == nil {
+			t.Errorf("%q is %x, want an error", s, got)
 		}
 	}
 }

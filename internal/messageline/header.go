@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"galgo"
@@ -60,6 +61,20 @@ func ParseKind(name []byte) (galgo.ValueKind, error) {
 		}
 	}
 	return 0, fmt.Errorf("there is no type %.60q, want string, raw, bool, int8 to int128, uint8 to uint128, float32 or float64", string(name))
+}
+
+// ParseHeader parses KEY=VALUE or KEY:TYPE=VALUE, the form of a header in a parameter or a flag.
+func ParseHeader(text string) (h Header, err error) {
+	name, value, ok := strings.Cut(text, "=")
+	if !ok || name == "" {
+		return h, errors.New("want KEY=VALUE or KEY:TYPE=VALUE")
+	}
+	h = Header{Name: []byte(name), Value: []byte(value), NameKind: galgo.KindString, Kind: galgo.KindString}
+	if at := strings.LastIndexByte(name, ':'); at >= 0 {
+		h.Kind, err = ParseKind(h.Name[at+1:])
+		h.Name = h.Name[:at]
+	}
+	return h, err
 }
 
 // Store adds the header to the user headers of a message.

@@ -3,6 +3,7 @@ package messageline
 import (
 	"encoding/hex"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"galgo"
@@ -11,12 +12,12 @@ import (
 	"galgo/internal/when"
 )
 
-// Printed is the older form of a line, for encoding/json. message poll and tail keep it, because scripts read their output.
+// Printed is the older form of a line, for encoding/json. message poll, tail and topic export keep it, because scripts read their output.
 type Printed struct {
 	Partition uint32          `json:"partition_id"`
 	Offset    uint64          `json:"offset"`
 	Timestamp string          `json:"timestamp"`
-	Origin    string          `json:"origin_timestamp"`
+	Origin    string          `json:"origin_timestamp,omitempty"`
 	ID        string          `json:"id"`
 	Length    int             `json:"length"`
 	Payload   PrintedBytes    `json:"payload"`
@@ -25,6 +26,8 @@ type Printed struct {
 	Key          any    `json:"key,omitempty"`
 	Tombstone    bool   `json:"tombstone,omitempty"`
 	OriginMicros string `json:"origin_timestamp_us,omitempty"` // for a time that Origin cannot hold
+	// StoredHeaders is only in exports. It replaces Headers, Key and Tombstone.
+	StoredHeaders []byte `json:"headers_base64,omitempty"`
 }
 
 // PrintedBytes has text if the bytes are UTF-8, and base64 if not.
@@ -33,9 +36,10 @@ type PrintedBytes struct {
 	Base64 []byte `json:"base64,omitempty"`
 }
 
-// PrintedHeader is a header of Printed. It does not keep the type of its key.
+// PrintedHeader is a header of Printed.
 type PrintedHeader struct {
 	Key      string  `json:"key"`
+	KeyType  string  `json:"key_type,omitempty"` // unless it is string
 	Kind     string  `json:"kind"`
 	Value    *string `json:"value"`
 	Verbatim bool    `json:"verbatim,omitempty"`
@@ -49,14 +53,10 @@ func PrintedOf(r *galgo.Record, m *galgo.Message) Printed {
 	id := m.ID
 	slices.Reverse(id[:]) // It is printed as the number that the protocol defines.
 	p := Printed{
-		Partition: r.Partition, Offset: r.Offset, Timestamp: when.Timestamp(m.ServerTimestamp), Origin: when.Timestamp(m.Timestamp),
+		Partition: r.Partition, Offset: r.Offset, Timestamp: when.Timestamp(m.ServerTimestamp),
 		ID: hex.EncodeToString(id[:]), Length: len(r.Value), Payload: printedBytesOf(r.Value), Tombstone: r.Tombstone,
 	}
-	if needsMicros(r.Time) {
-		p.OriginMicros = string(appendMicros(nil, r.Time))
-	} else if !r.Time.IsZero() {
-		p.Origin = string(appendDate(nil, r.Time))
-	}
+	p.setOrigin(r.Time)
 	if r.Key != nil {
 		p.Key = printedBytesOf(r.Key)
 	} else if r.Tombstone {
@@ -69,6 +69,33 @@ func PrintedOf(r *galgo.Record, m *galgo.Message) Printed {
 	}
 	for i := range r.Headers {
 		p.Headers = append(p.Headers, printedHeaderOf(&r.Headers[i]))
+	}
+	return p
+}
+
+func (p *Printed) setOrigin(t time.Time) {
+	p.Origin, p.OriginMicros = when.Unset, ""
+	if !t.IsZero() {
+		p.Origin = string(appendDate(nil, t))
+	}
+	if needsMicros(t) {
+		p.OriginMicros = string(appendMicros(nil, t))
+	}
+}
+
+// ExportedOf is PrintedOf for an export. It loses nothing, and is no longer than LengthMax.
+func ExportedOf(r *galgo.Record, m *galgo.Message) Printed {
+	p := PrintedOf(r, m)
+	if len(r.Value) > valueTextMax {
+		p.Payload = PrintedBytes{Base64: r.Value}
+	}
+	mistaken := func(h PrintedHeader) bool { return h.Key == undecodableName || h.KeyType != "" } // Earlier releases lack key_type.
+	if !haveText(r.Headers) || len(r.Key) > headerTextMax || slices.ContainsFunc(p.Headers, mistaken) {
+		p.Headers, p.Key, p.Tombstone, p.StoredHeaders = nil, nil, false, m.UserHeaders
+		p.setOrigin(record.TimeOf(m.Timestamp)) // Any other time of the record is in the stored headers.
+	}
+	if p.OriginMicros != "" {
+		p.Origin = ""
 	}
 	return p
 }
@@ -88,6 +115,9 @@ func printedHeaderOf(h *galgo.RecordHeader) PrintedHeader {
 		return string(b)
 	}
 	p := PrintedHeader{Key: text([]byte(h.Name), h.NameKind), Kind: kindOf(h.Value, h.Kind).String(), Verbatim: isVerbatim(h)}
+	if kind := kindOf([]byte(h.Name), h.NameKind); kind != galgo.KindString {
+		p.KeyType = kind.String()
+	}
 	if h.Value != nil {
 		p.Value = new(text(h.Value, h.Kind))
 	}

@@ -180,6 +180,7 @@ func (r *Reader) member(name []byte, m *members) (err error) {
 		m.Payload, err = r.printedBytes()
 		m.values++
 	case "key":
+		m.Printed = m.Printed || r.d.Next() == jx.Object
 		m.Key, err = r.key()
 		m.keys++
 	case "key_base64":

@@ -26,7 +26,7 @@ type Decoder struct {
 func (d *Decoder) Decode(m galgo.Message, r *galgo.Record) {
 	d.reserved.reset()
 	*r = galgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: m.Offset, Value: m.Payload, Headers: r.Headers[:0],
-		Time: timeOf(m.Timestamp), StoredAt: timeOf(m.ServerTimestamp)}
+		Time: TimeOf(m.Timestamp), StoredAt: TimeOf(m.ServerTimestamp)}
 	if !isGeneratedID(m.ID) {
 		r.ID = m.ID
 	}
@@ -43,7 +43,8 @@ func (d *Decoder) Decode(m galgo.Message, r *galgo.Record) {
 	}
 }
 
-func timeOf(µs uint64) time.Time {
+// TimeOf returns the time of a timestamp of a message. The timestamp 0 is no time.
+func TimeOf(µs uint64) time.Time {
 	if µs == 0 {
 		return time.Time{}
 	}

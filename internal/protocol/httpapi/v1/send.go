@@ -134,21 +134,12 @@ func sendPayloads(r *request) error {
 // headers returns the user headers given in the query, in the stored encoding.
 func (r *request) headers() (w record.Writer) {
 	for _, text := range r.query["header"] {
-		name, value, ok := strings.Cut(text, "=")
-		if !ok || name == "" {
-			r.refuse("header", "header is %q, want KEY=VALUE or KEY:TYPE=VALUE", text)
-		}
-		h := messageline.Header{Name: []byte(name), Value: []byte(value), NameKind: galgo.KindString, Kind: galgo.KindString}
-		var err error
-		if at := strings.LastIndexByte(name, ':'); at >= 0 {
-			h.Kind, err = messageline.ParseKind(h.Name[at+1:])
-			h.Name = h.Name[:at]
-		}
+		h, err := messageline.ParseHeader(text)
 		if err == nil {
 			err = h.Store(&w)
 		}
 		if err != nil {
-			r.refuse("header", "header %q: %v", name, err)
+			r.refuse("header", "header %.100q: %v", text, err)
 		}
 	}
 	return w

@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"encoding/json"
+	"io"
+
+	"galgo"
+	"galgo/internal/messageline"
+	"galgo/internal/record"
+)
+
+// messageEncoder gives messages the JSON form in which poll, tail and export print them. The older form is their
+// default, because scripts read it.
+type messageEncoder struct {
+	v1      bool
+	decoder record.Decoder
+	record  galgo.Record
+	line    messageline.Writer
+}
+
+func (e *messageEncoder) register(fs *flagSet) {
+	fs.BoolVar(&e.v1, "v1-form", false, "write JSON lines in the form that galgo consume and the HTTP API /v1 have")
+}
+
+// decode returns the record of a message, which is valid until the next call.
+func (e *messageEncoder) decode(partition uint32, m *galgo.Message) *galgo.Record {
+	e.record.Partition = partition
+	e.decoder.Decode(*m, &e.record)
+	return &e.record
+}
+
+// printed returns what encoding/json writes for the message that was just decoded.
+func (e *messageEncoder) printed(m *galgo.Message) any {
+	if !e.v1 {
+		return messageline.PrintedOf(&e.record, m)
+	}
+	e.line.Reset()
+	// Indenting and the escapes for terminals would change the bytes of a value in the member json.
+	e.line.Complete(&e.record, m.ID, messageline.Style{Encoding: messageline.Text})
+	return json.RawMessage(e.line.Buf)
+}
+
+// exported is printed for an export, which must keep every byte.
+func (e *messageEncoder) exported(m *galgo.Message) any {
+	if !e.v1 {
+		return messageline.ExportedOf(&e.record, m)
+	}
+	return e.printed(m)
+}
+
+func newLineEncoder(to io.Writer) *json.Encoder {
+	enc := json.NewEncoder(to)
+	enc.SetEscapeHTML(false)
+	return enc
+}
