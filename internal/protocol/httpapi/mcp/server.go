@@ -68,11 +68,15 @@ func newServer(version string, send bool, do api) *sdk.Server {
 // add registers the tool. run gets the path, and the arguments that are not part of it.
 func (t tool) add(s *sdk.Server, readOnly bool, run func(context.Context, string, object) (object, error), required ...string) {
 	inPath := slices.DeleteFunc(slices.Sorted(maps.Keys(t.properties)), func(name string) bool { return !strings.Contains(t.path, "{"+name+"}") })
+	required = slices.DeleteFunc(slices.Concat(inPath, required), func(name string) bool { return name == "stream" })
 	sdk.AddTool(s, &sdk.Tool{
-		Name: t.name, Title: t.title, Description: t.description, InputSchema: objectOf(t.properties, slices.Concat(inPath, required)...),
+		Name: t.name, Title: t.title, Description: t.description, InputSchema: objectOf(t.properties, required...),
 		Annotations: &sdk.ToolAnnotations{Title: t.title, ReadOnlyHint: readOnly, IdempotentHint: readOnly, DestructiveHint: new(false), OpenWorldHint: new(false)},
 	}, func(ctx context.Context, _ *sdk.CallToolRequest, arguments object) (*sdk.CallToolResult, any, error) {
 		path := t.path
+		if textOf(arguments["stream"]) == "" {
+			path = strings.Replace(path, streamPart, "", 1)
+		}
 		for _, name := range inPath {
 			part := url.PathEscape(arguments.take(name))
 			if t.properties[name]["type"] == "string" {
@@ -128,12 +132,34 @@ func queryOf(arguments object) url.Values {
 
 func (do api) send(ctx context.Context, path string, arguments object) (object, error) {
 	key := cmp.Or(arguments.take(idempotencyKey), rand.Text())
+	addNullValues(arguments)
 	response, err := do(ctx, call{path, string(encode(arguments)), key})
 	if err != nil {
 		return nil, fmt.Errorf("%w. To send the same messages again, set %s to %q: those that are stored already are not stored twice", err, idempotencyKey, key)
 	}
 	response.shorten()
 	return response, nil
+}
+
+// addNullValues gives the value null to the headers that have none, because the schema of a tool cannot allow null.
+func addNullValues(arguments object) {
+	var messages []object
+	if json.Unmarshal(arguments["messages"], &messages) != nil {
+		return
+	}
+	for _, m := range messages {
+		var headers []object
+		if json.Unmarshal(m["headers"], &headers) != nil {
+			continue
+		}
+		for _, h := range headers {
+			if h["value"] == nil {
+				h["value"] = encode(nil)
+			}
+		}
+		m["headers"] = encode(headers)
+	}
+	arguments["messages"] = encode(messages)
 }
 
 // statusOf returns the HTTP status of an error response, or 0.

@@ -13,6 +13,8 @@ const (
 	continued = " While remaining is above 0, call again with the cursor and the same arguments."
 
 	topicPath = "/v1/streams/{stream}/topics/{topic}"
+	// streamPart is the part of topicPath that a full name replaces.
+	streamPart = "/streams/{stream}"
 )
 
 // tool is a route of /v1. Arguments that the path does not name go into the query.
@@ -88,7 +90,8 @@ func readingTools() []tool {
 		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64. A message with tombstone deletes its key." + continued + untrusted, topicPath + "/messages", reading},
 		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit." + continued + untrusted,
 			topicPath + "/messages", reading.and(properties{
-				"contains": text("Text in payload or headers, in any case."),
+				"contains": text("Text in payload, key or headers, in any case."),
+				"key":      text("The whole key; a binary one in hexadecimal."),
 				"field":    listOf(text("PATH=VALUE in a JSON payload, as customer.id=7.")),
 				"header":   listOf(text("KEY=VALUE of a header.")),
 			})},
@@ -98,21 +101,23 @@ func readingTools() []tool {
 }
 
 func ofTopic() properties {
-	return properties{"stream": text("Name of the stream."), "topic": text("Name of the topic.")}
+	return properties{"stream": text("Name of the stream. Leave it out if topic is a full name."), "topic": text("Name of the topic, or without stream its full name, as shop.orders.")}
 }
 
 // sendingTool takes JSON as text: clients and the SDK would reorder the members of a value, or round its numbers.
 func sendingTool() tool {
-	header := objectOf(properties{"key": text("Its name."), "value": text("As text."), "type": text("Such as uint32 or bool. Default: string.")}, "key", "value")
+	header := objectOf(properties{"key": text("Its name."), "value": text("As text. Leave it out for null."), "type": text("Such as uint32 or bool. Default: string.")}, "key")
 	return tool{"send_messages", "Send messages", "Stores messages in a topic. Its consumers will act on them, and they cannot be taken back.",
 		topicPath + "/messages", ofTopic().and(properties{
 			"messages": listOf(objectOf(properties{
-				"text":      text("The payload, also if it is JSON."),
-				"base64":    text("A binary payload, in place of text."),
-				"key":       text("The message key. It is stored, and chooses the partition."),
-				"tombstone": {"type": "boolean", "description": "Deletes the key from a compacted topic, in place of a payload. Give the partition that has the key."},
-				"partition": number("Overrides key."),
-				"headers":   listOf(header),
+				"text":       text("The payload, also if it is JSON."),
+				"base64":     text("A binary payload, in place of text."),
+				"key":        text("The message key. It is stored, and chooses the partition."),
+				"key_base64": text("A binary or empty key, in place of key."),
+				"sent_at":    text("The message's own time, in RFC 3339. Default: now."),
+				"tombstone":  {"type": "boolean", "description": "Deletes the key from a compacted topic, in place of a payload. Give the partition that has the key."},
+				"partition":  number("Overrides key."),
+				"headers":    listOf(header),
 			})),
 			idempotencyKey: {"type": "string", "pattern": "^[!-~]*$", "description": "Only to retry a send that failed: the key that its error names."},
 		})}
