@@ -97,7 +97,7 @@ func (r *request) describeNode(name string) (all []describedConfig, _ apiError) 
 	s, self := r.server, r.cluster().self
 	switch {
 	case !r.mayReadServer():
-		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "the user needs the permission read_servers")
+		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ReadServers))
 	case name == "": // the cluster-wide dynamic configs, of which there are none
 		return nil, apiError{}
 	case name != fmt.Sprint(self.id):

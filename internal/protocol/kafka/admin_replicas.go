@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/permission"
 )
 
 // Every node stores every partition, and each partition ranks the nodes for its primary. No client changes either, and
@@ -173,7 +174,7 @@ func describeQuorum(r *request, q *kmsg.DescribeQuorumRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeQuorumResponse()
 	switch {
 	case !r.mayReadServer():
-		response.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		response.ErrorCode, response.ErrorMessage = kerr.ClusterAuthorizationFailed.Code, new(permission.Lacking(permission.ReadServers))
 		return response
 	case len(q.Topics) != 1 || q.Topics[0].Topic != quorumTopic || len(q.Topics[0].Partitions) != 1 || q.Topics[0].Partitions[0].Partition != 0:
 		response.ErrorCode, response.ErrorMessage = kerr.UnknownTopicOrPartition.Code, new("want partition 0 of "+quorumTopic)

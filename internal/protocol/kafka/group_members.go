@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
+	"galgo/internal/permission"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -204,7 +205,7 @@ func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeat
 	}
 	for _, name := range q.SubscribedTopicNames {
 		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !r.mayPoll(h.View(), e.Topic) {
-			return kerr.TopicAuthorizationFailed, "the user may not poll topic " + name
+			return kerr.TopicAuthorizationFailed, permission.Lacking(permission.PollMessages) + " on topic " + name
 		}
 	}
 	return r.checkTopics(h, q.SubscribedTopicNames)
