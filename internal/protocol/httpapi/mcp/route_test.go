@@ -104,6 +104,8 @@ func TestEveryToolAtAnyNode(t *testing.T) {
 	a.want("get_message", topic+`, "partition": 0, "offset": 0`, `"base64":"AP8="`)
 	a.want("list_groups", topic+`, "sort": "lag"`, `"lag":2`)
 	a.want("get_group", topic+`, "group": "g"`, `"lag":2`)
+	a.want("list_whole_groups", `"sort": "lag"`, `"state":"empty"`)
+	a.want("get_whole_group", `"group": "g"`, `"name":"s.t"`)
 }
 
 func TestSendingTakesTheWishAndTheRight(t *testing.T) {

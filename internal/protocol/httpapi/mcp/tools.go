@@ -87,6 +87,8 @@ func readingTools() []tool {
 			topicPath + "/groups/{group}", details.and(properties{"group": text("Name of the group.")})},
 		{"list_whole_groups", "List groups across topics", "Lists consumer groups, each with all its topics, its state and its total lag." + paged,
 			"/v1/consumer-groups", listing.and(properties{"sort": word("lag: furthest behind first.", "name", "lag")})},
+		{"get_whole_group", "Show a group across topics", "Shows a consumer group in all its topics: state, total lag, members with client ids and hosts, offsets.",
+			"/v1/consumer-groups/{group}", properties{"group": text("Name of the group.")}},
 		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64. A message with tombstone deletes its key." + continued + untrusted, topicPath + "/messages", reading},
 		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit." + continued + untrusted,
 			topicPath + "/messages", reading.and(properties{
