@@ -148,7 +148,7 @@ upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade,
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$' -v
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$' -v
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

@@ -26,7 +26,7 @@ func (c *Client) Admin() Admin { return Admin{c} }
 // tokens. For the caller's own user the error has CodeInvalidCredentials: use [Client.ChangePassword].
 func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, password string) error {
 	call := describe("reset password of user", user)
-	if err := checkTarget(call, user); err != nil {
+	if err := a.checkChange(ctx, call, user); err != nil {
 		return err
 	}
 	if err := schema.ValidatePassword(password); err != nil {
@@ -37,6 +37,19 @@ func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, passwor
 		return &Error{Call: call, Err: galgo.Errorf(galgo.CodeInvalidCredentials, "nobody may reset their own password; change it with the current one")}
 	}
 	return a.explainCredentialRefusal(ctx, user, err)
+}
+
+// checkChange makes sure that the server knows the changes of other users' credentials. An older one refuses an unknown
+// read, but closes the connection on an unknown operation, which the client would then retry until its budget is spent.
+func (a Admin) checkChange(ctx context.Context, call string, user galgo.Identifier) error {
+	if err := checkTarget(call, user); err != nil {
+		return err
+	}
+	_, err := query(ctx, a.c, call, wire.CommandGetUserTokens, schema.UserRequest{User: user}, decodeTokens)
+	if refused(err, galgo.CodeUnauthorized) || refused(err, galgo.CodeCannotModifyRootUser) || refused(err, galgo.CodeResourceNotFound) {
+		return nil // The change is sent all the same, so that the audit log records its refusal.
+	}
+	return explainAdmin(err)
 }
 
 // explainCredentialRefusal names the permission of a user that keeps the caller from making a password or token for it.
@@ -66,7 +79,7 @@ func (a Admin) Tokens(ctx context.Context, user galgo.Identifier) ([]Token, erro
 // CreateToken is [Client.CreateToken] for any user. The token has the permissions of that user.
 func (a Admin) CreateToken(ctx context.Context, user galgo.Identifier, name string, life time.Duration) (string, error) {
 	call := describe("create token", name, " of user ", user)
-	if err := checkTarget(call, user); err != nil {
+	if err := a.checkChange(ctx, call, user); err != nil {
 		return "", err
 	}
 	token, err := createToken(ctx, a.c, call, &user, name, life)
@@ -76,7 +89,7 @@ func (a Admin) CreateToken(ctx context.Context, user galgo.Identifier, name stri
 // DeleteToken is [Client.DeleteToken] for any user. It ends the sessions that the token has opened.
 func (a Admin) DeleteToken(ctx context.Context, user galgo.Identifier, name string) error {
 	call := describe("delete token", name, " of user ", user)
-	if err := checkTarget(call, user); err != nil {
+	if err := a.checkChange(ctx, call, user); err != nil {
 		return err
 	}
 	if err := checkName(call, name); err != nil {
@@ -105,6 +118,26 @@ func (a Admin) Grants(ctx context.Context, user galgo.Identifier) ([]Grant, erro
 	}
 	grants, err := query(ctx, a.c, call, wire.CommandGetGrants, schema.UserRequest{User: user}, decodeJSON[[]Grant])
 	return grants, explainAdmin(err)
+}
+
+// StreamID returns the id of a stream, for [galgo.StreamPermissions]. It needs manage_users, and no permission on the stream.
+func (a Admin) StreamID(ctx context.Context, stream galgo.Identifier) (uint32, error) {
+	call := describe("find stream", stream)
+	if err := checkTarget(call, stream); err != nil {
+		return 0, err
+	}
+	ids, err := query(ctx, a.c, call, wire.CommandFindTarget, schema.StreamRequest{Stream: stream}, decodeJSON[[1]uint32])
+	return ids[0], explainAdmin(err)
+}
+
+// TopicID is StreamID for a topic.
+func (a Admin) TopicID(ctx context.Context, stream, topic galgo.Identifier) (streamID, topicID uint32, _ error) {
+	call := describe("find topic", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return 0, 0, err
+	}
+	ids, err := query(ctx, a.c, call, wire.CommandFindTarget, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[[2]uint32])
+	return ids[0], ids[1], explainAdmin(err)
 }
 
 var adminRefusals = map[galgo.Code]string{

@@ -21,7 +21,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadUsers:     {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
 	permission.ManageUsers: {
 		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
-		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken,
+		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken, wire.CommandFindTarget,
 	},
 	permission.ReadStreams:   {wire.CommandGetStreams},
 	permission.ManageStreams: {wire.CommandCreateStream},

@@ -70,6 +70,26 @@ func (q *Query) Accounts(r PageRequest) (page []Account, next Cursor, _ galgo.Co
 	return page, next, galgo.CodeOK
 }
 
+// GrantTarget returns the ids of a stream, or of a topic unless that is nil, to a caller who manages users. Such a caller
+// needs no permission on them, because it could grant itself one.
+func GrantTarget(q *Query, stream galgo.Identifier, topic *galgo.Identifier) (permission.Target, galgo.Code) {
+	if !q.allows(metadata.RuleManageUsers, 0, 0) {
+		return nil, galgo.CodeUnauthorized
+	}
+	s, ok := q.view.Stream(stream)
+	switch {
+	case !ok:
+		return nil, galgo.CodeStreamIDNotFound
+	case topic == nil:
+		return permission.Target{s.ID}, galgo.CodeOK
+	}
+	t, err := q.view.Topic(stream, *topic)
+	if err != nil {
+		return nil, galgo.CodeTopicIDNotFound
+	}
+	return permission.Target{s.ID, t.ID}, galgo.CodeOK
+}
+
 // accountsSizeMax is the estimated size in bytes at which a page of accounts ends.
 const accountsSizeMax = 8 << 20
 

@@ -69,3 +69,30 @@ func TestAudit(t *testing.T) {
 	must(t, environ, "token create ci --user app")
 	wantOutput(t, environ, "audit --limit 1", "iggy create token done", `target_user="app" token_name="ci"`)
 }
+
+func TestSendingAndReadingTakeOnlyTheirOwnPermission(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create shop.orders 2")
+	must(t, environ, "user create writer secret -s shop.orders:send_messages")
+	must(t, environ, "user create reader secret -s shop.orders:poll_messages")
+	const writer, reader = "--username writer --password secret ", "--username reader --password secret "
+	for _, line := range []string{"shop orders first", "shop.orders second --message-key k", "shop.orders third --partition-id 1"} {
+		must(t, environ, writer+"message send "+line)
+	}
+	wantOutput(t, environ, reader+"message poll shop.orders 1 --first -m 10", "third")
+	wantExit(t, environ, reader+"message send shop.orders no", ExitDenied, "lacks the permission send_messages on topic shop.orders")
+	wantExit(t, environ, writer+"message poll shop.orders 1 --first", ExitDenied, "lacks the permission poll_messages on topic shop.orders")
+}
+
+func TestAManagerOfUsersGrantsByName(t *testing.T) {
+	environ := startNode(t)
+	for _, line := range []string{"topic create shop.a", "topic create shop.b", "user create admin secret -g manage_users", "user create nobody secret"} {
+		must(t, environ, line)
+	}
+	const admin = "--username admin --password secret "
+	wantOutput(t, environ, admin+"user create app secret -s shop:p_msg -s shop.b:s_msg", "On shop poll_messages", "On shop.b send_messages")
+	wantExit(t, environ, admin+"user grant app read_topic shop a", 0, "has on topic a of stream shop: read_topic")
+	wantExit(t, environ, admin+"user grant app read_topic shop.absent", ExitNotFound)
+	wantExit(t, environ, admin+"token create ci --user app", ExitDenied, `lacks the permission poll_messages on stream "shop", which user "app" has`)
+	wantExit(t, environ, "--username nobody --password secret user grant nobody read_topic shop.a", ExitDenied, "lacks the permission manage_users")
+}

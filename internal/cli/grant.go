@@ -131,6 +131,10 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
 		return err
 	}
+	if to { // The server names only the targets on which the user has permissions.
+		u.Permissions = p
+		names = fetchTargetNames(ctx, c, u)
+	}
 	e.say("User %s has on %s: %s.", argumentFor(user), names.of(on), orElse(strings.Join(after, ", "), "no permissions"))
 	for i := range on {
 		if wider := permission.Held(p, on[:i]); !to && len(wider) > 0 {

@@ -72,17 +72,20 @@ type lagView struct {
 func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []string) error {
 	ids, err := resolvePath(ctx, c, args)
 	notStream := isMissing(err) || isDenied(err) // Only then is the first argument read otherwise, because scripts rely on it.
+	noGroup := false
 	if notStream && len(args) == 1 {
-		if g, err := c.Admin().Group(ctx, args[0]); err == nil {
+		g, err := c.Admin().Group(ctx, args[0])
+		if err == nil {
 			return printWholeLag(e, g, over)
 		}
+		noGroup = isMissing(err)
 	}
 	if notStream && len(args) < 3 && strings.Contains(args[0], ".") {
 		if stream, topic, ok := topicname.Split(args[0]); ok {
 			ids, err = resolvePath(ctx, c, append([]string{nameArgument(stream), nameArgument(topic)}, args[1:]...))
 		}
 	}
-	if isMissing(err) && len(args) == 1 {
+	if isMissing(err) && noGroup {
 		return withHint(err, "No group has that name either: galgo group list shows the groups.")
 	}
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/permission"
+	"galgo/internal/topicname"
 )
 
 // permissionWords splits a list such as "m_str,poll_messages". Spaces also separate permissions, as in printed output.
@@ -128,6 +129,37 @@ func resolveFlagTarget(ctx context.Context, c *client.Client, path []string) (on
 
 // resolveTarget returns the ids of what [STREAM [TOPIC]] names. A single name that is no stream's is the full name of a topic.
 func resolveTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
+	on, err := resolveVisibleTarget(ctx, c, path)
+	if isDenied(err) {
+		if on, err := resolveHiddenTarget(ctx, c.Admin(), path); !isTooOld(err) {
+			return on, err
+		}
+	}
+	return on, err
+}
+
+// resolveHiddenTarget is for a caller who manages users and has no permission on the target.
+func resolveHiddenTarget(ctx context.Context, a client.Admin, path []string) (permission.Target, error) {
+	stream, err := parseID("STREAM", path[0])
+	if err != nil {
+		return nil, err
+	}
+	var topic galgo.Identifier
+	if len(path) == 1 {
+		id, err := a.StreamID(ctx, stream)
+		s, t, isFullName := topicname.Split(path[0])
+		if !isMissing(err) || !isFullName {
+			return permission.Target{id}, err
+		}
+		stream, topic = galgo.NamedID(s), galgo.NamedID(t)
+	} else if topic, err = parseID("TOPIC", path[1]); err != nil {
+		return nil, err
+	}
+	streamID, topicID, err := a.TopicID(ctx, stream, topic)
+	return permission.Target{streamID, topicID}, err
+}
+
+func resolveVisibleTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
 	given, err := resolvePath(ctx, c, path)
 	if len(path) == 1 && (isMissing(err) || isDenied(err)) {
 		if ref, err := c.FindTopic(ctx, path[0]); err == nil || strings.Contains(path[0], ".") {

@@ -84,7 +84,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeAccessTokenMissing:         signIn,
 	galgo.CodeInvalidAccessToken:         signIn,
 	galgo.CodeInvalidPersonalAccessToken: signIn,
-	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "create a new access token: galgo pat create"},
+	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "create a new access token: galgo token create"},
 	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
 	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant"},
 

@@ -26,6 +26,18 @@ func (a *reader) grants(body []byte) galgo.Code {
 	return a.json(account.Grants, code)
 }
 
+// grantTarget serves a request with the identifier of a stream, which that of a topic may follow.
+func (a *reader) grantTarget(body []byte) galgo.Code {
+	if m, err := schema.DecodeTopicRequest(body); err == nil {
+		return a.json(broker.GrantTarget(a.Query, m.Stream, &m.Topic))
+	}
+	m, err := schema.DecodeStreamRequest(body)
+	if err != nil || len(m.Append(nil)) != len(body) { // A malformed topic must not widen a grant to its stream.
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(broker.GrantTarget(a.Query, m.Stream, nil))
+}
+
 func (a *reader) connections(body []byte) galgo.Code  { return serveJSON(a, body, a.Connections) }
 func (a *reader) auditRecords(body []byte) galgo.Code { return serveJSON(a, body, a.AuditRecords) }
 

@@ -85,6 +85,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandListAudit:          (*reader).auditRecords,
 	wire.CommandListWholeGroups:    (*reader).wholeGroups,
 	wire.CommandGetWholeGroup:      (*reader).wholeGroup,
+	wire.CommandFindTarget:         (*reader).grantTarget,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

@@ -106,6 +106,7 @@ const (
 	CommandListAudit       Command = 9046 // a page of the recent audit records of all nodes, as JSON
 	CommandListWholeGroups Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
 	CommandGetWholeGroup   Command = 9048 // one of those with its members and partitions, as JSON
+	CommandFindTarget      Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
 )
 
 // Plane says which component orders and serves a command.
@@ -215,6 +216,7 @@ var commandTable = []commandInfo{
 	{CommandListAudit, "audit.list", OperationNonReplicated, PlaneLocal},
 	{CommandListWholeGroups, "consumer_group.list_whole", OperationNonReplicated, PlaneLocal},
 	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
+	{CommandFindTarget, "user.find_target", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -1,0 +1,64 @@
+//go:build linux
+
+package test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/metadata/schema"
+)
+
+// Without an earlier release, node 0 is one of this release that holds the level back.
+func TestAdministrationInAMixedCluster(t *testing.T) {
+	t.Parallel()
+	r, ctx, app := newRelease(t, 3), t.Context(), galgo.NamedID("app")
+	old, env := r.fleet[0], r.fleet[0].env
+	if old.binary = earlierRelease; earlierRelease == "" {
+		old.env = append(env[:len(env):len(env)], "GALGO_CLUSTER_LEVEL_MAX=2")
+	}
+	r.start()
+	_, err := r.dial(1).CreateUser(ctx, client.UserSpec{Name: "app", Password: "secret"})
+	r.check(err)
+	for i, s := range r.fleet {
+		want := "level 3"
+		if s.binary != "" {
+			want = "too old"
+		}
+		c := s.dial()
+		_, created := c.Admin().CreateToken(ctx, app, "ci", 0)
+		for _, err := range []error{created, c.Admin().DeleteToken(ctx, app, "ci"), c.Admin().ResetPassword(ctx, app, "other")} {
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("node %d: got %v, want %q in it", i, err, want)
+			}
+		}
+		_, err := c.CreateStream(ctx, fmt.Sprint("s", i))
+		r.check(err)
+	}
+	c := r.fleet[1].dial()
+	until(t, "the nodes of this release report their connections", func() bool {
+		_, nodes, err := c.Admin().Connections(ctx, true)
+		return err == nil && nodes[0].Answered == (earlierRelease == "") && nodes[1].Answered && nodes[2].Answered
+	})
+
+	old.stop()
+	old.binary, old.env = "", env
+	old.start()
+	until(t, "the level is raised", func() bool { l, _ := c.Level(ctx); return l.Level >= int(schema.Level3) })
+	token, err := c.Admin().CreateToken(ctx, app, "ci", 0)
+	r.check(err)
+	r.check(c.Admin().ResetPassword(ctx, app, "other"))
+	for _, s := range r.fleet {
+		s.kill()
+	}
+	r.start()
+	for _, login := range []client.Option{client.WithToken(token), client.WithPassword("app", "other")} {
+		c, err := client.Dial(ctx, old.address, login)
+		r.check(err)
+		c.Close()
+	}
+	r.killAndVerify(t)
+}
