@@ -96,3 +96,14 @@ func TestAManagerOfUsersGrantsByName(t *testing.T) {
 	wantExit(t, environ, admin+"token create ci --user app", ExitDenied, `lacks the permission poll_messages on stream "shop", which user "app" has`)
 	wantExit(t, environ, "--username nobody --password secret user grant nobody read_topic shop.a", ExitDenied, "lacks the permission manage_users")
 }
+
+func TestTailTakesOnlyThePermissionToPoll(t *testing.T) {
+	environ := live(t, 2)
+	must(t, environ, "user create reader secret -s orders.events:poll_messages")
+	must(t, environ, "message send orders events -p 1 old")
+	f := startTail(t, environ, "-n 1 --username reader --password secret")
+	f.want("1/0  old")
+	must(t, environ, "message send orders events -p 0 new")
+	f.want("0/0  new")
+	f.stop()
+}
