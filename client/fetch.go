@@ -15,8 +15,9 @@ import (
 const (
 	// fetchWait is how long a fetch waits at the server. It is below probeAfter, so an idle server never looks silent.
 	fetchWait = 500 * time.Millisecond
-	// fetchBytes limits the response to a fetch, unless its first message is larger.
-	fetchBytes = 1 << 20
+	// fetchBytes limits the response to a fetch, unless its first message is larger. It holds several batches of a
+	// Writer, because the server reads a batch twice if a response ends within it.
+	fetchBytes = 4 << 20
 )
 
 // errNoFetches means that the server lacks galgo's commands for readers, so the caller must poll.

@@ -22,7 +22,7 @@ const maintainInterval = 500 * time.Millisecond
 var ErrReaderClosed = errors.New("client: reader closed")
 
 // Reader reads the records of one or more topics, alone or as a member of a consumer group. It returns those of each
-// partition in order. It waits at the server, fetches up to 1 MiB of each topic ahead, and retries through any outage. It
+// partition in order. It waits at the server, fetches up to 4 MiB of each topic ahead, and retries through any outage. It
 // is not safe for concurrent use.
 //
 // A reader commits only records that are handled, so after a crash or a lost connection the group may get records again,

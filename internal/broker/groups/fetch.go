@@ -206,10 +206,11 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 	if f.BeforeRead != nil && !f.BeforeRead() {
 		return false, galgo.CodeTransientNotAccepted
 	}
-	count, bytes, holding := f.Count, f.bytes, false
+	// A read checks a whole stored batch, however little of it fits, so the last bytes of a response are not worth filling.
+	count, bytes, holding, spare := f.Count, f.bytes, false, max(batch.HeaderSize, f.bytes/16)
 	for i := range f.sections {
 		s := &f.sections[i]
-		if s.Code == galgo.CodeOK && f.cursors[i].ready && (!holding || count > 0 && bytes > batch.HeaderSize) {
+		if s.Code == galgo.CodeOK && f.cursors[i].ready && (!holding || count > 0 && bytes > spare) {
 			f.readTarget(ctx, i, count, bytes, holding)
 		}
 		if s.Messages != nil {
@@ -268,26 +269,13 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 // commit stores the offsets of all sections at once. It withholds the messages of a section whose offset is certainly not
 // stored. If the outcome is unknown they are delivered, since the next fetch might skip them.
 func (f *fetching) commit(ctx context.Context) {
-	codes := make([]atomic.Uint32, len(f.sections))
-	await.Call(ctx, f.c.waiter, func(done func(struct{})) {
-		pending := new(atomic.Int64)
-		finish := func() {
-			if pending.Add(-1) == 0 {
-				done(struct{}{})
-			}
+	codes := f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
+		if m := f.sections[i].Messages; m != nil {
+			f.c.commitPolled(&f.who, &f.cursors[i].request, m, done)
+		} else {
+			done(partition.OffsetReply{})
 		}
-		pending.Add(1)
-		defer finish()
-		for i := range f.sections {
-			if m := f.sections[i].Messages; m != nil {
-				pending.Add(1)
-				f.c.commitPolled(&f.who, &f.cursors[i].request, m, func(r partition.OffsetReply) {
-					codes[i].Store(uint32(r.Code))
-					finish()
-				})
-			}
-		}
-	}, nil)
+	})
 	for i := range codes {
 		switch code := galgo.Code(codes[i].Load()); code {
 		case galgo.CodeInvalidOffset: // The partition was purged, which the next fetch reports.
@@ -296,4 +284,30 @@ func (f *fetching) commit(ctx context.Context) {
 			f.sections[i].drop(code)
 		}
 	}
+}
+
+// writeAll starts a write for each target, and waits for them together. The code of one that has not ended in time is
+// CodeTransientNotCommitted.
+func (f *fetching) writeAll(ctx context.Context, start func(i int, done func(partition.OffsetReply))) []atomic.Uint32 {
+	codes := make([]atomic.Uint32, len(f.sections))
+	for i := range codes {
+		codes[i].Store(uint32(galgo.CodeTransientNotCommitted))
+	}
+	await.Call(ctx, f.c.waiter, func(done func(struct{})) {
+		pending := new(atomic.Int64)
+		finish := func() {
+			if pending.Add(-1) == 0 {
+				done(struct{}{})
+			}
+		}
+		pending.Add(int64(1 + len(codes)))
+		defer finish()
+		for i := range codes {
+			start(i, func(r partition.OffsetReply) {
+				codes[i].Store(uint32(r.Code))
+				finish()
+			})
+		}
+	}, nil)
+	return codes
 }

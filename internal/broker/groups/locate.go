@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -32,11 +33,36 @@ func (c *Consumer) targets(who Caller, request *Fetch) (*fetching, galgo.Code) {
 // may poll, so the commits that it gets for them are the last ones of their previous owners.
 func (c *Consumer) Locate(ctx context.Context, who Caller, request *Fetch) ([]Location, galgo.Code) {
 	f, code := c.targets(who, request)
+	if code == galgo.CodeOK && request.Consumer.Kind == galgo.ConsumerGroup && !who.isSuperseded(f.view) {
+		f.fenceTogether(ctx)
+	}
 	all := make([]Location, len(request.Targets))
 	for i := 0; i < len(all) && code == galgo.CodeOK; i++ {
 		all[i], code = f.locateTarget(ctx, i)
 	}
 	return all, code
+}
+
+// fenceTogether lets the fences of all targets share their syncs. locateTarget repeats one that fails, and reports that.
+func (f *fetching) fenceTogether(ctx context.Context) {
+	epochs, needed := make([]uint64, len(f.cursors)), make([]bool, len(f.cursors))
+	for i := range f.cursors {
+		if from := &f.cursors[i]; from.group != nil {
+			epochs[i], needed[i] = f.who.Fences.Needed(from.group, f.who.Member, from.partition)
+		}
+	}
+	codes := f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
+		if from := &f.cursors[i]; needed[i] {
+			f.c.offsets.write(backend.Fence, f.who.fenceRequest(from.group, from.partition, epochs[i]), done)
+		} else {
+			done(partition.OffsetReply{})
+		}
+	})
+	for i := range f.cursors {
+		if from := &f.cursors[i]; needed[i] && galgo.Code(codes[i].Load()) == galgo.CodeOK {
+			f.who.Fences.Record(f.view, from.group, f.who.Member, from.partition, epochs[i])
+		}
+	}
 }
 
 func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code galgo.Code) {

@@ -119,9 +119,7 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 	if !needed {
 		return epoch, galgo.CodeOK
 	}
-	request := who.offsetRequest(p.Group, galgo.ConsumerGroup, g.ID)
-	request.Member, request.OwnerEpoch = who.Member, epoch
-	code = c.write(ctx, backend.Fence, request)
+	code = c.write(ctx, backend.Fence, who.fenceRequest(g, p, epoch))
 	switch code {
 	case galgo.CodeTransientNotCommitted:
 		return 0, galgo.CodeTransientNotAccepted // A fence is idempotent, so the client may retry.
@@ -131,6 +129,12 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 		who.Fences.Record(view, g, who.Member, p, epoch)
 	}
 	return epoch, code
+}
+
+func (who *Caller) fenceRequest(g *metadata.ConsumerGroup, p *metadata.Partition, epoch uint64) partition.OffsetRequest {
+	request := who.offsetRequest(p.Group, galgo.ConsumerGroup, g.ID)
+	request.Member, request.OwnerEpoch = who.Member, epoch
+	return request
 }
 
 // autoCommit stores the offset of the last message before the client receives it. If the write fails, the messages are
