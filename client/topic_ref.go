@@ -54,7 +54,7 @@ func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier
 	ref = TopicRef{Stream: stream.Name, StreamID: stream.ID, Topic: t.Name, TopicID: t.ID, Partitions: t.PartitionsCount}
 	if s, err := c.Stream(ctx, stream); err == nil {
 		ref.Stream, ref.StreamID = s.Name, s.ID
-	} else if !refused(err, galgo.CodeUnauthorized) {
+	} else if !refused(err, galgo.CodeUnauthorized) && !refused(err, galgo.CodeFeatureUnavailable) {
 		return TopicRef{}, err
 	}
 	ref.Name = topicname.Of(ref.Stream, ref.Topic, topicname.NewID(t.CreatedAt, ref.StreamID, ref.TopicID))
