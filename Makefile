@@ -24,7 +24,8 @@ TAG := $(if $(DIRTY),,$(call git,describe --tags --exact-match --match 'v[0-9]*'
 SOURCE_VERSION = $(shell sed -n 's/^var Version = "\(.*\)"/\1/p' internal/cli/*.go)
 VERSION = $(or $(TAG:v%=%),$(SOURCE_VERSION)$(call git,log -1 --format=.%cd --date=format-local:%Y%m%d%H%M%S))
 SOURCE_DATE_EPOCH ?= $(or $(call git,log -1 --format=%ct),$(shell date +%s))
-STAMP = -X galgo/internal/cli.Version=$(VERSION) -X galgo/internal/cli.Commit=$(COMMIT)
+MODULE := $(shell awk '$$1 == "module" { print $$2 }' go.mod)
+STAMP = -X $(MODULE)/internal/cli.Version=$(VERSION) -X $(MODULE)/internal/cli.Commit=$(COMMIT)
 
 # Packages are built with exactly the Go that go.mod names; the go command fetches it.
 TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
@@ -148,7 +149,7 @@ upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade,
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$' -v
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$' -v
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

@@ -4,11 +4,15 @@
 //	c, err := client.Dial(ctx, "127.0.0.1:8090", client.WithPassword("iggy", "iggy"))
 //	...
 //	defer c.Close()
-//	placed, err := c.SendMessages(ctx, stream, topic, galgo.Balanced(), messages)
+//	w := client.NewWriter(c, client.WriterConfig{Topic: "shop.orders"})
+//	err = w.Write(ctx, galgo.Record{Key: []byte("ada"), Value: []byte("2 apples")})
+//
+// [Writer] sends records with keys and headers, and [Reader] reads them, alone or in a consumer group. They are
+// the place to start.
 //
 // A [Client] is one connection that any number of goroutines can share. Calls are pipelined: none
-// waits for the responses to others. [Producer] batches messages, [Consumer] reads one partition,
-// and [GroupConsumer] reads a topic as a member of a consumer group.
+// waits for the responses to others. [Producer], [Consumer] and [GroupConsumer] work with messages as they are
+// stored, in which a key is a reserved header.
 //
 // Metadata operations are the exception: only one request is in flight at a time. If the server
 // supports it, queued operations that create, update or delete streams and topics, or create
@@ -28,7 +32,7 @@
 //   - A poll with auto-commit is not retried, because that would skip messages.
 //
 // A call is also retried after a retriable error from the server (codes 57 and 58). Retries stop
-// when the call's context is done or the time set by [WithRetryBudget] has passed. A [Consumer] or
+// when the call's context is done or the time set by [WithRetryBudget] has passed. A [Reader], [Consumer] or
 // [GroupConsumer] then starts another call, until its context is done.
 //
 // # Unresponsive servers

@@ -11,9 +11,11 @@ import (
 	"os"
 	"testing"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/topicname"
 )
 
 // The name and the password of the root user of every Node.
@@ -86,6 +88,24 @@ func run(dir string, log io.Writer) (addr string, stop func() error, err error) 
 
 // Addr is the host:port that clients connect to.
 func (n *Node) Addr() string { return n.addr }
+
+// CreateTopic creates a topic with a full name such as "shop.orders", and its stream if that is missing.
+func (n *Node) CreateTopic(name string, partitions uint32, options ...galgo.Header) {
+	n.t.Helper()
+	stream, topic, ok := topicname.Split(name)
+	if !ok {
+		n.t.Fatalf("galgotest: %q is not the name of a topic; want STREAM.TOPIC", name)
+	}
+	c, ctx := n.Client(), context.Background()
+	defer c.Close()
+	_, err := c.CreateStream(ctx, stream)
+	if code, _ := galgo.CodeOf(err); err == nil || code == galgo.CodeStreamNameAlreadyExists {
+		_, err = c.CreateTopic(ctx, galgo.NamedID(stream), client.TopicSpec{Name: topic, Partitions: partitions, Options: options})
+	}
+	if err != nil {
+		n.t.Fatalf("galgotest: %v", err)
+	}
+}
 
 // Client returns a client that is logged in as root. It is closed when the test ends.
 func (n *Node) Client(opts ...client.Option) *client.Client {

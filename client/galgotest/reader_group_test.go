@@ -15,7 +15,7 @@ import (
 
 func TestGroupContinuesAtTheRefusedRecord(t *testing.T) {
 	withEachServer(t, 4, func(s *shop) {
-		s.createTopic("returns", 4)
+		s.node.CreateTopic("shop.returns", 4)
 		c, ctx := s.client(client.WithMaxInFlight(1)), s.Context()
 		topics, w := []string{orders, "shop.returns"}, client.NewWriter(c, client.WriterConfig{})
 		for i := range 200 {

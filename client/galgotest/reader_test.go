@@ -25,7 +25,7 @@ func TestRecordsComeBackUnchanged(t *testing.T) {
 			{Key: []byte("k"), Value: []byte("v")},
 			{Key: []byte{}, Value: []byte{}},
 			{Key: bytes.Repeat([]byte{0xff}, 700), Tombstone: true},
-			{Value: bytes.Repeat([]byte("larger than a fetch "), 150_000)},
+			{Value: bytes.Repeat([]byte("larger than a fetch "), 250_000)},
 			{Value: []byte("v"), Headers: []galgo.RecordHeader{
 				{Name: "error", Value: bytes.Repeat([]byte("e"), 853)}, {Name: "empty", Value: []byte{}}, {Name: "null"}, {Name: "error", Value: []byte("again")},
 			}},
@@ -58,7 +58,7 @@ func TestRecordsComeBackUnchanged(t *testing.T) {
 func TestWriterPlacesKeysByTheHashOfTheTopic(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, 6)
-	s.createTopic("java", 6, client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("kafka")))
+	s.node.CreateTopic("shop.java", 6, client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("kafka")))
 	w := client.NewWriter(s.client(), client.WriterConfig{})
 	for topic, hash := range map[string]galgo.KeyHash{orders: galgo.KeyHashIggy, "shop.java": galgo.KeyHashKafka} {
 		var records []galgo.Record
@@ -204,7 +204,7 @@ func TestReaderStartsAgainAfterAPurge(t *testing.T) {
 		purge := func() { s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID)) }
 		recreate := func() {
 			s.must(s.admin.DeleteTopic(s.Context(), shopID, ordersID))
-			s.createTopic("orders", 1)
+			s.node.CreateTopic(orders, 1)
 		}
 		for _, renew := range []func(){purge, recreate} {
 			for _, group := range []string{"", "g"} {
@@ -351,5 +351,40 @@ func TestReaderNamesWhatIsWrong(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
+	}
+}
+
+func TestZeroValuesOfAPoll(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 1)
+	s.write(0, "a", "b")
+	r := client.PollRequest{Stream: shopID, Topic: ordersID, Count: 10}
+	if b, err := s.admin.Poll(s.Context(), r); err != nil || b.Len() != 2 {
+		t.Errorf("a poll without a consumer and a strategy: %v", err)
+	}
+	r.Strategy = galgo.FromNext()
+	if _, err := s.admin.Poll(s.Context(), r); err == nil || !strings.Contains(err.Error(), "set Consumer") {
+		t.Errorf("a poll of nobody's stored offset: %v", err)
+	}
+}
+
+// The count includes the allocations of the node.
+func TestNoAllocationForEachRecord(t *testing.T) {
+	const records = 50_000
+	s := newShop(t, 4)
+	w, r := client.NewWriter(s.admin, client.WriterConfig{Topic: orders}), s.reader(client.ReaderConfig{Group: "g"})
+	record := galgo.Record{Key: []byte("key"), Value: make([]byte, 100), Headers: []galgo.RecordHeader{{Name: "source", Value: []byte("web")}}}
+	allocations := testing.AllocsPerRun(1, func() {
+		for range records {
+			s.must(w.Send(s.Context(), record, nil))
+		}
+		s.must(w.Flush(s.Context()))
+		for range records {
+			_, err := r.Next(s.Context())
+			s.must(err)
+		}
+	})
+	if s.must(w.Close(s.Context())); allocations > records/2 {
+		t.Errorf("%v allocations for %d records", allocations, records)
 	}
 }

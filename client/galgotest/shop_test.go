@@ -23,16 +23,13 @@ type shop struct {
 	*testing.T
 	node    *galgotest.Node
 	options []client.Option // of the clients under test
-	older   bool
 	admin   *client.Client
 }
 
 func newShop(t *testing.T, partitions uint32, options ...galgo.Header) *shop {
 	s := &shop{T: t, node: galgotest.Start(t)}
 	s.admin = s.node.Client()
-	_, err := s.admin.CreateStream(t.Context(), "shop")
-	s.must(err)
-	s.createTopic("orders", partitions, options...)
+	s.node.CreateTopic(orders, partitions, options...)
 	return s
 }
 
@@ -46,7 +43,7 @@ func withEachServer(t *testing.T, partitions uint32, test func(s *shop), options
 	t.Run("older", func(t *testing.T) {
 		t.Parallel()
 		s := newShop(t, partitions, options...)
-		s.older, s.options = true, []client.Option{client.WithDialer(dialOlder)}
+		s.options = []client.Option{client.WithDialer(dialOlder)}
 		test(s)
 	})
 }
@@ -93,12 +90,6 @@ func (s *shop) must(err error) {
 	if err != nil {
 		s.Fatal(err)
 	}
-}
-
-func (s *shop) createTopic(name string, partitions uint32, options ...galgo.Header) {
-	s.Helper()
-	_, err := s.admin.CreateTopic(s.Context(), shopID, client.TopicSpec{Name: name, Partitions: partitions, Options: options})
-	s.must(err)
 }
 
 func (s *shop) client(options ...client.Option) *client.Client {

@@ -158,7 +158,7 @@ var table = map[string]row{
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
 	"client": {internal: own(". bookmark batch codec metadata/schema permission protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
-	"client/galgotest": {internal: own(". client node config storage/disk/..."),
+	"client/galgotest": {internal: own(". client node config topicname storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},
 
 	// Tests.
@@ -280,16 +280,16 @@ func TestImportRulesRefuse(t *testing.T) {
 		dir, name string
 		test, ok  bool
 	}{
-		{"internal/vsr", "galgo/internal/protocol/iggy/wire", false, false},
-		{"internal/protocol/iggy/wire", "galgo", false, true},
-		{"internal/protocol/iggy/wire", "galgo/internal/metadata", false, false},
-		{"internal/storage/disk/memdisk", "galgo/internal/storage/disk", false, true},
-		{"internal/storage/disk", "galgo/internal/storage/disk/memdisk", false, false},
-		{"internal/protocol/iggy", "galgo/internal/shard", false, false},
-		{"internal/protocol/iggy", "galgo/internal/node", true, false},
-		{"client", "galgo/internal/node", false, false},
-		{"client", "galgo/internal/node", true, true},
-		{"cmd/galgo", "galgo/internal/node", false, false},
+		{"internal/vsr", module + "/internal/protocol/iggy/wire", false, false},
+		{"internal/protocol/iggy/wire", module, false, true},
+		{"internal/protocol/iggy/wire", module + "/internal/metadata", false, false},
+		{"internal/storage/disk/memdisk", module + "/internal/storage/disk", false, true},
+		{"internal/storage/disk", module + "/internal/storage/disk/memdisk", false, false},
+		{"internal/protocol/iggy", module + "/internal/shard", false, false},
+		{"internal/protocol/iggy", module + "/internal/node", true, false},
+		{"client", module + "/internal/node", false, false},
+		{"client", module + "/internal/node", true, true},
+		{"cmd/galgo", module + "/internal/node", false, false},
 		{"internal/config", "golang.org/x/sys/unix", false, false},
 		{"internal/node", "golang.org/x/sys/unix", false, true},
 		{"internal/vsr", "pgregory.net/rapid", true, true},

@@ -10,15 +10,18 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+
+	"galgo"
 )
 
-// module is the import path of the root package.
-const module = "galgo"
+// module is the import path of the root package, which a fork may have changed.
+var module = reflect.TypeFor[galgo.Code]().PkgPath()
 
 // root is the module's directory, seen from this package's.
 const root = "../.."

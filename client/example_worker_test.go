@@ -1,0 +1,99 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"testing"
+
+	"galgo"
+	"galgo/client"
+	"galgo/client/galgotest"
+)
+
+func placeOrders(ctx context.Context, c *client.Client, customers ...string) error {
+	w := client.NewWriter(c, client.WriterConfig{Topic: "shop.orders"})
+	for i, customer := range customers {
+		err := w.Send(ctx, galgo.Record{
+			Key:     []byte(customer), // One customer's orders stay in order.
+			Value:   fmt.Appendf(nil, `{"order":%d}`, i),
+			Headers: []galgo.RecordHeader{{Name: "source", Value: []byte("web")}},
+		}, nil)
+		if err != nil {
+			return errors.Join(err, w.Close(ctx))
+		}
+	}
+	return w.Close(ctx) // It waits until all are stored.
+}
+
+func runWorker(ctx context.Context, c *client.Client, bill func(customer, order string) error) error {
+	r, err := client.NewReader(c, client.ReaderConfig{
+		Topics: []string{"shop.orders"},
+		Group:  "billing",
+		OnLost: func(lost *client.LostError) { log.Print(lost) },
+	})
+	if err != nil {
+		return err
+	}
+	err = r.Run(ctx, func(ctx context.Context, record *galgo.Record) error {
+		return bill(string(record.Key), string(record.Value))
+	})
+	return errors.Join(err, r.Close(ctx)) // It commits what was billed.
+}
+
+func TestWorkerBillsAnOrder(t *testing.T) {
+	node := galgotest.Start(t)
+	node.CreateTopic("shop.orders", 4)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	if err := placeOrders(ctx, node.Client(), "ada"); err != nil {
+		t.Fatal(err)
+	}
+	var billed string
+	err := runWorker(ctx, node.Client(), func(customer, order string) error {
+		billed = customer + " " + order
+		stop()
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) || billed != `ada {"order":0}` {
+		t.Fatalf("billed %q, and ended with %v", billed, err)
+	}
+}
+
+// A producer and a worker. The worker ends at the first order that it cannot bill, and its next run begins with that one.
+func Example_worker() {
+	address, stop, err := galgotest.Open()
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer stop()
+	ctx := context.Background()
+	c, err := client.Dial(ctx, address, client.WithPassword("iggy", "iggy"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.CreateStream(ctx, "shop"); err != nil {
+		log.Fatal(err)
+	}
+	if _, err := c.CreateTopic(ctx, galgo.NamedID("shop"), client.TopicSpec{Name: "orders", Partitions: 1}); err != nil {
+		log.Fatal(err)
+	}
+	if err := placeOrders(ctx, c, "ada", "bob"); err != nil {
+		log.Fatal(err)
+	}
+	for range 2 {
+		fmt.Println(runWorker(ctx, c, func(customer, order string) error {
+			if customer == "bob" {
+				return errors.New("bob has no address")
+			}
+			fmt.Println("billed", customer, order)
+			return nil
+		}))
+	}
+	// Output:
+	// billed ada {"order":0}
+	// bob has no address
+	// bob has no address
+}
