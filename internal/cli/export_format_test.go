@@ -52,6 +52,7 @@ func TestInputsAsPeopleSaveThem(t *testing.T) {
 		{"\x1f\x8b", "gunzip"},
 		{"{}", "exactly one of"},
 		{`{"id":1,"name":"x"}`, "galgo produce"},
+		{"a,b\n1,2", "galgo produce"},
 		{`{"payload":"a"}`, `"payload": is a JSON string`},
 		{`{"payload":{},"header":[]}`, `"header": a message has no such member`},
 		{`{"key":"k","text":"","headers_base64":"AQ=="}`, "not a list"},

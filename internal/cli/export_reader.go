@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,8 +58,10 @@ func (r *exportReader) eachSoFar(do func(inputMessage) error) error {
 			return nil
 		case errors.Is(err, input.ErrTruncated):
 			return r.truncated(fmt.Sprint("within line ", r.in.Line()))
-		case err != nil:
+		case errors.Is(err, context.Canceled):
 			return err
+		case err != nil:
+			return r.adviseAtStart(err)
 		}
 		l, err := r.decode(bytes.Clone(line)) // The message may share the memory of its line.
 		if err != nil {
@@ -77,13 +80,19 @@ func (r *exportReader) truncated(where string) error {
 	return fmt.Errorf("%s %w %s: copy it again, or complete it with galgo topic export --resume", r.name, errTruncated, where)
 }
 
+// adviseAtStart adds to an error in the first line, because the input is then probably no export at all.
+func (r *exportReader) adviseAtStart(err error) error {
+	if r.messages > 0 || r.plan != nil {
+		return err
+	}
+	return fmt.Errorf("%w; an import takes the lines of an export, and galgo produce sends other JSON, CSV or text", err)
+}
+
 func (r *exportReader) decode(line []byte) (messageline.Line, error) {
 	l, err := r.lines.Read(line)
 	switch {
-	case err != nil && r.messages == 0 && r.plan == nil:
-		return l, fmt.Errorf("%w; an import takes the lines of an export, and galgo produce sends other JSON as it is", err)
 	case err != nil:
-		return l, err
+		return l, r.adviseAtStart(err)
 	case r.ended:
 		return l, errors.New("the export has ended before this line; import one export at a time")
 	case l.Marker:

@@ -54,7 +54,7 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	}
 	placement, err := p.client.CopyMessages(ctx, p.stream, p.topic, p.partition, p.batch)
 	if err != nil {
-		return fmt.Errorf("messages from line %d on: %w", p.first.number, err)
+		return fmt.Errorf("messages from line %d on: %w", p.first.number, explainLargeBatch(err, p.bytes))
 	}
 	done.add(len(p.batch))
 	if err := p.checkBaseOffset(ctx, placement.BaseOffset); err != nil {

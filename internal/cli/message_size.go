@@ -1,9 +1,12 @@
 package cli
 
 import (
+	"context"
+	"errors"
 	"fmt"
 
 	"galgo"
+	"galgo/client"
 	"galgo/internal/batch"
 )
 
@@ -21,4 +24,14 @@ func checkMessageSize(m galgo.Message) error {
 		return fmt.Errorf("the message has %s bytes; %w", withCommas(uint64(size-batch.FrameHeaderSize)), errMessageTooLarge)
 	}
 	return nil
+}
+
+// explainLargeBatch adds a possible cause to the error of a send. A server with a lower limit than messageMax does not
+// refuse a larger request, but closes the connection.
+func explainLargeBatch(err error, size int) error {
+	const lowestLimit = 64<<10 - 1<<10
+	if size <= lowestLimit || !errors.Is(err, client.ErrRetryBudget) && !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	return fmt.Errorf("%w\nthe batch has %s bytes; if the server is up, check that its message_bus.max_message_size is larger", err, withCommas(uint64(size)))
 }

@@ -194,7 +194,7 @@ func (s *sender) send(ctx context.Context) error {
 	defer cancel()
 	p, err := s.client.SendMessages(ctx, s.stream, s.topic, s.to, s.batch)
 	if err != nil {
-		return err
+		return explainLargeBatch(err, s.bytes)
 	}
 	s.note(sentRange{p.StreamID, p.TopicID, p.PartitionID, p.BaseOffset, len(s.batch)})
 	clear(s.batch)

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/node"
 )
 
 // payloads returns those of partition 0 of s/to.
@@ -68,6 +69,14 @@ func TestSendAndImportHaveTheLimitOfTheServer(t *testing.T) {
 	x.must("message send s to --timeout 10m --partition-id 0 --input-file " + x.file)
 	if got := x.payloads(); len(got) != 1 || got[0] != largest {
 		t.Errorf("the largest message comes back as %d others", len(got))
+	}
+}
+
+func TestSendNamesALowerLimitOfTheServer(t *testing.T) {
+	x := copyingAt(t, startWith(t, func(o *node.Options) { o.Config.MessageBus.MaxMessageSize = 64 << 10 }))
+	r := run(strings.Fields("message send s to --partition-id 0 --timeout 3s"), x.environ, strings.Repeat("x", 100_000))
+	if r.status == 0 || !strings.Contains(r.stderr, "message_bus.max_message_size") {
+		t.Errorf("exit %d, %s", r.status, r.stderr)
 	}
 }
 
