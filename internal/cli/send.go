@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"galgo"
 	"galgo/client"
@@ -129,8 +130,8 @@ func parseHeader(s string) (messageline.Header, error) {
 	kind, err := messageline.ParseKind([]byte(kindName))
 	switch {
 	case ok && name != "" && err == nil:
-		if kind == galgo.KindRaw { // This form has the bytes themselves.
-			value = hex.EncodeToString([]byte(value))
+		if kind == galgo.KindRaw || kind == galgo.KindString && !utf8.ValidString(value) { // This form has the bytes themselves.
+			kind, value = galgo.KindRaw, hex.EncodeToString([]byte(value))
 		}
 		return messageline.Header{Name: []byte(name), Value: []byte(value), NameKind: galgo.KindString, Kind: kind}, nil
 	case strings.Contains(s, "="):

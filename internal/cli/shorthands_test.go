@@ -51,7 +51,7 @@ func TestLegacyShorthandsNameTheOtherFlag(t *testing.T) {
 	if r := must(t, environ, "message send orders events -p0 a b"); r.stderr != "" {
 		t.Errorf("a script that works is told %q", r.stderr)
 	}
-	if r := must(t, environ, "message poll orders events 0 -sa -o 1 -o json"); !strings.HasPrefix(r.stdout, `{"offset":1,`) {
+	if r := must(t, environ, "message poll orders events 0 -sa -o 1 -o json"); !strings.HasPrefix(r.stdout, `{"partition_id":0,"offset":1,`) {
 		t.Errorf("-o 1 -o json prints %s", r.stdout)
 	}
 	must(t, environ, "offset get 1 orders events 0")

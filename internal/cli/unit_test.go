@@ -18,7 +18,7 @@ func TestParseHeader(t *testing.T) {
 	for s, want := range map[string]galgo.Value{
 		"k:string:a:b": galgo.StringValue("a:b"), "k:int8:-1": galgo.Int8Value(-1), "k:uint64:007": galgo.Uint64Value(7),
 		"k:bool:T": galgo.BoolValue(true), "k:float64:1.5": galgo.Float64Value(1.5), "k:raw:x": galgo.RawValue([]byte("x")),
-		"k:float64:NaN": galgo.Float64Value(math.NaN()), "k:float32:+Inf": galgo.Float32Value(float32(math.Inf(1))), "k:string:\xff": galgo.StringValue("\xff"),
+		"k:float64:NaN": galgo.Float64Value(math.NaN()), "k:float32:+Inf": galgo.Float32Value(float32(math.Inf(1))), "k:string:\xff": galgo.RawValue([]byte{0xff}),
 		"k=b": galgo.StringValue("b"), "k=http://a:80/?b=c": galgo.StringValue("http://a:80/?b=c"), "k:string:a=b": galgo.StringValue("a=b"), "k:uint8=1": galgo.Uint8Value(1),
 	} {
 		if got, err := (&sendFlags{headers: []string{s}}).encodeHeaders(); err != nil || !bytes.Equal(got, fields(k, want)) {
