@@ -49,6 +49,7 @@ func ExampleTopicOptionCatalogue() {
 	// compression_algorithm
 	// message_expiry
 	// max_topic_size
+	// key_hash
 	// compaction
 	// compaction_min_lag
 	// compaction_max_lag

@@ -1,5 +1,7 @@
 package galgo
 
+import "strings"
+
 // KeyHash says how a topic maps keys to partitions. It is set with [OptionKeyHash].
 type KeyHash uint8
 
@@ -15,6 +17,16 @@ func (h KeyHash) String() string {
 		return "kafka"
 	}
 	return "iggy"
+}
+
+// ParseKeyHash returns the hash that has this name, in any case.
+func ParseKeyHash(name string) (_ KeyHash, ok bool) {
+	for _, h := range [...]KeyHash{KeyHashIggy, KeyHashKafka} {
+		if strings.EqualFold(name, h.String()) {
+			return h, true
+		}
+	}
+	return 0, false
 }
 
 // Partition returns the partition of a key among count partitions; count must not be 0.

@@ -78,14 +78,14 @@ func (c *Client) CreateConsumerGroup(ctx context.Context, stream, topic galgo.Id
 
 // DeleteConsumerGroup removes a consumer group, its members and its offsets.
 func (c *Client) DeleteConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
-	return c.changeGroup(ctx, "delete group", wire.CommandDeleteConsumerGroup, stream, topic, group)
+	return changeGroup(ctx, c, "delete group", wire.CommandDeleteConsumerGroup, stream, topic, group)
 }
 
 // JoinConsumerGroup makes this client a member. It stays a member until it leaves, logs out, loses
 // its connection or misses the heartbeat timeout. A [GroupConsumer] joins and rejoins
 // automatically.
 func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
-	err := c.changeGroup(ctx, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
+	err := changeGroup(ctx, c, "join group", wire.CommandJoinConsumerGroup, stream, topic, group)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {
 		return fmt.Errorf("%w: the group has Kafka clients as members; stop them first, or choose another group", err)
 	}
@@ -95,7 +95,7 @@ func (c *Client) JoinConsumerGroup(ctx context.Context, stream, topic, group gal
 // LeaveConsumerGroup ends the membership of this client. The other members get its
 // partitions.
 func (c *Client) LeaveConsumerGroup(ctx context.Context, stream, topic, group galgo.Identifier) error {
-	return c.changeGroup(ctx, "leave group", wire.CommandLeaveConsumerGroup, stream, topic, group)
+	return changeGroup(ctx, c, "leave group", wire.CommandLeaveConsumerGroup, stream, topic, group)
 }
 
 // SyncConsumerGroup reads which partitions this client may poll as a member; member is false
@@ -116,7 +116,7 @@ func (c *Client) SyncConsumerGroup(ctx context.Context, stream, topic, group gal
 	return a, member && err == nil, err
 }
 
-func (c *Client) changeGroup(ctx context.Context, verb string, command wire.Command, stream, topic, group galgo.Identifier) error {
+func changeGroup(ctx context.Context, c *Client, verb string, command wire.Command, stream, topic, group galgo.Identifier) error {
 	call := describe(verb, stream, "/", topic, "/", group)
 	if err := checkTarget(call, stream, topic, group); err != nil {
 		return err

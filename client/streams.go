@@ -86,15 +86,15 @@ func (c *Client) UpdateStream(ctx context.Context, stream galgo.Identifier, name
 
 // DeleteStream removes a stream and everything in it.
 func (c *Client) DeleteStream(ctx context.Context, stream galgo.Identifier) error {
-	return c.changeStream(ctx, "delete stream", wire.CommandDeleteStream, stream)
+	return changeStream(ctx, c, "delete stream", wire.CommandDeleteStream, stream)
 }
 
 // PurgeStream removes all messages and offsets of a stream; its topics stay.
 func (c *Client) PurgeStream(ctx context.Context, stream galgo.Identifier) error {
-	return c.changeStream(ctx, "purge stream", wire.CommandPurgeStream, stream)
+	return changeStream(ctx, c, "purge stream", wire.CommandPurgeStream, stream)
 }
 
-func (c *Client) changeStream(ctx context.Context, verb string, command wire.Command, stream galgo.Identifier) error {
+func changeStream(ctx context.Context, c *Client, verb string, command wire.Command, stream galgo.Identifier) error {
 	call := describe(verb, stream)
 	if err := checkTarget(call, stream); err != nil {
 		return err

@@ -156,20 +156,20 @@ func newTopicOptions(call, name string, options []galgo.Header) (codec.Options, 
 
 // DeleteTopic removes a topic and everything in it.
 func (c *Client) DeleteTopic(ctx context.Context, stream, topic galgo.Identifier) error {
-	return c.changeTopic(ctx, "delete topic", wire.CommandDeleteTopic, stream, topic)
+	return changeTopic(ctx, c, "delete topic", wire.CommandDeleteTopic, stream, topic)
 }
 
 // PurgeTopic removes all messages and offsets of a topic; offsets start at 0 again.
 func (c *Client) PurgeTopic(ctx context.Context, stream, topic galgo.Identifier) error {
-	return c.changeTopic(ctx, "purge topic", wire.CommandPurgeTopic, stream, topic)
+	return changeTopic(ctx, c, "purge topic", wire.CommandPurgeTopic, stream, topic)
 }
 
-func (c *Client) changeTopic(ctx context.Context, verb string, command wire.Command, stream, topic galgo.Identifier) error {
+func changeTopic(ctx context.Context, c *Client, verb string, command wire.Command, stream, topic galgo.Identifier) error {
 	call := describe(verb, stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {
 		return err
 	}
-	return c.changePartitions(ctx, call, command, schema.TopicRequest{Stream: stream, Topic: topic}, stream, topic)
+	return changePartitions(ctx, c, call, command, schema.TopicRequest{Stream: stream, Topic: topic}, stream, topic)
 }
 
 // CreatePartitions adds partitions, 1..1000 at a time, at the end of a topic.
@@ -179,7 +179,7 @@ func (c *Client) CreatePartitions(ctx context.Context, stream, topic galgo.Ident
 		return err
 	}
 	body := schema.PartitionsRequest{Stream: stream, Topic: topic, Count: count}
-	return c.changePartitions(ctx, call, wire.CommandCreatePartitions, body, stream, topic)
+	return changePartitions(ctx, c, call, wire.CommandCreatePartitions, body, stream, topic)
 }
 
 // DeletePartitions removes the last partitions of a topic and their messages, 1..1000
@@ -190,11 +190,11 @@ func (c *Client) DeletePartitions(ctx context.Context, stream, topic galgo.Ident
 		return err
 	}
 	body := schema.PartitionsRequest{Stream: stream, Topic: topic, Count: count}
-	return c.changePartitions(ctx, call, wire.CommandDeletePartitions, body, stream, topic)
+	return changePartitions(ctx, c, call, wire.CommandDeletePartitions, body, stream, topic)
 }
 
 // changePartitions runs a command that may change the number of partitions of a topic.
-func (c *Client) changePartitions(ctx context.Context, call string, command wire.Command, body schema.Body, stream, topic galgo.Identifier) error {
+func changePartitions(ctx context.Context, c *Client, call string, command wire.Command, body schema.Body, stream, topic galgo.Identifier) error {
 	err := c.change(ctx, call, command, body)
 	c.topics.invalidate(topicKey{stream, topic})
 	return err

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -52,7 +53,10 @@ var bannedInSeamed = map[string]string{
 
 func TestBannedImports(t *testing.T) {
 	tree := mustTree(t)
-	report(t, bannedImports(tree, pure, bannedInPure))
+	report(t, bannedImports(tree, pure[1:], bannedInPure))
+	inRoot := maps.Clone(bannedInPure)
+	delete(inRoot, "time") // A Record has the type time.Time. TestNoClock keeps the clock out.
+	report(t, bannedImports(tree, pure[:1], inRoot))
 	report(t, bannedImports(tree, seamed, bannedInSeamed))
 }
 
@@ -146,7 +150,7 @@ func complain(tree *tree, dirs []string, judge func(ast.Node) string) []string {
 // clockReaders are functions of package time that ask the machine for the time.
 var clockReaders = []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTicker", "NewTimer"}
 
-func TestNoClock(t *testing.T) { report(t, clocks(mustTree(t), seamed)) }
+func TestNoClock(t *testing.T) { report(t, clocks(mustTree(t), slices.Concat(pure, seamed))) }
 
 func clocks(tree *tree, dirs []string) []string {
 	return complain(tree, dirs, func(n ast.Node) string {

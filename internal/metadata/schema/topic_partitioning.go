@@ -18,11 +18,9 @@ func isPartitioningOption(key string) bool {
 }
 
 func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
-	for _, h := range [...]galgo.KeyHash{galgo.KeyHashIggy, galgo.KeyHashKafka} {
-		if v.Kind == galgo.KindString && strings.EqualFold(string(v.Data), h.String()) {
-			o.KeyHash = h
-			return false, nil
-		}
+	if h, ok := galgo.ParseKeyHash(string(v.Data)); ok && v.Kind == galgo.KindString {
+		o.KeyHash = h
+		return false, nil
 	}
 	return false, wrongKind(v, `"iggy" or "kafka"`)
 }
@@ -77,7 +75,8 @@ func (t *TopicInfo) ResolveOptions(nodes int) {
 	}
 	set := keysOf(explicit)
 	for _, spec := range optionSpecs {
-		if isPartitioningOption(spec.key) && !slices.Contains(set, spec.key) {
+		// Iggy has no key_hash, so a topic lists it only if it is set.
+		if isPartitioningOption(spec.key) && spec.key != galgo.OptionKeyHash && !slices.Contains(set, spec.key) {
 			derived = append(derived, galgo.Header{Key: galgo.StringValue(spec.key), Value: spec.get(&effective)})
 		}
 	}
