@@ -23,7 +23,8 @@ type ReaderConfig struct {
 	// Partitions limits a reader without a group to these partitions of each topic. Otherwise it reads all, also those
 	// that are added later.
 	Partitions []uint32
-	// Start is where to begin; the default is [Beginning]. In a group it applies to the partitions without a commit.
+	// Start is where to begin; the default is [Beginning]. In a group it applies to the partitions without a commit,
+	// which an empty one cannot have: with [End], a later reader skips what such a partition has received meanwhile.
 	// A partition that is added while the reader runs is read from its beginning.
 	Start Position
 	// End is the position before which the reader stops; the default is never. A member of a group stops when it has

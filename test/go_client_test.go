@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -118,4 +119,81 @@ func TestGoClientAtTheEarlierRelease(t *testing.T) {
 	s := newServer(t)
 	s.binary = earlierRelease
 	killInTurn(t, fleet{s})
+}
+
+func TestReaderOverEveryTransport(t *testing.T) {
+	t.Parallel()
+	s, cert := securedServer(t)
+	s.start()
+	at, ctx := s.bound(), t.Context()
+	createTopic(t, s.dialOver(at.TCP, cert), 2)
+	for transport, address := range map[client.Transport]string{client.TCP: at.TCP, client.QUIC: at.QUIC, client.WebSocket: at.WebSocket} {
+		c := s.dialOver(address, cert, client.WithTransport(transport))
+		w, sizes := client.NewWriter(c, client.WriterConfig{Topic: "s.t"}), []int{1, 5 << 20, 2}
+		var unsent []int
+		r, err := client.NewReader(c, client.ReaderConfig{Topics: []string{"s.t"}, Group: fmt.Sprint(transport), Start: client.End(), OnIdle: func() {
+			for _, size := range unsent { // The fetch is under way on the same connection.
+				check(t, w.Write(ctx, galgo.Record{Value: make([]byte, size)}))
+			}
+			unsent = nil
+		}})
+		check(t, err)
+		for _, size := range sizes {
+			unsent = []int{size}
+			if record, err := r.Next(ctx); err != nil || len(record.Value) != size {
+				t.Fatalf("%v: no record of %d bytes: %v", transport, size, err)
+			}
+		}
+		check(t, errors.Join(r.Close(ctx), w.Close(ctx)))
+	}
+}
+
+// A member that has fetched records and will not commit them must not keep a partition for the rebalancing timeout.
+func TestReaderReleasesWhatItHasFetchedAhead(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, "GALGO_CONSUMER_GROUP_REBALANCING_TIMEOUT=1h")
+	s.start()
+	ctx, c := t.Context(), s.dial()
+	createTopic(t, c, 2)
+	w := client.NewWriter(c, client.WriterConfig{Topic: "s.t", ManualPartitions: true})
+	check(t, errors.Join(w.Write(ctx, galgo.Record{Partition: 0}, galgo.Record{Partition: 1}), w.Close(ctx)))
+	member := func() *client.Reader {
+		r, err := client.NewReader(s.dial(), client.ReaderConfig{Topics: []string{"s.t"}, Group: "g", ManualCommit: true})
+		check(t, err)
+		t.Cleanup(func() { r.Close(ctx) })
+		return r
+	}
+	reads := func(r *client.Reader) bool {
+		ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		defer cancel()
+		_, err := r.Next(ctx)
+		return err == nil
+	}
+	first, second := member(), member()
+	for range 2 {
+		_, err := first.Next(ctx)
+		check(t, err)
+	}
+	until(t, "the second member has a partition", func() bool { reads(first); return reads(second) })
+}
+
+func TestOnlyTheSeeksOfAReaderAreAudited(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	s.start()
+	ctx, c := t.Context(), s.dial()
+	createTopic(t, c, 1)
+	w := client.NewWriter(c, client.WriterConfig{Topic: "s.t"})
+	check(t, errors.Join(w.Write(ctx, make([]galgo.Record, 5)...), w.Close(ctx)))
+	r, err := client.NewReader(c, client.ReaderConfig{Topics: []string{"s.t"}, Group: "g"})
+	check(t, err)
+	for range 5 {
+		_, err := r.Next(ctx)
+		check(t, errors.Join(err, r.Commit(ctx)))
+	}
+	check(t, errors.Join(r.Seek(ctx, client.AtOffset(2)), r.Close(ctx)))
+	s.stop()
+	if n := strings.Count(s.output.String(), "store offset"); n != 1 {
+		t.Errorf("%d offsets were audited, want 1:\n%s", n, s.output)
+	}
 }
