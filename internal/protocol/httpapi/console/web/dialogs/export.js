@@ -56,6 +56,7 @@ export function ExportHits({ topic, search }) {
   return html`
     <${Dialog} title="Export as JSON lines">
       <p role="status"><strong>${count(found.messages, 'message')}, ${size(found.bytes)}.</strong> ${progress(found)}</p>
+      ${search.order === 'newest' && html`<p class="dim">The newest message comes first. For a file to import, choose From the start before you export.</p>`}
       ${found.gaps > 0 && html`<p class="warning toned">Some messages were deleted before they could be read.</p>`}
       <${Failure} error=${found.error} />
       <details><summary>The first page from a shell</summary><${Commands} action=${action} /></details>
