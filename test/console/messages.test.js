@@ -227,9 +227,10 @@ test('a tombstone is sent, shown and copied as one', async (t) => {
 
 test('the commands of searches find what the page shows', async (t) => {
   const topic = await node.topic('s', 'commands', 2);
-  await topic.send([{ text: 'a needle', partition: 0 }]);
+  await topic.send([{ json: { is: 'a needle' }, key: 'k', headers: [{ key: 'h', value: 'v' }], partition: 0 }]);
   const tab = await visit(t, '#/topics');
-  for (const query of ['', 'contains=needle', 'partition=0', 'partition=0&offset=0', 'partition=0&time=2020-01-01T00:00:00.000Z', 'live=1']) {
+  const filters = ['contains=needle', 'field=is%3Da%20needle', 'header=h%3Dv', 'key=k'];
+  for (const query of ['', ...filters, 'partition=0', 'partition=0&offset=0', 'partition=0&time=2020-01-01T00:00:00.000Z', 'live=1']) {
     await tab.go(`${topic.address}?${query}`);
     await tab.click('Command');
     const lines = await tab.commands();

@@ -73,21 +73,22 @@ export function getMessage(topic, partition, offset) {
 }
 
 function readCommand(topic, { partition, from, time, offset, contains, field, header, key, order, limit }) {
-  if (field || header || key) return undefined;
+  const search = { grep: contains, field, header, key };
+  const filtered = Object.values(search).some(Boolean);
   const only = partition ?? (topic.partition_count === 1 ? 0 : undefined);
-  if (only !== undefined && !contains) {
+  if (only !== undefined && !filtered) {
     const flags = { first: from === 'start', last: order === 'newest', timestamp: time, offset, 'message-count': limit };
     return galgo('message poll', [...topicArgs(topic), only], flags);
   }
   if (partition || offset) return undefined;
-  const start = order === 'newest' && !contains ? { lines: limit } : { since: time ?? topic.created_at };
-  return galgo('tail', topicArgs(topic), { ...start, grep: contains });
+  const start = order === 'newest' && !filtered ? { lines: limit } : { since: time ?? topic.created_at };
+  return galgo('tail', topicArgs(topic), { ...start, ...search });
 }
 
 export const read = (topic, query) => ({ path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) });
 
 export function follow(topic, { partition, contains, field, header, key }) {
-  const command = partition || field || header || key ? undefined : galgo('tail', topicArgs(topic), { grep: contains });
+  const command = partition ? undefined : galgo('tail', topicArgs(topic), { grep: contains, field, header, key });
   return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header, key }, accept: 'text/event-stream', command };
 }
 
