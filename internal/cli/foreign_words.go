@@ -67,7 +67,7 @@ const (
 var flagHints = map[string]string{
 	"--bootstrap-server": hintAddress, "--brokers": hintAddress, "--broker-list": hintAddress, "--server": hintAddress, "-b": hintAddress, "-X": hintAddress,
 	"--topic": hintTopic, "--config": hintOptions, "--topic-config": hintOptions, "--add-config": hintOptions,
-	"--offset": hintPlaces, "--subjects": hintSubjects,
+	"--offset": hintPlaces, "--from-beginning": hintPlaces, "-e": hintPlaces, "--subjects": hintSubjects,
 	"--list": hintSubaction, "--create": hintSubaction, "--describe": hintSubaction, "--delete": hintSubaction, "--alter": hintSubaction,
 	"--user":       "Give --username and --password.",
 	"--partitions": "galgo partition create TOPIC COUNT adds partitions to a topic.",
@@ -76,6 +76,7 @@ var flagHints = map[string]string{
 	"-C":           "galgo consume TOPIC reads messages.",
 	"-L":           "galgo topic list shows the topics.",
 	"-G":           "galgo consume TOPIC --group NAME reads in a group.",
+	"-g":           "galgo consume takes --group.",
 	"-J":           "--output json prints JSON.",
 	"-c":           "galgo consume stops after --count messages, and galgo topic create takes options as --set KEY=VALUE.",
 	"-n":           "galgo consume stops after --count messages.",

@@ -13,12 +13,17 @@ func rootCommand() *command {
 		use:   rootUse,
 		short: "A message-streaming server and its tools",
 		long: `galgo is a message-streaming server: streams, topics, partitions, consumer
-groups. This program is the server and everything to work with it.
+groups. This program is the server and everything to work with it:
+
+  galgo server
+  galgo topic create shop.orders
+  galgo produce shop.orders hello
+  galgo consume shop.orders --from start --to end
 
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
 		subs: []*command{
-			serverCommand(), configCommand(),
+			serverCommand(), configCommand(), produceCommand(), consumeCommand(),
 			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), optionsCommand(), snapshotCommand(),
 			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(),
 			userCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),

@@ -73,7 +73,7 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	if err != nil {
 		return err
 	}
-	headers, err := f.encodeHeaders()
+	headers, err := f.userHeaders()
 	if err != nil {
 		return err
 	}
@@ -100,9 +100,10 @@ func (f *sendFlags) partitioning() (galgo.Partitioning, error) {
 	return galgo.Balanced(), nil
 }
 
-func (f *sendFlags) encodeHeaders() ([]byte, error) {
+// encodeHeaders returns the user headers for the values of a flag.
+func encodeHeaders(flags []string) ([]byte, error) {
 	var w record.Writer
-	for _, s := range f.headers {
+	for _, s := range flags {
 		h, err := parseHeader(s)
 		if err == nil {
 			err = h.Store(&w)
@@ -111,8 +112,15 @@ func (f *sendFlags) encodeHeaders() ([]byte, error) {
 			return nil, usagef("header %.100q: %v", s, err)
 		}
 	}
-	encoded := w.Bytes
+	return w.Bytes, nil
+}
+
+// userHeaders returns the headers and the key of every message, as they are stored.
+func (f *sendFlags) userHeaders() ([]byte, error) {
+	encoded, err := encodeHeaders(f.headers)
 	switch {
+	case err != nil:
+		return nil, err
 	case f.tombstone && f.key == "":
 		return nil, usagef("--tombstone needs --message-key")
 	case f.tombstone:

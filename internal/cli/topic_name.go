@@ -96,11 +96,13 @@ func nameArgument(name string) string {
 	return name
 }
 
+const hintFullName = "A name without a dot is a topic of the stream " + topicname.DefaultStream + ". Write STREAM.TOPIC; galgo topic list shows the names."
+
 // explainMissingTopic adds a hint if a name without a dot may have been meant otherwise than it was read.
 func (e *env) explainMissingTopic(err error) error {
 	code, _ := galgo.CodeOf(err)
 	if e.fullName != "" && !strings.Contains(e.fullName, ".") && (code == galgo.CodeStreamIDNotFound || code == galgo.CodeTopicIDNotFound) {
-		return withHint(err, "A name without a dot is a topic of the stream "+topicname.DefaultStream+". Write STREAM.TOPIC; galgo topic list shows the names.")
+		return withHint(err, hintFullName)
 	}
 	return err
 }
@@ -109,7 +111,11 @@ func (e *env) explainMissingTopic(err error) error {
 func findTopic(ctx context.Context, c *client.Client, name string) (client.TopicRef, error) {
 	ref, err := c.FindTopic(ctx, name)
 	if isMissing(err) {
-		err = withHint(galgo.Errorf(galgo.CodeTopicIDNotFound, "there is no topic %s", name), "galgo topic list shows the topics, and galgo topic create "+name+" creates this one.")
+		hint := "galgo topic list shows the topics, and galgo topic create " + name + " creates this one."
+		if !strings.Contains(name, ".") {
+			hint = hintFullName
+		}
+		err = withHint(galgo.Errorf(galgo.CodeTopicIDNotFound, "there is no topic %s", name), hint)
 	}
 	return ref, err
 }

@@ -21,12 +21,12 @@ func TestParseHeader(t *testing.T) {
 		"k:float64:NaN": galgo.Float64Value(math.NaN()), "k:float32:+Inf": galgo.Float32Value(float32(math.Inf(1))), "k:string:\xff": galgo.RawValue([]byte{0xff}),
 		"k=b": galgo.StringValue("b"), "k=http://a:80/?b=c": galgo.StringValue("http://a:80/?b=c"), "k:string:a=b": galgo.StringValue("a=b"), "k:uint8=1": galgo.Uint8Value(1),
 	} {
-		if got, err := (&sendFlags{headers: []string{s}}).encodeHeaders(); err != nil || !bytes.Equal(got, fields(k, want)) {
+		if got, err := (&sendFlags{headers: []string{s}}).userHeaders(); err != nil || !bytes.Equal(got, fields(k, want)) {
 			t.Errorf("%s is %x, %v, want %v", s, got, err, want)
 		}
 	}
 	for _, s := range []string{"", "k", "=v", "k:string", ":string:x", "k:int8:300", "k:nothing:1", "k:uint8:-1"} {
-		if got, err := (&sendFlags{headers: []string{s}}).encodeHeaders(); err == nil {
+		if got, err := (&sendFlags{headers: []string{s}}).userHeaders(); err == nil {
 			t.Errorf("%q is %x, want an error", s, got)
 		}
 	}

@@ -151,7 +151,7 @@ var table = map[string]row{
 	"internal/node": {internal: own(server + "node/host"), external: []string{xsync, xsys}, why: "it assembles a server, so it knows every part"},
 	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
-	"internal/cli": {internal: own(server + "client bookmark freeport messageline node/... permission position record search sim topicname verify when cli/..."), external: []string{cobra, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: own(server + "client bookmark freeport jsonscan messageline node/... permission position record search sim topicname verify when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"internal/cli/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},

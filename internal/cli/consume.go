@@ -1,0 +1,227 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"galgo/client"
+	"galgo/internal/search"
+)
+
+// consumeCommitInterval is how often a member of a group commits what it has printed.
+const consumeCommitInterval = time.Second
+
+type consumeFlags struct {
+	from, to, group, format string
+	partitions              []string
+	count                   uint64
+	search                  searchFlags
+}
+
+func consumeCommand() *command {
+	var f consumeFlags
+	return &command{
+		use: "consume TOPIC...", aliases: []string{"sub", "subscribe"}, short: "Print the messages of topics",
+		long: `Print the value of each message on a line, from all partitions, until the place
+of --to or else until it is interrupted. Each partition is printed in order.
+--output json prints whole messages, which galgo topic import reads.
+
+A place is start, end, an offset such as 17, a number of messages before the end
+such as -10, or a time such as "1h ago" or "2026-01-31 12:00". It applies to
+each partition.
+
+Alone, it needs only the permission to poll, and stores no offsets. With --group
+it shares the partitions with the other members, continues where the group has
+stopped, and commits what it has printed or filtered out.
+
+` + formatHelp,
+		example: `  galgo consume shop.orders --from start --to end
+  galgo consume shop.orders --from "1h ago" --field customer=ada --format '%k %v\n'
+  galgo consume shop.orders shop.returns --group billing`,
+		args:     atLeast(1),
+		connects: true,
+		flags: func(fs *flagSet) {
+			fs.StringVar(&f.from, "from", "start", "place to begin at; in a group, for partitions without a commit")
+			fs.StringVar(&f.to, "to", "", "place to stop before (default: never)")
+			fs.StringVar(&f.group, "group", "", "consumer group to join; it is created if it is missing")
+			fs.StringSliceVar(&f.partitions, "partition", nil, "only these partitions, separated by commas")
+			fs.Uint64VarP(&f.count, "count", "n", 0, "stop after printing this many messages")
+			acceptCommas(fs, "count")
+			fs.StringVar(&f.format, "format", "", `what to print for each message (default: %v\n)`)
+			f.search.register(fs)
+			aliasFlags(fs, map[string]string{
+				"since": "from", "until": "to", "num": "count", "max-messages": "count", "partitions": "partition", "contains": "grep",
+			})
+		},
+		run: f.run,
+	}
+}
+
+func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
+	cfg, err := f.readerConfig(topics)
+	filter, badFilter := f.search.filter()
+	out, badFormat := newRecordPrinter(e, f.format)
+	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat); err != nil {
+		return err
+	}
+	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+		for _, name := range topics {
+			topic, err := findTopic(limited, c, name)
+			if err != nil {
+				return err
+			}
+			for _, p := range cfg.Partitions {
+				if p >= topic.Partitions {
+					return errNoPartition(topic, p)
+				}
+			}
+		}
+		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
+			e.say("Reading until Ctrl-C; --to end stops at the last message.")
+		}
+		return (&consumer{e: e, out: out, filter: filter, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
+	})
+}
+
+func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, err error) {
+	cfg = client.ReaderConfig{Topics: topics, Group: f.group, ManualCommit: f.group != ""}
+	if f.group != "" && len(f.partitions) > 0 {
+		return cfg, usagef("a group assigns the partitions of its members: give either --group or --partition")
+	}
+	for _, text := range f.partitions {
+		p, err := parseUint32("--partition", strings.TrimSpace(text))
+		if err != nil {
+			return cfg, err
+		}
+		cfg.Partitions = append(cfg.Partitions, p)
+	}
+	if cfg.Start, err = parsePlace("--from", f.from); err == nil && f.to != "" {
+		cfg.End, err = parsePlace("--to", f.to)
+	}
+	return cfg, err
+}
+
+// parsePlace reads the value of --from or --to.
+func parsePlace(flag, text string) (client.Position, error) {
+	text = withoutCommas(strings.TrimSpace(text))
+	switch strings.ToLower(text) {
+	case "start", "first", "beginning", "earliest", "oldest":
+		return client.Beginning(), nil
+	case "end", "latest", "now":
+		return client.End(), nil
+	}
+	digits, isOffset := strings.CutPrefix(text, "offset:")
+	if n, err := strconv.ParseUint(digits, 10, 64); err == nil && (isOffset || n < secondsOf2001) {
+		return client.AtOffset(n), nil
+	} else if err == nil {
+		return client.Position{}, usagef("%s %s can be an offset or a time: write offset:%[2]s or time:%[2]s", flag, text)
+	}
+	before := strings.TrimPrefix(text, "-")
+	if n, err := strconv.ParseUint(before, 10, 64); err == nil {
+		return client.Last(n), nil
+	}
+	µs, err := parseWhen(flag, strings.TrimPrefix(before, "time:"), time.Now())
+	if err != nil {
+		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of messages before the end such as -10.")
+	}
+	return client.AtTime(time.UnixMicro(int64(min(µs, 1<<63-1)))), nil
+}
+
+// consumer prints what a reader returns. It commits a record only after the output has taken it.
+type consumer struct {
+	e       *env
+	out     *recordPrinter
+	filter  *search.Filter
+	matcher search.Matcher
+	left    uint64 // messages to print
+
+	reader      *client.Reader
+	inGroup     bool
+	committedAt time.Time
+}
+
+func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.ReaderConfig) (err error) {
+	reading, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	stopOn := func(err error) {
+		if err != nil {
+			stop(err)
+		}
+	}
+	cfg.OnIdle = func() { stopOn(cmp.Or(c.out.flush(), c.commitIfDue(reading))) }
+	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(c.commit(reading)) }
+	cfg.OnLost = func(lost *client.LostError) { c.e.reportError(lost) }
+	cfg.OnOutage = func(err error) {
+		if cfg.End != (client.Position{}) { // A script that reads to an end must not hang.
+			stop(err)
+			return
+		}
+		c.e.say("The server is unavailable; consume resumes when it is back: %v", err)
+	}
+	if c.reader, err = client.NewReader(conn, cfg); err != nil {
+		return usagef("%v", err)
+	}
+	c.inGroup, c.committedAt = cfg.Group != "", time.Now()
+
+	if err = c.print(reading); reading.Err() != nil {
+		err = context.Cause(reading)
+	}
+	if ctx.Err() != nil && cfg.End == (client.Position{}) {
+		err = nil // An interrupt is the normal way to stop.
+	}
+	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.e.globals.timeout)
+	defer cancel()
+	err = cmp.Or(err, c.out.flush())
+	if !errors.Is(err, client.ErrRetryBudget) {
+		err = cmp.Or(err, c.commit(closing))
+	} else {
+		cancel()
+	}
+	c.inGroup = false // Close calls OnRevoked.
+	return cmp.Or(err, c.reader.Close(closing))
+}
+
+func (c *consumer) print(ctx context.Context) error {
+	const recordsPerClockRead = 256
+	for read := 1; c.left > 0; read++ {
+		r, err := c.reader.Next(ctx)
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil && c.matcher.Matches(c.filter, r, nil) {
+			err, c.left = c.out.print(r), c.left-1
+		}
+		if err == nil && read%recordsPerClockRead == 0 {
+			err = c.commitIfDue(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// commitIfDue ignores an outage, which the reader reports and outlasts. A later commit covers the same records.
+func (c *consumer) commitIfDue(ctx context.Context) error {
+	if time.Since(c.committedAt) < consumeCommitInterval {
+		return nil
+	}
+	if err := c.commit(ctx); !errors.Is(err, client.ErrRetryBudget) {
+		return err
+	}
+	return nil
+}
+
+func (c *consumer) commit(ctx context.Context) error {
+	// After a failed write flush keeps failing, so nothing is committed that was not printed.
+	if err := c.out.flush(); err != nil || !c.inGroup {
+		return err
+	}
+	defer func() { c.committedAt = time.Now() }()
+	return c.reader.Commit(ctx)
+}

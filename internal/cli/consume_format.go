@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/internal/cli/escape"
+	"galgo/internal/messageline"
+)
+
+const formatHelp = `--format takes text with \n, \t, \xNN and these fields:
+  %v value    %k key        %h headers, as a=1,b=2   %h{NAME} one header
+  %t topic    %p partition  %o offset                %% a percent sign
+  %d the producer's time    %D the server's time
+In a pipe the bytes are unchanged, and a tombstone has an empty value. At a
+terminal, control characters are escaped.`
+
+// formatPart is a field of a record, or else text.
+type formatPart struct {
+	field byte
+	text  string // of a field: the name of a header
+}
+
+// oneHeader is the field of %h{NAME}.
+const oneHeader = '{'
+
+// recordPrinter prints records for consume.
+type recordPrinter struct {
+	out      *bufio.Writer
+	parts    []formatPart // nil for JSON
+	terminal bool
+	line     messageline.Writer
+	scratch  []byte
+}
+
+func newRecordPrinter(e *env, format string) (*recordPrinter, error) {
+	to, isJSON := e.program.Stdout, e.globals.output == outputJSON || strings.EqualFold(format, formatJSON)
+	p := &recordPrinter{terminal: e.humanized()}
+	switch {
+	case isJSON && format != "" && !strings.EqualFold(format, formatJSON):
+		return nil, usagef("--format and --output json exclude each other")
+	case isJSON && p.terminal:
+		to = escape.JSON(to)
+	case !isJSON:
+		var err error
+		if p.parts, err = parseFormat(orElse(format, `%v\n`)); err != nil {
+			return nil, usagef("--format %s: %v", format, err)
+		}
+	}
+	p.out = bufio.NewWriterSize(to, 64<<10)
+	return p, nil
+}
+
+func parseFormat(format string) (parts []formatPart, err error) {
+	hasField := false
+	for format != "" {
+		text, rest, found := strings.Cut(format, "%")
+		plain, err := unescape(text)
+		if err != nil {
+			return nil, err
+		}
+		parts, format = append(parts, formatPart{text: string(plain)}), rest
+		switch {
+		case !found:
+		case strings.HasPrefix(rest, "%"):
+			parts, format = append(parts, formatPart{text: "%"}), rest[1:]
+		case strings.HasPrefix(rest, "h{") && strings.Contains(rest, "}"):
+			var name string
+			name, format, _ = strings.Cut(rest[2:], "}")
+			parts, hasField = append(parts, formatPart{oneHeader, name}), true
+		case rest == "" || !strings.Contains("vskhtpodD", rest[:1]) || strings.HasPrefix(rest[1:], "{"): // %s is the value in kcat.
+			return nil, fmt.Errorf("%%%.12s is not a field; want %%v, %%k, %%h, %%h{NAME}, %%t, %%p, %%o, %%d or %%D", rest)
+		default:
+			parts, format, hasField = append(parts, formatPart{field: rest[0]}), rest[1:], true
+		}
+	}
+	if !hasField {
+		return nil, errors.New(`want json, or a text with a field, such as '%k %v\n'`)
+	}
+	return parts, nil
+}
+
+// unescape replaces the escapes that a shell leaves in quoted text.
+func unescape(text string) (plain []byte, err error) {
+	for text != "" {
+		before, after, found := strings.Cut(text, `\`)
+		if plain = append(plain, before...); !found {
+			break
+		}
+		if strings.HasPrefix(after, "0") && !strings.HasPrefix(after, "00") {
+			after = "x00" + after[1:]
+		}
+		r, isRune, rest, err := strconv.UnquoteChar(`\`+after, 0)
+		if err != nil {
+			return nil, fmt.Errorf(`\%.1s is not an escape; want \n, \t, \r, \0, \xNN or \\`, after)
+		}
+		if text = rest; isRune {
+			plain = append(plain, string(r)...)
+		} else {
+			plain = append(plain, byte(r))
+		}
+	}
+	return plain, nil
+}
+
+func (p *recordPrinter) flush() error { return p.out.Flush() }
+
+func (p *recordPrinter) print(r *galgo.Record) error {
+	if p.parts == nil {
+		p.line.Reset()
+		p.line.Record(r, messageline.Style{})
+		p.line.RawStr("\n")
+		return p.write(p.line.Buf)
+	}
+	b := p.scratch[:0]
+	for _, part := range p.parts {
+		b = p.appendPart(b, part, r)
+	}
+	p.scratch = b
+	return p.write(b)
+}
+
+// write never splits a record between two writes, so that escapes see whole characters, and other writers whole lines.
+func (p *recordPrinter) write(b []byte) error {
+	if len(b) > p.out.Available() {
+		if err := p.flush(); err != nil {
+			return err
+		}
+	}
+	_, err := p.out.Write(b)
+	return err
+}
+
+func (p *recordPrinter) appendPart(b []byte, part formatPart, r *galgo.Record) []byte {
+	switch part.field {
+	case 'v', 's':
+		if r.Tombstone && p.terminal {
+			return append(p.appendData(append(b, "(tombstone of "...), r.Key), ')')
+		}
+		return p.appendData(b, r.Value)
+	case 'k':
+		return p.appendData(b, r.Key)
+	case oneHeader:
+		return p.appendData(b, r.Header(part.text))
+	case 'h':
+		for i, h := range r.Headers {
+			if i > 0 {
+				b = append(b, ',')
+			}
+			b = p.appendData(append(p.appendData(b, []byte(h.Name)), '='), h.Value)
+		}
+		return b
+	case 't':
+		return append(b, r.Topic...) // A full name has only letters, digits and . _ -
+	case 'p':
+		return strconv.AppendUint(b, uint64(r.Partition), 10)
+	case 'o':
+		return strconv.AppendUint(b, r.Offset, 10)
+	case 'd':
+		return appendTime(b, r.Time)
+	case 'D':
+		return appendTime(b, r.StoredAt)
+	}
+	return append(b, part.text...)
+}
+
+func (p *recordPrinter) appendData(b, data []byte) []byte {
+	if p.terminal {
+		return append(b, escape.Text(string(data))...)
+	}
+	return append(b, data...)
+}
+
+func appendTime(b []byte, t time.Time) []byte {
+	if t.IsZero() {
+		return append(b, '-')
+	}
+	return t.UTC().AppendFormat(b, "2006-01-02T15:04:05.000000Z")
+}

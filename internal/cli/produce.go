@@ -1,0 +1,168 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/record"
+)
+
+type produceFlags struct {
+	input     produceInput
+	keys      produceKeys
+	headers   []string
+	partition int64
+}
+
+func produceCommand() *command {
+	var f produceFlags
+	return &command{
+		use: "produce TOPIC [VALUE...]", aliases: []string{"pub", "publish"}, short: "Send messages to a topic",
+		long: `Send each VALUE as a message, or else each record of --file or of stdin. A
+record is a line, a JSON value, or a row of CSV, which is sent as a JSON object.
+Blank lines are skipped. A file is checked before anything is sent.
+
+Messages with the same key go to the same partition and keep their order. The
+others go to the partitions in turn, a batch to each. When the command succeeds,
+all messages are stored. It needs only the permission to send.`,
+		example: `  galgo produce shop.orders '{"id": 1}' --key ada
+  galgo produce shop.orders --file orders.csv --key-field customer
+  printf 'ada:1\nbob:2\n' | galgo produce shop.visits --key-separator :`,
+		args:     atLeast(1),
+		connects: true,
+		flags: func(fs *flagSet) {
+			f.input.register(fs)
+			f.keys.register(fs)
+			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
+			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
+			aliasFlags(fs, map[string]string{"header": "headers", "partition-id": "partition", "message-key": "key", "input-file": "file"})
+		},
+		run: f.run,
+	}
+}
+
+func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
+	name, values := args[0], args[1:]
+	if f.partition > 1<<32-1 || f.partition < -1 {
+		return usagef("--partition %d: want %s", f.partition, uint32Forms)
+	}
+	if f.keys.tombstone && f.keys.fixed != nil {
+		if len(values) > 0 || f.input.file != "" {
+			return usagef("a tombstone has no value: give either --key, or the keys as the input")
+		}
+		values = []string{string(f.keys.fixed)}
+	}
+	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
+		return err
+	}
+	headers, err := encodeHeaders(f.headers)
+	if err != nil {
+		return err
+	}
+	var common galgo.Record
+	new(record.Decoder).Decode(galgo.Message{UserHeaders: headers}, &common)
+	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
+
+	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+		topic, err := findTopic(limited, c, name)
+		if err != nil {
+			return err
+		}
+		if f.partition >= int64(topic.Partitions) {
+			return errNoPartition(topic, uint32(f.partition))
+		}
+		return f.send(ctx, e, c, common, values) // without a deadline, because stdin may be slow
+	})
+}
+
+// send sends the input as records that have the fields of common.
+func (f *produceFlags) send(ctx context.Context, e *env, c *client.Client, common galgo.Record, values []string) error {
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	source, err := f.input.open(reading, e, values, func(text []byte) error { return f.keys.fill(&common, text) })
+	if err != nil {
+		return err
+	}
+	defer source.close()
+
+	writer := client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0})
+	stored := produced{}
+	done := func(s client.Stored, err error) {
+		if err != nil {
+			stop() // Otherwise the failure would show only when a slow input goes on.
+			return
+		}
+		stored.add(s)
+	}
+	err = source.each(func(text []byte) error {
+		if err := f.keys.fill(&common, text); err != nil {
+			return err
+		}
+		return writer.Send(reading, common, done)
+	})
+	// What was read is sent even after an interrupt. The retry budget of the client bounds the wait.
+	if failure := writer.Close(context.WithoutCancel(ctx)); failure != nil {
+		err = explainLargeBatch(failure, source.largest)
+	}
+	if err != nil && len(stored) > 0 {
+		err = fmt.Errorf("%w\n%s has stored %s of the input", err, common.Topic, count(stored.total(), "message"))
+	}
+	if err != nil {
+		return err
+	}
+	return stored.report(e, common.Topic, source.blank)
+}
+
+func errNoPartition(topic client.TopicRef, partition uint32) error {
+	return galgo.Errorf(galgo.CodePartitionNotFound, "%s has no partition %d: it has %d, numbered from 0", topic.Name, partition, topic.Partitions)
+}
+
+// produced says where the messages of produce are, by partition.
+type produced map[uint32]*producedInPartition
+
+type producedInPartition struct {
+	Partition uint32 `json:"partition"`
+	Messages  uint64 `json:"messages"`
+	First     uint64 `json:"first_offset"`
+	Last      uint64 `json:"last_offset"`
+}
+
+func (all produced) add(s client.Stored) {
+	p := all[s.Partition]
+	if p == nil {
+		p = &producedInPartition{Partition: s.Partition, First: s.Offset}
+		all[s.Partition] = p
+	}
+	p.Messages, p.Last = p.Messages+1, s.Offset
+}
+
+func (all produced) total() (n uint64) {
+	for _, p := range all {
+		n += p.Messages
+	}
+	return n
+}
+
+func (all produced) report(e *env, topic string, blankLines uint64) error {
+	partitions := make([]*producedInPartition, 0, len(all))
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		partitions = append(partitions, all[id])
+	}
+	if blankLines > 0 {
+		e.say("Skipped %s.", count(blankLines, "blank line"))
+	}
+	switch total := all.total(); {
+	case e.globals.output == outputJSON:
+		return e.printJSON(map[string]any{"topic": topic, "messages": total, "partitions": partitions})
+	case total == 1:
+		e.say("Stored 1 message in %s, at offset %d of partition %d.", topic, partitions[0].First, partitions[0].Partition)
+	default:
+		e.say("Stored %s messages in %s.", withCommas(total), topic)
+	}
+	return nil
+}

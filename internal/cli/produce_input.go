@@ -1,0 +1,212 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"galgo/internal/cli/input"
+)
+
+// The formats of the input of produce.
+const (
+	formatLines = "lines"
+	formatJSON  = "json"
+	formatCSV   = "csv"
+	formatWhole = "whole"
+)
+
+// formatNames has the values of --format and the extensions of files.
+var formatNames = map[string]string{
+	"lines": formatLines, "text": formatLines, "whole": formatWhole,
+	"json": formatJSON, "jsonl": formatJSON, "ndjson": formatJSON, "csv": formatCSV, "tsv": formatCSV,
+}
+
+// produceInput has the flags that say what produce reads, and how.
+type produceInput struct {
+	file, format string
+	assumed      bool // Nothing has said that the format is lines.
+	encoding     input.Encoding
+	separator    byte
+	headerLine   int
+	columns      []string
+}
+
+func (in *produceInput) register(fs *flagSet) {
+	fs.StringVar(&in.file, "file", "", "file to read instead of stdin")
+	fs.StringVar(&in.format, "format", "", "lines, json, csv, or whole for one message (default: by the file's extension, json with --key-field, else lines)")
+	fs.Var(&in.encoding, "encoding", input.EncodingUsage)
+	fs.Func("csv-separator", "`character` between the cells of CSV, such as ; or \\t (default: as detected)", func(text string) error {
+		b, err := unescape(strings.Replace(strings.ToLower(text), "tab", `\t`, 1))
+		if err != nil || len(b) != 1 || strings.ContainsAny(string(b), "\"\r\n\x00") {
+			return errors.New(`want one character, such as ; or \t`)
+		}
+		in.separator = b[0]
+		return nil
+	})
+	fs.IntVar(&in.headerLine, "csv-header-line", 0, "line with the names of the columns, from 1 (default: as detected)")
+	fs.StringSliceVar(&in.columns, "csv-columns", nil, "names of the columns of CSV without a header, separated by commas")
+}
+
+// choose checks the flags, and settles the format.
+func (in *produceInput) choose(values []string, hasKeyField bool) error {
+	isCSV := in.separator != 0 || in.headerLine != 0 || in.columns != nil
+	switch given := formatNames[strings.ToLower(in.format)]; {
+	case in.format != "" && given == "":
+		return usagef("--format %s: want lines, json, csv or whole; for a key in each line give --key-separator", in.format)
+	case in.headerLine < 0:
+		return usagef("--csv-header-line %d: lines are counted from 1", in.headerLine)
+	case isCSV && given != "" && given != formatCSV:
+		return usagef("--format %s and the flags for CSV exclude each other", in.format)
+	case hasValues(values) && (in.file != "" || given != "" || isCSV || in.encoding != input.Detect):
+		return usagef("each VALUE is one message as it is: --file, --format, --encoding and the flags for CSV are for a file or stdin")
+	case len(values) == 1 && isFile(strings.TrimPrefix(values[0], "@")):
+		return usagef("%s is a file: write --file %[1]s to send its records; to send the name itself, pipe it in", strings.TrimPrefix(values[0], "@"))
+	case isCSV:
+		in.format = formatCSV
+	default:
+		in.format = orElse(given, formatNames[strings.ToLower(strings.TrimPrefix(filepath.Ext(in.file), "."))])
+	}
+	if in.format == "" && hasKeyField {
+		in.format = formatJSON
+	}
+	in.format, in.assumed = orElse(in.format, formatLines), in.format == ""
+	if in.format == formatWhole && in.encoding != input.Detect && in.encoding != input.Binary {
+		return usagef("--format whole keeps every byte: leave out --encoding")
+	}
+	return nil
+}
+
+// hasValues reports whether the arguments are the input. A single - stands for stdin.
+func hasValues(values []string) bool { return len(values) > 1 || len(values) == 1 && values[0] != "-" }
+
+func isFile(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.Mode().IsRegular()
+}
+
+// open returns the records of the input. If that can be read twice, it first passes them all to check.
+func (in *produceInput) open(ctx context.Context, e *env, values []string, check func([]byte) error) (*produceSource, error) {
+	if hasValues(values) {
+		open := func() *produceSource { return &produceSource{values: values, close: func() {}} }
+		return open(), open().each(check)
+	}
+	from, name, closeFile := e.program.Stdin, "stdin", func() {}
+	if in.file != "" && in.file != "-" {
+		f, err := os.Open(in.file)
+		if err != nil {
+			return nil, err
+		}
+		from, name, closeFile = f, in.file, func() { _ = f.Close() } // It was only read.
+	} else if isTerminal(from) {
+		e.say("Type messages, one per line; end with Ctrl-D.")
+	}
+	if f, ok := from.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			start, err := f.Seek(0, io.SeekCurrent)
+			if err == nil {
+				err = in.source(ctx, io.NewSectionReader(f, start, 1<<62), name, nil).closeAfter(check)
+			}
+			if err != nil {
+				closeFile()
+				return nil, withHint(err, "Nothing was sent.")
+			}
+		}
+	}
+	s := in.source(ctx, from, name, func(note string) { e.say("%s", note) })
+	closePipe := s.close
+	s.close = func() { closePipe(); closeFile() }
+	return s, nil
+}
+
+func (in *produceInput) source(ctx context.Context, from io.Reader, name string, note func(string)) *produceSource {
+	pipe := interruptible(ctx, from)
+	s := &produceSource{name: name, assumed: in.assumed, close: func() { _ = pipe.Close() }} // cannot fail
+	options := input.Options{Name: name, RecordMax: messageMax, Encoding: in.encoding, Note: note}
+	switch in.format {
+	case formatJSON:
+		s.records = input.NewJSON(pipe, options)
+	case formatCSV:
+		csv := input.NewCSV(pipe, options)
+		csv.Separator, csv.HeaderLine, csv.Columns = in.separator, in.headerLine, in.columns
+		s.records = csv
+	case formatWhole:
+		s.whole = pipe
+	default:
+		s.records = input.NewLines(pipe, options)
+	}
+	return s
+}
+
+// produceSource is an input that is open. It has one of values, whole and records.
+type produceSource struct {
+	values  []string
+	whole   io.Reader
+	records input.Reader
+
+	name    string
+	assumed bool
+	close   func()
+	blank   uint64 // lines that were skipped
+	largest int    // bytes of a record
+}
+
+func (s *produceSource) closeAfter(do func([]byte) error) error {
+	defer s.close()
+	return s.each(do)
+}
+
+// each passes the records to do, and adds their place to its error.
+func (s *produceSource) each(do func([]byte) error) error {
+	for i, value := range s.values {
+		if err := s.pass(do, []byte(value)); err != nil {
+			return fmt.Errorf("value %d: %w", i+1, err)
+		}
+	}
+	if s.whole != nil {
+		all, err := io.ReadAll(io.LimitReader(s.whole, messageMax+1))
+		if err == nil {
+			err = s.pass(do, all)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	for first := true; s.records != nil; {
+		text, err := s.records.Next()
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case len(text) == 0:
+			s.blank++
+			continue
+		case first && s.assumed && opensJSON(text):
+			err = errors.New("this looks like indented JSON: give --format json, or --format lines to send each line")
+		default:
+			first, err = false, s.pass(do, text)
+		}
+		if err != nil {
+			return fmt.Errorf("%s, line %d: %w", s.name, s.records.Line(), err)
+		}
+	}
+	return nil
+}
+
+func (s *produceSource) pass(do func([]byte) error, text []byte) error {
+	if s.largest = max(s.largest, len(text)); len(text) > messageMax {
+		return errMessageTooLarge
+	}
+	return do(text)
+}
+
+func opensJSON(line []byte) bool {
+	line = bytes.TrimSpace(line)
+	return string(line) == "{" || string(line) == "[" || string(line) == "[{"
+}
