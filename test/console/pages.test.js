@@ -127,6 +127,10 @@ test('links and shown commands reach the thing, whatever its name', async (t) =>
     await tab.click('Command');
     for (const line of await tab.commands()) assert.match(await node.shell(line), /injected/);
     await tab.press('Escape');
+    await tab.click('Close the message');
+    await tab.click('Command');
+    assert.match(await node.shell((await tab.commands())[0]), /injected/);
+    await tab.press('Escape');
 
     await tab.follow('Details');
     await tab.click('Delete…');

@@ -55,6 +55,7 @@ test('long, null and empty headers, binary keys and tombstones are shown as they
 
 test('copies and an export that is imported are unchanged', async (t) => {
   const [topic, copies, imported] = [await node.topic('odd', 'source'), await node.topic('odd', 'copies'), await node.topic('odd', 'imported')];
+  const byCommand = await node.topic('odd', 'by-command');
   await topic.send(odd);
   const tab = await visit(t, '#/topics');
   for (const offset of odd.keys()) {
@@ -68,6 +69,9 @@ test('copies and an export that is imported are unchanged', async (t) => {
   assert.deepEqual(await stored(copies), await stored(topic));
 
   await tab.click('Export');
+  await node.shell(`${(await tab.commands())[0]} > by-command.jsonl`);
+  await node.galgo('topic', 'import', 'odd.by-command', 'by-command.jsonl');
+  assert.deepEqual(await stored(byCommand), await stored(topic));
   writeFileSync(join(node.directory, 'export.jsonl'), await tab.downloaded('Save'));
   await node.galgo('topic', 'import', 'odd.imported', 'export.jsonl');
   assert.deepEqual(await stored(imported), await stored(topic));

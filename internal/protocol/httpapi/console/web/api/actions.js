@@ -72,24 +72,20 @@ export function getMessage(topic, partition, offset) {
   return { path: [...topicPath(topic), 'partitions', partition, 'messages', offset], command };
 }
 
-function readCommand(topic, { partition, from, time, offset, contains, field, header, key, order, limit }) {
-  const search = { grep: contains, field, header, key };
-  const filtered = Object.values(search).some(Boolean);
-  const only = partition ?? (topic.partition_count === 1 ? 0 : undefined);
-  if (only !== undefined && !filtered) {
-    const flags = { first: from === 'start', last: order === 'newest', timestamp: time, offset, 'message-count': limit };
-    return galgo('message poll', [...topicArgs(topic), only], flags);
-  }
-  if (partition || offset) return undefined;
-  const start = order === 'newest' && !filtered ? { lines: limit } : { since: time ?? topic.created_at };
-  return galgo('tail', topicArgs(topic), { ...start, ...search });
+const consume = (topic, { partition, contains, field, header, key }, flags) =>
+  galgo('consume', [topic.full_name], { partition, ...flags, grep: contains, field, header, key });
+
+function readCommand(topic, query) {
+  const { time, offset, contains, field, header, key, order, limit, format } = query;
+  const onlyLast = order === 'newest' && !format && !(contains || field || header || key);
+  return consume(topic, query, { from: time ?? offset ?? (onlyLast ? -limit : 'start'), to: 'end', output: format && 'json' });
 }
 
 export const read = (topic, query) => ({ path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) });
 
 export function follow(topic, { partition, contains, field, header, key }) {
-  const command = partition ? undefined : galgo('tail', topicArgs(topic), { grep: contains, field, header, key });
-  return { path: [...topicPath(topic), 'events'], query: { partition, contains, field, header, key }, accept: 'text/event-stream', command };
+  const query = { partition, contains, field, header, key };
+  return { path: [...topicPath(topic), 'events'], query, accept: 'text/event-stream', command: consume(topic, query, { from: 'end' }) };
 }
 
 const fitsFlag = ({ key, key_type = 'string', type, value, verbatim }) =>

@@ -46,7 +46,7 @@ function progress({ remaining, ended }) {
 }
 
 export function ExportHits({ topic, search }) {
-  const action = { ...read(topic, { ...search, format: 'ndjson', limit: pieceMax }), command: undefined };
+  const action = read(topic, { ...search, format: 'ndjson', limit: pieceMax });
   const [found, setFound] = useState(nothing);
   useTask((signal) => collect(action, signal, setFound), []);
   const finish = () => {
@@ -59,7 +59,7 @@ export function ExportHits({ topic, search }) {
       ${search.order === 'newest' && html`<p class="dim">The newest message comes first. For a file to import, choose From the start before you export.</p>`}
       ${found.gaps > 0 && html`<p class="warning toned">Some messages were deleted before they could be read.</p>`}
       <${Failure} error=${found.error} />
-      <details><summary>The first page from a shell</summary><${Commands} action=${action} /></details>
+      <details><summary>From a shell, where curl gets the first page</summary><${Commands} action=${action} /></details>
       <div class="row buttons">
         <${Button} onClick=${closeDialog}>Cancel<//>
         <${Button} class="primary" icon="download" disabled=${found.messages === 0} onClick=${finish}>
