@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -18,7 +19,13 @@ type tokenCommands struct{ user string }
 func tokenCommand() *command {
 	var t tokenCommands
 	userFlag := func(fs *flagSet) {
-		fs.StringVar(&t.user, "user", "", "the user who has the tokens, if not the logged-in one; needs manage_users")
+		fs.Func("user", "the `user` who has the tokens, if not the logged-in one; needs manage_users", func(user string) error {
+			if user == "" { // An unset variable in a script must not give a service the token of its administrator.
+				return errors.New("want the name or id of a user")
+			}
+			t.user = user
+			return nil
+		})
 	}
 	deletion := destructive(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, t.delete)
 	yesFlag := deletion.flags
