@@ -4,6 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
@@ -54,12 +58,43 @@ func TestAGroupInSeveralTopics(t *testing.T) {
 	wantExit(t, environ, "group lag workers --over 2", ExitError, "group workers is 3 messages behind")
 	wantExit(t, environ, "group get absent", ExitNotFound)
 
-	wantExit(t, environ, "group seek workers --to end --partition 1", ExitNotFound, "no partition 1")
+	wantExit(t, environ, "group seek workers --to end", ExitUsage, "in shop.a and in shop.b", "--all-topics")
+	wantExit(t, environ, "group seek workers --to end --all-topics --topic shop.a", ExitUsage, "not both")
+	wantExit(t, environ, "group seek shop.a workers --to end --all-topics", ExitUsage, "GROUP alone")
+	wantExit(t, environ, "group seek workers --all-topics --to end --partition 1", ExitNotFound, "no partition 1")
 	wantOutput(t, environ, "group list", "empty 0 3")
-	wantOutput(t, environ, "group seek workers --to end", "shop.a 0 0 2", "shop.b 1 0 1")
+	wantOutput(t, environ, "group seek workers --all-topics --to end", "shop.a 0 0 2", "shop.b 1 0 1")
 	must(t, environ, "group lag --group workers --over 0")
 	must(t, environ, "group seek workers --to start --topic shop.b")
 	wantOutput(t, environ, "group list", "empty 0 1")
+}
+
+func TestAKafkaGroupMovesInAllItsTopics(t *testing.T) {
+	n := apitest.Start(t)
+	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + n.Node.Bound().TCP, "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy"}
+	var offsets kadm.Offsets
+	for _, topic := range []string{"shop.a", "shop.b"} {
+		must(t, environ, "topic create "+topic)
+		must(t, environ, "message send "+topic+" one two")
+		offsets.AddOffset(topic, 0, 1, -1)
+	}
+	c, err := kgo.NewClient(kgo.SeedBrokers(n.Node.Bound().Kafka), kgo.SASL(plain.Auth{User: "iggy", Pass: "iggy"}.AsMechanism()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := kadm.NewClient(c).CommitAllOffsets(t.Context(), "billing", offsets); err != nil {
+		t.Fatal(err)
+	}
+	wantOutput(t, environ, "group seek billing --to end", "shop.a 0 1 2", "shop.b 0 1 2")
+}
+
+func TestAnEmptyUserDoesNotMeanTheCaller(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "token create own")
+	for _, line := range []string{"token create ci --user=", "token list --user=", "token delete own --user="} {
+		wantExit(t, environ, line, ExitUsage, "--user")
+	}
 }
 
 func TestAudit(t *testing.T) {

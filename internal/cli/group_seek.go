@@ -18,7 +18,7 @@ type seekFlags struct {
 	first, end            bool
 	offset, timestamp, by string
 	partitions, topics    []string
-	dryRun                bool
+	allTopics, dryRun     bool
 }
 
 func groupSeekCommand() *command {
@@ -29,8 +29,10 @@ func groupSeekCommand() *command {
 Give the target with exactly one of --to, --first, --end, --offset, --timestamp and
 --by. A target outside a partition is clamped to its first message or its end.
 Prints the old and new offsets, and how many messages are redelivered or skipped.
-GROUP alone moves the group in all its topics, or in those of --topic; all are checked
-before any is changed. With --to, GROUP may also come before STREAM and TOPIC.
+GROUP alone is enough for a Kafka group, and for a name that only one topic has.
+Otherwise add --topic or --all-topics, because the groups may belong to different
+applications. All topics are checked before any is changed. With --to, GROUP may also
+come before STREAM and TOPIC.
 
 The group must have no members, as they would keep their positions. The command
 joins the group briefly. A group that is reset to offset 0 has no stored offset,
@@ -47,6 +49,7 @@ like a new group, and retention does not wait for it.`,
 			fs.StringVar(&f.by, "by", "", "by this many messages: -100 is back, 100 is forward")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")
 			fs.StringSliceVar(&f.topics, "topic", nil, "with GROUP alone: only in this topic, as STREAM.TOPIC (repeat)")
+			fs.BoolVar(&f.allTopics, "all-topics", false, "with GROUP alone: in every topic that has a group of this name")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "print what would be done, and do nothing")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return groupSeek(ctx, e, &f, args) },
@@ -144,8 +147,11 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		}
 		only = append(only, p)
 	}
-	if len(args) > 1 && len(f.topics) > 0 {
-		return usagef("--topic needs GROUP alone")
+	switch some := len(f.topics) > 0; {
+	case some && f.allTopics:
+		return usagef("give --topic or --all-topics, not both")
+	case len(args) > 1 && (some || f.allTopics):
+		return usagef("--topic and --all-topics need GROUP alone")
 	}
 	if len(args) == 2 {
 		if !strings.Contains(args[0], ".") {

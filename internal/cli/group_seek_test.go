@@ -136,7 +136,8 @@ func TestGroupSeekWithTheGroupFirst(t *testing.T) {
 	for _, line := range []string{"stream create workers", "topic create workers orders 1", "group create workers orders events", "group create workers orders workers"} {
 		must(t, environ, line)
 	}
-	wantOutput(t, environ, "group seek workers --to end --dry-run", "orders.events 0", "workers.orders 0")
+	wantExit(t, environ, "group seek workers --to end", ExitUsage, "in orders.events and in workers.orders")
+	wantOutput(t, environ, "group seek workers --all-topics --to end --dry-run", "orders.events 0", "workers.orders 0")
 	wantExit(t, environ, "group seek workers orders events --to end", ExitUsage, "write name:STREAM")
 	must(t, environ, "group seek name:workers orders events --to end")
 }

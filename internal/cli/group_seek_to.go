@@ -48,7 +48,7 @@ func parseSeekTo(s string) (f seekFlags, err error) {
 // seekParts returns the consumer groups that the arguments name.
 func (e *env) seekParts(ctx context.Context, c *client.Client, f *seekFlags, args []string) ([]groupPart, error) {
 	if len(args) == 1 {
-		return e.partsInTopics(ctx, c, args[0], f.topics)
+		return e.partsInTopics(ctx, c, args[0], f)
 	}
 	args, err := seekArguments(ctx, c, f, args)
 	if err != nil {
@@ -81,11 +81,20 @@ func seekArguments(ctx context.Context, c *client.Client, f *seekFlags, args []s
 	return nil, usagef("%s names one group as STREAM TOPIC GROUP and another as GROUP STREAM TOPIC: write name:STREAM TOPIC GROUP", escape.Text(strings.Join(args, " ")))
 }
 
-// partsInTopics returns the groups with a name in the given topics, or in all topics if none is given.
-func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, topics []string) ([]groupPart, error) {
-	parts, err := partsNamed(ctx, c, name)
+// partsInTopics returns the groups with a name in the topics that the flags choose.
+func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, f *seekFlags) ([]groupPart, error) {
+	parts, coordinated, err := partsNamed(ctx, c, name)
 	if err != nil {
 		return nil, err
+	}
+	topics := f.topics
+	// A script must not begin to move the offsets of another application on the day when that chooses the same name.
+	if len(parts) > 1 && len(topics) == 0 && !f.allTopics && !coordinated {
+		var names []string
+		for _, p := range parts {
+			names = append(names, escape.Text(p.topicName))
+		}
+		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP, --topic or --all-topics", escape.Text(name), strings.Join(names, " and in "))
 	}
 	for _, topic := range topics {
 		if !slices.ContainsFunc(parts, func(p groupPart) bool { return p.topicName == topic }) {
@@ -99,7 +108,8 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 	return parts, nil
 }
 
-func partsNamed(ctx context.Context, c *client.Client, name string) (parts []groupPart, _ error) {
+// partsNamed returns the groups with a name, and whether they are one group of Kafka's protocol.
+func partsNamed(ctx context.Context, c *client.Client, name string) (parts []groupPart, coordinated bool, _ error) {
 	add := func(stream, topic, fullName string) {
 		parts = append(parts, groupPart{galgo.NamedID(stream), galgo.NamedID(topic), galgo.NamedID(name), fullName})
 	}
@@ -108,7 +118,7 @@ func partsNamed(ctx context.Context, c *client.Client, name string) (parts []gro
 		add(t.Stream, t.Topic, t.Name)
 	}
 	if !isTooOld(err) {
-		return parts, err
+		return parts, g.Protocol == "kafka", err
 	}
 	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
 		if g.group.Name == name {
@@ -118,9 +128,9 @@ func partsNamed(ctx context.Context, c *client.Client, name string) (parts []gro
 	})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", escape.Text(name), err)
+		return nil, false, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", escape.Text(name), err)
 	case len(parts) == 0:
-		return nil, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
+		return nil, false, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
 	}
-	return parts, nil
+	return parts, false, nil
 }
