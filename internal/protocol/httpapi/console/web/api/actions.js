@@ -62,7 +62,7 @@ export const addPartitions = (topic, count) =>
 /** Moves a group in all its topics, or in one of them. */
 export function seek(group, topic, body) {
   const flags = { first: body.to === 'start', end: body.to === 'end', offset: body.offset, timestamp: body.time, partition: body.partitions };
-  if (!topic) return post([...wholeGroup(group).path, 'seek'], body, groupCommand('group seek', group, flags));
+  if (!topic) return post([...wholeGroup(group).path, 'seek'], body, groupCommand('group seek', group, { ...flags, 'all-topics': true }));
   const part = partOf(group, topic);
   return post([...partPath(part), 'seek'], body, galgo('group seek', groupArgs(part), flags));
 }
