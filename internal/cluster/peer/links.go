@@ -107,20 +107,22 @@ func New(o Options, h Handler) (*Links, error) {
 func (l *Links) Run(ctx context.Context, listener net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	closed := context.AfterFunc(ctx, func() { listener.Close() })
-	defer closed()
-	var writers sync.WaitGroup
+	var running sync.WaitGroup
+	running.Go(func() { // Accept fails before Close has released the port, so Run waits for Close itself.
+		<-ctx.Done()
+		listener.Close()
+	})
 	for _, k := range l.peers {
 		if k == nil {
 			continue
 		}
 		for _, o := range k.out {
-			writers.Go(func() { o.run(ctx) })
+			running.Go(func() { o.run(ctx) })
 		}
 	}
 	err := l.accept(ctx, listener)
 	cancel()
-	writers.Wait()
+	running.Wait()
 	return err
 }
 
