@@ -144,7 +144,7 @@ func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, num
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	client := cmp.Or(s.producer, s.Client)
 	var generation uint32
-	if partition.ProducerOf(client).NeedsRaise() { // Only these producers name an incarnation.
+	if b.To.purges > 0 && c.broker.backend.View().Level() >= schema.Level3 { // The first release would read it as a message count.
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.counters.received(b.Records)

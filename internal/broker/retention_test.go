@@ -58,3 +58,23 @@ func TestAbandonedGroupIsNotMeasured(t *testing.T) {
 		t.Errorf("of %d groups %v are measured, want all but the abandoned one", groups, measured)
 	}
 }
+
+// Otherwise a purge that the metadata shows could delete a later send, whatever its protocol.
+func TestEverySendNamesThePurgeThatItFollows(t *testing.T) {
+	r := newRig(t)
+	r.makeTopic(1)
+	c, _ := r.connect()
+	s, poll := r.signedIn(c, galgo.ClientID{1}), first(0, 1)
+	r.node.AsRoot(t, schema.OperationPurgeTopic, schema.TopicRequest{Stream: poll.Stream, Topic: poll.Topic})
+	var named []uint32
+	r.node.OnSend = func(req partition.SendRequest, _ func(partition.SendReply)) bool {
+		named = append(named, req.Generation)
+		return false
+	}
+	r.send(s, galgo.ToPartition(0), 1, "m")
+	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	r.send(s, galgo.ToPartition(0), 2, "m")
+	if !slices.Equal(named, []uint32{0, 1}) {
+		t.Errorf("the sends name the purges %v, want 0 below level 3, and then 1", named)
+	}
+}

@@ -281,9 +281,13 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 
 // Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	if isAboveLevel(req.Client, e.View()) {
+	view := e.View()
+	if isAboveLevel(req.Client, view) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 		return
+	}
+	if view.Level() < schema.Level3 {
+		req.Generation = 0 // A node of the first release forwards a message count in its place.
 	}
 	e.onData(req.Group, func(d *data.Shard) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
 }

@@ -179,12 +179,9 @@ func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
 	le := binary.LittleEndian
 	r = partition.SendRequest{
 		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
-		Idempotent: b[56] != sendPlain, Follows: b[56] == sendFollowing,
+		Generation: le.Uint32(b[36:]), Idempotent: b[56] != sendPlain, Follows: b[56] == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
-	if partition.ProducerOf(r.Client).NeedsRaise() { // The first release, which has no such producers, sends a message count here.
-		r.Generation = le.Uint32(b[36:])
-	}
 	if b[56] != kindOf(&r) {
 		return r, 0, errMalformed
 	}

@@ -319,9 +319,6 @@ func FuzzQuestions(f *testing.F) {
 		case subjectSend:
 			if r, seen, err := decodeSend(b); err == nil {
 				again = append(appendSend(nil, &r, seen), r.Batch...)
-				if r.Generation == 0 {
-					copy(again[36:40], b[36:]) // These bytes are ignored for most producers.
-				}
 			}
 		case subjectStoreOffset:
 			if r, seen, err := decodeOffset(b); err == nil {
