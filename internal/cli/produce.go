@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,8 +77,22 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		if f.partition >= int64(topic.Partitions) {
 			return errNoPartition(topic, uint32(f.partition))
 		}
+		if f.keys.tombstone {
+			warnIfNotCompacted(limited, e, c, topic)
+		}
 		return f.send(ctx, e, c, common, values) // without a deadline, because stdin may be slow
 	})
+}
+
+// warnIfNotCompacted is silent if the topic cannot be read, because produce needs only the permission to send.
+func warnIfNotCompacted(ctx context.Context, e *env, c *client.Client, topic client.TopicRef) {
+	d, err := c.Topic(ctx, galgo.NumericID(topic.StreamID), galgo.NumericID(topic.TopicID))
+	compacts := func(o galgo.Header) bool {
+		return o.Key.String() == galgo.OptionCompaction && o.Value.String() == "true"
+	}
+	if err == nil && !slices.ContainsFunc(d.Options, compacts) {
+		e.say("%s is not compacted, so a tombstone deletes nothing; galgo topic update %[1]s --compact changes that.", topic.Name)
+	}
 }
 
 // send sends the input as records that have the fields of common.
@@ -99,12 +114,19 @@ func (f *produceFlags) send(ctx context.Context, e *env, c *client.Client, commo
 		}
 		stored.add(s)
 	}
+	var emptyKeys uint64
 	err = source.each(func(text []byte) error {
 		if err := f.keys.fill(&common, text); err != nil {
 			return err
 		}
+		if f.keys.fixed == nil && common.Key != nil && len(common.Key) == 0 {
+			emptyKeys++
+		}
 		return writer.Send(reading, common, done)
 	})
+	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+		err = interruptedError{}
+	}
 	// What was read is sent even after an interrupt. The retry budget of the client bounds the wait.
 	if failure := writer.Close(context.WithoutCancel(ctx)); failure != nil {
 		err = explainLargeBatch(failure, source.largest)
@@ -115,8 +137,17 @@ func (f *produceFlags) send(ctx context.Context, e *env, c *client.Client, commo
 	if err != nil {
 		return err
 	}
+	if emptyKeys > 0 {
+		e.say("The key is empty in %s. That is one key, for partitions and for compaction.", count(emptyKeys, "message"))
+	}
 	return stored.report(e, common.Topic, source.blank)
 }
+
+// interruptedError is context.Canceled in words for the person who has pressed Ctrl-C.
+type interruptedError struct{}
+
+func (interruptedError) Error() string { return "interrupted before the end of the input" }
+func (interruptedError) Unwrap() error { return context.Canceled }
 
 func errNoPartition(topic client.TopicRef, partition uint32) error {
 	return galgo.Errorf(galgo.CodePartitionNotFound, "%s has no partition %d: it has %d, numbered from 0", topic.Name, partition, topic.Partitions)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"galgo/internal/cli/input"
@@ -30,7 +31,8 @@ var formatNames = map[string]string{
 // produceInput has the flags that say what produce reads, and how.
 type produceInput struct {
 	file, format string
-	assumed      bool // Nothing has said that the format is lines.
+	assumed      bool // Neither --format nor the name of the file has said what the format is.
+	explicit     bool // --format is given.
 	encoding     input.Encoding
 	separator    byte
 	headerLine   int
@@ -55,6 +57,7 @@ func (in *produceInput) register(fs *flagSet) {
 
 // choose checks the flags, and settles the format.
 func (in *produceInput) choose(values []string, hasKeyField bool) error {
+	in.explicit = in.format != ""
 	isCSV := in.separator != 0 || in.headerLine != 0 || in.columns != nil
 	switch given := formatNames[strings.ToLower(in.format)]; {
 	case in.format != "" && given == "":
@@ -72,10 +75,10 @@ func (in *produceInput) choose(values []string, hasKeyField bool) error {
 	default:
 		in.format = orElse(given, formatNames[strings.ToLower(strings.TrimPrefix(filepath.Ext(in.file), "."))])
 	}
-	if in.format == "" && hasKeyField {
+	if in.assumed = in.format == ""; in.assumed && hasKeyField {
 		in.format = formatJSON
 	}
-	in.format, in.assumed = orElse(in.format, formatLines), in.format == ""
+	in.format = orElse(in.format, formatLines)
 	if in.format == formatWhole && in.encoding != input.Detect && in.encoding != input.Binary {
 		return usagef("--format whole keeps every byte: leave out --encoding")
 	}
@@ -126,7 +129,7 @@ func (in *produceInput) open(ctx context.Context, e *env, values []string, check
 
 func (in *produceInput) source(ctx context.Context, from io.Reader, name string, note func(string)) *produceSource {
 	pipe := interruptible(ctx, from)
-	s := &produceSource{name: name, assumed: in.assumed, close: func() { _ = pipe.Close() }} // cannot fail
+	s := &produceSource{name: name, in: in, close: func() { _ = pipe.Close() }} // cannot fail
 	options := input.Options{Name: name, RecordMax: messageMax, Encoding: in.encoding, Note: note}
 	switch in.format {
 	case formatJSON:
@@ -150,7 +153,7 @@ type produceSource struct {
 	records input.Reader
 
 	name    string
-	assumed bool
+	in      *produceInput
 	close   func()
 	blank   uint64 // lines that were skipped
 	largest int    // bytes of a record
@@ -182,13 +185,17 @@ func (s *produceSource) each(do func([]byte) error) error {
 		switch {
 		case err == io.EOF:
 			return nil
+		case first && s.in.assumed && errors.Is(err, input.ErrNotJSON):
+			return fmt.Errorf("%w, which --key-field expects: for CSV give --format csv", err)
 		case err != nil:
 			return err
-		case len(text) == 0:
+		case len(text) == 0, s.in.encoding != input.Binary && len(bytes.TrimLeft(text, " \t")) == 0:
 			s.blank++
 			continue
-		case first && s.assumed && opensJSON(text):
+		case first && s.in.assumed && opensJSON(text):
 			err = errors.New("this looks like indented JSON: give --format json, or --format lines to send each line")
+		case first && !s.in.explicit && wholeMessage.Match(text):
+			err = errors.New("this is a message as galgo prints it: galgo topic import copies it with its key and headers, and --format json sends the line as a value")
 		default:
 			first, err = false, s.pass(do, text)
 		}
@@ -205,6 +212,9 @@ func (s *produceSource) pass(do func([]byte) error, text []byte) error {
 	}
 	return do(text)
 }
+
+// wholeMessage matches the start of what consume --output json and topic export write.
+var wholeMessage = regexp.MustCompile(`^\{("topic":"[^"]*","partition":\d+,"offset":\d+,"time":"|"galgo_export":)`)
 
 func opensJSON(line []byte) bool {
 	line = bytes.TrimSpace(line)

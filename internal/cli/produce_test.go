@@ -36,11 +36,14 @@ func TestProduceTakesFilesAsPeopleSaveThem(t *testing.T) {
 			want: `007|{"id":"007","note":"two\nlines"}` + "\n" + `8|{"id":"8","note":"1,5"}` + "\n"},
 		{file: "a.dat", content: "1|x\n", flags: "--csv-separator | --csv-columns n,v", want: `|{"n":"1","v":"x"}` + "\n"},
 		{file: "a.png", content: "\x89PNG\r\n\x00", flags: "--format whole --key logo", want: "logo|\x89PNG\r\n\x00\n"},
+		{file: "a.txt", content: "a:1\n \t\nb: \n", flags: "-K :", want: "a|1\nb| \n"},
+		{file: "a.txt", content: " \n", flags: "--encoding binary", want: "| \n"},
 		{file: "keys", content: "ada\nbob\n", flags: "--tombstone", want: "ada|\nbob|\n"},
 
 		{file: "a.csv", content: "ID,n\n1,2\n", flags: "--key-field id", fails: `line 2: there is no field "id" for --key-field; the record has "ID", "n"`},
 		{file: "a.json", content: "{\"id\":1}\n{\"id\":null}\n", flags: "--key-field id", fails: `line 2: the field "id" is null`},
 		{file: "a.json", content: "{\"id\":1}\n{\"id\":\n", fails: "line 2"},
+		{file: "export", content: "id,n\n1,2\n", flags: "--key-field id", fails: "for CSV give --format csv"},
 		{file: "a.txt", content: "a:1\nb\n", flags: "-K :", fails: `line 2: there is no ":"`},
 		{file: "a.txt", content: "ok\nZ\xfcrich\n", fails: "--encoding"},
 		{file: "a.txt", content: "{\n \"id\": 1\n}\n", fails: "give --format json"},
@@ -55,6 +58,56 @@ func TestProduceTakesFilesAsPeopleSaveThem(t *testing.T) {
 		if got := must(t, environ, "consume "+topic+` --to end --format %k|%v\n`).stdout; got != tt.want {
 			t.Errorf("%q with %q is stored as %q, want %q", tt.content, tt.flags, got, tt.want)
 		}
+	}
+}
+
+func TestProduceRefusesToWrapWholeMessages(t *testing.T) {
+	environ := startNode(t)
+	for _, line := range []string{"topic create s.a", "topic create s.b", "produce s.a x --key k"} {
+		must(t, environ, line)
+	}
+	for _, line := range []string{"consume s.a --to end -o json", "topic export s.a"} {
+		printed := must(t, environ, line).stdout
+		if r := run([]string{"produce", "s.b"}, environ, printed); r.status == 0 || !strings.Contains(r.stderr, "galgo topic import") {
+			t.Errorf("produce takes the output of %s with status %d: %s", line, r.status, r.stderr)
+		}
+		mustRun(t, environ, printed, "produce", "s.b", "--format", "json")
+	}
+}
+
+func TestProduceWarnsOfKeysThatWillSurprise(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create s.plain")
+	must(t, environ, "topic create s.state --compact")
+	for _, tt := range []struct{ line, stdin, warning string }{
+		{"produce s.plain --tombstone", "ada\n", "s.plain is not compacted"},
+		{"produce s.state --tombstone", "ada\n", ""},
+		{"produce s.state --format csv --key-field id", "id,n\n1,2\n,3\n,4\n", "The key is empty in 2 messages"},
+		{"produce s.plain", "no key\n", ""},
+	} {
+		said := mustRun(t, environ, tt.stdin, strings.Fields(tt.line)...).stderr
+		if tt.warning == "" && !strings.HasPrefix(said, "Stored") || !strings.Contains(said, tt.warning) {
+			t.Errorf("%s says %q, want the warning %q", tt.line, said, tt.warning)
+		}
+	}
+}
+
+func TestAnInterruptedProduceSaysWhatIsStored(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create s.a")
+	ctx, interrupt := context.WithCancel(t.Context())
+	stdin, typed := io.Pipe()
+	defer typed.Close()
+	var stderr bytes.Buffer
+	ended := make(chan int)
+	go func() {
+		ended <- Run(ctx, Program{Args: strings.Fields("galgo produce s.a"), Environ: environ, Stdin: stdin, Stdout: io.Discard, Stderr: &stderr})
+	}()
+	fmt.Fprint(typed, "whole\nhalf")
+	must(t, environ, "consume s.a -n 1")
+	interrupt()
+	if status := <-ended; status != int(ExitInterrupted) || stderr.String() != "galgo: interrupted before the end of the input\ns.a has stored 1 message of the input\n" {
+		t.Errorf("status %d: %s", status, &stderr)
 	}
 }
 

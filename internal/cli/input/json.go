@@ -15,6 +15,9 @@ type JSON struct {
 	compact bytes.Buffer
 }
 
+// ErrNotJSON is in the error for a line that does not even begin like JSON.
+var ErrNotJSON = errors.New("not JSON")
+
 type jsonState uint8
 
 const (
@@ -186,7 +189,7 @@ func (j *JSON) explain(n int, complete bool) error {
 		if first == ',' {
 			return j.errorf(j.line, "a comma stands between JSON values: remove the commas, or put [ and ] around all values")
 		}
-		return j.errorf(j.line, "%.40q is not JSON", line)
+		return j.errorf(j.line, "%.40q is %w", line, ErrNotJSON)
 	}
 	syntax, _ := errors.AsType[*json.SyntaxError](json.Unmarshal(j.unread[:n], new(json.RawMessage)))
 	at := max(int(syntax.Offset)-1, 0)
