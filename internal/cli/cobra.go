@@ -63,7 +63,7 @@ func execute(ctx context.Context, e *env, args []string) error {
 	})
 	err := root.ExecuteContext(ctx)
 	if isCobraUsage(err) && !errors.Is(err, errUsage) {
-		return flagError(err)
+		return flagError(root, err)
 	}
 	return err
 }
@@ -88,7 +88,12 @@ func build(c *command, e *env) *cobra.Command {
 		DisableFlagsInUseLine: true, SuggestionsMinimumDistance: 2,
 	}
 	addFlags(cc.Flags(), e, c)
-	cc.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return flagError(err) })
+	cc.SetFlagErrorFunc(func(cc *cobra.Command, err error) error {
+		if words := cc.Flags().Args(); c.run == nil && len(words) > 0 {
+			return cc.Args(cc, words) // The flag belongs to a command that does not exist.
+		}
+		return flagError(cc, err)
+	})
 	for _, sub := range c.subs {
 		built := build(sub, e)
 		built.Aliases = aliasesOf(sub, c)
@@ -110,7 +115,9 @@ func build(c *command, e *env) *cobra.Command {
 		cc.RunE = func(cc *cobra.Command, _ []string) error { return cc.Help() }
 		return cc
 	}
-	cc.Args = func(cc *cobra.Command, args []string) error { return c.acceptedArgs().check(cc.UseLine(), len(args)) }
+	cc.Args = func(cc *cobra.Command, args []string) error {
+		return explainArguments(cc, args, c.acceptedArgs().check(cc.UseLine(), len(args)))
+	}
 	cc.ValidArgsFunction = e.completeTopicNames(c)
 	cc.RunE = func(cc *cobra.Command, args []string) error {
 		if err := e.globals.check(); err != nil {

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
 // flagError rewrites an error of the flag parser, which would name Go functions instead of the
 // accepted values.
-func flagError(err error) error {
+func flagError(c *cobra.Command, err error) error {
 	if own, ok := errors.AsType[*usageError](err); ok {
 		return own
 	}
@@ -18,8 +19,8 @@ func flagError(err error) error {
 			return usagef("--%s %q: want %s", invalid.GetFlag().Name, invalid.GetValue(), forms)
 		}
 	}
-	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok && hintForFlag(missing) != "" {
-		return withHint(usagef("%v", err), hintForFlag(missing))
+	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok && hintForFlag(c, missing) != "" {
+		return withHint(usagef("%v", err), hintForFlag(c, missing))
 	}
 	return usagef("%v", err)
 }

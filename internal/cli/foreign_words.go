@@ -4,7 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"galgo"
 )
 
 // This file has the words that people bring from rpk, kcat, nats and Kafka's scripts. A word that means the same here
@@ -41,6 +44,11 @@ var commandHints = map[string]string{
 	"ls":                   "galgo topic list",
 	"describe":             "galgo topic get",
 	"profile":              "galgo context",
+	"copy":                 hintCopy,
+	"topic copy":           hintCopy,
+	"topic produce":        "galgo produce",
+	"topic consume":        "galgo consume",
+	"topic alter-config":   "galgo topic update",
 	"topic add-partitions": "galgo partition create TOPIC COUNT",
 	"topic partitions":     "galgo partition list TOPIC",
 	"topic trim-prefix":    "galgo segment delete, or galgo topic purge",
@@ -60,13 +68,16 @@ const (
 	hintOptions   = "galgo topic create and update take --retention, --max-topic-size, --compact and --set KEY=VALUE; galgo options topic lists the keys."
 	hintPlaces    = "galgo consume takes --from and --to, each with start, end, a time or an offset."
 	hintSubjects  = "A topic is what NATS calls a stream with one subject: galgo topic create STREAM.TOPIC."
+	hintCopy      = "galgo consume FROM --to end --output json | galgo topic import TO"
+	hintLifetime  = "The lifetime is an argument: galgo token create NAME 90d."
+	hintReset     = "Without the current password, use galgo user reset-password USER."
 	hintSubaction = "The action is a subcommand, as in galgo topic list."
 )
 
-// flagHints says what to write for a flag that a command lacks.
+// flagHints says what to write for a flag that a command lacks. An entry that names the command goes first.
 var flagHints = map[string]string{
 	"--bootstrap-server": hintAddress, "--brokers": hintAddress, "--broker-list": hintAddress, "--server": hintAddress, "-b": hintAddress, "-X": hintAddress,
-	"--topic": hintTopic, "--config": hintOptions, "--topic-config": hintOptions, "--add-config": hintOptions,
+	"--config": hintOptions, "--topic-config": hintOptions, "--add-config": hintOptions,
 	"--offset": hintPlaces, "--from-beginning": hintPlaces, "-e": hintPlaces, "--subjects": hintSubjects,
 	"--list": hintSubaction, "--create": hintSubaction, "--describe": hintSubaction, "--delete": hintSubaction, "--alter": hintSubaction,
 	"--user":       "Give --username and --password.",
@@ -78,18 +89,58 @@ var flagHints = map[string]string{
 	"-G":           "galgo consume TOPIC --group NAME reads in a group.",
 	"-g":           "galgo consume takes --group.",
 	"-J":           "--output json prints JSON.",
-	"-c":           "galgo consume stops after --count messages, and galgo topic create takes options as --set KEY=VALUE.",
+	"-c":           "galgo consume stops after --count messages.",
 	"-n":           "galgo consume stops after --count messages.",
 	"-f":           "galgo consume takes --format.",
 	"-k":           "galgo produce takes --key.",
 	"-r":           "Every node stores every partition, so a topic needs no number of replicas.",
+
+	"topic create -c": hintOptions, "topic update -c": hintOptions,
+	"produce -f":            "galgo produce reads --file FILE, takes --format lines, json, csv or whole, and finds keys with --key-separator or --key-field.",
+	"produce -l":            "galgo produce reads the lines of --file FILE.",
+	"produce -Z":            "galgo produce deletes keys with --tombstone.",
+	"consume -k":            "galgo consume finds messages by --key.",
+	"consume -K":            "galgo consume prints keys with --format '%k %v\\n'.",
+	"consume -D":            "galgo consume prints values without a line ending with --format %v.",
+	"audit --topic":         "To find the records of a topic, use galgo audit --limit 0 | grep TOPIC.",
+	"token create --expiry": hintLifetime, "token create --expires": hintLifetime, "token create --ttl": hintLifetime,
+	"user password --reset": hintReset, "user password --new-password": hintReset,
 }
 
-func hintForFlag(missing *pflag.NotExistError) string {
+// pathOf returns the words of a command without the name of the program.
+func pathOf(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), rootUse+" ") }
+
+func hintForFlag(c *cobra.Command, missing *pflag.NotExistError) string {
+	flag := "--" + missing.GetSpecifiedName()
 	if missing.GetSpecifiedShortnames() != "" {
-		return flagHints["-"+missing.GetSpecifiedName()]
+		flag = flag[1:]
 	}
-	return flagHints["--"+missing.GetSpecifiedName()]
+	if flag == "--topic" && takesTopic(c) {
+		return hintTopic
+	}
+	return orElse(flagHints[pathOf(c)+" "+flag], flagHints[flag])
+}
+
+func takesTopic(c *cobra.Command) bool { return strings.Contains(c.Use, "TOPIC") }
+
+// explainArguments catches -t TOPIC, which is how kcat takes the topic.
+func explainArguments(c *cobra.Command, args []string, err error) error {
+	if err != nil && len(args) == 0 && takesTopic(c) && c.Flags().Changed("token") {
+		return withHint(err, hintTopic+" -t is --token.")
+	}
+	return err
+}
+
+// kafkaOptions says how to set what Kafka's names of topic options stand for.
+var kafkaOptions = map[string]string{
+	"cleanup.policy":        "--compact",
+	"retention.ms":          "--retention",
+	"retention.bytes":       "--max-topic-size, for all partitions together",
+	"segment.bytes":         galgo.OptionSegmentSize,
+	"segment.ms":            galgo.OptionSegmentAge,
+	"delete.retention.ms":   galgo.OptionTombstoneRetention,
+	"min.compaction.lag.ms": galgo.OptionCompactionMinLag,
+	"max.compaction.lag.ms": galgo.OptionCompactionMaxLag,
 }
 
 // aliasFlags makes each key of aliases another name of the flag that is its value.

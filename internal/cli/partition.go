@@ -56,12 +56,16 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 }
 
 func partitionCreate(ctx context.Context, e *env, args []string) error {
-	count, err := parseUint32("COUNT", args[2])
+	n, err := parseUint32("COUNT", args[2])
 	if err != nil {
 		return err
 	}
-	return e.onTopic(ctx, args, "Topic %s of stream %s has "+args[2]+" more partitions.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		return c.CreatePartitions(ctx, stream, topic, count)
+	done := "Topic %s of stream %s has " + count(uint64(n), "more partition") + "."
+	if n > 0 {
+		done += "\nMany keys now go to another partition than their earlier messages."
+	}
+	return e.onTopic(ctx, args, done, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		return c.CreatePartitions(ctx, stream, topic, n)
 	})
 }
 

@@ -125,6 +125,9 @@ func (t *tokenCommands) create(ctx context.Context, e *env, args []string) error
 			return err
 		}
 		e.say("Token %s is created. It is not shown again.", args[0])
+		if t.user == "" { // NAME is easily taken for the user, and a service would get the rights of its administrator.
+			e.say("It has your permissions; --user makes a token of another user.")
+		}
 		return e.print(struct {
 			Name  string `json:"name"`
 			Token string `json:"token"`

@@ -23,7 +23,7 @@ func userCommand() *command {
 			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
 			{
 				use: "password USER [CURRENT NEW]", aliases: []string{"pwd"}, short: "Change the password of a user", args: between(1, 3), connects: true,
-				long: "Change the password of a user, which requires the current one. Prompts for passwords\nthat are not given.",
+				long: "Change the password of a user, which requires the current one. Prompts for passwords\nthat are not given.\n" + hintReset,
 				run:  userPassword,
 			},
 			{
@@ -57,6 +57,9 @@ func userCreateCommand() *command {
 			grants, err := rights.parse()
 			if err != nil {
 				return err
+			}
+			if len(args) == 1 && e.globals.password != "" && e.globals.username == "" {
+				e.say("--password is your own, to log in; that of %s is the second argument.", escape.Text(args[0]))
 			}
 			if spec.Password, err = e.passwordArg(args, 1, "Password for "+args[0]); err != nil {
 				return err
@@ -177,14 +180,18 @@ func userStatus(ctx context.Context, e *env, args []string) error {
 func userPassword(ctx context.Context, e *env, args []string) error {
 	current, err := e.passwordArg(args, 1, "Current password of "+args[0])
 	if err != nil {
-		return err
+		return withHint(err, hintReset)
 	}
 	replacement, err := e.passwordArg(args, 2, "New password of "+args[0])
 	if err != nil {
-		return err
+		return withHint(err, hintReset)
 	}
 	return e.changeUser(ctx, args[0], "The password of user %s is changed.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-		return c.ChangePassword(ctx, id, current, replacement)
+		err := c.ChangePassword(ctx, id, current, replacement)
+		if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCredentials || current == "" && err != nil {
+			return withHint(err, hintReset)
+		}
+		return err
 	})
 }
 
