@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
@@ -101,9 +102,15 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+	var resetKey *[32]byte
+	if n.owned != nil {
+		if resetKey, err = loadResetKey(filepath.Join(n.cfg.System.Path, n.cfg.System.Runtime.Path)); err != nil {
+			n.log.Warn("cannot store the key for QUIC's stateless resets; after the next restart, QUIC clients reconnect only after their idle timeout", "err", err)
+		}
+	}
 	return transport.ListenQUIC(socket, certificate.Config(), transport.QUICOptions{
 		Streams: q.Streams, InitialMTU: int(q.InitialMTU), Window: int64(q.ReceiveWindow), StreamWindow: int64(q.StreamReceiveWindow),
-		KeepAlive: q.KeepAliveInterval, IdleTimeout: q.MaxIdleTimeout, HandshakeTime: n.cfg.MessageBus.HandshakeGrace,
+		KeepAlive: q.KeepAliveInterval, IdleTimeout: q.MaxIdleTimeout, HandshakeTime: n.cfg.MessageBus.HandshakeGrace, ResetKey: resetKey,
 	})
 }
 

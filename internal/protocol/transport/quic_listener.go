@@ -46,6 +46,9 @@ type QUICOptions struct {
 	KeepAlive     time.Duration // 0: none
 	IdleTimeout   time.Duration // 0: none
 	HandshakeTime time.Duration
+	// ResetKey lets the server end the connections of an earlier run with the same key, by the stateless reset of RFC 9000,
+	// section 10.3. If it is nil, their clients wait for their idle timeout.
+	ResetKey *[32]byte
 }
 
 func (o QUICOptions) config() *quic.Config {
@@ -88,6 +91,7 @@ func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Liste
 	l.accepting, l.stop = context.WithCancel(context.Background())
 	l.transport = &quic.Transport{
 		Conn:                socket,
+		StatelessResetKey:   (*quic.StatelessResetKey)(o.ResetKey),
 		ConnContext:         l.admit,
 		VerifySourceAddress: func(net.Addr) bool { return l.pending.Load() >= handshakesTrusted },
 	}

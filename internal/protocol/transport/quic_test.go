@@ -4,9 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"net"
 	"testing"
 	"time"
+
+	"github.com/quic-go/quic-go"
 
 	"galgo/internal/freeport"
 )
@@ -22,20 +25,47 @@ func listenForTest(t *testing.T) (*quicListener, *tls.Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	socket, err := net.ListenPacket("udp", freeport.Loopback(ports[0]))
+	roots := x509.NewCertPool()
+	roots.AddCert(pair.Leaf)
+	return listenAt(t, freeport.Loopback(ports[0]), &tls.Config{Certificates: []tls.Certificate{pair}}), &tls.Config{RootCAs: roots}
+}
+
+func listenAt(t *testing.T, address string, config *tls.Config) *quicListener {
+	t.Helper()
+	socket, err := net.ListenPacket("udp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := ListenQUIC(socket, &tls.Config{Certificates: []tls.Certificate{pair}}, QUICOptions{
-		Streams: 1, InitialMTU: 65535, Window: 1 << 20, StreamWindow: 1 << 20, HandshakeTime: 5 * time.Second,
+	l, err := ListenQUIC(socket, config, QUICOptions{
+		Streams: 1, InitialMTU: 65535, Window: 1 << 20, StreamWindow: 1 << 20, HandshakeTime: 5 * time.Second, ResetKey: &[32]byte{7},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	roots := x509.NewCertPool()
-	roots.AddCert(pair.Leaf)
-	return l.(*quicListener), &tls.Config{RootCAs: roots}
+	return l.(*quicListener)
+}
+
+func TestARestartedServerResetsItsFormerConnections(t *testing.T) {
+	l, config := listenForTest(t)
+	address := l.Addr().String()
+	c, err := quic.DialAddr(t.Context(), address, config, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := l.Accept(); err != nil {
+		t.Fatal(err)
+	}
+	l.socket.Close() // as in a crash, the client is told nothing
+	l.Close()
+	listenAt(t, address, &tls.Config{})
+	if s, err := c.OpenStream(); err == nil {
+		s.Write(make([]byte, 100))
+	}
+	<-c.Context().Done()
+	if err := context.Cause(c.Context()); !errors.As(err, new(*quic.StatelessResetError)) {
+		t.Errorf("the connection ends with %v, want a reset", err)
+	}
 }
 
 // QUIC handshakes are bounded in number: one more is refused. When there are many, new peers have to
