@@ -339,6 +339,14 @@ func TestClusterStatus(t *testing.T) {
 		return run(t, append(os.Environ(), "GALGO_ADDRESS="+f[1].address), "cluster", "status", "--quiet")
 	}
 	until(t, "all is well", func() bool { _, code := status(); return code == 0 })
+	idle := 0
+	until(t, "the command's own logins show as no lag, five times in a row", func() bool {
+		out, _ := run(t, append(os.Environ(), "GALGO_ADDRESS="+f[1].address), "cluster", "status", "-o", "json")
+		if idle++; strings.Count(out, `"lag":0`) != 3 {
+			idle = 0
+		}
+		return idle == 5
+	})
 	f[2].kill()
 	var out string
 	until(t, "a node is missing", func() bool {

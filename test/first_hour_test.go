@@ -5,8 +5,12 @@ package test
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"galgo/internal/markdown"
 )
 
 // Every line of docs/first-hour.md runs, with an empty home directory and a network of its own.
@@ -47,5 +51,53 @@ func TestFirstHour(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFirstHourDoesNotHangBesideTheServerOfTheREADME(t *testing.T) {
+	t.Parallel()
+	needOnPath(t, "TEST_PAGES", "bash", "openssl")
+	p := slices.DeleteFunc(readPage(t, "docs/first-hour.md"), func(b markdown.Block) bool {
+		return b.Heading != "Make certificates" && b.Heading != "Start three nodes"
+	})
+	p[0].Text = "galgo server & until galgo ping; do sleep 0.1; done; " + p[0].Text
+	sh := shellWithGalgo(t)
+	if _, err := p.run(t, sh); err != nil {
+		t.Fatal(err)
+	}
+	if log, _ := os.ReadFile(filepath.Join(sh.dir, "a.log")); !strings.Contains(string(log), "8090") {
+		t.Errorf("the log of the first node does not name the port: %s", log)
+	}
+}
+
+// shellWithGalgo has an empty directory with bin/galgo, which is also on the PATH, and a network of its own.
+func shellWithGalgo(t *testing.T) pageShell {
+	dir := t.TempDir()
+	if err := os.Symlink(filepath.Dir(binary), filepath.Join(dir, "bin")); err != nil {
+		t.Fatal(err)
+	}
+	return pageShell{dir: dir, network: &networkOrSkip(t, 0).clients, env: []string{"HOME=" + dir, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH")}}
+}
+
+// The commands under "Run" in the README work, one after the other.
+func TestREADMERuns(t *testing.T) {
+	t.Parallel()
+	needOnPath(t, "TEST_PAGES", "bash")
+	p := slices.DeleteFunc(readPage(t, "README.md"), func(b markdown.Block) bool { return b.Heading != "Run" })
+	// The demo has tests of its own. The shell has no second terminal, no Ctrl-C, and nobody who types a password.
+	script := strings.NewReplacer(
+		"make build", `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv`, "bin/galgo server ", "bin/galgo server & until galgo ping; do sleep 0.1; done ",
+		"bin/galgo demo", "true", "galgo consume ", "galgo consume --to end ", "user create app ", "user create app secret-1 ")
+	for i := range p {
+		p[i].Text = script.Replace(p[i].Text)
+	}
+	printed, err := p.run(t, shellWithGalgo(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{`{"id": 1, "customer": "ada"}`, `"json":{"id":"2","customer":"ada"}`, `bob {"id":"3","customer":"bob"}`} {
+		if !strings.Contains(printed["Run"], text) {
+			t.Errorf("no %s in\n%s", text, printed["Run"])
+		}
 	}
 }
