@@ -32,9 +32,16 @@ func getRights(r *request) error {
 	return r.JSON(http.StatusOK, map[string]any{"rights": all})
 }
 
+// sentGrant is a grant in a request. It tells an empty name from an absent one, which widens the grant.
+type sentGrant struct {
+	broker.NamedGrant
+	Stream *string `json:"stream"`
+	Topic  *string `json:"topic"`
+}
+
 func setGrants(r *request) error {
 	var in struct {
-		Grants []broker.NamedGrant `json:"grants"`
+		Grants []sentGrant `json:"grants"`
 	}
 	if err := r.decode(&in); err != nil {
 		return err
@@ -60,7 +67,7 @@ const grantsMax = 10_000
 
 // permissionsOf looks up the names in grants, for the user in the path. existingOnly says that the change must fail if one of
 // their streams or topics is deleted meanwhile.
-func (r *request) permissionsOf(op schema.Operation, grants []broker.NamedGrant) (p *galgo.Permissions, existingOnly bool, _ error) {
+func (r *request) permissionsOf(op schema.Operation, grants []sentGrant) (p *galgo.Permissions, existingOnly bool, _ error) {
 	if len(grants) == 0 {
 		return nil, false, nil
 	}
@@ -91,13 +98,13 @@ func (r *request) permissionsOf(op schema.Operation, grants []broker.NamedGrant)
 }
 
 // targetOf returns the target of a grant. A name must exist, whereas an id need not, as in the other protocols.
-func targetOf(view *metadata.View, g broker.NamedGrant) (on permission.Target, exists bool, _ error) {
-	hasTopic := g.Topic != "" || g.TopicID != nil
+func targetOf(view *metadata.View, g sentGrant) (on permission.Target, exists bool, _ error) {
+	hasTopic := g.Topic != nil || g.TopicID != nil
 	switch {
-	case g.Stream != "":
-		s, ok := view.Stream(galgo.NamedID(g.Stream))
+	case g.Stream != nil:
+		s, ok := view.Stream(galgo.NamedID(*g.Stream))
 		if !ok {
-			return nil, false, fmt.Errorf("there is no stream %.255q", g.Stream)
+			return nil, false, fmt.Errorf("there is no stream %.255q", *g.Stream)
 		}
 		on = permission.Target{s.ID}
 	case g.StreamID != nil:
@@ -109,10 +116,10 @@ func targetOf(view *metadata.View, g broker.NamedGrant) (on permission.Target, e
 	}
 	stream := galgo.NumericID(on[0])
 	switch {
-	case g.Topic != "":
-		t, err := view.Topic(stream, galgo.NamedID(g.Topic))
+	case g.Topic != nil:
+		t, err := view.Topic(stream, galgo.NamedID(*g.Topic))
 		if err != nil {
-			return nil, false, fmt.Errorf("its stream has no topic %.255q", g.Topic)
+			return nil, false, fmt.Errorf("its stream has no topic %.255q", *g.Topic)
 		}
 		return append(on, t.ID), true, nil
 	case hasTopic:

@@ -70,10 +70,10 @@ func getUser(r *request) error {
 
 func createUser(r *request) error {
 	in := struct {
-		Name     string              `json:"name"`
-		Password string              `json:"password"`
-		Active   bool                `json:"active"`
-		Grants   []broker.NamedGrant `json:"grants"`
+		Name     string      `json:"name"`
+		Password string      `json:"password"`
+		Active   bool        `json:"active"`
+		Grants   []sentGrant `json:"grants"`
 	}{Active: true}
 	if err := r.decode(&in); err != nil {
 		return err

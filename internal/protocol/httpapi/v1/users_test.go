@@ -35,9 +35,11 @@ func TestUsersAndGrantsByName(t *testing.T) {
 	reader.Do("PUT "+appUser+"/grants", `{"grants":[{"stream":"absent","rights":["poll_messages"]}]}`).Want(403, "manage_users")
 	for body, says := range map[string]string{
 		`{}`: "grants is missing",
-		`{"grants":[{"stream":"absent","rights":["p_msg"]}]}`:   "no stream",
-		`{"grants":[{"topic":"t","rights":["p_msg"]}]}`:         "without a stream",
-		`{"grants":[{"stream":"s","rights":["manage_users"]}]}`: "want m_str (manage_stream)",
+		`{"grants":[{"stream":"absent","rights":["p_msg"]}]}`:       "no stream",
+		`{"grants":[{"stream":"","rights":["p_msg"]}]}`:             "no stream",
+		`{"grants":[{"stream":"s","topic":"","rights":["p_msg"]}]}`: "no topic",
+		`{"grants":[{"topic":"t","rights":["p_msg"]}]}`:             "without a stream",
+		`{"grants":[{"stream":"s","rights":["manage_users"]}]}`:     "want m_str (manage_stream)",
 	} {
 		n.Do("PUT "+appUser+"/grants", body).Want(400, says)
 	}
