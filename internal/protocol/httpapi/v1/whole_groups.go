@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -97,13 +96,18 @@ func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err err
 	if code != galgo.CodeOK {
 		return nil, r.wholeGroupRefusal(code)
 	}
+	chosen := map[string]bool{}
+	for _, e := range parts {
+		chosen[e.FullName()] = in.Topics == nil
+	}
 	for _, name := range in.Topics {
-		if !slices.ContainsFunc(parts, func(e broker.Entry) bool { return e.FullName() == name }) {
+		if _, ok := chosen[name]; !ok {
 			return nil, httpapi.Invalid("topics", "group %q has no topic %.300q", r.path.Group, name).Advise("GET of the group shows its topics")
 		}
+		chosen[name] = true
 	}
 	for _, e := range parts {
-		if in.Topics != nil && !slices.Contains(in.Topics, e.FullName()) {
+		if !chosen[e.FullName()] {
 			continue
 		}
 		plan, ids := broker.SeekPlan{Entry: e}, []uint32{}

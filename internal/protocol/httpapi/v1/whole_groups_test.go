@@ -29,6 +29,7 @@ func TestNativeGroupsOfOneNameAreOneGroup(t *testing.T) {
 	must(t, c.LeaveConsumerGroup(t.Context(), streamID, last, groupID))
 
 	n.Do("POST "+whole+"/seek", `{"to":"end","topics":["s.t","s.x"]}`).Want(400, "has no topic")
+	n.Do("POST "+whole+"/seek", `{"to":"end","topics":["s.u","s.u"],"dry_run":true}`).Want(200, `"partitions":[{"topic":"s.u","partition":0,"from_offset":0,"to_offset":1,"repeated":0,"skipped":1}]`)
 	n.Do("POST "+whole+"/seek", `{"to":"end"}`).Want(200, `{"topic":"s.u","partition":0,"from_offset":0,"to_offset":1`)
 	n.Do("GET "+whole, "").Want(200, `"member_count":0,"lag":0,`)
 
