@@ -116,7 +116,7 @@ func (r *Record) format(at time.Time, code galgo.Code, more []slog.Attr) {
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int("refusals_suppressed", suppressed))
 	}
-	r.log.recent.add(at, attrs, refusal)
+	r.log.recent.add(r.who, at, attrs, refusal)
 	// The logger would look up the caller's source line, which no output shows.
 	record := slog.NewRecord(at, slog.LevelInfo, "audit", 0)
 	record.AddAttrs(attrs...)

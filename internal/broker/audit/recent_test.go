@@ -1,0 +1,33 @@
+package audit
+
+import (
+	"testing"
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+func TestOneUserCannotPushOutTheRecordsOfAllOthers(t *testing.T) {
+	var l Log
+	admin, guest := metadata.Actor{User: 0}, metadata.Actor{User: 1}
+	for i := range 4 * recentMax {
+		who := guest
+		if i < recentMax {
+			who = admin
+		}
+		l.recent.add(who, time.Time{}, nil, false)
+	}
+	all := l.Recent()
+	if len(all) != recentMax {
+		t.Fatalf("%d records are kept, want %d", len(all), recentMax)
+	}
+	for i, e := range all {
+		want := uint64(recentMax/2 + i + 1) // the newest half of each user
+		if i >= recentMax/2 {
+			want = uint64(3*recentMax + i + 1)
+		}
+		if e.Number != want {
+			t.Fatalf("place %d has record %d of user %d, want record %d", i, e.Number, e.who.User, want)
+		}
+	}
+}
