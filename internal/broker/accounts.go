@@ -47,8 +47,9 @@ func (q *Query) Account(id galgo.Identifier) (Account, galgo.Code) {
 func (q *Query) Accounts(r PageRequest) (page []Account, next Cursor, _ galgo.Code) {
 	all := q.allows(metadata.RuleReadUsers, 0, 0)
 	var users []*metadata.User
+	matches := r.matcher()
 	for u := range q.view.Users() {
-		if (all || u.Actor() == q.by.Actor) && r.matches(u.Name) {
+		if (all || u.Actor() == q.by.Actor) && matches(u.Name) {
 			users = append(users, u)
 		}
 	}

@@ -55,7 +55,10 @@ func (q *Query) AuditRecords(r PageRequest) (AuditPage, galgo.Code) {
 	if !q.reserve(r.Limit * auditRecordSize) {
 		return AuditPage{}, galgo.CodeTransientNotAccepted
 	}
-	all, nodes := q.gather(reportRequest{Audit: &r}, true)
+	all, nodes, code := q.gather(reportRequest{Audit: &r}, true)
+	if code != galgo.CodeOK {
+		return AuditPage{}, code
+	}
 	rows, next := pageOf(all.Audit, reportedRecord.key, r)
 	page := AuditPage{Records: []AuditRecord{}, Next: next, Nodes: nodes}
 	for _, row := range rows {
@@ -66,12 +69,13 @@ func (q *Query) AuditRecords(r PageRequest) (AuditPage, galgo.Code) {
 
 func (b *Broker) reportAudit(node string, r PageRequest) []reportedRecord {
 	var all []reportedRecord
+	matches := r.matcher()
 	for _, e := range b.audit.Recent() {
 		fields := map[string]string{}
 		for _, a := range e.Attrs {
 			fields[a.Key] = a.Value.String()
 		}
-		if !r.matches(slices.Collect(maps.Values(fields))...) {
+		if !matches(slices.Collect(maps.Values(fields))...) {
 			continue
 		}
 		take := func(key string) string {

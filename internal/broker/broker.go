@@ -42,6 +42,7 @@ type Broker struct {
 	warnings    warningLog
 	counters    Counters
 	rates       rateSamples
+	gathers     chan struct{} // see gathersMax
 	maintenance maintenance
 	snapshot    sync.Mutex // held while diagnostics are packed
 
@@ -62,6 +63,7 @@ func New(o Options, node backend.Backend) *Broker {
 		registry:    newRegistry(),
 		roundRobin:  newRoundRobin(),
 		sharedLogin: await.NewSignal(),
+		gathers:     newTurns(gathersMax),
 		detacher:    &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
 		warnings:    warningLog{log: o.Logger, clock: o.Clock},
 	}

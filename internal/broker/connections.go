@@ -61,7 +61,10 @@ func (q *Query) Connections(r ConnectionsRequest) (ConnectionPage, galgo.Code) {
 	if !q.reserve(r.limit() * connectionSize) {
 		return ConnectionPage{}, galgo.CodeTransientNotAccepted
 	}
-	all, nodes := q.gather(reportRequest{Connections: &r}, r.AllNodes)
+	all, nodes, code := q.gather(reportRequest{Connections: &r}, r.AllNodes)
+	if code != galgo.CodeOK {
+		return ConnectionPage{}, code
+	}
 	rows, next := pageOf(all.Connections, reportedConnection.key, r.PageRequest)
 	page := ConnectionPage{Clients: []Connection{}, Next: next, Nodes: nodes}
 	for _, row := range rows {
@@ -91,8 +94,9 @@ func (b *Broker) reportConnections(node string, by metadata.Actor, r *Connection
 		d.setUser(&c, slot.User)
 		all = append(all, reportedConnection{Connection: c})
 	}
+	matches := r.matcher()
 	all = slices.DeleteFunc(all, func(c reportedConnection) bool {
-		return r.Group != "" && !slices.Contains(c.Groups, r.Group) || !r.matches(c.Protocol, c.Name, c.User, c.Address) && !r.matches(c.Groups...)
+		return r.Group != "" && !slices.Contains(c.Groups, r.Group) || !matches(c.Protocol, c.Name, c.User, c.Address) && !matches(c.Groups...)
 	})
 	for i := range all {
 		all[i].Node = node

@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"context"
 	"encoding/json"
 	"net/netip"
 	"time"
 
+	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
@@ -14,6 +16,19 @@ import (
 
 // reportTimeout limits the wait for the reports of other nodes.
 const reportTimeout = 2 * time.Second
+
+// gathersMax limits the lists for which a node has the other nodes work at a time. Each makes them go through all their
+// connections or records, and takes room in the queues that also carry forwarded writes.
+const gathersMax = 4
+
+// newTurns returns a channel with n values. Whoever has taken one may proceed, and puts it back afterwards.
+func newTurns(n int) chan struct{} {
+	turns := make(chan struct{}, n)
+	for range n {
+		turns <- struct{}{}
+	}
+	return turns
+}
 
 // reportRequest is the request for a report, as JSON. The requesting node has checked the user's permission.
 type reportRequest struct {
@@ -64,12 +79,17 @@ func (b *Broker) report(r *reportRequest) (out report) {
 }
 
 // gather returns the merged reports of this node and, with others, of the other nodes that respond in time. It needs no
-// quorum.
-func (q *Query) gather(r reportRequest, others bool) (all report, nodes []ReportingNode) {
+// quorum. It returns CodeTransientNotAccepted if it has waited too long for other lists.
+func (q *Query) gather(r reportRequest, others bool) (all report, nodes []ReportingNode, _ galgo.Code) {
 	r.By = q.by.Actor
 	cluster := q.conn.Cluster()
 	responses := make([]chan []byte, len(cluster.Nodes))
-	if others {
+	if b := q.conn.broker; others {
+		q.conn.link.Flush()
+		if !b.clock.Wait(q.ctx, b.gathers, b.clock.Now().Add(2*reportTimeout)) {
+			return all, nil, galgo.CodeTransientNotAccepted
+		}
+		defer func() { b.gathers <- struct{}{} }()
 		responses = requestReports(q, &r, cluster, reportTimeout)
 	}
 	for i, n := range cluster.Nodes {
@@ -86,7 +106,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		nodes = append(nodes, ReportingNode{n.Name, answered, one.AuditDisabled})
 	}
-	return all, nodes
+	return all, nodes, galgo.CodeOK
 }
 
 // requestReports sends a request to the other nodes that are reachable, and waits for them. The channel of a node then holds
@@ -110,7 +130,7 @@ func requestReports(q *Query, r *reportRequest, cluster backend.Membership, time
 	clock := q.conn.broker.clock
 	deadline := clock.Now().Add(timeout)
 	for _, arrived := range pending {
-		clock.Wait(q.ctx, arrived, deadline)
+		clock.Wait(context.WithoutCancel(q.ctx), arrived, deadline) // The other nodes work on, even if the client has left.
 	}
 	return responses
 }

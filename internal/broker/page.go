@@ -25,9 +25,12 @@ func (r PageRequest) limit() int {
 	return min(r.Limit, PageMax)
 }
 
-func (r PageRequest) matches(texts ...string) bool {
+// matcher returns the test of a row's texts. Its cost for a row does not depend on the length of Contains, which the client chooses.
+func (r PageRequest) matcher() func(texts ...string) bool {
 	wanted := strings.ToLower(r.Contains)
-	return wanted == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), wanted) })
+	return func(texts ...string) bool {
+		return wanted == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), wanted) })
+	}
 }
 
 // Cursor is the sort key of the last row of a page, so it stays valid when rows are added or deleted.

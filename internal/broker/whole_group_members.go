@@ -64,7 +64,7 @@ func (q groupDescriber) locateMembers(group string, members []GroupMember) {
 	if len(members) == 0 || !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return
 	}
-	all, _ := q.gather(reportRequest{Connections: &ConnectionsRequest{Group: group}}, true)
+	all, _, _ := q.gather(reportRequest{Connections: &ConnectionsRequest{Group: group}}, true) // The group is worth showing without them.
 	bySession, byAddress := map[uint64]Connection{}, map[string]Connection{}
 	for _, c := range all.Connections {
 		bySession[c.Session], byAddress[c.Address] = c.Connection, c.Connection

@@ -101,8 +101,9 @@ func (q *Query) partsByName(wanted func(*metadata.ConsumerGroup) bool) map[strin
 // WholeGroups lists the whole groups whose names, or those of their topics, match the request.
 func (q *Query) WholeGroups(m *groups.LagMeter, r GroupsRequest) (GroupPage, galgo.Code) {
 	all := q.partsByName(func(*metadata.ConsumerGroup) bool { return true })
+	matches := r.matcher()
 	maps.DeleteFunc(all, func(name string, parts []Entry) bool {
-		return !r.matches(name) && !slices.ContainsFunc(parts, func(e Entry) bool { return r.matches(e.FullName()) })
+		return !matches(name) && !slices.ContainsFunc(parts, func(e Entry) bool { return matches(e.FullName()) })
 	})
 	names, page := slices.Collect(maps.Keys(all)), GroupPage{Groups: []WholeGroup{}}
 	if !r.ByLag { // Only this order lets it measure one page alone.
