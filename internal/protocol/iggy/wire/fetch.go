@@ -133,11 +133,16 @@ func readFetchTargets(c *codec.Reader, maxBytes uint32) []FetchTarget {
 		}
 		targets[i], ids[i] = t, t.Partition
 	}
+	failIfRepeated(c, ids)
+	return targets
+}
+
+// failIfRepeated keeps a short request from reading or fencing one partition a thousand times. It changes ids.
+func failIfRepeated(c *codec.Reader, ids []uint32) {
 	slices.Sort(ids)
-	if len(slices.Compact(ids)) < n {
+	if len(slices.Compact(ids)) < len(ids) {
 		c.Fail("targets", "a partition is named twice")
 	}
-	return targets
 }
 
 // FetchSection describes the result of one target. The reply to a fetch is [u32 count], the sections, and then the

@@ -18,7 +18,7 @@ const (
 )
 
 // LocateRequest asks where polls would begin: [consumer][ident stream][ident topic][u32 targets] and at most
-// FetchTargetsMax targets. The response is a Location for each target.
+// FetchTargetsMax targets, each in another partition. The response is a Location for each target.
 type LocateRequest struct {
 	Consumer      galgo.Consumer
 	Stream, Topic galgo.Identifier
@@ -44,12 +44,15 @@ func (r LocateRequest) Append(b []byte) []byte {
 func DecodeLocateRequest(body []byte) (LocateRequest, error) {
 	c := codec.NewReader("locate", body)
 	r := LocateRequest{Consumer: c.ConsumerUpTo(galgo.ConsumerGroup), Stream: c.Identifier("stream"), Topic: c.Identifier("topic")}
+	var ids []uint32
 	for range c.Count("targets", locateTargetSize) {
-		r.Targets = append(r.Targets, LocateTarget{c.Uint32("partition"), c.Strategy(), c.Uint64("incarnation")})
+		t := LocateTarget{c.Uint32("partition"), c.Strategy(), c.Uint64("incarnation")}
+		r.Targets, ids = append(r.Targets, t), append(ids, t.Partition)
 	}
 	if len(r.Targets) > FetchTargetsMax {
 		c.Fail("targets", "more than 1000")
 	}
+	failIfRepeated(&c, ids)
 	if err := c.End(); err != nil {
 		return LocateRequest{}, err
 	}

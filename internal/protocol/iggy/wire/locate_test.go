@@ -23,3 +23,13 @@ func TestLocateBytes(t *testing.T) {
 		t.Errorf("response: %+v, %v", got, err)
 	}
 }
+
+func TestLocateRefusesAPartitionThatIsNamedTwice(t *testing.T) {
+	request := LocateRequest{Consumer: galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NamedID("g")}, Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t")}
+	for i, id := range []uint32{3, 1, 3} {
+		request.Targets = append(request.Targets, LocateTarget{Partition: id, Strategy: galgo.FromOffset(4)})
+		if _, err := DecodeLocateRequest(request.Append(nil)); (err != nil) != (i == 2) {
+			t.Errorf("%v: error %v", request.Targets, err)
+		}
+	}
+}
