@@ -5,7 +5,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 )
 
@@ -43,12 +42,12 @@ func (a *reader) auditRecords(body []byte) galgo.Code { return serveJSON(a, body
 
 func (a *reader) wholeGroups(body []byte) galgo.Code {
 	return serveJSON(a, body, func(r broker.GroupsRequest) (broker.GroupPage, galgo.Code) {
-		return a.WholeGroups(new(groups.LagMeter), r)
+		return a.WholeGroups(&a.conn.server.lags, r)
 	})
 }
 
 func (a *reader) wholeGroup(body []byte) galgo.Code {
-	return serveJSON(a, body, func(name string) (broker.WholeGroup, galgo.Code) { return a.WholeGroup(new(groups.LagMeter), name) })
+	return serveJSON(a, body, func(name string) (broker.WholeGroup, galgo.Code) { return a.WholeGroup(&a.conn.server.lags, name) })
 }
 
 // serveJSON serves a command whose request and response are JSON.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/protocol/listener"
 	"galgo/internal/protocol/transport"
 )
@@ -16,6 +17,7 @@ type Server struct {
 	options     Options
 	broker      *broker.Broker
 	generations generations
+	lags        groups.LagMeter
 	start       sync.Once
 	began       time.Time   // when Serve was first called
 	opened      func(*conn) // test hook, called for each connection of protocol 0.11
