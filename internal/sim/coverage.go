@@ -71,7 +71,7 @@ type Coverage struct {
 	Outvoted                                               int // replicas whose state a majority contradicted
 	Linearized                                             int
 	Denied, TokensMade, TokensSwept, UsersGone             int
-	UsersChanged                                           int
+	UsersChanged, CredentialsManaged                       int
 }
 
 // countFault counts an injected fault.

@@ -224,7 +224,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 	case at.client != c.id || at.request != r.request || at.output.Verdict.Kind != metadata.VerdictNew:
 		w.fail("acknowledged", "%v: request %d gets a response with op %d, which is request %d of %v (%v)", c, r.request, reply.Op, at.request, at.client, at.output.Verdict.Kind)
 		return
-	case r.op == schema.OperationCreateToken && r.tries > 1 && bytes.Equal(reply.Body, tokenExistsResult):
+	case (r.op == schema.OperationCreateToken || r.op == schema.OperationCreateUserToken) && r.tries > 1 && bytes.Equal(reply.Body, tokenExistsResult):
 		// A retry gets no token, because the server does not store it in plaintext.
 	case !bytes.Equal(at.output.Body, reply.Body):
 		w.fail("acknowledged", "%v: request %d, op %d gets a response with %x, but the logged result is %x", c, r.request, reply.Op, reply.Body, at.output.Body)

@@ -24,7 +24,7 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 	names := []string{guestName, guestName, "user-0", "user-1"}
 	name := names[c.rng.IntN(len(names))]
 	in.stream = "user " + name
-	switch c.rng.IntN(10) {
+	switch c.rng.IntN(13) {
 	case 0:
 		in.kind = deleteUser
 		return in, schema.OperationDeleteUser, schema.UserRequest{User: galgo.NamedID(name)}.Append(nil)
@@ -53,10 +53,12 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 			n.Permissions = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadStreams: oneIn(c.rng, 2), SendMessages: oneIn(c.rng, 2)}}
 		}
 		return in, schema.OperationUpdatePermissions, n.Append(nil)
+	case 7, 8, 9:
+		in.kind = unchecked
+		op, body := c.drawCredential(galgo.NamedID(name))
+		return in, op, body.Append(nil)
 	}
-	token := metadata.NewToken{Name: fmt.Sprintf("k%d", c.rng.IntN(3))}
-	token.Hash[0], token.Hash[1] = byte(c.index), 1
-	putRequest(&token.Hash, c.session.epoch, c.session.request)
+	token := c.drawToken()
 	in.stream = "token " + token.Name
 	switch c.rng.IntN(3) {
 	case 0:
@@ -69,6 +71,25 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		in.kind = createToken
 	}
 	return in, schema.OperationCreateToken, token.Append(nil)
+}
+
+// drawCredential draws a change of the password or the tokens of a user other than root. Below Level3 it is refused.
+func (c *client) drawCredential(user galgo.Identifier) (schema.Operation, schema.Body) {
+	token := c.drawToken()
+	switch c.rng.IntN(4) {
+	case 0:
+		return schema.OperationResetPassword, metadata.PasswordReset{User: user, PasswordHash: "z"}
+	case 1:
+		return schema.OperationDeleteUserToken, schema.DeleteUserTokenRequest{User: user, Name: token.Name}
+	}
+	return schema.OperationCreateUserToken, metadata.NewUserToken{User: user, Token: token}
+}
+
+func (c *client) drawToken() metadata.NewToken {
+	token := metadata.NewToken{Name: fmt.Sprintf("k%d", c.rng.IntN(3))}
+	token.Hash[0], token.Hash[1] = byte(c.index), 1
+	putRequest(&token.Hash, c.session.epoch, c.session.request)
+	return token
 }
 
 // putRequest writes the session epoch and the request number into a token hash, to make it unique.
@@ -117,6 +138,9 @@ func (c *client) identity() (who metadata.Actor, by metadata.Credential, ok bool
 func (r *changeRecord) guestIn(op uint64, code galgo.Code) {
 	w := r.client.w
 	own := r.op == schema.OperationCreateToken || r.op == schema.OperationDeleteToken || r.op == schema.OperationChangePassword
+	if r.op == schema.OperationCreateUserToken || r.op == schema.OperationDeleteUserToken {
+		own = r.input.stream == "user "+guestName
+	}
 	if gone, ok := w.model.users.gone[r.client.actor.Born]; ok && gone < op {
 		w.fail("rights", "%v got a response to request %d, op %d, although op %d deleted its user", r.client, r.request, op, gone)
 	}
@@ -166,6 +190,14 @@ func (m *model) learnUsers(p *vsr.Prepare, before *metadata.View, out *metadata.
 			u, _ := before.User(n.User)
 			l.former[u.ID], l.password[u.ID] = l.password[u.ID], op
 		}
+	case operation == schema.OperationResetPassword:
+		if n, err := metadata.DecodePasswordReset(p.Body); err == nil {
+			u, _ := before.User(n.User)
+			l.former[u.ID], l.password[u.ID] = l.password[u.ID], op
+			cover.CredentialsManaged++
+		}
+	case operation == schema.OperationCreateUserToken, operation == schema.OperationDeleteUserToken:
+		cover.CredentialsManaged++
 	case operation == schema.OperationDeleteUser:
 		if n, err := schema.DecodeUserRequest(p.Body); err == nil {
 			u, _ := before.User(n.User)
