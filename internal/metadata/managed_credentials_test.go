@@ -58,3 +58,36 @@ func TestCovers(t *testing.T) {
 		t.Error("a permission on one topic covers another topic")
 	}
 }
+
+func TestManagedCredentialsSurviveRestartsAndRunOnce(t *testing.T) {
+	r := newRig(t).raise()
+	app, id := r.createUser("app", nil), galgo.NamedID("app")
+	r.login(clientID(2), app.ID)
+	s := r.sessions[clientID(1)]
+	for _, tt := range []struct {
+		op     schema.Operation
+		body   schema.Body
+		retry  galgo.Code
+		ended  int
+		tokens uint32
+	}{
+		{schema.OperationCreateUserToken, NewUserToken{id, NewToken{"ci", 0, TokenHash{9}}}, galgo.CodePersonalAccessTokenAlreadyExists, 0, 1},
+		{schema.OperationResetPassword, PasswordReset{User: id, PasswordHash: "new"}, galgo.CodeOK, 1, 1},
+		{schema.OperationDeleteUserToken, schema.DeleteUserTokenRequest{User: id, Name: "ci"}, galgo.CodeOK, 0, 0},
+	} {
+		in := Input{Operation: tt.op, Client: clientID(1), Session: s.epoch, Request: s.next, Body: tt.body.Append(nil)}
+		s.next++
+		out := r.apply(in)
+		if code, _, _ := schema.SplitResult(out.Body); code != galgo.CodeOK || len(out.Ended) != tt.ended || r.user("app").Tokens != tt.tokens {
+			t.Errorf("%v: %v, ends %d sessions, leaves %d tokens", tt.op, code, len(out.Ended), r.user("app").Tokens)
+		}
+		state := string(stateBytes(r.m))
+		r.m = restored(t, r.m)
+		if code, _, _ := schema.SplitResult(r.apply(in).Body); code != tt.retry || string(stateBytes(r.m)) != state {
+			t.Errorf("%v after a restart: %v, want %v and no change", tt.op, code, tt.retry)
+		}
+	}
+	if r.loginBy(clientID(3), app.ID, PasswordOf(app)).Login == LoginAccepted {
+		t.Error("the password from before the reset is accepted")
+	}
+}
