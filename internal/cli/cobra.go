@@ -121,7 +121,7 @@ func build(c *command, e *env) *cobra.Command {
 	cc.ValidArgsFunction = e.completeTopicNames(c)
 	cc.RunE = func(cc *cobra.Command, args []string) error {
 		if err := e.globals.check(); err != nil {
-			return err
+			return explainOutput(cc, e.globals.output, err)
 		}
 		if err := e.resolvePaths(c, cc.Flags()); err != nil {
 			return err

@@ -131,6 +131,14 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 	return err
 }
 
+// explainOutput catches -o beginning, which is how kcat and rpk take the offset.
+func explainOutput(c *cobra.Command, output string, err error) error {
+	if _, notPlace := parsePlace("", output); c.Name() == "consume" && notPlace == nil {
+		return withHint(err, "-o is --output; write --from "+output+".")
+	}
+	return err
+}
+
 // kafkaOptions says how to set what Kafka's names of topic options stand for.
 var kafkaOptions = map[string]string{
 	"cleanup.policy":        "--compact",

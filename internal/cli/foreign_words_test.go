@@ -16,6 +16,7 @@ func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
 		"produce s.a -f a.csv":                   "--file",
 		"produce s.a -Z":                         "--tombstone",
 		"consume s.a -f %s":                      "takes --format",
+		"consume s.a -o beginning":               "write --from beginning",
 		"consume -t s.a":                         "-t is --token",
 		"token create ci --expiry 90d":           "NAME 90d",
 		"user create app --password secret-1":    "the second argument",
