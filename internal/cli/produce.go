@@ -56,7 +56,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		if len(values) > 0 || f.input.file != "" {
 			return usagef("a tombstone has no value: give either --key, or the keys as the input")
 		}
-		values = []string{string(f.keys.fixed)}
+		values = []string{""} // The key itself could be taken for a file, or for stdin.
 	}
 	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
 		return err

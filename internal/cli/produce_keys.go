@@ -56,7 +56,7 @@ func (k *produceKeys) fill(r *galgo.Record, text []byte) (err error) {
 		if r.Key, r.Value, found = bytes.Cut(text, k.separator); !found {
 			err = fmt.Errorf("there is no %q after the key, which --key-separator asks for", k.separator)
 		}
-	case k.tombstone:
+	case k.tombstone && k.fixed == nil:
 		r.Key = text
 	}
 	if k.tombstone {

@@ -92,6 +92,17 @@ func TestProduceWarnsOfKeysThatWillSurprise(t *testing.T) {
 	}
 }
 
+func TestATombstoneTakesAnyKey(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create s.a --compact")
+	for _, key := range []string{"produce_test.go", "-"} {
+		mustRun(t, environ, "other\n", "produce", "s.a", "--tombstone", "--key", key)
+	}
+	if got := must(t, environ, "consume s.a --to end --format %k;").stdout; got != "produce_test.go;-;" {
+		t.Errorf("the keys are %q", got)
+	}
+}
+
 func TestAnInterruptedProduceSaysWhatIsStored(t *testing.T) {
 	environ := startNode(t)
 	must(t, environ, "topic create s.a")
