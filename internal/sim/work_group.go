@@ -53,10 +53,22 @@ func (m member) current(view *metadata.View) bool {
 	return ok && p.Group == m.partition.Group
 }
 
-// poll polls the partition. It returns the offset of the last message, and whether the member must
-// commit it.
-func (m member) poll(ctx context.Context, conn *broker.Conn) (last uint64, uncommitted bool) {
-	w, rng := m.c.w, m.c.rng
+// ownerEpoch returns the epoch in which the member has got the partition, or 0 if it does not own it.
+func (m member) ownerEpoch(view *metadata.View) uint64 {
+	if g, ok := view.ConsumerGroupAt(m.group.Stream, m.group.Topic, m.group.ID); ok {
+		if epoch, owns := g.OwnerEpoch(m.caller.Member, m.partition.ID); owns {
+			return epoch
+		}
+	}
+	return 0
+}
+
+// lastPolled is the last message of a member's poll.
+type lastPolled struct{ offset, ownerEpoch uint64 }
+
+// poll polls the partition. It returns the last message, and whether the member must commit it.
+func (m member) poll(ctx context.Context, conn *broker.Conn) (last lastPolled, uncommitted bool) {
+	w, rng, epoch := m.c.w, m.c.rng, m.ownerEpoch(conn.View())
 	p := groups.Poll{Strategy: galgo.FromNext(), Count: uint32(1 + rng.IntN(1<<rng.IntN(6))), Commit: oneIn(rng, 4)}
 	p.Consumer, p.Stream, p.Topic, p.Partition = m.names()
 	messages, code := conn.Consumer().Poll(ctx, m.caller, &p)
@@ -64,26 +76,31 @@ func (m member) poll(ctx context.Context, conn *broker.Conn) (last uint64, uncom
 		w.cover.MembersFenced++
 	}
 	if messages == nil {
-		return 0, false
+		return last, false
 	}
 	defer messages.Release()
 	if messages.Count == 0 || !m.current(conn.View()) {
-		return 0, false
+		return last, false
 	}
 	w.cover.MemberPolls++
-	return messages.Last, !p.Commit
+	return lastPolled{messages.Last, epoch}, !p.Commit
 }
 
-func (m member) commit(ctx context.Context, conn *broker.Conn, offset uint64) galgo.Code {
+func (m member) commit(ctx context.Context, conn *broker.Conn, last lastPolled) galgo.Code {
 	consumer, stream, topic, id := m.names()
 	if !m.current(conn.View()) {
 		return galgo.CodePartitionNotFound
+	}
+	// A commit of protocol 0.11 names no epoch. If the member has lost the partition and got it back since its poll, the
+	// server cannot tell the commit from a seek, so the member drops it.
+	if epoch := m.ownerEpoch(conn.View()); epoch != 0 && epoch != last.ownerEpoch {
+		return galgo.CodeConsumerGroupPartitionNotOwned
 	}
 	to, code := conn.Consumer().OffsetTarget(m.caller, consumer, stream, topic, id)
 	if code != galgo.CodeOK {
 		return code
 	}
-	r, ok := broker.Await(ctx, conn, func(done func(partition.OffsetReply)) { conn.Consumer().StoreOffset(&to, offset, done) }, nil)
+	r, ok := broker.Await(ctx, conn, func(done func(partition.OffsetReply)) { conn.Consumer().StoreOffset(&to, last.offset, done) }, nil)
 	if !ok {
 		return galgo.CodeTransientNotCommitted
 	}
@@ -114,7 +131,7 @@ func (c *client) pollAsMember() {
 func (m member) consume() {
 	c := m.c
 	m.caller.Fences = c.fences // The client may have moved to another node.
-	var last uint64
+	var last lastPolled
 	c.begun()
 	request(c, "poll as member", func(ctx context.Context, conn *broker.Conn) (got bool) {
 		last, got = m.poll(ctx, conn)
@@ -138,11 +155,11 @@ func (m member) consume() {
 }
 
 // commitThen commits, and mostly calls next if that succeeds.
-func (m member) commitThen(offset uint64, next func()) {
+func (m member) commitThen(last lastPolled, next func()) {
 	c := m.c
 	c.begun()
 	request(c, "commit as member", func(ctx context.Context, conn *broker.Conn) galgo.Code {
-		return m.commit(ctx, conn, offset)
+		return m.commit(ctx, conn, last)
 	}, func(code galgo.Code, f attemptResult) {
 		c.done()
 		switch {
