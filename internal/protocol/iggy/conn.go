@@ -22,7 +22,7 @@ type conn struct {
 	v012    bool
 	as012   *conn012 // nil unless v012
 
-	// Used only by the reading goroutine, unless v012.
+	// Used only by the reading goroutine, until there are workers.
 	stable    bool // the client is of a stable release, see wire.ClientVersion
 	attaching *attaching
 	workers   *workers // before protocol 0.12, nil until the first command for readers

@@ -128,6 +128,7 @@ func (c *conn) refuseLogin(r *request, reason wire.EvictionReason) {
 // respondToLogin completes a login or a bind. The body of the reply begins with prefix.
 func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.SignedIn, prefix []byte) {
 	switch {
+	case c.workers != nil: // They read these fields, so a later login leaves them as they are.
 	case !v.Is012():
 		c.stable = v.IsStable()
 	case !c.decided:
