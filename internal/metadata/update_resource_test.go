@@ -165,6 +165,7 @@ func TestFixedTopicKeepsItsPartitions(t *testing.T) {
 	r.wantCode(galgo.CodePartitionResizeDisabled, schema.OperationDeletePartitions, partitionsBody(id(0), id(0), 1))
 	r.wantCode(galgo.CodePartitionResizeDisabled, schema.OperationAlterTopic, fixed.Altered(fixed.Options, 1).Append(nil))
 	r.must(schema.OperationAlterTopic, fixed.Altered(fixed.Options, 0).Append(nil))
+	r.wantCode(galgo.CodePartitionResizeDisabled, opUpdate, updateOf(galgo.ScopeTopic, "", text("key_hash", "kafka")).Append(nil))
 
 	r.createTopic(0, "mutable", 1, text("partition_resize_policy", "mutable"))
 	r.must(schema.OperationCreatePartitions, partitionsBody(id(0), galgo.NamedID("mutable"), 1))

@@ -147,6 +147,9 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if err != nil {
 		return TopicOptions{}, err
 	}
+	if old.FixedPartitions && o.KeyHash != old.KeyHash {
+		return TopicOptions{}, galgo.Errorf(galgo.CodePartitionResizeDisabled, "%s cannot change in a topic with fixed partitions, because keys would move", galgo.OptionKeyHash)
+	}
 	o = o.overriding(&old)
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
