@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/search"
 )
@@ -21,6 +22,7 @@ type consumeFlags struct {
 	partitions              []string
 	count                   uint64
 	search                  searchFlags
+	decode                  decodeFlags
 }
 
 func consumeCommand() *command {
@@ -39,7 +41,7 @@ Alone, it needs only the permission to poll, and stores no offsets. With --group
 it shares the partitions with the other members, continues where the group has
 stopped, and commits what it has printed or filtered out.
 
-` + formatHelp,
+` + formatHelp + "\n\n" + decodeHelp,
 		example: `  galgo consume shop.orders --from start --to end
   galgo consume shop.orders --from "1h ago" --field customer=ada --format '%k %v\n'
   galgo consume shop.orders shop.returns --group billing`,
@@ -54,6 +56,7 @@ stopped, and commits what it has printed or filtered out.
 			acceptCommas(fs, "count")
 			fs.StringVar(&f.format, "format", "", `what to print for each message (default: %v\n)`)
 			f.search.register(fs)
+			f.decode.register(fs)
 			aliasFlags(fs, map[string]string{
 				"since": "from", "until": "to", "num": "count", "max-messages": "count", "partitions": "partition", "contains": "grep",
 			})
@@ -66,7 +69,8 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	cfg, err := f.readerConfig(topics)
 	filter, badFilter := f.search.filter()
 	out, badFormat := newRecordPrinter(e, f.format)
-	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat); err != nil {
+	values, badSchema := f.decode.decoder(e)
+	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat, badSchema); err != nil {
 		return err
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
@@ -84,7 +88,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
 			e.say("Reading until Ctrl-C; --to end stops at the last message.")
 		}
-		return (&consumer{e: e, out: out, filter: filter, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
+		return (&consumer{e: e, out: out, values: values, filter: filter, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
 	})
 }
 
@@ -136,6 +140,7 @@ func parsePlace(flag, text string) (client.Position, error) {
 type consumer struct {
 	e       *env
 	out     *recordPrinter
+	values  *valueDecoder
 	filter  *search.Filter
 	matcher search.Matcher
 	left    uint64 // messages to print
@@ -183,7 +188,7 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 		cancel()
 	}
 	c.inGroup = false // Close calls OnRevoked.
-	return cmp.Or(err, c.reader.Close(closing))
+	return cmp.Or(err, c.reader.Close(closing), c.values.result())
 }
 
 func (c *consumer) print(ctx context.Context) error {
@@ -193,8 +198,8 @@ func (c *consumer) print(ctx context.Context) error {
 		if err == io.EOF {
 			return nil
 		}
-		if err == nil && c.matcher.Matches(c.filter, r, nil) {
-			err, c.left = c.out.print(r), c.left-1
+		if err == nil {
+			err = c.printIfSelected(ctx, r)
 		}
 		if err == nil && read%recordsPerClockRead == 0 {
 			err = c.commitIfDue(ctx)
@@ -204,6 +209,19 @@ func (c *consumer) print(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (c *consumer) printIfSelected(ctx context.Context, r *galgo.Record) error {
+	decoded, err := c.values.decode(ctx, r)
+	if err != nil {
+		c.inGroup = false // A commit would cover this record, which is not printed.
+		return err
+	}
+	if !c.matcher.Matches(c.filter, r, decoded.JSON) {
+		return nil
+	}
+	c.left--
+	return c.out.print(r, &decoded)
 }
 
 // commitIfDue ignores an outage, which the reader reports and outlasts. A later commit covers the same records.

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/cli/escape"
 	"galgo/internal/messageline"
+	"galgo/internal/payload"
 )
 
 const formatHelp = `--format takes text with \n, \t, \xNN and these fields:
@@ -110,16 +111,21 @@ func unescape(text string) (plain []byte, err error) {
 
 func (p *recordPrinter) flush() error { return p.out.Flush() }
 
-func (p *recordPrinter) print(r *galgo.Record) error {
+func (p *recordPrinter) print(r *galgo.Record, decoded *payload.Decoded) error {
 	if p.parts == nil {
 		p.line.Reset()
 		p.line.Record(r, messageline.Style{})
+		p.line.AddDecoded(decoded, messageline.Style{})
 		p.line.RawStr("\n")
 		return p.write(p.line.Buf)
 	}
 	b := p.scratch[:0]
 	for _, part := range p.parts {
-		b = p.appendPart(b, part, r)
+		if decoded.JSON != nil && (part.field == 'v' || part.field == 's') {
+			b = p.appendData(b, decoded.JSON)
+		} else {
+			b = p.appendPart(b, part, r)
+		}
 	}
 	p.scratch = b
 	return p.write(b)

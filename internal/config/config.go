@@ -19,6 +19,7 @@ type Config struct {
 	QUIC            QUIC
 	WebSocket       WebSocket
 	Kafka           Kafka
+	Schemas         Schemas
 	System          System
 	WAL             WAL
 	Metadata        Metadata

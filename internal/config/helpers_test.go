@@ -72,6 +72,11 @@ func wantText(t *testing.T, err error, parts ...string) {
 
 // others has a valid value other than the default for each active key.
 var others = map[string]string{
+	"schemas.files":                             "[shop.orders=order.avsc]",
+	"schemas.registry.url":                      "https://registry.example.com",
+	"schemas.registry.username":                 "galgo",
+	"schemas.registry.password":                 "registry secret",
+	"schemas.registry.ca_file":                  "registry.pem",
 	"kafka.retention":                           "7d",
 	"metadata.partitions_max":                   "1000",
 	"metadata.change_log_resource_capacity":     "8",

@@ -119,6 +119,7 @@ var sectionTitles = map[string]string{
 	"admin":                 "Clients and connections",
 	"http":                  "HTTP",
 	"kafka":                 "Kafka's protocol",
+	"schemas":               "Schemas",
 	"system":                "Data directory, memory, encryption and logging",
 	"wal":                   "Write-ahead log, metadata and partitions",
 	"personal_access_token": "Access tokens",

@@ -166,7 +166,7 @@ func TestDataOfAServerThatIgnoredThePath(t *testing.T) {
 
 func TestPathsAsPeopleTypeThem(t *testing.T) {
 	t.Chdir(t.TempDir())
-	env := []string{"HOME=/home/ann", "STATE=/var/state"}
+	env := []string{"HOME=/home/ann", "STATE=/var/state", "GALGO_SCHEMAS_REGISTRY_URL=https://registry.example.com"}
 	for _, k := range activeKeys() {
 		if k.name != "system.path" && !strings.HasSuffix(k.name, "_file") {
 			continue

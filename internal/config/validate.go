@@ -33,6 +33,7 @@ func (c *Config) problems() []*Problem {
 	v.kafkaExternal(c)
 	v.certificates(c)
 	v.http(&c.HTTP)
+	v.schemas(&c.Schemas)
 	v.cluster(&c.Cluster)
 	if c.Cluster.Enabled {
 		v.nodes(c)

@@ -69,10 +69,14 @@ func (n *Node) listenHTTP() error {
 }
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
+	schemas, err := openSchemas(&n.cfg.Schemas)
+	if err != nil {
+		return err
+	}
 	s.Handle(console.Routes(s)...)
 	s.Handle(iggyapi.Routes()...)
 	s.Handle(mcp.Routes(n.version)...)
-	s.Handle(v1.Routes(n.broker, new(groups.LagMeter), &n.warnings)...)
+	s.Handle(v1.Routes(n.broker, new(groups.LagMeter), &n.warnings, schemas)...)
 	return n.addMetricsRoute(s)
 }
 

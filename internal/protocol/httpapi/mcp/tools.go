@@ -61,6 +61,10 @@ func preview(usual int) schema {
 	return bounded("Truncate payloads to this many bytes; such a message has the member truncated.", 0, usual, payloadMax)
 }
 
+func decoding() schema {
+	return schema{"type": "boolean", "default": true, "description": "Show Avro, Protobuf and JSON Schema payloads as JSON in decoded, and search that."}
+}
+
 func readingTools() []tool {
 	cursor, inStream := text("The cursor of the last response, to continue from there."), text("Only this stream.")
 	listing := properties{"q": text("Only names that contain this text."), "limit": bounded("Maximum number of rows.", 1, 50, 200), "cursor": cursor}
@@ -72,6 +76,7 @@ func readingTools() []tool {
 		"time":      text(`Begin at this time: RFC 3339, or as "15m ago".`),
 		"limit":     bounded("Maximum number of messages.", 1, 20, 200),
 		"preview":   preview(1024),
+		"decode":    decoding(),
 		"cursor":    cursor,
 	})
 	return []tool{
@@ -98,7 +103,7 @@ func readingTools() []tool {
 				"header":   listOf(text("KEY=VALUE of a header.")),
 			})},
 		{"get_message", "Show a message", "Shows one message, with more of its payload than a list has." + untrusted,
-			topicPath + "/partitions/{partition}/messages/{offset}", ofTopic().and(properties{"partition": number("From 0."), "offset": number("From 0."), "preview": preview(payloadMax)})},
+			topicPath + "/partitions/{partition}/messages/{offset}", ofTopic().and(properties{"partition": number("From 0."), "offset": number("From 0."), "preview": preview(payloadMax), "decode": decoding()})},
 	}
 }
 

@@ -1,13 +1,16 @@
 package v1
 
 import (
+	"context"
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/messageline"
+	"galgo/internal/payload"
 	"galgo/internal/record"
 	"galgo/internal/search"
 )
@@ -26,6 +29,9 @@ type encoder struct {
 	decoder      record.Decoder
 	record       galgo.Record
 	matcher      search.Matcher
+	decoded      payload.Decoded
+	decoding     time.Duration // spent on values so far
+	undecoded    uint64        // values that failed to decode so far
 	scratch      []byte
 	headersMax   int // the length of the longest user headers that were decoded
 	count, bytes int // of the messages encoded so far
@@ -37,13 +43,13 @@ func newEncoder() *encoder { return encoders.Get().(*encoder) }
 
 // held returns about how many bytes the buffers take.
 func (e *encoder) held() int {
-	return e.Held() + e.matcher.Held() + cap(e.scratch) + decodedGrowth*e.headersMax
+	return e.Held() + e.matcher.Held() + cap(e.scratch) + cap(e.decoded.JSON) + decodedGrowth*e.headersMax
 }
 
 // shrink frees all buffers of an encoder that has no messages, except for the bytes that are written.
 func (e *encoder) shrink() {
 	written := append([]byte(nil), e.Buf...)
-	*e = encoder{}
+	*e = encoder{undecoded: e.undecoded}
 	e.Buf = written
 }
 
@@ -54,22 +60,41 @@ func (e *encoder) done(b *broker.Broker) {
 		e.Reset()
 		clear(e.record.Headers[:cap(e.record.Headers)]) // They point into the buffer of a read.
 		e.decoder.Decode(galgo.Message{}, &e.record)
-		e.count, e.bytes = 0, 0
+		e.count, e.bytes, e.decoded, e.decoding, e.undecoded = 0, 0, payload.Decoded{}, 0, 0
 		encoders.Put(e)
 	}
 }
 
-// selects decodes a message, and reports whether it passes a filter, which may be nil.
-func (e *encoder) selects(f *search.Filter, partition uint32, m *galgo.Message) bool {
+// selects reads a message, and reports whether it passes the filter of a view.
+func (e *encoder) selects(ctx context.Context, v *view, partition uint32, m *galgo.Message) bool {
 	e.record.Partition, e.headersMax = partition, max(e.headersMax, len(m.UserHeaders))
 	e.decoder.Decode(*m, &e.record)
-	return e.matcher.Matches(f, &e.record, nil)
+	e.decoded = payload.Decoded{}
+	if !v.filter.ReadsValue() && !e.matcher.Matches(v.filter, &e.record, nil) {
+		return false
+	}
+	if v.schemas != nil && !e.record.Tombstone {
+		begun := time.Now()
+		e.decoded = v.schemas.Decode(ctx, v.topic, e.record.Value)
+		e.decoding += time.Since(begun)
+		if e.decoded.Err != nil {
+			e.undecoded++
+		}
+	}
+	return !v.filter.ReadsValue() || e.matcher.Matches(v.filter, &e.record, e.decoded.JSON)
 }
 
-// message writes the message that selects has just decoded, on one line.
-func (e *encoder) message(m *galgo.Message, s messageline.Style) {
+// mayDecodeMore reports whether a round of reading may go on. The bytes that it reads bound neither the time that
+// decoding takes nor the length of the result.
+func (e *encoder) mayDecodeMore() bool {
+	return e.decoding == 0 || e.decoding < readTime && len(e.Buf) < readBytes
+}
+
+// message writes the message that selects has just read, on one line.
+func (e *encoder) message(m *galgo.Message, v *view) {
 	e.count, e.bytes = e.count+1, e.bytes+len(m.Payload)
-	e.Complete(&e.record, m.ID, s)
+	e.Complete(&e.record, m.ID, v.style)
+	e.AddDecoded(&e.decoded, v.style)
 }
 
 func (e *encoder) gap(g fetch.Gap) {

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -9,9 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/messageline"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/search"
 )
 
 const (
@@ -70,9 +69,8 @@ func event(name string, data any) []byte {
 // messageFeed follows the messages of a topic.
 type messageFeed struct {
 	eventFeed
+	view
 	reader *fetch.Reader
-	filter *search.Filter
-	style  messageline.Style
 	wake   func()
 
 	out        *encoder  // during a step
@@ -81,7 +79,7 @@ type messageFeed struct {
 }
 
 func followMessages(r *request) (err error) {
-	f := &messageFeed{filter: r.filter(), style: r.style()}
+	f := &messageFeed{view: r.view()}
 	f.wake = f.Wake
 	reading := fetch.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
 	f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor")))
@@ -104,8 +102,9 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.Wake()
 		return f.send(r, f.out.Buf)
 	}
+	visit := func(partition uint32, m *galgo.Message) bool { return f.visit(r.Context(), partition, m) }
 	behind := f.reader.Remaining() > 0
-	if err := tryReading(r, func() galgo.Code { return f.reader.Read(r.Context(), math.MaxInt32, f.visit) }); err != nil {
+	if err := tryReading(r, func() galgo.Code { return f.reader.Read(r.Context(), math.MaxInt32, visit) }); err != nil {
 		return cmp.Or(r.Reauthenticate(), err)
 	}
 	if err := r.Reauthenticate(); err != nil { // after the read, which may have waited
@@ -125,19 +124,19 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 	return f.send(r, f.out.Buf)
 }
 
-func (f *messageFeed) visit(partition uint32, m *galgo.Message) bool {
+func (f *messageFeed) visit(ctx context.Context, partition uint32, m *galgo.Message) bool {
 	f.writeGaps() // before any id that is past the gaps
 	f.moved = true
-	if !f.out.selects(f.filter, partition, m) {
-		return true
+	if !f.out.selects(ctx, &f.view, partition, m) {
+		return f.out.mayDecodeMore()
 	}
 	if f.reader.Partitions() <= idPartitionsMax {
 		f.writeID()
 	}
 	f.out.RawStr("data: ")
-	f.out.message(m, f.style)
+	f.out.message(m, &f.view)
 	f.out.RawStr("\n\n")
-	return len(f.out.Buf) < 2*eventBytes
+	return len(f.out.Buf) < 2*eventBytes && f.out.mayDecodeMore()
 }
 
 func (f *messageFeed) writeID() {

@@ -11,9 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/messageline"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/search"
 )
 
 const (
@@ -26,10 +24,6 @@ const (
 	readTime   = 500 * time.Millisecond
 	carriedMax = 64 << 10
 )
-
-func (r *request) style() messageline.Style {
-	return messageline.Style{Encoding: messageline.Encoding(r.query.Get("encoding")), Truncate: r.query.Has("preview"), Preview: r.number("preview", 0, 0, math.MaxUint64)}
-}
 
 func (r *request) wait() time.Duration {
 	text, given := r.value("wait")
@@ -80,9 +74,8 @@ func tryReading(r *httpapi.Request, call func() galgo.Code) error {
 // messagePage is the response to a read while it is being built.
 type messagePage struct {
 	*encoder
+	view
 	reader    *fetch.Reader
-	filter    *search.Filter
-	style     messageline.Style
 	limit     int
 	separator string
 	scanned   uint64
@@ -90,7 +83,7 @@ type messagePage struct {
 }
 
 func readMessages(r *request) (err error) {
-	p := messagePage{encoder: newEncoder(), filter: r.filter(), style: r.style(), limit: int(r.number("limit", messagesDefault, 1, messagesMax))}
+	p := messagePage{encoder: newEncoder(), view: r.view(), limit: int(r.number("limit", messagesDefault, 1, messagesMax))}
 	defer p.done(r.Server.Broker)
 	reading, wait := fetch.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
 	if r.query.Get("order") == "newest" {
@@ -137,6 +130,9 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 		p.Comma()
 	}
 	p.EndArray()
+	if p.undecoded > 0 {
+		p.Number(`,"undecoded":`, p.undecoded)
+	}
 	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.Remaining())
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
@@ -172,12 +168,13 @@ func (p *messagePage) await(r *request, wait time.Duration) error {
 }
 
 func (p *messagePage) fill(r *request) error {
+	visit := func(partition uint32, m *galgo.Message) bool { return p.visit(r.Context(), partition, m) }
 	for begun := time.Now(); ; {
 		err := tryReading(r.Request, func() galgo.Code {
 			if p.filter != nil {
-				return p.reader.Read(r.Context(), math.MaxInt32, p.visit)
+				return p.reader.Read(r.Context(), math.MaxInt32, visit)
 			}
-			return p.reader.Read(r.Context(), uint32(p.limit-p.count), p.visit)
+			return p.reader.Read(r.Context(), uint32(p.limit-p.count), visit)
 		})
 		p.reader.Keep(p.held())
 		p.gaps = append(p.gaps, p.reader.TakeGaps()...)
@@ -187,20 +184,20 @@ func (p *messagePage) fill(r *request) error {
 	}
 }
 
-func (p *messagePage) visit(partition uint32, m *galgo.Message) bool {
+func (p *messagePage) visit(ctx context.Context, partition uint32, m *galgo.Message) bool {
 	p.scanned++
-	if p.selects(p.filter, partition, m) {
-		p.message(m, p.style)
+	if p.selects(ctx, &p.view, partition, m) {
+		p.message(m, &p.view)
 		p.RawStr(p.separator)
 	}
-	return p.count < p.limit
+	return p.count < p.limit && p.mayDecodeMore()
 }
 
 func getMessage(r *request) error {
-	s := r.style()
+	v := r.view()
 	return r.respondWithMessage(jsonType, func(e *encoder, partition uint32, m *galgo.Message) {
-		e.selects(nil, partition, m)
-		e.message(m, s)
+		e.selects(r.Context(), &v, partition, m)
+		e.message(m, &v)
 		e.RawStr("\n")
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/logging"
+	"galgo/internal/payload"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -24,6 +25,7 @@ type api struct {
 	readers  *fetch.Readers
 	lags     *groups.LagMeter
 	warnings *logging.Recent
+	schemas  *payload.Schemas
 	// The notifier metadata wakes the message feeds, and the notifier anything wakes the change feeds.
 	metadata, anything notifier
 }
@@ -37,8 +39,8 @@ const (
 )
 
 // Routes returns the routes of /v1.
-func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent) []httpapi.Route {
-	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings}
+func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, schemas *payload.Schemas) []httpapi.Route {
+	a := &api{readers: b.NewReaders(), lags: lags, warnings: warnings, schemas: schemas}
 	a.metadata.readState = func() state { return state{metadata: b.AppliedOp()} }
 	a.anything.readState = func() state { return state{b.AppliedOp(), b.Activity(), a.clusterState(b.NewRequestConn(0, ""))} }
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange

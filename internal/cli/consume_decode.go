@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"galgo"
+	"galgo/internal/payload"
+)
+
+const decodeHelp = `With a schema registry or a schema file, values in Avro, Protobuf and JSON Schema
+are printed and searched as JSON. A value that cannot be decoded is named on
+standard error and printed as it is, and the command fails at its end.`
+
+// decodeFlags say how consume decodes values.
+type decodeFlags struct {
+	registry, caFile, file, messageType string
+	guess                               bool
+}
+
+func (f *decodeFlags) register(fs *flagSet) {
+	fs.StringVar(&f.registry, "schema-registry", "", "URL of a schema registry, which may have USER:PASSWORD@ (or GALGO_SCHEMA_REGISTRY)")
+	fs.StringVar(&f.caFile, "schema-registry-ca-file", "", "PEM file with the certificates to trust for the registry")
+	fs.StringVar(&f.file, "schema-file", "", "schema of the values: .avsc, .proto or a descriptor set")
+	fs.StringVar(&f.messageType, "message-type", "", "message of a Protobuf --schema-file that has several")
+	fs.BoolVar(&f.guess, "decode", false, "decode Protobuf that has no schema, with field numbers as names")
+}
+
+// decoder returns nil if nothing is to be decoded.
+func (f *decodeFlags) decoder(e *env) (*valueDecoder, error) {
+	registry := orElse(f.registry, e.getenv("GALGO_SCHEMA_REGISTRY"))
+	switch {
+	case f.messageType != "" && f.file == "":
+		return nil, usagef("--message-type names a message of a file: give --schema-file too")
+	case f.caFile != "" && registry == "":
+		return nil, usagef("--schema-registry-ca-file needs --schema-registry")
+	case registry == "" && f.file == "" && !f.guess:
+		return nil, nil
+	}
+	schemas := payload.New()
+	schemas.RequireSchema = !f.guess
+	if registry != "" {
+		if err := schemas.UseRegistry(payload.Registry{URL: registry, CAFile: f.caFile}); err != nil {
+			return nil, usagef("the schema registry: %v", err)
+		}
+	}
+	if f.file != "" {
+		if err := schemas.UseFile(payload.AllTopics, f.file, f.messageType); err != nil {
+			return nil, usagef("--schema-file %s: %v", f.file, err)
+		}
+	}
+	return &valueDecoder{e: e, schemas: schemas}, nil
+}
+
+// valueDecoder decodes the values of records, and reports each failure. A nil one decodes nothing.
+type valueDecoder struct {
+	e       *env
+	schemas *payload.Schemas
+	failed  uint64
+}
+
+// decode returns an error only if the failure is not the fault of the value, so that a later run may decode it.
+func (v *valueDecoder) decode(ctx context.Context, r *galgo.Record) (d payload.Decoded, _ error) {
+	if v == nil || r.Tombstone {
+		return d, nil
+	}
+	if d = v.schemas.Decode(ctx, r.Topic, r.Value); d.Err == nil {
+		return d, nil
+	}
+	err := fmt.Errorf("decode offset %d of partition %d of %s: %w", r.Offset, r.Partition, r.Topic, d.Err)
+	if ctx.Err() != nil || payload.IsOutage(d.Err) {
+		return d, err
+	}
+	v.failed++
+	v.e.reportError(err)
+	return d, nil
+}
+
+// result returns an error if a value has failed.
+func (v *valueDecoder) result() error {
+	if v == nil || v.failed == 0 {
+		return nil
+	}
+	return fmt.Errorf("values that could not be decoded: %d", v.failed)
+}

@@ -1,0 +1,34 @@
+package messageline
+
+import (
+	"strings"
+
+	"galgo/internal/payload"
+)
+
+// decodedGrowth is how many times longer than a preview the decoded JSON may be, since it spells out names and numbers.
+const decodedGrowth = 4
+
+// AddDecoded adds the member decoded to the line that was written last, unless there was nothing to decode.
+func (w *Writer) AddDecoded(d *payload.Decoded, s Style) {
+	if d.Format == "" {
+		return
+	}
+	w.Buf = append(w.Buf[:len(w.Buf)-1], `,"decoded":{"format":`...)
+	w.Str(string(d.Format))
+	if d.Schema != "" {
+		w.RawStr(`,"schema":`)
+		w.Str(d.Schema)
+	}
+	switch {
+	case d.Err != nil:
+		w.RawStr(`,"error":`)
+		w.Str(strings.ToValidUTF8(d.Err.Error(), "\uFFFD"))
+	case s.Truncate && uint64(len(d.JSON))/decodedGrowth > s.Preview:
+		w.RawStr(`,"truncated":true`)
+	default:
+		w.RawStr(`,"json":`)
+		w.Raw(d.JSON)
+	}
+	w.RawStr("}}")
+}

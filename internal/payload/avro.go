@@ -1,0 +1,111 @@
+package payload
+
+import (
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/atype"
+)
+
+func (s *avroSchema) decode(value []byte, _ bool) Decoded {
+	var o output
+	var tree any
+	m := avroMeasure{rest: value}
+	if o.err = m.value(s.root, 0); len(m.rest) > 0 {
+		o.fail(errMalformed)
+	}
+	if o.err == nil {
+		_, o.err = s.parsed.Decode(value, &tree, avro.TaggedUnions(), avro.AliasInput())
+	}
+	o.avro(s.root, tree)
+	return o.result(Avro, s.root.name)
+}
+
+// avro writes what the library has decoded. The type gives the order of fields, and the meaning of times.
+func (o *output) avro(t *avroType, value any) {
+	if !o.proceeds(0) {
+		return
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		o.avroObject(t, value)
+	case []any:
+		o.ArrStart()
+		for _, element := range value {
+			o.avro(t.parts[0], element)
+			o.Comma()
+		}
+		o.end(']')
+	default:
+		o.avroScalar(t, value)
+	}
+}
+
+func (o *output) avroObject(t *avroType, members map[string]any) {
+	if t.kind == atype.Union {
+		for _, branch := range t.parts {
+			if value, ok := members[branch.name]; ok {
+				o.avro(branch, value)
+				return
+			}
+		}
+		o.fail(errMalformed)
+		return
+	}
+	names := t.fields
+	if t.kind == atype.Map {
+		names = slices.Sorted(maps.Keys(members))
+	}
+	o.ObjStart()
+	for i, name := range names {
+		o.member(name)
+		o.avro(t.parts[min(i, len(t.parts)-1)], members[name])
+		o.Comma()
+	}
+	o.end('}')
+}
+
+func (o *output) avroScalar(t *avroType, value any) {
+	const clock = "15:04:05.999999999"
+	switch value := value.(type) {
+	case nil:
+		o.Null()
+	case bool:
+		o.Bool(value)
+	case int32:
+		o.Int32(value)
+	case int64:
+		o.signed(value)
+	case float32:
+		o.float(float64(value), 32)
+	case float64:
+		o.float(value, 64)
+	case string:
+		o.text(value)
+	case []byte:
+		o.bytes(value)
+	case [16]byte:
+		o.Str(fmt.Sprintf("%x-%x-%x-%x-%x", value[:4], value[4:6], value[6:8], value[8:10], value[10:]))
+	case *big.Rat:
+		o.Str(value.FloatString(t.scale))
+	case time.Duration:
+		o.Str(time.Time{}.Add(value).Format(clock))
+	case avro.Duration:
+		o.Buf = fmt.Appendf(o.Buf, `"P%dM%dDT%d.%03dS"`, value.Months, value.Days, value.Milliseconds/1000, value.Milliseconds%1000)
+	case time.Time:
+		layout := time.RFC3339Nano
+		if t.logical == atype.Date {
+			layout = time.DateOnly
+		} else if strings.HasPrefix(t.logical, "local-") {
+			layout = time.DateOnly + "T" + clock
+		}
+		o.Str(value.UTC().Format(layout))
+	default:
+		o.fail(fmt.Errorf("galgo cannot show the Avro type %s %s", t.kind, t.logical))
+	}
+}

@@ -1,0 +1,92 @@
+package payload
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/go-faster/jx"
+)
+
+// exactMax is the largest integer that JavaScript tells from its neighbours.
+const exactMax = 1<<53 - 1
+
+// output writes the JSON of one value, in the same way for all formats. It keeps the first error.
+type output struct {
+	jx.Writer
+	budget
+	err error
+}
+
+// proceeds reports whether a value at a depth may still be written.
+func (o *output) proceeds(depth int) bool {
+	if len(o.Buf) > outputMax {
+		o.fail(errLongOutput)
+	}
+	o.fail(o.spend(0, depth))
+	return o.err == nil
+}
+
+func (o *output) fail(err error) {
+	if o.err == nil {
+		o.err = err
+	}
+}
+
+func (o *output) result(format Format, name string) Decoded {
+	if !o.proceeds(0) {
+		return Decoded{Format: format, Schema: name, Err: brief(o.err)}
+	}
+	return Decoded{Format: format, Schema: name, JSON: o.Buf}
+}
+
+// member begins a member of an object, unless the output has failed.
+func (o *output) member(name string) {
+	if o.err == nil {
+		o.text(name)
+		o.RawStr(":")
+	}
+}
+
+// end closes an object or an array that has a comma after each element.
+func (o *output) end(bracket byte) { o.Buf = append(bytes.TrimSuffix(o.Buf, []byte(",")), bracket) }
+
+func (o *output) text(s string) { o.Str(strings.ToValidUTF8(s, "\uFFFD")) }
+
+func (o *output) bytes(b []byte) {
+	if len(b) == 0 { // jx writes null for nil
+		o.RawStr(`""`)
+		return
+	}
+	o.Base64(b)
+}
+
+func (o *output) signed(n int64) {
+	if n < -exactMax || n > exactMax {
+		o.Str(strconv.FormatInt(n, 10))
+		return
+	}
+	o.Int64(n)
+}
+
+func (o *output) unsigned(n uint64) {
+	if n > exactMax {
+		o.Str(strconv.FormatUint(n, 10))
+		return
+	}
+	o.UInt64(n)
+}
+
+func (o *output) float(f float64, bits int) {
+	switch {
+	case math.IsNaN(f):
+		o.Str("NaN")
+	case math.IsInf(f, 1):
+		o.Str("Infinity")
+	case math.IsInf(f, -1):
+		o.Str("-Infinity")
+	default:
+		o.Float(f, bits)
+	}
+}

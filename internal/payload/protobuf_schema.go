@@ -1,0 +1,111 @@
+package payload
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/bufbuild/protocompile"
+	"github.com/bufbuild/protocompile/ast"
+	"github.com/bufbuild/protocompile/linker"
+	"github.com/bufbuild/protocompile/parser"
+	"github.com/bufbuild/protocompile/reporter"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// syntaxDepthMax is the deepest syntax tree of a .proto file. Option values can nest without end, and the compiler recurses.
+const syntaxDepthMax = 100
+
+// protobufSchema is compiled files. A value names its message in the first of them, unless message is set.
+type protobufSchema struct {
+	files   linker.Files
+	types   map[protoreflect.FullName]protoreflect.MessageDescriptor // also those of imports
+	message protoreflect.MessageDescriptor
+}
+
+var standardImports = protocompile.WithStandardImports(protocompile.CompositeResolver{})
+
+// compileProtobuf compiles files, which find gives like their imports. Google's well-known files are built in.
+func compileProtobuf(ctx context.Context, find protocompile.ResolverFunc, names ...string) (*protobufSchema, error) {
+	compiler := protocompile.Compiler{MaxParallelism: 1, Resolver: protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
+		if standard, err := standardImports.FindFileByPath(name); err == nil {
+			return standard, nil
+		}
+		return find(name)
+	})}
+	files, err := compiler.Compile(ctx, names...)
+	if err != nil {
+		return nil, fmt.Errorf("the Protobuf schema does not compile: %w", brief(err))
+	}
+	s := &protobufSchema{files: files, types: map[protoreflect.FullName]protoreflect.MessageDescriptor{}}
+	seen := map[string]bool{}
+	for _, file := range files {
+		s.addFile(file, seen)
+	}
+	return s, nil
+}
+
+func (s *protobufSchema) addFile(file protoreflect.FileDescriptor, seen map[string]bool) {
+	if seen[file.Path()] {
+		return
+	}
+	seen[file.Path()] = true
+	s.addMessages(file.Messages())
+	for i := range file.Imports().Len() {
+		s.addFile(file.Imports().Get(i).FileDescriptor, seen)
+	}
+}
+
+func (s *protobufSchema) addMessages(all protoreflect.MessageDescriptors) {
+	for i := range all.Len() {
+		s.types[all.Get(i).FullName()] = all.Get(i)
+		s.addMessages(all.Get(i).Messages())
+	}
+}
+
+// parseProtobuf compiles the last of the sources. The earlier ones are its imports.
+func parseProtobuf(ctx context.Context, sources []source) (schema, error) {
+	return compileProtobuf(ctx, func(name string) (protocompile.SearchResult, error) {
+		for _, each := range sources {
+			if each.name == name {
+				return parseProtoFile(name, each.text)
+			}
+		}
+		return protocompile.SearchResult{}, fmt.Errorf("the import %q is not among the references of the schema", name)
+	}, sources[len(sources)-1].name)
+}
+
+// parseProtoFile parses a file, and refuses what would cost the compiler far more than the length of the file.
+func parseProtoFile(name, text string) (protocompile.SearchResult, error) {
+	file, err := parser.Parse(name, strings.NewReader(text), reporter.NewHandler(nil))
+	if err != nil {
+		return protocompile.SearchResult{}, err
+	}
+	depth, scope := 0, 0
+	enter := func(n ast.Node) error {
+		depth, scope = depth+1, scope+scopeLength(n)
+		if identifier, ok := n.(ast.IdentValueNode); scope > nameMax || ok && len(identifier.AsIdentifier()) > nameMax {
+			return errLongName
+		}
+		if depth > syntaxDepthMax {
+			return fmt.Errorf("%s is nested too deeply", name)
+		}
+		return nil
+	}
+	leave := func(n ast.Node) error {
+		depth, scope = depth-1, scope-scopeLength(n)
+		return nil
+	}
+	return protocompile.SearchResult{AST: file}, ast.Walk(file, new(ast.SimpleVisitor), ast.WithBefore(enter), ast.WithAfter(leave))
+}
+
+// scopeLength returns what a node adds to the full names of all that it contains.
+func scopeLength(n ast.Node) int {
+	switch n := n.(type) {
+	case *ast.MessageNode:
+		return len(n.Name.Val)
+	case *ast.GroupNode:
+		return len(n.Name.Val)
+	}
+	return 0
+}
