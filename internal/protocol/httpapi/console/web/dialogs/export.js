@@ -46,7 +46,8 @@ function progress({ remaining, ended }) {
 }
 
 export function ExportHits({ topic, search }) {
-  const action = read(topic, { ...search, format: 'ndjson', limit: pieceMax });
+  const decode = search.contains || search.field ? true : undefined; // The list has searched decoded payloads too.
+  const action = read(topic, { ...search, decode, format: 'ndjson', limit: pieceMax });
   const [found, setFound] = useState(nothing);
   useTask((signal) => collect(action, signal, setFound), []);
   const finish = () => {

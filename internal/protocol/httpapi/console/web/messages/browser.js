@@ -52,10 +52,13 @@ function gapText({ partition, reason, count: lost }) {
 }
 
 /** Tells of every message that the list does not show although it should. */
-function LeftOut({ state: { gaps, gapCount, dropped, skipped } }) {
+function LeftOut({ search, state: { gaps, gapCount, undecoded, dropped, skipped } }) {
   const texts = [
     dropped > 0 && `${count(dropped, 'message')} left the list, which holds ${rowsMax}. Search and export still find them. `,
     skipped > 0 && `You skipped about ${count(skipped, 'message')}. `,
+    undecoded > 0 &&
+      (search.contains || search.field) &&
+      `The search saw only the bytes of ${count(undecoded, 'message')} that could not be decoded. `,
     ...gaps.map(gapText),
     gapCount > gaps.length && `${count(gapCount - gaps.length, 'more gap')} came before.`,
   ];
@@ -103,7 +106,7 @@ export function Browser({ topic, query }) {
   return html`
     <${Finder} search=${search} partitions=${topic.partition_count} onSearch=${onSearch} />
     <${ReadFailure} error=${state.error} />
-    <${LeftOut} state=${state} />
+    <${LeftOut} search=${search} state=${state} />
     <div class="split">
       <section class="card" aria-label="Messages" aria-busy=${state.searching}>
         <div class="top row">

@@ -47,7 +47,9 @@ async function download(topic, message) {
 
 function Decoding({ decoded, view }) {
   if (!decoded) return undefined;
-  if (decoded.error) return html`<${Notice} tone="warning" title="Not decoded as ${formatName(decoded)}">${sentence(decoded.error)}<//>`;
+  if (decoded.error)
+    return html`<${Notice} tone="warning" title=${decoded.format === 'unknown' ? 'Not decoded' : `Not decoded as ${formatName(decoded)}`}>${sentence(decoded.error)}<//>`;
+  if (decoded.truncated) return html`<${Notice}>This is ${formatName(decoded)}, but too long to be shown decoded.<//>`;
   if (view !== formatName(decoded)) return undefined;
   return html`<p class="dim">${decoded.schema ? `Schema: ${label(decoded.schema)}` : 'Without a schema, fields have numbers and their types are guessed.'}</p>`;
 }
@@ -131,7 +133,7 @@ function close() {
 export function Detail({ topic, place, needle }) {
   const [partition, offset = ''] = label(place).split('-');
   const action = getMessage(topic, partition, offset);
-  const result = useData(withQuery(action, { encoding: 'base64', preview: shownBytesMax }), []);
+  const result = useData(withQuery(action, { encoding: 'base64', preview: shownBytesMax, decode: true }), []);
   const element = useRef();
   // Tab goes on in the message, not through all rows before it.
   useLayoutEffect(() => {

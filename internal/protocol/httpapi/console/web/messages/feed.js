@@ -17,7 +17,7 @@ export class Feed {
    * cursor, scanned and remaining are of the search, head and behind of what is newer. dropped counts the rows that made room:
    * the end of the list that lost them has no cursor any more.
    */
-  state = store({ rows: [], gaps: [], gapCount: 0, scanned: 0, dropped: 0, behind: 0, searching: true });
+  state = store({ rows: [], gaps: [], gapCount: 0, scanned: 0, undecoded: 0, dropped: 0, behind: 0, searching: true });
   #serial = 0;
   #searching;
 
@@ -31,7 +31,7 @@ export class Feed {
   }
 
   async #read(query, signal) {
-    const page = await ask(read(this.topic, { ...this.search, encoding: 'base64', preview: previewBytes, ...query }), { signal });
+    const page = await ask(read(this.topic, { ...this.search, encoding: 'base64', preview: previewBytes, decode: true, ...query }), { signal });
     signal.throwIfAborted();
     for (const message of page.messages) message.serial = this.#serial++; // offsets repeat after a purge
     return page;
@@ -39,10 +39,11 @@ export class Feed {
 
   /** Adds a page at the top or the bottom, and reports whether rows left at the other end. */
   #add(page, atTop) {
-    const { rows, gaps, gapCount, dropped } = this.state.value;
+    const { rows, gaps, gapCount, undecoded, dropped } = this.state.value;
     const all = atTop ? [...page.messages.toReversed(), ...rows] : [...rows, ...page.messages];
     const kept = atTop ? all.slice(0, rowsMax) : all.slice(-rowsMax);
     this.#update({ gaps: [...gaps, ...page.gaps].slice(-gapsMax), gapCount: gapCount + page.gaps.length });
+    this.#update({ undecoded: undecoded + (page.undecoded ?? 0) });
     this.#update({ rows: kept, dropped: dropped + all.length - kept.length, error: undefined });
     return all.length > rowsMax;
   }

@@ -35,6 +35,7 @@ function content(message, needle) {
   if (decoded?.json && (decoded.schema || !json)) {
     return html`<span class="badge" title=${decoded.schema}>${formatName(decoded)}</span>${coloured(excerpt(oneLine(decoded.json), needle), needle)}`;
   }
+  if (decoded?.truncated) return html`<span class="badge">${formatName(decoded)}</span><span class="dim">too long for the list</span>`;
   const failed = decoded?.error && html`<span class="badge warning" title=${decoded.error}>not decoded</span>`;
   const tokens = json ? oneLine(json) : [{ kind: 'text', text: text ?? toHex(bytes.subarray(0, lettersMax / 3)) }];
   return html`${failed}${text === undefined && html`<span class="badge">${format}</span>`}${coloured(excerpt(tokens, needle), needle)}`;
