@@ -269,7 +269,7 @@ async fn write(place: &Place) -> Result<Value> {
     create(&client, "written", 1).await?;
     let (mut acked, mut node) = (0, 0);
     loop {
-        match send(&client, "written", Partitioning::partition_id(0), acked..acked + 10).await {
+        match unless_stuck(place, send(&client, "written", Partitioning::partition_id(0), acked..acked + 10)).await {
             Ok(()) => {
                 acked += 10;
                 println!("{}", json!({ "acked": acked }));
@@ -284,7 +284,7 @@ async fn read(place: &Place, name: &str) -> Result<Value> {
     let mut client = place.connect(0).await?;
     let (mut offset, mut node) = (0, 0);
     loop {
-        match poll(&client, name, 0, PollingStrategy::offset(offset), 100, false).await {
+        match unless_stuck(place, poll(&client, name, 0, PollingStrategy::offset(offset), 100, false)).await {
             Ok(messages) => {
                 if let Some(last) = messages.last() {
                     offset = last.header.offset + 1;
@@ -294,6 +294,15 @@ async fn read(place: &Place, name: &str) -> Result<Value> {
             Err(e) => client = reconnect(place, &mut node, e).await,
         }
     }
+}
+
+/// Gives up a call of release 0.10 over QUIC after 30 s. If a request and the heartbeat of that SDK fail together, the request
+/// waits until the endpoint has no connection, while the heartbeat has already opened the next one.
+async fn unless_stuck<T>(place: &Place, call: impl Future<Output = Result<T>>) -> Result<T> {
+    if cfg!(feature = "0.10.0") && place.transport == "quic" {
+        return tokio::time::timeout(Duration::from_secs(30), call).await?;
+    }
+    call.await
 }
 
 /// Reports an error, and connects to the next node that takes the connection.
