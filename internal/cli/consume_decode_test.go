@@ -1,0 +1,58 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestConsumeDecodesWithFiles(t *testing.T) {
+	const data, consume = "../payload/testdata/", "consume s.%s --to end "
+	environ := startNode(t)
+	for _, format := range []string{"avro", "proto"} {
+		must(t, environ, "topic create s."+format)
+		must(t, environ, "produce s."+format+" --format whole --file "+data+"order."+format+".bin")
+	}
+	avro, protobuf := fmt.Sprintf(consume, "avro"), fmt.Sprintf(consume, "proto")
+	wantOutput(t, environ, avro+"--schema-file "+data+"order.avsc --field payer.name=Ada", `{"id":7,`, `"total":"-12.50"`)
+	wantOutput(t, environ, protobuf+"--schema-file "+data+"shop/order.proto --message-type Order --grep paid", `"state":"PAID"`)
+	wantOutput(t, environ, protobuf+"--decode", `{"1":7,`)
+	wantExit(t, environ, protobuf+"--schema-file "+data+"shop/order.proto", ExitUsage, "name the message type", "shop.Refund")
+	wantExit(t, environ, protobuf+"--message-type Order", ExitUsage, "--schema-file")
+
+	line := must(t, environ, protobuf+"--decode -o json").stdout
+	must(t, environ, "topic create s.copy")
+	mustRun(t, environ, line, "topic", "import", "s.copy", "-")
+	if got, want := must(t, environ, fmt.Sprintf(consume, "copy")).stdout, must(t, environ, protobuf).stdout; got != want || !strings.Contains(line, `"decoded":{`) {
+		t.Errorf("%s is imported as %q, want %q", line, got, want)
+	}
+}
+
+func TestConsumeNamesWhatItCannotDecode(t *testing.T) {
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != "s3cret" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+		fmt.Fprint(w, `{"schema":"\"long\""}`)
+	}))
+	defer registry.Close()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t")
+	for _, value := range []string{"\x00\x00\x00\x00\x01\x2a", "\x00\x00\x00\x00\x01\xff", "\x08\x07"} {
+		mustRun(t, environ, value, "produce", "s.t", "--format", "whole")
+	}
+	consume := func(password string) result {
+		variable := "GALGO_SCHEMA_REGISTRY=" + strings.Replace(registry.URL, "//", "//ann:"+password+"@", 1)
+		return run(strings.Fields("consume s.t --group g --count 3 --to end"), append(environ, variable), "")
+	}
+	if r := consume("wr0ng"); r.status == 0 || r.stdout != "" || !strings.Contains(r.stderr, "refuses the login") || strings.Contains(r.stderr, "wr0ng") {
+		t.Errorf("with a wrong password: %+v", r)
+	}
+	// The group has not moved past the message that was not printed.
+	r := consume("s3cret")
+	if r.status == 0 || r.stdout != "21\n\x00\x00\x00\x00\x01\xff\n\x08\x07\n" || !strings.Contains(r.stderr, "offset 1 of partition 0 of s.t") {
+		t.Errorf("got status %d, %q and %q", r.status, r.stdout, r.stderr)
+	}
+}
