@@ -68,7 +68,7 @@ stopped, and commits what it has printed or filtered out.
 func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	cfg, err := f.readerConfig(topics)
 	filter, badFilter := f.search.filter()
-	out, badFormat := newRecordPrinter(e, f.format)
+	out, badFormat := newRecordPrinter(ctx, e, f.format)
 	values, badSchema := f.decode.decoder(e)
 	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat, badSchema); err != nil {
 		return err

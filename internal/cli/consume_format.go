@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -39,8 +40,8 @@ type recordPrinter struct {
 	scratch  []byte
 }
 
-func newRecordPrinter(e *env, format string) (*recordPrinter, error) {
-	to, isJSON := e.program.Stdout, e.globals.output == outputJSON || strings.EqualFold(format, formatJSON)
+func newRecordPrinter(ctx context.Context, e *env, format string) (*recordPrinter, error) {
+	to, isJSON := interruptibleOutput(ctx, e.program.Stdout), e.globals.output == outputJSON || strings.EqualFold(format, formatJSON)
 	p := &recordPrinter{terminal: e.humanized()}
 	switch {
 	case isJSON && format != "" && !strings.EqualFold(format, formatJSON):

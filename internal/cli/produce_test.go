@@ -229,6 +229,29 @@ func TestAGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 	}
 }
 
+func TestAnInterruptEndsAMemberWhoseOutputIsBlocked(t *testing.T) {
+	environ := startNode(t)
+	must(t, environ, "topic create s.a")
+	must(t, environ, "produce s.a m0 m1")
+	ctx, interrupt := context.WithCancel(t.Context())
+	output, pipe := io.Pipe()
+	defer output.Close()
+	var stderr bytes.Buffer
+	ended := make(chan int)
+	go func() {
+		ended <- Run(ctx, Program{Args: strings.Fields("galgo consume s.a --group g"), Environ: environ, Stdout: pipe, Stderr: &stderr})
+	}()
+	_, err := output.Read(make([]byte, 1))
+	noError(t, err)
+	interrupt()
+	if status := <-ended; status != int(ExitInterrupted) || !strings.Contains(stderr.String(), "the output is blocked") {
+		t.Errorf("status %d: %s", status, &stderr)
+	}
+	if got := must(t, environ, "consume s.a --group g --to end").stdout; got != "m0\nm1\n" {
+		t.Errorf("the next member prints %q", got)
+	}
+}
+
 func TestProduceAndConsumeTakeOnlyTheirOwnPermission(t *testing.T) {
 	environ := startNode(t)
 	for _, line := range []string{
