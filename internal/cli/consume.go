@@ -173,6 +173,9 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	}
 	c.inGroup, c.committedAt = cfg.Group != "", time.Now()
 
+	if !c.inGroup && cfg.Start != client.Beginning() {
+		c.noteStartBeyondEnd(reading)
+	}
 	if err = c.print(reading); reading.Err() != nil {
 		err = context.Cause(reading)
 	}
@@ -189,6 +192,20 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	}
 	c.inGroup = false // Close calls OnRevoked.
 	return cmp.Or(err, c.reader.Close(closing), c.values.result())
+}
+
+// noteStartBeyondEnd explains why nothing is printed. It leaves errors to the first read.
+func (c *consumer) noteStartBeyondEnd(ctx context.Context) {
+	lags, _ := c.reader.Lag(ctx)
+	var longest uint64
+	for _, p := range lags {
+		if longest = max(longest, p.End); p.Next <= p.End {
+			return
+		}
+	}
+	if len(lags) > 0 {
+		c.e.say("No partition has reached the offset of --from: the longest ends at %d.", longest)
+	}
 }
 
 func (c *consumer) print(ctx context.Context) error {

@@ -178,6 +178,7 @@ func TestConsumeFromAPlaceToAPlace(t *testing.T) {
 	if got := must(t, environ, "consume s.b --from 1 --to end -o words").stdout; strings.Contains(got, "\x1b") {
 		t.Errorf("a terminal gets %q", got)
 	}
+	wantExit(t, environ, "consume s.a --from 5 --to end", ExitOK, "the longest ends at 4")
 	wantExit(t, environ, "consume s a", ExitNotFound, "STREAM.TOPIC")
 	wantExit(t, environ, "produce s.none x", ExitNotFound, "galgo topic create s.none")
 	wantExit(t, environ, "consume s.a --partition 2", ExitNotFound, "it has 2")
