@@ -69,7 +69,7 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
 	$(RELEASE_GO) -C tools/pack vet -trimpath .
 	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) TEST_ARCHES='$(ARCHES)' \
-		$(RELEASE_GO) test -trimpath -count 1 -v -timeout 30m ./test/packages
+		$(RELEASE_GO) test -trimpath -count 1 -v -timeout 30m -skip '^$(SKIP)$$' ./test/packages
 
 .PHONY: test
 test: ## all tests
