@@ -10,7 +10,13 @@ import httpx
 from galgo_client import AuthenticatedClient, models
 
 url = sys.argv[1]
-token = httpx.post(url + "/users/login", json={"username": "iggy", "password": "iggy"}).json()["access_token"]["token"]
+
+
+def login(user, password):
+    return httpx.post(url + "/users/login", json={"username": user, "password": password})
+
+
+token = login("iggy", "iggy").json()["access_token"]["token"]
 client = AuthenticatedClient(url, token=token, raise_on_unexpected_status=True)
 tags = {o["operationId"]: o["tags"][0] for path in httpx.get(url + "/v1/openapi.json").json()["paths"].values() for o in path.values()}
 called = set()
@@ -47,7 +53,7 @@ messages = [
     models.NewMessage(text="Grüße"),
     models.NewMessage(base64="AP8=", headers_base64="AA=="),
 ]
-for stream in "s", "purged", "emptied", "deleted", "a/1":
+for stream in "s", "purged", "emptied", "grown", "deleted", "a/1":
     call("createStream", body=models.Named(stream))
     call("createTopic", stream, body=models.NewTopic("t", partition_count=2))
     call("createGroup", stream, "t", body=models.Named("g"))
@@ -62,6 +68,33 @@ assert event("followMessages", "/v1/streams/s/topics/t/events?from=start", 2, mo
 assert event("followChanges", "/v1/changes", 1, models.Change).kinds
 assert call("seekGroup", "s", "t", "g", body=models.Seek(offset=1, partitions=[0])).partitions[0].skipped == 1
 assert call("getGroup", "s", "t", "g").lag == 3
+assert call("seekWholeGroup", "g", body=models.WholeSeek(offset=2, topics=["s.t"])).partitions[0].to_offset == 2
+assert "s.t" in [topic.name for topic in call("getWholeGroup", "g").topics]
+assert [group.name for group in call("listWholeGroups").groups] == ["g"]
+
+call("addPartitions", "a/1", "t", body=models.NewPartitions(3))
+call("setTopicOptions", "a/1", "t", body=models.OptionChanges(models.Options.from_dict({"message_expiry": "7 days"})))
+changed = call("getTopic", "a/1", "t")
+assert changed.partition_count == 5 and changed.options["message_expiry"] == "7d"
+
+for user in "fuzzed", "renamed", "deleted", "a/1":
+    assert call("createUser", body=models.NewUser(user, "first")).name == user
+    assert call("createToken", user, body=models.NewToken("key", expires_in="30d")).token
+right = next(right.name for right in call("getRights").rights if "topic" in right.on)
+call("setGrants", "a/1", body=models.Grants([models.Grant([right], stream="s", topic="t")]))
+assert [(grant.topic, grant.rights) for grant in call("getUser", "a/1").grants] == [("t", [right])]
+call("setPassword", "a/1", body=models.NewPassword("second"))
+assert [login("a/1", password).is_success for password in ("first", "second")] == [False, True]
+assert call("getTokens", "a/1").tokens[0].expires_at
+call("deleteToken", "a/1", "key")
+assert not call("getTokens", "a/1").tokens
+call("updateUser", "a/1", body=models.UserUpdate(name="a/2", active=False))
+assert [(user.name, user.active) for user in call("listUsers", q="a/").users] == [("a/2", False)]
+call("deleteUser", "a/2")
+assert not call("listUsers", q="a/").users
+assert [(record.action, record.details["target_user"]) for record in call("getAudit", limit=1).records] == [("delete user", "a/2")]
+assert "iggy" in [connection.user for connection in call("getClients").clients]
+
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
 for operation in "getMe", "getOverview", "getConfig", "getOpenAPI", "listStreams", "listTopics", "listGroups":
     call(operation)
