@@ -41,8 +41,8 @@ const (
 func (s *state) decodeState(b []byte) error {
 	r := &reader{part: "state", b: b}
 	version := r.u8()
-	if version < stateVersion || version > stateVersionCreatedOps {
-		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionCreatedOps)
+	if version < stateVersion || version > stateVersionSections {
+		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionSections)
 	}
 	if version >= stateVersionLevel {
 		recorded := r.level()
@@ -63,7 +63,10 @@ func (s *state) decodeState(b []byte) error {
 	if version != stateVersion {
 		s.decodeCoordinatedGroups(r)
 	}
-	if version == stateVersionCreatedOps {
+	if version == stateVersionSections {
+		s.decodeSections(r)
+	}
+	if version == stateVersionCreatedOps || version == stateVersionSections && r.off < len(r.b) {
 		s.decodeCreatedOps(r)
 	}
 	return r.end()

@@ -13,6 +13,7 @@ const (
 	// stateVersionLevel is the snapshot version from feature level schema.Level3 on.
 	stateVersionLevel      = 3
 	stateVersionCreatedOps = 4
+	stateVersionSections   = 5
 	clientsVersion         = 1
 	clientsVersionShared   = 2
 )
@@ -22,7 +23,7 @@ const (
 // encode equal bytes. The snapshot file around it has the checksum.
 //
 //	size  field
-//	   1  version        1; 2 with coordinated groups; 3 from level 3 on; 4 with created ops
+//	   1  version        1; 2 with coordinated groups; 3 from level 3 on; 4 with created ops; 5 with sections
 //	   1  level          from version 3
 //	  16  cluster_id     from version 3
 //	   8  applied        op of the last input
@@ -55,7 +56,8 @@ const (
 //	   8    created_at   µs
 //	   4    topics       count; each, ascending by id, as appendTopic says
 //	   n  coordinated    from version 2: the groups of Kafka clients
-//	      created ops    only in version 4, to the end: of streams and topics created from level 3 on, ascending:
+//	   n  sections       from version 5, see section
+//	      created ops    from version 4, to the end: of streams and topics created from level 3 on, ascending:
 //	   4    stream
 //	   4    topic        all ones for the stream itself
 //	   8    op
@@ -78,14 +80,17 @@ func (v *View) EncodeState() []byte {
 	if s.version() != stateVersion {
 		b = s.appendCoordinatedGroups(b)
 	}
-	if ops := s.encodeCreatedOps(); len(ops) > 0 {
-		b = append(b, ops...)
+	sections, ops := s.encodeSections(), s.encodeCreatedOps()
+	switch {
+	case len(sections) > 0:
+		b[0] = stateVersionSections
+	case len(ops) > 0:
 		b[0] = stateVersionCreatedOps
 	}
-	return b
+	return append(append(b, sections...), ops...)
 }
 
-// version returns the lowest format version that can hold the state apart from its created ops, so that
+// version returns the lowest format version that can hold the state apart from its sections and created ops, so that
 // earlier releases can read it where possible.
 func (s *state) version() uint8 {
 	switch {

@@ -123,6 +123,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onDepart(&in)
 	case schema.OperationReportSessions:
 		return m.onReportSessions(&in)
+	case schema.OperationBackup:
+		return m.onBackup(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
 	case schema.OperationRegister:

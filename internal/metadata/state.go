@@ -25,6 +25,8 @@ type state struct {
 	catalog     catalog
 	groups      groupTable
 	coordinated coordinatedTable
+
+	backups Backups
 }
 
 func newState() state {

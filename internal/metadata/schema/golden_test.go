@@ -219,6 +219,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationLeaveConsumerGroup:  149,
 
 		OperationReportSessions:        102,
+		OperationBackup:                103,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,

@@ -63,6 +63,8 @@ const (
 	// OperationReportSessions records which shared sessions are in use at a node, and ends those that no
 	// node has used for too long. It needs Level3.
 	OperationReportSessions Operation = 102
+	// OperationBackup records a request for a backup, or a step of one. It needs Level3.
+	OperationBackup Operation = 103
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -144,6 +146,7 @@ var operationNames = map[Operation]string{
 	OperationDepart:                          "depart",
 	OperationRaiseLevel:                      "raise level",
 	OperationReportSessions:                  "report sessions",
+	OperationBackup:                          "backup",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -1,0 +1,196 @@
+package metadata
+
+import (
+	"cmp"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// Limits of the records of backups.
+const (
+	// BackupsPinnedMax limits the pinned backups.
+	BackupsPinnedMax = 1000
+	// BackupsKeptMax limits each of Expiry.KeepLast and Expiry.KeepDaily.
+	BackupsKeptMax = 10_000
+	// BackupReasonMax limits the text of a failure, in bytes.
+	BackupReasonMax = 2000
+
+	backupAttemptsRemembered = 16
+	microsPerDay             = 24 * 60 * 60 * 1e6
+)
+
+// Backups is what the cluster knows about its backups. It, and not the store, decides which objects are needed. Times
+// are in µs since the Unix epoch.
+type Backups struct {
+	// Series names the directory of this cluster in the store. It is 0 before the first attempt. Until Created is set,
+	// every attempt chooses a new one, so that no two attempts ever write the same marker and key.
+	Series  uint64
+	Created bool
+
+	// Requested is set from a request until the next attempt begins.
+	Requested bool
+	// Attempts are the latest attempts of the series, oldest first, and Last is the number of the latest of any series. A
+	// backup has the number of the attempt that made it.
+	Attempts []BackupAttempt
+	Last     uint64
+	// Running is set while attempt Last is under way. Started is when it began, and Done of Total bytes are uploaded.
+	Running              bool
+	Started, Done, Total uint64
+
+	// Base is the index whose objects the next attempt may take over: that of the newest backup, or a later one of an
+	// unfinished attempt. It is zero if there is none.
+	Base BackupObject
+	// Kept lists the complete backups that have not expired, oldest first.
+	Kept []Backup
+
+	// Failure is that of the latest attempt which failed, and is zero again after a complete backup. Failures counts all.
+	Failure  BackupFailure
+	Failures uint64
+}
+
+// BackupAttempt identifies an attempt. A copy of the cluster issues the same numbers, but other tokens.
+type BackupAttempt struct{ Number, Token uint64 }
+
+// BackupObject names an object by the attempt that wrote it and a random number.
+type BackupObject struct{ Number, Random uint64 }
+
+// Backup describes a complete backup.
+type Backup struct {
+	Index    BackupObject // its Number is that of the backup
+	Time     uint64       // of its instant
+	Bytes    uint64       // of all its messages
+	Uploaded uint64       // by its own attempt
+	Pinned   bool
+}
+
+// Number returns the number of the backup in its series.
+func (b Backup) Number() uint64 { return b.Index.Number }
+
+// BackupFailure says why an attempt failed.
+type BackupFailure struct {
+	Number, Time uint64
+	Reason       string
+}
+
+// Expiry says which backups are kept besides the pinned ones. It counts, so a wrong clock cannot expire them all.
+type Expiry struct {
+	KeepLast  uint32 // the newest; at least one is kept
+	KeepDaily uint32 // the newest of each of the last days, in UTC, that have a backup
+}
+
+// Backups returns the records of the backups. Its slices must not be changed.
+func (v *View) Backups() Backups { return v.s.backups }
+
+// Newest returns the newest complete backup, or false if there is none.
+func (b Backups) Newest() (Backup, bool) {
+	if len(b.Kept) == 0 {
+		return Backup{}, false
+	}
+	return b.Kept[len(b.Kept)-1], true
+}
+
+// Find returns the position in Kept of the backup with a number.
+func (b Backups) Find(number uint64) (int, bool) {
+	return slices.BinarySearchFunc(b.Kept, number, func(k Backup, n uint64) int { return cmp.Compare(k.Number(), n) })
+}
+
+func (b *Backups) used() bool { return b.Last > 0 || b.Requested }
+
+func (m *Machine) onBackup(in *Input) Output {
+	code := m.s.backups.apply(decoded(in, DecodeBackupOp), in.Timestamp)
+	if code != galgo.CodeOK {
+		return Output{Body: schema.AppendResultError(nil, code)}
+	}
+	return Output{Body: schema.AppendResultOK(nil)}
+}
+
+// apply replaces the slices that it changes, because views share them.
+func (b *Backups) apply(o BackupOp, now uint64) galgo.Code {
+	switch o.Step {
+	case BackupRequest:
+		b.Requested = true
+	case BackupInit:
+		if o.Series != b.Series {
+			return CodeBackupOutdated
+		}
+		*b = Backups{Last: b.Last, Failures: b.Failures, Requested: true}
+	case BackupPin, BackupUnpin:
+		return b.pin(o.Number, o.Step == BackupPin)
+	case BackupBegin:
+		if o.Number != b.Last+1 {
+			return CodeBackupOutdated
+		}
+		b.begin(o, now)
+	default:
+		if !b.Running || o.Number != b.Last {
+			return CodeBackupOutdated
+		}
+		b.advance(o, now)
+	}
+	return galgo.CodeOK
+}
+
+func (b *Backups) begin(o BackupOp, now uint64) {
+	if !b.Created {
+		b.Series, b.Attempts = o.Series, nil
+	}
+	earlier := b.Attempts[max(0, len(b.Attempts)-backupAttemptsRemembered+1):]
+	b.Attempts = append(slices.Clone(earlier), BackupAttempt{o.Number, o.Token})
+	b.Last, b.Requested, b.Running, b.Started, b.Done, b.Total = o.Number, false, true, now, 0, 0
+}
+
+// advance applies a step of the running attempt.
+func (b *Backups) advance(o BackupOp, now uint64) {
+	index := BackupObject{o.Number, o.Index}
+	switch o.Step {
+	case BackupCreated:
+		b.Created = true
+	case BackupProgress:
+		b.Done, b.Total = o.Done, o.Total
+	case BackupSave:
+		b.Base = index
+	case BackupFinish:
+		b.Running, b.Base, b.Failure = false, index, BackupFailure{}
+		b.Kept = o.Expiry.apply(append(slices.Clone(b.Kept), Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done}))
+	case BackupFail:
+		b.Running, b.Failure = false, BackupFailure{o.Number, now, o.Reason}
+		b.Failures++
+	}
+}
+
+func (b *Backups) pin(number uint64, pinned bool) galgo.Code {
+	i, ok := b.Find(number)
+	if !ok {
+		return galgo.CodeResourceNotFound
+	}
+	kept, count := slices.Clone(b.Kept), 0
+	kept[i].Pinned = pinned
+	for _, k := range kept {
+		if k.Pinned {
+			count++
+		}
+	}
+	if count > BackupsPinnedMax {
+		return CodeBackupsPinnedMax
+	}
+	b.Kept = kept
+	return galgo.CodeOK
+}
+
+// apply returns the backups that do not expire.
+func (e Expiry) apply(all []Backup) (kept []Backup) {
+	var days uint32
+	for i, b := range slices.Backward(all) {
+		endsDay := i == len(all)-1 || b.Time/microsPerDay != all[i+1].Time/microsPerDay
+		if endsDay {
+			days++
+		}
+		if b.Pinned || len(all)-i <= int(max(e.KeepLast, 1)) || endsDay && days <= e.KeepDaily {
+			kept = append(kept, b)
+		}
+	}
+	slices.Reverse(kept)
+	return kept
+}

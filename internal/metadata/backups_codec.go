@@ -1,0 +1,132 @@
+package metadata
+
+import (
+	"strings"
+	"unicode/utf8"
+
+	"galgo"
+)
+
+// Results of a BackupOp that has changed nothing.
+const (
+	// CodeBackupOutdated means that another attempt has begun, or that the series has been replaced already.
+	CodeBackupOutdated = galgo.CodeStaleClient
+	// CodeBackupsPinnedMax means that BackupsPinnedMax is reached.
+	CodeBackupsPinnedMax = galgo.CodeInvalidCommand
+)
+
+// BackupStep is what a BackupOp does. Each comment lists the fields that the step uses.
+type BackupStep uint8
+
+// The steps. The numbers are stored.
+const (
+	BackupRequest  BackupStep = 1 + iota // asks for an attempt
+	BackupInit                           // forgets the series Series, and asks for an attempt, which starts a new one
+	BackupPin                            // Number
+	BackupUnpin                          // Number
+	BackupBegin                          // Number, which follows Backups.Last; Token; Series. It ends a running attempt.
+	BackupCreated                        // Number: the marker of the series is in the store
+	BackupProgress                       // Number, Done, Total
+	BackupSave                           // Number, Index: an unfinished index becomes the base
+	BackupFinish                         // Number, Index, Time, Done, Total, Expiry
+	BackupFail                           // Number, Reason
+)
+
+// BackupOp is the body of schema.OperationBackup. Applying one again does no harm.
+//
+//	off  size  field
+//	  0     1  version  1
+//	  1     1  step
+//	  2    56  number, token, series, index, time, done, total: u64 each
+//	 58     8  keep_last, keep_daily: u32 each
+//	 66   2+n  reason   UTF-8
+type BackupOp struct {
+	Step                  BackupStep
+	Number, Token, Series uint64
+	Index                 uint64 // BackupObject.Random
+	Time, Done, Total     uint64
+	Expiry                Expiry
+	Reason                string
+}
+
+// Encode returns the body. It shortens a long Reason.
+func (o BackupOp) Encode() []byte {
+	b := appendUint64s([]byte{internalVersion, uint8(o.Step)}, o.Number, o.Token, o.Series, o.Index, o.Time, o.Done, o.Total)
+	return appendReason(le.AppendUint32(le.AppendUint32(b, o.Expiry.KeepLast), o.Expiry.KeepDaily), o.Reason)
+}
+
+// DecodeBackupOp reads the body of schema.OperationBackup.
+func DecodeBackupOp(body []byte) (BackupOp, error) {
+	r := reader{part: "backup body", b: body}
+	r.version(internalVersion)
+	o := BackupOp{BackupStep(r.u8()), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), Expiry{r.u32(), r.u32()}, r.reason()}
+	if o.Step < BackupRequest || o.Step > BackupFail {
+		r.fail(ErrVersion, "step %d is unknown", o.Step)
+	}
+	if max(o.Expiry.KeepLast, o.Expiry.KeepDaily) > BackupsKeptMax {
+		r.fail(ErrCorrupt, "%+v keeps more than %d backups", o.Expiry, BackupsKeptMax)
+	}
+	return o, r.end()
+}
+
+func appendUint64s(b []byte, values ...uint64) []byte {
+	for _, v := range values {
+		b = le.AppendUint64(b, v)
+	}
+	return b
+}
+
+// appendReason appends the text of an error, which may quote any bytes and have any length.
+func appendReason(b []byte, text string) []byte {
+	text = strings.ToValidUTF8(text[:min(len(text), BackupReasonMax)], "")
+	return append(le.AppendUint16(b, uint16(len(text))), text...)
+}
+
+func (r *reader) reason() string {
+	b := r.bytes(uint64(r.u16()))
+	if len(b) > BackupReasonMax || !utf8.Valid(b) {
+		r.fail(ErrCorrupt, "a reason of %d bytes is too long, or is not UTF-8", len(b))
+	}
+	return string(b)
+}
+
+// appendBackups appends
+//
+//	size  field
+//	   3  created, requested, running: 0 or 1 each
+//	  80  series, last, started, done, total, base number and random, failures, failure number and time: u64 each
+//	 2+n  reason
+//	   4  attempts  count; each: number, token
+//	   4  kept      count; each: number, random, time, bytes, uploaded, and pinned as one byte
+func (s *state) appendBackups(b []byte) []byte {
+	k := &s.backups
+	b = appendBool(appendBool(appendBool(b, k.Created), k.Requested), k.Running)
+	b = appendUint64s(b, k.Series, k.Last, k.Started, k.Done, k.Total, k.Base.Number, k.Base.Random, k.Failures, k.Failure.Number, k.Failure.Time)
+	b = le.AppendUint32(appendReason(b, k.Failure.Reason), uint32(len(k.Attempts)))
+	for _, a := range k.Attempts {
+		b = appendUint64s(b, a.Number, a.Token)
+	}
+	b = le.AppendUint32(b, uint32(len(k.Kept)))
+	for _, one := range k.Kept {
+		b = appendBool(appendUint64s(b, one.Index.Number, one.Index.Random, one.Time, one.Bytes, one.Uploaded), one.Pinned)
+	}
+	return b
+}
+
+func (s *state) decodeBackups(r *reader) {
+	k := &s.backups
+	k.Created, k.Requested, k.Running = r.bool(), r.bool(), r.bool()
+	k.Series, k.Last, k.Started, k.Done, k.Total = r.u64(), r.u64(), r.u64(), r.u64(), r.u64()
+	k.Base, k.Failures, k.Failure = BackupObject{r.u64(), r.u64()}, r.u64(), BackupFailure{r.u64(), r.u64(), r.reason()}
+	for range r.count(backupAttemptsRemembered, 2*8) {
+		k.Attempts = append(k.Attempts, BackupAttempt{r.u64(), r.u64()})
+	}
+	var before uint64
+	for range r.count(2*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
+		one := Backup{BackupObject{r.u64(), r.u64()}, r.u64(), r.u64(), r.u64(), r.bool()}
+		if one.Number() <= before || one.Number() > k.Last {
+			r.fail(ErrCorrupt, "backup %d follows backup %d, and the last attempt is %d", one.Number(), before, k.Last)
+		}
+		k.Kept, before = append(k.Kept, one), one.Number()
+	}
+}

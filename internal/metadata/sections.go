@@ -1,0 +1,56 @@
+package metadata
+
+// A snapshot of version 5 has sections between the coordinated groups and the created ops, so that a feature which a
+// cluster does not use takes no space and needs no version of its own.
+//
+//	size  field
+//	   1  count     at least 1; each, ascending by tag:
+//	   1    tag
+//	   n    content  as its encoder says
+type section struct {
+	tag    uint8
+	used   func(*state) bool
+	append func(*state, []byte) []byte
+	decode func(*state, *reader)
+}
+
+var sections = []section{
+	{1, func(s *state) bool { return s.backups.used() }, (*state).appendBackups, (*state).decodeBackups},
+}
+
+// encodeSections returns nothing if the state needs no section.
+func (s *state) encodeSections() []byte {
+	b := []byte{0}
+	for _, section := range sections {
+		if section.used(s) {
+			b[0]++
+			b = section.append(s, append(b, section.tag))
+		}
+	}
+	if b[0] == 0 {
+		return nil
+	}
+	return b
+}
+
+func (s *state) decodeSections(r *reader) {
+	count, rest := r.u8(), sections
+	if count == 0 {
+		r.fail(ErrCorrupt, "a snapshot of version %d has no section", stateVersionSections)
+	}
+	for range count {
+		tag := r.u8()
+		for len(rest) > 0 && rest[0].tag != tag {
+			rest = rest[1:]
+		}
+		if len(rest) == 0 {
+			r.fail(ErrVersion, "section %d is unknown or out of order; start the version of galgo that wrote the snapshot", tag)
+			return
+		}
+		rest[0].decode(s, r)
+		if !rest[0].used(s) {
+			r.fail(ErrCorrupt, "section %d is empty", tag)
+		}
+		rest = rest[1:]
+	}
+}
