@@ -100,6 +100,12 @@ var table = map[string]row{
 	"internal/backend": {internal: own(". metadata/... partition vsr"),
 		why: "it is the contract between broker and engine, so it knows neither"},
 
+	// Backups.
+	"internal/backup": {internal: own(". backend backup/archive batch clock cluster/peer metadata/... partition storage/cipher storage/objstore"),
+		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
+	"internal/backup/archive": {internal: own(". batch clock storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
+		why: "it is the format of backups, which commands read without a cluster"},
+
 	// Replication.
 	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer metadata/... partition vsr"),
 		why: "it wraps one backend as another, and forwards to peers"},
@@ -180,7 +186,7 @@ var table = map[string]row{
 const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition permission protocol/iggy/wire record topicname "
 
 // server is everything that a node is made of.
-const server = ". auth backend batch broker/... clock cluster/... codec compression config engine metadata/... observe/... partition " +
+const server = ". auth backend backup/... batch broker/... clock cluster/... codec compression config engine metadata/... observe/... partition " +
 	"protocol/... replica/... shard/... storage/... topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go

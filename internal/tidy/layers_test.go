@@ -14,6 +14,7 @@ var layers = [][]string{
 	{"internal/node", "internal/sim"},
 	{"internal/protocol"},
 	{"internal/broker", "internal/auth"},
+	{"internal/backup"},
 	{"internal/cluster"},
 	{"internal/engine"},
 	{"internal/backend"},

@@ -120,3 +120,6 @@ func (r *Ring) Admit(key ID) error {
 	_, err := r.find(key)
 	return err
 }
+
+// Derive returns a ring of another key, which gets its nonces where r does.
+func (r *Ring) Derive(key *Key) *Ring { return NewRing(key).WithNonces(r.nonces) }

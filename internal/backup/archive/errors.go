@@ -1,0 +1,47 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"galgo/internal/storage/objstore"
+)
+
+var (
+	// ErrFormat means that an object was written by a later release.
+	ErrFormat = errors.New("the object has an unknown format")
+	// ErrKey means that the keys of the operator do not fit the series.
+	ErrKey = errors.New("store.key_file")
+)
+
+// IsPermanent reports whether an error of this package is about the backup itself, so that waiting for the store
+// does not help.
+func IsPermanent(err error) bool {
+	for _, kind := range []error{ErrCorrupt, ErrFormat, ErrKey, objstore.ErrNotFound, objstore.ErrTooLarge} {
+		if errors.Is(err, kind) {
+			return true
+		}
+	}
+	return false
+}
+
+// readAttempts is how often an object is read before it counts as corrupt. Proxies and networks also change bytes.
+const readAttempts = 3
+
+func rereading(read func() error) (err error) {
+	for range readAttempts {
+		if err = read(); !errors.Is(err, ErrCorrupt) {
+			break
+		}
+	}
+	return err
+}
+
+// named adds the name of an object to an error that lacks it.
+func named(name string, err error) error {
+	if err == nil || strings.Contains(err.Error(), name) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}

@@ -1,0 +1,176 @@
+package archive
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+
+	"galgo"
+)
+
+// An index object is one block. Its content is a version byte, 1, and a zstd frame of these unsigned varints:
+//
+//	time
+//	state, clients   each a length and the bytes
+//	packs            count; each, ascending: number, random, size
+//	partitions       count; each, ascending by group: group, id, generation, first, next, time,
+//	  offsets        count; each: kind, key, offset
+//	  segments       count; each: base, edition, sealed,
+//	    extents      count; each: the pack's place in the list, position, length, bytes, next,
+//	                 and of the last batch: base, length, time, checksum
+const (
+	indexVersion = 1
+	// indexMax limits an index before and after compression, in bytes.
+	indexMax = 2<<30 - 1
+	// packMax limits a pack, in bytes. One that is almost full may still take a batch of the largest size.
+	packMax = 256 << 20
+)
+
+var (
+	compressor = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest)) // The options are valid.
+		return e
+	})
+	decompressor = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(indexMax))
+		return d
+	})
+)
+
+func (x *Index) encode() []byte {
+	var b []byte
+	add := func(values ...uint64) {
+		for _, v := range values {
+			b = binary.AppendUvarint(b, v)
+		}
+	}
+	add(x.Time)
+	for _, part := range [][]byte{x.State, x.Clients} {
+		add(uint64(len(part)))
+		b = append(b, part...)
+	}
+	packs := x.Packs()
+	add(uint64(len(packs)))
+	for _, p := range packs {
+		add(p.Number, p.Random, p.Size)
+	}
+	add(uint64(len(x.Partitions)))
+	for _, p := range x.Partitions {
+		add(p.Group, uint64(p.ID), p.Generation, p.First, p.Next, p.Time, uint64(len(p.Offsets)))
+		for _, o := range p.Offsets {
+			add(uint64(o.Kind), uint64(o.Key), o.Offset)
+		}
+		add(uint64(len(p.Segments)))
+		for _, s := range p.Segments {
+			sealed := uint64(0)
+			if s.Sealed {
+				sealed = 1
+			}
+			add(s.Base, s.Edition, sealed, uint64(len(s.Extents)))
+			for _, e := range s.Extents {
+				pack, _ := slices.BinarySearchFunc(packs, e.Pack, comparePacks)
+				add(uint64(pack), e.Position, e.Length, e.Bytes, e.Next, e.Last.Base, e.Last.Length, e.Last.Time, e.Last.Checksum)
+			}
+		}
+	}
+	return b
+}
+
+// indexDecoder reads varints. After the first error it returns zeros.
+type indexDecoder struct {
+	rest  []byte
+	packs []Pack
+	err   error
+}
+
+func (d *indexDecoder) check(ok bool, problem string) {
+	if !ok && d.err == nil {
+		d.rest, d.err = nil, errors.New(problem)
+	}
+}
+
+func (d *indexDecoder) upTo(limit uint64) uint64 {
+	v, n := binary.Uvarint(d.rest)
+	d.check(n > 0 && v <= limit, "a number is cut short or out of range")
+	if d.err != nil {
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+func (d *indexDecoder) u64() uint64 { return d.upTo(math.MaxUint64) }
+
+// count reads the number of the records that follow, which take at least size bytes each.
+func (d *indexDecoder) count(size int) int {
+	n := d.u64()
+	d.check(n <= uint64(len(d.rest)/size), "a list is longer than the index")
+	if d.err != nil {
+		return 0
+	}
+	return int(n)
+}
+
+func (d *indexDecoder) bytes() []byte {
+	n := d.count(1)
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+func decodeIndex(b []byte) (*Index, error) {
+	d := &indexDecoder{rest: b}
+	x := &Index{Time: d.u64(), State: d.bytes(), Clients: d.bytes()}
+	for range d.count(3) {
+		d.packs = append(d.packs, Pack{Object{d.u64(), d.u64()}, d.upTo(packMax)})
+	}
+	for i := range d.count(8) {
+		p := d.partition(x.Time != 0)
+		d.check(i == 0 || p.Group > x.Partitions[i-1].Group, "the partitions are out of order")
+		if d.err != nil {
+			return nil, fmt.Errorf("group %d: %w", p.Group, d.err)
+		}
+		x.Partitions = append(x.Partitions, p)
+	}
+	d.check(len(d.rest) == 0, "bytes follow the last partition")
+	return x, d.err
+}
+
+// partition reads a partition. Unless it is complete, its segments may end early or be missing.
+func (d *indexDecoder) partition(complete bool) Partition {
+	p := Partition{Group: d.u64(), ID: uint32(d.upTo(math.MaxUint32)), Generation: d.u64(), First: d.u64(), Next: d.u64(), Time: d.u64()}
+	for range d.count(3) {
+		p.Offsets = append(p.Offsets, StoredOffset{galgo.ConsumerKind(d.upTo(math.MaxUint8)), uint32(d.upTo(math.MaxUint32)), d.u64()})
+	}
+	next := p.First
+	for i := range d.count(4) {
+		s := Segment{Base: d.u64(), Edition: d.u64(), Sealed: d.upTo(1) == 1}
+		d.check(!complete || s.Base == next || i == 0 && s.Base < next, "its segments have a gap")
+		next = s.Base
+		for range d.count(9) {
+			s.Extents = append(s.Extents, d.extent(next))
+			next = s.Extents[len(s.Extents)-1].Next
+		}
+		d.check(len(s.Extents) > 0, "a segment is empty")
+		p.Segments = append(p.Segments, s)
+	}
+	d.check(p.First <= p.Next && (!complete || next == p.Next), "its segments do not end where it does")
+	return p
+}
+
+func (d *indexDecoder) extent(first uint64) Extent {
+	pack := d.u64()
+	d.check(pack < uint64(len(d.packs)), "an extent has no pack")
+	if d.err != nil {
+		return Extent{}
+	}
+	e := Extent{d.packs[pack], d.upTo(packMax), d.upTo(packMax), d.upTo(packMax), first, d.u64(), BatchID{d.u64(), d.u64(), d.u64(), d.u64()}}
+	d.check(e.Position+e.Length <= e.Pack.Size && e.Last.Length <= e.Bytes && e.Bytes < e.Length, "an extent does not fit its pack")
+	d.check(first <= e.Last.Base && e.Last.Base < e.Next, "an extent has no batch")
+	return e
+}

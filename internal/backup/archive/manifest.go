@@ -1,0 +1,128 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/storage/objstore"
+)
+
+// format is the version of markers and manifests, and so of the whole layout.
+const format = 1
+
+// documentMax limits a marker, a key or a manifest, in bytes.
+const documentMax = 64 << 10
+
+// Manifest describes a complete backup. It is never encrypted, and names no stream or user.
+type Manifest struct {
+	ID        ID        `json:"id"`
+	Time      time.Time `json:"time"` // of the instant
+	Cluster   string    `json:"cluster"`
+	Release   string    `json:"release"` // of the galgo that wrote it
+	Encrypted bool      `json:"encrypted"`
+	Index     uint64    `json:"index,string"` // Object.Random of its index
+
+	Streams    uint32 `json:"streams"`
+	Topics     uint32 `json:"topics"`
+	Partitions uint32 `json:"partitions"`
+	Messages   uint64 `json:"messages"`
+	Bytes      uint64 `json:"bytes"`    // of all batches
+	Uploaded   uint64 `json:"uploaded"` // bytes of batches that earlier attempts had not uploaded
+}
+
+// IndexObject returns the name of the backup's index.
+func (m *Manifest) IndexObject() Object { return Object{m.ID.Number, m.Index} }
+
+// encodeDocument returns a marker or a manifest, which is text so that people can read it: a line with the format, a
+// line of JSON, and a line with the XXH3-64 of those two.
+func encodeDocument(v any) []byte {
+	text, _ := json.Marshal(v) // Its callers pass only plain values.
+	return appendDocumentSum(fmt.Appendf(nil, "galgo backup format %d\n%s\n", format, text))
+}
+
+func appendDocumentSum(b []byte) []byte { return fmt.Appendf(b, "%016x\n", xxh3.Hash(b)) }
+
+func decodeDocument(b []byte, v any) error {
+	text := b[:max(0, len(b)-len("0123456789abcdef\n"))]
+	if !bytes.Equal(appendDocumentSum(slices.Clip(text)), b) {
+		return fmt.Errorf("%w: it fails its checksum", ErrCorrupt)
+	}
+	first, rest, _ := bytes.Cut(text, []byte("\n"))
+	if want := fmt.Sprintf("galgo backup format %d", format); string(first) != want {
+		return fmt.Errorf("%w: it begins with %.40q, and this release reads %q; use the release that wrote it", ErrFormat, first, want)
+	}
+	if err := json.Unmarshal(rest, v); err != nil {
+		return fmt.Errorf("%w: %v", ErrCorrupt, err)
+	}
+	return nil
+}
+
+func readDocument(ctx context.Context, store objstore.Store, name string, v any) error {
+	return rereading(func() error {
+		b, err := store.Get(ctx, name, documentMax)
+		if err == nil {
+			err = decodeDocument(b, v)
+		}
+		return named(name, err)
+	})
+}
+
+// ReadManifest reads the manifest of a backup. It needs no key.
+func ReadManifest(ctx context.Context, store objstore.Store, id ID) (m Manifest, err error) {
+	name := id.Series.path(Manifests, Object{Number: id.Number})
+	if err = readDocument(ctx, store, name, &m); err == nil && m.ID != id {
+		err = fmt.Errorf("%s: %w: it is the manifest of backup %v", name, ErrCorrupt, m.ID)
+	}
+	return m, err
+}
+
+// List returns the backups of all series in a store, oldest first. unreadable has an error for each manifest that is
+// corrupt or of a later format. It needs no key.
+func List(ctx context.Context, store objstore.Store) (all []Manifest, unreadable []error, err error) {
+	top, err := store.List(ctx, "")
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, entry := range top {
+		series, ok := parseSeriesID(entry.Name)
+		if !ok || !entry.Dir {
+			continue
+		}
+		manifests, err := list(ctx, store, series, Manifests)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, o := range manifests {
+			switch m, err := ReadManifest(ctx, store, ID{series, o.Number}); {
+			case err == nil:
+				all = append(all, m)
+			case errors.Is(err, objstore.ErrNotFound): // It has just expired.
+			case IsPermanent(err):
+				unreadable = append(unreadable, err)
+			default:
+				return nil, nil, err
+			}
+		}
+	}
+	sortBackups(all)
+	return all, unreadable, nil
+}
+
+// sortBackups orders the series by their newest backups, and each series by number, which no clock can disturb.
+func sortBackups(all []Manifest) {
+	newest := make(map[SeriesID]time.Time)
+	for _, m := range all {
+		newest[m.ID.Series] = m.Time
+	}
+	slices.SortFunc(all, func(a, b Manifest) int {
+		return cmp.Or(newest[a.ID.Series].Compare(newest[b.ID.Series]), cmp.Compare(a.ID.Series, b.ID.Series), cmp.Compare(a.ID.Number, b.ID.Number))
+	})
+}

@@ -1,0 +1,130 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/internal/batch"
+	"galgo/internal/storage/objstore"
+)
+
+// ReadIndex reads an index. See Manifest.IndexObject.
+func (s *Series) ReadIndex(ctx context.Context, o Object) (*Index, error) {
+	codec := s.blocks(Indexes, o)
+	_, contents, err := s.readObject(ctx, codec, indexMax)
+	if err != nil {
+		return nil, err
+	}
+	if len(contents) != 1 || len(contents[0]) == 0 {
+		return nil, fmt.Errorf("%s: %w: it has %d blocks, want one that is not empty", codec.name, ErrCorrupt, len(contents))
+	}
+	if version := contents[0][0]; version != indexVersion {
+		return nil, fmt.Errorf("%s: %w: version %d, this release reads %d; use the release that wrote it", codec.name, ErrFormat, version, indexVersion)
+	}
+	var x *Index
+	plain, err := decompressor().DecodeAll(contents[0][1:], nil)
+	if err == nil {
+		x, err = decodeIndex(plain)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %v", codec.name, ErrCorrupt, err)
+	}
+	return x, nil
+}
+
+// readObject returns a whole object, and the contents of its blocks.
+func (s *Series) readObject(ctx context.Context, codec blockCodec, limit int64) (object []byte, contents [][]byte, err error) {
+	err = rereading(func() error {
+		if object, err = s.store.Get(ctx, codec.name, limit); err != nil {
+			return err
+		}
+		if contents, err = codec.split(object, 0); err == nil && len(contents) == 0 {
+			return fmt.Errorf("%w: it is empty", ErrCorrupt)
+		}
+		return err
+	})
+	return object, contents, named(codec.name, err)
+}
+
+// ReadExtent returns the blocks of an extent of p. Each holds whole batches, back to back: about BlockSize bytes, or one
+// larger batch alone. Blocks and batches have been verified, and the caller owns the memory.
+func (s *Series) ReadExtent(ctx context.Context, p *Partition, e *Extent) (blocks [][]byte, err error) {
+	codec := s.blocks(Packs, e.Pack.Object)
+	b := make([]byte, e.Length)
+	err = rereading(func() error {
+		if err = s.store.ReadAt(ctx, codec.name, b, int64(e.Position)); err == nil {
+			blocks, err = codec.split(b, e.Position)
+		}
+		return err
+	})
+	if err == nil {
+		err = e.check(p.ID, blocks)
+	}
+	if err != nil {
+		return nil, named(codec.name, err)
+	}
+	return blocks, nil
+}
+
+// check returns an error unless the blocks hold exactly the valid batches that the extent describes.
+func (e *Extent) check(partition uint32, blocks [][]byte) error {
+	found := Extent{Pack: e.Pack, Position: e.Position, Length: e.Length, First: e.First, Next: e.First}
+	for _, rest := range blocks {
+		for len(rest) > 0 {
+			b, after, err := batch.Split(rest)
+			if err == nil {
+				err = b.ValidateStored()
+			}
+			if err != nil {
+				return fmt.Errorf("%w: the batch at offset %d: %v", ErrCorrupt, found.Next, err)
+			}
+			if b.PartitionID() != uint64(partition) || b.BaseOffset() != found.Next || b.BaseTimestamp() <= found.Last.Time {
+				return fmt.Errorf("%w: a batch of partition %d at offset %d does not continue partition %d at offset %d", ErrCorrupt, b.PartitionID(), b.BaseOffset(), partition, found.Next)
+			}
+			found.add(b)
+			rest = after
+		}
+	}
+	if found != *e {
+		return fmt.Errorf("%w: the batches at byte %d cover the offsets %d to %d, and are not those of the index", ErrCorrupt, e.Position, found.First, found.Next-1)
+	}
+	return nil
+}
+
+func (e *Extent) add(b batch.Batch) {
+	e.Bytes, e.Next, e.Last = e.Bytes+uint64(len(b)), b.BaseOffset()+uint64(b.MessageCount()), IDOf(b)
+}
+
+// IDOf returns the identity of a stored batch.
+func IDOf(b batch.Batch) BatchID {
+	return BatchID{Base: b.BaseOffset(), Length: b.Length(), Time: b.BaseTimestamp(), Checksum: b.Checksum()}
+}
+
+// CheckPacks returns an error that names the first pack of an index which the store lacks, or has with another size.
+func (s *Series) CheckPacks(ctx context.Context, x *Index) error {
+	missing, err := s.missingPacks(ctx, x)
+	switch {
+	case err != nil || len(missing) == 0:
+		return err
+	case len(missing) > 1:
+		return fmt.Errorf("%w, and %d more packs", s.missing(missing[0]), len(missing)-1)
+	}
+	return s.missing(missing[0])
+}
+
+func (s *Series) missingPacks(ctx context.Context, x *Index) (missing []Pack, err error) {
+	stored, err := s.StoredPacks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range x.Packs() {
+		if !stored[p] {
+			missing = append(missing, p)
+		}
+	}
+	return missing, nil
+}
+
+func (s *Series) missing(p Pack) error {
+	return fmt.Errorf("%s of %d bytes: %w", s.id.path(Packs, p.Object), p.Size, objstore.ErrNotFound)
+}

@@ -1,0 +1,80 @@
+package archive
+
+import (
+	"context"
+
+	"galgo/internal/clock"
+)
+
+// readers is the number of concurrent requests of Verify and Copy.
+const readers = 4
+
+// Progress is told that n more of total bytes are done. Several goroutines may call it at once. It may be nil.
+type Progress func(n, total uint64)
+
+func (p Progress) report(n, total uint64) {
+	if p != nil {
+		p(n, total)
+	}
+}
+
+// Verify checks that the index of a backup is sound and that the store has all its packs. With read, it also verifies
+// every batch. problems has an error for each object that is missing or corrupt. err means that the check did not finish.
+func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
+	x, err := s.ReadIndex(ctx, m.IndexObject())
+	if IsPermanent(err) {
+		return []error{err}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	missing, err := s.missingPacks(ctx, x)
+	for _, p := range missing {
+		problems = append(problems, s.missing(p))
+	}
+	if err != nil || !read {
+		return problems, err
+	}
+	corrupt, err := s.readPacks(ctx, c, x, missing, func(n uint64) { progress.report(n, m.Bytes) })
+	return append(problems, corrupt...), err
+}
+
+// readPacks reads all extents but those in the missing packs, and returns the first problem of each pack.
+func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing []Pack, progress func(uint64)) (problems []error, err error) {
+	type located struct {
+		*Partition
+		*Extent
+	}
+	byPack := make(map[Pack][]located)
+	for i := range x.Partitions {
+		for e := range x.Partitions[i].Extents() {
+			byPack[e.Pack] = append(byPack[e.Pack], located{&x.Partitions[i], e})
+		}
+	}
+	for _, p := range missing {
+		delete(byPack, p)
+	}
+	packs := x.Packs()
+	found := make([]error, len(packs))
+	group, ctx := clock.NewGroup(ctx, c, readers)
+	for i, p := range packs {
+		group.Go(func() error {
+			for _, e := range byPack[p] {
+				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
+					found[i] = err
+					break
+				} else if err != nil {
+					return err
+				}
+				progress(e.Extent.Bytes)
+			}
+			return nil
+		})
+	}
+	err = group.Wait()
+	for _, problem := range found {
+		if problem != nil {
+			problems = append(problems, problem)
+		}
+	}
+	return problems, err
+}
