@@ -17,13 +17,16 @@ var crashPoints = []struct {
 }{
 	{"gathered", memdisk.OpSync, "transfer/", ".part", 40},
 	{"staged", memdisk.OpRename, "groups/", ".staged", 12},
-	{"install", memdisk.OpRename, "transfer/", ".install.tmp", 40},
+	{install, memdisk.OpRename, "transfer/", ".install.tmp", 40},
 	{"snapshot", memdisk.OpRename, "metadata/snapshot", "", 12},
 	{"pairing", memdisk.OpRename, "superblock", "", 8},
 	{"table", memdisk.OpRename, "checkpoint", "", 10},
 	{"release", memdisk.OpRename | memdisk.OpRemove, ".wal", "", 6},
 	{"birth", memdisk.OpMkdirAll, "groups/", "", 10},
 }
+
+// install is the name of a crash point that few runs reach, so a crash is always planned there.
+const install = "install"
 
 // crashAfter is called after each disk call. If the call is a crash point, it may plan a crash.
 func (s *nemesis) crashAfter(t *tap, op memdisk.Op, name string) {
@@ -35,7 +38,7 @@ func (s *nemesis) crashAfter(t *tap, op memdisk.Op, name string) {
 		if a.op&op == 0 || !strings.Contains(name, a.part) || !strings.HasSuffix(name, a.suffix) {
 			continue
 		}
-		if oneIn(s.crashPointRand, 4) {
+		if oneIn(s.crashPointRand, 4) || a.name == install {
 			n := s.w.nodes[t.node]
 			t.crash = &plannedCrash{ops: ^memdisk.Op(0), left: 1 + s.crashPointRand.IntN(a.most), rng: s.crashPointRand, point: a.name}
 			n.plannedEnding = pick(s.crashPointRand, endKill, endPower, endPower)
