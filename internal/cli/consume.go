@@ -234,7 +234,7 @@ func (c *consumer) printIfSelected(ctx context.Context, r *galgo.Record) error {
 		c.inGroup = false // A commit would cover this record, which is not printed.
 		return err
 	}
-	if !c.matcher.Matches(c.filter, r, decoded.JSON) {
+	if !c.matcher.Matches(c.filter, r, decoded.Value.JSON) {
 		return nil
 	}
 	c.left--

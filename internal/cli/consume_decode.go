@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -52,7 +53,7 @@ func (f *decodeFlags) decoder(e *env) (*valueDecoder, error) {
 	return &valueDecoder{e: e, schemas: schemas}, nil
 }
 
-// valueDecoder decodes the values of records, and reports each failure. A nil one decodes nothing.
+// valueDecoder decodes the keys and values of records, and reports each failure. A nil one decodes nothing.
 type valueDecoder struct {
 	e       *env
 	schemas *payload.Schemas
@@ -60,15 +61,19 @@ type valueDecoder struct {
 }
 
 // decode returns an error only if the failure is not the fault of the value, so that a later run may decode it.
-func (v *valueDecoder) decode(ctx context.Context, r *galgo.Record) (d payload.Decoded, _ error) {
-	if v == nil || r.Tombstone {
+func (v *valueDecoder) decode(ctx context.Context, r *galgo.Record) (d payload.Record, _ error) {
+	if v == nil {
 		return d, nil
 	}
-	if d = v.schemas.Decode(ctx, r.Topic, r.Value); d.Err == nil {
+	if d.Key = v.schemas.DecodeKey(ctx, r.Topic, r.Key); !r.Tombstone {
+		d.Value = v.schemas.Decode(ctx, r.Topic, r.Value)
+	}
+	cause := cmp.Or(d.Key.Err, d.Value.Err)
+	if cause == nil {
 		return d, nil
 	}
-	err := fmt.Errorf("decode offset %d of partition %d of %s: %w", r.Offset, r.Partition, r.Topic, d.Err)
-	if ctx.Err() != nil || payload.IsOutage(d.Err) {
+	err := fmt.Errorf("decode offset %d of partition %d of %s: %w", r.Offset, r.Partition, r.Topic, cause)
+	if ctx.Err() != nil || payload.IsOutage(cause) {
 		return d, err
 	}
 	v.failed++

@@ -56,3 +56,17 @@ func TestConsumeNamesWhatItCannotDecode(t *testing.T) {
 		t.Errorf("got status %d, %q and %q", r.status, r.stdout, r.stderr)
 	}
 }
+
+func TestConsumeDecodesKeys(t *testing.T) {
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"schema":"\"long\""}`) }))
+	defer registry.Close()
+	environ := append(startNode(t), "GALGO_SCHEMA_REGISTRY="+registry.URL)
+	must(t, environ, "topic create s.t")
+	mustRun(t, environ, `{"key_base64":"AAAAAAEq","text":"v"}`, "topic", "import", "s.t", "-", "--partition", "0")
+	wantOutput(t, environ, "consume s.t --to end --format %k=%v", "21=v")
+	line := must(t, environ, "consume s.t --to end -o json").stdout
+	if !strings.Contains(line, `"decoded_key":{"format":"avro","schema":"long","json":21}`) {
+		t.Errorf("the key is not decoded in %s", line)
+	}
+	mustRun(t, environ, line, "topic", "import", "s.t", "-", "--append")
+}

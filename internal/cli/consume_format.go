@@ -112,7 +112,7 @@ func unescape(text string) (plain []byte, err error) {
 
 func (p *recordPrinter) flush() error { return p.out.Flush() }
 
-func (p *recordPrinter) print(r *galgo.Record, decoded *payload.Decoded) error {
+func (p *recordPrinter) print(r *galgo.Record, decoded *payload.Record) error {
 	if p.parts == nil {
 		p.line.Reset()
 		p.line.Record(r, messageline.Style{})
@@ -122,9 +122,12 @@ func (p *recordPrinter) print(r *galgo.Record, decoded *payload.Decoded) error {
 	}
 	b := p.scratch[:0]
 	for _, part := range p.parts {
-		if decoded.JSON != nil && (part.field == 'v' || part.field == 's') {
-			b = p.appendData(b, decoded.JSON)
-		} else {
+		switch {
+		case decoded.Value.JSON != nil && (part.field == 'v' || part.field == 's'):
+			b = p.appendData(b, decoded.Value.JSON)
+		case decoded.Key.JSON != nil && part.field == 'k':
+			b = p.appendData(b, decoded.Key.JSON)
+		default:
 			b = p.appendPart(b, part, r)
 		}
 	}

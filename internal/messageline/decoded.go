@@ -9,12 +9,17 @@ import (
 // decodedGrowth is how many times longer than a preview the decoded JSON may be, since it spells out names and numbers.
 const decodedGrowth = 4
 
-// AddDecoded adds the member decoded to the line that was written last, unless there was nothing to decode.
-func (w *Writer) AddDecoded(d *payload.Decoded, s Style) {
+// AddDecoded adds the members decoded_key and decoded to the line that was written last, where there was something to decode.
+func (w *Writer) AddDecoded(r *payload.Record, s Style) {
+	w.addDecoded(`,"decoded_key":{"format":`, &r.Key, s)
+	w.addDecoded(`,"decoded":{"format":`, &r.Value, s)
+}
+
+func (w *Writer) addDecoded(opening string, d *payload.Decoded, s Style) {
 	if d.Format == "" {
 		return
 	}
-	w.Buf = append(w.Buf[:len(w.Buf)-1], `,"decoded":{"format":`...)
+	w.Buf = append(w.Buf[:len(w.Buf)-1], opening...)
 	w.Str(string(d.Format))
 	if d.Schema != "" {
 		w.RawStr(`,"schema":`)

@@ -205,7 +205,7 @@ func (r *Reader) member(name []byte, m *members) (err error) {
 
 // nullable lists the members that count as absent if they are null.
 var nullable = []string{"text", "base64", "payload", "key", "key_base64", "headers", "headers_base64", "tombstone", "truncated", "partition",
-	"partition_id", "offset", "id", "sent_at", "origin_timestamp", "sent_at_us", "origin_timestamp_us", "length", "size", "time", "timestamp", "topic", "placeholders", "decoded"}
+	"partition_id", "offset", "id", "sent_at", "origin_timestamp", "sent_at_us", "origin_timestamp_us", "length", "size", "time", "timestamp", "topic", "placeholders", "decoded", "decoded_key"}
 
 // detail reads a member that is not a part of the content.
 func (r *Reader) detail(name []byte, m *members) (err error) {
@@ -240,7 +240,7 @@ func (r *Reader) detail(name []byte, m *members) (err error) {
 			m.micros, err = parseMicros(text)
 			m.HasTime = true
 		}
-	case "topic", "time", "timestamp", "size", "placeholders", "decoded": // They describe the message where it was read.
+	case "topic", "time", "timestamp", "size", "placeholders", "decoded", "decoded_key": // They describe the message where it was read.
 		err = r.d.Skip()
 	default:
 		if !bytes.HasPrefix(name, []byte(MarkerPrefix)) {

@@ -31,12 +31,17 @@ func parseAvro(sources []source) (schema, error) {
 	for _, each := range sources {
 		var tree any
 		err := json.Unmarshal([]byte(each.text), &tree)
+		var text []byte
 		if err == nil && hasLongName(tree) {
 			err = errLongName
 		}
 		if err == nil {
+			dropUnusable(tree)
+			text, err = json.Marshal(tree)
+		}
+		if err == nil {
 			// A big-decimal stays bytes, because four bytes of it can ask for a number of 65,536 digits.
-			s.parsed, err = cache.Parse(each.text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal})
+			s.parsed, err = cache.Parse(string(text), avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a usable Avro schema: %w", each.name, brief(err))
@@ -45,6 +50,26 @@ func parseAvro(sources []source) (schema, error) {
 	types := avroTypes{}
 	s.root = types.of(s.parsed.Root(), "")
 	return s, nil
+}
+
+// dropUnusable removes what the library would refuse although decoding does not need it. Registries hold schemas with
+// defaults of the wrong type, and the specification says to ignore an invalid logical type.
+func dropUnusable(tree any) {
+	switch tree := tree.(type) {
+	case []any:
+		for _, element := range tree {
+			dropUnusable(element)
+		}
+	case map[string]any:
+		delete(tree, "default")
+		precision, _ := tree["precision"].(float64)
+		if scale, _ := tree["scale"].(float64); tree["logicalType"] == atype.Decimal && (precision < 1 || scale < 0 || scale > precision) {
+			delete(tree, "logicalType")
+		}
+		for _, value := range tree {
+			dropUnusable(value)
+		}
+	}
 }
 
 func hasLongName(tree any) bool {

@@ -138,6 +138,29 @@ func (s *Schemas) Decode(ctx context.Context, topic string, value []byte) Decode
 	return s.run(ctx, numbered{}, value, false)
 }
 
+// DecodeKey decodes a key that begins with the id of a schema in the registry. Binary numbers can look like that too,
+// so a key that fails is left alone, and only an outage of the registry or the end of ctx is an error.
+func (s *Schemas) DecodeKey(ctx context.Context, topic string, key []byte) Decoded {
+	id, body, err := new(sr.ConfluentHeader).DecodeID(key)
+	if err != nil || id <= 0 || s.registry == nil {
+		return Decoded{}
+	}
+	// The failures of keys are counted apart, so that they do not stop the lookups for the topic's values.
+	found, err := s.registry.schema(ctx, topic+" keys", id)
+	if err == nil {
+		if d := s.run(ctx, found, body, true); d.Err == nil {
+			return d
+		}
+	}
+	if err = cmp.Or(ctx.Err(), err); IsOutage(err) || ctx.Err() != nil {
+		return Decoded{Format: Unknown, Err: fmt.Errorf("schema id %d of the key: %w", id, err)}
+	}
+	return Decoded{}
+}
+
+// Record is the result for the key and the value of a record.
+type Record struct{ Key, Value Decoded }
+
 func (s *Schemas) run(ctx context.Context, with schema, value []byte, framed bool) (d Decoded) {
 	if len(value) > valueMax {
 		return Decoded{Format: Unknown, Err: errLongValue}

@@ -208,6 +208,8 @@ func FuzzSchema(f *testing.F) {
 	f.Add(`["null",{"type":"map","values":{"type":"array","items":"long"}}]`, []byte("\x02\x02\x02a\x02\x02\x00\x00"))
 	f.Add(`syntax="proto2"; import "google/protobuf/struct.proto"; message M { optional google.protobuf.Value v=1; repeated group G=2 { optional M m=1; } }`,
 		[]byte("\x00\x0a\x02\x20\x01\x13\x0a\x00\x14"))
+	f.Add(`syntax="proto3"; message M { repeated AEntry a=1 [(b)=1]; message AEntry { option map_entry=true; string key=1; M value=2; } }`,
+		[]byte("\x00\x0a\x05\x0a\x01a\x12\x00"))
 	f.Fuzz(func(t *testing.T, text string, value []byte) {
 		if s, err := parseAvro([]source{{"s", text}}); err == nil {
 			checkDecoded(t, s.decode(value, true))

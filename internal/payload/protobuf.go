@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 
@@ -48,6 +49,10 @@ func cutIndexes(value []byte) (indexes []int, rest []byte, err error) {
 func (s *protobufSchema) messageAt(indexes []int) (message protoreflect.MessageDescriptor, _ error) {
 	among := s.files[0].Messages()
 	for _, i := range indexes {
+		// Serializers differ in whether they count the entries of maps. No value is an entry, so this one did not.
+		if i >= 0 && i < among.Len() && among.Get(i).IsMapEntry() {
+			i = skipEntries(among, i)
+		}
 		if i < 0 || i >= among.Len() {
 			return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
 		}
@@ -55,6 +60,16 @@ func (s *protobufSchema) messageAt(indexes []int) (message protoreflect.MessageD
 		among = message.Messages()
 	}
 	return message, nil
+}
+
+// skipEntries returns the position of a message whose index does not count the entries of maps.
+func skipEntries(among protoreflect.MessageDescriptors, index int) int {
+	for at := 0; at <= index && at < among.Len(); at++ {
+		if among.Get(at).IsMapEntry() {
+			index++
+		}
+	}
+	return index
 }
 
 // protobufOutput writes messages. protojson would write them without a limit, and fail at an Any of an unknown type.
@@ -194,17 +209,16 @@ func (o *protobufOutput) value(field protoreflect.FieldDescriptor, value protore
 	}
 }
 
-// wellKnown writes one of Google's types that has a JSON form of its own, and reports whether it did.
+// wellKnown writes one of the built-in types that has a JSON form of its own, and reports whether it did.
 func (o *protobufOutput) wellKnown(m protoreflect.Message, depth int) bool {
 	d := m.Descriptor()
-	if d.ParentFile().Package() != "google.protobuf" {
-		return false
-	}
 	// The path tells them from other types of the same name, because no schema can replace the built-in files.
 	switch first := d.Fields().ByNumber(1); d.ParentFile().Path() {
 	case "google/protobuf/wrappers.proto":
 		o.value(first, m.Get(first), depth)
 		return true
+	case confluentDecimal:
+		return o.decimal(m.Get(first).Bytes(), m.Get(d.Fields().ByNumber(3)).Int())
 	case "google/protobuf/any.proto":
 		return o.any(m.Get(first).String(), m.Get(d.Fields().ByNumber(2)).Bytes(), depth)
 	case "google/protobuf/timestamp.proto", "google/protobuf/duration.proto", "google/protobuf/struct.proto", "google/protobuf/field_mask.proto":
@@ -215,6 +229,20 @@ func (o *protobufOutput) wellKnown(m protoreflect.Message, depth int) bool {
 		return err == nil
 	}
 	return false
+}
+
+// decimal writes a number in two's complement. One that would be slow to convert is left to be written as its fields.
+func (o *protobufOutput) decimal(unscaled []byte, scale int64) bool {
+	const bytesMax, scaleMax = 64, 150
+	if len(unscaled) > bytesMax || scale < 0 || scale > scaleMax {
+		return false
+	}
+	n := new(big.Int).SetBytes(unscaled)
+	if len(unscaled) > 0 && unscaled[0]&0x80 != 0 {
+		n.Sub(n, new(big.Int).Lsh(big.NewInt(1), uint(8*len(unscaled))))
+	}
+	o.Str(new(big.Rat).SetFrac(n, new(big.Int).Exp(big.NewInt(10), big.NewInt(scale), nil)).FloatString(int(scale)))
+	return true
 }
 
 func (o *protobufOutput) any(url string, data []byte, depth int) bool {

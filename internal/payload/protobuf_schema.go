@@ -23,16 +23,9 @@ type protobufSchema struct {
 	message protoreflect.MessageDescriptor
 }
 
-var standardImports = protocompile.WithStandardImports(protocompile.CompositeResolver{})
-
-// compileProtobuf compiles files, which find gives like their imports. Google's well-known files are built in.
+// compileProtobuf compiles files, which find gives like their imports.
 func compileProtobuf(ctx context.Context, find protocompile.ResolverFunc, names ...string) (*protobufSchema, error) {
-	compiler := protocompile.Compiler{MaxParallelism: 1, Resolver: protocompile.ResolverFunc(func(name string) (protocompile.SearchResult, error) {
-		if standard, err := standardImports.FindFileByPath(name); err == nil {
-			return standard, nil
-		}
-		return find(name)
-	})}
+	compiler := protocompile.Compiler{MaxParallelism: 1, Resolver: withBuiltIn(find)}
 	files, err := compiler.Compile(ctx, names...)
 	if err != nil {
 		return nil, fmt.Errorf("the Protobuf schema does not compile: %w", brief(err))
@@ -96,7 +89,10 @@ func parseProtoFile(name, text string) (protocompile.SearchResult, error) {
 		depth, scope = depth-1, scope-scopeLength(n)
 		return nil
 	}
-	return protocompile.SearchResult{AST: file}, ast.Walk(file, new(ast.SimpleVisitor), ast.WithBefore(enter), ast.WithAfter(leave))
+	if err := ast.Walk(file, new(ast.SimpleVisitor), ast.WithBefore(enter), ast.WithAfter(leave)); err != nil {
+		return protocompile.SearchResult{}, err
+	}
+	return tolerateOptions(file)
 }
 
 // scopeLength returns what a node adds to the full names of all that it contains.

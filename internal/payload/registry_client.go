@@ -144,7 +144,8 @@ func (s *sources) add(ctx context.Context, name string, fetched sr.Schema) error
 		if s.client.pace.Wait(ctx) != nil {
 			return errBusy
 		}
-		referred, err := s.client.api.SchemaByVersion(ctx, reference.Subject, reference.Version)
+		// A version that was deleted softly is still needed for the values that were written with it.
+		referred, err := s.client.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), reference.Subject, reference.Version)
 		if err != nil {
 			return fmt.Errorf("version %d of subject %q: %w", reference.Version, reference.Subject, explain(err))
 		}

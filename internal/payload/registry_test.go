@@ -179,3 +179,54 @@ func TestTLSAndCredentialsInTheURL(t *testing.T) {
 		t.Errorf("got %v, want a refusal without the password", err)
 	}
 }
+
+func TestSchemasAsRegistriesServeThem(t *testing.T) {
+	const entry = `message M { repeated .M.StockEntry stock = 1; message StockEntry { option map_entry = true; %s } message In { int32 n = 1; } }`
+	const maps, pair = `message M { map<string, int32> stock = 1; message In { int32 n = 1; } }`, `string key = 1; int32 value = 2;`
+	const decimal = `import "confluent/type/decimal.proto"; message M { confluent.type.Decimal d = 1 [(confluent.field_meta) = {doc: "x"}]; }`
+	for _, c := range []struct{ kind, schema, value, name, want string }{
+		{"PROTOBUF", fmt.Sprintf(entry, pair), "\x00\x0a\x05\x0a\x01a\x10\x02", "M", `{"stock":{"a":2}}`},
+		{"PROTOBUF", fmt.Sprintf(entry, `bytes key = 1;`), "\x00\x0a\x00", "M", `{"stock":[{"key":""}]}`},
+		{"PROTOBUF", fmt.Sprintf(entry, pair), "\x04\x00\x02\x08\x07", "M.In", `{"n":7}`},
+		{"PROTOBUF", maps, "\x04\x00\x00\x08\x07", "M.In", `{"n":7}`},
+		{"PROTOBUF", maps, "\x04\x00\x02\x08\x07", "M.In", `{"n":7}`},
+		{"PROTOBUF", decimal, "\x00\x0a\x06\x0a\x02\xfb\x1e\x18\x02", "M", `{"d":"-12.50"}`},
+		{"PROTOBUF", decimal, "\x00\x0a\x04\x18\xff\xff\x7f", "M", `{"d":{"value":"","precision":0,"scale":2097151}}`},
+		{"PROTOBUF", `import "confluent/meta.proto"; import "google/type/latlng.proto"; message M { google.type.LatLng at = 1; }`,
+			"\x00\x0a\x00", "M", `{"at":{"latitude":0,"longitude":0}}`},
+		{"AVRO", `{"type":"record","name":"R","fields":[{"name":"default","type":"int","default":null}]}`, "\x02", "R", `{"default":1}`},
+		{"AVRO", `{"type":"bytes","logicalType":"decimal","precision":2,"scale":5}`, "\x02\x01", "bytes", `"AQ=="`},
+	} {
+		if c.kind == "PROTOBUF" {
+			c.schema = `syntax = "proto3";` + c.schema
+		}
+		s, _ := serve(t, answers(map[string]members{"/schemas/ids/1": {"schemaType": c.kind, "schema": c.schema}}))
+		wantJSON(t, s, framed(1, c.value), Format(strings.ToLower(c.kind)), c.name, c.want)
+	}
+}
+
+func TestAReferenceThatWasDeletedSoftly(t *testing.T) {
+	s, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		known := map[string]members{"/schemas/ids/1": {"schema": `["E"]`, "references": refersTo("E")}}
+		if r.FormValue("deleted") == "true" {
+			known["/subjects/E/versions/2"] = members{"schema": `{"type":"enum","name":"E","symbols":["A"]}`}
+		}
+		answers(known)(w, r)
+	})
+	wantJSON(t, s, framed(1, "\x00\x00"), Avro, "union", `"A"`)
+}
+
+func TestKeysThatOnlyLookFramedAreLeftAlone(t *testing.T) {
+	s, _ := serve(t, answers(onlyInt))
+	for id := range uint32(2 * failuresMax) {
+		if d := s.DecodeKey(t.Context(), "t", []byte(framed(id+2, "abc"))); d.Format != "" || d.Err != nil {
+			t.Errorf("got %+v for an unknown id", d)
+		}
+	}
+	wantJSON(t, s, framed(1, "\x02"), Avro, "int", "1")
+	for key, want := range map[string]string{framed(1, "\x02"): "1", framed(1, "abc"): "", "text": "", "": ""} {
+		if d := s.DecodeKey(t.Context(), "t", []byte(key)); string(d.JSON) != want || d.Err != nil {
+			t.Errorf("key %q: got %+v, want %q", key, d, want)
+		}
+	}
+}

@@ -51,7 +51,7 @@ var table = map[string]row{
 	"internal/messageline": {internal: own(". codec jsonscan payload record when"), external: []string{jx},
 		why: "it is the JSON form of a message, for commands and for HTTP"},
 	"internal/payload": {internal: own("jsonscan"),
-		external: []string{jx, "github.com/twmb/avro", franz + "/pkg/sr", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "golang.org/x/time"},
+		external: []string{jx, "github.com/twmb/avro", franz + "/pkg/sr", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "google.golang.org/genproto", "golang.org/x/time"},
 		why:      "it decodes values, for commands and for HTTP, and hides the libraries of Avro, Protobuf and the schema registry"},
 	"internal/search":     {internal: own(". jsonscan"), external: []string{jx}, why: "it selects records, for commands and for HTTP"},
 	"internal/permission": {internal: own(". topicname"), why: "it names permissions, for servers and clients"},

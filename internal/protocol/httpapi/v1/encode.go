@@ -29,7 +29,7 @@ type encoder struct {
 	decoder      record.Decoder
 	record       galgo.Record
 	matcher      search.Matcher
-	decoded      payload.Decoded
+	decoded      payload.Record
 	decoding     time.Duration // spent on values so far
 	undecoded    uint64        // values that failed to decode so far
 	scratch      []byte
@@ -43,7 +43,7 @@ func newEncoder() *encoder { return encoders.Get().(*encoder) }
 
 // held returns about how many bytes the buffers take.
 func (e *encoder) held() int {
-	return e.Held() + e.matcher.Held() + cap(e.scratch) + cap(e.decoded.JSON) + decodedGrowth*e.headersMax
+	return e.Held() + e.matcher.Held() + cap(e.scratch) + cap(e.decoded.Key.JSON) + cap(e.decoded.Value.JSON) + decodedGrowth*e.headersMax
 }
 
 // shrink frees all buffers of an encoder that has no messages, except for the bytes that are written.
@@ -60,7 +60,7 @@ func (e *encoder) done(b *broker.Broker) {
 		e.Reset()
 		clear(e.record.Headers[:cap(e.record.Headers)]) // They point into the buffer of a read.
 		e.decoder.Decode(galgo.Message{}, &e.record)
-		e.count, e.bytes, e.decoded, e.decoding, e.undecoded = 0, 0, payload.Decoded{}, 0, 0
+		e.count, e.bytes, e.decoded, e.decoding, e.undecoded = 0, 0, payload.Record{}, 0, 0
 		encoders.Put(e)
 	}
 }
@@ -69,19 +69,21 @@ func (e *encoder) done(b *broker.Broker) {
 func (e *encoder) selects(ctx context.Context, v *view, partition uint32, m *galgo.Message) bool {
 	e.record.Partition, e.headersMax = partition, max(e.headersMax, len(m.UserHeaders))
 	e.decoder.Decode(*m, &e.record)
-	e.decoded = payload.Decoded{}
+	e.decoded = payload.Record{}
 	if !v.filter.ReadsValue() && !e.matcher.Matches(v.filter, &e.record, nil) {
 		return false
 	}
-	if v.schemas != nil && !e.record.Tombstone {
+	if v.schemas != nil {
 		begun := time.Now()
-		e.decoded = v.schemas.Decode(ctx, v.topic, e.record.Value)
+		if e.decoded.Key = v.schemas.DecodeKey(ctx, v.topic, e.record.Key); !e.record.Tombstone {
+			e.decoded.Value = v.schemas.Decode(ctx, v.topic, e.record.Value)
+		}
 		e.decoding += time.Since(begun)
-		if e.decoded.Err != nil {
+		if e.decoded.Value.Err != nil {
 			e.undecoded++
 		}
 	}
-	return !v.filter.ReadsValue() || e.matcher.Matches(v.filter, &e.record, e.decoded.JSON)
+	return !v.filter.ReadsValue() || e.matcher.Matches(v.filter, &e.record, e.decoded.Value.JSON)
 }
 
 // mayDecodeMore reports whether a round of reading may go on. The bytes that it reads bound neither the time that
