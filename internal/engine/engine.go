@@ -282,7 +282,7 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 // Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	view := e.View()
-	if isAboveLevel(req.Client, view) {
+	if isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}
@@ -300,7 +300,7 @@ func isAboveLevel(client galgo.ClientID, view *metadata.View) bool {
 
 // Write implements backend.Backend.
 func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	if isAboveLevel(req.Client, e.View()) {
+	if view := e.View(); isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) {
 		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}
@@ -368,7 +368,9 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 // read runs f on the event loop of a group, once the group has applied every op that this node has
 // acknowledged to a client. If the wait times out, it calls refuse.
 func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
-	if e.meta.Revalidating() { // The caller may have looked up the group and its permission in outdated metadata.
+	// The caller may have looked up the group and its permission in outdated metadata. A partition that is being restored
+	// would show a wrong end and no stored offsets.
+	if e.meta.Revalidating() || e.View().IsRestoringGroup(group) {
 		refuse()
 		return
 	}

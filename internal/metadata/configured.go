@@ -64,6 +64,8 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		return rejected(code)
 	case !m.s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
+	case m.s.restore.has(old):
+		return rejected(CodeRestoring)
 	case old.Altered(a.To, a.Added) != a:
 		return outdated()
 	case a.Added > 0:

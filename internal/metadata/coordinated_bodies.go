@@ -84,6 +84,7 @@ const (
 	CommitGroupOccupied              // the consumer group has members that did not join through the coordinator
 	CommitNotAdopted                 // its offsets are still in the partitions
 	CommitTooManyGroups              // the topic has too many consumer groups
+	CommitRestoring                  // the topic is being restored
 )
 
 func (w *GroupWrite) Encode() []byte {

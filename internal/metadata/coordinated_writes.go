@@ -67,6 +67,8 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 		return rejected(GroupOutdated)
 	case w.Delete && s.groups.hasMembers(&k):
 		return rejected(GroupInUse)
+	case w.Delete && slices.ContainsFunc(s.groups.Subscriptions(k.Name), s.restore.hasConsumerGroup):
+		return rejected(CodeRestoring)
 	case w.Delete:
 		s.removeCoordinated(k.Name)
 		return result{}
@@ -140,7 +142,9 @@ func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Act
 		}
 	}
 	for _, r := range readers {
-		if p, ok := e.s.catalog.PartitionOf(r.Topic); ok {
+		// A consumer group that the coordinator created now would take the name of one in a later batch of the restore.
+		early := e.s.restore.last.Phase == RestoreCreating && e.s.restore.hasPartition(&e.s.catalog, r.Topic)
+		if p, ok := e.s.catalog.PartitionOf(r.Topic); ok && !early {
 			if g := e.groupIn(p); g != nil {
 				e.of(g).Members = r.Members
 				e.takeOwnership(g, oldest)
@@ -151,7 +155,7 @@ func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Act
 
 func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	p, ok := e.s.catalog.PartitionOf(a.Topic)
-	if !ok || p.PurgeGeneration != a.Purges {
+	if !ok || p.PurgeGeneration != a.Purges || e.s.restore.hasPartition(&e.s.catalog, a.Topic) {
 		return changes
 	}
 	g, ok := e.s.groups.get(keyOfTopic(p.Stream, p.Topic).group(a.Group))
@@ -169,6 +173,9 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 	p, ok := e.s.catalog.PartitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
 		return CommitPartitionGone
+	}
+	if e.s.restore.hasPartition(&e.s.catalog, c.Group) {
+		return CommitRestoring
 	}
 	switch g := e.groupIn(p); {
 	case g == nil:

@@ -16,6 +16,8 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	switch {
 	case !s.users.allows(c.user, RuleGetTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
+	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
+		return outdated()
 	case s.groups.names.has(groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:
@@ -42,6 +44,9 @@ func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	t, g, code := s.groupFor(c, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
+	}
+	if s.restore.has(t) {
+		return rejected(CodeRestoring)
 	}
 	s.dropConsumerGroup(g)
 	s.removeIfEmpty(g.Name)

@@ -125,6 +125,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onReportSessions(&in)
 	case schema.OperationBackup:
 		return m.onBackup(&in)
+	case schema.OperationRestore:
+		return m.onRestore(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
 	case schema.OperationRegister:

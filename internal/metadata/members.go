@@ -119,6 +119,10 @@ func (g *ConsumerGroup) Assignment(m *Member) schema.GroupAssignment {
 func (m *Machine) joinConsumerGroup(c call, req join) result {
 	s := &m.s
 	t, old, code := s.groupFor(c, req.GroupRequest)
+	topic, found := s.catalog.topic(req.GroupRequest.Stream, req.GroupRequest.Topic)
+	if found == galgo.CodeOK && s.restore.has(topic) && code != galgo.CodeUnauthorized { // The group may be in a later batch.
+		return outdated()
+	}
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}

@@ -49,6 +49,10 @@ func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 		if req, err := schema.DecodePartitionsRequest(body); err == nil {
 			return int(req.Count)
 		}
+	case schema.OperationRestore:
+		if o, err := DecodeRestoreOp(body); err == nil && o.Index == v.s.restore.last.Batches { // A retry adds none.
+			return o.Batch.partitions()
+		}
 	case schema.OperationAlterTopic:
 		if req, err := decodeTopicAlteration(body); err == nil {
 			return int(req.Added)

@@ -16,6 +16,8 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result 
 	switch count := req.Count; {
 	case !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
+	case s.restore.has(old):
+		return rejected(CodeRestoring)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
 	case count < 1 || count > PartitionsPerRequestMax:
@@ -41,6 +43,8 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 	switch count := req.Count; {
 	case !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
+	case s.restore.has(old):
+		return rejected(CodeRestoring)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
 	case count > old.Partitions:

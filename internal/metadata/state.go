@@ -27,6 +27,7 @@ type state struct {
 	coordinated coordinatedTable
 
 	backups Backups
+	restore restoreTable
 }
 
 func newState() state {
@@ -37,6 +38,7 @@ func newState() state {
 		catalog:     newCatalog(),
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
+		restore:     newRestoreTable(),
 	}
 }
 
@@ -47,6 +49,7 @@ func (s *state) copied() state {
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
+	c.restore = s.restore.copied()
 	return c
 }
 

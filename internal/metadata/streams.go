@@ -35,6 +35,9 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if !s.users.allows(c.user, RuleManageStream, old.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if s.restore.touches(old) {
+		return rejected(CodeRestoring)
+	}
 	if owner, taken := s.catalog.streamNames.get(req.Name); taken && owner != old.ID {
 		return rejected(galgo.CodeStreamNameAlreadyExists)
 	}
@@ -56,14 +59,18 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	if !s.users.allows(c.user, RuleManageStream, stream.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	var changes []Change
+	return result{changes: dropStream(s, stream)}
+}
+
+func dropStream(s *state, stream *Stream) (changes []Change) {
 	for _, t := range slices.Collect(s.catalog.Topics(stream)) {
 		changes = s.removeTopic(t, changes)
 	}
 	s.catalog.removeStream(stream)
+	s.restore.streams.delete(stream.ID)
 	s.removePermissionsOn(stream.ID, anyTopic)
 	s.revision++
-	return result{changes: changes}
+	return changes
 }
 
 func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
@@ -74,6 +81,9 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	}
 	if !s.users.allows(c.user, RuleManageStream, stream.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
+	}
+	if s.restore.touches(stream) {
+		return rejected(CodeRestoring)
 	}
 	var changes []Change
 	for _, t := range slices.Collect(s.catalog.Topics(stream)) {
@@ -100,6 +110,7 @@ func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 		s.removeSubscribersWithoutTopic(g)
 		s.rechargeIfEmpty(g.Name)
 	}
+	s.restore.forgetTopic(t)
 	return s.catalog.removeTopic(t, changes)
 }
 

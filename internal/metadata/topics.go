@@ -54,6 +54,9 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if s.restore.has(old) {
+		return rejected(CodeRestoring)
+	}
 	t := *old
 	if name != nil {
 		t.Name = *name
@@ -81,14 +84,18 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	return result{changes: dropTopic(s, t, nil)}
+}
+
+func dropTopic(s *state, t *Topic, changes []Change) []Change {
 	owner, _ := s.catalog.streams.get(t.Stream)
 	stream := *owner
 	stream.Topics--
 	s.catalog.putStream(&stream)
-	changes := s.removeTopic(t, nil)
+	changes = s.removeTopic(t, changes)
 	s.removePermissionsOn(t.Stream, t.ID)
 	s.revision++
-	return result{changes: changes}
+	return changes
 }
 
 func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
@@ -99,6 +106,9 @@ func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
 	}
 	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
+	}
+	if s.restore.has(t) {
+		return rejected(CodeRestoring)
 	}
 	changes := s.purge(t, nil)
 	if len(changes) > 0 {

@@ -49,6 +49,9 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if s.restore.has(t) {
+		return rejected(CodeRestoring)
+	}
 	old, ok := s.catalog.Partition(t, req.PartitionID)
 	if !ok {
 		return rejected(galgo.CodePartitionNotFound)

@@ -80,9 +80,14 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	case u.ID == RootUser:
 		return rejected(galgo.CodeCannotDeleteUser)
 	}
-	ended := s.endSessionsOf(u.ID, galgo.ClientID{})
+	return result{ended: removeUser(s, u)}
+}
+
+func removeUser(s *state, u *User) (ended []galgo.ClientID) {
+	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
-	return result{ended: ended}
+	s.restore.users.delete(u.ID)
+	return ended
 }
 
 // changePassword requires the user's current password, even from an administrator. The

@@ -220,6 +220,7 @@ func TestOperationNumbers(t *testing.T) {
 
 		OperationReportSessions:        102,
 		OperationBackup:                103,
+		OperationRestore:               104,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,

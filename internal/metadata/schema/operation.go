@@ -65,6 +65,8 @@ const (
 	OperationReportSessions Operation = 102
 	// OperationBackup records a request for a backup, or a step of one. It needs Level3.
 	OperationBackup Operation = 103
+	// OperationRestore records a step of a restore. It needs Level3.
+	OperationRestore Operation = 104
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -147,6 +149,7 @@ var operationNames = map[Operation]string{
 	OperationRaiseLevel:                      "raise level",
 	OperationReportSessions:                  "report sessions",
 	OperationBackup:                          "backup",
+	OperationRestore:                         "restore",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -25,6 +25,7 @@ var commitErrors = map[metadata.CommitResult]*kerr.Error{
 	metadata.CommitGroupOccupied: kerr.UnknownMemberID, // as for any non-member that commits in a group with members
 	metadata.CommitNotAdopted:    kerr.CoordinatorLoadInProgress,
 	metadata.CommitTooManyGroups: kerr.PolicyViolation,
+	metadata.CommitRestoring:     kerr.CoordinatorLoadInProgress,
 }
 
 // offsetTopic finds a topic whose offsets a request reads or writes. The code is Kafka's.

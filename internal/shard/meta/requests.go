@@ -84,6 +84,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationBackup:
 		_, err := metadata.DecodeBackupOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+	case schema.OperationRestore:
+		_, err := metadata.DecodeRestoreOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
 		_, err := metadata.DecodeRaiseLevel(req.Body)
@@ -211,7 +214,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	case schema.OperationRegister:
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
-		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup:
+		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

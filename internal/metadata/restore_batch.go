@@ -1,0 +1,287 @@
+package metadata
+
+import (
+	"maps"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// RestoreBatchMax limits each list of a RestoreBatch, and its partitions.
+const RestoreBatchMax = 1000
+
+// RestoreBatch is a part of what a restore adds to the metadata, in the order of its fields. Objects refer to each
+// other by name, because only a whole restore keeps all ids. What belongs to an object that has been deleted since an
+// earlier batch is skipped.
+type RestoreBatch struct {
+	Streams []RestoredStream
+	Topics  []RestoredTopic
+	// The op that creates a user or a token identifies it. So Users has at most one user, and Tokens has no token of that
+	// user and at most one of each other.
+	Users  []RestoredUser
+	Tokens []RestoredToken
+	Groups []RestoredGroup
+}
+
+// RestoredStream is a new stream. The restore of a single topic uses an existing one of that name.
+type RestoredStream struct {
+	ID   uint32
+	Name string
+}
+
+// RestoredTopic is a new topic, or more partitions of it unless First is 0.
+type RestoredTopic struct {
+	Stream, Name      string
+	ID                uint32 // ignored by the restore of a single topic
+	OffsetEpoch       uint32
+	NextConsumerGroup uint64
+	Options           schema.TopicOptions
+	// Epochs are the offset epochs of the partitions from First on.
+	First  uint32
+	Epochs []uint32
+}
+
+// RestoredUser is a new user. It is skipped if its name exists, and gets the first free id from SpareID on if its own is taken.
+type RestoredUser struct {
+	ID, SpareID  uint32
+	Name         string
+	CreatedAt    uint64
+	PasswordHash string
+	Active       bool
+	Permissions  *galgo.Permissions
+}
+
+// RestoredToken is a token of a user that the restore has created.
+type RestoredToken struct {
+	User, Name string
+	Hash       TokenHash
+	ExpiresAt  uint64
+}
+
+// RestoredGroup is a new consumer group without members, or more offsets of it.
+type RestoredGroup struct {
+	Stream, Topic, Name string
+	ID                  uint32
+	// Unless Origin is OriginExisting, the group is part of a coordinated group, and the other fields apply.
+	Origin                Origin
+	Owner, Creator, Payer string // names of users, or empty
+	Offsets               []CommittedOffset
+}
+
+// Accountable returns the users who have created a coordinated group and who are charged for it, by User.Born.
+func (k *CoordinatedGroup) Accountable() (creator, payer uint64) {
+	return k.account.creator, k.account.payer
+}
+
+func (b *RestoreBatch) partitions() (n int) {
+	for i := range b.Topics {
+		n += len(b.Topics[i].Epochs)
+	}
+	return n
+}
+
+func (s restorer) addBatch(b *RestoreBatch) (changes []Change, err error) {
+	for i := 0; err == nil && i < len(b.Streams); i++ {
+		err = s.addRestoredStream(b.Streams[i])
+	}
+	for i := 0; err == nil && i < len(b.Topics); i++ {
+		changes, err = s.addRestoredTopic(&b.Topics[i], changes)
+	}
+	for i := 0; err == nil && i < len(b.Users); i++ {
+		err = s.addRestoredUser(&b.Users[i])
+	}
+	for i := 0; err == nil && i < len(b.Tokens); i++ {
+		err = s.addRestoredToken(&b.Tokens[i])
+	}
+	if err == nil && len(b.Groups) > 0 {
+		err = s.addRestoredGroups(b.Groups)
+	}
+	if err == nil && s.size() > StateMax {
+		err = exceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)
+	}
+	return changes, err
+}
+
+func exceeds(code galgo.Code, limit string, most int) error {
+	return galgo.Errorf(code, "the restore would exceed the limit %s, which is %d; delete what is not needed, or restore less", limit, most)
+}
+
+func (s restorer) addRestoredStream(e RestoredStream) error {
+	source := &s.restore.last.RestoreSource
+	switch exists := s.catalog.streamNames.has(e.Name); {
+	case exists && source.Topic != "":
+		return nil
+	case exists:
+		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "stream %q exists, and a restore overwrites nothing; choose another name with --as, or restore a topic with --topic", e.Name)
+	case s.catalog.streams.len() >= StreamsMax:
+		return exceeds(galgo.CodeTooManyStreams, LimitStreams, StreamsMax)
+	case !source.Whole():
+		e.ID = lowestFree(s.catalog.streams.cow)
+	case s.catalog.streams.has(e.ID):
+		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "a client has created a stream with the id %d, which stream %q needs; stop the client and delete that stream", e.ID, e.Name)
+	}
+	s.catalog.putStream(&Stream{ID: e.ID, Name: e.Name, CreatedAt: s.timestamp, CreatedOp: s.applied})
+	s.restore.streams.set(e.ID, struct{}{})
+	return nil
+}
+
+func (s restorer) addRestoredTopic(e *RestoredTopic, changes []Change) ([]Change, error) {
+	if stream, ok := s.catalog.Stream(galgo.NamedID(e.Stream)); ok && e.First == 0 {
+		if err := s.createRestoredTopic(*stream, e); err != nil {
+			return nil, err
+		}
+	}
+	t, ok := s.restoringTopic(e.Stream, e.Name)
+	if !ok {
+		return changes, nil
+	}
+	if t.Partitions != e.First || len(e.Epochs) > int(PartitionsMax-t.Partitions) {
+		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "%d partitions from %d on do not continue the %d of topic %q", len(e.Epochs), e.First, t.Partitions, t.Name)
+	}
+	s.revision++
+	for _, t.OffsetEpoch = range e.Epochs { // A new partition gets the epoch of its topic.
+		changes = append(changes, s.catalog.addPartitions(&t, 1, s.timestamp, s.revision)...)
+	}
+	t.OffsetEpoch = e.OffsetEpoch
+	s.catalog.putTopic(&t)
+	return changes, nil
+}
+
+func (s restorer) createRestoredTopic(stream Stream, e *RestoredTopic) error {
+	source := &s.restore.last.RestoreSource
+	t := &Topic{Stream: stream.ID, ID: e.ID, Name: e.Name, CreatedAt: s.timestamp, CreatedOp: s.applied, NextConsumerGroup: e.NextConsumerGroup, Options: e.Options}
+	switch {
+	case s.catalog.topicNames.has(topicName(stream.ID, e.Name)):
+		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "topic %q exists in stream %q, and a restore overwrites nothing; choose another name with --as", e.Name, stream.Name)
+	case !source.Whole() && s.isReserved(stream.Name, e.Name):
+		return galgo.Errorf(galgo.CodeInvalidTopicName, "the name %q is reserved in stream %q; choose another with --as", e.Name, stream.Name)
+	case stream.Topics >= TopicsMax:
+		return exceeds(galgo.CodeTooManyTopics, LimitTopicsPerStream, TopicsMax)
+	case source.Topic != "":
+		t.ID = s.catalog.lowestFreeTopic(&stream)
+	case s.catalog.topics.has(t.key()):
+		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "a client has created a topic with the id %d in stream %q, which topic %q needs; stop the client and delete that stream", e.ID, stream.Name, e.Name)
+	}
+	stream.Topics++
+	s.catalog.putStream(&stream)
+	s.catalog.putTopic(t)
+	s.restore.topics.set(t.key(), struct{}{})
+	return nil
+}
+
+// restoringTopic returns a copy of a topic that is being restored.
+func (s restorer) restoringTopic(stream, name string) (Topic, bool) {
+	t, code := s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(name))
+	if code != galgo.CodeOK || !s.restore.has(t) {
+		return Topic{}, false
+	}
+	return *t, true
+}
+
+func (s restorer) addRestoredUser(e *RestoredUser) error {
+	if s.users.names.has(e.Name) {
+		s.restore.last.UsersSkipped++
+		return nil
+	}
+	id := e.ID
+	for spare := e.SpareID; s.users.has(id); spare++ {
+		id = spare
+	}
+	if id >= UsersMax {
+		return exceeds(galgo.CodeUsersLimitReached, LimitUsers, UsersMax)
+	}
+	s.users.put(&User{
+		ID: id, Name: e.Name, CreatedAt: e.CreatedAt, Born: s.applied,
+		PasswordHash: e.PasswordHash, PasswordOp: s.applied, Active: e.Active, Permissions: e.Permissions,
+	})
+	s.restore.users.set(id, struct{}{})
+	return nil
+}
+
+func (s restorer) addRestoredToken(e *RestoredToken) error {
+	old, ok := s.users.User(galgo.NamedID(e.User))
+	if !ok || !s.restore.users.has(old.ID) || s.users.tokens.has(keyOfToken(old.ID, e.Name)) || s.users.tokenHashes.has(string(e.Hash[:])) {
+		return nil
+	}
+	if _, taken := s.users.TokenAt(old.ID, s.applied); taken || old.Born == s.applied {
+		return galgo.Errorf(galgo.CodeInvalidCommand, "token %q of user %q needs an op of its own", e.Name, e.User)
+	}
+	if old.Tokens >= s.settings.TokensMax {
+		return galgo.Errorf(galgo.CodePersonalAccessTokensLimitReached, "user %q has more tokens than max_tokens_per_user, which is %d; raise that setting", e.User, s.settings.TokensMax)
+	}
+	u := *old
+	u.Tokens++
+	s.users.put(&u)
+	s.users.putToken(&Token{User: u.ID, Name: e.Name, Hash: e.Hash, Op: s.applied, ExpiresAt: e.ExpiresAt})
+	return nil
+}
+
+// addRestoredGroups updates the account of each coordinated group once, since that examines all its topics.
+func (s restorer) addRestoredGroups(groups []RestoredGroup) error {
+	subscribed := map[string]*RestoredGroup{}
+	for i := range groups {
+		e := &groups[i]
+		t, ok := s.restoringTopic(e.Stream, e.Topic)
+		if !ok {
+			continue
+		}
+		if err := s.addRestoredGroup(&t, e); err != nil {
+			return err
+		}
+		if e.Origin != OriginExisting {
+			subscribed[e.Name] = e
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(subscribed)) {
+		e := subscribed[name]
+		k := CoordinatedGroup{Name: name, Version: s.applied, account: account{creator: s.actorNamed(e.Creator).Born, payer: s.actorNamed(e.Payer).Born}}
+		if old, ok := s.coordinated.get(name); ok { // It keeps its version, so that its coordinator is not fenced.
+			k = *old
+		}
+		k.Used = s.timestamp
+		s.putCoordinated(&k)
+	}
+	if len(subscribed) > 0 && s.coordinated.quota.total > quotaBytes {
+		return exceeds(GroupStateFull, "on the bytes of all Kafka groups", quotaBytes)
+	}
+	return nil
+}
+
+func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
+	g, exists := s.groups.get(t.key().group(e.ID))
+	if exists && (g.Name != e.Name || !g.KeepsOffsets() || g.Subscription.Origin != e.Origin) ||
+		!exists && (uint64(e.ID) >= t.NextConsumerGroup || s.groups.names.has(groupName(t.key(), e.Name))) {
+		return galgo.Errorf(galgo.CodeInvalidCommand, "consumer group %q with the id %d does not fit into topic %q", e.Name, e.ID, t.Name)
+	}
+	if !exists {
+		g = &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: e.ID, Name: e.Name}
+		t.ConsumerGroups++
+		s.catalog.putTopic(t)
+		s.groups.add(g)
+	}
+	if e.Origin != OriginExisting {
+		k := &Subscription{Origin: e.Origin, Used: s.timestamp}
+		if exists {
+			k = g.Subscription.copied()
+		} else if e.Origin == OriginCoordinator {
+			k.Owner = s.actorNamed(e.Owner)
+		}
+		for _, o := range e.Offsets {
+			k.store(o)
+		}
+		s.groups.setSubscription(g, k)
+	}
+	if s.groups.limitedCount(t, s.level) > ConsumerGroupsAtOnceMax {
+		return exceeds(galgo.CodeInvalidOptionValue, LimitGroupsPerTopic, ConsumerGroupsAtOnceMax)
+	}
+	return nil
+}
+
+// actorNamed returns the zero Actor if there is no such user.
+func (s restorer) actorNamed(name string) Actor {
+	if id, ok := s.users.names.get(name); ok {
+		return s.users.actorOf(id)
+	}
+	return Actor{}
+}
