@@ -146,6 +146,8 @@ var table = map[string]row{
 		why: "the contents of checkpoint files are opaque to it"},
 	"internal/storage/disk": {internal: own("storage/layout"), external: []string{xsys},
 		why: "it is the interface to files, below all storage"},
+	"internal/storage/objstore": {internal: own("clock"),
+		why: "it is the interface to object stores, and its retries run unchanged in the simulator"},
 	"internal/storage/cipher": {why: "it encrypts bytes, and opens no file"},
 	"internal/storage/layout": {why: "it names files and directories"},
 
