@@ -26,6 +26,7 @@ type dataGroup struct {
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
 	inBacklog    bool // it is in resumer.backlog
+	held         bool // it is in Cutter.held
 	gone         bool // it was removed; the completions of running jobs check this
 	pause        int  // ticks until its failed segment job is retried
 	failures     int  // consecutive failed segment jobs
@@ -52,7 +53,8 @@ type dataGroup struct {
 	deletions
 	limits   groupLimits
 	cleaning groupCleaning
-	surplus  int // its part of surplusProducers.count
+	surplus  int      // its part of surplusProducers.count
+	mark     *cutMark // nil unless a backup wants its state
 	transfer *replica.Transfer
 	catchUp  *catchUp // nil unless it is catching up by checkpoints
 	install  groupInstall

@@ -77,6 +77,7 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 		done()
 		return
 	}
+	g.keepMarked()
 	d.groups.remove(g)
 	g.refuseQueue(galgo.CodeResourceNotFound)
 	g.replica.Remove(galgo.CodeResourceNotFound)

@@ -31,7 +31,7 @@ func (st *Store) CheckpointDurable(op uint64) { st.durableOp = max(st.durableOp,
 // dropped segment are due once a checkpoint without that segment is durable. Until then, recovery
 // from a crash would open a checkpoint that still lists them.
 func (st *Store) NextRemove() *RemoveJob {
-	if st.busy() || st.removing != nil {
+	if st.busy() || st.removing != nil || st.pin != nil {
 		return nil
 	}
 	n := 0
@@ -60,10 +60,10 @@ func (st *Store) AwaitsCheckpoint() bool {
 }
 
 // Remove closes the store of a deleted group, and returns the job that removes its files. It
-// returns nil while a job is in flight; call it again later. Existing plans then fail with
-// ErrStale.
+// returns nil while a job is in flight or the files are pinned; call it again later. Existing plans
+// then fail with ErrStale.
 func (st *Store) Remove() *RemoveJob {
-	if st.inFlight() {
+	if st.inFlight() || st.pin != nil {
 		return nil
 	}
 	st.end()
@@ -94,6 +94,7 @@ func (st *Store) inFlight() bool { return st.job != nil || st.removing != nil ||
 
 func (st *Store) end() {
 	st.closed = true
+	st.Unpin()
 	for _, s := range st.withFiles() {
 		s.gone.Store(true)
 		s.release()

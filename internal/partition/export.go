@@ -1,0 +1,35 @@
+package partition
+
+import (
+	"galgo"
+	"galgo/internal/storage/segment"
+)
+
+// Export is what a backup keeps of a partition. It leaves out producers and owner epochs, which mean nothing to the
+// clients of another cluster. Any goroutine may read it.
+type Export struct {
+	*segment.Export
+	First   uint64 // offset of the first message that polls return
+	Offsets []ConsumerOffset
+}
+
+// ConsumerOffset is the offset of the last message that a consumer has processed.
+type ConsumerOffset struct {
+	Kind   galgo.ConsumerKind
+	Key    uint32
+	Offset uint64
+}
+
+// Export returns the state at the last applied operation. With pin, it stays readable; see segment.Store.Pin.
+func (m *Machine) Export(pin bool) *Export {
+	x := &Export{First: m.log.first()}
+	if pin {
+		x.Export = m.log.store.Pin()
+	} else {
+		x.Export = m.log.store.Export()
+	}
+	for _, s := range m.consumers.sorted {
+		x.Offsets = append(x.Offsets, ConsumerOffset{s.kind, s.key, s.offset})
+	}
+	return x
+}
