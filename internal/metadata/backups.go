@@ -31,10 +31,10 @@ type Backups struct {
 
 	// Requested is set from a request until the next attempt begins.
 	Requested bool
-	// Attempts are the latest attempts of the series, oldest first, and Last is the number of the latest of any series. A
-	// backup has the number of the attempt that made it.
+	// Last and Token identify the latest attempt. A backup has the number of the attempt that made it.
+	Last, Token uint64
+	// Attempts are the latest attempts that have claimed the series, oldest first. Only those have written to it.
 	Attempts []BackupAttempt
-	Last     uint64
 	// Running is set while attempt Last is under way. Started is when it began, and Done of Total bytes are uploaded.
 	Running              bool
 	Started, Done, Total uint64
@@ -134,19 +134,20 @@ func (b *Backups) apply(o BackupOp, now uint64) galgo.Code {
 
 func (b *Backups) begin(o BackupOp, now uint64) {
 	if !b.Created {
-		b.Series, b.Attempts = o.Series, nil
+		b.Series = o.Series
 	}
-	earlier := b.Attempts[max(0, len(b.Attempts)-backupAttemptsRemembered+1):]
-	b.Attempts = append(slices.Clone(earlier), BackupAttempt{o.Number, o.Token})
-	b.Last, b.Requested, b.Running, b.Started, b.Done, b.Total = o.Number, false, true, now, 0, 0
+	b.Last, b.Token, b.Requested, b.Running, b.Started, b.Done, b.Total = o.Number, o.Token, false, true, now, 0, 0
 }
 
 // advance applies a step of the running attempt.
 func (b *Backups) advance(o BackupOp, now uint64) {
 	index := BackupObject{o.Number, o.Index}
 	switch o.Step {
-	case BackupCreated:
-		b.Created = true
+	case BackupClaim:
+		if attempt := (BackupAttempt{b.Last, b.Token}); !slices.Contains(b.Attempts, attempt) {
+			earlier := b.Attempts[max(0, len(b.Attempts)-backupAttemptsRemembered+1):]
+			b.Created, b.Attempts = true, append(slices.Clone(earlier), attempt)
+		}
 	case BackupProgress:
 		b.Done, b.Total = o.Done, o.Total
 	case BackupSave:

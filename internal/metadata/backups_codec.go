@@ -25,7 +25,7 @@ const (
 	BackupPin                            // Number
 	BackupUnpin                          // Number
 	BackupBegin                          // Number, which follows Backups.Last; Token; Series. It ends a running attempt.
-	BackupCreated                        // Number: the marker of the series is in the store
+	BackupClaim                          // Number: the series is in the store, and no other cluster writes to it
 	BackupProgress                       // Number, Done, Total
 	BackupSave                           // Number, Index: an unfinished index becomes the base
 	BackupFinish                         // Number, Index, Time, Done, Total, Expiry
@@ -94,14 +94,14 @@ func (r *reader) reason() string {
 //
 //	size  field
 //	   3  created, requested, running: 0 or 1 each
-//	  80  series, last, started, done, total, base number and random, failures, failure number and time: u64 each
+//	  88  series, last, token, started, done, total, base number and random, failures, failure number and time: u64 each
 //	 2+n  reason
 //	   4  attempts  count; each: number, token
 //	   4  kept      count; each: number, random, time, bytes, uploaded, and pinned as one byte
 func (s *state) appendBackups(b []byte) []byte {
 	k := &s.backups
 	b = appendBool(appendBool(appendBool(b, k.Created), k.Requested), k.Running)
-	b = appendUint64s(b, k.Series, k.Last, k.Started, k.Done, k.Total, k.Base.Number, k.Base.Random, k.Failures, k.Failure.Number, k.Failure.Time)
+	b = appendUint64s(b, k.Series, k.Last, k.Token, k.Started, k.Done, k.Total, k.Base.Number, k.Base.Random, k.Failures, k.Failure.Number, k.Failure.Time)
 	b = le.AppendUint32(appendReason(b, k.Failure.Reason), uint32(len(k.Attempts)))
 	for _, a := range k.Attempts {
 		b = appendUint64s(b, a.Number, a.Token)
@@ -116,7 +116,7 @@ func (s *state) appendBackups(b []byte) []byte {
 func (s *state) decodeBackups(r *reader) {
 	k := &s.backups
 	k.Created, k.Requested, k.Running = r.bool(), r.bool(), r.bool()
-	k.Series, k.Last, k.Started, k.Done, k.Total = r.u64(), r.u64(), r.u64(), r.u64(), r.u64()
+	k.Series, k.Last, k.Token, k.Started, k.Done, k.Total = r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64()
 	k.Base, k.Failures, k.Failure = BackupObject{r.u64(), r.u64()}, r.u64(), BackupFailure{r.u64(), r.u64(), r.reason()}
 	for range r.count(backupAttemptsRemembered, 2*8) {
 		k.Attempts = append(k.Attempts, BackupAttempt{r.u64(), r.u64()})

@@ -1,0 +1,278 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/storage/objstore"
+)
+
+const (
+	// saveInterval is how long an attempt uploads before it saves an index from which another node could continue.
+	saveInterval = time.Minute
+	// packsAfterCut is the number of packs from which an upload is worth doing before the cut, without pinned files.
+	packsAfterCut = 4
+	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election.
+	cutsMax  = 10
+	cutPause = 100 * time.Millisecond
+	// diskInterval is how often the free disk space is checked while files are pinned.
+	diskInterval = 100 * time.Millisecond
+)
+
+// errSegment wraps the errors of reading a local segment, after which another cut may succeed.
+var errSegment = errors.New("cannot read")
+
+// attempt is one try to make a backup.
+type attempt struct {
+	*Options
+	log     metadataLog
+	cutter  cutter
+	records metadata.Backups // as of its beginning
+	series  *archive.Series
+	base    base
+
+	done, total atomic.Uint64 // bytes
+}
+
+// run makes a backup, and records it in the metadata.
+func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
+	if err := a.claimSeries(ctx); err != nil {
+		return nil, err
+	}
+	if err := a.loadBase(ctx); err != nil {
+		return nil, err
+	}
+	if err := a.uploadAhead(ctx); err != nil {
+		return nil, err
+	}
+	for n := 0; ; n++ {
+		s, retry, err := a.uploadCut(ctx, min(holdMin<<n, holdMax))
+		if err == nil {
+			return a.finish(ctx, s)
+		}
+		if !retry || n+1 == cutsMax || !clock.Sleep(ctx, a.Clock, min(cutPause<<n, holdMax)) {
+			return nil, err
+		}
+	}
+}
+
+func (a *attempt) newObject() archive.Object {
+	return archive.Object{Number: a.records.Last, Random: a.Random()}
+}
+
+// claimSeries opens the series of the cluster, or creates it, and records that this attempt writes to it.
+func (a *attempt) claimSeries(ctx context.Context) (err error) {
+	id := archive.SeriesID(a.records.Series)
+	if !a.records.Created {
+		if err := archive.Create(ctx, a.Store, id, a.Keys, a.fillRandom); err != nil {
+			return err
+		}
+	}
+	a.series, err = archive.Open(ctx, a.Store, id, a.Keys)
+	switch {
+	case errors.Is(err, objstore.ErrNotFound):
+		return fmt.Errorf("%w: the backups of this cluster are not in %v. Check that it is mounted, and the same on every node; "+
+			"if it was moved or emptied on purpose, run galgo store init", err, a.Store)
+	case err != nil:
+		return err
+	case a.Keys != nil && !a.series.Encrypted():
+		return fmt.Errorf("store.key_file is set, but series %v is not encrypted; run galgo store init to start one that is", id)
+	}
+	if _, err := checkOwners(ctx, a.series, a.records); err != nil {
+		return err
+	}
+	if err := a.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupClaim, Number: a.records.Last}); err != nil {
+		return err
+	}
+	if err := a.series.WriteOwner(ctx, archive.Object{Number: a.records.Last, Random: a.records.Token}); err != nil {
+		return err
+	}
+	return a.series.AddKey(ctx, a.Keys)
+}
+
+func (a *attempt) fillRandom(b []byte) {
+	for i := range b {
+		b[i] = byte(a.Random())
+	}
+}
+
+// loadBase reads the index from which extents are taken over, unless this process has written it.
+func (a *attempt) loadBase(ctx context.Context) (err error) {
+	if a.base.stored, err = a.series.StoredPacks(ctx); err != nil || a.base.Index != nil {
+		return err
+	}
+	a.base.Index = &archive.Index{}
+	if a.records.Base == (metadata.BackupObject{}) {
+		return nil
+	}
+	x, err := a.series.ReadIndex(ctx, archive.Object(a.records.Base))
+	switch {
+	case err == nil:
+		a.base.Index = x
+	case archive.IsPermanent(err):
+		a.Log.Warn("cannot read the index of the previous backup; uploading everything again", "err", err)
+	default:
+		return err
+	}
+	return nil
+}
+
+// uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.
+func (a *attempt) uploadAhead(ctx context.Context) error {
+	for before := uint64(math.MaxUint64); ; {
+		s, err := a.cutter.current(ctx, a.Metadata.View())
+		if err != nil {
+			return err
+		}
+		p := newPlan(s, a.base)
+		if p.bytes <= packsAfterCut*uint64(a.PackSize) || p.bytes >= before {
+			return nil
+		}
+		before = p.bytes
+		if err := a.upload(ctx, s, p); err != nil {
+			return err
+		}
+		index := a.newObject()
+		if err := a.series.WriteIndex(ctx, index, p.index); err != nil {
+			return err
+		}
+		if err := a.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupSave, Number: index.Number, Index: index.Random}); err != nil {
+			return err
+		}
+	}
+}
+
+// uploadCut takes a cut and uploads it, which makes it the base. retry says that another cut may succeed.
+func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration) (s *snapshot, retry bool, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer a.cutter.unpin()
+	a.watchDisk(ctx, cancel)
+	if s, err = a.cutter.cut(ctx, max(a.Random(), 1), timeout); err != nil {
+		return nil, ctx.Err() == nil, cmp.Or(context.Cause(ctx), err)
+	}
+	err = a.upload(ctx, s, newPlan(s, a.base))
+	return s, errors.Is(err, errSegment), cmp.Or(context.Cause(ctx), err)
+}
+
+// watchDisk gives up a cut whose pinned files might fill the disk, as they would while the store is slow.
+func (a *attempt) watchDisk(ctx context.Context, cancel context.CancelCauseFunc) {
+	if a.FreeDisk == nil {
+		return
+	}
+	before := a.FreeDisk()
+	a.Clock.Go(func() {
+		for clock.Sleep(ctx, a.Clock, diskInterval) {
+			if free := a.FreeDisk(); free < before/2 {
+				cancel(fmt.Errorf("the free disk space fell from %d to %d bytes while the backup kept files from retention; check the speed of the store, and store.rate", before, free))
+				a.cutter.unpin()
+			}
+		}
+	})
+}
+
+// upload carries out a plan, whose index then becomes the base. Before the cut it skips the segments that it cannot read,
+// and stops after saveInterval.
+func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
+	a.total.Store(a.done.Load() + p.bytes)
+	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
+	packer := &packer{
+		series: a.series, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate),
+		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
+	}
+	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
+	var unreadable error
+	for i := 0; i < len(p.segments) && ctx.Err() == nil && (isCut || a.Clock.Now().Before(end)); i++ {
+		segment := &p.segments[i]
+		err := packer.add(ctx, segment)
+		if corrupt, ok := errors.AsType[*partition.CorruptionError](err); ok {
+			at := segment.state.Segments[segment.i].Start(segment.state.Generation)
+			at.Pos, at.Offset = corrupt.Pos, 0
+			a.cutter.replicas.Repair(segment.group, at)
+		}
+		if err != nil && isCut && unreadable == nil {
+			unreadable = fmt.Errorf("%w %s: %w", errSegment, s.describe(segment.group), err)
+		}
+	}
+	if err := packer.finish(ctx, p.index); err != nil {
+		return err
+	}
+	for _, pack := range packer.packs { // order-free: it fills a set
+		a.base.stored[pack] = true
+	}
+	a.base.Index, a.base.local = p.index, true
+	return unreadable
+}
+
+// finish writes the index and the manifest of the cut that has been uploaded. It records the backup once the store has
+// shown that it has all of it, because older backups then expire.
+func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
+	x, index := *a.base.Index, a.newObject()
+	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeState(), s.view.EncodeClients()
+	if err := a.series.WriteIndex(ctx, index, &x); err != nil {
+		return nil, err
+	}
+	stored, err := a.series.ReadIndex(ctx, index)
+	if err == nil {
+		err = a.series.CheckPacks(ctx, stored)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the store does not return what was written to it: %w", err)
+	}
+	m := a.manifest(s, index)
+	if err := a.series.WriteManifest(ctx, m); err != nil {
+		return nil, err
+	}
+	if _, err := archive.ReadManifest(ctx, a.Store, m.ID); err != nil {
+		return nil, fmt.Errorf("the store does not return what was written to it: %w", err)
+	}
+	err = a.log.propose(ctx, metadata.BackupOp{
+		Step: metadata.BackupFinish, Number: index.Number, Index: index.Random, Time: x.Time, Done: m.Uploaded, Total: m.Bytes, Expiry: a.Expiry,
+	})
+	if _, recorded := a.Metadata.View().Backups().Find(index.Number); recorded { // even if the response was lost
+		err = nil
+	}
+	return m, err
+}
+
+func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest {
+	counts := s.view.Counts()
+	m := &archive.Manifest{
+		ID: archive.ID{Series: a.series.ID(), Number: index.Number}, Time: time.UnixMicro(s.time.UnixMicro()).UTC(), Cluster: a.ClusterName, Release: a.Release,
+		Encrypted: a.series.Encrypted(), Index: index.Random, Streams: counts.Streams, Topics: counts.Topics, Partitions: counts.Partitions,
+		Uploaded: a.done.Load(),
+	}
+	for _, state := range s.states {
+		for _, segment := range state.Segments {
+			m.Messages += min(segment.Messages(), segment.Last+1-min(state.First, segment.Last+1))
+			m.Bytes += segment.Size
+		}
+	}
+	return m
+}
+
+// checkOwners returns an error if a copy of the cluster writes to the series. Each would delete what the other needs. It
+// also returns the records of owners that are too old to tell anything.
+func checkOwners(ctx context.Context, series *archive.Series, records metadata.Backups) (old []archive.Object, err error) {
+	owners, err := series.List(ctx, archive.Owners)
+	for _, o := range owners {
+		switch {
+		case len(records.Attempts) > 0 && o.Number < records.Attempts[0].Number:
+			old = append(old, o.Object)
+		case !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}):
+			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: a copy of the cluster uses the same store, "+
+				"or older disks were put back. Run galgo store init to start a new series beside it", series.ID(), o.Number)
+		}
+	}
+	return old, err
+}

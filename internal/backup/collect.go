@@ -1,0 +1,97 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+)
+
+// deletionsMax limits the concurrent deletions.
+const deletionsMax = 4
+
+// collector deletes the objects that no backup needs, now or later.
+type collector struct {
+	clock  clock.Clock
+	series *archive.Series
+	// records may be of any age, but no attempt may be running in them. Every later attempt then has a higher number than
+	// records.Last, and takes over only from records.Base or from its successors.
+	records metadata.Backups
+}
+
+// collect deletes manifests first, so that no listed backup lacks an object. Finding the dead packs takes the index of
+// every kept backup, so it is optional.
+func (c collector) collect(ctx context.Context, packs bool) error {
+	owners, err := checkOwners(ctx, c.series, c.records)
+	if err != nil {
+		return err
+	}
+	indexes := []archive.Object{archive.Object(c.records.Base)}
+	for _, b := range slices.Backward(c.records.Kept) {
+		indexes = append(indexes, archive.Object(b.Index))
+	}
+	indexes = slices.Compact(indexes)
+	err = c.deleteUnless(ctx, archive.Manifests, func(o archive.Object) bool { _, kept := c.records.Find(o.Number); return kept })
+	if err == nil {
+		err = c.deleteUnless(ctx, archive.Indexes, func(o archive.Object) bool { return slices.Contains(indexes, o) })
+	}
+	if err == nil {
+		err = c.delete(ctx, archive.Owners, owners)
+	}
+	if err != nil || !packs {
+		return err
+	}
+	return c.collectPacks(ctx, indexes)
+}
+
+func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) error {
+	dead, err := c.listEnded(ctx, archive.Packs)
+	if err != nil {
+		return err
+	}
+	for _, index := range indexes {
+		if len(dead) == 0 {
+			return nil
+		}
+		x, err := c.series.ReadIndex(ctx, index)
+		if err != nil {
+			return fmt.Errorf("no pack is deleted while the index of backup %d cannot be read: %w", index.Number, err)
+		}
+		needed := make(map[archive.Object]bool)
+		for e := range x.Extents() {
+			needed[e.Pack.Object] = true
+		}
+		dead = slices.DeleteFunc(dead, func(o archive.Object) bool { return needed[o] })
+	}
+	return c.delete(ctx, archive.Packs, dead)
+}
+
+// listEnded lists the objects of the attempts that are over.
+func (c collector) listEnded(ctx context.Context, kind archive.Kind) (ended []archive.Object, err error) {
+	all, err := c.series.List(ctx, kind)
+	for _, o := range all {
+		if o.Number <= c.records.Last {
+			ended = append(ended, o.Object)
+		}
+	}
+	return ended, err
+}
+
+func (c collector) deleteUnless(ctx context.Context, kind archive.Kind, needed func(archive.Object) bool) error {
+	ended, err := c.listEnded(ctx, kind)
+	if err != nil {
+		return err
+	}
+	return c.delete(ctx, kind, slices.DeleteFunc(ended, needed))
+}
+
+func (c collector) delete(ctx context.Context, kind archive.Kind, objects []archive.Object) error {
+	group, ctx := clock.NewGroup(ctx, c.clock, deletionsMax)
+	for _, o := range objects {
+		group.Go(func() error { return c.series.Delete(ctx, kind, o) })
+	}
+	return group.Wait()
+}

@@ -1,0 +1,236 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/clock"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+const (
+	// holdMin is the timeout of the first hold of an attempt. It doubles with each cut that fails.
+	holdMin = 250 * time.Millisecond
+	// replicaTimeout limits the waits for the local replicas, and for the responses to a release.
+	replicaTimeout = 10 * time.Second
+	// markInterval is how often a replica that is behind its mark is asked again.
+	markInterval = 20 * time.Millisecond
+	// groupsAtOnce limits the states that an event loop copies at a time, so that it keeps serving requests.
+	groupsAtOnce = 512
+)
+
+var errReplicasSlow = errors.New("the event loops of this node did not respond")
+
+// snapshot is the metadata, and the states of its partitions. Unless it is a cut, they are of different moments, and
+// states may be nil.
+type snapshot struct {
+	time   time.Time // of the instant; zero unless it is a cut
+	view   *metadata.View
+	groups []uint64 // ascending
+	states []*partition.Export
+}
+
+func newSnapshot(view *metadata.View) *snapshot {
+	s := &snapshot{view: view}
+	for p := range view.AllPartitions() {
+		s.groups = append(s.groups, p.Group)
+	}
+	slices.Sort(s.groups)
+	return s
+}
+
+// describe names a group for the operator.
+func (s *snapshot) describe(group uint64) string {
+	p, ok := s.view.PartitionOf(group)
+	if !ok {
+		return "the metadata"
+	}
+	t, _ := s.view.TopicOf(p)
+	stream, _ := s.view.Stream(galgo.NumericID(p.Stream))
+	return fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
+}
+
+// Cluster is how a node reaches the others. It is zero for a single node.
+type Cluster struct {
+	Self     uint8
+	Replicas int
+	// Call sends a request to another node; see peer.Links.
+	Call func(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	// Responsive reports whether a node responds. Producers would otherwise wait for a silent one during every hold.
+	Responsive func(replica uint8) bool
+}
+
+// cutter takes snapshots of the cluster.
+type cutter struct {
+	*Holder
+	cluster Cluster
+}
+
+// current returns the states that the local replicas have now.
+func (c cutter) current(ctx context.Context, view *metadata.View) (*snapshot, error) {
+	s := newSnapshot(view)
+	for groups := range slices.Chunk(s.groups, groupsAtOnce) {
+		states, ok := clock.Await(ctx, c.clock, c.deadline(), func(done func([]*partition.Export)) { c.replicas.Current(groups, done) })
+		if !ok {
+			return nil, errReplicasSlow
+		}
+		s.states = append(s.states, states...)
+	}
+	return s, nil
+}
+
+func (c cutter) deadline() time.Time { return c.clock.Now().Add(replicaTimeout) }
+
+// cut returns the state of all groups at one instant. The caller must call unpin, even after an error.
+func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration) (*snapshot, error) {
+	end := c.clock.Now().Add(timeout)
+	holds := c.requestAll(ctx, holdRequest{token, timeout}, end)
+	instant, heads := c.clock.Now(), latestHeads(holds)
+	// The marks are queued before anything that the release lets the primaries propose.
+	c.replicas.Mark(heads, func() {})
+	releases := c.requestAll(ctx, holdRequest{token: token}, c.deadline())
+	for i, hold := range holds {
+		if len(hold.heads) > 0 && !releases[i].held {
+			return nil, fmt.Errorf("the nodes did not all respond within %v", timeout)
+		}
+	}
+	confirmed := confirmedGroups(heads, releases)
+	if !confirmed[vsr.MetadataGroup] {
+		return nil, errors.New("the metadata has no primary that a majority confirms")
+	}
+	view, err := c.markedMetadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := newSnapshot(view)
+	s.time = instant
+	for _, group := range s.groups {
+		if !confirmed[vsr.GroupID(group)] {
+			return nil, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group))
+		}
+	}
+	return s, c.markedPartitions(ctx, s)
+}
+
+// unpin lets the replicas remove the files of the last cut.
+func (c cutter) unpin() { c.replicas.Mark(nil, func() {}) }
+
+// requestAll sends a request to every node that responds, and returns the responses by replica. A missing one is zero.
+func (c cutter) requestAll(ctx context.Context, req holdRequest, deadline time.Time) []holdResponse {
+	var mu sync.Mutex
+	responses := make([]holdResponse, max(c.cluster.Replicas, 1))
+	left := len(responses)
+	var cancels []func()
+	clock.Await(ctx, c.clock, deadline, func(done func(struct{})) {
+		for i := range responses {
+			respond := func(r holdResponse) {
+				mu.Lock()
+				defer mu.Unlock()
+				responses[i], left = r, left-1
+				if left == 0 {
+					done(struct{}{})
+				}
+			}
+			switch to := uint8(i); {
+			case to == c.cluster.Self:
+				c.serve(req, respond)
+			case !c.cluster.Responsive(to):
+				respond(holdResponse{})
+			default:
+				cancels = append(cancels, c.cluster.Call(to, peer.Control, Subject, req.encode(), nil, func(b []byte, _ error) {
+					r, _ := decodeHoldResponse(b)
+					respond(r)
+				}))
+			}
+		}
+	})
+	for _, cancel := range cancels {
+		cancel()
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return slices.Clone(responses)
+}
+
+// latestHeads returns for each group the head that was reported in the highest view, ascending by group.
+func latestHeads(holds []holdResponse) (heads []replica.Head) {
+	for _, hold := range holds {
+		heads = append(heads, hold.heads...)
+	}
+	slices.SortFunc(heads, func(a, b replica.Head) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.View, a.View)) })
+	return slices.CompactFunc(heads, func(a, b replica.Head) bool { return a.Group == b.Group })
+}
+
+// confirmedGroups returns the groups for which a majority had entered no view above that of the head. A later view needs
+// a majority too, so none can have committed anything before the instant.
+func confirmedGroups(heads []replica.Head, releases []holdResponse) map[vsr.GroupID]bool {
+	votes, confirmed := make([]int, len(heads)), make(map[vsr.GroupID]bool, len(heads))
+	for _, release := range releases {
+		for _, v := range release.views {
+			i, ok := slices.BinarySearchFunc(heads, v.Group, func(h replica.Head, g vsr.GroupID) int { return cmp.Compare(h.Group, g) })
+			if ok && v.View <= heads[i].View {
+				votes[i]++
+				confirmed[v.Group] = votes[i] > len(releases)/2
+			}
+		}
+	}
+	return confirmed
+}
+
+func (c cutter) markedMetadata(ctx context.Context) (*metadata.View, error) {
+	type result struct {
+		view    *metadata.View
+		pending bool
+	}
+	for deadline := c.deadline(); ; {
+		r, _ := clock.Await(ctx, c.clock, deadline, func(done func(result)) {
+			c.replicas.MarkedMetadata(func(view *metadata.View, pending bool) { done(result{view, pending}) })
+		})
+		if r.view != nil {
+			return r.view, nil
+		}
+		if !r.pending || !c.pause(ctx, deadline) {
+			return nil, errors.New("the metadata on this node is behind, or is being repaired")
+		}
+	}
+}
+
+func (c cutter) markedPartitions(ctx context.Context, s *snapshot) error {
+	type result struct {
+		states  []*partition.Export
+		pending []bool
+	}
+	for groups := range slices.Chunk(s.groups, groupsAtOnce) {
+		for deadline := c.deadline(); ; {
+			r, ok := clock.Await(ctx, c.clock, deadline, func(done func(result)) {
+				c.replicas.Marked(groups, func(states []*partition.Export, pending []bool) { done(result{states, pending}) })
+			})
+			if !ok {
+				return errReplicasSlow
+			}
+			i := slices.Index(r.states, nil)
+			if i < 0 {
+				s.states = append(s.states, r.states...)
+				break
+			}
+			if !r.pending[i] || !c.pause(ctx, deadline) {
+				return fmt.Errorf("the replica of %s on this node is behind, or is being repaired", s.describe(groups[i]))
+			}
+		}
+	}
+	return nil
+}
+
+func (c cutter) pause(ctx context.Context, deadline time.Time) bool {
+	return clock.Sleep(ctx, c.clock, markInterval) && c.clock.Now().Before(deadline)
+}

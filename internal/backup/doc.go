@@ -1,0 +1,37 @@
+// Package backup copies the state of a running cluster, at one instant, to an object store. Package archive has the
+// format, and package restore the way back. All three run unchanged in the simulator.
+//
+// The metadata primary makes the backups, from its own replicas. An attempt
+//
+//  1. gets a number from the metadata log, and checks that the store has the cluster's series and no other writer;
+//  2. uploads the batches that the previous index lacks, until little is left;
+//  3. takes the state of all groups at one instant, and uploads the rest while their files are pinned;
+//  4. writes index and manifest, reads them back, and records the backup in the log, which expires old ones;
+//  5. deletes the objects that no kept backup needs.
+//
+// # One instant
+//
+// A program reads from A, writes to B, and commits its offset in A. A backup that copied B first could have the commit
+// without the write. Timestamps cannot draw the line, because clocks differ. So every node holds back its proposals for
+// one round trip, and reports the head of each log that it leads. Between the last hold and the first release all those
+// logs end at their heads. The backup is the state at these heads: it has everything that was acknowledged or read
+// before that instant, and nothing that was sent after it.
+//
+// A node that reports a head may have been replaced as the primary without knowing it. So after the instant a majority
+// must confirm, for each group, that it has entered no later view. A node also releases itself after a timeout, and
+// says so. In both cases the cut is taken again.
+//
+// # Rules
+//
+//   - B1: Only committed state leaves, and none that other replicas contradict.
+//   - B2: A cut counts only if no hold ended early, and a majority confirms the view of every head.
+//   - B3: A replica keeps its state at exactly the head, and keeps its files until they are uploaded.
+//   - B4: An extent is taken over only if the store lists its pack, and the segment still has its last batch. A topic
+//     that waits for no sync gives out offsets again after a power loss.
+//   - B5: A backup is recorded, and older ones expire, only after the store has shown all its objects.
+//   - B6: An object is deleted only if an attempt that is over wrote it, and neither a kept backup nor the base names it.
+//     Later attempts take over only from the base, so a collector that is slow or runs twice deletes nothing they need.
+//   - B7: Nothing is written to a series that lacks its marker, or has an owner that the log does not know.
+//
+// No rule depends on a clock.
+package backup

@@ -1,0 +1,89 @@
+package backup
+
+import (
+	"sync"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+)
+
+// Replicas gives access to the replicas of this node. No method blocks, and calls take effect in order. A done function
+// runs on an event loop.
+type Replicas interface {
+	// Hold makes all groups propose nothing until Release, and reports the heads of those that this node leads.
+	Hold(done func([]replica.Head))
+	Release()
+	Views(done func([]replica.GroupView))
+	// Mark makes groups keep the state that they have at these heads, and its files. It ends the previous marks.
+	Mark(heads []replica.Head, done func())
+	// MarkedMetadata and Marked return the kept states. A state is nil if the group has not reached its mark yet, which
+	// pending says, or if it cannot be had.
+	MarkedMetadata(done func(view *metadata.View, pending bool))
+	Marked(groups []uint64, done func(states []*partition.Export, pending []bool))
+	// Current returns the states of groups as they are now. A state is nil if it cannot be had.
+	Current(groups []uint64, done func([]*partition.Export))
+	// Repair starts the repair of a corrupt batch.
+	Repair(group uint64, at partition.Position)
+}
+
+// Subject is the subject of the requests between nodes that a Holder serves.
+const Subject uint8 = 35
+
+// holdMax limits how long a node holds back its proposals, whatever it is asked.
+const holdMax = 2 * time.Second
+
+// Holder holds back the proposals of this node while any node takes a cut. Every node has one, even without a store.
+type Holder struct {
+	replicas Replicas
+	clock    clock.Clock
+
+	mu    sync.Mutex
+	token uint64 // of the cut for which the node holds; 0 if it does not
+	timer clock.Timer
+}
+
+// NewHolder returns the holder of a node.
+func NewHolder(replicas Replicas, c clock.Clock) *Holder {
+	return &Holder{replicas: replicas, clock: c}
+}
+
+// HandleCall serves a request with Subject. The response to a malformed one is empty.
+func (h *Holder) HandleCall(body []byte, respond func([]byte)) {
+	req, err := decodeHoldRequest(body)
+	if err != nil {
+		respond(nil)
+		return
+	}
+	h.serve(req, func(r holdResponse) { respond(r.encode()) })
+}
+
+func (h *Holder) serve(req holdRequest, respond func(holdResponse)) {
+	if req.timeout == 0 {
+		held := h.release(req.token)
+		h.replicas.Views(func(views []replica.GroupView) { respond(holdResponse{held: held, views: views}) })
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.token != 0 {
+		h.timer.Stop()
+	}
+	h.token, h.timer = req.token, h.clock.AfterFunc(min(req.timeout, holdMax), func() { h.release(req.token) })
+	h.replicas.Hold(func(heads []replica.Head) { respond(holdResponse{held: true, heads: heads}) })
+}
+
+// release ends the hold of a cut, and reports whether it had lasted until now.
+func (h *Holder) release(token uint64) (held bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.token != token {
+		return false
+	}
+	h.token = 0
+	h.timer.Stop()
+	h.replicas.Release()
+	return true
+}

@@ -1,0 +1,164 @@
+package backup
+
+import (
+	"cmp"
+	"slices"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/batch"
+	"galgo/internal/partition"
+)
+
+const (
+	// A partition that gets a few messages between backups would gain an extent each time. So when smallExtentsMax extents
+	// below smallExtent bytes end a segment, they are uploaded again as one.
+	smallExtent     = 256 << 10
+	smallExtentsMax = 16
+	// sparsePack is the factor by which a pack may be larger than the extents in it that are still needed. Beyond that
+	// they are uploaded again, so that the pack can be deleted.
+	sparsePack = 4
+)
+
+// plan is an index that is being built, and the ranges of segments that it still lacks.
+type plan struct {
+	index    *archive.Index
+	segments []segmentPlan // those with anything to upload
+	bytes    uint64        // to upload
+}
+
+// segmentPlan says how the extents of one segment are completed.
+type segmentPlan struct {
+	group   uint64
+	state   *partition.Export
+	i       int              // index of the segment in state
+	segment *archive.Segment // in the new index; it has the extents of the base until the upload replaces them
+	ranges  []segmentRange   // in order; together they are the whole segment
+}
+
+// segmentRange is an extent that is taken over, or else the bytes from..until of the segment, which start at an offset.
+type segmentRange struct {
+	extent              *archive.Extent
+	from, until, offset uint64
+}
+
+// base is the index from which extents are taken over.
+type base struct {
+	*archive.Index
+	stored map[archive.Pack]bool
+	// local means that this process has read the extents from its replicas, or has compared them with those. Offsets are
+	// given out again only after a restart.
+	local bool
+}
+
+// newPlan decides what must be uploaded so that the store has all batches of a snapshot.
+func newPlan(s *snapshot, from base) *plan {
+	p := &plan{index: &archive.Index{Partitions: make([]archive.Partition, 0, len(s.groups))}}
+	var segments []segmentPlan
+	for i, group := range s.groups {
+		state := s.states[i]
+		earlier, known := from.Partition(group)
+		if state == nil {
+			if known && from.local {
+				p.index.Partitions = append(p.index.Partitions, *earlier)
+			}
+			continue
+		}
+		described, _ := s.view.PartitionOf(group)
+		part := partitionOf(group, described.ID, state)
+		for j := range part.Segments {
+			if known && earlier.Generation == state.Generation {
+				part.Segments[j].Extents = from.extentsOf(earlier, state, j)
+			}
+			segments = append(segments, segmentPlan{group: group, state: state, i: j, segment: &part.Segments[j]})
+		}
+		p.index.Partitions = append(p.index.Partitions, part)
+	}
+	needed := make(map[archive.Pack]uint64)
+	for e := range p.index.Extents() {
+		needed[e.Pack] += e.Length
+	}
+	for _, segment := range segments {
+		n := segment.divide(func(pack archive.Pack) bool { return from.stored[pack] && needed[pack]*sparsePack >= pack.Size })
+		if n > 0 {
+			p.segments, p.bytes = append(p.segments, segment), p.bytes+n
+		}
+	}
+	return p
+}
+
+// partitionOf describes a state, without extents.
+func partitionOf(group uint64, id uint32, state *partition.Export) archive.Partition {
+	p := archive.Partition{Group: group, ID: id, Generation: state.Generation, First: state.First, Next: state.Next, Time: state.Time}
+	for _, o := range state.Offsets {
+		p.Offsets = append(p.Offsets, archive.StoredOffset(o))
+	}
+	for _, s := range state.Segments {
+		p.Segments = append(p.Segments, archive.Segment{Base: s.Base, Edition: s.Edition, Sealed: s.Sealed})
+	}
+	return p
+}
+
+// extentsOf returns the extents of an earlier state of a partition that are a prefix of segment i.
+func (b base) extentsOf(earlier *archive.Partition, state *partition.Export, i int) []archive.Extent {
+	info := state.Segments[i]
+	at, ok := slices.BinarySearchFunc(earlier.Segments, info.Base, func(s archive.Segment, base uint64) int { return cmp.Compare(s.Base, base) })
+	if !ok || earlier.Segments[at].Edition != info.Edition {
+		return nil
+	}
+	extents, end := earlier.Segments[at].Extents, uint64(0)
+	for n, e := range extents {
+		if end+e.Bytes > info.Size {
+			extents = extents[:n]
+			break
+		}
+		end += e.Bytes
+	}
+	if len(extents) > 0 && !b.local && !hasBatch(state, i, end, extents[len(extents)-1].Last) {
+		return nil
+	}
+	return slices.Clone(extents)
+}
+
+// hasBatch reports whether a batch ends at a position of segment i. Its checksum covers its offset and its timestamp, so
+// the batches before it are then the same too.
+func hasBatch(state *partition.Export, i int, end uint64, want archive.BatchID) (found bool) {
+	err := state.Read(i, end-want.Length, want.Base, end, func(b batch.Batch) error {
+		found = archive.IDOf(b) == want
+		return nil
+	})
+	return err == nil && found
+}
+
+// divide sets the ranges of the segment, and returns the bytes to upload.
+func (s *segmentPlan) divide(usable func(archive.Pack) bool) (upload uint64) {
+	size, extents := s.state.Segments[s.i].Size, s.segment.Extents
+	pos, offset := uint64(0), s.segment.Base
+	again := func(until uint64) {
+		upload += until - pos
+		if n := len(s.ranges); n > 0 && s.ranges[n-1].extent == nil {
+			s.ranges[n-1].until = until
+		} else {
+			s.ranges = append(s.ranges, segmentRange{from: pos, until: until, offset: offset})
+		}
+	}
+	small := 0
+	for small < len(extents) && extents[len(extents)-1-small].Bytes < smallExtent {
+		small++
+	}
+	if small >= smallExtentsMax {
+		extents = extents[:len(extents)-small]
+	}
+	for i := range extents {
+		e := &extents[i]
+		if usable(e.Pack) {
+			s.ranges = append(s.ranges, segmentRange{extent: e})
+		} else {
+			again(pos + e.Bytes)
+		}
+		pos, offset = pos+e.Bytes, e.Next
+	}
+	if pos < size {
+		again(size)
+	}
+	return upload
+}

@@ -1,0 +1,164 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
+)
+
+const (
+	// pollInterval is how often a node looks whether a backup is due, and whether a running one is still its own.
+	pollInterval = 200 * time.Millisecond
+	// progressInterval is how often the progress of a backup is written to the metadata.
+	progressInterval = time.Second
+	// retryInterval replaces a longer Options.Interval after a failure.
+	retryInterval = time.Minute
+	// collectInterval is how often scheduled backups look for packs to delete.
+	collectInterval = time.Hour
+)
+
+// Options configure a Scheduler.
+type Options struct {
+	Store objstore.Store // It retries by itself.
+	Keys  *cipher.Ring   // nil if backups are not encrypted
+
+	Interval time.Duration // between the starts of backups; 0 means only on request
+	Expiry   metadata.Expiry
+	Rate     uint64 // bytes per second; 0 means no limit
+	PackSize int    // bytes; 0 means 16 MiB
+
+	ClusterName, Release string // for manifests
+
+	Metadata Metadata
+	Holder   *Holder
+	Cluster  Cluster
+	FreeDisk func() uint64 // bytes, of the data directory; may be nil
+	Clock    clock.Clock
+	Random   func() uint64 // Keys are made from it. It must be safe for concurrent use.
+	Log      *slog.Logger
+}
+
+// Scheduler makes the backups while its node is the metadata primary.
+type Scheduler struct {
+	o   Options
+	log metadataLog
+
+	// The latest attempt of this process, and when it began.
+	number uint64
+	began  time.Time
+	// index is that of the latest backup of this process, which is stored as indexName.
+	index     *archive.Index
+	indexName archive.Object
+	collected time.Time
+}
+
+// NewScheduler returns the scheduler of a node.
+func NewScheduler(o Options) *Scheduler {
+	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
+	return &Scheduler{o: o, log: metadataLog{o.Metadata, o.Clock}}
+}
+
+// Run makes backups until ctx ends.
+func (s *Scheduler) Run(ctx context.Context) {
+	for clock.Sleep(ctx, s.o.Clock, pollInterval) {
+		if view := s.o.Metadata.View(); s.leads() && s.due(view) {
+			s.backUp(ctx, view.Backups())
+		}
+	}
+}
+
+func (s *Scheduler) leads() bool {
+	leader, known := s.o.Metadata.MetadataLeader()
+	return known && leader == s.o.Cluster.Self
+}
+
+func (s *Scheduler) due(view *metadata.View) bool {
+	records, interval := view.Backups(), s.o.Interval
+	switch {
+	case view.Level() < schema.Level3:
+		return false
+	case records.Requested || records.Running: // A running attempt has lost its node.
+		return true
+	case interval == 0 || view.Counts().Partitions == 0:
+		// The backup of a new, empty cluster would be the newest in the store just when an older one is to be restored.
+		return false
+	case records.Failure.Number == records.Last:
+		interval = min(interval, retryInterval)
+	}
+	if s.number == records.Last && s.number > 0 {
+		return s.o.Clock.Now().Sub(s.began) >= interval
+	}
+	// A start that lies far in the future is that of a wrong clock, and must not stop the backups.
+	return s.o.Clock.Now().Sub(time.UnixMicro(int64(records.Started))).Abs() >= interval
+}
+
+// backUp makes one attempt, and reports its outcome.
+func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
+	begin := metadata.BackupOp{Step: metadata.BackupBegin, Number: before.Last + 1, Token: s.o.Random(), Series: max(s.o.Random(), 1)}
+	_ = s.log.propose(ctx, begin) // The records show the outcome, even if the response was lost.
+	a := &attempt{Options: &s.o, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
+	if !a.records.Running || a.records.Last != begin.Number || a.records.Token != begin.Token {
+		return
+	}
+	s.number, s.began = begin.Number, s.o.Clock.Now()
+	if s.index != nil && s.indexName == archive.Object(a.records.Base) {
+		a.base = base{Index: s.index, local: true}
+	}
+	m, err := s.supervise(ctx, a)
+	switch {
+	case err == nil:
+		s.index, s.indexName = a.base.Index, m.IndexObject()
+		s.o.Log.Info("made a backup", "id", m.ID, "bytes", m.Bytes, "uploaded", m.Uploaded, "took", s.o.Clock.Now().Sub(s.began).Round(time.Millisecond))
+		s.collect(ctx, a.series, before.Requested)
+	case ctx.Err() != nil || errors.Is(err, errReplaced):
+	default:
+		s.o.Log.Error("the backup failed", "store", s.o.Store.String(), "attempt", begin.Number, "err", err)
+		_ = s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error()}) // or else the next attempt ends it
+	}
+}
+
+// supervise runs an attempt, publishes its progress, and stops it once it is no longer the cluster's.
+func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifest, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s.o.Clock.Go(func() {
+		for reported := s.o.Clock.Now(); clock.Sleep(ctx, s.o.Clock, pollInterval); {
+			records, now := s.o.Metadata.View().Backups(), s.o.Clock.Now()
+			if leader, known := s.o.Metadata.MetadataLeader(); records.Token != a.records.Token || known && leader != s.o.Cluster.Self {
+				cancel(errReplaced)
+			} else if done, total := a.done.Load(), a.total.Load(); now.Sub(reported) >= progressInterval && (done != records.Done || total != records.Total) {
+				reported = now
+				op := metadata.BackupOp{Step: metadata.BackupProgress, Number: a.records.Last, Done: done, Total: total}
+				s.o.Metadata.Metadata(metadata.Request{Operation: schema.OperationBackup, Body: op.Encode()}, func(metadata.Response) {})
+			}
+		}
+	})
+	m, err := a.run(ctx)
+	if err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
+	}
+	return m, err
+}
+
+// collect deletes what has expired with the latest backup, and what failed attempts have left.
+func (s *Scheduler) collect(ctx context.Context, series *archive.Series, requested bool) {
+	records, now := s.o.Metadata.View().Backups(), s.o.Clock.Now()
+	if records.Running || archive.SeriesID(records.Series) != series.ID() {
+		return
+	}
+	packs := requested || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
+	if err := (collector{s.o.Clock, series, records}).collect(ctx, packs); err != nil && ctx.Err() == nil {
+		s.o.Log.Warn("cannot delete expired backups; the next backup tries again", "store", s.o.Store.String(), "err", err)
+	} else if packs {
+		s.collected = now
+	}
+}

@@ -1,0 +1,151 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/batch"
+	"galgo/internal/clock"
+)
+
+const (
+	// defaultPackSize is the size in bytes at which a pack is full.
+	defaultPackSize = 16 << 20
+	// uploadsMax limits the packs in flight, and so the memory of a backup.
+	uploadsMax = 3
+)
+
+// packer turns the batches of segments into packs, and uploads those while it reads on.
+type packer struct {
+	series   *archive.Series
+	size     int
+	name     func() archive.Object // of a new pack
+	limiter  *clock.Limiter
+	progress func(bytes uint64)
+
+	uploads *clock.Group
+	open    *archive.PackWriter
+	block   []byte
+	packs   map[archive.Object]archive.Pack // those that have been closed
+
+	mu   sync.Mutex
+	free [][]byte // the buffers of finished uploads
+}
+
+// add uploads what a segment lacks. After an error the segment keeps the extents that it had.
+func (p *packer) add(ctx context.Context, s *segmentPlan) error {
+	var extents []archive.Extent
+	for _, r := range s.ranges {
+		if r.extent != nil {
+			extents = append(extents, *r.extent)
+			continue
+		}
+		added, err := p.addRange(ctx, s, r)
+		if err != nil {
+			return err
+		}
+		extents = append(extents, added...)
+	}
+	s.segment.Extents = extents
+	return nil
+}
+
+func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (extents []archive.Extent, err error) {
+	write := func(block []byte) error {
+		if len(block) == 0 {
+			return nil
+		}
+		extents = p.addBlock(ctx, extents, block)
+		p.progress(uint64(len(block)))
+		return p.limiter.Wait(ctx, len(block))
+	}
+	p.block = p.block[:0]
+	err = s.state.Read(s.i, r.from, r.offset, r.until, func(b batch.Batch) error {
+		limit := min(archive.BlockSize, p.size)
+		if len(p.block)+len(b) > limit {
+			if err := write(p.block); err != nil {
+				return err
+			}
+			p.block = p.block[:0]
+		}
+		if len(p.block) == 0 && len(b) > limit/2 {
+			return write(b) // It fills a block well enough, so it need not be copied.
+		}
+		p.block = append(p.block, b...)
+		return nil
+	})
+	if err == nil {
+		err = write(p.block)
+	}
+	return extents, err
+}
+
+// addBlock appends a block to the open pack, and to the last of the extents if it continues that.
+func (p *packer) addBlock(ctx context.Context, extents []archive.Extent, block []byte) []archive.Extent {
+	if p.open == nil {
+		p.open = p.series.NewPack(p.name(), p.buffer())
+	}
+	var last *archive.Extent
+	if len(extents) > 0 {
+		last = &extents[len(extents)-1]
+	}
+	if e, isNew := p.open.Append(last, block); isNew {
+		extents = append(extents, e)
+	} else {
+		*last = e
+	}
+	if p.open.Pack().Size >= uint64(p.size) {
+		p.closePack(ctx)
+	}
+	return extents
+}
+
+// buffer returns memory for a pack. The first one grows with its content, because most backups are small.
+func (p *packer) buffer() (b []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := len(p.free); n > 0 {
+		b, p.free = p.free[n-1], p.free[:n-1]
+	} else if len(p.packs) > 0 {
+		b = make([]byte, 0, p.size+p.size/8)
+	}
+	return b
+}
+
+// closePack starts the upload of the open pack. An upload that fails ends ctx.
+func (p *packer) closePack(ctx context.Context) {
+	w := p.open
+	p.open, p.packs[w.Pack().Object] = nil, w.Pack()
+	p.uploads.Go(func() error {
+		err := p.series.WritePack(ctx, w)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.free = append(p.free, w.Buffer())
+		return err
+	})
+}
+
+// finish waits until the store has all packs, and completes the extents of an index with their sizes. It takes the
+// segments that have no extent out of the index.
+func (p *packer) finish(ctx context.Context, x *archive.Index) error {
+	if p.open != nil && ctx.Err() == nil {
+		p.closePack(ctx)
+	}
+	ended := context.Cause(ctx)
+	if err := cmp.Or(p.uploads.Wait(), ended); err != nil {
+		return err
+	}
+	for e := range x.Extents() {
+		if pack, ok := p.packs[e.Pack.Object]; ok {
+			e.Pack = pack
+		}
+	}
+	for i := range x.Partitions {
+		part := &x.Partitions[i]
+		part.Segments = slices.DeleteFunc(part.Segments, func(s archive.Segment) bool { return len(s.Extents) == 0 })
+	}
+	return nil
+}
