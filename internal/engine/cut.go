@@ -28,9 +28,9 @@ type shardCutter interface {
 // onEach runs f on every event loop, numbered as in Drivers, and then done.
 func (c Cutter) onEach(f func(loop int, s shardCutter), done func()) {
 	finish := countdown(1+len(c.e.data), done)
-	c.e.metaLoop.Post(func() { f(0, c.e.meta.Cutter()); finish() })
+	c.e.metaLoop.Post(func() { f(0, &c.e.meta.Cutter); finish() })
 	for i, d := range c.e.data {
-		c.e.dataLoops[i].Post(func() { f(1+i, d.Cutter()); finish() })
+		c.e.dataLoops[i].Post(func() { f(1+i, d.Cutter); finish() })
 	}
 }
 
@@ -64,7 +64,7 @@ func (c Cutter) Mark(heads []replica.Head, done func()) {
 
 // MarkedMetadata implements backup.Replicas.
 func (c Cutter) MarkedMetadata(done func(view *metadata.View, pending bool)) {
-	c.e.metaLoop.Post(func() { done(c.e.meta.Cutter().Marked()) })
+	c.e.metaLoop.Post(func() { done(c.e.meta.Cutter.Marked()) })
 }
 
 // Marked implements backup.Replicas.
@@ -84,7 +84,7 @@ func (c Cutter) forGroups(groups []uint64, f func(int, *data.Cutter), done func(
 	c.onEach(func(loop int, _ shardCutter) {
 		for i, group := range groups {
 			if shard := c.e.shardOf(group); loop == 1+shard {
-				f(i, c.e.data[shard].Cutter())
+				f(i, c.e.data[shard].Cutter)
 			}
 		}
 	}, done)

@@ -20,14 +20,9 @@ type ConsumerOffset struct {
 	Offset uint64
 }
 
-// Export returns the state at the last applied operation. With pin, it stays readable; see segment.Store.Pin.
+// Export returns the state at the last applied operation. With pin, it stays readable; see segment.NewExport.
 func (m *Machine) Export(pin bool) *Export {
-	x := &Export{First: m.log.first()}
-	if pin {
-		x.Export = m.log.store.Pin()
-	} else {
-		x.Export = m.log.store.Export()
-	}
+	x := &Export{Export: segment.NewExport(m.log.store, pin), First: m.log.first()}
 	for _, s := range m.consumers.sorted {
 		x.Offsets = append(x.Offsets, ConsumerOffset{s.kind, s.key, s.offset})
 	}

@@ -21,12 +21,7 @@ type cutMark struct {
 	head  replica.Head
 	g     *dataGroup
 	state *partition.Export
-	// pinned is the machine that has made state. An installation may replace the group's machine.
-	pinned *partition.Machine
 }
-
-// Cutter returns the part of the shard that serves backups.
-func (d *Shard) Cutter() *Cutter { return d.cutter }
 
 // Hold makes all groups propose nothing until Release, and returns the heads of those that this node leads.
 func (c *Cutter) Hold() (heads []replica.Head) {
@@ -82,14 +77,14 @@ func (c *Cutter) Mark(heads []replica.Head) {
 }
 
 func (c *Cutter) unpin(m *cutMark) {
-	if m.pinned == nil {
+	if m.state == nil {
 		return
 	}
-	m.pinned.Store().Unpin()
+	m.state.Unpin()
 	switch {
 	case m.g.gone:
 		m.g.removeFiles(c.env)
-	case m.pinned.Store().Obsolete() > 0:
+	case m.g.machine.Store().Obsolete() > 0:
 		c.groups.activate(m.g)
 	}
 }
@@ -97,7 +92,7 @@ func (c *Cutter) unpin(m *cutMark) {
 // keepMarked must be called before the group's state changes.
 func (g *dataGroup) keepMarked() {
 	if m := g.mark; m != nil && m.state == nil && m.head.Is(&g.head) && g.exportable() {
-		m.state, m.pinned = g.machine.Export(true), g.machine
+		m.state = g.machine.Export(true)
 	}
 }
 

@@ -246,7 +246,7 @@ func (d *Shard) propose(g *dataGroup) {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.cutter.holds(g) && !d.throttle.blocks(g) {
+	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}

@@ -44,7 +44,7 @@ type Shard struct {
 	cleaner   *cleaner
 
 	rebalancing rebalancing
-	cutter      *Cutter
+	Cutter      *Cutter
 
 	// Writing batches to disk.
 	bodies   *bodyStore
@@ -76,7 +76,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	replicated := cfg.Replicas > 1
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
-	d.cutter = &Cutter{env: e}
+	d.Cutter = &Cutter{env: e}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}

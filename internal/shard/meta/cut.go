@@ -15,9 +15,6 @@ type Cutter struct {
 	view    *metadata.View // the state at mark, once it has been kept
 }
 
-// Cutter returns the part of the shard that serves backups.
-func (m *Shard) Cutter() *Cutter { return &m.cutter }
-
 // Hold makes the group propose nothing until Release, and returns its head if this node leads it.
 func (c *Cutter) Hold() []replica.Head {
 	c.holding = true

@@ -20,7 +20,7 @@ func (m *Shard) startGroup(log *replica.Replay, from vsr.Recovered) error {
 		ID: vsr.MetadataGroup, Members: m.cfg.Members(), Log: m.log, Storage: storage{m.writer, m}, Sync: true,
 		Wake: func() {}, // every Turn serves the only group
 	}, stateMachine{m})
-	m.transfer, m.cutter = m.group.Transfer(), Cutter{m: m}
+	m.transfer, m.Cutter = m.group.Transfer(), Cutter{m: m}
 	m.group.Start(log, from)
 	m.unsound.Store(!m.group.Verdict().Sound())
 	return nil

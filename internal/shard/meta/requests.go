@@ -154,7 +154,7 @@ func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, boo
 
 // propose moves queued requests into the pipeline while it has capacity.
 func (m *Shard) propose() {
-	for len(m.queue.calls) > 0 && (m.group.Core().Capacity() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() && !m.cutter.holding {
+	for len(m.queue.calls) > 0 && (m.group.Core().Capacity() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() && !m.Cutter.holding {
 		call := m.queue.pop()
 		if !m.group.Verdict().Sound() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))

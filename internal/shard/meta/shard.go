@@ -88,7 +88,7 @@ type Shard struct {
 	queue   requestQueue
 	refused refusedRequests
 	ckpt    checkpointState
-	cutter  Cutter
+	Cutter  Cutter
 
 	super            superblockWriter
 	promises         promiseKeeper
@@ -141,7 +141,7 @@ func (m *Shard) apply(p *vsr.Prepare) metadata.Output {
 	if m.cfg.Observe != nil {
 		m.cfg.Observe(p)
 	}
-	m.cutter.keepMarked()
+	m.Cutter.keepMarked()
 	m.ckpt.note(p)
 	out := m.feed.Apply(p.Identity, metadata.Input{
 		Op: uint64(p.Op), Timestamp: p.Timestamp, Operation: schema.Operation(p.Operation), Client: p.Client,

@@ -13,19 +13,21 @@ import (
 // Export is a snapshot of a store from which any goroutine may read the batches, for a backup.
 type Export struct {
 	Manifest
-	cfg   *Config
-	spans []span // one for each of Segments
-	pin   *pin   // nil unless the files are pinned
+	st     *Store
+	cfg    *Config
+	spans  []span      // one for each of Segments
+	pinned atomic.Bool // No file of the store is removed or reused.
 }
 
-// pin keeps the files of dropped segments, and of a deleted group, from being removed or reused.
-type pin struct {
-	broken atomic.Bool // Unpin or Close has been called, so the files may change.
-}
-
-// Export returns a snapshot, without any I/O. Its reads fail with ErrStale once their segment has been dropped.
-func (st *Store) Export() *Export {
-	x := &Export{Manifest: st.Manifest(), cfg: &st.cfg, spans: make([]span, len(st.segments))}
+// NewExport returns a snapshot of a store, without any I/O. Its reads fail with ErrStale once their segment has been
+// dropped, unless it is pinned: the store then removes no file until Unpin or Close. A store has one pin at most.
+func NewExport(st *Store, pin bool) *Export {
+	x := &Export{Manifest: st.Manifest(), st: st, cfg: &st.cfg, spans: make([]span, len(st.segments))}
+	if pin && !st.closed {
+		st.pin.Unpin()
+		st.pin = x
+		x.pinned.Store(true)
+	}
 	written := st.WrittenBelow()
 	for i, s := range st.segments {
 		var unwritten []tailBatch
@@ -37,22 +39,10 @@ func (st *Store) Export() *Export {
 	return x
 }
 
-// Pin is Export, except that the snapshot stays readable until Unpin or Close. The store removes no file meanwhile.
-func (st *Store) Pin() *Export {
-	x := st.Export()
-	if st.pin == nil {
-		st.pin = new(pin)
-		st.pin.broken.Store(st.closed)
-	}
-	x.pin = st.pin
-	return x
-}
-
-// Unpin ends all calls of Pin. Removals may then be due.
-func (st *Store) Unpin() {
-	if st.pin != nil {
-		st.pin.broken.Store(true)
-		st.pin = nil
+// Unpin ends the pin, if there is one, on the store's goroutine. Removals may then be due.
+func (x *Export) Unpin() {
+	if x != nil && x.pinned.Swap(false) {
+		x.st.pin = nil
 	}
 }
 
@@ -80,7 +70,7 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 		if err == nil {
 			b, err = w.decrypt(b)
 		}
-		if x.stale(s.seg) { // The file may have been reused for another segment.
+		if s.seg.gone.Load() && !x.pinned.Load() { // The file may have been reused for another segment.
 			return ErrStale
 		}
 		if err == nil {
@@ -91,13 +81,6 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 		}
 	}
 	return s.readUnwritten(w, until, visit)
-}
-
-func (x *Export) stale(s *segment) bool {
-	if x.pin != nil {
-		return x.pin.broken.Load()
-	}
-	return s.gone.Load()
 }
 
 // readUnwritten continues a walk with the batches that are only in memory.

@@ -94,7 +94,7 @@ func (st *Store) inFlight() bool { return st.job != nil || st.removing != nil ||
 
 func (st *Store) end() {
 	st.closed = true
-	st.Unpin()
+	st.pin.Unpin()
 	for _, s := range st.withFiles() {
 		s.gone.Store(true)
 		s.release()

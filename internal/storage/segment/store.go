@@ -41,7 +41,7 @@ type Store struct {
 	durableOp uint64     // op of the last durable checkpoint
 	removing  *RemoveJob // the removal in flight; nil if none
 	reuse     reuse
-	pin       *pin // see Pin
+	pin       *Export // nil unless an export has pinned the files
 
 	failure error // the first failed sync; no job starts after it
 	closed  bool
