@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 
+	"galgo/internal/backup"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
@@ -79,6 +80,10 @@ func (r *rpc) Reset(uint8) {}
 func (n *node) handleCall(from, subject uint8, request []byte, respond func([]byte)) {
 	if subject == peer.SubjectProbe && !n.isReleased() {
 		respond(n.monitor.HandleProbe(from))
+		return
+	}
+	if subject == backup.Subject {
+		n.holder.HandleCall(request, respond)
 		return
 	}
 	n.router.HandleCall(from, subject, request, respond)

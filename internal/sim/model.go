@@ -153,6 +153,7 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 	default:
 		g.chosen = append(g.chosen, fingerprintOf(p))
 		m.learn(g, p)
+		m.w.backups.learn(n, p)
 	}
 }
 

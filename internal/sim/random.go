@@ -43,6 +43,7 @@ const (
 	partServices part = 1 << 42
 	partShared   part = 1 << 45
 	partFailover part = 1 << 47
+	partBackups  part = 1 << 49
 )
 
 // Streams of a node.

@@ -10,6 +10,7 @@ type Options struct {
 	Replicas int      // 0: chosen by the seed
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
+	Backups  bool     // the nodes make backups to a store with faults
 	Trace    io.Writer
 }
 
@@ -69,6 +70,9 @@ func play(o Options, traced bool) (*world, error) {
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
+	if o.Backups {
+		w.backups = newBackups(w)
+	}
 	defer w.release()
 	w.clientSet, w.atlas = newClientSet(w), newSegmentAtlas(w)
 	w.guard(func() {
@@ -109,6 +113,7 @@ func (w *world) endFaults() { w.guard(w.nemesis.end) }
 // converge ends the load, waits for the cluster to converge, and runs the final checks.
 func (w *world) converge() {
 	w.loadEnded = true
+	w.guard(w.backups.stop)
 	w.logf("the load ends")
 	until := w.now + convergeTimeout
 	for w.step() && w.now < until {

@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/auth"
 	"galgo/internal/backend"
+	"galgo/internal/backup"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/connectivity"
@@ -26,6 +27,7 @@ type services struct {
 	backend     *checkedBackend
 	router      *router.Router // Nil on a single node, as is the monitor.
 	monitor     *connectivity.Monitor
+	holder      *backup.Holder // Nil unless the run makes backups.
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*membership]
 }
@@ -54,6 +56,7 @@ func (n *node) startServices(members *groups.Members) {
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
 	n.coordinator.Start()
+	w.backups.start(n)
 }
 
 // handOverInterval is how often a node looks for revoked partitions, as in package node.

@@ -43,6 +43,7 @@ type world struct {
 	model        *model
 	checks       *checks
 	transfers    *transferCheck
+	backups      *backups // nil unless the run makes backups
 	history      history
 
 	cover       Coverage
