@@ -30,8 +30,6 @@ type Config struct {
 	DataMaintenance DataMaintenance
 	MessageBus      MessageBus
 	Limits          Limits
-	Store           Store
-	Backup          Backup
 	Cluster         Cluster
 }
 
