@@ -1,0 +1,37 @@
+package backup
+
+import (
+	"bytes"
+	"testing"
+
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+func TestAMajorityMustConfirmTheViewOfAHead(t *testing.T) {
+	heads := latestHeads([]holdResponse{{heads: []replica.Head{{Group: 1, View: 4}}}, {heads: []replica.Head{{Group: 1, View: 5}}}})
+	const silent = 0
+	for _, c := range []struct {
+		views [3]vsr.View
+		want  bool
+	}{{[3]vsr.View{5, 5, 5}, true}, {[3]vsr.View{4, 5, 6}, true}, {[3]vsr.View{5, 5, silent}, true}, {[3]vsr.View{5, 6, 6}, false}, {[3]vsr.View{5, 6, silent}, false}, {[3]vsr.View{5, silent, silent}, false}} {
+		releases := make([]holdResponse, len(c.views))
+		for i, view := range c.views {
+			if view != silent {
+				releases[i].views = []replica.GroupView{{Group: 1, View: view}}
+			}
+		}
+		if got := confirmedGroups(heads, releases)[1]; got != c.want {
+			t.Errorf("views %v confirm view 5: %t, want %t", c.views, got, c.want)
+		}
+	}
+}
+
+func FuzzDecodeHoldResponse(f *testing.F) {
+	f.Add(holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := decodeHoldResponse(b); err == nil && !bytes.Equal(r.encode(), b) {
+			t.Fatalf("%x encodes as %x", b, r.encode())
+		}
+	})
+}
