@@ -61,6 +61,13 @@ func newRegistry(settings Registry) (*registry, error) {
 	return &registry{client: client, timeout: settings.Timeout, cached: map[int]*lookup{}, running: map[int]*lookup{}}, nil
 }
 
+type beforeWaitKey struct{}
+
+// WithBeforeWait returns a context with which decoding calls f before it waits for the registry.
+func WithBeforeWait(ctx context.Context, f func()) context.Context {
+	return context.WithValue(ctx, beforeWaitKey{}, f)
+}
+
 func (r *registry) schema(ctx context.Context, topic string, id int) (schema, error) {
 	l, err := r.find(topic, id)
 	if err != nil {
@@ -70,6 +77,12 @@ func (r *registry) schema(ctx context.Context, topic string, id int) (schema, er
 	case <-l.done:
 		return l.schema, l.err
 	default:
+	}
+	if r.timeout > 0 && time.Since(l.begun) >= r.timeout {
+		return nil, errPending
+	}
+	if beforeWait, ok := ctx.Value(beforeWaitKey{}).(func()); ok {
+		beforeWait()
 	}
 	var expired <-chan time.Time
 	if r.timeout > 0 {

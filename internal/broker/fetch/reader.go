@@ -62,6 +62,8 @@ type Reader struct {
 	longest int // the size of a message that did not fit into the last round
 	charge  int64
 	waited  bool
+
+	turn *searchTurn // of the latest round of a search
 }
 
 // cursor is the state of a Reader in one partition.

@@ -73,7 +73,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)
 	defer cancel()
 	code := galgo.CodeTransientNotAccepted
-	run := func() {
+	run := func(visit Visit) {
 		o, ok := round{Reader: r, ctx: ctx, count: count}, false
 		o.capacity, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
 		if ok {
@@ -82,9 +82,12 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 		}
 	}
 	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // A reader that has caught up reads only new messages, and is not paced.
-		r.all.paced(ctx, run)
+		r.all.paced(ctx, func(turn *searchTurn) {
+			r.turn = turn
+			run(func(partition uint32, m *galgo.Message) bool { return visit(partition, m) && !turn.ended })
+		})
 	} else {
-		run()
+		run(visit)
 	}
 	return code
 }

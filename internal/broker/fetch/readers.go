@@ -56,7 +56,7 @@ func (rs *Readers) release(charge int64) {
 }
 
 // paced runs a round of a search when the search's turn comes, unless ctx ends first.
-func (rs *Readers) paced(ctx context.Context, round func()) {
+func (rs *Readers) paced(ctx context.Context, round func(*searchTurn)) {
 	if !rs.turn.TryAcquire(1) {
 		done := rs.cfg.Limits.Wait("http_search")
 		err := rs.turn.Acquire(ctx, 1)
@@ -65,11 +65,31 @@ func (rs *Readers) paced(ctx context.Context, round func()) {
 			return
 		}
 	}
-	defer rs.turn.Release(1)
 	if !clock.Sleep(ctx, rs.cfg.Clock, rs.rested.Sub(rs.cfg.Clock.Now())) {
+		rs.turn.Release(1)
 		return
 	}
-	begun := rs.cfg.Clock.Now()
-	round()
-	rs.rested = rs.cfg.Clock.Now().Add(min(searchRest*rs.cfg.Clock.Now().Sub(begun), searchRestMax))
+	turn := &searchTurn{all: rs, begun: rs.cfg.Clock.Now()}
+	defer turn.end()
+	round(turn)
 }
+
+// searchTurn is the turn of one round of a search.
+type searchTurn struct {
+	all   *Readers
+	begun time.Time
+	ended bool
+}
+
+func (t *searchTurn) end() {
+	if t == nil || t.ended {
+		return
+	}
+	now := t.all.cfg.Clock.Now()
+	t.ended, t.all.rested = true, now.Add(min(searchRest*now.Sub(t.begun), searchRestMax))
+	t.all.turn.Release(1)
+}
+
+// EndTurn lets other searches run. A Visit calls it before it waits for something that takes no CPU, and its round then
+// ends with that message. Outside a search it does nothing.
+func (r *Reader) EndTurn() { r.turn.end() }

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/payload"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -102,7 +103,8 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.Wake()
 		return f.send(r, f.out.Buf)
 	}
-	visit := func(partition uint32, m *galgo.Message) bool { return f.visit(r.Context(), partition, m) }
+	decoding := payload.WithBeforeWait(r.Context(), f.reader.EndTurn)
+	visit := func(partition uint32, m *galgo.Message) bool { return f.visit(decoding, partition, m) }
 	behind := f.reader.Remaining() > 0
 	if err := tryReading(r, func() galgo.Code { return f.reader.Read(r.Context(), math.MaxInt32, visit) }); err != nil {
 		return cmp.Or(r.Reauthenticate(), err)

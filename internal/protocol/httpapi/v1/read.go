@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/payload"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -168,7 +169,8 @@ func (p *messagePage) await(r *request, wait time.Duration) error {
 }
 
 func (p *messagePage) fill(r *request) error {
-	visit := func(partition uint32, m *galgo.Message) bool { return p.visit(r.Context(), partition, m) }
+	decoding := payload.WithBeforeWait(r.Context(), p.reader.EndTurn)
+	visit := func(partition uint32, m *galgo.Message) bool { return p.visit(decoding, partition, m) }
 	for begun := time.Now(); ; {
 		err := tryReading(r.Request, func() galgo.Code {
 			if p.filter != nil {
