@@ -28,10 +28,14 @@ type shardCutter interface {
 // onEach runs f on every event loop, numbered as in Drivers, and then done.
 func (c Cutter) onEach(f func(loop int, s shardCutter), done func()) {
 	finish := countdown(1+len(c.e.data), done)
-	c.e.metaLoop.Post(func() { f(0, &c.e.meta.Cutter); finish() })
-	for i, d := range c.e.data {
-		c.e.dataLoops[i].Post(func() { f(1+i, d.Cutter); finish() })
-	}
+	c.e.onEachLoop(func(loop int) {
+		if loop == 0 {
+			f(loop, &c.e.meta.Cutter)
+		} else {
+			f(loop, c.e.data[loop-1].Cutter)
+		}
+		finish()
+	}, func() {})
 }
 
 // Hold implements backup.Replicas.
