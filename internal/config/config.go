@@ -30,6 +30,8 @@ type Config struct {
 	DataMaintenance DataMaintenance
 	MessageBus      MessageBus
 	Limits          Limits
+	Store           Store
+	Backup          Backup
 	Cluster         Cluster
 }
 

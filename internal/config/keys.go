@@ -45,7 +45,7 @@ const nodesKey = "cluster.nodes"
 
 // keys is the table, in the order of the sample file. As TOML needs it, keys without a section
 // come first, and the keys of a section are together.
-var keys = slices.Concat(generalKeys, transportKeys, httpKeys, kafkaKeys, schemaKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, clusterKeys, inactiveKeys)
+var keys = slices.Concat(generalKeys, transportKeys, httpKeys, kafkaKeys, schemaKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, storeKeys, clusterKeys, inactiveKeys)
 
 // byName finds a row; built once, never changed.
 var byName = func() map[string]*key {

@@ -173,6 +173,7 @@ func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) 
 func (l *loader) finish() {
 	l.checkAliases()
 	l.resolvePaths()
+	l.resolveStoreURL()
 	l.checkGiven()
 	l.fitHeartbeatTimeout()
 	for _, p := range l.cfg.problems() {

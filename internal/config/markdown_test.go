@@ -124,6 +124,7 @@ var sectionTitles = map[string]string{
 	"wal":                   "Write-ahead log, metadata and partitions",
 	"personal_access_token": "Access tokens",
 	"consumer_group":        "Consumer groups and retention",
+	"store":                 "Backups",
 	"cluster":               "Cluster",
 }
 

@@ -34,6 +34,7 @@ func (c *Config) problems() []*Problem {
 	v.certificates(c)
 	v.http(&c.HTTP)
 	v.schemas(&c.Schemas)
+	v.store(c)
 	v.cluster(&c.Cluster)
 	if c.Cluster.Enabled {
 		v.nodes(c)
