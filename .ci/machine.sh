@@ -3,7 +3,8 @@
 
 tools="${XDG_CACHE_HOME:-$HOME/.cache}/galgo"
 kubernetes="$tools/kubernetes-1.34"
-export PATH="$kubernetes/bin:$PATH:$tools/promtool/usr/bin"
+s3_servers="$tools/seaweedfs-4"
+export PATH="$kubernetes/bin:$PATH:$tools/promtool/usr/bin:$s3_servers/bin"
 
 has() { type "$@" >/dev/null 2>&1; }
 is_root() { [ "$(id -u)" = 0 ]; }
@@ -36,6 +37,11 @@ install_tools() {
 		micromamba create -y -q -p "$kubernetes" -c conda-forge kubernetes-helm=4 kubernetes-client=1.34 kubernetes-server=1.34 etcd
 		touch "$kubernetes/complete"
 	fi
+	if has micromamba && [ ! -e "$s3_servers/complete" ]; then
+		rm -rf "$s3_servers"
+		micromamba create -y -q -p "$s3_servers" -c conda-forge seaweedfs=4 rclone
+		touch "$s3_servers/complete"
+	fi
 }
 
 can_cut_links() { has ip && unshare --net true; }
@@ -59,6 +65,7 @@ require_features() {
 	require TEST_CGROUP "limit the memory of a server" can_limit_memory
 	require TEST_PACKAGES "install the packages in containers" can_run_containers
 	require TEST_KUBERNETES "check the Helm chart" has helm kubectl kube-apiserver etcd
+	require TEST_S3 "start S3 servers" has weed rclone
 	require TEST_PROMTOOL "run the alert rules" has promtool
 	require TEST_PAGES "run the lines of the docs" has openssl curl jq
 }

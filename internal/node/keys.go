@@ -26,7 +26,7 @@ func Keys(c config.Encryption) (*cipher.Ring, error) {
 	if c.KeyFile != "" {
 		var err error
 		if text, err = readKeyFile(c.KeyFile); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", ErrKeyFile, err)
 		}
 	}
 	ring, err := cipher.ParseRing(text + "\n" + c.OlderKeys)
@@ -44,23 +44,23 @@ func Keys(c config.Encryption) (*cipher.Ring, error) {
 func readKeyFile(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrKeyFile, err)
+		return "", err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", ErrKeyFile, err)
+		return "", err
 	}
 	if mode := info.Mode().Perm(); mode&0o027 != 0 {
-		return "", fmt.Errorf("%w: %s is open to all users, or its group may change it (%v); chmod 600 %s, or 440 for a group; "+
-			"in Kubernetes set defaultMode: 0440 on the volume and fsGroup on the pod", ErrKeyFile, name, mode, name)
+		return "", fmt.Errorf("%s is open to all users, or its group may change it (%v); chmod 600 %s, or 440 for a group; "+
+			"in Kubernetes set defaultMode: 0440 on the volume and fsGroup on the pod", name, mode, name)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, keyFileMax+1))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("%w: %w", ErrKeyFile, err)
+		return "", err
 	case len(b) > keyFileMax:
-		return "", fmt.Errorf("%w: %s has more than %d bytes", ErrKeyFile, name, keyFileMax)
+		return "", fmt.Errorf("%s has more than %d bytes", name, keyFileMax)
 	}
 	return string(b), nil
 }

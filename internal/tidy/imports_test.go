@@ -148,8 +148,11 @@ var table = map[string]row{
 		why: "it is the interface to files, below all storage"},
 	"internal/storage/objstore": {internal: own("clock"),
 		why: "it is the interface to object stores, and its retries run unchanged in the simulator"},
-	"internal/storage/cipher": {why: "it encrypts bytes, and opens no file"},
-	"internal/storage/layout": {why: "it names files and directories"},
+	"internal/storage/objstore/s3store": {internal: own("storage/objstore"), external: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1"},
+		why: "it hides the library of S3, which also reads credentials with ini"},
+	"internal/storage/objstore/storetest": {internal: own("freeport storage/objstore/..."), why: "it starts S3 servers for tests"},
+	"internal/storage/cipher":             {why: "it encrypts bytes, and opens no file"},
+	"internal/storage/layout":             {why: "it names files and directories"},
 
 	// Observation.
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
@@ -266,6 +269,9 @@ func checkOwn(dir string, test bool, target string, r row, owner string) string 
 		}
 		return ""
 	}
+	if target == "internal/storage/objstore/s3store" && dir != "internal/node" && dir != "internal/storage/objstore/storetest" {
+		return fmt.Sprintf("%s must not import %s: only the node links the library of S3; take an objstore.Store", dir, target)
+	}
 	listedInRow := slices.ContainsFunc(r.internal, func(pattern string) bool { return matches(pattern, target) })
 	if listedInRow || dir != owner && within(target, []string{owner}) {
 		return ""
@@ -306,6 +312,7 @@ func TestImportRulesRefuse(t *testing.T) {
 		{"internal/vsr", "pgregory.net/rapid", true, true},
 		{"internal/vsr", "pgregory.net/rapid", false, false},
 		{"internal/vsr", "fmt", false, true},
+		{"internal/sim", module + "/internal/storage/objstore/s3store", false, false},
 	} {
 		r, owner, ok := rowOf(tt.dir)
 		if !ok {

@@ -1,0 +1,49 @@
+package node
+
+import (
+	"fmt"
+	"os"
+
+	"galgo/internal/config"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
+	"galgo/internal/storage/objstore/dirstore"
+	"galgo/internal/storage/objstore/s3store"
+)
+
+// OpenStore returns the store at a URL, with the endpoint and the credentials of c. It makes no request, and the store
+// does not retry; see objstore.Retrying. No error quotes the URL, which may hold credentials.
+func OpenStore(c config.Store, url string) (objstore.Store, error) {
+	u, err := config.ParseStoreURL(url)
+	if err != nil {
+		return nil, fmt.Errorf("the URL of the store: %w", err)
+	}
+	if u.Dir != "" {
+		return dirstore.New(u.Dir), nil
+	}
+	store, err := s3store.New(s3store.Options{
+		Bucket: u.Bucket, Prefix: u.Prefix, Endpoint: c.Endpoint, Region: c.Region, CAFile: c.CAFile,
+		AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, CredentialsFile: c.CredentialsFile,
+		InstanceCredentials: c.InstanceCredentials, Getenv: os.Getenv,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return store, nil
+}
+
+// StoreKeys reads the keys of backups; nil if store.key_file is not set. No error shows a key.
+func StoreKeys(c config.Store) (*cipher.Ring, error) {
+	if c.KeyFile == "" {
+		return nil, nil
+	}
+	text, err := readKeyFile(c.KeyFile)
+	if err != nil {
+		return nil, fmt.Errorf("store.key_file: %w", err)
+	}
+	ring, err := cipher.ParseRing(text)
+	if err != nil {
+		return nil, fmt.Errorf("store.key_file: %s: %w", c.KeyFile, err)
+	}
+	return ring, nil
+}
