@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -143,4 +144,15 @@ func (l *loader) resolveStoreURL() {
 		return
 	}
 	l.cfg.Store.URL = resolved
+}
+
+// LoadStore is Load for commands that need only the store. It does not validate the other settings, which may be
+// complete only on a node, with its flags.
+func LoadStore(in LoadInput) (Store, error) {
+	l := applyLayers(in)
+	malformed := slices.Clone(l.problems)
+	l.problems = nil
+	l.finish()
+	own := slices.DeleteFunc(l.problems, func(p *Problem) bool { return section(p.Key) != "store" })
+	return l.cfg.Store, join(append(malformed, own...))
 }

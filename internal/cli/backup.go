@@ -1,0 +1,131 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/config"
+	"galgo/internal/node"
+	"galgo/internal/storage/objstore"
+)
+
+func backupCommand() *command {
+	return &command{
+		use: "backup", short: "Work with the backups in an object store",
+		subs: []*command{backupListCommand(), backupShowCommand(), backupVerifyCommand(), backupCopyCommand()},
+	}
+}
+
+// storedBackups is an open store, and the backups that it had then.
+type storedBackups struct {
+	store      objstore.Store
+	settings   config.Store
+	all        []archive.Manifest // oldest first
+	unreadable []error
+}
+
+func (f *storeFlags) backups(ctx context.Context, e *env, args []string) (*storedBackups, error) {
+	store, settings, err := f.open(e, args)
+	if err != nil {
+		return nil, err
+	}
+	b := &storedBackups{store: withRetries(store), settings: settings}
+	if err = reach(ctx, store); err != nil {
+		return nil, err
+	}
+	if b.all, b.unreadable, err = archive.List(ctx, b.store); err != nil {
+		return nil, fmt.Errorf("%v: %w", store, err)
+	}
+	return b, nil
+}
+
+// reach makes one request without retries, so that a wrong address is reported at once.
+func reach(ctx context.Context, store objstore.Store) error {
+	if _, err := store.List(ctx, ""); err != nil {
+		return withHint(fmt.Errorf("%v: %w", store, err), "galgo store check tells what is wrong with a store.")
+	}
+	return nil
+}
+
+func (b *storedBackups) series(ctx context.Context, m *archive.Manifest) (*archive.Series, error) {
+	keys, err := node.StoreKeys(b.settings)
+	if err != nil && m.Encrypted {
+		return nil, err
+	}
+	return archive.Open(ctx, b.store, m.ID.Series, keys)
+}
+
+// unreadableError returns an error if a manifest could not be read.
+func (b *storedBackups) unreadableError() error {
+	if len(b.unreadable) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%v has %s; the first: %w", b.store, count(uint64(len(b.unreadable)), "unreadable manifest"), b.unreadable[0])
+}
+
+// backupChoice is the flags that select backups.
+type backupChoice struct {
+	id  string
+	all bool
+}
+
+func (c *backupChoice) register(fs *flagSet, several bool) {
+	fs.StringVar(&c.id, "backup", "", "id or number of the backup (default: the newest)")
+	if several {
+		fs.BoolVar(&c.all, "all", false, "every backup in the store")
+	}
+}
+
+// of returns at least one backup. An unreadable manifest may be that of the newest, so only an id gets past one.
+func (c *backupChoice) of(b *storedBackups) ([]archive.Manifest, error) {
+	switch {
+	case c.id != "" && c.all:
+		return nil, usagef("give either --backup or --all")
+	case c.id != "":
+		return b.find(c.id)
+	case len(b.unreadable) > 0:
+		return nil, withHint(b.unreadableError(), "Choose a backup with --backup; galgo backup list shows the readable ones.")
+	case len(b.all) == 0:
+		return nil, fmt.Errorf("%v has no backups; give the URL that is the cluster's store.url", b.store)
+	case c.all:
+		return b.all, nil
+	}
+	return b.all[len(b.all)-1:], nil
+}
+
+func (b *storedBackups) find(text string) ([]archive.Manifest, error) {
+	id, err := archive.ParseID(text)
+	if err != nil {
+		return nil, usagef("--backup: %v", err)
+	}
+	found := slices.DeleteFunc(slices.Clone(b.all), func(m archive.Manifest) bool {
+		return m.ID.Number != id.Number || id.Series != 0 && m.ID.Series != id.Series
+	})
+	switch {
+	case len(found) > 1:
+		return nil, usagef("--backup: several series have a backup %d; give its id, such as %v or %v", id.Number, found[0].ID, found[1].ID)
+	case len(found) == 0 && len(b.unreadable) > 0:
+		return nil, fmt.Errorf("backup %s is missing or unreadable: %w", text, b.unreadableError())
+	case len(found) == 0:
+		return nil, fmt.Errorf("%v has no backup %s; galgo backup list shows those that it has", b.store, text)
+	}
+	return found, nil
+}
+
+// byteProgress returns a function that reports progress on stderr.
+func byteProgress(e *env, verb string, id archive.ID) archive.Progress {
+	var mu sync.Mutex
+	done, printedAt := uint64(0), time.Now()
+	return func(n, total uint64) {
+		mu.Lock()
+		defer mu.Unlock()
+		if done += n; done < total && time.Since(printedAt) >= progressEvery {
+			printedAt = time.Now()
+			e.say("%s %v: %s of %s (%d %%)", verb, id, sizeOf(done), sizeOf(total), 100*done/total)
+		}
+	}
+}

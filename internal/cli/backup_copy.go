@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+)
+
+type copiedBackup struct {
+	Backup archive.ID `json:"backup"`
+	Bytes  uint64     `json:"copied_bytes"`
+}
+
+func backupCopyCommand() *command {
+	var f storeFlags
+	var choice backupChoice
+	var targetSet []string
+	return &command{
+		use: "copy [URL] TARGET", short: "Copy a backup to another store", args: between(1, 2),
+		long: `Copy a backup to the store at the URL TARGET. It copies only what is missing there, and verifies what
+it reads. An interrupted copy is no backup; run the command again to continue it. An encrypted
+backup stays encrypted with the same key. Nothing in TARGET ever expires.` + storeSettingsHelp,
+		example: "  galgo backup copy file:///mnt/usb/galgo\n  galgo backup copy /mnt/backups s3://offsite/galgo --all --target-set store.region=eu-west-1",
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			choice.register(fs, true)
+			fs.StringArrayVar(&targetSet, "target-set", nil, "key=value: like --set, but only for TARGET")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			last := len(args) - 1
+			target, targetSettings, err := f.open(e, args[last:], targetSet...)
+			if err != nil {
+				return err
+			}
+			b, err := f.backups(ctx, e, args[:last])
+			if err != nil {
+				return err
+			}
+			switch {
+			case targetSettings.KeyFile != b.settings.KeyFile:
+				return usagef("--target-set store.key_file: a copy keeps the key of its backup")
+			case target.String() == b.store.String() && targetSettings == b.settings:
+				return usagef("%v is both the source and the target", target)
+			}
+			chosen, err := choice.of(b)
+			if err == nil {
+				err = reach(ctx, target)
+			}
+			if err != nil {
+				return err
+			}
+			var copies []copiedBackup
+			t := table{{"Backup", inBytes("Copied")}}
+			for _, m := range chosen {
+				c := copiedBackup{Backup: m.ID}
+				series, err := b.series(ctx, &m)
+				if err == nil {
+					c.Bytes, err = series.Copy(ctx, clock.System{}, &m, withRetries(target), byteProgress(e, "Copying", m.ID))
+				}
+				if err != nil {
+					return fmt.Errorf("copy backup %v from %v to %v: %w", m.ID, b.store, target, err)
+				}
+				copies = append(copies, c)
+				t.add(c.Backup, sizeCell(c.Bytes))
+			}
+			return e.print(copies, t)
+		},
+	}
+}

@@ -1,0 +1,119 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
+)
+
+func backupListCommand() *command {
+	var f storeFlags
+	return &command{
+		use: "list [URL]", short: "List the backups in a store, oldest first", args: between(0, 1), flags: f.register,
+		long: `List the complete backups in a store, oldest first. It needs no key. "Uploaded" is what a backup
+added to the earlier ones. The exit status is 1 if a manifest is unreadable.` + storeSettingsHelp,
+		example: "  galgo backup list\n  galgo backup list file:///mnt/backups --output json",
+		run: func(ctx context.Context, e *env, args []string) error {
+			b, err := f.backups(ctx, e, args)
+			if err != nil {
+				return err
+			}
+			t := table{{"Backup", "Time", "Cluster", "Topics", "Messages", inBytes("Size"), inBytes("Uploaded"), "Encrypted"}}
+			for _, m := range b.all {
+				t.add(m.ID, dateCell(uint64(m.Time.UnixMicro())), m.Cluster, m.Topics, numberCell(m.Messages), sizeCell(m.Bytes), sizeCell(m.Uploaded), m.Encrypted)
+			}
+			if err := e.print(append([]archive.Manifest{}, b.all...), t); err != nil {
+				return err
+			}
+			if len(b.all)+len(b.unreadable) == 0 {
+				e.say("%v has no backups.", b.store)
+			}
+			return b.unreadableError()
+		},
+	}
+}
+
+type backupContents struct {
+	Backup archive.Manifest `json:"backup"`
+	Users  uint32           `json:"users"`
+	Topics []backedUpTopic  `json:"topics"`
+}
+
+type backedUpTopic struct {
+	Stream     string `json:"stream"`
+	Topic      string `json:"topic"`
+	Partitions uint32 `json:"partitions"`
+	Groups     uint32 `json:"groups"`
+	Offsets    uint64 `json:"offsets"` // Compaction leaves fewer messages than offsets.
+	Bytes      uint64 `json:"bytes"`
+}
+
+func backupShowCommand() *command {
+	var f storeFlags
+	var choice backupChoice
+	return &command{
+		use: "show [URL]", short: "Show the topics in a backup", args: between(0, 1),
+		long: `Show the topics in a backup. "Offsets" counts those from the first to the last message of each
+partition; a compacted topic has fewer messages.` + storeSettingsHelp,
+		example: "  galgo backup show\n  galgo backup show s3://backups/galgo --backup 17",
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			choice.register(fs, false)
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			b, err := f.backups(ctx, e, args)
+			if err != nil {
+				return err
+			}
+			chosen, err := choice.of(b)
+			if err != nil {
+				return err
+			}
+			m := &chosen[0]
+			contents, err := b.contents(ctx, m)
+			if err != nil {
+				return fmt.Errorf("backup %v: %w", m.ID, err)
+			}
+			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, dateOf(uint64(m.Time.UnixMicro())), m.Release,
+				count(uint64(contents.Users), "user"), count(uint64(m.Streams), "stream"), count(m.Messages, "message"), sizeOf(m.Bytes))
+			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size")}}
+			for _, x := range contents.Topics {
+				t.add(x.Stream, x.Topic, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes))
+			}
+			return e.print(contents, t)
+		},
+	}
+}
+
+func (b *storedBackups) contents(ctx context.Context, m *archive.Manifest) (*backupContents, error) {
+	series, err := b.series(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	index, err := series.ReadIndex(ctx, m.IndexObject())
+	if err != nil {
+		return nil, err
+	}
+	machine, err := metadata.Decode(index.State, index.Clients)
+	if err != nil {
+		return nil, err
+	}
+	view := machine.View()
+	contents := &backupContents{Backup: *m, Users: view.Counts().Users, Topics: []backedUpTopic{}}
+	for s := range view.Streams() {
+		for t := range view.Topics(s) {
+			topic := backedUpTopic{Stream: s.Name, Topic: t.Name, Partitions: t.Partitions, Groups: t.ConsumerGroups}
+			for p := range view.Partitions(t) {
+				// A restore applies a purge that only the metadata had.
+				if stored, ok := index.Partition(p.Group); ok && stored.Generation >= p.PurgeGeneration {
+					topic.Offsets += stored.Next - stored.First
+					topic.Bytes += stored.Bytes()
+				}
+			}
+			contents.Topics = append(contents.Topics, topic)
+		}
+	}
+	return contents, nil
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+)
+
+type backupVerdict struct {
+	Backup   archive.ID `json:"backup"`
+	Sound    bool       `json:"sound"`
+	Problems []string   `json:"problems"`
+}
+
+func backupVerifyCommand() *command {
+	var f storeFlags
+	var choice backupChoice
+	read := false
+	return &command{
+		use: "verify [URL]", short: "Verify a backup", args: between(0, 1),
+		long: `Verify that the index of a backup is sound, and that the store has all its objects with the right
+sizes. With --read it also reads and checks every message. The exit status is 1 if an object is
+missing or corrupt. Nothing is changed.` + storeSettingsHelp,
+		example: "  galgo backup verify --all\n  galgo backup verify file:///mnt/backups --read",
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			choice.register(fs, true)
+			fs.BoolVar(&read, "read", false, "read and check every message")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			b, err := f.backups(ctx, e, args)
+			if err != nil {
+				return err
+			}
+			chosen, err := choice.of(b)
+			if err != nil {
+				return err
+			}
+			var verdicts []backupVerdict
+			for _, m := range chosen {
+				problems, err := b.verify(ctx, &m, read, byteProgress(e, "Reading", m.ID))
+				if err != nil {
+					return fmt.Errorf("verify backup %v: %w", m.ID, err)
+				}
+				v := backupVerdict{m.ID, len(problems) == 0, []string{}}
+				for _, p := range problems {
+					v.Problems = append(v.Problems, p.Error())
+				}
+				verdicts = append(verdicts, v)
+			}
+			return printVerdicts(e, verdicts, read)
+		},
+	}
+}
+
+func (b *storedBackups) verify(ctx context.Context, m *archive.Manifest, read bool, progress archive.Progress) (problems []error, _ error) {
+	series, err := b.series(ctx, m)
+	switch {
+	case archive.IsPermanent(err) && !errors.Is(err, archive.ErrKey):
+		return []error{err}, nil
+	case err != nil:
+		return nil, err
+	}
+	return series.Verify(ctx, clock.System{}, m, read, progress)
+}
+
+func printVerdicts(e *env, verdicts []backupVerdict, read bool) error {
+	t := table{{"Backup", "Verdict"}}
+	var bad []backupVerdict
+	for _, v := range verdicts {
+		if v.Sound {
+			t.add(v.Backup, map[bool]string{true: "sound", false: "complete"}[read])
+		} else {
+			bad = append(bad, v)
+		}
+		for _, p := range v.Problems {
+			t.add(v.Backup, p)
+		}
+	}
+	if err := e.print(verdicts, t); err != nil {
+		return err
+	}
+	if len(bad) > 0 {
+		return fmt.Errorf("%s cannot be restored in full; the first is %v: %s", count(uint64(len(bad)), "backup"), bad[0].Backup, bad[0].Problems[0])
+	}
+	if !read {
+		e.say("All objects are there. With --read their contents are checked too.")
+	}
+	return nil
+}
