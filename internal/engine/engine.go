@@ -60,6 +60,7 @@ type Engine struct {
 	files  *segment.FileCache
 
 	transferControl
+	imports
 
 	replicas    Replicas
 	members     backend.Members

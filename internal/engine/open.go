@@ -142,11 +142,8 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	e := &Engine{replica: o.Replica, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
-	e.replicas.engine = e
-	e.members.Attach(e.View, e.poll, func(group uint64) bool {
-		stats, _ := e.Stats(group)
-		return stats.Primary.Known && stats.Primary.Replica == e.replica
-	})
+	e.replicas.engine, e.imports.engine = e, e
+	e.members.Attach(e.View, e.poll, e.Leads)
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,8 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return "the bounds of segments"
 	case !reflect.DeepEqual(c.cleaned, o.cleaned):
 		return "the progress of compaction"
+	case c.imports != o.imports:
+		return "the progress of the restore"
 	case !slices.Equal(c.consumers, o.consumers):
 		return "stored offsets"
 	case !slices.Equal(c.ownerEpochs, o.ownerEpochs):

@@ -29,13 +29,14 @@ type Checkpoint struct {
 	deleted     uint64        // number of messages from Low on that OpDeleteRecords has deleted
 	retired     *retiredState // nil before OpRaise
 	cleaned     cleanerState
+	imports     importPhase
 }
 
 // Format of a checkpoint. The limits in config.go bound the counts.
 //
 //	off  size  field
 //	  0     4  magic         "GPCK"
-//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction
+//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -63,10 +64,11 @@ type Checkpoint struct {
 //	           from version 3: for each consumer, when its offset was stored, µs, u64;
 //	             then two tables of retired producers, the sessionless ones second, shared sessions first:
 //	             count u32, and each as a producer with its time of retirement, µs, u64
-//	           version 4: for each segment, edition u64, removed messages u64; the replacement, or
+//	           from version 4: for each segment, edition u64, removed messages u64; the replacement, or
 //	             zeros, as a segment with these two; the last offset of its inputs u64;
 //	             cleaned below u64, tombstones below u64, time of the last pass u64, marks u64,
 //	             and each as { below u64, time u64 }
+//	           version 5: u64, 1 during the import and 2 after it
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic     = 0x4b435047 // "GPCK"
@@ -74,6 +76,7 @@ const (
 	checkpointDeleted   = 2
 	checkpointRaised    = 3
 	checkpointCompacted = 4
+	checkpointImported  = 5
 	checkpointHeader    = 88
 	checkpointTrailer   = 8
 	segmentStateSize    = 48
@@ -94,6 +97,7 @@ func (m *Machine) State() *Checkpoint {
 		deleted:     m.log.first() - m.log.store.Low(),
 		retired:     m.producers.retired.export(),
 		cleaned:     m.cleaned.export(),
+		imports:     m.imports,
 	}
 }
 
@@ -111,6 +115,8 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize()
 	case checkpointCompacted:
 		n += c.raisedSize() + c.compactedSize()
+	case checkpointImported:
+		n += c.raisedSize() + c.compactedSize() + 8
 	}
 	return n
 }
@@ -149,6 +155,8 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendRaised(b)
 	case checkpointCompacted:
 		b = c.appendCompacted(c.appendRaised(b))
+	case checkpointImported:
+		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -210,6 +218,11 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	case checkpointCompacted:
 		d.raised(c)
 		d.compacted(c)
+		d.bad = d.bad || !c.compacted()
+	case checkpointImported:
+		d.raised(c)
+		d.compacted(c)
+		c.imports = d.importPhase()
 	}
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
@@ -229,8 +242,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCompacted {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCompacted)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointImported {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointImported)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -359,6 +372,9 @@ func (c *Checkpoint) Validate() error {
 	if err := c.validateCompacted(); err != nil {
 		return err
 	}
+	if err := c.validateImported(); err != nil {
+		return err
+	}
 	return c.validateTables()
 }
 
@@ -411,6 +427,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.imports != notImported:
+		return checkpointImported
 	case c.retired != nil && c.compacted():
 		return checkpointCompacted
 	case c.retired != nil:

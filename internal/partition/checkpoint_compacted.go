@@ -53,7 +53,7 @@ func (d *decoder) compacted(c *Checkpoint) {
 	c.Replacement.Edition, c.Replacement.Removed, c.ReplacedLast = d.uint64(), d.uint64(), d.uint64()
 	c.cleaned = cleanerState{below: d.uint64(), tombstonesBelow: d.uint64(), time: d.uint64()}
 	marks := d.uint64()
-	d.bad = d.bad || marks > marksMax || !c.compacted()
+	d.bad = d.bad || marks > marksMax
 	for i := uint64(0); i < marks && !d.bad; i++ {
 		c.cleaned.marks = append(c.cleaned.marks, tombstoneMark{below: d.uint64(), time: d.uint64()})
 	}

@@ -24,6 +24,7 @@ type Frontier struct {
 	stores     []uint64            // consumer offsets that are in the replicated log but not applied, in log order
 	open       openSegment         // the segment that takes the next batch
 	raised     bool                // OpRaise is applied or in the replicated log
+	imports    importPhase
 
 	sequences map[galgo.ClientID]Sequence // the newest batch in inFlight of each sequenced producer
 }
@@ -33,14 +34,17 @@ func (m *Machine) Frontier() *Frontier { return &m.frontier }
 
 // openSegment is the active segment, including the batches in flight. Its size is 0 if there is
 // none.
-type openSegment struct{ base, size uint64 }
+type openSegment struct {
+	base, size uint64
+	gaps       bool // it has imported blocks
+}
 
 // add counts a batch. The batch that fills a segment seals it.
-func (s *openSegment) add(base, size, segmentSize uint64) {
+func (s *openSegment) add(b batch.Batch, segmentSize uint64) {
 	if s.size == 0 {
-		s.base = base
+		*s = openSegment{base: b.BaseOffset()}
 	}
-	s.size += size
+	s.size, s.gaps = s.size+b.Length(), s.gaps || b.Messages() < b.MessageCount()
 	if s.size >= segmentSize {
 		s.size = 0
 	}
@@ -91,7 +95,7 @@ func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 // advance moves the frontier past a stamped batch.
 func (f *Frontier) advance(b batch.Batch) {
 	f.next, f.time = b.BaseOffset()+uint64(b.MessageCount()), b.BaseTimestamp()
-	f.open.add(b.BaseOffset(), b.Length(), f.segmentSize)
+	f.open.add(b, f.segmentSize)
 }
 
 // NoteInFlight records that an idempotent write was appended to the replicated log.
@@ -109,7 +113,7 @@ func (f *Frontier) NoteStore(offset uint64) { f.stores = append(f.stores, offset
 // after it start at offset 0.
 func (f *Frontier) NotePurge(generation uint64) {
 	if generation > f.generation {
-		f.generation, f.next, f.open = generation, 0, openSegment{}
+		f.generation, f.next, f.open, f.imports = generation, 0, openSegment{}, f.imports.purged()
 	}
 }
 
@@ -158,6 +162,8 @@ func (f *Frontier) Inherit(e Entry) {
 		}
 	case OpRaise:
 		f.NoteRaise()
+	case OpImport, OpImported:
+		f.inheritImport(&e)
 	}
 }
 
@@ -165,10 +171,10 @@ func (f *Frontier) Inherit(e Entry) {
 // before Frontier.Inherit.
 func (m *Machine) ResetFrontier() {
 	f, store := &m.frontier, m.log.store
-	f.next, f.time, f.generation = store.Next(), store.Time(), store.Generation()
+	f.next, f.time, f.generation, f.imports = store.Next(), store.Time(), store.Generation(), m.imports
 	f.stores, f.open, f.raised, f.sequences = f.stores[:0], openSegment{}, m.raised(), nil
 	if s, ok := m.log.active(); ok {
-		f.open = openSegment{s.Base, s.Size}
+		f.open = openSegment{s.Base, s.Size, s.Removed > 0}
 	}
 	clear(f.inFlight)
 	if f.inFlight == nil {

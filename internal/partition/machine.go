@@ -19,6 +19,7 @@ type Machine struct {
 	ownerEpochs ownerEpochs
 	producers   producers
 	cleaned     cleanerState
+	imports     importPhase
 
 	// These fields are local to the replica.
 	frontier Frontier
@@ -38,13 +39,13 @@ type Entry struct {
 	Client     galgo.ClientID
 	Request    uint64         // the client's request number
 	Idempotent bool           // the number is unique, so retries are deduplicated
-	Offset     uint64         // base offset of a batch, or the edition of OpRewritten; otherwise 0
+	Offset     uint64         // base offset of a batch, the edition of OpRewritten, or what an import continues; otherwise 0
 	Body       []byte         // the machine keeps it, so it must never change
 	BodySum    [16]byte       // see segment.Batch.Sum
 	Direct     segment.Extent // see segment.Batch.Direct
 }
 
-// Batch returns the batch of an OpSend or an OpRewritten in the form that the store takes.
+// Batch returns the body of an OpSend, an OpRewritten or an OpImport in the form that the store takes.
 func (e Entry) Batch() segment.Batch {
 	return segment.Batch{Op: e.Op, Body: e.Body, Sum: e.BodySum, Direct: e.Direct}
 }
@@ -111,6 +112,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRewritten(e)
 	case OpCleaned:
 		return m.applyCleaned(e)
+	case OpImport, OpImported:
+		return applyImport(m, e)
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.group, e.Op, e.Operation))
 }
@@ -129,6 +132,8 @@ func (m *Machine) applySend(e *Entry) Result {
 func (m *Machine) checkSend(e *Entry) {
 	b, next, last := batch.Batch(e.Body), m.NextOffset(), m.log.store.Time()
 	switch {
+	case m.imports == importing:
+		panic(fmt.Sprintf("partition: group %d: op %d: a batch is sent in the middle of an import; this is a bug in galgo", m.group, e.Op))
 	case len(b) < batch.HeaderSize:
 		panic(fmt.Sprintf("partition: group %d: op %d: a body of %d bytes is not a batch", m.group, e.Op, len(b)))
 	case b.Length() != uint64(len(b)) || b.MessageCount() == 0:
@@ -196,7 +201,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
 	m.producers.clear()
-	m.cleaned = cleanerState{}
+	m.cleaned, m.imports = cleanerState{}, m.imports.purged()
 	return Result{}
 }
 

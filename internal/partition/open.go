@@ -40,6 +40,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	if c == nil {
 		c = &Checkpoint{Group: cfg.Group, Incarnation: cfg.Incarnation}
 	}
+	cfg.Importing = c.imports == importing
 	store, err := segment.New(cfg.Config, c.Manifest)
 	if err != nil {
 		return nil, err
@@ -54,6 +55,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 		ownerEpochs: ownerEpochs{sorted: slices.Clone(c.ownerEpochs)},
 		producers:   newProducers(cfg.Producers, cfg.ProducerRing),
 		cleaned:     c.cleaned.export(),
+		imports:     c.imports,
 		frontier:    Frontier{group: cfg.Group, partition: cfg.Partition, segmentSize: store.Config().SegmentSize},
 	}
 	m.log.deletedBelow = c.Low + c.deleted

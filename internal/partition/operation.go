@@ -26,6 +26,8 @@ const (
 	OpRewritten      uint8 = 169 // body: the next record of a replacement, whose edition is the offset of the prepare
 	OpCleaned        uint8 = 170 // body: Cleaned
 	OpForgetSessions uint8 = 171 // body: ForgetSessions
+	OpImport         uint8 = 172 // body: stored batches, back to back; see import.go
+	OpImported       uint8 = 173 // body: ImportEnd
 )
 
 // Lengths in bytes of the encoded operations.

@@ -15,6 +15,7 @@ type Stats struct {
 	arrived                   atomic.Uint64
 	applied                   atomic.Uint64 // op
 	generation, offsets, held atomic.Uint64
+	imported                  atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
 	usage                     *segment.Usage // nil in a zero Stats
 
@@ -72,6 +73,7 @@ type Snapshot struct {
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
+	Imported      bool   // a restore has filled the partition, and has finished; the offsets and sizes are at least as new
 	Primary       Primary
 
 	CleanedBelow uint64 // each key has one message at most below this offset
@@ -90,13 +92,13 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 // Snapshot copies all values.
 func (s *Stats) Snapshot() Snapshot {
 	revalidating, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
-	catchingUp := s.CatchingUp.Load()
+	catchingUp, finished := s.CatchingUp.Load(), s.imported.Load()
 	arrived := s.arrived.Load() // read early too, so that a fetch which waits for more bytes has seen these
 	first, end := s.first.Load(), s.end.Load()
 	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
-		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp,
+		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, Imported: finished,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
 	primary := s.primary.Load()
@@ -120,6 +122,9 @@ func (m *Machine) publish() {
 	if s.cleanedAt.Load() != m.cleaned.time {
 		s.cleanedBelow.Store(m.cleaned.below)
 		s.cleanedAt.Store(m.cleaned.time)
+	}
+	if m.imports == imported {
+		s.imported.Store(true)
 	}
 	s.applied.Store(m.op) // last, so that a reader that sees this op also sees its effects
 }

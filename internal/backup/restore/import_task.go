@@ -1,6 +1,14 @@
 package restore
 
-import "galgo/internal/backup/archive"
+import (
+	"cmp"
+	"iter"
+	"slices"
+
+	"galgo"
+	"galgo/internal/backup/archive"
+	"galgo/internal/partition"
+)
 
 // Source is a partition in a backup.
 type Source struct {
@@ -33,4 +41,76 @@ func (t *Task) Committed() *archive.Partition {
 		return t.From.Partition
 	}
 	return nil
+}
+
+// start returns the source with which the partition begins.
+func (t *Task) start() *Source { return cmp.Or(t.Earlier, t.From) }
+
+// taskExtent is an extent that a task reads.
+type taskExtent struct {
+	*archive.Extent
+	source  *Source
+	segment *archive.Segment
+}
+
+// extents yields the extents that the task may need from an offset on. Only their batches show where exactly it ends.
+func (t *Task) extents(from uint64) iter.Seq[taskExtent] {
+	return func(yield func(taskExtent) bool) {
+		from := max(from, t.start().Partition.First)
+		for _, source := range [...]*Source{t.Earlier, t.From} {
+			if source == nil || source.Partition.Generation != t.start().Partition.Generation {
+				continue
+			}
+			for i := range source.Partition.Segments {
+				s := &source.Partition.Segments[i]
+				for j := range s.Extents {
+					e := taskExtent{&s.Extents[j], source, s}
+					if e.Next <= from {
+						continue
+					}
+					if e.First > from || !yield(e) || t.isLate(source, e.Last.Time) {
+						return
+					}
+					from = e.Next
+				}
+			}
+		}
+	}
+}
+
+// isLate reports whether a batch of a source is newer than the point in time. Earlier is never cut, even if a clock has
+// stamped it later than that: the offsets of its consumers would be ahead of the messages.
+func (t *Task) isLate(source *Source, time uint64) bool {
+	return source != t.Earlier && t.Until > 0 && time > t.Until
+}
+
+// bytes returns about how many bytes of batches the task imports.
+func (t *Task) bytes() (n uint64) {
+	for e := range t.extents(0) {
+		n += e.Bytes
+	}
+	return n
+}
+
+// last returns the request that ends the import of a partition whose batches end at after, which is 0 if it has none.
+func (t *Task) last(after uint64) partition.ImportRequest {
+	first := t.start().Partition.First
+	end := &partition.ImportEnd{First: first, Next: max(after, first)}
+	if p := t.Committed(); p != nil {
+		end.Time = p.Time
+		for _, o := range p.Offsets {
+			if o.Offset < end.Next || o.Kind == galgo.ConsumerExternal {
+				end.Offsets = append(end.Offsets, partition.StoreOffset{Kind: o.Kind, Key: o.Key, Offset: o.Offset})
+			}
+		}
+		slices.SortFunc(end.Offsets, func(a, b partition.StoreOffset) int {
+			return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
+		})
+	}
+	req := partition.ImportRequest{Group: t.Group, After: after, End: end}
+	for e := range t.extents(max(after, 1) - 1) {
+		req.Seal = e.segment.Sealed && e.segment.Extents[len(e.segment.Extents)-1].Next == after
+		break
+	}
+	return req
 }

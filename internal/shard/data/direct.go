@@ -85,6 +85,8 @@ type pendingRecord struct {
 	op    vsr.Op
 	write *segment.DirectWriteJob
 	waits bool // the write or the sync of its batch is outstanding
+	// barrier means that the record waits until all direct writes are synced, whatever the durability of the topic.
+	barrier bool
 }
 
 func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
@@ -96,6 +98,12 @@ func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
 }
 
 func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
+	if prepare.Operation == partition.OpImported && !sync {
+		// The metadata is about to record that the restore is complete, so a power loss must not take it back.
+		p.pending = append(p.pending, &pendingRecord{logRecord: logRecord{replica.PrepareRecord(prepare), true, done}, barrier: true})
+		p.advance()
+		return
+	}
 	place := p.beginDirectWrite(prepare)
 	if place == nil {
 		p.Append(replica.PrepareRecord(prepare), sync, done)
@@ -105,7 +113,7 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		p.queue = p.dw.leastUsedQueue()
 		p.dw.writers = append(p.dw.writers, p)
 	}
-	j := &pendingRecord{logRecord{replica.PrepareRecord(prepare), sync, done}, prepare.Op, place, true}
+	j := &pendingRecord{logRecord{replica.PrepareRecord(prepare), sync, done}, prepare.Op, place, true, false}
 	p.pending, p.highest = append(p.pending, j), max(p.highest, prepare.Op)
 	p.writing++
 	p.dw.noteWrite(p.g)
@@ -134,7 +142,7 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 // batch goes through the WAL.
 func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
-	if prepare.Operation != partition.OpSend || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
+	if !appendsBody(prepare.Operation) || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
 		return nil
 	}
 	if !g.replica.Verdict().Sound() { // a wrong state may give a wrong position in the segment
@@ -145,9 +153,9 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 		switch {
 		case h.Op >= prepare.Op:
 			found = found || h.Identity == prepare.Identity
-		case h.Operation == partition.OpSend:
+		case appendsBody(h.Operation):
 			ahead += uint64(h.Size)
-		case h.Operation == partition.OpPurge, h.Operation == partition.OpSeal:
+		case h.Operation == partition.OpPurge, h.Operation == partition.OpSeal, h.Operation == partition.OpImported:
 			ended = true // the batch belongs in a segment that does not exist yet
 		}
 	})
@@ -155,6 +163,11 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 		return nil
 	}
 	return g.machine.Store().BeginDirectWrite(prepare.Body, ahead)
+}
+
+// appendsBody reports whether the body of an operation goes to the end of the active segment.
+func appendsBody(operation uint8) bool {
+	return operation == partition.OpSend || operation == partition.OpImport
 }
 
 // written handles the result of a direct write. After a failure the batch goes through the WAL,
@@ -181,7 +194,7 @@ func (p *directWriter) written(j *pendingRecord, err error) {
 // advance passes the records that are ready to the WAL, and starts a sync if one is due.
 func (p *directWriter) advance() {
 	n := 0
-	for ; n < len(p.pending) && !p.pending[n].waits; n++ {
+	for ; n < len(p.pending) && !p.pending[n].waits && (!p.pending[n].barrier || p.idle()); n++ {
 		j := p.pending[n]
 		p.dw.writer.Append(j.rec, j.sync, j.done)
 		j.logRecord = logRecord{} // otherwise the batch would stay in memory until its sync
@@ -207,7 +220,8 @@ func (p *directWriter) tick() {
 
 // maybeSync starts a background sync of the batches written so far, if one is due.
 func (p *directWriter) maybeSync() {
-	if p.syncing || len(p.unsynced) == 0 || !p.g.sync && p.ticks < directSyncTicks && !p.dw.backlog.pressing() {
+	awaited := p.g.sync || len(p.pending) > 0 && p.pending[0].barrier
+	if p.syncing || len(p.unsynced) == 0 || !awaited && p.ticks < directSyncTicks && !p.dw.backlog.pressing() {
 		return
 	}
 	jobs := p.unsyncedJobs()

@@ -50,7 +50,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 			if req.Idempotent && g.respondIfDuplicate(req, done) {
 				return vsr.Request{}, false
 			}
-			if req.Idempotent && !d.surplus.admits(g, req.Client, ts) {
+			if g.machine.Frontier().Importing() || req.Idempotent && !d.surplus.admits(g, req.Client, ts) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}

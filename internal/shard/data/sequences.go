@@ -20,7 +20,7 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 			switch {
 			case verdict == partition.Duplicate:
 				g.respondIfDuplicate(req, done)
-			case !d.surplus.admits(g, req.Client, ts):
+			case g.machine.Frontier().Importing(), !d.surplus.admits(g, req.Client, ts):
 				refuse(galgo.CodeTransientNotAccepted)
 			case req.Gate != nil && !req.Gate.Admit():
 				refuse(galgo.CodeTransientNotAccepted)

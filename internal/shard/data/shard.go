@@ -178,6 +178,9 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	case partition.OpPurge, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.ckpt.noteDropped(g)
+	case partition.OpImported:
+		g.sweeping = true // its offsets may be of consumer groups that were deleted
+		d.ckpt.noteDropped(g)
 	case partition.OpTruncate, partition.OpRewrite, partition.OpRewritten:
 		d.ckpt.noteDropped(g)
 	}

@@ -55,6 +55,8 @@ type Config struct {
 	DirectWrites []Extent
 	// AllowMissing makes Recover accept a segment file that is missing or too short. Store.Missing lists such files.
 	AllowMissing bool
+	// Importing tells Recover that the checkpoint is in the middle of an import, whose direct writes have batches of any size.
+	Importing bool
 }
 
 // withDefaults fills in the defaults and validates the result.

@@ -113,12 +113,10 @@ func readStored(cfg *Config, f disk.File, p Extent) ([]byte, error) {
 	}
 }
 
-// verifyStored decrypts a batch in place, and verifies it.
+// verifyStored decrypts the batches of an extent in place, and verifies them.
 func verifyStored(cfg *Config, b []byte, p Extent, check func([]byte) error) (err error) {
 	if s := cfg.encryptor(p.Generation); s != nil {
-		if err = checkEncrypted(b); err == nil {
-			err = s.decrypt(b)
-		}
+		err = s.decryptAll(b)
 	}
 	if err == nil {
 		err = check(b)

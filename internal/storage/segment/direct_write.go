@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/batch"
 	"galgo/internal/storage/disk"
 )
 
@@ -12,7 +13,7 @@ import (
 // recovery.mayBeUnlogged.
 const DirectWriteFloor = 64 << 10
 
-// Extent is the range of a segment that holds a batch.
+// Extent is the range of a segment that holds a batch, or the batches of an import.
 type Extent struct {
 	Generation, Base uint64 // of the segment
 	Pos, Size        uint64 // bytes
@@ -60,8 +61,8 @@ type DirectWriteJob struct {
 	file *openFile
 }
 
-// BeginDirectWrite returns the job that writes the batch of an OpSend, or nil if the batch must go
-// through the write-ahead log. ahead is the size of the batches that precede it in the WAL and are
+// BeginDirectWrite returns the job that writes the batches of an operation, or nil if they must go
+// through the write-ahead log. ahead is the size of the batches that precede them in the WAL and are
 // not yet applied. No purge or seal may be among those operations.
 func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	s := st.segments.active()
@@ -74,6 +75,9 @@ func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	}
 	if s.truncateDue {
 		return nil
+	}
+	if several := batch.Batch(body).Length() < uint64(len(body)); several && pos+uint64(len(body)) > st.cfg.SegmentSize {
+		return nil // the last of them may belong in the next segment
 	}
 	if pos < s.directEnd {
 		return nil
@@ -95,7 +99,7 @@ func (j *DirectWriteJob) Run(writeBack bool) error {
 		disk.Reserve(f.File, int64(j.Pos+j.Size))
 	}
 	if s := j.cfg.encryptor(j.Generation); s != nil {
-		err = s.write(f, [][]byte{j.body}, int64(j.Pos))
+		err = s.write(f, splitBatches(j.body), int64(j.Pos))
 	} else {
 		err = f.WriteAt(j.body, int64(j.Pos))
 	}

@@ -128,6 +128,27 @@ func (s *encryptor) decrypt(b []byte) error {
 	return batch.Batch(b).ValidateStoredLayout()
 }
 
+// decryptAll verifies and decrypts consecutive records in place. Like decrypt, it needs spare capacity.
+func (s *encryptor) decryptAll(records []byte) error {
+	for len(records) > 0 {
+		b, rest, err := batch.Split(records)
+		if err == nil {
+			err = checkEncrypted(b)
+		}
+		if err != nil {
+			return err
+		}
+		space := rest[:cipher.TagSize]
+		saved := [cipher.TagSize]byte(space)
+		if err := s.decrypt(records[:len(b)]); err != nil {
+			return err
+		}
+		copy(space, saved[:])
+		records = rest
+	}
+	return nil
+}
+
 // write encrypts batches and writes them to f, starting at pos. Each write has at most WriteMax
 // bytes, unless a single batch is larger. The buffer is not reused across calls, because one buffer
 // per partition would take too much memory.

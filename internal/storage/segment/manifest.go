@@ -31,7 +31,7 @@ type Info struct {
 	Sealed     bool   // the segment takes no more batches
 
 	// Edition is the op that began the rewrite which has produced the segment, or 0 if it holds the batches as they were
-	// sent. Removed counts the offsets from Base to Last that no longer have a message.
+	// sent or imported. Removed counts the offsets from Base to Last that no longer have a message.
 	Edition, Removed uint64
 }
 
@@ -92,7 +92,7 @@ func (m *Manifest) Validate() error {
 }
 
 func (s Info) consistent() bool {
-	return s.Last >= s.Base && s.Entries > 0 && s.Indexed < s.Size && s.Size <= rewrittenMax && s.Removed <= s.Last+1-s.Base && (s.Removed == 0 || s.Edition > 0)
+	return s.Last >= s.Base && s.Entries > 0 && s.Indexed < s.Size && s.Size <= rewrittenMax && s.Removed <= s.Last+1-s.Base
 }
 
 // rewrittenMax is far above the size that any rewrite reaches. It keeps sums of sizes from overflowing.

@@ -204,7 +204,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
-	return f.Edition == 0 && (reused || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
+	return f.Edition == 0 && (reused || r.st.cfg.Importing || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
 }
 
 func (r *recovery) corruption(kind error, file string, pos uint64, reason string) error {

@@ -16,6 +16,8 @@ type tailBatch struct {
 	direct bool     // a direct write has already stored it
 	sum    [16]byte // see Batch.Sum
 	op     uint64
+	// imported is the size of the operation that has imported the batch among others, or 0. The batch then has no sum.
+	imported int
 }
 
 func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }
@@ -50,8 +52,8 @@ func (t *tail) hiddenUnwritten() []tailBatch {
 	return t.unwritten()[:max(t.hidden, t.written)-t.written]
 }
 
-// hideThrough stops serving the batches up to an offset, because a swap has replaced the newest of them. They cannot be
-// dropped, since those of older segments may still have to be written. time is the timestamp of the last one.
+// hideThrough stops serving the batches up to an offset, because a swap has replaced the newest of them, or because
+// they are imported. They cannot be dropped, since some may still have to be written. time is the timestamp of the last one.
 func (t *tail) hideThrough(last, time uint64) {
 	t.hidden, t.before = max(t.hidden, t.first+uint64(findOffset(t.live(), last+1))), max(t.before, time)
 	t.evict(t.bytes)

@@ -20,6 +20,9 @@ var ErrTailCorrupt = errors.New("segment: a batch is corrupt in memory, and will
 // changed reports whether a batch no longer matches the hash in its prepare. One hash over all
 // bytes is faster than the checksums of its messages.
 func (r *tailBatch) changed() bool {
+	if r.imported > 0 {
+		return batch.Batch(r.body).ValidateStored() != nil
+	}
 	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
 }
 
@@ -73,15 +76,19 @@ func (st *Store) CheckTail() (dropped int, ops []uint64) {
 	if dropped > 0 {
 		st.Evict(0)
 	}
-	return dropped, ops
+	return dropped, slices.Compact(ops)
 }
 
-// Refresh replaces a corrupt batch in memory with the copy that the caller has read from the write-ahead log.
+// Refresh replaces the batches of an op in memory with the copy that the caller has read from the write-ahead log.
 func (st *Store) Refresh(b Batch) {
 	for _, t := range [...]*tail{&st.tail, &st.rewriter.tail} {
 		live := t.live()
-		if i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op }); i >= 0 {
-			live[i].body, live[i].sum = b.Body, b.Sum
+		i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op })
+		for body := range batch.All(b.Body) { // The first batches of an import may have left the tail.
+			if i >= 0 && i < len(live) && live[i].base == body.BaseOffset() {
+				live[i].body, live[i].sum = body, b.Sum
+				i++
+			}
 		}
 	}
 }

@@ -1,0 +1,129 @@
+package partition
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"math"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/storage/segment"
+)
+
+// importedMax bounds imported offsets and timestamps, so that those of later batches cannot overflow.
+const importedMax = 1 << 62
+
+// ImportRequest asks the primary of a partition for the next operation of a restore.
+type ImportRequest struct {
+	Group uint64
+	After uint64 // the end offset that the partition must have; 0 for its first request
+	Seal  bool   // the segment that is active before the request takes no more batches
+
+	// Either Batches or End is set. Batches are valid, stamped and consecutive, and the partition keeps them.
+	Batches []byte
+	End     *ImportEnd
+}
+
+// Operation returns the operation of the request, and its body.
+func (r *ImportRequest) Operation() (operation uint8, body []byte) {
+	if r.End != nil {
+		return OpImported, r.End.Append(nil)
+	}
+	return OpImport, r.Batches
+}
+
+// ImportEnd is the body of OpImported.
+//
+//	off  size  field
+//	  0     8  first  the messages below this offset are deleted
+//	  8     8  next   the end of the partition, which may have no batch
+//	 16     8  time   later batches get a higher timestamp, µs
+//	 24        stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
+type ImportEnd struct {
+	First, Next, Time uint64
+	Offsets           []StoreOffset // only Kind, Key and Offset count
+}
+
+const (
+	importEndSize      = 24
+	importedOffsetSize = 13
+)
+
+// Append encodes the operation as the body of a log entry, and appends it to b.
+func (e *ImportEnd) Append(b []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, e.First), e.Next), e.Time)
+	for _, o := range e.Offsets {
+		b = le.AppendUint64(le.AppendUint32(append(b, byte(o.Kind)), o.Key), o.Offset)
+	}
+	return b
+}
+
+// DecodeImportEnd reads the body of OpImported.
+func DecodeImportEnd(b []byte) (*ImportEnd, error) {
+	if n := len(b) - importEndSize; n < 0 || n%importedOffsetSize != 0 || n > ConsumersMax*importedOffsetSize {
+		return nil, fmt.Errorf("partition: the end of an import has %d bytes, want %d, and %d for each of at most %d offsets", len(b), importEndSize, importedOffsetSize, ConsumersMax)
+	}
+	le := binary.LittleEndian
+	e := &ImportEnd{First: le.Uint64(b), Next: le.Uint64(b[8:]), Time: le.Uint64(b[16:])}
+	if e.First > e.Next || e.Next > importedMax || e.Time > importedMax {
+		return nil, fmt.Errorf("partition: the end of an import has the offsets %d to %d and the time %d, which are out of range", e.First, e.Next, e.Time)
+	}
+	var previous storedOffset
+	for b = b[importEndSize:]; len(b) > 0; b = b[importedOffsetSize:] {
+		o := storedOffset{kind: galgo.ConsumerKind(b[0]), key: le.Uint32(b[1:]), offset: le.Uint64(b[5:])}
+		if checkKind(o.kind) != nil || compareConsumer(previous, o) >= 0 || o.offset >= e.Next && o.kind != galgo.ConsumerExternal {
+			return nil, fmt.Errorf("partition: the imported offset %d of consumer %d of kind %d is out of order, or not below the end at %d", o.offset, o.key, o.kind, e.Next)
+		}
+		e.Offsets, previous = append(e.Offsets, StoreOffset{Kind: o.kind, Key: o.key, Offset: o.offset}), o
+	}
+	return e, nil
+}
+
+// Import is a decoded OpImport or OpImported.
+type Import struct {
+	importSpan
+	body []byte     // of OpImport
+	end  *ImportEnd // of OpImported
+}
+
+// importSpan says where an import starts, and the times that it covers.
+type importSpan struct{ base, firstTime, lastTime uint64 }
+
+// Time returns the lowest timestamp that the prepare may have, in µs. Later prepares, and so later batches, are then
+// newer than the imported ones, whatever the clock says.
+func (op *Import) Time() uint64 { return op.lastTime }
+
+func (op *Import) batches() iter.Seq[batch.Batch] { return batch.All(op.body) }
+
+// DecodeImport reads the body of OpImport or OpImported for a partition. It checks the headers of batches, but not their
+// checksums.
+func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error) {
+	if operation == OpImported {
+		end, err := DecodeImportEnd(body)
+		if err != nil {
+			return Import{}, err
+		}
+		return Import{importSpan: importSpan{end.Next, math.MaxUint64, end.Time}, end: end}, nil
+	}
+	if len(body) < batch.HeaderSize || len(body) > segment.RecordMax {
+		return Import{}, fmt.Errorf("partition: an import has %d bytes, want %d to %d", len(body), batch.HeaderSize, segment.RecordMax)
+	}
+	op := Import{importSpan: importSpan{base: batch.Batch(body).BaseOffset(), firstTime: batch.Batch(body).BaseTimestamp()}, body: body}
+	for next, rest := op.base, body; len(rest) > 0; {
+		b, after, err := batch.Split(rest)
+		switch {
+		case err != nil:
+			return Import{}, fmt.Errorf("partition: the imported batch at offset %d: %w", next, err)
+		case b.PartitionID() != uint64(partition):
+			return Import{}, fmt.Errorf("partition: a batch of partition %d cannot be imported into partition %d", b.PartitionID(), partition)
+		case b.BaseOffset() != next || b.BaseTimestamp() <= op.lastTime:
+			return Import{}, fmt.Errorf("partition: an imported batch has offset %d and time %d, want offset %d and a time above %d", b.BaseOffset(), b.BaseTimestamp(), next, op.lastTime)
+		case b.MessageCount() == 0 || b.Messages() > b.MessageCount() || next > importedMax || b.BaseTimestamp() > importedMax:
+			return Import{}, fmt.Errorf("partition: the imported batch at offset %d has a count, an offset or a time that is out of range", next)
+		}
+		next, op.lastTime, rest = next+uint64(b.MessageCount()), b.BaseTimestamp(), after
+	}
+	return op, nil
+}

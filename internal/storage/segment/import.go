@@ -1,0 +1,50 @@
+package segment
+
+import (
+	"fmt"
+
+	"galgo/internal/batch"
+)
+
+// Importer fills a store with batches that another store has held, for a restore. Unlike Append, it takes many batches
+// in one operation, and the blocks of compaction. Its segments have edition 0 all the same, since they replace nothing.
+//
+// The tail serves none of these batches, because it assumes that every offset has a message. They are written at once,
+// and then leave the memory.
+type Importer struct{ *Store }
+
+// SkipTo makes a store without segments start at an offset.
+func (im Importer) SkipTo(offset uint64) {
+	if im.Len() > 0 {
+		panic(fmt.Sprintf("segment: group %d: cannot start at offset %d, because it has segments; this is a bug in galgo", im.cfg.Group, offset))
+	}
+	im.low, im.next = offset, offset
+}
+
+// Append adds the batches in the body of an operation. They must continue the store, as for Store.Append.
+func (im Importer) Append(op Batch) {
+	st, direct := im.Store, op.Direct.Size > 0
+	if direct {
+		seg := st.active(st.next)
+		seg.checkExtent(&op, seg.size)
+	}
+	for b := range batch.All(op.Body) {
+		r, _ := peekRecord(b)
+		seg, removed := st.active(r.base), uint64(r.count-b.Messages())
+		pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
+		seg.sealed, seg.removed = seg.size >= st.cfg.SegmentSize, seg.removed+removed
+		st.tail.push(tailBatch{op: op.Op, imported: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct})
+		st.next, st.time, st.bytes, st.removed = r.end(), r.time, st.bytes+r.length, st.removed+removed
+	}
+	st.markDirectWritten()
+	st.tail.hideThrough(st.next-1, st.time)
+	st.publish()
+}
+
+// Finish prepares the store for Store.Append, whose batches must be newer than time. It seals a segment with gaps.
+func (im Importer) Finish(time uint64) {
+	if s := im.segments.active(); s != nil && s.removed > 0 {
+		im.Seal(s.base)
+	}
+	im.time = max(im.time, time)
+}
