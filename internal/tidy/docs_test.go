@@ -231,6 +231,7 @@ var documented = []struct {
 	{formats, "partition.DeleteOffset", layout("partition.DeleteOffset")},
 	{formats, "partition.Fence", layout("partition.Fence")},
 	{formats, "partition.Rewrite", layout("partition.Rewrite")},
+	{formats, "partition.ImportEnd", layout("partition.ImportEnd")},
 	{formats, "partition.Cleaned", layout("partition.Cleaned")},
 	{formats, "batch.Batch", layout("batch.Batch")},
 	{formats, "batch.Frame", layout("batch.Frame")},

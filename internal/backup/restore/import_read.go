@@ -2,10 +2,13 @@ package restore
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
+	"galgo/internal/storage/objstore"
 )
 
 // readsMax bounds the extents that one partition reads ahead. A quiet partition has a small one for each backup.
@@ -78,6 +81,9 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
 			blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
 		}
+		if errors.Is(err, objstore.ErrNotFound) {
+			err = explainMissing(ctx, e.source.Series, err)
+		}
 		if err == nil || archive.IsPermanent(err) {
 			return blocks, err
 		}
@@ -85,4 +91,16 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// explainMissing returns the error for a missing pack. It is not permanent if the store has no backup of the series at
+// all, as a directory whose mount has gone: the newest backup never expires.
+func explainMissing(ctx context.Context, s *archive.Series, missing error) error {
+	switch manifests, err := s.List(ctx, archive.Manifests); {
+	case err != nil:
+		return err
+	case len(manifests) == 0:
+		return fmt.Errorf("the store has no backup of series %v any more; if it is a directory, check that it is mounted", s.ID())
+	}
+	return missing
 }

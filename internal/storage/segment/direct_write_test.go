@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"galgo/internal/batch"
 	"galgo/internal/storage/disk/memdisk"
 )
 
@@ -73,7 +74,8 @@ func (r *rig) readBack(d *memdisk.Disk, e entry) error {
 
 func TestConditionsForDirectWrite(t *testing.T) {
 	r, _ := directWriteRig(t)
-	body, space := make([]byte, bulk), r.cfg.SegmentSize-r.st.segments[0].size
+	body, space := make(batch.Batch, bulk), r.cfg.SegmentSize-r.st.segments[0].size
+	body.WriteHeader(0, 1)
 	for _, c := range []struct {
 		what   string
 		body   []byte
@@ -85,6 +87,7 @@ func TestConditionsForDirectWrite(t *testing.T) {
 		{"on the last byte of another", body, bulk - 1, false},
 		{"right behind another", body, bulk, true},
 		{"where the next segment begins", body, space, false},
+		{"several, of which one begins the next segment", slices.Concat(body, body), space - 1, false},
 		{"the last of its segment", body, space - 1, true},
 	} {
 		if direct := r.st.BeginDirectWrite(c.body, c.ahead) != nil; direct != c.direct {
