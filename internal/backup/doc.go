@@ -1,5 +1,5 @@
 // Package backup copies the state of a running cluster, at one instant, to an object store. Package archive has the
-// format. Both run unchanged in the simulator. The server does not run them yet, because nothing restores a backup.
+// format. Package restore brings a backup back. All three run unchanged in the simulator.
 //
 // The metadata primary makes the backups, from its own replicas. An attempt
 //

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"galgo"
@@ -22,12 +21,36 @@ const (
 // errReplaced ends an attempt that is no longer the cluster's. It is no failure, because the next one continues it.
 var errReplaced = errors.New("another attempt has taken its place")
 
+// ErrNoQuorum means that an op was not committed in time. It may still be.
+var ErrNoQuorum = galgo.Errorf(galgo.CodeTransientNotCommitted, "cannot write to the metadata log; galgo cluster status shows whether it has a quorum")
+
+// Proposer runs the operations of the metadata group.
+type Proposer interface {
+	Metadata(req metadata.Request, done func(metadata.Response))
+}
+
 // Metadata is what a backup needs from the metadata group. The engine implements it, so an op is never forwarded, and
 // only the primary can make a backup.
 type Metadata interface {
+	Proposer
 	View() *metadata.View
-	Metadata(req metadata.Request, done func(metadata.Response))
 	MetadataLeader() (replica uint8, known bool)
+}
+
+// Propose retries an op, which must be safe to repeat, until it has a result. The error of a rejection has only its code.
+func Propose(ctx context.Context, c clock.Clock, p Proposer, op schema.Operation, body []byte) error {
+	for deadline := c.Now().Add(proposeTimeout); c.Now().Before(deadline); {
+		response, ok := clock.Await(ctx, c, deadline, func(done func(metadata.Response)) { p.Metadata(metadata.Request{Operation: op, Body: body}, done) })
+		switch _, code := backend.Result(response, galgo.CodeError, galgo.CodeError); {
+		case ok && code == galgo.CodeOK:
+			return nil
+		case ok && code != galgo.CodeTransientNotAccepted && code != galgo.CodeTransientNotCommitted:
+			return &galgo.Error{Code: code}
+		case !clock.Sleep(ctx, c, proposePause):
+			return context.Cause(ctx)
+		}
+	}
+	return ErrNoQuorum
 }
 
 // metadataLog proposes the steps of backups.
@@ -38,22 +61,9 @@ type metadataLog struct {
 
 // propose returns nil once an op is applied on this node and has had its effect.
 func (l metadataLog) propose(ctx context.Context, op metadata.BackupOp) error {
-	req := metadata.Request{Operation: schema.OperationBackup, Body: op.Encode()}
-	for deadline := l.clock.Now().Add(proposeTimeout); ; {
-		response, ok := clock.Await(ctx, l.clock, deadline, func(done func(metadata.Response)) { l.Metadata.Metadata(req, done) })
-		code := galgo.CodeTransientNotCommitted
-		if ok {
-			_, code = backend.Result(response, galgo.CodeError, galgo.CodeError)
-		}
-		switch {
-		case code == galgo.CodeOK:
-			return nil
-		case code == metadata.CodeBackupOutdated:
-			return errReplaced
-		case !clock.Sleep(ctx, l.clock, proposePause):
-			return context.Cause(ctx)
-		case l.clock.Now().After(deadline):
-			return fmt.Errorf("cannot write to the metadata log: %w", &galgo.Error{Code: code})
-		}
+	err := Propose(ctx, l.clock, l.Metadata, schema.OperationBackup, op.Encode())
+	if code, _ := galgo.CodeOf(err); err != nil && code == metadata.CodeBackupOutdated {
+		return errReplaced
 	}
+	return err
 }

@@ -82,13 +82,13 @@ func (s *Scheduler) leads() bool {
 }
 
 func (s *Scheduler) due(view *metadata.View) bool {
-	records, interval := view.Backups(), s.o.Interval
+	records, restore, interval := view.Backups(), view.Restore(), s.o.Interval
 	switch {
 	case view.Level() < schema.Level3:
 		return false
 	case records.Requested || records.Running: // A running attempt has lost its node.
 		return true
-	case interval == 0 || view.Counts().Partitions == 0:
+	case interval == 0 || view.Counts().Partitions == 0 || restore.Running() && restore.Whole():
 		// The backup of a new, empty cluster would be the newest in the store just when an older one is to be restored.
 		return false
 	case records.Failure.Number == records.Last:
@@ -151,8 +151,12 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 
 // collect deletes what has expired with the latest backup, and what failed attempts have left.
 func (s *Scheduler) collect(ctx context.Context, series *archive.Series, requested bool) {
-	records, now := s.o.Metadata.View().Backups(), s.o.Clock.Now()
+	view, now := s.o.Metadata.View(), s.o.Clock.Now()
+	records, restore := view.Backups(), view.Restore()
 	if records.Running || archive.SeriesID(records.Series) != series.ID() {
+		return
+	}
+	if restore.Cancellable() && restore.Series == records.Series { // The backup that it reads may have expired.
 		return
 	}
 	packs := requested || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/backup"
 	"galgo/internal/broker"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/connectivity"
@@ -56,6 +57,7 @@ type cluster struct {
 	router  atomic.Pointer[router.Router]
 	monitor atomic.Pointer[connectivity.Monitor]
 	broker  atomic.Pointer[broker.Broker]
+	holder  atomic.Pointer[backup.Holder]
 
 	mu       sync.Mutex
 	reported []bool        // Which peers were last logged as connected.
@@ -415,6 +417,8 @@ func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	} else if subject == peer.SubjectProbe {
 		answer(c.handleProbe(from))
+	} else if h := c.holder.Load(); subject == backup.Subject && h != nil {
+		h.HandleCall(question, answer)
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
 	} else {

@@ -66,6 +66,7 @@ type Node struct {
 	backend backend.Backend // The router in a cluster, otherwise the engine.
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // The event loop of the metadata, then one for each data shard.
+	backups *backups
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	http    *httpListener        // nil without HTTP
@@ -218,6 +219,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
+	jobs.Go(func() { n.backups.run(ctx) })
 	err = n.serveAll(ctx, listeners)
 	stop()
 	jobs.Wait()

@@ -99,6 +99,12 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if n.cluster != nil {
 		n.backend = n.cluster.connect(e)
 	}
+	if n.backups, err = newBackups(n); err != nil {
+		return errors.Join(err, e.Close())
+	}
+	if n.cluster != nil {
+		n.cluster.holder.Store(n.backups.holder)
+	}
 	return n.makeBroker()
 }
 

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"os"
+	"sync"
 
 	"galgo/internal/config"
 	"galgo/internal/storage/cipher"
@@ -30,6 +31,28 @@ func OpenStore(c config.Store, url string) (objstore.Store, error) {
 		return nil, err
 	}
 	return store, nil
+}
+
+// lastStore keeps the store that was opened last, so that the retries of a restore share its connections.
+type lastStore struct {
+	settings config.Store
+
+	mu    sync.Mutex
+	url   string
+	store objstore.Store
+}
+
+func (l *lastStore) open(url string) (objstore.Store, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.store == nil || l.url != url {
+		store, err := OpenStore(l.settings, url)
+		if err != nil {
+			return nil, err
+		}
+		l.url, l.store = url, store
+	}
+	return l.store, nil
 }
 
 // StoreKeys reads the keys of backups; nil if store.key_file is not set. No error shows a key.

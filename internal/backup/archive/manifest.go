@@ -116,6 +116,13 @@ func List(ctx context.Context, store objstore.Store) (all []Manifest, unreadable
 	return all, unreadable, nil
 }
 
+// Matching returns the backups that an id can mean. A number alone may match one in each series.
+func Matching(all []Manifest, id ID) []Manifest {
+	return slices.DeleteFunc(slices.Clone(all), func(m Manifest) bool {
+		return m.ID.Number != id.Number || id.Series != 0 && m.ID.Series != id.Series
+	})
+}
+
 // sortBackups orders the series by their newest backups, and each series by number, which no clock can disturb.
 func sortBackups(all []Manifest) {
 	newest := make(map[SeriesID]time.Time)

@@ -81,10 +81,7 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
 			blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
 		}
-		if errors.Is(err, objstore.ErrNotFound) {
-			err = explainMissing(ctx, e.source.Series, err)
-		}
-		if err == nil || archive.IsPermanent(err) {
+		if err = explainMissing(ctx, e.source.Series, err); err == nil || archive.IsPermanent(err) {
 			return blocks, err
 		}
 		if ctx.Err() != nil || !r.pause(ctx, &retry, err) {
@@ -93,9 +90,12 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 	}
 }
 
-// explainMissing returns the error for a missing pack. It is not permanent if the store has no backup of the series at
-// all, as a directory whose mount has gone: the newest backup never expires.
+// explainMissing returns the error of a read. That of a missing object is not permanent if the store has no backup of the
+// series at all, as a directory whose mount has gone: the newest backup never expires.
 func explainMissing(ctx context.Context, s *archive.Series, missing error) error {
+	if !errors.Is(missing, objstore.ErrNotFound) {
+		return missing
+	}
 	switch manifests, err := s.List(ctx, archive.Manifests); {
 	case err != nil:
 		return err

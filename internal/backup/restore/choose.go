@@ -1,0 +1,116 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
+	"galgo/internal/storage/objstore"
+)
+
+// choice is a backup, or the two around a point in time. See metadata.RestoreSource.
+type choice struct {
+	from, earlier *archive.Manifest
+	until         time.Time
+}
+
+// apply completes a source.
+func (c choice) apply(s metadata.RestoreSource) metadata.RestoreSource {
+	s.Series, s.Backup, s.Time = uint64(c.from.ID.Series), c.from.ID.Number, uint64(c.from.Time.UnixMicro())
+	if !c.until.IsZero() {
+		s.Until, s.Time = uint64(c.until.UnixMicro()), uint64(c.until.UnixMicro())
+	}
+	if c.earlier != nil {
+		s.Earlier = c.earlier.ID.Number
+	}
+	return s
+}
+
+// choose returns what a request may mean, best first. There are several only if it asks for a stream or topic and
+// leaves the backup open, because the newest backups lack what has been deleted. own is the series of this cluster.
+func choose(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
+	all, unreadable, err := archive.List(ctx, store)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(unreadable) > 0 && (r.Backup == "" || !r.At.IsZero()):
+		return nil, invalidf("%v has a manifest that cannot be read, and may be the right one: %v; choose a backup with --backup alone", store, unreadable[0])
+	case len(all) == 0 && len(unreadable) == 0:
+		return nil, notFoundf("%v has no backups; give the URL that was the cluster's store.url. A directory must be mounted on the servers", store)
+	}
+	matching, err := candidates(all, r)
+	if err != nil {
+		return nil, err
+	}
+	if len(matching) == 0 {
+		return nil, notFoundf("%v has no readable backup %s; galgo backup list shows those that it has", store, r.Backup)
+	}
+	// A whole restore goes into an empty cluster, whose own backups are hardly what is wanted.
+	if isOwn := func(m archive.Manifest) bool { return m.ID.Series == own }; r.Stream != "" && slices.ContainsFunc(matching, isOwn) {
+		matching = inSeries(matching, own)
+	}
+	series := matching[0].ID.Series
+	switch {
+	case matching[len(matching)-1].ID.Series != series:
+		return nil, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, describeSeries(matching))
+	case !r.At.IsZero():
+		return []choice{around(inSeries(all, series), r.At)}, nil
+	}
+	for i := range slices.Backward(matching) {
+		if choices = append(choices, choice{from: &matching[i]}); r.Stream == "" {
+			break
+		}
+	}
+	return choices, nil
+}
+
+// candidates returns the backups from whose series a request may be served, in the order of all.
+func candidates(all []archive.Manifest, r *Request) ([]archive.Manifest, error) {
+	if r.Backup != "" {
+		id, err := archive.ParseID(r.Backup)
+		if err != nil {
+			return nil, invalidf("%v", err)
+		}
+		return archive.Matching(all, id), nil
+	}
+	before := slices.DeleteFunc(slices.Clone(all), func(m archive.Manifest) bool { return m.Time.After(r.At) })
+	if len(before) > 0 {
+		return before, nil
+	}
+	return all, nil
+}
+
+func inSeries(all []archive.Manifest, series archive.SeriesID) []archive.Manifest {
+	return slices.DeleteFunc(slices.Clone(all), func(m archive.Manifest) bool { return m.ID.Series != series })
+}
+
+// describeSeries names the newest backup of each of the latest series.
+func describeSeries(all []archive.Manifest) string {
+	const shownMax = 5
+	var newest []string
+	for i, m := range slices.Backward(all) {
+		if len(newest) < shownMax && (i == len(all)-1 || m.ID.Series != all[i+1].ID.Series) {
+			newest = append(newest, fmt.Sprintf("%v (cluster %q, %s, %d messages)", m.ID, m.Cluster, formatTime(m.Time), m.Messages))
+		}
+	}
+	return strings.Join(newest, ", ")
+}
+
+// around returns the backups of a series on either side of a point in time. If none is later, it takes the last as it is.
+func around(series []archive.Manifest, at time.Time) choice {
+	later := len(series)
+	for later > 0 && series[later-1].Time.After(at) {
+		later--
+	}
+	switch {
+	case later == 0:
+		return choice{from: &series[0], until: at}
+	case later == len(series) || series[later-1].Time.Equal(at):
+		return choice{from: &series[later-1]}
+	}
+	return choice{from: &series[later], earlier: &series[later-1], until: at}
+}

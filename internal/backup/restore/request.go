@@ -1,0 +1,53 @@
+package restore
+
+import (
+	"cmp"
+	"time"
+	"unicode/utf8"
+
+	"galgo"
+	"galgo/internal/metadata"
+)
+
+// Request asks for a restore.
+type Request struct {
+	URL string // of the store; empty means that of the cluster's own backups
+	// Backup is the id or the number of a backup. Without it the newest is taken that has the stream or topic.
+	Backup string
+	// At is a point in time. With it, Backup only says whose backups are meant, in a store that several clusters use.
+	At time.Time
+	// Stream and Topic select a part of the backup. Topic needs Stream.
+	Stream, Topic string
+	// AsStream and AsTopic are the new names of that part. Empty ones keep the old.
+	AsStream, AsTopic string
+}
+
+// selection returns the source without the store and the backups.
+func (r *Request) selection() (s metadata.RestoreSource, _ error) {
+	switch {
+	case r.Topic != "" && r.Stream == "":
+		return s, invalidf("the topic %q needs the name of its stream", r.Topic)
+	case r.AsStream != "" && r.Stream == "":
+		return s, invalidf("only a stream or a topic can get another name; say which one to restore")
+	case r.AsTopic != "" && r.Topic == "":
+		return s, invalidf("only a single topic can get the name %q; say which one to restore", r.AsTopic)
+	case !r.At.IsZero() && r.At.UnixMicro() <= 0:
+		return s, invalidf("the point in time %s is not after 1970", formatTime(r.At))
+	}
+	for _, name := range []string{r.Stream, r.Topic, r.AsStream, r.AsTopic} {
+		if len(name) > metadata.NameMax || !utf8.ValidString(name) {
+			return s, invalidf("the name %.40q must be UTF-8 of at most %d bytes", name, metadata.NameMax)
+		}
+	}
+	return metadata.RestoreSource{Stream: r.Stream, Topic: r.Topic, AsStream: cmp.Or(r.AsStream, r.Stream), AsTopic: cmp.Or(r.AsTopic, r.Topic)}, nil
+}
+
+func invalidf(format string, args ...any) error {
+	return galgo.Errorf(galgo.CodeInvalidOptionValue, format, args...)
+}
+
+func notFoundf(format string, args ...any) error {
+	return galgo.Errorf(galgo.CodeResourceNotFound, format, args...)
+}
+
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,260 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/internal/backup"
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
+)
+
+// Metadata is the metadata group. An op is forwarded to its primary.
+type Metadata interface {
+	backup.Proposer
+	View() *metadata.View
+	Fresh(done func(ok bool))
+}
+
+// Options configure a Service.
+type Options struct {
+	Node string // the name of this node, for messages
+	URL  string // of the cluster's own backups; may be empty
+	// OpenStore returns the store at a URL, without making a request. The store does not retry.
+	OpenStore func(url string) (objstore.Store, error)
+	Keys      *cipher.Ring // may be nil
+	Rate      uint64       // bytes per second that this node imports; 0 means no limit
+	// PartitionsMax limits the partitions of the cluster; 0 means no limit.
+	PartitionsMax int
+
+	Metadata      Metadata
+	LeadsMetadata func() bool
+	Local         Local
+	Clock         clock.Clock
+	Random        func() uint64 // It must be safe for concurrent use.
+	Log           *slog.Logger
+}
+
+// Service takes the requests of operators, and does this node's share of a restore. It is safe for concurrent use.
+type Service struct {
+	o        Options
+	importer *Importer
+	tasks    atomic.Pointer[[]Task] // nil unless the partitions are being imported
+	starting atomic.Bool
+}
+
+// NewService returns the service of a node. It starts nothing.
+func NewService(o Options) *Service {
+	return &Service{o: o, importer: NewImporter(ImporterOptions{Local: o.Local, Clock: o.Clock, Rate: o.Rate})}
+}
+
+// Run does this node's share of every restore until ctx ends.
+func (s *Service) Run(ctx context.Context) { (&worker{Service: s}).run(ctx) }
+
+// Progress is how far the import has come on the replicas of this node.
+type Progress struct {
+	DoneBytes, TotalBytes uint64
+	Imported, Partitions  int
+}
+
+// Progress is zero unless a restore is running.
+func (s *Service) Progress() (p Progress) {
+	r := s.o.Metadata.View().Restore()
+	if !r.Cancellable() {
+		return p
+	}
+	tasks := s.tasks.Load()
+	if tasks == nil {
+		return Progress{TotalBytes: r.Bytes, Partitions: int(r.Partitions)}
+	}
+	p.DoneBytes, p.TotalBytes, p.Imported = s.importer.Progress(*tasks)
+	p.Partitions = len(*tasks)
+	return p
+}
+
+// Start checks a request, and returns once the cluster has recorded the restore. Its error has a code.
+func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, error) {
+	if !s.starting.CompareAndSwap(false, true) { // The indexes of a large cluster take much memory.
+		return metadata.Restore{}, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
+	}
+	defer s.starting.Store(false)
+	begin, err := s.prepare(ctx, &req)
+	if err == nil {
+		err = s.propose(ctx, begin)
+	}
+	switch r := s.freshView(ctx).Restore(); {
+	case begin.Token != 0 && r.Token == begin.Token: // even if the response was lost
+		return r, nil
+	case err == nil:
+		return metadata.Restore{Number: begin.Number, Token: begin.Token, RestoreSource: begin.Source, Phase: metadata.RestoreCreating}, nil
+	}
+	if _, coded := galgo.CodeOf(err); !coded {
+		err = galgo.Errorf(galgo.CodeCannotReadFile, "cannot restore: %v", err)
+	}
+	return metadata.Restore{}, err
+}
+
+// prepare returns the op that begins a restore, if all of it can be expected to succeed.
+func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.RestoreOp, err error) {
+	source, err := req.selection()
+	if err != nil {
+		return begin, err
+	}
+	view := s.freshView(ctx)
+	if level := view.Level(); level < schema.Level3 {
+		return begin, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster level shows why", schema.Level3, level)
+	}
+	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
+	if err := view.TryRestore(begin); err != nil {
+		return begin, err
+	}
+	p, err := s.planRequest(ctx, req, &begin.Source)
+	if err != nil {
+		return begin, err
+	}
+	p.measure(&begin.Source)
+	view = s.o.Metadata.View()
+	if all := uint64(view.Counts().Partitions) + begin.Source.Partitions; s.o.PartitionsMax > 0 && all > uint64(s.o.PartitionsMax) {
+		return begin, galgo.Errorf(galgo.CodeTooManyPartitions, "the cluster would have %d partitions, and metadata.partitions_max is %d; raise that setting, or restore less", all, s.o.PartitionsMax)
+	}
+	return begin, view.TryRestore(append([]metadata.RestoreOp{begin}, p.ops(begin.Number)...)...)
+}
+
+// planRequest chooses the backups for a request, enters them into source, and checks that the store has their packs.
+func (s *Service) planRequest(ctx context.Context, req *Request, source *metadata.RestoreSource) (*plan, error) {
+	store, err := s.reach(ctx, req.URL)
+	if err != nil {
+		return nil, err
+	}
+	source.URL = store.String()
+	choices, err := choose(ctx, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
+	if err != nil {
+		return nil, err
+	}
+	series, err := archive.Open(ctx, store, choices[0].from.ID.Series, s.o.Keys)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range choices {
+		chosen := c.apply(*source)
+		var t timeline
+		var p *plan
+		if t, err = readTimeline(ctx, store, series, &chosen); err == nil {
+			p, err = s.plan(t, &chosen)
+		}
+		if err == nil {
+			*source = chosen
+			return p, series.CheckPacks(ctx, p.needed())
+		}
+		if !errors.Is(err, errNotInBackup) {
+			return nil, err
+		}
+	}
+	switch first := choices[0]; {
+	case len(choices) > 1:
+		return nil, notFoundf("backup %v %v, and neither have the %d before it; galgo backup show lists what a backup has", first.from.ID, err, len(choices)-1)
+	case !first.until.IsZero():
+		return nil, notFoundf("at %s, series %v %v; galgo backup show lists what a backup has", formatTime(first.until), series.ID(), err)
+	}
+	return nil, notFoundf("backup %v %v; galgo backup show lists what it has", choices[0].from.ID, err)
+}
+
+// reach opens a store, and makes one request without retries, so that a wrong address is reported at once.
+func (s *Service) reach(ctx context.Context, url string) (objstore.Store, error) {
+	if url == "" {
+		if url = s.o.URL; url == "" {
+			return nil, invalidf("give the URL of the store that has the backup, because store.url is not set")
+		}
+	}
+	store, err := s.o.OpenStore(url)
+	if err != nil {
+		return nil, invalidf("%v", err)
+	}
+	if len(store.String()) > metadata.RestoreURLMax {
+		return nil, invalidf("the URL of the store has more than %d bytes", metadata.RestoreURLMax)
+	}
+	if _, err := store.List(ctx, ""); err != nil {
+		return nil, fmt.Errorf("%v: %w; galgo store check tells what is wrong with a store", store, err)
+	}
+	return objstore.Retrying(store, s.o.Clock, s.o.Random), nil
+}
+
+func (s *Service) plan(t timeline, source *metadata.RestoreSource) (*plan, error) {
+	root, _ := s.o.Metadata.View().User(galgo.NumericID(metadata.RootUser))
+	return newPlan(t, source, root.Name)
+}
+
+// Cancel ends the running restore. What it has added is removed afterwards.
+func (s *Service) Cancel(ctx context.Context) error {
+	r := s.freshView(ctx).Restore()
+	if !r.Running() {
+		return notFoundf("no restore is running; galgo restore status shows the last one")
+	}
+	err := s.propose(ctx, metadata.RestoreOp{Step: metadata.RestoreAbort, Number: r.Number})
+	if !isOutdated(err) {
+		return err
+	}
+	if now := s.freshView(ctx).Restore(); now.Number != r.Number || now.Phase == metadata.RestoreDone {
+		return notFoundf("the restore has ended meanwhile; galgo restore status shows how")
+	}
+	return nil
+}
+
+// ResumeRetention lets retention and compaction run on a restored topic, on those of a stream if topic is empty, or on all
+// if both are.
+func (s *Service) ResumeRetention(ctx context.Context, stream, topic string) error {
+	source, err := (&Request{Stream: stream, Topic: topic}).selection()
+	if err != nil {
+		return err
+	}
+	view := s.freshView(ctx)
+	if _, ok := view.Stream(galgo.NamedID(stream)); stream != "" && !ok {
+		return galgo.Errorf(galgo.CodeStreamNameNotFound, "there is no stream %q", stream)
+	}
+	if _, err := view.Topic(galgo.NamedID(stream), galgo.NamedID(topic)); topic != "" && err != nil {
+		return err
+	}
+	if _, paused := view.CountRestored(); paused == 0 {
+		return nil
+	}
+	r := view.Restore()
+	return s.propose(ctx, metadata.RestoreOp{Step: metadata.RestoreResumeRetention, Number: r.Number, Index: r.Ended, Source: source})
+}
+
+// freshView returns a view with all that was acknowledged before, unless the node is cut off. Ops then fail.
+func (s *Service) freshView(ctx context.Context) *metadata.View {
+	clock.Await(ctx, s.o.Clock, time.Time{}, s.o.Metadata.Fresh)
+	return s.o.Metadata.View()
+}
+
+// propose returns nil once an op has had its effect. The log has only the code of a rejection, so the text is that of
+// applying the op to this node's view.
+func (s *Service) propose(ctx context.Context, op metadata.RestoreOp) error {
+	err := backup.Propose(ctx, s.o.Clock, s.o.Metadata, schema.OperationRestore, op.Encode())
+	switch code, _ := galgo.CodeOf(err); {
+	case err == nil || errors.Is(err, backup.ErrNoQuorum) || ctx.Err() != nil:
+		return err
+	case code == galgo.CodeTooManyPartitions:
+		return galgo.Errorf(code, "the restore would exceed metadata.partitions_max; raise that setting, or restore less")
+	case code == metadata.CodeRestoreOutdated:
+		return galgo.Errorf(code, "the restore has changed meanwhile; galgo restore status shows it")
+	}
+	if explained := s.o.Metadata.View().TryRestore(op); explained != nil && !isOutdated(explained) {
+		return explained
+	}
+	return err
+}
+
+func isOutdated(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return err != nil && code == metadata.CodeRestoreOutdated
+}

@@ -1,0 +1,77 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync"
+
+	"galgo/internal/backup"
+	"galgo/internal/backup/restore"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/storage/objstore"
+)
+
+// backups is this node's part in backups and restores.
+type backups struct {
+	holder    *backup.Holder
+	scheduler *backup.Scheduler // nil without store.url
+	restore   *restore.Service
+}
+
+// newBackups needs the open engine. It makes no request to the store, so that a node starts while the store is away.
+func newBackups(n *Node) (*backups, error) {
+	c, system := &n.cfg, clock.System{}
+	keys, err := StoreKeys(c.Store)
+	if err != nil {
+		return nil, err
+	}
+	var peers backup.Cluster
+	if n.cluster != nil {
+		peers = backup.Cluster{Self: n.cluster.self, Replicas: n.cluster.replicas, Call: n.cluster.links.Call, Responsive: n.cluster.monitor.Load().Responsive}
+	}
+	self, _ := c.Cluster.Self()
+	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
+	b.restore = restore.NewService(restore.Options{
+		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
+		PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
+		LeadsMetadata: func() bool {
+			leader, known := n.engine.MetadataLeader()
+			return known && leader == peers.Self
+		},
+	})
+	if c.Store.URL == "" {
+		return b, nil
+	}
+	store, err := OpenStore(c.Store, c.Store.URL)
+	if err != nil {
+		return nil, fmt.Errorf("store.url: %w", err)
+	}
+	o := backup.Options{
+		Store: objstore.Retrying(store, system, randomUint64), Keys: keys, Rate: uint64(c.Store.Rate),
+		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
+		ClusterName: c.Cluster.Name, Release: n.version,
+		Metadata: n.engine, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
+	}
+	if n.owned != nil {
+		o.FreeDisk = func() uint64 {
+			if free, total, err := n.owned.Free(); err == nil && total > 0 {
+				return free
+			}
+			return math.MaxUint64
+		}
+	}
+	b.scheduler = backup.NewScheduler(o)
+	return b, nil
+}
+
+// run makes backups and works on restores until ctx ends.
+func (b *backups) run(ctx context.Context) {
+	var jobs sync.WaitGroup
+	if b.scheduler != nil {
+		jobs.Go(func() { b.scheduler.Run(ctx) })
+	}
+	b.restore.Run(ctx)
+	jobs.Wait()
+}
