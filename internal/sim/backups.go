@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"time"
@@ -9,92 +10,190 @@ import (
 	"galgo/internal/backup"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
-	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/vsr"
 )
 
-// backups runs the backups of all nodes against one store with faults. Its methods do nothing if it is nil.
+// faultBackup makes one backup after another, to a store with faults.
+const faultBackup fault = "backup"
+
+func (p *plan) drawBackups(o Options) {
+	if rng := stream(o.Seed, partBackupPlan); len(o.Faults) == 0 {
+		p.faults[faultBackup] = oneIn(rng, 4)
+	}
+	if p.faults[faultBackup] {
+		p.work.raiseAt = min(p.work.raiseAt, p.steps/16)
+	}
+}
+
+// backups runs the schedulers of all nodes, and plays their operator.
 type backups struct {
 	w       *world
 	rng     *rand.Rand
-	store   *memstore.Store
+	store   *store
 	options backup.Options // those that all nodes share
+	speed   time.Duration  // see fastTimers
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	ops     map[vsr.GroupID][]opTimes // by op - 1
-	checked uint64                    // the number of the last backup that was compared with the model
-	made    int
+	check  *backupCheck
+	cuts   *cutCheck
+	faults *backupFaults
+	wanted bool // the operator requests the next backup as soon as one has begun
 }
 
 func newBackups(w *world) *backups {
 	rng := stream(w.seed, partBackups)
-	b := &backups{w: w, rng: rng, ops: map[vsr.GroupID][]opTimes{}}
+	b := &backups{w: w, rng: rng, speed: pick[time.Duration](rng, 1, 4, 10, 10), wanted: true, cuts: newCutCheck(w)}
 	b.ctx, b.cancel = context.WithCancel(context.Background())
-	b.store = memstore.New(storeClock{w}, rng.Uint64)
-	rate := func() float64 { return pick(rng, 0, 0, 0.01, 0.05) }
-	b.store.SetFaults(memstore.Faults{
-		DelayMax: pick(rng, 0, time.Millisecond, 20*time.Millisecond), LateMax: 3 * time.Second,
-		Fail: rate() / 2, FailAfter: rate() / 2, Late: rate() / 2, Cut: rate(), Flip: rate(), Drop: rate(), Omit: rate(),
-	})
 	var keys *cipher.Ring
 	if oneIn(rng, 3) {
 		keys = ringOf(w.seed, vsr.ReplicasMax)
 	}
 	b.options = backup.Options{
-		Keys: keys, Interval: time.Millisecond, PackSize: pick(rng, 1<<10, 8<<10, 1<<20), Random: rng.Uint64, Log: slog.New(slog.DiscardHandler),
-		Expiry: metadata.Expiry{KeepLast: 1 + rng.Uint32N(3)},
+		Keys: keys, PackSize: pick(rng, 1<<10, 8<<10, 1<<20), Random: rng.Uint64, Expiry: metadata.Expiry{KeepLast: 1 + rng.Uint32N(3)},
 	}
+	b.store = newStore(w, rng)
+	b.check, b.faults = newBackupCheck(w, b.store, keys), &backupFaults{w: w, rng: stream(w.seed, partBackups+1), every: pick(rng, 0, 20, 100)}
 	return b
+}
+
+func (b *backups) begin() {
+	b.operate()
+	b.store.beginOutages()
+	b.w.clientSet.beginCopier()
 }
 
 // start runs the scheduler of a node's new process.
 func (b *backups) start(n *node) {
-	if b == nil {
-		return
-	}
-	n.holder = backup.NewHolder(n.engine.Cutter(), n.tasks)
+	timers := fastTimers{n.tasks, b.speed}
+	n.holder = backup.NewHolder(b.cuts.replicasOf(n), timers)
 	o := b.options
-	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(b.store, n.tasks, b.rng.Uint64), n.engine, n.holder, n.tasks
+	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.holder, timers
+	o.Log = slog.New(traceHandler{slog.DiscardHandler, n})
 	if n.monitor != nil {
 		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.monitor.Responsive}
 	}
 	n.tasks.Go(func() { backup.NewScheduler(o).Run(b.ctx) })
 }
 
-// stop ends the backups, so that the cluster can come to rest.
-func (b *backups) stop() {
-	if b != nil {
-		b.cancel()
-		b.checkKept()
+func (b *backups) records() metadata.Backups { return b.w.model.metadata.View().Backups() }
+
+// operate requests backups and pins some. It starts a new series once a backup has failed because of a clone.
+func (b *backups) operate() {
+	b.w.after(between(b.rng, 1, 40*millisecond), func() {
+		if b.ctx.Err() != nil {
+			return
+		}
+		switch r := b.records(); {
+		case !b.wanted || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
+		case b.store.clone.series == r.Series && r.Failure.Number > b.store.clone.after:
+			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
+		case !r.Requested:
+			b.propose(metadata.BackupOp{Step: metadata.BackupRequest})
+		case len(r.Kept) > 0 && !b.w.faultsEnded && oneIn(b.rng, 30):
+			b.propose(metadata.BackupOp{Step: pick(b.rng, metadata.BackupPin, metadata.BackupUnpin), Number: pick(b.rng, r.Kept...).Number()})
+		}
+		b.operate()
+	})
+}
+
+// propose sends an op to a node that takes itself for the primary. The model shows the outcome.
+func (b *backups) propose(op metadata.BackupOp) {
+	if n := b.w.primaryOf(vsr.MetadataGroup); n != nil {
+		n.engine.Metadata(metadata.Request{Operation: schema.OperationBackup, Body: op.Encode()}, func(metadata.Response) {})
 	}
 }
 
-// storeClock is the clock of the store, which belongs to no node and outlives their processes.
-type storeClock struct{ w *world }
-
-func (c storeClock) Now() time.Time { return time.UnixMicro(epoch + c.w.now) }
-
-// AfterFunc returns no timer, because the store never stops one.
-func (c storeClock) AfterFunc(d time.Duration, f func()) clock.Timer {
-	c.w.after(micros(d), f)
-	return nil
-}
-
-func (c storeClock) Go(f func()) { c.caller().Go(f) }
-
-func (c storeClock) Wait(ctx context.Context, signal <-chan struct{}, deadline time.Time) bool {
-	return c.caller().Wait(ctx, signal, deadline)
-}
-
-// caller returns the scheduler of the task that is making a request.
-func (c storeClock) caller() *scheduler {
-	for _, n := range c.w.nodes {
-		if n.tasks != nil && n.tasks.running != nil {
-			return n.tasks
+// primaryOf returns the running node that leads a group in the highest view, or nil.
+func (w *world) primaryOf(group vsr.GroupID) (primary *node) {
+	highest := vsr.View(0)
+	for _, n := range w.nodes {
+		if n.engine == nil || n.paused {
+			continue
+		}
+		if s, _ := n.status(group); s.Primary && s.State.View >= highest {
+			primary, highest = n, s.State.View
 		}
 	}
-	panic("sim: the store was called outside a task")
+	return primary
+}
+
+// mustSucceed reports whether backups must succeed once the faults have ended. A single node cannot repair a segment.
+func (b *backups) mustSucceed() bool {
+	w := b.w
+	return w.model.metadata.View().Level() >= schema.Level3 && (len(w.nodes) > 1 || !w.atlas.mayBeCorrupt(w.nodes[0]))
+}
+
+// progress checks that a backup begins and completes while the load goes on, once the faults have ended.
+func (b *backups) progress() {
+	b.store.endFaults()
+	if b.mustSucceed() && len(b.w.memoryFaults.groups) == 0 { // A corrupt state may need an operator.
+		b.w.awaitUnderLoad(b.completes())
+	}
+	b.wanted = false
+}
+
+// completes returns a function for awaitUnderLoad that waits for a backup which has not begun yet.
+func (b *backups) completes() func() string {
+	b.wanted = true
+	before := b.records().Last
+	return func() string {
+		r := b.records()
+		if newest, _ := r.Newest(); newest.Number() <= before {
+			return fmt.Sprintf("no backup after attempt %d is complete; attempt %d has failed with %q", before, r.Failure.Number, r.Failure.Reason)
+		}
+		b.wanted = false
+		return ""
+	}
+}
+
+// finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
+func (b *backups) finish() {
+	w := b.w
+	if b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) {
+		w.awaitUnderLoad(b.check.garbage)
+	}
+	b.cancel()
+	b.check.kept()
+	if !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
+		w.fail("liveness", "the cluster has not converged after its backups: %s", w.waitsFor())
+	}
+}
+
+// fastTimers is the clock of a process with waits that end early, by a factor. The intervals of backups are constants,
+// and as long as the whole of most runs.
+type fastTimers struct {
+	*scheduler
+	factor time.Duration
+}
+
+func (c fastTimers) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return c.scheduler.AfterFunc(d/c.factor, f)
+}
+
+func (c fastTimers) Wait(ctx context.Context, signal <-chan struct{}, deadline time.Time) bool {
+	if !deadline.IsZero() {
+		deadline = c.Now().Add(deadline.Sub(c.Now()) / c.factor)
+	}
+	return c.scheduler.Wait(ctx, signal, deadline)
+}
+
+// traceHandler writes the log of a node to the trace.
+type traceHandler struct {
+	slog.Handler
+	n *node
+}
+
+func (h traceHandler) Enabled(context.Context, slog.Level) bool { return h.n.w.trace.on }
+
+func (h traceHandler) Handle(_ context.Context, r slog.Record) error {
+	var attrs []slog.Attr
+	for a := range r.Attrs {
+		attrs = append(attrs, a)
+	}
+	h.n.w.logf("%v logs: %s %v", h.n, r.Message, attrs)
+	return nil
 }

@@ -2,93 +2,239 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 
+	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/batch"
+	"galgo/internal/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
 	"galgo/internal/vsr"
 )
 
-// opTimes says when an op was proposed, by its node's clock, and when it was first applied, in µs since the Unix epoch.
+// backupCheck compares every backup that gets a manifest with the model, and checks that the kept ones stay whole.
+type backupCheck struct {
+	w     *world
+	store *store
+	keys  *cipher.Ring
+
+	// The maps are only looked up.
+	ops     map[vsr.GroupID][]opTimes // by op - 1
+	backups map[archive.ID]*checkedBackup
+	extents map[archive.Extent][]decodedBatch // No object ever changes, so each extent is read once.
+}
+
+// opTimes says when an op was proposed at the earliest, and when it was first applied, in µs since the Unix epoch.
 type opTimes struct{ proposed, applied uint64 }
 
-// learn is called for each new op of the model, and checks the backups whenever an op concerns them.
-func (b *backups) learn(n *node, p *vsr.Prepare) {
-	if b == nil {
-		return
+// checkedBackup is a backup that equals the model.
+type checkedBackup struct {
+	*archive.Index
+	view    *metadata.View
+	objects []string
+}
+
+// decodedBatch is a stored batch, or a block of compaction.
+type decodedBatch struct {
+	archive.BatchID
+	end      uint64 // offset
+	messages []galgo.Message
+}
+
+func decodeBatch(b batch.Batch) (decodedBatch, error) {
+	d := decodedBatch{BatchID: archive.IDOf(b), end: b.BaseOffset() + uint64(b.MessageCount())}
+	plain, err := new(compression.Expander).Expand(b)
+	for one := range batch.All(plain) {
+		d.messages = batch.AppendMessages(d.messages, one)
 	}
-	b.ops[p.Group] = append(b.ops[p.Group][:p.Op-1], opTimes{p.Timestamp, uint64(epoch + b.w.now)})
+	return d, err
+}
+
+func newBackupCheck(w *world, s *store, keys *cipher.Ring) *backupCheck {
+	return &backupCheck{
+		w: w, store: s, keys: keys,
+		ops: map[vsr.GroupID][]opTimes{}, backups: map[archive.ID]*checkedBackup{}, extents: map[archive.Extent][]decodedBatch{},
+	}
+}
+
+// learn is called after the model has learned an op. before is the metadata before it.
+func (c *backupCheck) learn(p *vsr.Prepare, before *metadata.View) {
+	w := c.w
+	times := opTimes{applied: uint64(epoch + w.now)}
+	if !w.plan.faults[faultClock] {
+		const ahead = 200 // Ops that are proposed within one µs get later timestamps, so that those ascend.
+		times.proposed = p.Timestamp - ahead
+	}
+	c.ops[p.Group] = append(c.ops[p.Group][:p.Op-1], times)
 	if p.Group != vsr.MetadataGroup || schema.Operation(p.Operation) != schema.OperationBackup {
 		return
 	}
-	b.checkKept()
-	if newest, ok := b.w.model.metadata.View().Backups().Newest(); ok && newest.Number() > b.checked {
-		b.checked = newest.Number()
-		// A single node that is recovering may have lost ops of the backup, and the model forgets those.
-		if n.engine != nil || len(b.w.nodes) > 1 {
-			b.made++
-			b.failOn(newest, b.compare(newest))
+	was, is := before.Backups(), w.backups.records()
+	if was.Running && is.Running && is.Last > was.Last {
+		w.cover.BackupsResumed++
+	}
+	if newest, ok := is.Newest(); ok && was.Running && !is.Running && newest.Number() == is.Last {
+		w.cover.Backups++
+		c.kept()
+	}
+}
+
+// keptIDs returns the backups that have not expired.
+func (c *backupCheck) keptIDs() (ids []archive.ID) {
+	r := c.w.backups.records()
+	for _, kept := range r.Kept {
+		ids = append(ids, archive.ID{Series: archive.SeriesID(r.Series), Number: kept.Number()})
+	}
+	return ids
+}
+
+// kept checks that the store has all objects of the backups that have not expired.
+func (c *backupCheck) kept() {
+	names := c.store.Names()
+	for _, id := range c.keptIDs() {
+		b := c.backups[id]
+		if b == nil {
+			c.w.fail("kept", "backup %v is recorded, but the store did not have all its objects when its manifest was written", id)
+			return
+		}
+		for _, name := range b.objects {
+			if _, ok := slices.BinarySearch(names, name); !ok {
+				c.w.fail("kept", "backup %v is kept, but the store lacks %s", id, name)
+			}
 		}
 	}
 }
 
-func (b *backups) failOn(kept metadata.Backup, err error) {
-	if err != nil {
-		b.w.fail("backup", "backup %d: %v", kept.Number(), err)
+// needs reports whether a backup that has not expired names an object.
+func (c *backupCheck) needs(name string) bool {
+	return slices.ContainsFunc(c.keptIDs(), func(id archive.ID) bool { return slices.Contains(c.backups[id].objects, name) })
+}
+
+func (c *backupCheck) deletes(n *node, name string) {
+	c.w.cover.ObjectsDeleted++
+	id, _ := parseName(name)
+	switch r := c.w.backups.records(); {
+	case c.w.failure != nil:
+	case c.needs(name):
+		c.w.fail("kept", "%v deletes %s, which a kept backup needs", n, name)
+	case r.Running && id.Number == r.Last:
+		c.w.fail("kept", "%v deletes %s, whose attempt is running", n, name)
 	}
 }
 
-// open reads a backup from a copy of the store that has no faults, and checks that all its objects are there.
-func (b *backups) open(kept metadata.Backup) (*archive.Series, *archive.Index, error) {
-	ctx, store := context.Background(), b.store.Clone()
-	id := archive.ID{Series: archive.SeriesID(b.w.model.metadata.View().Backups().Series), Number: kept.Number()}
+// garbage describes an object of the current series that nothing needs, or returns "".
+func (c *backupCheck) garbage() string {
+	r := c.w.backups.records()
+	for _, name := range c.store.Names() {
+		id, kind := parseName(name)
+		if uint64(id.Series) == r.Series && !c.needs(name) && (kind != archive.Owners || id.Number < r.Attempts[0].Number) {
+			return fmt.Sprintf("the store has %s, which no kept backup needs", name)
+		}
+	}
+	return ""
+}
+
+// written checks a backup whose manifest is about to be stored. It can be restored from then on, even if the cluster
+// never records it. If its attempt has been replaced, its objects may be gone.
+func (c *backupCheck) written(id archive.ID, manifest []byte) {
+	if c.backups[id] != nil {
+		return
+	}
+	b, err := c.read(id, manifest)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return
+	}
+	if err == nil {
+		err = c.compare(b)
+	}
+	if err != nil {
+		c.w.fail("backup", "backup %v: %v", id, err)
+	}
+	c.backups[id] = b
+}
+
+// read reads a backup from a copy of the store that has no faults.
+func (c *backupCheck) read(id archive.ID, manifest []byte) (*checkedBackup, error) {
+	ctx, store := context.Background(), c.store.Clone()
+	b := &checkedBackup{objects: []string{objectName(uint64(id.Series), archive.Manifests, archive.Object{Number: id.Number})}}
+	store.SetObject(b.objects[0], manifest)
 	m, err := archive.ReadManifest(ctx, store, id)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	series, err := archive.Open(ctx, store, id.Series, b.options.Keys)
+	series, err := archive.Open(ctx, store, id.Series, c.keys)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	x, err := series.ReadIndex(ctx, m.IndexObject())
+	if b.Index, err = series.ReadIndex(ctx, m.IndexObject()); err != nil {
+		return nil, err
+	}
+	b.objects = append(b.objects, objectName(uint64(id.Series), archive.Indexes, m.IndexObject()))
+	for _, pack := range b.Packs() {
+		b.objects = append(b.objects, objectName(uint64(id.Series), archive.Packs, pack.Object))
+	}
+	for i := range b.Partitions {
+		for e := range b.Partitions[i].Extents() {
+			if err := c.readExtent(series, &b.Partitions[i], e); err != nil {
+				return nil, err
+			}
+		}
+	}
+	machine, err := metadata.Decode(b.State, b.Clients)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return series, x, series.CheckPacks(ctx, x)
+	b.view = machine.View()
+	return b, nil
 }
 
-// checkKept checks that no backup which has not expired lacks an object.
-func (b *backups) checkKept() {
-	for _, kept := range b.w.model.metadata.View().Backups().Kept {
-		_, _, err := b.open(kept)
-		b.failOn(kept, err)
+func (c *backupCheck) readExtent(series *archive.Series, p *archive.Partition, e *archive.Extent) error {
+	if c.extents[*e] != nil {
+		return nil
 	}
+	blocks, err := series.ReadExtent(context.Background(), p, e)
+	for b := range batch.All(slices.Concat(blocks...)) {
+		d, err := decodeBatch(b)
+		if err != nil {
+			return err
+		}
+		c.extents[*e] = append(c.extents[*e], d)
+	}
+	return err
+}
+
+// batches returns those of a partition in a backup that has been read.
+func (c *backupCheck) batches(p *archive.Partition) (all []decodedBatch) {
+	for e := range p.Extents() {
+		all = append(all, c.extents[*e]...)
+	}
+	return all
 }
 
 // compare returns an error unless a backup equals the model at its instant.
-func (b *backups) compare(kept metadata.Backup) error {
-	series, x, err := b.open(kept)
-	if err != nil {
-		return err
+func (c *backupCheck) compare(b *checkedBackup) error {
+	op := vsr.Op(b.view.Op())
+	if first, last := c.opsAt(vsr.MetadataGroup, b.Time); op < first || op > last {
+		return fmt.Errorf("its metadata is at op %d, and was at one of the ops %d to %d at its instant", op, first, last)
 	}
-	machine, err := metadata.Decode(x.State, x.Clients)
-	if err != nil {
-		return err
+	// A corrupt state may leave before the replicas have compared it.
+	if hashOf(b.view) != c.w.model.results[op-1].hash && c.w.memoryFaults.group(vsr.MetadataGroup) == nil {
+		return fmt.Errorf("its metadata is not that of op %d", op)
 	}
-	view := machine.View()
-	if first, last := b.opsAt(vsr.MetadataGroup, x.Time); view.Op() < uint64(first) || view.Op() > uint64(last) || hashOf(view) != b.w.model.results[view.Op()-1].hash {
-		return fmt.Errorf("its metadata is at op %d, and is not that of the ops %d to %d", view.Op(), first, last)
+	if want := b.view.Counts().Partitions; len(b.Partitions) != int(want) {
+		return fmt.Errorf("it has %d partitions, and its metadata %d", len(b.Partitions), want)
 	}
-	if want := view.Counts().Partitions; len(x.Partitions) != int(want) {
-		return fmt.Errorf("it has %d partitions, and its metadata %d", len(x.Partitions), want)
-	}
-	for i := range x.Partitions {
-		if err := b.comparePartition(series, &x.Partitions[i], x.Time); err != nil {
-			return fmt.Errorf("group %d: %w", x.Partitions[i].Group, err)
+	for i := range b.Partitions {
+		p := &b.Partitions[i]
+		if err := errors.Join(c.checkCommit(b, p), c.comparePartition(p, b.Time)); err != nil {
+			return fmt.Errorf("group %d: %s", p.Group, strings.ReplaceAll(err.Error(), "\n", "; "))
 		}
 	}
 	return nil
@@ -96,29 +242,43 @@ func (b *backups) compare(kept metadata.Backup) error {
 
 // opsAt returns the ops at which a group may be in a backup of an instant: it has all that were applied anywhere before,
 // and none that was proposed later.
-func (b *backups) opsAt(group vsr.GroupID, instant uint64) (first, last vsr.Op) {
-	ops := b.ops[group][:b.w.model.group(group).head()]
+func (c *backupCheck) opsAt(group vsr.GroupID, instant uint64) (first, last vsr.Op) {
+	ops := c.ops[group][:c.w.model.group(group).head()]
 	first = vsr.Op(sort.Search(len(ops), func(i int) bool { return ops[i].applied >= instant }))
-	if b.w.plan.faults[faultClock] {
-		return first, vsr.Op(len(ops))
-	}
-	// Ops that are proposed within one µs get later timestamps, so that those ascend.
-	const ahead = 200
-	return first, vsr.Op(sort.Search(len(ops), func(i int) bool { return ops[i].proposed > instant+ahead }))
+	return first, vsr.Op(sort.Search(len(ops), func(i int) bool { return ops[i].proposed > instant }))
 }
 
-func (b *backups) comparePartition(series *archive.Series, p *archive.Partition, instant uint64) error {
-	g := b.w.model.group(vsr.GroupID(p.Group))
-	first, last := b.opsAt(g.id, instant)
-	for op := first; op <= last; op++ {
-		if sends, next := g.at(op); next == p.Next && g.generationAt(op) == p.Generation && hasOffsetsAt(g, op, p.Offsets) {
-			return b.compareBatches(series, p, sends)
+// checkCommit returns an error if a partition has a commit of the copier, and the backup lacks what it wrote before.
+// Unlike the instant, this needs no clock.
+func (c *backupCheck) checkCommit(b *checkedBackup, p *archive.Partition) error {
+	for _, o := range p.Offsets {
+		at, copied := c.w.clientSet.copier.written[copiedMessage{vsr.GroupID(p.Group), messageID{p.Generation, o.Offset}}]
+		if (consumerKey{o.Kind, o.Key}) != copierConsumer || !copied || c.w.model.group(at.send.group).forgot {
+			continue
+		}
+		c.w.cover.CommitsBackedUp++
+		to, exists := b.Partition(uint64(at.send.group))
+		if exists && (to.Generation < at.generation || to.Generation == at.generation && to.Next <= at.base) || uint64(at.send.group) > b.view.GroupsIssued() {
+			return fmt.Errorf("it has the commit of offset %d without batch %d, which op %d of group %d had stored before", o.Offset, at.send.serial, at.op, at.send.group)
 		}
 	}
-	return fmt.Errorf("generation %d up to offset %d with the offsets %v is not the state at any of the ops %d to %d", p.Generation, p.Next, p.Offsets, first, last)
+	return nil
 }
 
-func hasOffsetsAt(g *groupModel, op vsr.Op, offsets []archive.StoredOffset) bool {
+func (c *backupCheck) comparePartition(p *archive.Partition, instant uint64) error {
+	g := c.w.model.group(vsr.GroupID(p.Group))
+	first, last := c.opsAt(g.id, instant)
+	err := fmt.Errorf("generation %d with the offsets %d to %d and the stored offsets %v is not the state at any of the ops %d to %d",
+		p.Generation, p.First, p.Next, p.Offsets, first, last)
+	for op := first; op <= last && err != nil; op++ {
+		if _, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
+			err = g.compareBatches(op, c.batches(p))
+		}
+	}
+	return err
+}
+
+func (g *groupModel) hasOffsetsAt(op vsr.Op, offsets []archive.StoredOffset) bool {
 	stored := 0
 	for k := range g.offsets { // order-free: it counts
 		if g.offsetAt(k, op).set {
@@ -131,30 +291,33 @@ func hasOffsetsAt(g *groupModel, op vsr.Op, offsets []archive.StoredOffset) bool
 	})
 }
 
-// compareBatches reads all batches. It compares those with the model that compaction has not rewritten.
-func (b *backups) compareBatches(series *archive.Series, p *archive.Partition, sends []storedSend) error {
-	for _, segment := range p.Segments {
-		for i := range segment.Extents {
-			blocks, err := series.ReadExtent(context.Background(), p, &segment.Extents[i])
-			if err != nil {
-				return err
-			}
-			if segment.Edition > 0 {
+// compareBatches returns an error unless batches have all messages that the partition has as of an op, and no others.
+func (g *groupModel) compareBatches(op vsr.Op, batches []decodedBatch) error {
+	sends, next := g.at(op)
+	low := g.lowAt(op)
+	want := low
+	skipRemoved := func() {
+		for want < next && !g.has(op, want) {
+			want++
+		}
+	}
+	for _, b := range batches {
+		i := sort.Search(len(sends), func(i int) bool { return sends[i].base >= b.Base })
+		if !g.recordsDeleted && (i == len(sends) || sends[i].checksum != b.Checksum) {
+			return fmt.Errorf("the batch at offset %d is not the one that was committed", b.Base)
+		}
+		for _, m := range b.messages {
+			if skipRemoved(); m.Offset < low {
 				continue
 			}
-			for stored := range batch.All(slices.Concat(blocks...)) {
-				at := sort.Search(len(sends), func(i int) bool { return sends[i].base >= stored.BaseOffset() })
-				if at == len(sends) || sends[at].base != stored.BaseOffset() || sends[at].time != stored.BaseTimestamp() || sends[at].size != stored.Length() {
-					return fmt.Errorf("the batch at offset %d is not the one that was committed", stored.BaseOffset())
-				}
-				if stored.IsCompressed() {
-					continue
-				}
-				if send, _, err := b.w.clientSet.sendOf(stored); err != nil || send != sends[at].send {
-					return fmt.Errorf("the batch at offset %d is not the one that was sent: %v", stored.BaseOffset(), err)
-				}
+			if m.Offset != want || !isStored(sends, &m) {
+				return fmt.Errorf("as of op %d, the message at offset %d is not the one that was committed at offset %d", op, m.Offset, want)
 			}
+			want++
 		}
+	}
+	if skipRemoved(); want != next {
+		return fmt.Errorf("it lacks the messages from offset %d to %d", want, next-1)
 	}
 	return nil
 }

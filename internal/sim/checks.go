@@ -129,6 +129,9 @@ func (k *checks) turned(n *node, loop int) {
 			k.w.fail("monotone", "node %d: the status of group %d moves backwards to %s from %s", n.id, s.Group, statusString(s), statusString(was))
 		}
 		k.w.memoryFaults.changed(n, &was, &s)
+		if k.w.backups != nil {
+			k.w.backups.cuts.changed(n, &s)
+		}
 		n.holesCut(&was, &s)
 		if s.State.View > was.State.View {
 			k.w.cover.ViewChanges++

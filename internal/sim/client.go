@@ -102,6 +102,7 @@ type clientSet struct {
 
 	producers []*client // idempotent Kafka producers
 	apps      []*client // See appConn and sharedConn.
+	copier    *copier   // nil unless the run makes backups
 }
 
 // client simulates one client program. It uses one node at a time, and moves to another when a

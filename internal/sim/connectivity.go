@@ -83,7 +83,7 @@ func (n *node) handleCall(from, subject uint8, request []byte, respond func([]by
 		return
 	}
 	if subject == backup.Subject {
-		n.holder.HandleCall(request, respond)
+		n.w.backups.faults.deliver(n, request, respond)
 		return
 	}
 	n.router.HandleCall(from, subject, request, respond)

@@ -79,6 +79,7 @@ type storedSend struct {
 	taken      int64  // see takenAt
 	time       uint64 // the server's timestamp
 	size       uint64 // bytes
+	checksum   uint64
 	send       *sendRecord
 }
 
@@ -152,8 +153,11 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 		}
 	default:
 		g.chosen = append(g.chosen, fingerprintOf(p))
+		before := m.metadata.View()
 		m.learn(g, p)
-		m.w.backups.learn(n, p)
+		if m.w.backups != nil {
+			m.w.backups.check.learn(p, before)
+		}
 	}
 }
 
@@ -264,7 +268,9 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 	if err == nil {
 		err = batch.ValidateStored()
 	}
+	var checksum uint64
 	if err == nil {
+		checksum = batch.Checksum()
 		batch, err = m.decompressed(g, p.Op, batch)
 	}
 	if err != nil || len(rest) > 0 {
@@ -281,7 +287,7 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 		m.w.fail("offsets", "op %d of group %d has timestamp %d, out of order after the previous batch's %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
-	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), send: s})
+	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), checksum: checksum, send: s})
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

@@ -88,6 +88,7 @@ var allFaults = []fault{
 	faultOwn,
 	faultSpoil, faultTail,
 	faultMute, faultFailover, faultRevoke,
+	faultBackup,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -99,7 +100,7 @@ var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForeign}
 
 // drawnSeparately are the faults that each have a random stream and a probability of their own.
-var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke}
+var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup}
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
@@ -209,6 +210,7 @@ func draw(o Options) (plan, error) {
 	}
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
+	p.drawBackups(o)
 	return p, nil
 }
 

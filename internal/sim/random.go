@@ -46,6 +46,9 @@ const (
 	partBackups  part = 1 << 49
 )
 
+// partBackupPlan decides which runs make backups.
+const partBackupPlan = partBackups + 367
+
 // Streams of a node.
 const (
 	nodeLoops = iota // how long loops take

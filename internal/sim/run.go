@@ -10,7 +10,6 @@ type Options struct {
 	Replicas int      // 0: chosen by the seed
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
-	Backups  bool     // the nodes make backups to a store with faults
 	Trace    io.Writer
 }
 
@@ -70,7 +69,7 @@ func play(o Options, traced bool) (*world, error) {
 	for i := range p.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
-	if o.Backups {
+	if p.faults[faultBackup] {
 		w.backups = newBackups(w)
 	}
 	defer w.release()
@@ -82,10 +81,13 @@ func play(o Options, traced bool) (*world, error) {
 		w.clientSet.begin()
 		w.nemesis.begin()
 		w.memoryFaults.begin()
+		if w.backups != nil {
+			w.backups.begin()
+		}
 	})
 	for w.steps < p.steps && w.step() {
 	}
-	for _, phase := range []func(){w.endFaults, w.progressUnderLoad, w.converge} {
+	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.converge} {
 		if w.failure == nil && !w.over {
 			phase()
 		}
@@ -110,10 +112,18 @@ const convergeTimeout = 120 * second
 
 func (w *world) endFaults() { w.guard(w.nemesis.end) }
 
+// withBackups returns a phase that only runs with backups have.
+func (w *world) withBackups(phase func(*backups)) func() {
+	return func() {
+		if w.backups != nil {
+			w.guard(func() { phase(w.backups) })
+		}
+	}
+}
+
 // converge ends the load, waits for the cluster to converge, and runs the final checks.
 func (w *world) converge() {
 	w.loadEnded = true
-	w.guard(w.backups.stop)
 	w.logf("the load ends")
 	until := w.now + convergeTimeout
 	for w.step() && w.now < until {
@@ -129,8 +139,7 @@ func (w *world) converge() {
 		return
 	}
 	w.logf("all agree")
-	w.guard(w.failOver)
-	for _, phase := range []func(){w.sessionsWhenIdle, w.compactsWhenIdle, w.finish} {
+	for _, phase := range []func(){w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.compactsWhenIdle, w.finish} {
 		if w.failure == nil {
 			w.guard(phase)
 		}

@@ -56,7 +56,9 @@ func (n *node) startServices(members *groups.Members) {
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
 	n.coordinator.Start()
-	w.backups.start(n)
+	if w.backups != nil {
+		w.backups.start(n)
+	}
 }
 
 // handOverInterval is how often a node looks for revoked partitions, as in package node.

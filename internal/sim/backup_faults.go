@@ -1,0 +1,115 @@
+package sim
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+// backupFaults aims faults at the steps of a backup, which random ones would hit too rarely.
+type backupFaults struct {
+	w     *world
+	rng   *rand.Rand
+	every int // one request to the store in this many is slow; 0: none
+
+	slowHolds uint32 // a bit for each node that gets the request of the current hold late
+	muted     mutedReplica
+}
+
+// mutedReplica is a replica whose frames are dropped until a time.
+type mutedReplica struct {
+	replicaID
+	until int64
+}
+
+func (f *backupFaults) allowed() bool { return !f.w.faultsEnded && f.w.nemesis.scenario == nil }
+
+// beforeRequest may keep the task of a backup waiting for the store, while its node is replaced as the primary, or while
+// the segments that it is about to read are purged, deleted or compacted. kind is that of a put.
+func (f *backupFaults) beforeRequest(n *node, kind archive.Kind) {
+	w, pinned := f.w, kind == archive.Packs && f.w.backups.cuts.hasCut(n)
+	if !f.allowed() || !oneIn(f.rng, f.every) && !(pinned && oneIn(f.rng, f.every/4)) {
+		return
+	}
+	wait := between(f.rng, 0, 400*millisecond)
+	if len(w.nodes) > 2 && !pinned || len(w.nodes) > 2 && oneIn(f.rng, 4) {
+		wait += 2 * w.plan.electionTimeout()
+		f.mute(replicaID{n.id, vsr.MetadataGroup}, wait)
+	} else {
+		w.after(0, f.removeSegments)
+		n.after(wait/2, func() {
+			for _, l := range n.loops {
+				l.Post(func() { l.driver.Checkpoint(func(error) {}) })
+			}
+		})
+	}
+	w.logf("a request of %v to the store takes %s s", n, seconds(wait))
+	clock.Sleep(context.Background(), n.tasks, duration(wait))
+}
+
+func (f *backupFaults) removeSegments() {
+	if c := pick(f.rng, f.w.clientSet.clients...); c.mayAct() && !f.w.loadEnded {
+		c.change(pick(f.rng, workPurge, workPurge, workSegments, workRemove))
+	}
+	for _, n := range f.w.nodes {
+		n.retain()
+	}
+}
+
+// delaysManifest reports whether the put of a manifest fails, and takes effect after later backups.
+func (f *backupFaults) delaysManifest(put func()) bool {
+	if !f.allowed() || !oneIn(f.rng, f.every/2) {
+		return false
+	}
+	f.w.cover.ManifestsLate++
+	delay := between(f.rng, 0, lateMax)
+	f.w.backups.store.lateUntil = max(f.w.backups.store.lateUntil, f.w.now+delay)
+	f.w.after(delay, put)
+	return true
+}
+
+// beforeHold runs when a node begins a cut. It may keep the requests from the nodes that lead no group, or from one node,
+// so that the instant comes long after the first heads were reported. Meanwhile the replica of one group at this node
+// hears nothing: it stays behind, or is replaced as the primary without knowing it.
+func (f *backupFaults) beforeHold(n *node) {
+	w := f.w
+	if f.slowHolds = 0; len(w.nodes) == 1 || !f.allowed() || !oneIn(f.rng, f.every/8) {
+		return
+	}
+	for _, other := range w.nodes {
+		if other.engine != nil && !slices.ContainsFunc(w.statuses(other), func(s replica.Status) bool { return s.Primary }) {
+			f.slowHolds |= 1 << other.id
+		}
+	}
+	if f.slowHolds == 0 || oneIn(f.rng, 3) {
+		f.slowHolds = 1 << f.rng.IntN(len(w.nodes))
+	}
+	f.mute(replicaID{n.id, pick(f.rng, w.statuses(n)...).Group}, between(f.rng, 0, 2*w.plan.electionTimeout()))
+}
+
+// deliver passes a request of a backup to a node.
+func (f *backupFaults) deliver(n *node, request []byte, respond func([]byte)) {
+	if f.slowHolds>>n.id&1 == 0 {
+		n.holder.HandleCall(request, respond)
+		return
+	}
+	f.slowHolds &^= 1 << n.id
+	f.w.cover.HoldsLate++
+	n.after(between(f.rng, 0, 400*millisecond)/int64(f.w.backups.speed), func() { n.holder.HandleCall(request, respond) })
+}
+
+func (f *backupFaults) mute(id replicaID, µs int64) {
+	f.w.logf("n%d loses the frames of group %d for %s s", id.node, id.group, seconds(µs))
+	f.muted = mutedReplica{id, f.w.now + µs}
+}
+
+// drops reports whether a frame is lost.
+func (f *backupFaults) drops(m *vsr.Message) bool {
+	r := f.muted
+	return f.w.now < r.until && f.allowed() && m.Group == r.group && m.Kind != vsr.MessageShardHeartbeat && (m.From == r.node || m.To == r.node)
+}

@@ -1,0 +1,121 @@
+package sim
+
+import (
+	"errors"
+
+	"galgo/internal/backup"
+	"galgo/internal/batch"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+// cutCheck watches the states that the replicas give to a backup. The product recovers from most errors here by taking
+// another cut, so the backups alone would not show them.
+type cutCheck struct {
+	w     *world
+	nodes []*checkedReplicas // of the current processes
+}
+
+func newCutCheck(w *world) *cutCheck {
+	return &cutCheck{w, make([]*checkedReplicas, w.plan.replicas)}
+}
+
+// checkedReplicas implements backup.Replicas for one process.
+type checkedReplicas struct {
+	backup.Replicas
+	n       *node
+	process int
+	marks   int // calls of Mark
+
+	// Both maps are about the current cut, and are only looked up.
+	inQuestion map[vsr.GroupID]bool // the state has not been sound since the cut began
+	installs   map[vsr.GroupID]bool // a peer's checkpoint may have replaced the files
+	pinned     []pinnedState
+}
+
+type pinnedState struct {
+	group vsr.GroupID
+	*partition.Export
+}
+
+func (c *cutCheck) replicasOf(n *node) backup.Replicas {
+	c.nodes[n.id] = &checkedReplicas{Replicas: n.engine.Cutter(), n: n, process: n.process, installs: map[vsr.GroupID]bool{}}
+	return c.nodes[n.id]
+}
+
+// hasCut reports whether a node is uploading a cut.
+func (c *cutCheck) hasCut(n *node) bool { return len(c.nodes[n.id].pinned) > 0 }
+
+// changed follows the status of a replica.
+func (c *cutCheck) changed(n *node, s *replica.Status) {
+	r := c.nodes[n.id]
+	if s.Verdict.Sound() {
+		delete(r.inQuestion, s.Group)
+	}
+	if s.Transferring {
+		r.installs[s.Group] = true
+	}
+}
+
+// Hold implements backup.Replicas. Only the node that takes the cut calls it from a task.
+func (r *checkedReplicas) Hold(done func([]replica.Head)) {
+	if r.n.tasks.running != nil {
+		r.n.w.backups.faults.beforeHold(r.n)
+	}
+	r.Replicas.Hold(done)
+}
+
+// Mark implements backup.Replicas.
+func (r *checkedReplicas) Mark(heads []replica.Head, done func()) {
+	if r.n.process != r.process || r.n.tasks.killed { // A deferred call of a task that is being unwound.
+		return
+	}
+	for _, p := range r.pinned {
+		r.checkPinned(p)
+	}
+	r.marks, r.pinned, r.inQuestion = r.marks+1, nil, map[vsr.GroupID]bool{}
+	for _, s := range r.n.w.statuses(r.n) {
+		r.inQuestion[s.Group], r.installs[s.Group] = !s.Verdict.Sound(), s.Transferring
+	}
+	r.Replicas.Mark(heads, done)
+}
+
+// Marked implements backup.Replicas.
+func (r *checkedReplicas) Marked(groups []uint64, done func([]*partition.Export, []bool)) {
+	marks := r.marks
+	r.pinned = nil
+	r.Replicas.Marked(groups, func(states []*partition.Export, pending []bool) {
+		for i, state := range states {
+			switch group := vsr.GroupID(groups[i]); {
+			case state == nil || r.marks != marks:
+			case r.inQuestion[group]:
+				r.n.w.fail("cut", "%v gives a backup its state of group %d, which is in question", r.n, group)
+			default:
+				r.pinned = append(r.pinned, pinnedState{group, state})
+			}
+		}
+		done(states, pending)
+	})
+}
+
+// checkPinned checks that the oldest file of a state has lasted until the end of its cut.
+func (r *checkedReplicas) checkPinned(p pinnedState) {
+	w := r.n.w
+	if len(p.Segments) == 0 || r.installs[p.group] {
+		return
+	}
+	s, g := p.Segments[0], w.model.group(p.group)
+	switch {
+	case !w.model.exists(p.group) || g.generation() != p.Generation:
+		w.cover.CutsPurged++
+	case g.lowAt(g.head()) > s.Last || g.compaction.editionAt(g.head(), p.Generation, s.Last) != s.Edition:
+		w.cover.CutsTruncated++
+	default:
+		return
+	}
+	err := p.Read(0, 0, s.Base, s.Size, func(batch.Batch) error { return nil })
+	if errors.Is(err, partition.ErrStale) || err != nil && !r.n.faulted && !w.atlas.mayBeCorrupt(r.n) && !w.plan.faults[faultTail] {
+		w.fail("cut", "%v has not kept the segment at offset %d of group %d for its backup: %v", r.n, s.Base, p.group, err)
+	}
+}
