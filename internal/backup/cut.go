@@ -93,8 +93,8 @@ func (c cutter) deadline() time.Time { return c.clock.Now().Add(replicaTimeout) 
 
 // cut returns the state of all groups at one instant. The caller must call unpin, even after an error.
 func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration) (*snapshot, error) {
-	end := c.clock.Now().Add(timeout)
-	holds := c.requestAll(ctx, holdRequest{token, timeout}, end)
+	// The other half of the timeout is for the release. A silent node that leads nothing then delays only one cut.
+	holds := c.requestAll(ctx, holdRequest{token, timeout}, c.clock.Now().Add(timeout/2))
 	instant, heads := c.clock.Now(), latestHeads(holds)
 	// The marks are queued before anything that the release lets the primaries propose.
 	c.replicas.Mark(heads, func() {})
