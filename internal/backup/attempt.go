@@ -215,34 +215,50 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 }
 
 // finish writes the index and the manifest of the cut that has been uploaded. It records the backup once the store has
-// shown that it has all of it, because older backups then expire.
+// shown that it has all of it, because older backups then expire. It reads the marker between each write and the read
+// that confirms it, because a directory that has lost its mount also returns what was written to it.
 func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
 	x, index := *a.base.Index, a.newObject()
 	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeState(), s.view.EncodeClients()
 	if err := a.series.WriteIndex(ctx, index, &x); err != nil {
 		return nil, err
 	}
-	stored, err := a.series.ReadIndex(ctx, index)
-	if err == nil {
-		err = a.series.CheckPacks(ctx, stored)
-	}
-	if err != nil {
+	if err := a.confirmIndex(ctx, index); err != nil {
 		return nil, fmt.Errorf("the store does not return what was written to it: %w", err)
 	}
 	m := a.manifest(s, index)
 	if err := a.series.WriteManifest(ctx, m); err != nil {
 		return nil, err
 	}
-	if _, err := archive.ReadManifest(ctx, a.Store, m.ID); err != nil {
+	if err := a.confirmManifest(ctx, m.ID); err != nil {
 		return nil, fmt.Errorf("the store does not return what was written to it: %w", err)
 	}
-	err = a.log.propose(ctx, metadata.BackupOp{
+	err := a.log.propose(ctx, metadata.BackupOp{
 		Step: metadata.BackupFinish, Number: index.Number, Index: index.Random, Time: x.Time, Done: m.Uploaded, Total: m.Bytes, Expiry: a.Expiry,
 	})
 	if _, recorded := a.Metadata.View().Backups().Find(index.Number); recorded { // even if the response was lost
 		err = nil
 	}
 	return m, err
+}
+
+func (a *attempt) confirmIndex(ctx context.Context, index archive.Object) error {
+	if err := a.series.CheckMarker(ctx); err != nil {
+		return err
+	}
+	stored, err := a.series.ReadIndex(ctx, index)
+	if err != nil {
+		return err
+	}
+	return a.series.CheckPacks(ctx, stored)
+}
+
+func (a *attempt) confirmManifest(ctx context.Context, id archive.ID) error {
+	if err := a.series.CheckMarker(ctx); err != nil {
+		return err
+	}
+	_, err := archive.ReadManifest(ctx, a.Store, id)
+	return err
 }
 
 func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest {

@@ -64,6 +64,11 @@ func Open(ctx context.Context, store objstore.Store, id SeriesID, keys *cipher.R
 	return s, nil
 }
 
+// CheckMarker returns an error unless the store still has the series. A directory whose mount has gone does not.
+func (s *Series) CheckMarker(ctx context.Context) error {
+	return readDocument(ctx, s.store, s.path(markerName), new(marker))
+}
+
 func (s *Series) openKey(ctx context.Context, keys *cipher.Ring) error {
 	entries, err := s.store.List(ctx, s.path(keysDir))
 	if err != nil {
