@@ -96,7 +96,7 @@ func List(ctx context.Context, store objstore.Store) (all []Manifest, unreadable
 		if !ok || !entry.Dir {
 			continue
 		}
-		manifests, err := list(ctx, store, series, Manifests)
+		manifests, err := ListObjects(ctx, store, series, Manifests)
 		if err != nil {
 			return nil, nil, err
 		}

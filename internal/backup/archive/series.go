@@ -156,10 +156,11 @@ type Listed struct {
 
 // List returns the objects of a kind, ascending. It leaves out files that galgo has not named.
 func (s *Series) List(ctx context.Context, kind Kind) ([]Listed, error) {
-	return list(ctx, s.store, s.id, kind)
+	return ListObjects(ctx, s.store, s.id, kind)
 }
 
-func list(ctx context.Context, store objstore.Store, id SeriesID, kind Kind) (objects []Listed, err error) {
+// ListObjects is Series.List without a key.
+func ListObjects(ctx context.Context, store objstore.Store, id SeriesID, kind Kind) (objects []Listed, err error) {
 	entries, err := store.List(ctx, id.String()+"/"+string(kind))
 	for _, e := range entries {
 		if o, ok := parseObject(kind, e.Name); ok && !e.Dir {

@@ -57,15 +57,31 @@ func choose(ctx context.Context, store objstore.Store, r *Request, own archive.S
 	switch {
 	case matching[len(matching)-1].ID.Series != series:
 		return nil, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, describeSeries(matching))
-	case !r.At.IsZero():
-		return []choice{around(inSeries(all, series), r.At)}, nil
+	case r.At.IsZero() && (r.Backup != "" || r.Stream == ""):
+		return []choice{{from: &matching[len(matching)-1]}}, nil
 	}
-	for i := range slices.Backward(matching) {
-		if choices = append(choices, choice{from: &matching[i]}); r.Stream == "" {
-			break
-		}
+	if all, err = withoutAbandoned(ctx, store, inSeries(all, series)); err != nil {
+		return nil, err
+	}
+	if !r.At.IsZero() {
+		return []choice{around(all, r.At)}, nil
+	}
+	for i := range slices.Backward(all) {
+		choices = append(choices, choice{from: &all[i]})
 	}
 	return choices, nil
+}
+
+// withoutAbandoned leaves out the manifests of a series that arrived after their attempts had been given up and their
+// objects deleted. That takes a later backup, so the newest stays, and a restore names what it lacks.
+func withoutAbandoned(ctx context.Context, store objstore.Store, series []archive.Manifest) ([]archive.Manifest, error) {
+	newest := series[len(series)-1].ID
+	indexes, err := archive.ListObjects(ctx, store, newest.Series, archive.Indexes)
+	stored := make(map[archive.Object]bool)
+	for _, index := range indexes {
+		stored[index.Object] = true
+	}
+	return slices.DeleteFunc(series, func(m archive.Manifest) bool { return m.ID != newest && !stored[m.IndexObject()] }), err
 }
 
 // candidates returns the backups from whose series a request may be served, in the order of all.

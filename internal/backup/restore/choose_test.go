@@ -1,0 +1,75 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/storage/objstore/memstore"
+)
+
+func TestChoiceOfBackups(t *testing.T) {
+	store := memstore.New(clock.System{}, nil)
+	add := func(id archive.SeriesID, hours ...int64) {
+		if err := archive.Create(t.Context(), store, id, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		series, _ := archive.Open(t.Context(), store, id, nil)
+		for i, hour := range hours {
+			m := archive.Manifest{ID: archive.ID{Series: id, Number: uint64(i + 1)}, Time: time.Unix(hour*3600, 0)}
+			if err := errors.Join(series.WriteIndex(t.Context(), m.IndexObject(), &archive.Index{}), series.WriteManifest(t.Context(), &m)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
+	want := func(r Request, own archive.SeriesID, want string) {
+		t.Helper()
+		choices, err := choose(t.Context(), store, &r, own)
+		got := ""
+		for _, c := range choices {
+			s := c.apply(metadata.RestoreSource{})
+			got += fmt.Sprintf("[%d: %d..%d at %d]", s.Series, s.Earlier, s.Backup, s.Time/3600e6)
+		}
+		if err == nil && got != want || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %s, %v; want %s", r, got, err, want)
+		}
+	}
+	want(Request{}, 0, "has no backups")
+	add(1, 10, 20, 30)
+	want(Request{}, 0, "[1: 0..3 at 30]")
+	want(Request{Stream: "s"}, 0, "[1: 0..3 at 30][1: 0..2 at 20][1: 0..1 at 10]")
+	want(Request{Stream: "s", Backup: " 2"}, 0, "[1: 0..2 at 20]")
+	want(Request{Backup: "4"}, 0, "no readable backup 4")
+	want(Request{Backup: "newest"}, 0, "is not the id of a backup")
+	want(Request{At: at(5)}, 0, "[1: 0..1 at 5]")
+	want(Request{At: at(20)}, 0, "[1: 0..2 at 20]")
+	want(Request{At: at(25)}, 0, "[1: 2..3 at 25]")
+	want(Request{At: at(35)}, 0, "[1: 0..3 at 30]")
+
+	add(2, 40)
+	want(Request{}, 2, "several clusters")
+	want(Request{Backup: "1"}, 0, "several clusters")
+	want(Request{Backup: "2"}, 2, "[1: 0..2 at 20]")
+	want(Request{Stream: "s"}, 2, "[2: 0..1 at 40]")
+	want(Request{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
+	want(Request{Backup: "0000000000000001-1", At: at(45)}, 2, "[1: 0..3 at 30]")
+
+	for _, index := range []string{"0000000002", "0000000003"} {
+		if err := store.Delete(t.Context(), "0000000000000001/indexes/"+index+"-0000000000000000"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want(Request{Stream: "s", At: at(25)}, 1, "[1: 1..3 at 25]")
+
+	if err := store.Put(t.Context(), "0000000000000002/manifests/0000000002", []byte("cut short")); err != nil {
+		t.Fatal(err)
+	}
+	want(Request{Stream: "s"}, 2, "manifests/0000000002")
+	want(Request{Backup: "3"}, 2, "[1: 0..3 at 30]")
+}
