@@ -19,7 +19,8 @@ const (
 	// retryInSession is for metadata operations. The server deduplicates them as long as it has the
 	// session.
 	retryInSession
-	// retryNever is for logouts, and for polls with auto-commit, whose retry would skip messages.
+	// retryNever is for logouts, for polls with auto-commit, whose retry would skip messages, and for requests such as
+	// the start of a restore, whose retry would be refused because of the first attempt.
 	retryNever
 )
 

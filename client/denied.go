@@ -15,10 +15,13 @@ import (
 var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
 		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
-		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections,
+		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections, wire.CommandGetBackups, wire.CommandGetRestore,
 	},
-	permission.ManageServers: {wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit},
-	permission.ReadUsers:     {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
+	permission.ManageServers: {
+		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit, wire.CommandRequestBackup, wire.CommandPinBackup, wire.CommandInitStore,
+		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention,
+	},
+	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
 	permission.ManageUsers: {
 		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
 		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken, wire.CommandFindTarget,

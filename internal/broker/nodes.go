@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Connections, audit records and loads are not replicated. The node that lists them requests a report from every node, and
+// Connections, audit records, loads and settings are not replicated. The node that lists them requests a report from every node, and
 // merges the reports.
 
 // reportTimeout limits the wait for the reports of other nodes.
@@ -36,6 +36,7 @@ type reportRequest struct {
 	Connections *ConnectionsRequest `json:"connections,omitempty"`
 	Audit       *PageRequest        `json:"audit,omitempty"`
 	Load        bool                `json:"load,omitempty"`
+	Backups     bool                `json:"backups,omitempty"`
 }
 
 // report is the response, as JSON. A list has one row more than the page, if there are more.
@@ -44,6 +45,7 @@ type report struct {
 	Audit         []reportedRecord     `json:"audit,omitempty"`
 	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
 	Load          *Load                `json:"load,omitempty"`
+	Backups       *BackupSettings      `json:"backups,omitempty"`
 }
 
 // ReportingNode says whether a list includes the rows of a node.
@@ -74,6 +76,9 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	}
 	if r.Load {
 		out.Load = b.reportLoad()
+	}
+	if r.Backups {
+		out.Backups = &b.options.Backups
 	}
 	return out
 }

@@ -32,6 +32,10 @@ type Options struct {
 	Logger *slog.Logger
 	// Diagnostics serves requests for a snapshot; nil: they are refused.
 	Diagnostics Diagnostics
+	// Restorer serves the requests to restore; nil: they are refused.
+	Restorer Restorer
+	// Backups has the settings of this node's backups. The broker only reports them.
+	Backups BackupSettings
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
 	// Isolated reports whether this node has no contact with a quorum; nil: never.

@@ -46,8 +46,8 @@ type Permission struct {
 
 // All lists the permissions in the order in which they are shown.
 var All = []Permission{
-	{ManageServers, "m_srv", "step down, limit transfers and read the audit records, and all of read_servers"},
-	{ReadServers, "r_srv", "see statistics, settings, the cluster and its clients"},
+	{ManageServers, "m_srv", "step down, limit transfers, make backups and read the audit records, and all of read_servers"},
+	{ReadServers, "r_srv", "see statistics, settings, the cluster, its clients and its backups"},
 	{ManageUsers, "m_usr", "create and change users, their permissions, passwords and tokens; as powerful as root"},
 	{ReadUsers, "r_usr", "see all users and their permissions"},
 	{ManageStreams, "m_str", "create streams, and do everything in all of them"},

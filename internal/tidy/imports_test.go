@@ -91,7 +91,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend batch broker/... clock codec compression metadata/... partition permission position topicname"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression metadata/... partition permission position topicname"), external: []string{xsync},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". auth backend metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},

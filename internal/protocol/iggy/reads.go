@@ -86,6 +86,14 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandListWholeGroups:    (*reader).wholeGroups,
 	wire.CommandGetWholeGroup:      (*reader).wholeGroup,
 	wire.CommandFindTarget:         (*reader).grantTarget,
+	wire.CommandGetBackups:         getBackups,
+	wire.CommandRequestBackup:      requestBackup,
+	wire.CommandPinBackup:          pinBackup,
+	wire.CommandInitStore:          initStore,
+	wire.CommandGetRestore:         getRestore,
+	wire.CommandStartRestore:       startRestore,
+	wire.CommandCancelRestore:      cancelRestore,
+	wire.CommandResumeRetention:    resumeRetention,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

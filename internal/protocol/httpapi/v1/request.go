@@ -127,6 +127,15 @@ func (r *request) partition() broker.Chosen {
 // lostPlus matches a time zone whose + was not escaped in the query and has become a space.
 var lostPlus = regexp.MustCompile(`(:\d\d(?:\.\d+)? ?) (\d\d:?\d\d)$`)
 
+// time parses a time, and returns it in µs since the epoch.
+func (r *request) time(field, text string) uint64 {
+	µs, err := when.Parse(field, lostPlus.ReplaceAllString(text, "$1+$2"), time.Now().UTC())
+	if err != nil {
+		r.refuse(field, "%v; local time is UTC here", err)
+	}
+	return µs
+}
+
 // start parses the start position from at most one of a keyword, an offset and a time. The kind is 0 if none of the
 // three is given.
 func (r *request) start(wordField string, word *string, offset *uint64, at *string) (s galgo.PollingStrategy) {
@@ -136,11 +145,7 @@ func (r *request) start(wordField string, word *string, offset *uint64, at *stri
 	case offset != nil:
 		return galgo.FromOffset(*offset)
 	case at != nil:
-		µs, err := when.Parse("time", lostPlus.ReplaceAllString(*at, "$1+$2"), time.Now().UTC())
-		if err != nil {
-			r.refuse("time", "%v; local time is UTC here", err)
-		}
-		return galgo.FromTimestamp(µs)
+		return galgo.FromTimestamp(r.time("time", *at))
 	case word == nil:
 	case *word == "start":
 		return galgo.FromFirst()

@@ -36,6 +36,7 @@ const (
 	topicPath   = streamPath + "/topics/{topic}"
 	groupPath   = topicPath + "/groups/{group}"
 	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
+	pinPath     = "/v1/backups/{number}/pin"
 )
 
 // Routes returns the routes of /v1.
@@ -94,6 +95,16 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("DELETE "+userPath+"/tokens/{token}", change, deleteToken),
 		a.route("GET /v1/clients", read, getClients),
 		a.route("GET /v1/audit", read, getAudit),
+
+		a.route("GET /v1/backups", read, getBackups),
+		a.route("POST /v1/backups", change, requestBackup),
+		a.route("PUT "+pinPath, change, pinBackup),
+		a.route("DELETE "+pinPath, change, pinBackup),
+		a.route("POST /v1/store/init", change, initStore),
+		a.route("GET /v1/restore", read, getRestore),
+		a.route("POST /v1/restore", change, startRestore),
+		a.route("DELETE /v1/restore", change, cancelRestore),
+		a.route("POST /v1/restore/resume-retention", change, resumeRetention),
 
 		a.route("POST "+topicPath+"/payloads", broker.KindSend, sendPayloads),
 		a.route("POST "+topicPath+"/messages", broker.KindSend, sendMessages),

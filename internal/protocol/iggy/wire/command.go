@@ -107,6 +107,16 @@ const (
 	CommandListWholeGroups Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
 	CommandGetWholeGroup   Command = 9048 // one of those with its members and partitions, as JSON
 	CommandFindTarget      Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
+
+	// These have JSON as their request. Their response is JSON too, with a "result", or with the "code" and the "reason" of a refusal.
+	CommandGetBackups      Command = 9060 // the settings, the running attempt and the kept backups
+	CommandRequestBackup   Command = 9061
+	CommandPinBackup       Command = 9062 // or unpin
+	CommandInitStore       Command = 9063 // starts a new series of backups
+	CommandGetRestore      Command = 9064 // the running or the last restore
+	CommandStartRestore    Command = 9065
+	CommandCancelRestore   Command = 9066
+	CommandResumeRetention Command = 9067 // of restored topics
 )
 
 // Plane says which component orders and serves a command.
@@ -217,6 +227,14 @@ var commandTable = []commandInfo{
 	{CommandListWholeGroups, "consumer_group.list_whole", OperationNonReplicated, PlaneLocal},
 	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
 	{CommandFindTarget, "user.find_target", OperationNonReplicated, PlaneLocal},
+	{CommandGetBackups, "backup.status", OperationNonReplicated, PlaneLocal},
+	{CommandRequestBackup, "backup.request", OperationNonReplicated, PlaneLocal},
+	{CommandPinBackup, "backup.pin", OperationNonReplicated, PlaneLocal},
+	{CommandInitStore, "backup.init_store", OperationNonReplicated, PlaneLocal},
+	{CommandGetRestore, "restore.status", OperationNonReplicated, PlaneLocal},
+	{CommandStartRestore, "restore.start", OperationNonReplicated, PlaneLocal},
+	{CommandCancelRestore, "restore.cancel", OperationNonReplicated, PlaneLocal},
+	{CommandResumeRetention, "restore.resume_retention", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

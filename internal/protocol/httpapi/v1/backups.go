@@ -1,0 +1,116 @@
+package v1
+
+import (
+	"encoding/json"
+	"errors"
+	"math"
+	"net/http"
+	"strconv"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/httpapi"
+)
+
+const (
+	seeBackups = "GET /v1/backups shows the store and the backups"
+	seeRestore = "GET /v1/restore shows the running or the last restore"
+)
+
+func getBackups(r *request) error {
+	return r.administer(http.StatusOK, seeBackups, func(q *broker.Query) (any, error) { return broker.BackupsOf(q).Status() })
+}
+
+func requestBackup(r *request) error {
+	return r.administer(http.StatusAccepted, seeBackups, func(q *broker.Query) (any, error) { return broker.BackupsOf(q).Request() })
+}
+
+func initStore(r *request) error {
+	return r.administer(http.StatusAccepted, seeBackups, func(q *broker.Query) (any, error) { return broker.BackupsOf(q).InitStore() })
+}
+
+func pinBackup(r *request) error {
+	number := strconv.FormatUint(r.number("number", 0, 1, math.MaxInt64), 10)
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	return r.administer(http.StatusNoContent, seeBackups, func(q *broker.Query) (any, error) {
+		return nil, broker.BackupsOf(q).Pin(number, r.Method == http.MethodPut)
+	})
+}
+
+func getRestore(r *request) error {
+	return r.administer(http.StatusOK, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).Status() })
+}
+
+func startRestore(r *request) error {
+	var in struct {
+		broker.RestoreRequest
+		At *string `json:"at"` // in any form that times have in this API
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	if in.At != nil {
+		in.RestoreRequest.At = time.UnixMicro(int64(min(r.time("at", *in.At), timeMax)))
+	}
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	return r.administer(http.StatusAccepted, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).Start(in.RestoreRequest) })
+}
+
+func cancelRestore(r *request) error {
+	return r.administer(http.StatusNoContent, seeRestore, func(q *broker.Query) (any, error) { return nil, broker.RestoresOf(q).Cancel() })
+}
+
+func resumeRetention(r *request) error {
+	var in broker.ResumeRequest
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	return r.administer(http.StatusOK, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).ResumeRetention(in) })
+}
+
+// administer serves a request about backups or restores. next is the advice for a refusal that has no better one.
+func (r *request) administer(status int, next string, serve func(*broker.Query) (any, error)) error {
+	run := func() ([]byte, error) {
+		q, err := r.Query()
+		if err != nil {
+			return nil, err
+		}
+		result, err := serve(q)
+		if err != nil {
+			return nil, r.explain(err, next)
+		}
+		return json.Marshal(result)
+	}
+	var response []byte
+	var err error
+	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+		response, err = run()
+	} else {
+		response, err = r.RunOnce(run)
+	}
+	switch {
+	case err != nil:
+		return err
+	case status == http.StatusNoContent:
+		return r.NoContent()
+	}
+	return r.JSON(status, json.RawMessage(response))
+}
+
+func (r *request) explain(err error, next string) error {
+	refusal, ok := errors.AsType[*galgo.Error](err)
+	switch {
+	case !ok || refusal.Code == galgo.CodeUnauthorized || refusal.Code == galgo.CodeTransientNotAccepted:
+		return err
+	case refusal.Detail == "":
+		return httpapi.Coded(refusal.Code, "%s", refusal.Code.Text()).Advise(next)
+	}
+	e := httpapi.Coded(refusal.Code, "%s", refusal.Detail).Advise(next)
+	e.Field = "" // The fields of the codes are those of other routes.
+	return e
+}
