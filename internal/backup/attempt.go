@@ -181,13 +181,13 @@ func (a *attempt) watchDisk(ctx context.Context, cancel context.CancelCauseFunc)
 	})
 }
 
-// upload carries out a plan, whose index then becomes the base. Before the cut it skips the segments that it cannot read,
-// and stops after saveInterval.
+// upload carries out a plan, whose index then becomes the base. Before the cut it skips the segments that it cannot read
+// or that another replica contradicts, and stops after saveInterval.
 func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	a.total.Store(a.done.Load() + p.bytes)
 	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
 	packer := &packer{
-		series: a.series, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate),
+		series: a.series, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, a.Cluster, a.Clock),
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
 	}
 	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
@@ -202,6 +202,12 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 		}
 		if err != nil && isCut && unreadable == nil {
 			unreadable = fmt.Errorf("%w %s: %w", errSegment, s.describe(segment.group), err)
+		}
+	}
+	for _, b := range packer.comparer.finish(ctx) {
+		a.cutter.replicas.Contest(b.group, b.from, b.until)
+		if b.segment.segment.Extents = nil; isCut {
+			unreadable = fmt.Errorf("%w %s: another replica has other messages from offset %d on, and they are being compared", errSegment, s.describe(b.group), b.from.Offset)
 		}
 	}
 	if err := packer.finish(ctx, p.index); err != nil {

@@ -23,7 +23,7 @@
 //
 // # Rules
 //
-//   - B1: Only committed state leaves, and none that other replicas contradict.
+//   - B1: Only committed state leaves, and none that other replicas contradict. One of them hashes each uploaded block.
 //   - B2: A cut counts only if no hold ended early, and a majority confirms the view of every head.
 //   - B3: A replica keeps its state at exactly the head, and keeps its files until they are uploaded.
 //   - B4: An extent is taken over only if the store lists its pack, and the segment still has its last batch. A topic

@@ -27,6 +27,8 @@ type Replicas interface {
 	Current(groups []uint64, done func([]*partition.Export))
 	// Repair starts the repair of a corrupt batch.
 	Repair(group uint64, at partition.Position)
+	// Contest starts the repair of a range in which another replica has other batches. The majority wins.
+	Contest(group uint64, from partition.Position, until uint64)
 }
 
 // Subject is the subject of the requests between nodes that a Holder serves.
@@ -35,7 +37,8 @@ const Subject uint8 = 35
 // holdMax limits how long a node holds back its proposals, whatever it is asked.
 const holdMax = 2 * time.Second
 
-// Holder holds back the proposals of this node while any node takes a cut. Every node has one, even without a store.
+// Holder holds back the proposals of this node while any node takes a cut, and hashes the batches that another node
+// uploads. Every node has one, even without a store.
 type Holder struct {
 	replicas Replicas
 	clock    clock.Clock
@@ -52,12 +55,13 @@ func NewHolder(replicas Replicas, c clock.Clock) *Holder {
 
 // HandleCall serves a request with Subject. The response to a malformed one is empty.
 func (h *Holder) HandleCall(body []byte, respond func([]byte)) {
-	req, err := decodeHoldRequest(body)
-	if err != nil {
+	if req, err := decodeHoldRequest(body); err == nil {
+		h.serve(req, func(r holdResponse) { respond(r.encode()) })
+	} else if ranges, err := decodeSumRequest(body); err == nil {
+		h.clock.Go(func() { respond(h.sums(ranges)) })
+	} else {
 		respond(nil)
-		return
 	}
-	h.serve(req, func(r holdResponse) { respond(r.encode()) })
 }
 
 func (h *Holder) serve(req holdRequest, respond func(holdResponse)) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -14,11 +15,18 @@ var (
 	errMalformed = errors.New("backup: malformed message")
 )
 
+// The first byte of a request is its kind.
+const (
+	kindHold = 1 + iota
+	kindSum
+)
+
 // holdRequest begins or ends a hold.
 //
 //	off  size  field
-//	  0     8  token    of the cut; not 0
-//	  8     4  timeout  ms after which the node releases itself; 0: release now
+//	  0     1  kind     1
+//	  1     8  token    of the cut; not 0
+//	  9     4  timeout  ms after which the node releases itself; 0: release now
 type holdRequest struct {
 	token   uint64
 	timeout time.Duration
@@ -37,20 +45,22 @@ type holdResponse struct {
 }
 
 const (
-	holdRequestSize = 12
+	holdRequestSize = 13
 	headSize        = 36
 	viewSize        = 12
+	rangeSize       = 56
+	sumSize         = 8
 )
 
 func (r holdRequest) encode() []byte {
-	return le.AppendUint32(le.AppendUint64(nil, r.token), uint32(r.timeout.Milliseconds()))
+	return le.AppendUint32(le.AppendUint64([]byte{kindHold}, r.token), uint32(r.timeout.Milliseconds()))
 }
 
 func decodeHoldRequest(b []byte) (holdRequest, error) {
-	if len(b) != holdRequestSize || le.Uint64(b) == 0 {
+	if len(b) != holdRequestSize || b[0] != kindHold || le.Uint64(b[1:]) == 0 {
 		return holdRequest{}, errMalformed
 	}
-	return holdRequest{le.Uint64(b), time.Duration(le.Uint32(b[8:])) * time.Millisecond}, nil
+	return holdRequest{le.Uint64(b[1:]), time.Duration(le.Uint32(b[9:])) * time.Millisecond}, nil
 }
 
 func (r holdResponse) encode() []byte {
@@ -85,6 +95,35 @@ func decodeHoldResponse(b []byte) (r holdResponse, err error) {
 	}
 	for v := rest[size:]; len(v) > 0; v = v[viewSize:] {
 		r.views = append(r.views, replica.GroupView{Group: vsr.GroupID(le.Uint64(v)), View: vsr.View(le.Uint32(v[8:]))})
+	}
+	return r, nil
+}
+
+// sumRequest asks for the hashes of at most sumRangesMax blocks. The response has an XXH3-64 for each, or 0 if the node
+// cannot read it.
+//
+//	size  field
+//	   1  kind    2
+//	      ranges  to the end; each: group, generation, base, edition, position, offset, end position: u64 each
+type sumRequest []blockRange
+
+func (r sumRequest) encode() []byte {
+	b := append(make([]byte, 0, 1+len(r)*rangeSize), kindSum)
+	for _, e := range r {
+		for _, n := range [...]uint64{e.group, e.from.Generation, e.from.Base, e.from.Edition, e.from.Pos, e.from.Offset, e.until} {
+			b = le.AppendUint64(b, n)
+		}
+	}
+	return b
+}
+
+func decodeSumRequest(b []byte) (r sumRequest, err error) {
+	if len(b)%rangeSize != 1 || len(b)/rangeSize > sumRangesMax || b[0] != kindSum {
+		return nil, errMalformed
+	}
+	for b = b[1:]; len(b) > 0; b = b[rangeSize:] {
+		n := func(i int) uint64 { return le.Uint64(b[8*i:]) }
+		r = append(r, blockRange{n(0), partition.Position{Generation: n(1), Base: n(2), Edition: n(3), Pos: n(4), Offset: n(5)}, n(6)})
 	}
 	return r, nil
 }

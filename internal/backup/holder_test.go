@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -31,6 +32,15 @@ func FuzzDecodeHoldResponse(f *testing.F) {
 	f.Add(holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := decodeHoldResponse(b); err == nil && !bytes.Equal(r.encode(), b) {
+			t.Fatalf("%x encodes as %x", b, r.encode())
+		}
+	})
+}
+
+func FuzzDecodeSumRequest(f *testing.F) {
+	f.Add(sumRequest{{1, partition.Position{Generation: 2, Base: 3, Edition: 4, Pos: 5, Offset: 6}, 7}}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := decodeSumRequest(b); err == nil && !bytes.Equal(r.encode(), b) {
 			t.Fatalf("%x encodes as %x", b, r.encode())
 		}
 	})

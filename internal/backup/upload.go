@@ -24,6 +24,7 @@ type packer struct {
 	size     int
 	name     func() archive.Object // of a new pack
 	limiter  *clock.Limiter
+	comparer *comparer
 	progress func(bytes uint64)
 
 	uploads *clock.Group
@@ -54,11 +55,13 @@ func (p *packer) add(ctx context.Context, s *segmentPlan) error {
 }
 
 func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (extents []archive.Extent, err error) {
+	pos := r.from
 	write := func(block []byte) error {
 		if len(block) == 0 {
 			return nil
 		}
-		extents = p.addBlock(ctx, extents, block)
+		p.comparer.add(ctx, s, pos, block)
+		extents, pos = p.addBlock(ctx, extents, block), pos+uint64(len(block))
 		p.progress(uint64(len(block)))
 		return p.limiter.Wait(ctx, len(block))
 	}

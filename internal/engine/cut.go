@@ -98,3 +98,8 @@ func (c Cutter) forGroups(groups []uint64, f func(int, *data.Cutter), done func(
 func (c Cutter) Repair(group uint64, at partition.Position) {
 	c.e.onData(group, func(d *data.Shard) { d.Repair(vsr.GroupID(group), at, func(bool) {}) }, func() {})
 }
+
+// Contest implements backup.Replicas.
+func (c Cutter) Contest(group uint64, from partition.Position, until uint64) {
+	c.e.onData(group, func(d *data.Shard) { d.Cutter.Contest(vsr.GroupID(group), from, until) }, func() {})
+}

@@ -33,6 +33,9 @@ func (f *backupFaults) allowed() bool { return !f.w.faultsEnded && f.w.nemesis.s
 // the segments that it is about to read are purged, deleted or compacted. kind is that of a put.
 func (f *backupFaults) beforeRequest(n *node, kind archive.Kind) {
 	w, pinned := f.w, kind == archive.Packs && f.w.backups.cuts.hasCut(n)
+	if f.allowed() && kind == archive.Owners && oneIn(f.rng, f.every/2) { // The attempt has just found the marker.
+		w.backups.store.beginOutage(outageEmpty)
+	}
 	if !f.allowed() || !oneIn(f.rng, f.every) && !(pinned && oneIn(f.rng, f.every/4)) {
 		return
 	}

@@ -38,10 +38,11 @@ type backups struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	check  *backupCheck
-	cuts   *cutCheck
-	faults *backupFaults
-	wanted bool // the operator requests the next backup as soon as one has begun
+	check     *backupCheck
+	cuts      *cutCheck
+	faults    *backupFaults
+	abandoned uint64 // the series that the operator wants to replace
+	wanted    bool   // the operator requests the next backup as soon as one has begun
 }
 
 func newBackups(w *world) *backups {
@@ -89,7 +90,7 @@ func (b *backups) operate() {
 		}
 		switch r := b.records(); {
 		case !b.wanted || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
-		case b.store.clone.series == r.Series && r.Failure.Number > b.store.clone.after:
+		case r.Created && b.abandoned == r.Series, b.store.clone.series == r.Series && r.Failure.Number > b.store.clone.after:
 			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
 		case !r.Requested:
 			b.propose(metadata.BackupOp{Step: metadata.BackupRequest})
@@ -153,13 +154,27 @@ func (b *backups) completes() func() string {
 // finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
 func (b *backups) finish() {
 	w := b.w
-	if b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) {
-		w.awaitUnderLoad(b.check.garbage)
+	if b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) && w.awaitUnderLoad(b.check.garbage) {
+		b.forge()
 	}
 	b.cancel()
 	b.check.kept()
 	if !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
 		w.fail("liveness", "the cluster has not converged after its backups: %s", w.waitsFor())
+	}
+}
+
+// forge gives the primary a wrong batch with valid checksums, and starts a new series, so that it is read.
+func (b *backups) forge() {
+	w, n := b.w, b.w.primaryOf(vsr.MetadataGroup)
+	if n == nil || !w.plan.faults[faultDecay] {
+		return
+	}
+	w.checkpointAll()
+	if s, ok := w.atlas.forgeOn(n); ok {
+		w.cover.UploadsForged++
+		w.atlas.ranges, b.abandoned = append(w.atlas.ranges, s), b.records().Series
+		w.awaitUnderLoad(b.completes())
 	}
 }
 

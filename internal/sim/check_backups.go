@@ -303,7 +303,7 @@ func (g *groupModel) compareBatches(op vsr.Op, batches []decodedBatch) error {
 	}
 	for _, b := range batches {
 		i := sort.Search(len(sends), func(i int) bool { return sends[i].base >= b.Base })
-		if !g.recordsDeleted && (i == len(sends) || sends[i].checksum != b.Checksum) {
+		if !g.isRewritten(op, b.Base) && (i == len(sends) || sends[i].checksum != b.Checksum) {
 			return fmt.Errorf("the batch at offset %d is not the one that was committed", b.Base)
 		}
 		for _, m := range b.messages {

@@ -156,23 +156,10 @@ func (a *segmentAtlas) damageIndex(s corruptRange) bool {
 // the forged batch until the scrub finds it.
 func (a *segmentAtlas) forge() {
 	w := a.w
-	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || w.plan.encrypted == len(w.nodes) || w.failure != nil {
-		return
-	}
-	a.survey()
 	n, other := w.nodes[len(w.nodes)-1], w.nodes[0]
-	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s corruptRange) bool { return !a.spare(n, s.storedBatch) })
-	if len(all) == 0 {
+	s, ok := a.forgeOn(n)
+	if !ok {
 		return
-	}
-	s := pick(a.rng, all...)
-	was, now := n.disk.Bytes(s.file), n.disk.Bytes(s.file)
-	alter(now[s.Pos : s.Pos+s.Size])
-	rewrite(n, s.file, was, now)
-	w.logf("the batch at byte %d of %s of %v is replaced by a forged one", s.Pos, s.file, n)
-	w.cover.Forged++
-	for _, o := range w.nodes {
-		a.touched[o.id] = true
 	}
 	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != other.id) }
 	w.runUntil(3*second, func() bool { return false })
@@ -183,6 +170,29 @@ func (a *segmentAtlas) forge() {
 	if !w.runUntil(convergeTimeout, func() bool { return a.waitsFor() == "" }) {
 		w.fail("mending", "a batch that differs between replicas is not repaired: %s", a.waitsFor())
 	}
+}
+
+// forgeOn replaces a batch of a node, if the run allows that and the node has one that others have too.
+func (a *segmentAtlas) forgeOn(n *node) (s corruptRange, ok bool) {
+	w := a.w
+	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || n.keys != nil || w.failure != nil {
+		return s, false
+	}
+	a.survey()
+	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s corruptRange) bool { return !a.spare(n, s.storedBatch) })
+	if len(all) == 0 {
+		return s, false
+	}
+	s = pick(a.rng, all...)
+	was, now := n.disk.Bytes(s.file), n.disk.Bytes(s.file)
+	alter(now[s.Pos : s.Pos+s.Size])
+	rewrite(n, s.file, was, now)
+	w.logf("the batch at byte %d of %s of %v is replaced by a forged one", s.Pos, s.file, n)
+	w.cover.Forged++
+	for _, o := range w.nodes {
+		a.touched[o.id] = true
+	}
+	return s, true
 }
 
 // alter changes the ID of the first message of a batch, and updates the checksums.

@@ -73,10 +73,10 @@ type Coverage struct {
 	Denied, TokensMade, TokensSwept, UsersGone             int
 	UsersChanged, CredentialsManaged                       int
 
-	Backups, BackupsResumed, CommitsBackedUp int // recorded; attempts that replaced a running one; commits of the copier in backups
-	CutsPurged, CutsTruncated                int // states that lost their oldest segment during the upload
-	HoldsLate, ManifestsLate, ObjectsDeleted int
-	StoresAway, StoresEmpty, Clones          int
+	Backups, BackupsResumed, CommitsBackedUp                int // recorded; attempts that replaced a running one; commits of the copier in backups
+	CutsPurged, CutsTruncated                               int // states that lost their oldest segment during the upload
+	HoldsLate, ManifestsLate, UploadsForged, ObjectsDeleted int
+	StoresAway, StoresEmpty, Clones                         int
 }
 
 // countFault counts an injected fault.

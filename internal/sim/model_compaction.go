@@ -52,6 +52,11 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 	return 0
 }
 
+// isRewritten reports whether compaction has written the batch at an offset, as of an op.
+func (g *groupModel) isRewritten(op vsr.Op, offset uint64) bool {
+	return g.compaction.editionAt(op, g.generationAt(op), offset) != 0
+}
+
 // hasInputs reports whether a partition still has the segments of a rewrite.
 func (g *groupModel) hasInputs(op vsr.Op, r partition.Rewrite) bool {
 	changed := func(in segment.Input) bool { return g.compaction.editionAt(op, r.Generation, in.Last) != in.Edition }

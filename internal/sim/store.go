@@ -22,6 +22,7 @@ type store struct {
 	rng *rand.Rand
 
 	faults    memstore.Faults // outside of outages
+	out       bool            // an outage is under way
 	lateUntil int64           // no late write takes effect after this time
 
 	unmounted, clone refusedWrites
@@ -42,31 +43,38 @@ func newStore(w *world, rng *rand.Rand) *store {
 	return s
 }
 
-// beginOutages injects lasting faults, one at a time.
+// beginOutages injects outages at random times.
 func (s *store) beginOutages() {
 	s.w.after(between(s.rng, 1, 4*second), func() {
 		if s.w.faultsEnded {
 			return
 		}
-		s.SetFaults(s.outage())
-		s.w.after(between(s.rng, millisecond, 600*millisecond), func() {
-			s.w.logf("the store is back")
-			s.unmounted = refusedWrites{}
-			s.SetFaults(s.faults)
-			s.beginOutages()
-		})
+		s.beginOutage(pick(s.rng, outageEmpty, outageClone, outageAway, outageAway))
+		s.beginOutages()
 	})
 }
 
-func (s *store) outage() memstore.Faults {
+// outage is a lasting fault of the store.
+type outage uint8
+
+const (
+	outageAway  outage = iota // It fails or denies all requests, or is full.
+	outageEmpty               // It has lost its mount.
+	outageClone               // Another cluster has claimed the series. That lasts until the operator starts a new one.
+)
+
+func (s *store) beginOutage(kind outage) {
+	if s.out {
+		return
+	}
 	f, r := s.faults, s.w.backups.records()
 	// Nothing can tell an empty mount from a new store, and a clone is found only in a true listing.
 	established := r.Created && s.clone.series != r.Series
-	switch kind := s.rng.IntN(6); {
-	case kind < 2 && established:
+	switch {
+	case kind == outageEmpty && established:
 		f.Empty, s.unmounted = true, refusedWrites{r.Series, r.Last}
 		s.w.cover.StoresEmpty++
-	case kind == 2 && established && f.Omit == 0:
+	case kind == outageClone && established && f.Omit == 0:
 		s.clone = refusedWrites{r.Series, r.Last}
 		s.SetObject(objectName(r.Series, archive.Owners, archive.Object{Number: r.Last + 1, Random: s.rng.Uint64()}), nil)
 		s.w.cover.Clones++
@@ -75,7 +83,13 @@ func (s *store) outage() memstore.Faults {
 		s.w.cover.StoresAway++
 	}
 	s.w.logf("the store has the faults %+v, and the clone %+v", f, s.clone)
-	return f
+	s.SetFaults(f)
+	s.out = true
+	s.w.after(between(s.rng, millisecond, 600*millisecond), func() {
+		s.w.logf("the store is back")
+		s.out, s.unmounted = false, refusedWrites{}
+		s.SetFaults(s.faults)
+	})
 }
 
 func (s *store) endFaults() {

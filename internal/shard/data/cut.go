@@ -10,6 +10,8 @@ import (
 // methods must run on the event loop.
 type Cutter struct {
 	*env
+	repairer *repairer
+
 	holding bool
 	held    []*dataGroup // They have requests that wait for Release.
 	marks   map[vsr.GroupID]*cutMark
@@ -121,4 +123,9 @@ func (c *Cutter) Current(id vsr.GroupID) *partition.Export {
 		return g.machine.Export(false)
 	}
 	return nil
+}
+
+// Contest starts the repair of a range in which another replica has other batches.
+func (c *Cutter) Contest(id vsr.GroupID, from partition.Position, until uint64) {
+	c.repairer.contest(c.groups.byID[id], from, until)
 }

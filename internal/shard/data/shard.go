@@ -76,7 +76,6 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	replicated := cfg.Replicas > 1
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
-	d.Cutter = &Cutter{env: e}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
@@ -92,6 +91,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, peers: d.peers, replicated: replicated}
+	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
 	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard}

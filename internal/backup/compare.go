@@ -1,0 +1,163 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/zeebo/xxh3"
+
+	"galgo/internal/batch"
+	"galgo/internal/clock"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/partition"
+	"galgo/internal/storage/segment"
+)
+
+// Limits of the comparison of an upload with the other replicas.
+const (
+	sumRangesMax   = groupsAtOnce // in one request
+	sumBytes       = 16 << 20     // from which a request is sent
+	sumRequestsMax = 2            // in flight
+)
+
+// blockRange names the batches of a block, which are the same bytes on every replica.
+type blockRange struct {
+	group uint64
+	from  partition.Position
+	until uint64
+}
+
+// summedBlock is a block that has been read for the upload.
+type summedBlock struct {
+	blockRange
+	sum     uint64
+	segment *segmentPlan
+}
+
+// comparer has each uploaded block hashed by one other node, while the upload goes on. A wrong batch with valid checksums
+// would otherwise stay in all later backups, even after the scrub has repaired its replica.
+//
+// A node that lacks a block or does not respond contradicts nothing, because a cluster that has lost a node needs its
+// backups most.
+type comparer struct {
+	cluster  Cluster
+	clock    clock.Clock
+	requests *clock.Group
+	next     uint8 // the node to try first
+
+	blocks []summedBlock // not sent yet
+	bytes  uint64
+
+	mu        sync.Mutex
+	silent    map[uint8]bool
+	different []summedBlock
+}
+
+func newComparer(ctx context.Context, cluster Cluster, c clock.Clock) *comparer {
+	requests, _ := clock.NewGroup(ctx, c, sumRequestsMax)
+	return &comparer{cluster: cluster, clock: c, requests: requests, silent: make(map[uint8]bool)}
+}
+
+// add takes the block that starts at a byte position of a segment.
+func (c *comparer) add(ctx context.Context, s *segmentPlan, pos uint64, block []byte) {
+	if c.cluster.Replicas < 2 {
+		return
+	}
+	from := s.state.Segments[s.i].Start(s.state.Generation)
+	from.Pos, from.Offset = pos, batch.Batch(block).BaseOffset()
+	c.blocks = append(c.blocks, summedBlock{blockRange{s.group, from, pos + uint64(len(block))}, xxh3.Hash(block), s})
+	if c.bytes += uint64(len(block)); c.bytes >= sumBytes || len(c.blocks) == sumRangesMax {
+		c.flush(ctx)
+	}
+}
+
+func (c *comparer) flush(ctx context.Context) {
+	blocks := c.blocks
+	c.blocks, c.bytes = nil, 0
+	if to, ok := c.choose(); ok && len(blocks) > 0 {
+		c.requests.Go(func() error {
+			c.request(ctx, to, blocks)
+			return nil
+		})
+	}
+}
+
+// choose returns the other nodes in turn, so that they share the reads.
+func (c *comparer) choose() (to uint8, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for range c.cluster.Replicas {
+		to, c.next = c.next, (c.next+1)%uint8(c.cluster.Replicas)
+		if to != c.cluster.Self && !c.silent[to] && c.cluster.Responsive(to) {
+			return to, true
+		}
+	}
+	return 0, false
+}
+
+func (c *comparer) request(ctx context.Context, to uint8, blocks []summedBlock) {
+	ranges := make(sumRequest, len(blocks))
+	for i, b := range blocks {
+		ranges[i] = b.blockRange
+	}
+	var cancel func()
+	sums, _ := clock.Await(ctx, c.clock, c.clock.Now().Add(replicaTimeout), func(done func([]byte)) {
+		cancel = c.cluster.Call(to, peer.Control, Subject, ranges.encode(), nil, func(b []byte, _ error) { done(slices.Clone(b)) })
+	})
+	cancel()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(sums) != sumSize*len(blocks) {
+		c.silent[to] = true
+		return
+	}
+	for i, b := range blocks {
+		if sum := le.Uint64(sums[sumSize*i:]); sum != 0 && sum != b.sum {
+			c.different = append(c.different, b)
+		}
+	}
+}
+
+// finish returns the blocks of which another replica has other bytes.
+func (c *comparer) finish(ctx context.Context) []summedBlock {
+	c.flush(ctx)
+	_ = c.requests.Wait() // No request returns an error.
+	return c.different
+}
+
+// sums returns the response to a sumRequest.
+func (h *Holder) sums(ranges sumRequest) (response []byte) {
+	groups := make([]uint64, len(ranges))
+	for i, r := range ranges {
+		groups[i] = r.group
+	}
+	groups = slices.Compact(groups)
+	states, ok := clock.Await(context.Background(), h.clock, h.clock.Now().Add(replicaTimeout), func(done func([]*partition.Export)) {
+		h.replicas.Current(groups, done)
+	})
+	for i := 0; ok && i < len(ranges); i++ {
+		response = le.AppendUint64(response, ranges[i].sumIn(states[slices.Index(groups, ranges[i].group)]))
+	}
+	return response
+}
+
+// sumIn returns the hash of the range in a state, or 0 if it cannot be read there. state may be nil.
+func (r blockRange) sumIn(state *partition.Export) uint64 {
+	if state == nil {
+		return 0
+	}
+	i := slices.IndexFunc(state.Segments, func(s segment.Info) bool { return s.Start(state.Generation).SameSegment(r.from) })
+	if i < 0 || state.Segments[i].Size < r.until {
+		return 0
+	}
+	hash := xxh3.New()
+	err := state.Read(i, r.from.Pos, r.from.Offset, r.until, func(b batch.Batch) error {
+		_, err := hash.Write(b)
+		return err
+	})
+	if err != nil {
+		return 0
+	}
+	return hash.Sum64()
+}
