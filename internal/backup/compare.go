@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"slices"
+	"sort"
 	"sync"
 
 	"github.com/zeebo/xxh3"
@@ -11,7 +12,6 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/partition"
-	"galgo/internal/storage/segment"
 )
 
 // Limits of the comparison of an upload with the other replicas.
@@ -147,8 +147,8 @@ func (r blockRange) sumIn(state *partition.Export) uint64 {
 	if state == nil {
 		return 0
 	}
-	i := slices.IndexFunc(state.Segments, func(s segment.Info) bool { return s.Start(state.Generation).SameSegment(r.from) })
-	if i < 0 || state.Segments[i].Size < r.until {
+	i := sort.Search(len(state.Segments), func(i int) bool { return state.Segments[i].Base >= r.from.Base })
+	if i == len(state.Segments) || !state.Segments[i].Start(state.Generation).SameSegment(r.from) || state.Segments[i].Size < r.until {
 		return 0
 	}
 	hash := xxh3.New()
