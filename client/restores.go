@@ -11,8 +11,8 @@ import (
 // RestoreRequest says what to restore. Its zero value restores everything from the newest backup in the server's store.
 type RestoreRequest struct {
 	URL    string    `json:"url,omitempty"`    // of the store; empty means store.url
-	Backup string    `json:"backup,omitempty"` // its id or number; empty means the newest
-	At     time.Time `json:"at,omitzero"`      // a point in time, instead of Backup
+	Backup string    `json:"backup,omitempty"` // its id or number; empty means the newest that has the selection
+	At     time.Time `json:"at,omitzero"`      // a point in time; Backup then only chooses the series
 
 	// Stream selects one stream, and Topic one topic of it. AsStream and AsTopic are their new names; empty keeps the old.
 	Stream   string `json:"stream,omitempty"`

@@ -132,7 +132,7 @@ func (r Restores) describe(m *metadata.Restore) Restore {
 
 // Start checks and records a restore, and does not wait for it.
 func (r Restores) Start(request RestoreRequest) (started Restore, _ error) {
-	var about []slog.Attr // The URL is left out, because a refused one may hold credentials. The node logs an accepted one.
+	var about []slog.Attr // The URL is left out, because a refused one may hold credentials. The status shows an accepted one.
 	for _, a := range [][2]string{{"backup", request.Backup}, {"stream", request.Stream}, {"topic", request.Topic}, {"as_stream", request.AsStream}, {"as_topic", request.AsTopic}} {
 		if a[1] != "" {
 			about = append(about, auditedText(a[0], a[1]))

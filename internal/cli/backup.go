@@ -15,8 +15,13 @@ import (
 
 func backupCommand() *command {
 	return &command{
-		use: "backup", short: "Work with the backups in an object store",
-		subs: []*command{backupListCommand(), backupShowCommand(), backupVerifyCommand(), backupCopyCommand()},
+		use: "backup", short: "Make, list and verify backups",
+		long: `Make, list and verify backups. create, status, pin and unpin talk to the running cluster. list, show,
+verify and copy open the store themselves, and need no cluster. galgo restore brings a backup back.`,
+		subs: []*command{
+			backupCreateCommand(), backupStatusCommand(), backupPinCommand(), backupUnpinCommand(),
+			backupListCommand(), backupShowCommand(), backupVerifyCommand(), backupCopyCommand(),
+		},
 	}
 }
 
@@ -125,7 +130,7 @@ func byteProgress(e *env, verb string, id archive.ID) archive.Progress {
 		defer mu.Unlock()
 		if done += n; done < total && time.Since(printedAt) >= progressEvery {
 			printedAt = time.Now()
-			e.say("%s %v: %s of %s (%d %%)", verb, id, sizeOf(done), sizeOf(total), 100*done/total)
+			e.say("%s %v: %s", verb, id, bytesOfTotal(done, total))
 		}
 	}
 }

@@ -76,7 +76,7 @@ partition; a compacted topic has fewer messages.` + storeSettingsHelp,
 			if err != nil {
 				return fmt.Errorf("backup %v: %w", m.ID, err)
 			}
-			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, dateOf(uint64(m.Time.UnixMicro())), m.Release,
+			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, dateOfTime(m.Time), m.Release,
 				count(uint64(contents.Users), "user"), count(uint64(m.Streams), "stream"), count(m.Messages, "message"), sizeOf(m.Bytes))
 			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size")}}
 			for _, x := range contents.Topics {

@@ -185,8 +185,12 @@ func writeUsage(w io.Writer, c *cobra.Command) error {
 		}
 	}
 	use := c.UseLine() + " [flags]"
-	if c.HasAvailableSubCommands() {
+	switch {
+	case !c.HasAvailableSubCommands():
+	case c.Use == c.Name():
 		use = c.CommandPath() + " COMMAND"
+	default: // It also runs by itself, with arguments.
+		use += "\n  " + c.CommandPath() + " COMMAND"
 	}
 	if splitsTopic(c.Use) {
 		use = strings.Replace(use, streamAndTopic, "STREAM.TOPIC", 1) + "\n  " + use

@@ -111,3 +111,13 @@ const dateLayout = "2006-01-02 15:04:05 UTC"
 // dateOf formats a time, given in µs since the epoch, to the second. The root user's creation time
 // of 1 µs is shown as not set.
 func dateOf(µs uint64) string { return when.Format(µs-µs%1e6, dateLayout) }
+
+func dateOfTime(t time.Time) string { return dateOf(uint64(t.UnixMicro())) }
+
+// bytesOfTotal is the progress of a transfer.
+func bytesOfTotal(done, total uint64) string {
+	if total == 0 {
+		return sizeOf(done)
+	}
+	return fmt.Sprintf("%s of %s (%d %%)", sizeOf(done), sizeOf(total), 100*min(done, total)/total)
+}

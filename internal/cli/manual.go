@@ -39,10 +39,14 @@ func manualPage(c *command, parent string, date time.Time) string {
 		}
 	}
 	path, use := commandPath(parent, c), parent+c.use+" [flags]"
-	if len(c.subs) > 0 {
-		use = path + " COMMAND"
-	}
 	synopsis := roffLine(use)
+	switch {
+	case len(c.subs) == 0:
+	case c.run == nil:
+		synopsis = roffLine(path + " COMMAND")
+	default:
+		synopsis += ".br\n" + roffLine(path+" COMMAND")
+	}
 	if splitsTopic(c.use) {
 		synopsis = roffLine(strings.Replace(use, streamAndTopic, "STREAM.TOPIC", 1)) + ".br\n" + synopsis
 	}

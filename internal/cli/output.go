@@ -50,6 +50,14 @@ func (e *env) printJSON(v any) error {
 	return enc.Encode(v)
 }
 
+// printIfJSON is for a command whose other output is only what it says.
+func printIfJSON(e *env, v any) error {
+	if e.globals.output != outputJSON {
+		return nil
+	}
+	return e.printJSON(v)
+}
+
 // say prints a line for people to stderr, unless --quiet is set.
 func (e *env) say(format string, args ...any) { e.sayInline(format+"\n", args...) }
 

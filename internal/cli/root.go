@@ -27,7 +27,7 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), optionsCommand(), snapshotCommand(),
 			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(),
 			userCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),
-			backupCommand(), storeCommand(),
+			backupCommand(), restoreCommand(), storeCommand(),
 			mcpCommand(), benchCommand(), demoCommand(), simCommand(), inspectCommand(), verifyCommand(), trustCommand(), versionCommand(), sleepCommand(),
 		},
 	}

@@ -12,8 +12,8 @@ import (
 
 func storeCommand() *command {
 	return &command{
-		use: "store", short: "Check the object store for backups",
-		subs: []*command{storeCheckCommand()},
+		use: "store", short: "Check the store of the backups, or start a new series in it",
+		subs: []*command{storeCheckCommand(), storeInitCommand()},
 	}
 }
 

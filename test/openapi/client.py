@@ -4,6 +4,7 @@ import importlib
 import json
 import re
 import sys
+import time
 
 import attrs
 import httpx
@@ -46,6 +47,19 @@ def event(operation, path, number, model):
     with client.get_httpx_client().stream("GET", path) as answer:
         data = (line[5:] for line in answer.iter_lines() if line.startswith("data:"))
         return described(model.from_dict(json.loads([next(data) for _ in range(number)][-1])))
+
+
+def wait(operation, holds):
+    while not holds(answer := call(operation)):
+        time.sleep(0.05)
+    return answer
+
+
+def back_up(operation):
+    number = call(operation).number
+    status = wait("getBackups", lambda s: s.failure or any(backup.number >= number for backup in s.backups))
+    assert not status.failure, status
+    return status.backups[-1].number
 
 
 messages = [
@@ -94,6 +108,24 @@ call("deleteUser", "a/2")
 assert not call("listUsers", q="a/").users
 assert [(record.action, record.details["target_user"]) for record in call("getAudit", limit=1).records] == [("delete user", "a/2")]
 assert "iggy" in [connection.user for connection in call("getClients").clients]
+
+# At the server's store.rate the restore of this stream takes seconds, which leaves the time to cancel it.
+call("createStream", body=models.Named("large"))
+call("createTopic", "large", body=models.NewTopic("t"))
+for _ in range(5):
+    call("sendMessages", "large", "t", body=models.NewMessages([models.NewMessage(text="x" * 900_000)]))
+number = back_up("requestBackup")
+call("pinBackup", number)
+assert call("getBackups").backups[0].pinned
+call("unpinBackup", number)
+assert call("startRestore", body=models.NewRestore(stream="large", as_stream="cancelled")).topics == 1
+call("cancelRestore")
+assert wait("getRestore", lambda s: s.restore.ended_at).restore.phase == "cancelled"
+call("deleteStream", "large")
+call("startRestore", body=models.NewRestore(stream="a/1", topic="t", as_topic="restored"))
+assert wait("getRestore", lambda s: s.restore.ended_at).retention_paused == 1
+assert call("resumeRetention", body=models.ResumeRetention()).resumed == 1
+assert back_up("initStore") > number
 
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
 for operation in "getMe", "getOverview", "getConfig", "getOpenAPI", "listStreams", "listTopics", "listGroups":

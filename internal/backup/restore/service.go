@@ -111,7 +111,7 @@ func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.Res
 	}
 	view := s.freshView(ctx)
 	if level := view.Level(); level < schema.Level3 {
-		return begin, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster level shows why", schema.Level3, level)
+		return begin, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level3, level)
 	}
 	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
 	if err := view.TryRestore(begin); err != nil {

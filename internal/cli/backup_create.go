@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo/client"
+)
+
+func backupCreateCommand() *command {
+	return newBackupCommand(client.Admin.RequestBackup, command{
+		use: "create", short: "Make a backup now",
+		long: `Make a backup of the running cluster in store.url, wait for it, and print its id. It has everything
+that was acknowledged before the command. The exit status is 1 if the attempt fails. Ctrl-C ends only
+the wait. Needs manage_servers.`,
+		example: "  galgo backup create\n  galgo backup pin $(galgo backup create)",
+	})
+}
+
+func storeInitCommand() *command {
+	return newBackupCommand(client.Admin.InitStore, command{
+		use: "init", short: "Start a new series of backups",
+		long: `Start a new series of backups in the cluster's store.url, wait for its first backup, and print the id.
+A new cluster does not need this. It is for a store that was moved or emptied, and for a cluster that
+was started from copied directories; galgo backup status says so then. The first backup uploads
+everything. The earlier backups stay in their store, and no longer expire. Needs manage_servers.`,
+	})
+}
+
+// newBackupCommand completes a command that requests a backup and waits for it.
+func newBackupCommand(request func(client.Admin, context.Context) (uint64, error), c command) *command {
+	noWait := false
+	c.args, c.connects = exactly(0), true
+	c.flags = func(fs *flagSet) { fs.BoolVar(&noWait, "no-wait", false, "return once the backup is requested") }
+	c.run = func(ctx context.Context, e *env, _ []string) error {
+		var b awaitedBackup
+		work := clusterWork{hint: "The backup goes on; galgo backup status shows it."}
+		work.start = func(ctx context.Context, c *client.Client) (err error) {
+			b.Number, err = request(c.Admin(), ctx)
+			return err
+		}
+		if !noWait {
+			work.check = b.check
+		}
+		if err := work.run(ctx, e); err != nil {
+			return err
+		}
+		return b.print(e)
+	}
+	return &c
+}
+
+// awaitedBackup is the first backup with at least this number. Its attempt may be a later one than the first, since a new
+// metadata primary starts a new attempt.
+type awaitedBackup struct {
+	Number uint64 `json:"number"`
+	made   *client.Backup
+}
+
+func (b *awaitedBackup) check(ctx context.Context, c *client.Client) (progress string, _ error) {
+	s, err := c.Admin().Backups(ctx)
+	if err != nil {
+		return "", err
+	}
+	switch i := slices.IndexFunc(s.Backups, func(k client.Backup) bool { return k.Number >= b.Number }); {
+	case i >= 0:
+		b.made = &s.Backups[i]
+		return "", nil
+	case s.Failure != nil && s.Failure.Number >= b.Number:
+		return "", fmt.Errorf("backup %d has failed: %s", s.Failure.Number, s.Failure.Reason)
+	case s.Unavailable != "":
+		return "", errors.New(s.Unavailable)
+	case s.Running != nil:
+		return fmt.Sprintf("Backup %d: %s", s.Running.Number, bytesOfTotal(s.Running.BytesDone, s.Running.BytesTotal)), nil
+	}
+	return "Waiting for the backup to begin", nil
+}
+
+func (b *awaitedBackup) print(e *env) error {
+	if b.made == nil {
+		e.say("Requested backup %d; galgo backup status shows its progress.", b.Number)
+		return printIfJSON(e, b)
+	}
+	e.say("Made a backup of %s at %s; %s of it was new.", sizeOf(b.made.Bytes), dateOfTime(b.made.Time), sizeOf(b.made.Uploaded))
+	return e.print(b.made, table{{b.made.ID}})
+}

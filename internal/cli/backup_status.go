@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/client"
+)
+
+func backupStatusCommand() *command {
+	all := false
+	return &command{
+		use: "status", short: "Show the schedule, the running backup and the newest", args: exactly(0), connects: true,
+		long: `Show what the running cluster knows about its backups: the store, the schedule, the progress of a
+running backup, the last failure, and the age of the newest. Needs read_servers.`,
+		flags: func(fs *flagSet) {
+			fs.BoolVar(&all, "all", false, "list the backups that the cluster keeps, with their pins")
+		},
+		run: func(ctx context.Context, e *env, _ []string) error {
+			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+				s, err := c.Admin().Backups(ctx)
+				if err != nil {
+					return err
+				}
+				if s.Unavailable != "" {
+					defer e.say("No backups are made: %s.", s.Unavailable)
+				}
+				if all {
+					return e.print(s, keptBackupsTable(s.Backups))
+				}
+				return e.print(s, backupStatusTable(&s))
+			})
+		},
+	}
+}
+
+func backupStatusTable(s *client.BackupStatus) table {
+	t := table{{"Property", "Value"}, {"Store", orElse(s.Store, "none")}}
+	if s.Store != "" {
+		schedule := "on request"
+		if s.IntervalSeconds > 0 {
+			schedule = "every " + humanDuration(s.IntervalSeconds*1e6)
+		}
+		t.add("Encrypted", s.Encrypted)
+		t.add("Schedule", schedule)
+		t.add("Expiry", fmt.Sprintf("keep the last %d, and the last of each of %s", s.KeepLast, count(uint64(s.KeepDaily), "day")))
+	}
+	t.add("Backups", len(s.Backups))
+	if n := len(s.Backups); n > 0 && s.AgeSeconds != nil {
+		newest := s.Backups[n-1]
+		t.add("Newest", newest.ID)
+		t.add("Time", dateCell(uint64(newest.Time.UnixMicro())))
+		t.add(dualCell{"Age (s)", "Age"}, dualCell{*s.AgeSeconds, humanAge(*s.AgeSeconds)})
+		t.add(inBytes("Size"), sizeCell(newest.Bytes))
+	}
+	if r := s.Running; r != nil {
+		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, dateOfTime(r.StartedAt), bytesOfTotal(r.BytesDone, r.BytesTotal)))
+	}
+	if s.Requested {
+		t.add("Requested", true)
+	}
+	if f := s.Failure; f != nil {
+		t.add("Failure", fmt.Sprintf("backup %d at %s: %s", f.Number, dateOfTime(f.Time), f.Reason))
+	}
+	return t
+}
+
+func keptBackupsTable(backups []client.Backup) table {
+	t := table{{"Backup", "Time", inBytes("Size"), inBytes("Uploaded"), "Pinned"}}
+	for _, b := range backups {
+		t.add(b.ID, dateCell(uint64(b.Time.UnixMicro())), sizeCell(b.Bytes), sizeCell(b.Uploaded), b.Pinned)
+	}
+	return t
+}
+
+func backupPinCommand() *command {
+	return pinCommand("pin", "Exempt a backup from expiry", "Backup %s does not expire until galgo backup unpin.", client.Admin.PinBackup)
+}
+
+func backupUnpinCommand() *command {
+	return pinCommand("unpin", "Let a pinned backup expire", "Backup %s can expire with the next backup.", client.Admin.UnpinBackup)
+}
+
+func pinCommand(verb, short, done string, change func(client.Admin, context.Context, string) error) *command {
+	return &command{
+		use: verb + " BACKUP", short: short, args: exactly(1), connects: true,
+		long: short + `. BACKUP is its id or its number; galgo backup status --all lists
+the backups with their pins. Needs manage_servers.`,
+		run: func(ctx context.Context, e *env, args []string) error {
+			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
+				if err := change(c.Admin(), ctx, args[0]); err != nil {
+					return err
+				}
+				e.say(done, args[0])
+				return nil
+			})
+		},
+	}
+}
