@@ -22,8 +22,9 @@ const faultBackup fault = "backup"
 func (p *plan) drawBackups(o Options) {
 	if rng := stream(o.Seed, partBackupPlan); len(o.Faults) == 0 {
 		p.faults[faultBackup] = oneIn(rng, 4)
+		p.faults[faultRestore] = p.faults[faultBackup] && oneIn(rng, 2)
 	}
-	if p.faults[faultBackup] {
+	if p.faults[faultBackup] = p.faults[faultBackup] || p.faults[faultRestore]; p.faults[faultBackup] {
 		p.work.raiseAt = min(p.work.raiseAt, p.steps/16)
 	}
 }
@@ -41,8 +42,9 @@ type backups struct {
 	check     *backupCheck
 	cuts      *cutCheck
 	faults    *backupFaults
-	abandoned uint64 // the series that the operator wants to replace
-	wanted    bool   // the operator requests the next backup as soon as one has begun
+	restores  *restores // nil without faultRestore
+	abandoned uint64    // the series that the operator wants to replace
+	wanted    bool      // the operator requests the next backup as soon as one has begun
 }
 
 func newBackups(w *world) *backups {
@@ -58,13 +60,18 @@ func newBackups(w *world) *backups {
 	}
 	b.store = newStore(w, rng)
 	b.check, b.faults = newBackupCheck(w, b.store, keys), &backupFaults{w: w, rng: stream(w.seed, partBackups+1), every: pick(rng, 0, 20, 100)}
+	if w.plan.faults[faultRestore] {
+		b.restores = newRestores(w)
+	}
 	return b
 }
 
 func (b *backups) begin() {
 	b.operate()
 	b.store.beginOutages()
-	b.w.clientSet.beginCopier()
+	if b.restores != nil {
+		b.restores.operate()
+	}
 }
 
 // start runs the scheduler of a node's new process.
@@ -78,6 +85,9 @@ func (b *backups) start(n *node) {
 		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.monitor.Responsive}
 	}
 	n.tasks.Go(func() { backup.NewScheduler(o).Run(b.ctx) })
+	if b.restores != nil {
+		b.restores.start(n, timers)
+	}
 }
 
 func (b *backups) records() metadata.Backups { return b.w.model.metadata.View().Backups() }
@@ -89,7 +99,7 @@ func (b *backups) operate() {
 			return
 		}
 		switch r := b.records(); {
-		case !b.wanted || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
+		case !b.wanted || b.w.clientSet.copier == nil || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
 		case r.Created && b.abandoned == r.Series, b.store.clone.series == r.Series && r.Failure.Number > b.store.clone.after:
 			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
 		case !r.Requested:
@@ -128,13 +138,18 @@ func (b *backups) mustSucceed() bool {
 	return w.model.metadata.View().Level() >= schema.Level3 && (len(w.nodes) > 1 || !w.atlas.mayBeCorrupt(w.nodes[0]))
 }
 
-// progress checks that a backup begins and completes while the load goes on, once the faults have ended.
+// progress checks that a restore ends and a backup completes while the load goes on, once the faults have ended.
 func (b *backups) progress() {
 	b.store.endFaults()
-	if b.mustSucceed() && len(b.w.memoryFaults.groups) == 0 { // A corrupt state may need an operator.
+	if len(b.w.memoryFaults.groups) == 0 && b.restoreEnds() && b.mustSucceed() { // A corrupt state may need an operator.
 		b.w.awaitUnderLoad(b.completes())
 	}
 	b.wanted = false
+}
+
+// restoreEnds waits for the running restore, and reports whether the run goes on.
+func (b *backups) restoreEnds() bool {
+	return b.restores == nil || b.w.awaitUnderLoad(b.restores.ends)
 }
 
 // completes returns a function for awaitUnderLoad that waits for a backup which has not begun yet.
@@ -154,7 +169,7 @@ func (b *backups) completes() func() string {
 // finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
 func (b *backups) finish() {
 	w := b.w
-	if b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) && w.awaitUnderLoad(b.check.garbage) {
+	if b.restoreEnds() && b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) && w.awaitUnderLoad(b.check.garbage) {
 		b.forge()
 	}
 	b.cancel()

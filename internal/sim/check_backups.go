@@ -1,12 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	"galgo"
 	"galgo/internal/backup/archive"
@@ -39,6 +39,7 @@ type checkedBackup struct {
 	*archive.Index
 	view    *metadata.View
 	objects []string
+	sends   map[uint64][]storedSend // of each group, as the model had them
 }
 
 // decodedBatch is a stored batch, or a block of compaction.
@@ -163,7 +164,7 @@ func (c *backupCheck) written(id archive.ID, manifest []byte) {
 // read reads a backup from a copy of the store that has no faults.
 func (c *backupCheck) read(id archive.ID, manifest []byte) (*checkedBackup, error) {
 	ctx, store := context.Background(), c.store.Clone()
-	b := &checkedBackup{objects: []string{objectName(uint64(id.Series), archive.Manifests, archive.Object{Number: id.Number})}}
+	b := &checkedBackup{sends: map[uint64][]storedSend{}, objects: []string{objectName(uint64(id.Series), archive.Manifests, archive.Object{Number: id.Number})}}
 	store.SetObject(b.objects[0], manifest)
 	m, err := archive.ReadManifest(ctx, store, id)
 	if err != nil {
@@ -233,8 +234,11 @@ func (c *backupCheck) compare(b *checkedBackup) error {
 	}
 	for i := range b.Partitions {
 		p := &b.Partitions[i]
-		if err := errors.Join(c.checkCommit(b, p), c.comparePartition(p, b.Time)); err != nil {
-			return fmt.Errorf("group %d: %s", p.Group, strings.ReplaceAll(err.Error(), "\n", "; "))
+		if b.view.IsRestoringGroup(p.Group) { // No restore uses it.
+			continue
+		}
+		if err := cmp.Or(c.checkCommit(b, p), c.comparePartition(b, p)); err != nil {
+			return fmt.Errorf("group %d: %w", p.Group, err)
 		}
 	}
 	return nil
@@ -265,14 +269,14 @@ func (c *backupCheck) checkCommit(b *checkedBackup, p *archive.Partition) error 
 	return nil
 }
 
-func (c *backupCheck) comparePartition(p *archive.Partition, instant uint64) error {
+func (c *backupCheck) comparePartition(b *checkedBackup, p *archive.Partition) error {
 	g := c.w.model.group(vsr.GroupID(p.Group))
-	first, last := c.opsAt(g.id, instant)
+	first, last := c.opsAt(g.id, b.Time)
 	err := fmt.Errorf("generation %d with the offsets %d to %d and the stored offsets %v is not the state at any of the ops %d to %d",
 		p.Generation, p.First, p.Next, p.Offsets, first, last)
 	for op := first; op <= last && err != nil; op++ {
-		if _, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
-			err = g.compareBatches(op, c.batches(p))
+		if sends, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
+			b.sends[p.Group], err = slices.Clone(sends), g.compareBatches(op, c.batches(p))
 		}
 	}
 	return err

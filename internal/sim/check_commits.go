@@ -67,6 +67,12 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 		} else if code == metadata.GroupOutdated {
 			m.w.cover.CoordinatorsFenced++
 		}
+	case schema.OperationRestore: // restoreCheck compares them with the backup.
+		for key, o := range commitsIn(after) { // order-free: the entries are independent.
+			if t, _ := after.Topic(galgo.NumericID(key.stream), galgo.NumericID(key.topic)); after.IsRestoring(t) {
+				l.now[key] = o
+			}
+		}
 	case schema.OperationMemberCommit:
 		l.bodies[uint64(p.Op)] = p.Body
 		if c, _ := metadata.DecodeMemberCommit(p.Body); code == galgo.CodeOK {
@@ -128,7 +134,7 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 		if result == metadata.CommitDone {
 			l.logged[loggedCommit{w.Name, c}] = true
 		}
-		switch there := ok && p.PurgeGeneration == c.Purges; {
+		switch there := ok && p.PurgeGeneration == c.Purges && !before.IsRestoringGroup(c.Group); {
 		case there && isNative(w.Name) && (result == metadata.CommitGroupOccupied || result == metadata.CommitNotAdopted):
 		case there != (result == metadata.CommitDone):
 			m.w.fail("kafka groups", "commit %+v has outcome %d, which does not fit its partition %+v", c, outcomes[i], p)

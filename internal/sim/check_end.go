@@ -92,6 +92,9 @@ func (w *world) finish() {
 	}
 	w.checks.contacts.quiesces()
 	w.checkStagedRemoved()
+	if w.plan.faults[faultRestore] {
+		w.backups.restores.check.leavesNoFiles()
+	}
 	w.checkFeeds()
 	w.atlas.forge()
 	w.atlas.corruptRunningLog()

@@ -14,6 +14,7 @@ func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 	if was := n.served[group]; op < was {
 		k.w.fail("reads", "node %d serves a read from op %d of group %d, but served an earlier read from the later op %d", n.id, op, group, was)
 	}
+	k.w.model.checkNotRestoring(group, "a read")
 	n.served[group] = op
 	k.w.cover.Reads++
 	k.includesEarlierViews(n, group, op)

@@ -136,7 +136,6 @@ func newClientSet(w *world) *clientSet {
 
 func (c *clientSet) begin() {
 	for _, cl := range c.clients {
-		cl.bootstrap()
 		cl.keepActing()
 	}
 	c.beginProducers()

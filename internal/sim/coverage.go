@@ -76,6 +76,8 @@ type Coverage struct {
 	Backups, BackupsResumed, CommitsBackedUp                int // recorded; attempts that replaced a running one; commits of the copier in backups
 	CutsPurged, CutsTruncated                               int // states that lost their oldest segment during the upload
 	HoldsLate, ManifestsLate, UploadsForged, ObjectsDeleted int
+	Restores, RestoresToATime, RestoresWhole, Imports       int // completed restores; ops with batches
+	RestoresRemoved, RestoresExpired                        int // cancelled or failed; failed because their backups had expired
 	StoresAway, StoresEmpty, Clones                         int
 }
 

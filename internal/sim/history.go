@@ -21,6 +21,8 @@ import (
 type history struct {
 	ops  []porcupine.Operation
 	open []*changeRecord // Requests whose clients were evicted before they got a response.
+	// restored names the streams that restores have created, and users those users. The sequential model does not cover them.
+	restored, users []string
 }
 
 type changeKind uint8
@@ -126,6 +128,9 @@ func (h *history) check() error {
 	var names []string
 	for _, op := range h.ops {
 		name := op.Input.(changeInput).stream
+		if slices.Contains(h.restored, name) || slices.Contains(h.users, name) {
+			continue
+		}
 		if streams[name] == nil {
 			names = append(names, name)
 		}

@@ -32,6 +32,7 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 		lost.send.stored = slices.DeleteFunc(lost.send.stored, func(at storedSend) bool { return at.op > op })
 	}
 	g.compaction.forget(op)
+	g.forgetImports(op)
 	g.purges = slices.DeleteFunc(g.purges, func(p storedPurge) bool { return p.op > op })
 	g.truncations = slices.DeleteFunc(g.truncations, func(t storedTruncation) bool { return t.op > op })
 	// order-free: the consumers are independent.

@@ -39,6 +39,7 @@ type groupModel struct {
 	chosen []fingerprint // by op - 1
 
 	compaction  compactionModel
+	imports     importModel
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
@@ -172,9 +173,13 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 	}
 	var err error
 	switch p.Operation {
+	case partition.OpImport, partition.OpImported:
+		err = m.learnImport(g, p)
 	case partition.OpSend:
+		m.checkNotRestoring(g.id, "a send")
 		err = m.learnSend(g, p)
 	case partition.OpStoreOffset:
+		m.checkNotRestoring(g.id, "an offset")
 		var s partition.StoreOffset
 		if s, err = partition.DecodeStoreOffset(p.Body); err == nil {
 			m.learnStore(g, p, s)
@@ -237,6 +242,9 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 		case metadata.GroupTruncated:
 			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below, m.w.nodes)
 		}
+	}
+	if p.Operation == uint8(schema.OperationRestore) {
+		m.w.backups.restores.check.learn(before, m.metadata.View(), out.Changes)
 	}
 	if p.Operation == uint8(schema.OperationCompleteGroupRevocation) {
 		m.w.cover.HandOvers++

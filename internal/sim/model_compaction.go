@@ -52,9 +52,10 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 	return 0
 }
 
-// isRewritten reports whether compaction has written the batch at an offset, as of an op.
+// isRewritten reports whether compaction may have written the batch at an offset, as of an op.
 func (g *groupModel) isRewritten(op vsr.Op, offset uint64) bool {
-	return g.compaction.editionAt(op, g.generationAt(op), offset) != 0
+	generation := g.generationAt(op)
+	return g.compaction.editionAt(op, generation, offset) != 0 || generation == 0 && offset < g.imports.next
 }
 
 // hasInputs reports whether a partition still has the segments of a rewrite.
@@ -68,6 +69,7 @@ func (m *model) learnRewrite(g *groupModel, p *vsr.Prepare) error {
 	if !g.raised {
 		m.w.fail("level", "op %d of group %d begins a rewrite, but the partition is not at level 3", p.Op, g.id)
 	}
+	m.checkNotPaused(g, p.Op)
 	c := &g.compaction
 	if err != nil || len(r.Inputs) > 0 && !g.hasInputs(p.Op, r) {
 		m.w.cover.RewritesOutdated++

@@ -88,7 +88,7 @@ var allFaults = []fault{
 	faultOwn,
 	faultSpoil, faultTail,
 	faultMute, faultFailover, faultRevoke,
-	faultBackup,
+	faultBackup, faultRestore,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -100,7 +100,7 @@ var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForeign}
 
 // drawnSeparately are the faults that each have a random stream and a probability of their own.
-var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup}
+var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup, faultRestore}
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{

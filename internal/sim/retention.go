@@ -42,6 +42,7 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	if upTo < g.lowAt(op) { // The records were already deleted.
 		return
 	}
+	m.checkNotPaused(g, op)
 	if m.keepsItsQuota(g, op, upTo) {
 		m.w.cover.Oversized++
 		return

@@ -64,35 +64,61 @@ func play(o Options, traced bool) (*world, error) {
 	w := &world{seed: o.Seed, plan: p}
 	w.trace.on, w.trace.out = traced, o.Trace
 	w.logf("seed %d: %v", o.Seed, &w.plan)
+	w.assemble()
+	w.run()
+	if p.faults[faultRestore] && w.failure == nil && !w.over {
+		w.backups.restores.playSecondCluster(o)
+	}
+	return w, nil
+}
+
+// assemble creates the parts of a world from its plan.
+func (w *world) assemble() {
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
-	for i := range p.replicas {
+	for i := range w.plan.replicas {
 		w.nodes = append(w.nodes, w.newNode(uint8(i)))
 	}
-	if p.faults[faultBackup] {
+	if w.plan.faults[faultBackup] {
 		w.backups = newBackups(w)
 	}
-	defer w.release()
 	w.clientSet, w.atlas = newClientSet(w), newSegmentAtlas(w)
+}
+
+// run starts the nodes, and plays all phases.
+func (w *world) run() {
+	defer w.release()
 	w.guard(func() {
 		for _, n := range w.nodes {
 			n.start()
 		}
-		w.clientSet.begin()
+		first := w.clientSet.clients[0]
+		first.bootstrap()
+		if w.plan.faults[faultRestore] && w.backups.restores.whole != nil {
+			first.raiseLevelWhenDue()
+		} else {
+			w.beginLoad()
+		}
 		w.nemesis.begin()
 		w.memoryFaults.begin()
 		if w.backups != nil {
 			w.backups.begin()
 		}
 	})
-	for w.steps < p.steps && w.step() {
+	for w.steps < w.plan.steps && w.step() {
 	}
 	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.converge} {
 		if w.failure == nil && !w.over {
 			phase()
 		}
 	}
-	return w, nil
+}
+
+func (w *world) beginLoad() {
+	w.clientSet.begin()
+	if w.backups != nil {
+		w.clientSet.beginCopier()
+	}
 }
 
 // release ends the goroutines of all tasks.

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/backup"
+	"galgo/internal/backup/restore"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/connectivity"
@@ -27,7 +28,8 @@ type services struct {
 	backend     *checkedBackend
 	router      *router.Router // Nil on a single node, as is the monitor.
 	monitor     *connectivity.Monitor
-	holder      *backup.Holder // Nil unless the run makes backups.
+	holder      *backup.Holder   // Nil unless the run makes backups.
+	restore     *restore.Service // The same.
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*membership]
 }

@@ -26,19 +26,22 @@ type store struct {
 	lateUntil int64           // no late write takes effect after this time
 
 	unmounted, clone refusedWrites
+	spoilsReads      bool            // at any time of the run
+	deleted          map[string]bool // by name; only looked up
 }
 
 // refusedWrites says that no attempt after a certain one may change a series. It is zero if all may.
 type refusedWrites struct{ series, after uint64 }
 
 func newStore(w *world, rng *rand.Rand) *store {
-	s := &store{Store: memstore.New(storeClock{w}, rng.Uint64), w: w, rng: rng}
+	s := &store{Store: memstore.New(storeClock{w}, rng.Uint64), w: w, rng: rng, deleted: map[string]bool{}}
 	s.faults = memstore.Faults{DelayMax: pick(rng, 0, time.Millisecond, 5*time.Millisecond), LateMax: duration(lateMax)}
 	if f := &s.faults; !oneIn(rng, 3) {
 		for _, rate := range []*float64{&f.Fail, &f.FailAfter, &f.Late, &f.Cut, &f.Flip, &f.Drop, &f.Omit} {
 			*rate = pick(rng, 0, 0, 0.005, 0.03)
 		}
 	}
+	s.spoilsReads = s.faults.Cut+s.faults.Flip > 0
 	s.SetFaults(s.faults)
 	return s
 }
@@ -154,6 +157,7 @@ func (c storeClient) List(ctx context.Context, dir string) ([]objstore.Entry, er
 func (c storeClient) Delete(ctx context.Context, name string) error {
 	c.w.logf("%v deletes %s", c.n, name)
 	c.w.backups.check.deletes(c.n, name)
+	c.deleted[name] = true
 	return c.Store.Delete(ctx, name)
 }
 

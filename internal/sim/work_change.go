@@ -51,6 +51,9 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		stream: fmt.Sprintf("s%d", c.rng.IntN(p.streams)), topic: fmt.Sprintf("t%d", c.rng.IntN(p.topics)),
 		other: fmt.Sprintf("t%d", c.rng.IntN(p.topics)), count: uint32(1 + c.rng.IntN(p.partitions)),
 	}
+	if names := c.w.history.restored; len(names) > 0 && kind != workCreate && kind != workRename && oneIn(c.rng, 6) {
+		in.stream = names[len(names)-1]
+	}
 	stream, topic := galgo.NamedID(in.stream), galgo.NamedID(in.topic)
 	whole := oneIn(c.rng, 4) // Target the stream instead of a topic.
 	switch kind {

@@ -16,9 +16,6 @@ type session struct {
 
 // bootstrap creates the root user, as a node does at its first start.
 func (c *client) bootstrap() {
-	if c.index != 0 {
-		return
-	}
 	c.begun()
 	c.tryBootstrap()
 }

@@ -185,6 +185,12 @@ func (m *model) learnUsers(p *vsr.Prepare, before *metadata.View, out *metadata.
 	case operation == schema.OperationCreateUser:
 		id := binary.LittleEndian.Uint32(payload)
 		l.password[id], l.born[id] = op, op
+	case operation == schema.OperationRestore:
+		for u := range m.metadata.View().Users() {
+			if u.Born == op {
+				l.password[u.ID], l.born[u.ID], m.w.history.users = op, op, append(m.w.history.users, "user "+u.Name)
+			}
+		}
 	case operation == schema.OperationChangePassword:
 		if n, err := metadata.DecodeNewPassword(p.Body); err == nil {
 			u, _ := before.User(n.User)
