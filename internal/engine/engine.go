@@ -377,7 +377,8 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	}
 	e.onData(group, func(d *data.Shard) {
 		d.WhenReadable(vsr.GroupID(group), func(there bool) {
-			if there {
+			// A replica that is behind may still be importing when the metadata has opened its topic.
+			if there && !partition.IsImporting(d.Machine(vsr.GroupID(group))) {
 				f(d)
 			} else {
 				refuse()

@@ -85,6 +85,9 @@ func applyImport(m *Machine, e *Entry) Result {
 	return Result{}
 }
 
+// IsImporting reports whether the operations that m has applied have begun an import, and not ended it. m may be nil.
+func IsImporting(m *Machine) bool { return m != nil && m.imports == importing }
+
 // Importing reports whether an import has begun and not ended. The primary must propose no OpSend meanwhile.
 func (f *Frontier) Importing() bool { return f.imports == importing }
 
