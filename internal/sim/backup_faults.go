@@ -106,6 +106,14 @@ func (f *backupFaults) deliver(n *node, request []byte, respond func([]byte)) {
 	n.after(between(f.rng, 0, 400*millisecond)/int64(f.w.backups.speed), func() { n.holder.HandleCall(request, respond) })
 }
 
+// duringImport may take the frames of a partition from one replica. A primary is then replaced, and a backup is still
+// behind when the topic opens.
+func (f *backupFaults) duringImport(group vsr.GroupID) {
+	if w := f.w; len(w.nodes) > 2 && f.allowed() && w.now >= f.muted.until && oneIn(f.rng, f.every/8) {
+		f.mute(replicaID{pick(f.rng, w.nodes...).id, group}, between(f.rng, 0, 3*w.plan.electionTimeout()))
+	}
+}
+
 func (f *backupFaults) mute(id replicaID, µs int64) {
 	f.w.logf("n%d loses the frames of group %d for %s s", id.node, id.group, seconds(µs))
 	f.muted = mutedReplica{id, f.w.now + µs}

@@ -53,6 +53,7 @@ func (m *model) learnImport(g *groupModel, p *vsr.Prepare) error {
 		return nil
 	}
 	m.w.cover.Imports++
+	m.w.backups.faults.duringImport(g.id)
 	for b := range batch.All(p.Body) {
 		d, err := decodeBatch(b)
 		if err != nil {

@@ -61,7 +61,7 @@ func (r *restores) start(n *node, timers fastTimers) {
 func (r *restores) view() *metadata.View { return r.w.model.metadata.View() }
 
 func (r *restores) operate() {
-	r.w.after(between(r.rng, 1, 200*millisecond), func() {
+	r.w.after(between(r.rng, 1, 100*millisecond), func() {
 		if r.w.faultsEnded {
 			return
 		}
@@ -69,12 +69,12 @@ func (r *restores) operate() {
 		case !r.w.nemesis.allowsRequests():
 		case r.whole != nil:
 			r.begin(false)
-		case last.Cancellable() && oneIn(r.rng, 8):
+		case last.Cancellable() && oneIn(r.rng, 16):
 			r.call("cancel", func(ctx context.Context, s *restore.Service) error { return s.Cancel(ctx) })
 		case last.Running():
 		case oneIn(r.rng, 6):
 			r.resumeRetention()
-		case last.Number < restoresMax && oneIn(r.rng, 2):
+		case last.Number < restoresMax:
 			r.begin(!oneIn(r.rng, 4))
 		}
 		r.operate()
