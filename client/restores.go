@@ -19,6 +19,9 @@ type RestoreRequest struct {
 	Topic    string `json:"topic,omitempty"`
 	AsStream string `json:"as_stream,omitempty"`
 	AsTopic  string `json:"as_topic,omitempty"`
+
+	// AllowUnencrypted lets nodes that have store.key_file restore a backup that was made without a key.
+	AllowUnencrypted bool `json:"allow_unencrypted,omitempty"`
 }
 
 // RestorePhase says how far a restore is.

@@ -33,6 +33,8 @@ type RestoreRequest struct {
 	Topic    string    `json:"topic"`
 	AsStream string    `json:"as_stream"`
 	AsTopic  string    `json:"as_topic"`
+
+	AllowUnencrypted bool `json:"allow_unencrypted"`
 }
 
 // RestoreStatus describes the restores of the cluster. All protocols report it as JSON.
@@ -140,6 +142,9 @@ func (r Restores) Start(request RestoreRequest) (started Restore, _ error) {
 	}
 	if !request.At.IsZero() {
 		about = append(about, slog.String("at", request.At.UTC().Format(time.RFC3339Nano)))
+	}
+	if request.AllowUnencrypted {
+		about = append(about, slog.Bool("allow_unencrypted", true))
 	}
 	err := r.administer("start restore", about, func(ctx context.Context, restorer Restorer) error {
 		if err := r.checkRights(&request); err != nil {

@@ -22,7 +22,7 @@ import (
 // restoreFlags are shared with the subcommands, because the flags of a command may precede its subcommand.
 type restoreFlags struct {
 	backup, at, stream, topic, as string
-	noWait                        bool
+	noWait, allowUnencrypted      bool
 }
 
 func restoreCommand() *command {
@@ -47,6 +47,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			fs.StringVar(&f.stream, "stream", "", "restore only this stream")
 			fs.StringVar(&f.topic, "topic", "", "restore only this topic, such as shop.orders")
 			fs.StringVar(&f.as, "as", "", "new name: of the stream, or with --topic of the topic, or STREAM.TOPIC")
+			fs.BoolVar(&f.allowUnencrypted, "allow-unencrypted", false, "accept a backup without a key, although store.key_file is set")
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
 			refuseEmpty(fs, "backup", "at", "stream", "topic", "as")
 		},
@@ -89,6 +90,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 }
 
 func (f *restoreFlags) request(e *env, args []string) (r client.RestoreRequest, err error) {
+	r.AllowUnencrypted = f.allowUnencrypted
 	if r.Stream, r.Topic, err = f.selection(); err != nil {
 		return r, err
 	}

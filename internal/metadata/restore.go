@@ -49,6 +49,8 @@ type RestoreSource struct {
 	AsStream, AsTopic string
 	// Topics, Partitions and Bytes are the size of the selection.
 	Topics, Partitions, Bytes uint64
+	// Encrypted is set if the series was encrypted when the restore began. No node then takes plaintext for it.
+	Encrypted bool
 }
 
 // Whole reports whether everything is restored, with its ids.

@@ -32,8 +32,8 @@ const (
 //	  24  number, token, index: u64 each
 //	 1+n  node
 //	 2+n  reason   UTF-8
-//	   n  source   as RestoreSource.append says
-//	   n  batch    as RestoreBatch.append says
+//	   n  source   see appendRestoreSource
+//	   n  batch    see appendRestoreBatch
 type RestoreOp struct {
 	Step                 RestoreStep
 	Number, Token, Index uint64
@@ -45,7 +45,7 @@ type RestoreOp struct {
 // Encode returns the body. It shortens a long Reason.
 func (o RestoreOp) Encode() []byte {
 	b := appendUint64s([]byte{internalVersion, uint8(o.Step)}, o.Number, o.Token, o.Index)
-	return o.Batch.append(o.Source.append(appendReason(appendName(b, o.Node), o.Reason)))
+	return appendRestoreBatch(appendRestoreSource(appendReason(appendName(b, o.Node), o.Reason), &o.Source), &o.Batch)
 }
 
 // DecodeRestoreOp reads the body of schema.OperationRestore.
@@ -59,21 +59,22 @@ func DecodeRestoreOp(body []byte) (RestoreOp, error) {
 	return o, r.end()
 }
 
-// append appends
+// appendRestoreSource appends
 //
 //	size  field
 //	 2+n  url
 //	  64  series, backup, earlier, until, time, topics, partitions, bytes: u64 each
 //	 4+n  stream, topic, as_stream, as_topic: 1+n each
-func (s *RestoreSource) append(b []byte) []byte {
+//	   1  encrypted: 0 or 1
+func appendRestoreSource(b []byte, s *RestoreSource) []byte {
 	b = appendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
-	return appendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic)
+	return appendBool(appendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic), s.Encrypted)
 }
 
 func (r *reader) restoreSource() RestoreSource {
 	return RestoreSource{
 		URL: r.reason(), Series: r.u64(), Backup: r.u64(), Earlier: r.u64(), Until: r.u64(), Time: r.u64(), Topics: r.u64(), Partitions: r.u64(), Bytes: r.u64(),
-		Stream: r.name(0, NameMax), Topic: r.name(0, NameMax), AsStream: r.name(0, NameMax), AsTopic: r.name(0, NameMax),
+		Stream: r.name(0, NameMax), Topic: r.name(0, NameMax), AsStream: r.name(0, NameMax), AsTopic: r.name(0, NameMax), Encrypted: r.bool(),
 	}
 }
 
@@ -84,14 +85,14 @@ func appendNames(b []byte, names ...string) []byte {
 	return b
 }
 
-// append appends five lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
+// appendRestoreBatch appends five lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
 //
 //	streams  id, name
 //	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at
 //	groups   stream, topic, name, id, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
-func (batch *RestoreBatch) append(b []byte) []byte {
+func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = appendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return appendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = appendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
 		b = le.AppendUint32(le.AppendUint32(appendNames(b, e.Stream, e.Name), e.ID), e.OffsetEpoch)
@@ -169,12 +170,12 @@ func (r *reader) restoredGroup() RestoredGroup {
 //	  48  number, token, started, ended, batches, users_skipped: u64 each
 //	 1+n  delayed_node
 //	 4+n  delay, failure: 2+n each
-//	   n  source   as RestoreSource.append says
+//	   n  source   see appendRestoreSource
 //	16+n  streams, users, topics, paused: a count as u32 and ascending u64 each; a topic is stream<<17 | id
 func appendRestore(s *state, b []byte) []byte {
 	rt, r := &s.restore, &s.restore.last
 	b = appendUint64s(append(b, uint8(r.Phase)), r.Number, r.Token, r.Started, r.Ended, r.Batches, r.UsersSkipped)
-	b = r.RestoreSource.append(appendReason(appendReason(appendName(b, r.DelayedNode), r.Delay), r.Failure))
+	b = appendRestoreSource(appendReason(appendReason(appendName(b, r.DelayedNode), r.Delay), r.Failure), &r.RestoreSource)
 	return appendMarks(appendMarks(appendMarks(appendMarks(b, rt.streams), rt.users), rt.topics), rt.paused)
 }
 

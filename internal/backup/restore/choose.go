@@ -32,7 +32,17 @@ func (c choice) apply(s metadata.RestoreSource) metadata.RestoreSource {
 
 // choose returns what a request may mean, best first. There are several only if it asks for a stream or topic and
 // leaves the backup open, because the newest backups lack what has been deleted. own is the series of this cluster.
-func choose(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
+func choose(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) ([]choice, error) {
+	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
+	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
+		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
+			return []choice{{from: &m}}, nil
+		}
+	}
+	return chooseFromList(ctx, store, r, own)
+}
+
+func chooseFromList(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
 	all, unreadable, err := archive.List(ctx, store)
 	switch {
 	case err != nil:

@@ -72,4 +72,6 @@ func TestChoiceOfBackups(t *testing.T) {
 	}
 	want(Request{Stream: "s"}, 2, "manifests/0000000002")
 	want(Request{Backup: "3"}, 2, "[1: 0..3 at 30]")
+	want(Request{Backup: "0000000000000001-1"}, 2, "[1: 0..1 at 10]")
+	want(Request{Backup: "0000000000000001-4"}, 2, "no readable backup")
 }

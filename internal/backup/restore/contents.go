@@ -28,6 +28,9 @@ func readContents(ctx context.Context, store objstore.Store, series *archive.Ser
 	if err != nil {
 		return nil, err
 	}
+	if index.Time == 0 || index.Time != uint64(max(m.Time.UnixMicro(), 1)) { // The key does not protect the manifest.
+		return nil, fmt.Errorf("the manifest of backup %v: %w: it has another time than its index", id, archive.ErrCorrupt)
+	}
 	machine, err := metadata.Decode(index.State, index.Clients)
 	if err != nil {
 		return nil, fmt.Errorf("the metadata of backup %v: %w: %v; use the release that wrote it, %s", id, archive.ErrFormat, err, m.Release)

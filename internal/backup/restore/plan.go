@@ -14,6 +14,9 @@ import (
 // errNotInBackup means that a backup lacks the stream or topic of a request.
 var errNotInBackup = errors.New("has no")
 
+// errOtherPlan means that the metadata has other objects of a restore than this node would have added.
+var errOtherPlan = errors.New("the nodes derive different plans from the backup; let them all run the same release, and read the same store")
+
 // plan is what a restore adds to the cluster. It depends only on the backups and on the record of the restore.
 type plan struct {
 	streams []metadata.RestoredStream
@@ -48,7 +51,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, root string) (*plan, er
 		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool), usersByBirth: make(map[*contents]map[uint64]string),
 	}
 	for _, s := range t.streams() {
-		if source.Whole() || s.name == source.Stream {
+		if source.Whole() || s.name == source.Stream && t.hasFinished(s) {
 			p.addStream(s)
 		}
 	}
@@ -205,18 +208,24 @@ func (p *plan) needed() *archive.Index {
 	return &archive.Index{Partitions: []archive.Partition{{Segments: []archive.Segment{{Extents: extents}}}}}
 }
 
-// tasks returns the imports of the topics that are being restored. The operator may have deleted some.
-func (p *plan) tasks(view *metadata.View) (tasks []Task) {
+// tasks returns the imports of the topics that are being restored. The operator may have deleted some. It returns an
+// error unless the plan has all of them, because a topic must not open without its messages.
+func (p *plan) tasks(view *metadata.View) (tasks []Task, _ error) {
+	left, _ := view.CountRestored()
 	for _, planned := range p.topics {
 		t, err := view.Topic(galgo.NamedID(planned.Stream), galgo.NamedID(planned.Name))
-		if err != nil || !view.IsRestoring(t) {
+		if err != nil || !view.IsRestoring(t) || int(t.Partitions) != len(planned.tasks) {
 			continue
 		}
+		left--
 		for part := range view.Partitions(t) {
 			task := planned.tasks[part.ID]
 			task.Group = part.Group
 			tasks = append(tasks, task)
 		}
 	}
-	return tasks
+	if left != 0 {
+		return nil, errOtherPlan
+	}
+	return tasks, nil
 }

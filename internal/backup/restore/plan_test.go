@@ -294,14 +294,38 @@ func TestAWholeRestoreKeepsIDsUsersAndCommits(t *testing.T) {
 	if len(g.Subscription.Offsets) != partitions || g.Subscription.Owner != alice.Actor() || target.topic("b").ID != 1 {
 		t.Errorf("%d offsets, owner %v", len(g.Subscription.Offsets), g.Subscription.Owner)
 	}
-	if n := len(p.tasks(v)); n != partitions {
-		t.Errorf("%d tasks", n)
+	if tasks, err := p.tasks(v); err != nil || len(tasks) != partitions {
+		t.Errorf("%d tasks, %v", len(tasks), err)
+	}
+	for _, other := range []*plan{{}, mustPlan(t, timeline{from: seeded(t, 1).backup()}, metadata.RestoreSource{})} {
+		if _, err := other.tasks(v); !errors.Is(err, errOtherPlan) {
+			t.Errorf("a plan that lacks partitions of the restore: %v", err)
+		}
+	}
+	if _, err := newPlan(timeline{from: target.backup()}, &metadata.RestoreSource{Stream: "shop"}, ""); !errors.Is(err, errNotInBackup) {
+		t.Errorf("the stream of an unfinished restore: %v", err)
 	}
 	if got := origins(mustPlan(t, timeline{from: target.backup()}, metadata.RestoreSource{})); got != "" {
 		t.Errorf("the backup of an unfinished restore has the topics %.40q", got)
 	}
-	if target.on(schema.OperationDeleteTopic, "a"); len(p.tasks(target.m.View())) != 0 {
-		t.Error("a deleted topic still has tasks")
+	target.on(schema.OperationDeleteTopic, "a")
+	if tasks, err := p.tasks(target.m.View()); err != nil || len(tasks) != 0 {
+		t.Errorf("a deleted topic has %d tasks, %v", len(tasks), err)
+	}
+}
+
+func TestTopicsThatPassOnTheirNames(t *testing.T) {
+	source := newCatalog(t, "root")
+	source.create("today", 1)
+	source.create("yesterday", 1)
+	line := timeline{earlier: source.backup()}
+	for _, names := range [][2]string{{"yesterday", "older"}, {"today", "yesterday"}} {
+		source.request(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: shop, Topic: galgo.NamedID(names[0]), Name: names[1]})
+	}
+	source.create("today", 1)
+	line.until, line.from = source.op, source.backup()
+	if got, want := origins(mustPlan(t, line, metadata.RestoreSource{})), "yesterday EF, older EF, today F"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

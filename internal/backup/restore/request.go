@@ -20,6 +20,9 @@ type Request struct {
 	Stream, Topic string
 	// AsStream and AsTopic are the new names of that part. Empty ones keep the old.
 	AsStream, AsTopic string
+	// AllowUnencrypted lets a node that has a key restore a series that is not encrypted. Anyone who can write to the
+	// store could have made that series, and its users.
+	AllowUnencrypted bool
 }
 
 // selection returns the source without the store and the backups.

@@ -89,6 +89,7 @@ func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, err
 	defer s.starting.Store(false)
 	begin, err := s.prepare(ctx, &req)
 	if err == nil {
+		s.o.Log.Info("starting a restore", "store", begin.Source.URL, "id", archive.ID{Series: archive.SeriesID(begin.Source.Series), Number: begin.Source.Backup})
 		err = s.propose(ctx, begin)
 	}
 	switch r := s.freshView(ctx).Restore(); {
@@ -143,6 +144,10 @@ func (s *Service) planRequest(ctx context.Context, req *Request, source *metadat
 	series, err := archive.Open(ctx, store, choices[0].from.ID.Series, s.o.Keys)
 	if err != nil {
 		return nil, err
+	}
+	if source.Encrypted = series.Encrypted(); s.o.Keys != nil && !source.Encrypted && !req.AllowUnencrypted {
+		return nil, invalidf("store.key_file is set, but the backups of series %v are not encrypted, so anyone who can write to the store "+
+			"could have made them; if you know that they were made without a key, add --allow-unencrypted", series.ID())
 	}
 	for _, c := range choices {
 		chosen := c.apply(*source)

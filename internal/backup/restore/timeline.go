@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -23,6 +24,9 @@ type timeline struct {
 }
 
 func readTimeline(ctx context.Context, store objstore.Store, series *archive.Series, s *metadata.RestoreSource) (t timeline, err error) {
+	if s.Encrypted && !series.Encrypted() {
+		return t, fmt.Errorf("the marker of series %v: %w: the series was encrypted when the restore began, and no longer is", series.ID(), archive.ErrCorrupt)
+	}
 	t.until = s.Until
 	if t.from, err = readContents(ctx, store, series, s.Backup); err == nil && s.Earlier != 0 {
 		t.earlier, err = readContents(ctx, store, series, s.Earlier)
@@ -48,10 +52,12 @@ type identity struct {
 
 // match pairs the objects of both backups, and returns them by id. Either sequence may be nil.
 func match[T any](until uint64, earlier, from iter.Seq[*T], identify func(*T) identity) (list []versions[T]) {
-	byID, taken := make(map[uint32]versions[T]), make(map[string]bool)
+	byID, earlierID := make(map[uint32]versions[T]), make(map[string]uint32)
+	var taken []string
 	if earlier != nil {
 		for o := range earlier {
-			byID[identify(o).id] = versions[T]{earlier: o, name: identify(o).name}
+			then := identify(o)
+			byID[then.id], earlierID[then.name] = versions[T]{earlier: o, name: then.name}, then.id
 		}
 	}
 	if from != nil {
@@ -61,19 +67,25 @@ func match[T any](until uint64, earlier, from iter.Seq[*T], identify func(*T) id
 				v.from = o
 				byID[now.id] = v
 			} else if until == 0 || now.createdAt <= until {
-				byID[now.id], taken[now.name] = versions[T]{from: o, name: now.name}, true
+				byID[now.id], taken = versions[T]{from: o, name: now.name}, append(taken, now.name)
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		v := byID[id]
-		if v.earlier != nil && v.name != "" && taken[v.name] { // It had been renamed or deleted by then.
-			if v.from == nil {
-				continue
-			}
+	// An object whose name was taken had been deleted or renamed by then, and its new name may be that of a third one.
+	for i := 0; i < len(taken); i++ {
+		id, ok := earlierID[taken[i]]
+		switch v := byID[id]; {
+		case !ok || taken[i] == "" || v.earlier == nil:
+		case v.from == nil:
+			delete(byID, id)
+		default:
 			v.name = identify(v.from).name
+			byID[id], taken = v, append(taken, v.name)
 		}
-		list = append(list, v)
+		delete(earlierID, taken[i])
+	}
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		list = append(list, byID[id])
 	}
 	return list
 }
@@ -134,6 +146,12 @@ func (t timeline) consumerGroups(topic versions[metadata.Topic]) (list []version
 		}
 	}
 	return list
+}
+
+// hasFinished is false for a stream that had nothing but what was being restored. An older backup then has its topics.
+func (t timeline) hasFinished(s versions[metadata.Stream]) bool {
+	backup, stream := of(t, s)
+	return !backup.IsRestoringStream(stream) || len(t.topics(s)) > 0
 }
 
 // completeTopics leaves out the topics that were themselves being restored when the backup was made.

@@ -158,7 +158,7 @@ func (w *worker) create(ctx context.Context) error {
 		return nil
 	}
 	if r.Batches >= uint64(len(ops)) {
-		return errors.New("the nodes derive different plans from the backup; let them all run the same release")
+		return errOtherPlan
 	}
 	for _, op := range ops[r.Batches:] {
 		if err := w.propose(ctx, op); isOutdated(err) || errors.Is(err, backup.ErrNoQuorum) {
@@ -172,7 +172,10 @@ func (w *worker) create(ctx context.Context) error {
 
 // importAll imports the partitions that this node leads, and opens the topics once its replicas have all.
 func (w *worker) importAll(ctx context.Context, view *metadata.View) error {
-	tasks := w.plan.tasks(view)
+	tasks, err := w.plan.tasks(view)
+	if err != nil {
+		return err
+	}
 	w.tasks.Store(&tasks)
 	if err := w.importer.Run(ctx, tasks); err != nil {
 		return err

@@ -1,0 +1,67 @@
+package restore
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/backup"
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
+	"galgo/internal/storage/objstore/memstore"
+)
+
+// fixedView is the metadata of a service that proposes nothing.
+type fixedView struct {
+	backup.Proposer
+	view *metadata.View
+}
+
+func (f fixedView) View() *metadata.View  { return f.view }
+func (f fixedView) Fresh(done func(bool)) { done(true) }
+
+// plainSeries returns a series without a key, whose backup 1 is that of an empty cluster at 5 µs.
+func plainSeries(t *testing.T, manifestTime int64) (objstore.Store, *archive.Series) {
+	store, view := memstore.New(clock.System{}, nil), newCatalog(t, "root").m.View()
+	if err := archive.Create(t.Context(), store, 1, nil, nil); err != nil {
+		t.Fatal(err)
+	}
+	series, _ := archive.Open(t.Context(), store, 1, nil)
+	m := archive.Manifest{ID: archive.ID{Series: 1, Number: 1}, Time: time.UnixMicro(manifestTime)}
+	index := &archive.Index{Time: 5, State: view.EncodeState(), Clients: view.EncodeClients()}
+	if err := errors.Join(series.WriteIndex(t.Context(), m.IndexObject(), index), series.WriteManifest(t.Context(), &m)); err != nil {
+		t.Fatal(err)
+	}
+	return store, series
+}
+
+func TestANodeWithAKeyRestoresPlaintextOnlyOnRequest(t *testing.T) {
+	store, series := plainSeries(t, 5)
+	key, _ := cipher.NewKey(make([]byte, cipher.KeySize))
+	s := NewService(Options{
+		URL: "memory", OpenStore: func(string) (objstore.Store, error) { return store, nil }, Keys: cipher.NewRing(key),
+		Metadata: fixedView{view: newCatalog(t, "admin").m.View()}, Clock: clock.System{},
+	})
+	var source metadata.RestoreSource
+	if _, err := s.planRequest(t.Context(), &Request{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {
+		t.Errorf("got %v, want a refusal that names the flag", err)
+	}
+	if _, err := s.planRequest(t.Context(), &Request{AllowUnencrypted: true}, &source); err != nil {
+		t.Error(err)
+	}
+	source.Encrypted = true
+	if _, err := readTimeline(t.Context(), store, series, &source); !errors.Is(err, archive.ErrCorrupt) {
+		t.Errorf("a series that was encrypted when the restore began: %v", err)
+	}
+}
+
+func TestAManifestMustHaveTheTimeOfItsIndex(t *testing.T) {
+	store, series := plainSeries(t, 6)
+	if _, err := readContents(t.Context(), store, series, 1); !errors.Is(err, archive.ErrCorrupt) {
+		t.Errorf("got %v", err)
+	}
+}
