@@ -2,7 +2,9 @@ package backup
 
 import (
 	"bytes"
+	"encoding/hex"
 	"testing"
+	"time"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica"
@@ -26,6 +28,31 @@ func TestAMajorityMustConfirmTheViewOfAHead(t *testing.T) {
 			t.Errorf("views %v confirm view 5: %t, want %t", c.views, got, c.want)
 		}
 	}
+}
+
+func TestGoldenMessages(t *testing.T) {
+	const zeros = "00000000000000"
+	response := holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}
+	sums := sumRequest{{1, partition.Position{Generation: 2, Base: 3, Edition: 4, Pos: 5, Offset: 6}, 7}}
+	for want, got := range map[string][]byte{
+		"23":                             {Subject},
+		"01" + "07" + zeros + "fa000000": holdRequest{7, 250 * time.Millisecond}.encode(),
+		"01" + "01000000" + "01" + zeros + "02000000" + "03" + zeros + "04" + zeros + "00" + zeros + "05" + zeros + "06000000": response.encode(),
+		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "05" + zeros + "06" + zeros + "07" + zeros:          sums.encode(),
+	} {
+		if hex.EncodeToString(got) != want {
+			t.Errorf("got %x, want %s", got, want)
+		}
+	}
+}
+
+func FuzzDecodeHoldRequest(f *testing.F) {
+	f.Add(holdRequest{7, time.Second}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if r, err := decodeHoldRequest(b); err == nil && !bytes.Equal(r.encode(), b) {
+			t.Fatalf("%x encodes as %x", b, r.encode())
+		}
+	})
 }
 
 func FuzzDecodeHoldResponse(f *testing.F) {

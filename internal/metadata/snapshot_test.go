@@ -327,6 +327,7 @@ func TestHugeCountsAreRefused(t *testing.T) {
 func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v1.hex"))
 	f.Add(golden(f, "state.v3.hex"))
+	f.Add(golden(f, "state.v5.hex"))
 	f.Add(New().View().EncodeState())
 	r := coordinatedRig(f)
 	r.write(galgo.CodeOK, goldenWrite)
