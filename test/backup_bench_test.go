@@ -75,9 +75,13 @@ func measureBackup(b *testing.B, store testStore, copyAt string, plainCopy func(
 
 	probe := f.dial(0)
 	whileProducing(b, probe, "before", func() { time.Sleep(5 * time.Second) })
-	timed("copy", func() { whileProducing(b, probe, "copy", func() { copyFiles(filepath.Join(f[0].dir, "groups"), copyAt) }) })
+	timed("copy", func() {
+		whileProducing(b, probe, "copy", func() { copyFiles(filepath.Join(f[0].dir, "groups"), copyAt) })
+	})
 	var first, second client.Backup
-	timed("backup", func() { whileProducing(b, probe, "backup", func() { first = awaitBackup(b, c, requestBackup(b, c), false) }) })
+	timed("backup", func() {
+		whileProducing(b, probe, "backup", func() { first = awaitBackup(b, c, requestBackup(b, c), false) })
+	})
 	fillRandomly(b, c, megabytes/100)
 	timed("second", func() { second = awaitBackup(b, c, requestBackup(b, c), false) })
 	b.ReportMetric(float64(first.Uploaded)/1e6, "MB-backup")
