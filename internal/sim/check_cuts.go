@@ -26,7 +26,9 @@ type checkedReplicas struct {
 	backup.Replicas
 	n       *node
 	process int
-	marks   int // calls of Mark
+	marks   int            // calls of Mark
+	holds   int            // calls of Hold and Release
+	held    []replica.Head // reported for the current hold
 
 	// Both maps are about the current cut, and are only looked up.
 	inQuestion map[vsr.GroupID]bool // the state has not been sound since the cut began
@@ -53,6 +55,11 @@ func (c *cutCheck) changed(n *node, s *replica.Status) {
 	if s.Verdict.Sound() {
 		delete(r.inQuestion, s.Group)
 	}
+	for _, h := range r.held {
+		if h.Group == s.Group && h.View == s.State.View && s.Head > h.Op {
+			c.w.fail("cut", "%v has reported op %d of group %d for a hold, and proposes op %d before the release", n, h.Op, h.Group, s.Head)
+		}
+	}
 	if s.Transferring {
 		r.installs[s.Group] = true
 	}
@@ -63,7 +70,20 @@ func (r *checkedReplicas) Hold(done func([]replica.Head)) {
 	if r.n.tasks.running != nil {
 		r.n.w.backups.faults.beforeHold(r.n)
 	}
-	r.Replicas.Hold(done)
+	r.holds++
+	hold := r.holds
+	r.Replicas.Hold(func(heads []replica.Head) {
+		if r.holds == hold {
+			r.held = heads
+		}
+		done(heads)
+	})
+}
+
+// Release implements backup.Replicas.
+func (r *checkedReplicas) Release() {
+	r.holds, r.held = r.holds+1, nil
+	r.Replicas.Release()
 }
 
 // Mark implements backup.Replicas.
