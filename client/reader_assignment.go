@@ -59,6 +59,9 @@ func (r *Reader) reassign(ctx context.Context, t *readerTopic) error {
 		return err
 	}
 	if !member {
+		if err := t.inspectGroup(ctx); err != nil {
+			return err
+		}
 		err := joinGroup(ctx, r.client, t.key, t.group().ID, true)
 		if t.joined = err == nil || OutcomeOf(err) != NotApplied; err != nil {
 			return err
@@ -66,6 +69,9 @@ func (r *Reader) reassign(ctx context.Context, t *readerTopic) error {
 		if ids, _, err = t.assignment(ctx); err != nil {
 			return err
 		}
+	}
+	if err := t.settleJoinOrder(ctx); err != nil {
+		return err
 	}
 	return r.assign(ctx, t, slices.DeleteFunc(ids, func(id uint32) bool { return t.partitions[id] != nil }))
 }
@@ -88,21 +94,18 @@ func (r *Reader) assign(ctx context.Context, t *readerTopic, ids []uint32) error
 		return nil
 	}
 	found, err := t.locate(ctx, t.consumer(), targetsAt(ids, galgo.FromFirst()))
+	if err == nil {
+		err = t.commitStarts(ctx, ids, found)
+	}
 	if err != nil {
 		return err
 	}
 	names := make([]TopicPartition, len(ids))
 	for i, id := range ids {
 		l := &found[i]
-		next, chosen := l.First, false
-		if b, known := t.bounds[id]; l.Commit != wire.NoCommit {
-			next = l.Commit
-		} else if known && b.incarnation == l.Incarnation && r.cfg.Start.kind > atBeginning {
-			next, chosen = b.start, true
-		}
+		next, configured := t.startIn(id, l)
 		p := t.begin(id, l, next)
-		// Without a commit, the next owner would look the start up again, and could skip the records in between.
-		p.dirty, names[i] = chosen && next > 0, p.name()
+		p.dirty, names[i] = configured && next > l.End, p.name() // Such a start is committed once the partition reaches it.
 	}
 	if r.cfg.OnAssigned != nil {
 		r.cfg.OnAssigned(names)

@@ -23,16 +23,16 @@ type ReaderConfig struct {
 	// Partitions limits a reader without a group to these partitions of each topic. Otherwise it reads all, also those
 	// that are added later.
 	Partitions []uint32
-	// Start is where to begin; the default is [Beginning]. In a group it applies to the partitions without a commit,
-	// which an empty one cannot have: with [End], a later reader skips what such a partition has received meanwhile.
-	// A partition that is added while the reader runs is read from its beginning.
+	// Start is where to begin; the default is [Beginning]. In a group it applies only to the first members, which
+	// commit it at once. Later members continue at the commits, and read a partition without one from its beginning.
+	// So does any reader with a partition that is added while it runs.
 	Start Position
 	// End is the position before which the reader stops; the default is never. A member of a group stops when it has
 	// read its own partitions.
 	End Position
 
-	// ManualCommit leaves all commits to [Reader.Commit]. Otherwise a member commits the handled records at intervals,
-	// before it gives up a partition, and in [Reader.Close].
+	// ManualCommit leaves all commits of records to [Reader.Commit]. Otherwise a member commits the handled records at
+	// intervals, before it gives up a partition, and in [Reader.Close].
 	ManualCommit bool
 	// CommitInterval is that interval; 0 means 1 s.
 	CommitInterval time.Duration

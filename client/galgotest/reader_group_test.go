@@ -86,20 +86,6 @@ func TestWhatAGroupCommits(t *testing.T) {
 	})
 }
 
-func TestStartAppliesOnlyToANewGroup(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
-		s.write(0, "old")
-		cfg := client.ReaderConfig{Group: "g", Start: client.End()}
-		first := s.reader(cfg)
-		s.lag(first)
-		s.must(first.Close(s.Context()))
-		s.write(0, "while nobody reads")
-		if second := s.reader(cfg); s.lag(second) != 1 {
-			s.Error("the second member has skipped a record")
-		}
-	})
-}
-
 // ledger checks what the members of a group are told and get.
 type ledger struct {
 	*shop

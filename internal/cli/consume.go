@@ -48,7 +48,7 @@ stopped, and commits what it has printed or filtered out.
 		args:     atLeast(1),
 		connects: true,
 		flags: func(fs *flagSet) {
-			fs.StringVar(&f.from, "from", "start", "place to begin at; in a group, for partitions without a commit")
+			fs.StringVar(&f.from, "from", "start", "place to begin at; in a group, only when the group is new")
 			fs.StringVar(&f.to, "to", "", "place to stop before (default: never)")
 			fs.StringVar(&f.group, "group", "", "consumer group to join; it is created if it is missing")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only these partitions, separated by commas")

@@ -178,6 +178,13 @@ func TestConsumeFromAPlaceToAPlace(t *testing.T) {
 	if got := must(t, environ, "consume s.b --from 1 --to end -o words").stdout; strings.Contains(got, "\x1b") {
 		t.Errorf("a terminal gets %q", got)
 	}
+	// A group starts once, also in a partition that is empty then.
+	must(t, environ, "topic create s.quiet")
+	const member = "consume s.quiet --group g --from end --to end"
+	must(t, environ, member)
+	must(t, environ, "produce s.quiet meanwhile")
+	wantOutput(t, environ, member, "meanwhile")
+
 	wantExit(t, environ, "consume s.a --from 5 --to end", ExitOK, "the longest ends at 4")
 	wantExit(t, environ, "consume s a", ExitNotFound, "STREAM.TOPIC")
 	wantExit(t, environ, "produce s.none x", ExitNotFound, "galgo topic create s.none")

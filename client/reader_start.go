@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// Start applies only to the first members of a group, which commit it. A partition whose start is offset 0 cannot have a
+// commit, because a stored offset names a handled record. So every later member reads a partition without a commit from its
+// beginning. If in doubt a member counts as a later one, which may read old records but skips none.
+
+// startCommitWait is how long a later member waits for the first ones to commit the start.
+const startCommitWait = 2 * time.Second
+
+// joinOrder says whether a reader is among the first members of its group.
+type joinOrder uint8
+
+const (
+	joinsLater joinOrder = iota
+	// joinsEmptyGroup: the group had neither members nor commits. It may have had members, who found only empty partitions.
+	joinsEmptyGroup
+	// joinsFirst: the reader had located its start before anybody joined the group.
+	joinsFirst
+)
+
+// inspectGroup runs after open and before a join.
+func (t *readerTopic) inspectGroup(ctx context.Context) error {
+	if t.cfg.Start.kind <= atBeginning || t.order != joinsLater {
+		return nil
+	}
+	g, err := t.client.ConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
+	switch {
+	case isGroupGone(err):
+		t.order = joinsFirst
+		return nil
+	case err != nil:
+		return err
+	case len(g.Members) > 0:
+		return t.awaitStartCommits(ctx)
+	}
+	for id := range t.bounds { // Kafka's clients commit without joining.
+		if found, err := t.hasCommit(ctx, id); found || err != nil {
+			return err
+		}
+	}
+	t.order = joinsEmptyGroup
+	return nil
+}
+
+// awaitStartCommits delays a join that could take a partition from a first member before that has committed its start.
+func (t *readerTopic) awaitStartCommits(ctx context.Context) error {
+	deadline := time.Now().Add(startCommitWait)
+	for id, b := range t.bounds {
+		for b.start > 0 && time.Now().Before(deadline) {
+			found, err := t.hasCommit(ctx, id)
+			if found {
+				break
+			}
+			if err == nil {
+				err = sleep(ctx, startCommitWait/40)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *readerTopic) hasCommit(ctx context.Context, partition uint32) (bool, error) {
+	_, found, err := t.client.Offset(ctx, t.group(), t.key.stream, t.key.topic, partition)
+	if isGone(err) || isGroupGone(err) {
+		return false, nil
+	}
+	return found, err
+}
+
+// settleJoinOrder runs after a join. Each join and each leave raises the generation of a group, so nobody has ever left
+// a group whose generation does not exceed the number of its members.
+func (t *readerTopic) settleJoinOrder(ctx context.Context) error {
+	if t.order != joinsEmptyGroup {
+		return nil
+	}
+	a, member, err := t.client.SyncConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
+	if err != nil {
+		return err
+	}
+	g, err := t.client.ConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
+	if err != nil {
+		return err
+	}
+	if t.order = joinsLater; member && a.Generation <= uint64(len(g.Members)) {
+		t.order = joinsFirst
+	}
+	return nil
+}
+
+// startIn returns the offset at which to begin in an assigned partition, and whether that is the configured Start.
+func (t *readerTopic) startIn(id uint32, l *wire.Location) (offset uint64, configured bool) {
+	b, known := t.bounds[id]
+	switch {
+	case l.Commit != wire.NoCommit:
+		return l.Commit, false
+	case !known, b.incarnation != l.Incarnation, t.cfg.Start.kind <= atBeginning, t.cfg.Group != "" && t.order != joinsFirst:
+		return l.First, false
+	}
+	return b.start, true
+}
+
+// commitStarts commits the configured Start in partitions that are being assigned, also with ManualCommit. The server
+// refuses an offset that a partition has not reached, so the end stands in for it.
+func (t *readerTopic) commitStarts(ctx context.Context, ids []uint32, found []wire.Location) error {
+	var starts []*readerPartition
+	for i, id := range ids {
+		l := &found[i]
+		if offset, configured := t.startIn(id, l); configured && min(offset, l.End) > 0 {
+			starts = append(starts, &readerPartition{topic: t, id: id, incarnation: l.Incarnation, handled: min(offset, l.End), dirty: true})
+		}
+	}
+	return t.commit(ctx, starts)
+}
