@@ -70,9 +70,6 @@ func (r *Reader) reassign(ctx context.Context, t *readerTopic) error {
 			return err
 		}
 	}
-	if err := t.settleJoinOrder(ctx); err != nil {
-		return err
-	}
 	return r.assign(ctx, t, slices.DeleteFunc(ids, func(id uint32) bool { return t.partitions[id] != nil }))
 }
 

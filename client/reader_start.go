@@ -2,8 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
+	"maps"
+	"slices"
 	"time"
 
+	"galgo"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -14,39 +18,34 @@ import (
 // startCommitWait is how long a later member waits for the first ones to commit the start.
 const startCommitWait = 2 * time.Second
 
-// joinOrder says whether a reader is among the first members of its group.
-type joinOrder uint8
-
-const (
-	joinsLater joinOrder = iota
-	// joinsEmptyGroup: the group had neither members nor commits. It may have had members, who found only empty partitions.
-	joinsEmptyGroup
-	// joinsFirst: the reader had located its start before anybody joined the group.
-	joinsFirst
-)
-
-// inspectGroup runs after open and before a join.
+// inspectGroup finds out whether the reader is among the first members. It runs after open and before a join, so the start
+// of every first member is older than any join.
 func (t *readerTopic) inspectGroup(ctx context.Context) error {
-	if t.cfg.Start.kind <= atBeginning || t.order != joinsLater {
+	if t.cfg.Start.kind <= atBeginning || t.first {
 		return nil
 	}
+	found, err := t.ask(ctx, wire.CommandLocate, t.group(), targetsAt(slices.Sorted(maps.Keys(t.bounds)), galgo.FromFirst()))
+	switch {
+	case err == nil: // Kafka's clients commit without joining.
+		t.first = !slices.ContainsFunc(found, func(l wire.Location) bool { return l.Generation > 0 || l.Commit != wire.NoCommit })
+	case isGroupGone(err):
+		t.first = true
+	case !errors.Is(err, errNoFetches) && !isGone(err):
+		return err
+	}
+	if t.first {
+		return nil
+	}
+	older := errors.Is(err, errNoFetches) // It does not tell whether the group has had a member, or is about to.
 	g, err := t.client.ConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
 	switch {
 	case isGroupGone(err):
-		t.order = joinsFirst
+		t.first = true
 		return nil
-	case err != nil:
-		return err
-	case len(g.Members) > 0:
+	case err == nil && (older || len(g.Members) > 0):
 		return t.awaitStartCommits(ctx)
 	}
-	for id := range t.bounds { // Kafka's clients commit without joining.
-		if found, err := t.hasCommit(ctx, id); found || err != nil {
-			return err
-		}
-	}
-	t.order = joinsEmptyGroup
-	return nil
+	return err
 }
 
 // awaitStartCommits delays a join that could take a partition from a first member before that has committed its start.
@@ -77,33 +76,13 @@ func (t *readerTopic) hasCommit(ctx context.Context, partition uint32) (bool, er
 	return found, err
 }
 
-// settleJoinOrder runs after a join. Each join and each leave raises the generation of a group, so nobody has ever left
-// a group whose generation does not exceed the number of its members.
-func (t *readerTopic) settleJoinOrder(ctx context.Context) error {
-	if t.order != joinsEmptyGroup {
-		return nil
-	}
-	a, member, err := t.client.SyncConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
-	if err != nil {
-		return err
-	}
-	g, err := t.client.ConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
-	if err != nil {
-		return err
-	}
-	if t.order = joinsLater; member && a.Generation <= uint64(len(g.Members)) {
-		t.order = joinsFirst
-	}
-	return nil
-}
-
 // startIn returns the offset at which to begin in an assigned partition, and whether that is the configured Start.
 func (t *readerTopic) startIn(id uint32, l *wire.Location) (offset uint64, configured bool) {
 	b, known := t.bounds[id]
 	switch {
 	case l.Commit != wire.NoCommit:
 		return l.Commit, false
-	case !known, b.incarnation != l.Incarnation, t.cfg.Start.kind <= atBeginning, t.cfg.Group != "" && t.order != joinsFirst:
+	case !known, b.incarnation != l.Incarnation, t.cfg.Start.kind <= atBeginning, t.cfg.Group != "" && !t.first:
 		return l.First, false
 	}
 	return b.start, true

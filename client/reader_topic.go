@@ -27,7 +27,7 @@ type readerTopic struct {
 	bounds map[uint32]bounds // of the partitions that existed at the start; nil before open
 	ended  bool              // bounds has the ends; a time in the future has none yet
 	joined bool
-	order  joinOrder
+	first  bool // the reader is among the first members of its group
 
 	partitions map[uint32]*readerPartition
 	fetches    []*fetch // in flight, or not received yet

@@ -31,8 +31,10 @@ func (s *shop) wantVisitToLag(cfg client.ReaderConfig, want uint64) {
 func TestStartOfAGroupIsDecidedOnce(t *testing.T) {
 	withEachServer(t, 2, func(s *shop) {
 		s.write(0, "old", "old", "old")
-		_, err := s.admin.CreateConsumerGroup(s.Context(), shopID, ordersID, "created before")
-		s.must(err)
+		if len(s.options) == 0 { // An older server does not tell whether an existing group has had a member.
+			_, err := s.admin.CreateConsumerGroup(s.Context(), shopID, ordersID, "created before")
+			s.must(err)
+		}
 		groups := []struct {
 			name   string
 			start  func() client.Position

@@ -20,6 +20,7 @@ type Location struct {
 	Offset      uint64 // of the message at which the target begins; End if there is none
 	Commit      uint64 // the offset after the one that a group has stored
 	Purged      uint64 // the messages from the target's offset on, if the target expects an incarnation that has ended
+	Generation  uint64 // of the group
 }
 
 // targets resolves the targets of a request that reads no messages.
@@ -72,6 +73,7 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	}
 	l.Incarnation, l.Commit = p.Incarnation(), unknown
 	if g != nil {
+		l.Generation = g.Generation
 		if _, code := f.c.fence(ctx, &f.who, f.view, g, p); code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
 			return l, code
 		}

@@ -9,7 +9,7 @@ import (
 
 const (
 	locateTargetSize = 21
-	locationSize     = 48
+	locationSize     = 56
 
 	// NoCommit is the Commit of a Location if the group has stored no offset.
 	NoCommit = math.MaxUint64
@@ -66,13 +66,14 @@ type Location struct {
 	Offset      uint64 // of the message at which the poll would begin; End if there is none
 	Commit      uint64 // the offset after the one that the group has stored
 	Purged      uint64 // how many messages the target's incarnation had from the target's offset on, if it has ended
+	Generation  uint64 // of the group; 0 if it has never had an assignment
 }
 
 // AppendLocations appends [u32 count] and the locations.
 func AppendLocations(b []byte, all []Location) []byte {
 	b = le.AppendUint32(b, uint32(len(all)))
 	for _, l := range all {
-		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged} {
+		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged, l.Generation} {
 			b = le.AppendUint64(b, field)
 		}
 	}
@@ -82,7 +83,9 @@ func AppendLocations(b []byte, all []Location) []byte {
 func DecodeLocations(body []byte) (all []Location, err error) {
 	c := codec.NewReader("locations", body)
 	for range c.Count("locations", locationSize) {
-		all = append(all, Location{c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("purged")})
+		all = append(all, Location{
+			c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("purged"), c.Uint64("generation"),
+		})
 	}
 	if err := c.End(); err != nil {
 		return nil, err
