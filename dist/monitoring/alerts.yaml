@@ -162,6 +162,34 @@ groups:
         annotations:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
           description: 'Let it catch up, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
+      - alert: GalgoBackupTooOld
+        expr: time() - galgo_backup_last_timestamp_seconds > 3 * galgo_backup_interval_seconds and galgo_backup_interval_seconds > 0
+        for: 30m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No backup has completed for more than three times backup.interval'
+          description: 'galgo backup status shows the last failure, or the progress of a slow backup. galgo store check tests the store.'
+      - alert: GalgoBackupsFailing
+        expr: galgo_backup_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Backups fail'
+          description: 'galgo backup status shows the reason, and galgo store check tests the store. Clients are not affected.'
+      - alert: GalgoRestoreDelayed
+        expr: galgo_restore_delayed == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The restore cannot read the store'
+          description: 'galgo restore status names the node and the reason. The restore continues when the store is back; galgo restore cancel ends it.'
+      - alert: GalgoRetentionPaused
+        expr: galgo_retention_paused_topics > 0
+        for: 24h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} restored topics grow without a limit'
+          description: 'galgo restore status lists them. Check that their expiry and size limits keep what you need, then run galgo restore resume-retention.'
       - alert: GalgoLoginsRefused
         expr: rate(galgo_logins_refused_total[5m]) > 0.2
         for: 10m

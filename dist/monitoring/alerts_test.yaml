@@ -229,3 +229,39 @@ tests:
       - expr: count by (alertname, pod) (ALERTS{alertstate="firing"})
         eval_time: 26h
         exp_samples: [{labels: '{alertname="GalgoDown",pod="gone"}', value: 1}, {labels: '{alertname="GalgoDown",pod="mute"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="bad"}', values: '0x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="bad"}', values: '900x100'}
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="good"}', values: '0+60x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="good"}', values: '900x100'}
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="on request"}', values: '0x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="on request"}', values: '0x100'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="GalgoBackupTooOld",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_backup_failing{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_backup_failing{instance="good"}', values: '0x30 1x30'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoBackupsFailing",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_restore_delayed{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_restore_delayed{instance="good"}', values: '0x45 1x15'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoRestoreDelayed",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_retention_paused_topics{instance="bad"}', values: '2x1600'}
+      - {series: 'galgo_retention_paused_topics{instance="good"}', values: '0x600 2x1000'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 25h
+        exp_samples: [{labels: '{alertname="GalgoRetentionPaused",instance="bad"}', value: 1}]

@@ -126,6 +126,24 @@ var (
 	topicUncompacted     = define(gauge, "galgo_topic_uncompacted_messages", "Messages of a compacted topic that no pass has covered yet.", "stream", "topic")
 )
 
+// Backups and restores.
+var (
+	backupInterval = define(gauge, "galgo_backup_interval_seconds", "The setting backup.interval; 0 for backups only on request.")
+	backupTime     = define(gauge, "galgo_backup_last_timestamp_seconds", "Instant of the newest complete backup; 0 if there is none.")
+	backupBytes    = define(gauge, "galgo_backup_last_size_bytes", "Size of the messages in the newest complete backup.")
+	backupUploaded = define(gauge, "galgo_backup_last_uploaded_bytes", "Bytes that the newest complete backup has added to the store.")
+	backupFailures = define(counter, "galgo_backup_failures_total", "Attempts of the cluster to make a backup that have failed.")
+	backupFailing  = define(gauge, "galgo_backup_failing", "1 from a failed attempt until a backup completes.")
+	backupRunning  = define(gauge, "galgo_backup_running", "1 while a backup is being made.")
+	backupDone     = define(gauge, "galgo_backup_done_bytes", "Bytes that the running backup has uploaded.")
+	backupLeft     = define(gauge, "galgo_backup_left_bytes", "Bytes that the running backup has yet to upload.")
+	restoreRunning = define(gauge, "galgo_restore_running", "1 while a restore is running.")
+	restoreDelayed = define(gauge, "galgo_restore_delayed", "1 while the running restore cannot read the store.")
+	restoreDone    = define(gauge, "galgo_restore_done_bytes", "Bytes of the running restore that this node has.")
+	restoreLeft    = define(gauge, "galgo_restore_left_bytes", "Bytes of the running restore that this node lacks.")
+	pausedTopics   = define(gauge, "galgo_retention_paused_topics", "Restored topics whose retention and compaction have not been resumed.")
+)
+
 // The process.
 var (
 	buildInfo      = define(gauge, "galgo_build_info", "Always 1.", "version")
