@@ -46,8 +46,12 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.SendMessages: {wire.CommandSendMessages},
 }
 
-// explainDenial adds the missing permission to a refusal with CodeUnauthorized. The call must still have its frame.
+// explainDenial adds the missing permission to a refusal with CodeUnauthorized, and the cause to one with
+// CodeLifecycleBusy. The call must still have its frame.
 func (k *call) explainDenial(err error) error {
+	if e, ok := err.(*galgo.Error); ok && e.Code == galgo.CodeLifecycleBusy && e.Detail == "" {
+		return galgo.Errorf(e.Code, "a topic that this would change is being restored; galgo restore status shows the progress")
+	}
 	if err == nil || !refused(err, galgo.CodeUnauthorized) {
 		return err
 	}

@@ -41,6 +41,8 @@ func (q *Query) Compaction(t *metadata.Topic) *TopicCompaction {
 		c.Disabled = "the cluster is below level 3"
 	case q.conn.broker.options.CleanerDisabled:
 		c.Disabled = "this node has data_maintenance.messages.cleaner_enabled=false"
+	case q.view.IsRetentionPaused(t):
+		c.Disabled = "it is paused by a restore, until galgo restore resume-retention"
 	}
 	for p := range q.view.Partitions(t) {
 		f := q.partitionStats(p)

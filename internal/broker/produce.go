@@ -53,7 +53,7 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 		return Destination{}, galgo.CodeTransientNotAccepted
 	}
 	view := b.backend.View()
-	t, code := fetch.FindTopic(view, stream, topic)
+	t, code := fetch.FindServedTopic(view, stream, topic)
 	switch {
 	case code != galgo.CodeOK:
 		return Destination{}, code

@@ -34,6 +34,12 @@ func FindTopic(view *metadata.View, s *Session, stream, topic galgo.Identifier) 
 	return Entry{Stream: owner, Topic: t}, galgo.CodeOK
 }
 
+// RestoringReason and RestoringAdvice explain the refusal of a topic that is being restored, where a protocol has a text.
+const (
+	RestoringReason = "the topic is being restored from a backup"
+	RestoringAdvice = "try again when the restore has ended; galgo restore status shows its progress"
+)
+
 // TopicRef is what a client must know of a topic to send to it or poll it.
 type TopicRef struct {
 	Name       string        `json:"name"` // the full name

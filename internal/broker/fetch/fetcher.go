@@ -207,6 +207,16 @@ func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galg
 	return galgo.CodeOK
 }
 
+// FindServedTopic is FindTopic for a request about messages or offsets. A topic that is being restored may still lack
+// partitions, groups, messages and offsets, and any definite response would make a client give up or reset its position.
+func FindServedTopic(view *metadata.View, stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
+	t, code := FindTopic(view, stream, topic)
+	if code == galgo.CodeOK && view.IsRestoring(t) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	return t, code
+}
+
 // FindTopic is metadata.View.Topic with a code in place of the error.
 func FindTopic(view *metadata.View, stream, topic galgo.Identifier) (*metadata.Topic, galgo.Code) {
 	t, err := view.Topic(stream, topic)

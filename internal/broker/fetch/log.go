@@ -31,6 +31,9 @@ func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule
 		return Log{}, galgo.CodeTransientNotAccepted
 	}
 	view := f.backend.View()
+	if view.IsRestoring(t) {
+		return Log{}, galgo.CodeTransientNotAccepted
+	}
 	p, ok := view.Partition(t, id)
 	if !ok {
 		return Log{}, galgo.CodePartitionNotFound

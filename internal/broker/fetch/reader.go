@@ -121,7 +121,7 @@ func (r *Reader) topic(view *metadata.View) (*metadata.Topic, galgo.Code) {
 	if _, ok := view.Stream(stream); !ok {
 		return nil, galgo.CodeStreamIDNotFound
 	}
-	t, code := FindTopic(view, stream, galgo.NamedID(r.reading.Topic))
+	t, code := FindServedTopic(view, stream, galgo.NamedID(r.reading.Topic))
 	switch only := r.reading.Partition; {
 	case code != galgo.CodeOK:
 	case !view.Allows(r.actor, metadata.RulePoll, t.Stream, t.ID):

@@ -24,7 +24,7 @@ func (f *Fetcher) Route(ctx context.Context, who metadata.Actor, stream, topic g
 			return galgo.CodeTransientNotAccepted
 		}
 		view := f.backend.View()
-		t, code := FindTopic(view, stream, topic)
+		t, code := FindServedTopic(view, stream, topic)
 		if code != galgo.CodeOK {
 			return code
 		}

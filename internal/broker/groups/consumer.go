@@ -133,7 +133,7 @@ func idOf(g *metadata.ConsumerGroup) ID { return ID{g.Stream, g.Topic, g.ID} }
 // Assignment returns the partitions of a member, or CodeConsumerGroupMemberNotFound if the caller is not a member.
 func (c *Consumer) Assignment(who Caller, stream, topic, group galgo.Identifier) (Assignment, galgo.Code) {
 	view := c.cfg.Backend.View()
-	t, code := fetch.FindTopic(view, stream, topic)
+	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return Assignment{}, c.notFound(code)
 	}

@@ -156,7 +156,7 @@ func (f *fetching) resolve() galgo.Code {
 	case f.Consumer.Kind == galgo.ConsumerExternal:
 		return galgo.CodeFeatureUnavailable
 	}
-	t, code := fetch.FindTopic(view, f.Stream, f.Topic)
+	t, code := fetch.FindServedTopic(view, f.Stream, f.Topic)
 	if code != galgo.CodeOK {
 		return code
 	}

@@ -36,7 +36,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		return OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
 	view := c.cfg.Backend.View()
-	t, code := fetch.FindTopic(view, stream, topic)
+	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return OffsetTarget{}, code
 	}
@@ -145,7 +145,7 @@ type Offset struct {
 // partition means 0.
 func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (Offset, galgo.Code) {
 	view := c.cfg.Backend.View()
-	t, code := fetch.FindTopic(view, stream, topic)
+	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return Offset{}, c.notFound(code)
 	}

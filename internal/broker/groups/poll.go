@@ -86,7 +86,7 @@ func (c *Consumer) CanPoll(who metadata.Actor, p *Poll) galgo.Code {
 
 // findSource makes its checks in a different order for groups and for single consumers; clients depend on both orders.
 func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, galgo.Code) {
-	t, code := fetch.FindTopic(view, p.Stream, p.Topic)
+	t, code := fetch.FindServedTopic(view, p.Stream, p.Topic)
 	if code != galgo.CodeOK {
 		return pollSource{}, code
 	}

@@ -162,6 +162,9 @@ func (r *Request) refusal(code galgo.Code, detail string) *Error {
 		}
 		things += ": "
 	}
+	if e := r.restoringRefusal(code, things); e != nil && detail == "" {
+		return e
+	}
 	return Coded(code, "%s%s", things, cmp.Or(detail, m.reason, code.Text()))
 }
 

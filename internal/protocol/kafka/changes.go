@@ -30,6 +30,8 @@ func newAPIError(e *kerr.Error, format string, args ...any) apiError {
 	return apiError{e.Code, new(fmt.Sprintf(format, args...))}
 }
 
+const restoringText = broker.RestoringReason + ": " + broker.RestoringAdvice
+
 var namedTwice = newAPIError(kerr.InvalidRequest, "the request names the topic more than once")
 
 // topicError adds a message to a Kafka error code about a topic.
@@ -108,6 +110,11 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
 	if code == kerr.TopicAuthorizationFailed.Code {
 		r.audit(galgo.CodeUnauthorized, name)
 		return e, lacking(permission.ManageTopic, name)
+	}
+	// A client would retry a retriable error by itself, and so delete or change the topic as soon as it is restored.
+	if code == 0 && r.conn.View().IsRestoring(e.Topic) {
+		r.outcome = metadata.CodeRestoring
+		return e, newAPIError(kerr.PolicyViolation, "topic %.249q: %s", e.FullName(), restoringText)
 	}
 	return e, topicError(code, name)
 }

@@ -47,6 +47,8 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 	}
 	text := *cmp.Or(q.Metadata, new(""))
 	switch p, ok := partitionIn(view, t, q.Partition); {
+	case view.IsRestoring(t):
+		return commit{code: commitErrors[metadata.CommitRestoring].Code}
 	case !ok:
 		return commit{code: kerr.UnknownTopicOrPartition.Code}
 	case len(text) > metadata.CommitTextMax:

@@ -104,6 +104,9 @@ func (s *groupReader) offsetsIn(group string, requested requestedOffsets) (fetch
 		return uncommitted(requested, 0), nil
 	}
 	result := uncommitted(requested, code)
+	if code == 0 && s.view.IsRestoring(t) { // A consumer that is told of no offset resets its position.
+		return result, kerr.CoordinatorLoadInProgress
+	}
 	for i := 0; i < len(result.Partitions) && code == 0; i++ {
 		p, ok := partitionIn(s.view, t, requested.Partitions[i])
 		if !ok {

@@ -89,6 +89,10 @@ func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataRespo
 func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
+	if view.IsRestoring(e.Topic) { // It may still lack partitions, so a producer would place its keys wrongly.
+		t.ErrorCode = kerr.LeaderNotAvailable.Code
+		return t
+	}
 	for i, leader := range leaders {
 		replicas := c.replicas
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {

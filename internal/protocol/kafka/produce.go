@@ -101,6 +101,9 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
 	}
 	if d.response.ErrorCode != 0 {
+		if d.log.topic != nil && r.conn.View().IsRestoring(d.log.topic) {
+			d.response.ErrorMessage = new(restoringText)
+		}
 		return
 	}
 	if err == nil {

@@ -42,6 +42,7 @@ type overview struct {
 	Traffic   traffic        `json:"traffic"`
 	Behind    []group        `json:"groups_behind"`
 	Log       []logEntry     `json:"log"`
+	BackupAt  timestamp      `json:"newest_backup_at,omitzero"`
 
 	self string // the name of this node
 }
@@ -102,6 +103,8 @@ func getOverview(r *request) error {
 	}
 	o.checkLimits(r.Server.Broker.Limits().Read())
 	o.checkHolds(q, r.Server.Broker.HeldTopics(ctx))
+	o.checkBackups(r.Conn.View().Backups(), &r.Server.Config.Store, r.Server.Config.Backup.Interval)
+	o.checkRestore(q, r.Conn.View())
 	for _, w := range r.warnings.Warnings() {
 		o.addWarning(withNames(q, membership.Nodes, w))
 	}

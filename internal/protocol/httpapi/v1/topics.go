@@ -25,6 +25,8 @@ type topic struct {
 	Messages       uint64            `json:"message_count"`
 	Size           uint64            `json:"size"`
 	CatchingUp     bool              `json:"catching_up,omitempty"`
+	Restoring      bool              `json:"restoring,omitempty"`
+	Paused         bool              `json:"retention_paused,omitempty"`
 	Rate           *rate             `json:"rate,omitempty"`
 	Retention      retention         `json:"retention"`
 	Options        map[string]string `json:"options,omitzero"`
@@ -83,10 +85,11 @@ type topicCompaction struct {
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
 	size, messages, catchingUp := q.Size(e)
+	restoring, paused := q.Restored(e.Topic)
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
-		FullName: e.FullName(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic),
+		FullName: e.FullName(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic), Restoring: restoring, Paused: paused,
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),
