@@ -6,6 +6,7 @@ import { label, sentence } from './lib/format.js';
 import { useStore } from './lib/store.js';
 import { html, render, useErrorBoundary, useLayoutEffect, useRef } from './lib/view.js';
 import { AuditPage } from './pages/audit.js';
+import { BackupsPage } from './pages/backups.js';
 import { ClientsPage } from './pages/clients.js';
 import { GroupPage } from './pages/group.js';
 import { GroupsPage } from './pages/groups.js';
@@ -30,6 +31,7 @@ const sections = {
   Topics: '#/topics',
   Groups: '#/groups',
   Clients: '#/clients',
+  Backups: '#/backups',
   Users: '#/users',
   Audit: '#/audit',
   Settings: '#/settings',
@@ -48,6 +50,7 @@ const routes = {
   '/groups/*': ['Groups', GroupPage],
   '/streams/*/topics/*/groups/*': ['Groups', GroupPage], // Earlier releases have given out this address.
   '/clients': ['Clients', ClientsPage],
+  '/backups': ['Backups', BackupsPage],
   '/users': ['Users', UsersPage],
   '/users/*': ['Users', UserPage],
   '/audit': ['Audit', AuditPage],

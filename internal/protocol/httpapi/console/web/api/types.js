@@ -39,7 +39,7 @@
  */
 /** @typedef {{node?: string, topics?: TopicName[], partition?: number, group?: string}} Subject */
 /** @typedef {Subject & {severity: string, code: string, reason: string, next: string}} Problem */
-/** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string}} Overview */
+/** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string, newest_backup_at?: string}} Overview */
 
 /** @typedef {{stream?: string, topic?: string, stream_id?: number, topic_id?: number}} Target What a permission is granted on. */
 /** @typedef {Target & {rights: string[], caller_lacks?: string[]}} Grant */
@@ -83,3 +83,38 @@
  */
 
 export {};
+
+/** @typedef {{id: string, number: number, time: string, bytes: number, uploaded: number, pinned: boolean}} Backup */
+/**
+ * @typedef {object} Backups
+ * @property {string} store
+ * @property {boolean} encrypted
+ * @property {number} interval_seconds
+ * @property {number} keep_last
+ * @property {number} keep_daily
+ * @property {string} [unavailable]
+ * @property {boolean} requested
+ * @property {{number: number, started_at: string, bytes_done: number, bytes_total: number}} [running]
+ * @property {{number: number, time: string, reason: string}} [failure]
+ * @property {Backup[]} backups
+ */
+/**
+ * @typedef {object} Restore
+ * @property {'creating' | 'importing' | 'done' | 'removing' | 'failed' | 'cancelled'} phase
+ * @property {string} url
+ * @property {string} backup
+ * @property {string} time
+ * @property {string} [stream]
+ * @property {string} [topic]
+ * @property {string} [as_stream]
+ * @property {string} [as_topic]
+ * @property {number} partitions
+ * @property {number} partitions_done
+ * @property {number} bytes_total
+ * @property {number} bytes_done
+ * @property {string} started_at
+ * @property {string} [ended_at]
+ * @property {string} [delay]
+ * @property {string} [failure]
+ */
+/** @typedef {{restore?: Restore, retention_paused: number, retention_paused_topics: string[]}} Restores */

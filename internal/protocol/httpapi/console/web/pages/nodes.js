@@ -47,7 +47,7 @@ function toneAt(problems, code, node) {
 }
 
 /** @param {{data: Overview, rateOf: RateOf}} props */
-export function Figures({ data: { problems, cluster, totals }, rateOf }) {
+export function Figures({ data: { problems, cluster, totals, newest_backup_at: backupAt }, rateOf }) {
   const loaded = cluster.nodes.flatMap((node) => (node.load ? [{ ...node, load: node.load }] : []));
   const some = loaded.length < cluster.nodes.length ? ` at ${loaded.length} of ${cluster.nodes.length} nodes` : '';
   const sum = (/** @type {Counter} */ counter) => loaded.reduce((total, node) => total + (rateOf(node, counter) ?? 0), 0);
@@ -71,6 +71,10 @@ export function Figures({ data: { problems, cluster, totals }, rateOf }) {
       <${Figure} name=${loaded.length > 1 ? 'Fullest disk' : 'Disk'} tone=${toneAt(problems, 'disk_low', fullest)}
         value=${disk.total > 0 ? `${diskPercent(fullest.load)} % used` : 'unknown'}>
         ${disk.total > 0 && html`<${Gauge} part=${disk.total - disk.free} whole=${disk.total} />${size(disk.free)} free`}
+      <//>
+      <${Figure} name="Last backup" tone=${problems.some(({ code }) => code === 'backup_overdue') ? 'critical' : undefined}
+        value=${backupAt ? html`<${Age} since=${backupAt} /> ago` : 'none'}>
+        <a href="#/backups">All backups</a>
       <//>
     </dl>`;
 }

@@ -18,6 +18,7 @@ import { GroupList } from './groups.js';
 
 function Messages({ topic, query }) {
   if (!topic.can.read) return html`<${MissingRight} to="read the messages of this topic" right="poll_messages" />`;
+  if (topic.restoring) return null;
   return html`<${Browser} key=${topic.created_at} topic=${topic} query=${query} />`;
 }
 
@@ -94,8 +95,18 @@ function Held({ topic }) {
     <//>`;
 }
 
+function Restored({ topic }) {
+  const link = html`<a href="#/backups">See the restore</a>`;
+  if (topic.restoring) return html`<${Notice} title="This topic is being restored">Its clients wait until the restore ends. ${link}<//>`;
+  if (!topic.retention_paused) return null;
+  return html`
+    <${Notice} tone="warning" title="Retention is paused since the restore">
+      Expiry, size limit and compaction delete nothing until you resume it. ${link}
+    <//>`;
+}
+
 function NotCompacted({ topic }) {
-  const reason = topic.compaction?.disabled_reason;
+  const reason = !topic.restoring && !topic.retention_paused && topic.compaction?.disabled_reason;
   return reason && html`<${Notice} tone="warning" title="Compaction does not run">${sentence(reason)}, so old values of keys stay.<//>`;
 }
 
@@ -107,6 +118,7 @@ function Topic({ topic, tab, query }) {
     <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
     <//>
+    <${Restored} topic=${topic} />
     <${Held} topic=${topic} />
     <${NotCompacted} topic=${topic} />
     <${Links} class="tabs" name="Topic" links=${links} />

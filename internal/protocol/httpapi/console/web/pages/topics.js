@@ -14,8 +14,13 @@ function Rate({ topic: { rate } }) {
   return html`<span class=${rate?.messages ? undefined : 'dim'} title=${rate && `${size(rate.bytes)} / s`}>${perSecond(rate?.messages)}</span>`;
 }
 
+function Name({ topic }) {
+  const mark = topic.restoring ? 'restoring' : topic.retention_paused && 'retention paused';
+  return html`<${RowLink} to=${href(topicPath(topic))} name=${topicTitle(topic)} />${mark && html` <span class="badge">${mark}</span>`}`;
+}
+
 const columns = [
-  [html`<${SortLink} name="Topic" />`, (topic) => html`<${RowLink} to=${href(topicPath(topic))} name=${topicTitle(topic)} />`, 'name'],
+  [html`<${SortLink} name="Topic" />`, (topic) => html`<${Name} topic=${topic} />`, 'name'],
   ['Retention', (topic) => retentionText(topic.retention), 'dim wide'],
   ['Partitions', (topic) => number(topic.partition_count), 'num wide'],
   ['Groups', (topic) => number(topic.group_count), 'num wide'],
