@@ -111,11 +111,6 @@ func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
 		r.audit(galgo.CodeUnauthorized, name)
 		return e, lacking(permission.ManageTopic, name)
 	}
-	// A client would retry a retriable error by itself, and so delete or change the topic as soon as it is restored.
-	if code == 0 && r.conn.View().IsRestoring(e.Topic) {
-		r.outcome = metadata.CodeRestoring
-		return e, newAPIError(kerr.PolicyViolation, "topic %.249q: %s", e.FullName(), restoringText)
-	}
 	return e, topicError(code, name)
 }
 
@@ -141,6 +136,9 @@ func (r *request) checkUpgraded() apiError {
 
 // alter replaces the configs of a topic and adds partitions to it.
 func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) apiError {
+	if r.conn.View().IsRestoring(e.Topic) { // The error is final, as in the other protocols.
+		return newAPIError(kerr.PolicyViolation, "topic %.249q: %s", e.FullName(), restoringText)
+	}
 	if added > 0 && e.Topic.Options.FixedPartitions {
 		return newAPIError(kerr.PolicyViolation, "topic %.249q was created with %s=%s, so it cannot get more partitions", e.FullName(), galgo.OptionPartitionResizePolicy, galgo.ResizeFixed)
 	}

@@ -74,8 +74,7 @@ func TestRestoringTopicServesNoClient(t *testing.T) {
 		{"GET /v1/topics/shop.orders/messages?contains=x", "", 503},
 		{"POST " + restoredTopic + "/groups", `{"name":"g"}`, 503},
 		{"POST " + restoredTopic + "/purge", "", 409},
-		{"DELETE " + restoredTopic, "", 409},
-		{"DELETE /v1/streams/shop", "", 409},
+		{"POST /v1/streams/shop/purge", "", 409},
 		{"GET " + iggy + "/messages?partition_id=0&count=1", "", 503},
 		{"GET /streams/0/topics/0/consumer-offsets?consumer_id=1&partition_id=0", "", 503},
 		{"PUT " + iggy + "/consumer-offsets", `{"consumer_id":"1","partition_id":0,"offset":0}`, 503},
@@ -154,7 +153,6 @@ func refuseKafkaRequests(t *testing.T, n *apitest.Node, run func(string, func(*t
 		{&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: name, Partitions: make([]kmsg.DeleteRecordsRequestTopicPartition, 1)}}}, kerr.NotLeaderForPartition},
 		{&kmsg.OffsetFetchRequest{Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: name, Partitions: []int32{0}}}}, kerr.CoordinatorLoadInProgress},
 		{&kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{{Topic: name, Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}}, kerr.CoordinatorLoadInProgress},
-		{&kmsg.DeleteTopicsRequest{TopicNames: []string{name}, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new(name)}}}, kerr.PolicyViolation},
 		{&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: 2}}}, kerr.PolicyViolation},
 	} {
 		run(kmsg.NameForKey(c.request.Key()), func(t *testing.T) {
