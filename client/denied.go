@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"strings"
 
 	"galgo"
 	"galgo/internal/codec"
@@ -49,7 +50,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 // explainDenial adds the missing permission to a refusal with CodeUnauthorized, and the cause to one with
 // CodeLifecycleBusy. The call must still have its frame.
 func (k *call) explainDenial(err error) error {
-	if e, ok := err.(*galgo.Error); ok && e.Code == galgo.CodeLifecycleBusy && e.Detail == "" {
+	if e, ok := err.(*galgo.Error); ok && e.Code == galgo.CodeLifecycleBusy && strings.HasSuffix(e.Detail, e.Code.Text()) { // Other details come from the server.
 		return galgo.Errorf(e.Code, "a topic that this would change is being restored; galgo restore status shows the progress")
 	}
 	if err == nil || !refused(err, galgo.CodeUnauthorized) {
