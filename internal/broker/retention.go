@@ -223,9 +223,9 @@ func (b *Broker) partitionLimits() []limits.Limit {
 	return []limits.Limit{offsets, producers, unsynced}
 }
 
-// Restored reports whether a topic that the query has found is being restored, or has been and waits for its retention
+// Restored reports whether a topic that a query has found is being restored, or has been and waits for its retention
 // to be resumed.
-func (q *Query) Restored(t *metadata.Topic) (restoring, paused bool) {
+func Restored(q *Query, t *metadata.Topic) (restoring, paused bool) {
 	restoring = q.view.IsRestoring(t)
 	return restoring, !restoring && q.view.IsRetentionPaused(t)
 }

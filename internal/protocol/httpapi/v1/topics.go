@@ -85,7 +85,7 @@ type topicCompaction struct {
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
 	size, messages, catchingUp := q.Size(e)
-	restoring, paused := q.Restored(e.Topic)
+	restoring, paused := broker.Restored(q, e.Topic)
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
