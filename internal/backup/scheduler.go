@@ -156,7 +156,7 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, request
 	if records.Running || archive.SeriesID(records.Series) != series.ID() {
 		return
 	}
-	if restore.Cancellable() && restore.Series == records.Series { // The backup that it reads may have expired.
+	if restore.Cancellable() && restore.Series == records.Series { // Its backup may have expired just before it began.
 		return
 	}
 	packs := requested || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval

@@ -99,15 +99,19 @@ func (b Backups) Find(number uint64) (int, bool) {
 func (b *Backups) used() bool { return b.Last > 0 || b.Requested }
 
 func (m *Machine) onBackup(in *Input) Output {
-	code := m.s.backups.apply(decoded(in, DecodeBackupOp), in.Timestamp)
+	var inUse []uint64
+	if r := &m.s.restore.last; r.Running() && r.Series == m.s.backups.Series {
+		inUse = []uint64{r.Backup, r.Earlier}
+	}
+	code := m.s.backups.apply(decoded(in, DecodeBackupOp), in.Timestamp, inUse...)
 	if code != galgo.CodeOK {
 		return Output{Body: schema.AppendResultError(nil, code)}
 	}
 	return Output{Body: schema.AppendResultOK(nil)}
 }
 
-// apply replaces the slices that it changes, because views share them.
-func (b *Backups) apply(o BackupOp, now uint64) galgo.Code {
+// apply replaces the slices that it changes, because views share them. The backups with the numbers inUse do not expire.
+func (b *Backups) apply(o BackupOp, now uint64, inUse ...uint64) galgo.Code {
 	switch o.Step {
 	case BackupRequest:
 		b.Requested = true
@@ -127,7 +131,7 @@ func (b *Backups) apply(o BackupOp, now uint64) galgo.Code {
 		if !b.Running || o.Number != b.Last {
 			return CodeBackupOutdated
 		}
-		b.advance(o, now)
+		b.advance(o, now, inUse)
 	}
 	return galgo.CodeOK
 }
@@ -140,7 +144,7 @@ func (b *Backups) begin(o BackupOp, now uint64) {
 }
 
 // advance applies a step of the running attempt.
-func (b *Backups) advance(o BackupOp, now uint64) {
+func (b *Backups) advance(o BackupOp, now uint64, inUse []uint64) {
 	index := BackupObject{o.Number, o.Index}
 	switch o.Step {
 	case BackupClaim:
@@ -154,7 +158,7 @@ func (b *Backups) advance(o BackupOp, now uint64) {
 		b.Base = index
 	case BackupFinish:
 		b.Running, b.Base, b.Failure = false, index, BackupFailure{}
-		b.Kept = o.Expiry.apply(append(slices.Clone(b.Kept), Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done}))
+		b.Kept = o.Expiry.apply(append(slices.Clone(b.Kept), Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done}), inUse...)
 	case BackupFail:
 		b.Running, b.Failure = false, BackupFailure{o.Number, now, o.Reason}
 		b.Failures++
@@ -181,14 +185,14 @@ func (b *Backups) pin(number uint64, pinned bool) galgo.Code {
 }
 
 // apply returns the backups that do not expire.
-func (e Expiry) apply(all []Backup) (kept []Backup) {
+func (e Expiry) apply(all []Backup, inUse ...uint64) (kept []Backup) {
 	var days uint32
 	for i, b := range slices.Backward(all) {
 		endsDay := i == len(all)-1 || b.Time/microsPerDay != all[i+1].Time/microsPerDay
 		if endsDay {
 			days++
 		}
-		if b.Pinned || len(all)-i <= int(max(e.KeepLast, 1)) || endsDay && days <= e.KeepDaily {
+		if b.Pinned || slices.Contains(inUse, b.Number()) || len(all)-i <= int(max(e.KeepLast, 1)) || endsDay && days <= e.KeepDaily {
 			kept = append(kept, b)
 		}
 	}

@@ -142,3 +142,23 @@ func FuzzRestoreOp(f *testing.F) {
 		restored(t, r.m)
 	})
 }
+
+func TestABackupDoesNotExpireWhileItIsRestored(t *testing.T) {
+	r := newRig(t).raise()
+	backUp := func(number uint64) (kept int) {
+		for _, step := range []BackupStep{BackupBegin, BackupClaim, BackupFinish} {
+			r.apply(Input{Operation: schema.OperationBackup, Body: BackupOp{Step: step, Number: number, Series: 1}.Encode()})
+		}
+		return len(r.m.View().Backups().Kept)
+	}
+	backUp(1)
+	backUp(2)
+	r.restore(wholeRestore(t, 1)...)
+	if kept := backUp(3); kept != 2 {
+		t.Errorf("%d backups are kept during the restore, want its own and the newest", kept)
+	}
+	r.restore(RestoreOp{Step: RestoreOpen, Number: 1})
+	if kept := backUp(4); kept != 1 {
+		t.Errorf("%d backups are kept afterwards", kept)
+	}
+}
