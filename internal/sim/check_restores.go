@@ -214,7 +214,7 @@ func (c *restoreCheck) fails(r *metadata.Restore) {
 	case !strings.Contains(r.Failure, archive.SeriesID(r.Series).String()+"/"):
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
 	case slices.ContainsFunc(objects, func(name string) bool { return store.deleted[name] }):
-		c.w.cover.RestoresExpired++
+		// The backup can expire between the check of its objects and the op that begins the restore.
 	case !store.spoilsReads && c.unmounted == c.w.cover.StoresEmpty:
 		c.w.fail("restore", "restore %d fails, although the store has always had its backup: %s", r.Number, r.Failure)
 	}

@@ -77,7 +77,7 @@ type Coverage struct {
 	CutsPurged, CutsTruncated                               int // states that lost their oldest segment during the upload
 	HoldsLate, ManifestsLate, UploadsForged, ObjectsDeleted int
 	Restores, RestoresToATime, RestoresWhole, Imports       int // completed restores; ops with batches
-	RestoresRemoved, RestoresExpired                        int // cancelled or failed; failed because their backups had expired
+	RestoresRemoved                                         int // cancelled or failed
 	StoresAway, StoresEmpty, Clones                         int
 }
 

@@ -102,7 +102,7 @@ func (r *restores) resumeRetention() {
 	r.call("resume retention", func(ctx context.Context, s *restore.Service) error { return s.ResumeRetention(ctx, "", "") })
 }
 
-// begin requests a restore. Without pin, its backup may expire meanwhile.
+// begin requests a restore. Without pin, its backup may expire before the restore has begun.
 func (r *restores) begin(pin bool) {
 	req, ok := r.drawRequest(pin)
 	if last := r.view().Restore(); !ok || last.Running() || r.view().Level() < schema.Level3 || !r.view().Bootstrapped() {
