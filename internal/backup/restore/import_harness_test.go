@@ -42,9 +42,9 @@ func init() {
 }
 
 func inVirtualTime(t *testing.T, f func(*testing.T)) {
+	defer runtime.GC() // Two collections empty the pools of decoders, whose channels belong to the bubble.
+	defer runtime.GC()
 	synctest.Test(t, f)
-	runtime.GC() // Two collections empty the pools of decoders, whose channels belong to the bubble.
-	runtime.GC()
 }
 
 // engines runs the engines of a cluster on disks in memory, in the virtual time of package synctest.

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/config"
-	"galgo/internal/storage/cipher/ciphertest"
+	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
@@ -66,7 +66,8 @@ func TestImportSurvivesPowerLosses(t *testing.T) {
 			inVirtualTime(t, func(t *testing.T) {
 				c, g := newEngines(t, nodes, 1, func(c *engines) {
 					if encrypted {
-						c.keys = ciphertest.Ring(1)
+						key, _ := cipher.NewKey(make([]byte, cipher.KeySize))
+						c.keys = cipher.NewRing(key) // The nodes share it, and the nonces of ciphertest are not safe for that.
 					}
 					if memory {
 						c.cfg.Partition.Durability = config.DurabilityMemory
