@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -85,6 +84,16 @@ func (c *backupChoice) register(fs *flagSet, several bool) {
 	}
 }
 
+// open opens the store, and returns the backups that the flags select in it.
+func (c *backupChoice) open(ctx context.Context, e *env, f *storeFlags, args []string) (*storedBackups, []archive.Manifest, error) {
+	b, err := f.backups(ctx, e, args)
+	if err != nil {
+		return nil, nil, err
+	}
+	chosen, err := c.of(b)
+	return b, chosen, err
+}
+
 // of returns at least one backup. An unreadable manifest may be that of the newest, so only an id gets past one.
 func (c *backupChoice) of(b *storedBackups) ([]archive.Manifest, error) {
 	switch {
@@ -107,9 +116,7 @@ func (b *storedBackups) find(text string) ([]archive.Manifest, error) {
 	if err != nil {
 		return nil, usagef("--backup: %v", err)
 	}
-	found := slices.DeleteFunc(slices.Clone(b.all), func(m archive.Manifest) bool {
-		return m.ID.Number != id.Number || id.Series != 0 && m.ID.Series != id.Series
-	})
+	found := archive.Matching(b.all, id)
 	switch {
 	case len(found) > 1:
 		return nil, usagef("--backup: several series have a backup %d; give its id, such as %v or %v", id.Number, found[0].ID, found[1].ID)

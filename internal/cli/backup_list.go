@@ -63,11 +63,7 @@ partition; a compacted topic has fewer messages.` + storeSettingsHelp,
 			choice.register(fs, false)
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
-			b, err := f.backups(ctx, e, args)
-			if err != nil {
-				return err
-			}
-			chosen, err := choice.of(b)
+			b, chosen, err := choice.open(ctx, e, &f, args)
 			if err != nil {
 				return err
 			}

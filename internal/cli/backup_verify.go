@@ -31,11 +31,7 @@ missing or corrupt. Nothing is changed.` + storeSettingsHelp,
 			fs.BoolVar(&read, "read", false, "read and check every message")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
-			b, err := f.backups(ctx, e, args)
-			if err != nil {
-				return err
-			}
-			chosen, err := choice.of(b)
+			b, chosen, err := choice.open(ctx, e, &f, args)
 			if err != nil {
 				return err
 			}
