@@ -97,7 +97,7 @@ func (ut *userTable) credentialHolder(caller uint32, id galgo.Identifier) (*User
 
 func (ut *userTable) covers(user uint32, p *galgo.Permissions) bool {
 	u, ok := ut.get(user)
-	return user == RootUser || ok && covers(u.Permissions, p)
+	return user == RootUser || ok && Covers(u.Permissions, p)
 }
 
 // Covers reports whether who may do everything that p permits.

@@ -49,12 +49,12 @@ func TestCovers(t *testing.T) {
 	}
 	for i, p := range rising {
 		for j, other := range rising {
-			if got := covers(p, other); got != (i >= j) {
-				t.Errorf("covers(%+v, %+v) is %v", p, other, got)
+			if got := Covers(p, other); got != (i >= j) {
+				t.Errorf("Covers(%+v, %+v) is %v", p, other, got)
 			}
 		}
 	}
-	if covers(topic(0, 0), topic(0, 1)) || covers(topic(0, 0), topic(1, 0)) {
+	if Covers(topic(0, 0), topic(0, 1)) || Covers(topic(0, 0), topic(1, 0)) {
 		t.Error("a permission on one topic covers another topic")
 	}
 }

@@ -52,8 +52,8 @@ func permits(p *galgo.Permissions, rule Rule, stream, topic uint32) bool {
 	return ok && permitsInTopic(s.Topics[i], rule)
 }
 
-// covers reports whether p permits everything that other does, now and in streams and topics that are created later.
-func covers(p, other *galgo.Permissions) bool {
+// Covers reports whether p permits everything that other does, now and in streams and topics that are created later.
+func Covers(p, other *galgo.Permissions) bool {
 	if other == nil {
 		return true
 	}

@@ -21,4 +21,5 @@
 //   - R4: No consumer's offset is ahead of the messages. For a point in time, offsets come from the backup before it.
 //   - R5: What the backup's metadata had decided is applied, even if its partitions had not done so yet.
 //   - R6: A restore gives no right on anything but what the right was granted on.
+//   - R7: A point in time brings back no user, password, token or permission that the later backup no longer has.
 package restore

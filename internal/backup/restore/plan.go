@@ -17,7 +17,8 @@ var errNotInBackup = errors.New("has no")
 // errOtherPlan means that the metadata has other objects of a restore than this node would have added.
 var errOtherPlan = errors.New("the nodes derive different plans from the backup; let them all run the same release, and read the same store")
 
-// plan is what a restore adds to the cluster. It depends only on the backups and on the record of the restore.
+// plan is what a restore adds to the cluster. Apart from the owners of groups, it depends only on the backups and on the
+// record of the restore.
 type plan struct {
 	streams []metadata.RestoredStream
 	topics  []plannedTopic
@@ -37,25 +38,26 @@ type planner struct {
 	plan
 	timeline
 	source *metadata.RestoreSource
-	root   string // the name of this cluster's root user, who takes the place of the backup's
-	// The backup from which the users come, and those of its streams and topics that are restored.
-	accounts        *contents
+	target *metadata.View // the cluster that restores
+	// The streams and topics of either backup that are restored.
 	restoredStreams map[*metadata.Stream]bool
 	restoredTopics  map[*metadata.Topic]bool
-	usersByBirth    map[*contents]map[uint64]string
+	usersByBirth    map[uint64]string
 }
 
-func newPlan(t timeline, source *metadata.RestoreSource, root string) (*plan, error) {
+func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) (*plan, error) {
 	p := &planner{
-		timeline: t, source: source, root: root, accounts: cmp.Or(t.earlier, t.from),
-		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool), usersByBirth: make(map[*contents]map[uint64]string),
+		timeline: t, source: source, target: target,
+		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool),
 	}
-	for _, s := range t.streams() {
-		if source.Whole() || s.name == source.Stream && t.hasFinished(s) {
-			p.addStream(s)
-		}
+	streams := slices.DeleteFunc(t.streams(), func(s versions[metadata.Stream]) bool { return !source.Whole() && !t.hasFinished(s) })
+	streams, err := selectByName(streams, "stream", source.Stream, source)
+	for i := 0; err == nil && i < len(streams); i++ {
+		err = p.addStream(streams[i])
 	}
 	switch {
+	case err != nil:
+		return nil, err
 	case source.Whole():
 		p.addUsers()
 	case len(p.plan.streams) == 0:
@@ -66,15 +68,15 @@ func newPlan(t timeline, source *metadata.RestoreSource, root string) (*plan, er
 	return &p.plan, nil
 }
 
-func (p *planner) addStream(s versions[metadata.Stream]) {
+func (p *planner) addStream(s versions[metadata.Stream]) error {
 	name := cmp.Or(p.source.AsStream, s.name)
 	p.plan.streams = append(p.plan.streams, metadata.RestoredStream{ID: s.first().ID, Name: name})
-	p.restoredStreams[s.first()] = true
-	for _, t := range p.timeline.topics(s) {
-		if p.source.Topic == "" || t.name == p.source.Topic {
-			p.addTopic(name, t)
-		}
+	p.restoredStreams[s.earlier], p.restoredStreams[s.from] = true, true
+	topics, err := selectByName(p.timeline.topics(s), "topic", p.source.Topic, p.source)
+	for _, t := range topics {
+		p.addTopic(name, t)
 	}
+	return err
 }
 
 func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
@@ -86,7 +88,8 @@ func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 		topic.Epochs = append(topic.Epochs, part.first().OffsetEpoch)
 		topic.tasks = append(topic.tasks, Task{From: p.from.source(part.from), Earlier: p.earlier.source(part.earlier), Until: p.until})
 	}
-	p.plan.topics, p.restoredTopics[first] = append(p.plan.topics, topic), true
+	p.plan.topics = append(p.plan.topics, topic)
+	p.restoredTopics[t.earlier], p.restoredTopics[t.from] = true, true
 	for _, g := range p.consumerGroups(t) {
 		p.addGroup(&topic, g)
 	}
@@ -96,10 +99,10 @@ func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGrou
 	backup, first := of(p.timeline, g)
 	group := metadata.RestoredGroup{Stream: topic.Stream, Topic: topic.Name, Name: g.name, ID: first.ID}
 	if first.KeepsOffsets() {
-		group.Origin, group.Owner, group.Offsets = first.Subscription.Origin, p.userName(backup, first.Subscription.Owner.Born), p.commits(topic, g)
+		group.Origin, group.Owner, group.Offsets = first.Subscription.Origin, p.userName(first.Subscription.Owner.Born), p.commits(topic, g)
 		if k, ok := backup.CoordinatedGroup(g.name); ok {
 			creator, payer := k.Accountable()
-			group.Creator, group.Payer = p.userName(backup, creator), p.userName(backup, payer)
+			group.Creator, group.Payer = p.userName(creator), p.userName(payer)
 		}
 	}
 	p.groups = append(p.groups, group)
@@ -131,57 +134,6 @@ func (p *planner) commits(topic *plannedTopic, g versions[metadata.ConsumerGroup
 	}
 	slices.SortFunc(commits, func(a, b metadata.CommittedOffset) int { return cmp.Compare(a.Partition, b.Partition) })
 	return commits
-}
-
-// userName returns the name of the user whom an op of a backup has created, or "" if the backup has no such user.
-func (p *planner) userName(backup *contents, born uint64) string {
-	if p.usersByBirth[backup] == nil {
-		names := make(map[uint64]string)
-		for u := range backup.Users() {
-			if names[u.Born] = u.Name; u.ID == metadata.RootUser {
-				names[u.Born] = p.root
-			}
-		}
-		p.usersByBirth[backup] = names
-	}
-	return p.usersByBirth[backup][born]
-}
-
-func (p *planner) addUsers() {
-	users := slices.DeleteFunc(slices.Collect(p.accounts.Users()), func(u *metadata.User) bool {
-		return u.ID == metadata.RootUser || p.earlier == nil && p.until > 0 && u.CreatedAt > p.until
-	})
-	for _, u := range users {
-		p.users = append(p.users, metadata.RestoredUser{
-			ID: u.ID, SpareID: users[len(users)-1].ID + 1, Name: u.Name, CreatedAt: u.CreatedAt,
-			PasswordHash: u.PasswordHash, Active: u.Active, Permissions: p.permissions(u.Permissions),
-		})
-		var tokens []metadata.RestoredToken
-		for t := range p.accounts.Tokens(u) {
-			tokens = append(tokens, metadata.RestoredToken{User: u.Name, Name: t.Name, Hash: t.Hash, ExpiresAt: t.ExpiresAt})
-		}
-		p.tokens = append(p.tokens, tokens)
-	}
-}
-
-// permissions leaves out those on streams and topics that are not restored. Others have their ids, or will get them.
-func (p *planner) permissions(granted *galgo.Permissions) *galgo.Permissions {
-	if granted == nil {
-		return nil
-	}
-	kept := &galgo.Permissions{Global: granted.Global}
-	for _, in := range granted.Streams {
-		id := galgo.NumericID(in.StreamID)
-		if s, ok := p.accounts.Stream(id); ok && !p.restoredStreams[s] {
-			continue
-		}
-		in.Topics = slices.DeleteFunc(slices.Clone(in.Topics), func(on galgo.TopicPermissions) bool {
-			t, err := p.accounts.Topic(id, galgo.NumericID(on.TopicID))
-			return err == nil && !p.restoredTopics[t]
-		})
-		kept.Streams = append(kept.Streams, in)
-	}
-	return kept
 }
 
 // measure sets the size of the selection.

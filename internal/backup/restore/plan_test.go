@@ -46,15 +46,19 @@ func (c *catalog) succeed(in metadata.Input) {
 
 func (c *catalog) request(op schema.Operation, body schema.Body) {
 	c.t.Helper()
-	logged, b := op, body.Append(nil)
-	if op != schema.OperationTruncatePartition {
-		var err error
-		if logged, b, err = metadata.Admit(c.m.View(), op, b); err != nil {
-			c.t.Fatal(err)
-		}
+	logged, b, err := metadata.Admit(c.m.View(), op, body.Append(nil))
+	if err != nil {
+		c.t.Fatal(err)
 	}
 	c.req++
 	c.succeed(metadata.Input{Operation: logged, Client: rootClient, Session: c.session, Request: c.req, Body: b})
+}
+
+// logged is request for a body that the broker has completed.
+func (c *catalog) logged(op schema.Operation, body schema.Body) {
+	c.t.Helper()
+	c.req++
+	c.succeed(metadata.Input{Operation: op, Client: rootClient, Session: c.session, Request: c.req, Body: body.Append(nil)})
 }
 
 var shop = galgo.NamedID("shop")
@@ -124,7 +128,7 @@ func (c *catalog) backup() *contents {
 
 func mustPlan(t *testing.T, line timeline, source metadata.RestoreSource) *plan {
 	t.Helper()
-	p, err := newPlan(line, &source, "admin")
+	p, err := newPlan(line, &source, newCatalog(t, "admin").m.View())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +245,7 @@ func TestDecisionsOfTheMetadataAreApplied(t *testing.T) {
 	source.on(schema.OperationPurgeTopic, "purged")
 	for p := range source.m.View().Partitions(source.topic("truncated")) {
 		segments := schema.DeleteSegmentsRequest{Stream: shop, Topic: truncated.Topic, PartitionID: p.ID, Segments: 2}
-		source.request(schema.OperationTruncatePartition, metadata.Truncation{DeleteSegmentsRequest: segments, Group: p.Group, Below: 20, Until: 19})
+		source.logged(schema.OperationTruncatePartition, metadata.Truncation{DeleteSegmentsRequest: segments, Group: p.Group, Below: 20, Until: 19})
 	}
 	b.View = source.m.View()
 	p := mustPlan(t, timeline{from: b}, metadata.RestoreSource{})
@@ -302,7 +306,7 @@ func TestAWholeRestoreKeepsIDsUsersAndCommits(t *testing.T) {
 			t.Errorf("a plan that lacks partitions of the restore: %v", err)
 		}
 	}
-	if _, err := newPlan(timeline{from: target.backup()}, &metadata.RestoreSource{Stream: "shop"}, ""); !errors.Is(err, errNotInBackup) {
+	if _, err := newPlan(timeline{from: target.backup()}, &metadata.RestoreSource{Stream: "shop"}, target.m.View()); !errors.Is(err, errNotInBackup) {
 		t.Errorf("the stream of an unfinished restore: %v", err)
 	}
 	if got := origins(mustPlan(t, timeline{from: target.backup()}, metadata.RestoreSource{})); got != "" {
@@ -329,11 +333,47 @@ func TestTopicsThatPassOnTheirNames(t *testing.T) {
 	}
 }
 
+func TestNamesAtAPointInTime(t *testing.T) {
+	rename := func(c *catalog, from, to string) {
+		c.request(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: shop, Topic: galgo.NamedID(from), Name: to})
+	}
+	for name, c := range map[string]struct {
+		after func(*catalog)
+		want  map[string]string // the origins for each name, or a part of the error
+	}{
+		"renamed":                    {func(c *catalog) { rename(c, "a", "b") }, map[string]string{"a": "x EF EF", "b": "x EF EF"}},
+		"renamed, and created again": {func(c *catalog) { rename(c, "a", "b"); c.create("a", 3) }, map[string]string{"a": "x EF EF", "b": "x EF EF"}},
+		"renamed, and replaced": {func(c *catalog) { rename(c, "a", "b"); rename(c, "new", "a") }, map[string]string{
+			"a": `for the first give its other name "b", or use --backup 1 without --at; for the second use --backup 2`, "b": "x EF EF",
+		}},
+		"deleted, and replaced": {func(c *catalog) { c.on(schema.OperationDeleteTopic, "a"); rename(c, "new", "a") }, map[string]string{
+			"a": `"a" is that of one topic in backup 1 and of another in backup 2`,
+		}},
+	} {
+		source := newCatalog(t, "root")
+		source.create("a", 2)
+		line := timeline{earlier: source.backup()}
+		source.create("new", 1)
+		line.until = source.op
+		c.after(source)
+		line.from = source.backup()
+		for topic, want := range c.want {
+			p, err := newPlan(line, &metadata.RestoreSource{Earlier: 1, Backup: 2, Stream: "shop", Topic: topic, AsTopic: "x"}, source.m.View())
+			if err == nil && origins(p) != want || err != nil && !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: topic %s: got %+v, %v; want %s", name, topic, p, err, want)
+			}
+		}
+	}
+}
+
 func TestRightsDoNotPassToAnotherTopic(t *testing.T) {
 	source := seeded(t, 1)
 	line := timeline{earlier: source.backup()}
 	source.on(schema.OperationDeleteTopic, "a")
 	source.create("secret", 1)
+	source.grantToAlice(galgo.Permissions{Streams: []galgo.StreamPermissions{{Topics: []galgo.TopicPermissions{
+		{TopicID: 0, PollMessages: true}, {TopicID: 1, PollMessages: true}, {TopicID: 9, PollMessages: true},
+	}}}})
 	line.until, line.from = source.op, source.backup()
 	got := mustPlan(t, line, metadata.RestoreSource{}).users[0].Permissions.Streams[0].Topics
 	if source.topic("secret").ID != 0 || len(got) != 2 || got[0].TopicID != 1 {
@@ -353,7 +393,7 @@ func TestAPartGetsItsNewNamesAndNoUsers(t *testing.T) {
 		}
 	}
 	for _, source := range []metadata.RestoreSource{{Stream: "Shop"}, {Stream: "shop", Topic: "c"}} {
-		if _, err := newPlan(line, &source, ""); !errors.Is(err, errNotInBackup) {
+		if _, err := newPlan(line, &source, c.m.View()); !errors.Is(err, errNotInBackup) {
 			t.Errorf("%+v: %v", source, err)
 		}
 	}

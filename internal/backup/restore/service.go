@@ -154,7 +154,7 @@ func (s *Service) planRequest(ctx context.Context, req *Request, source *metadat
 		var t timeline
 		var p *plan
 		if t, err = readTimeline(ctx, store, series, &chosen); err == nil {
-			p, err = s.plan(t, &chosen)
+			p, err = newPlan(t, &chosen, s.o.Metadata.View())
 		}
 		if err == nil {
 			*source = chosen
@@ -191,11 +191,6 @@ func (s *Service) reach(ctx context.Context, url string) (objstore.Store, error)
 		return nil, fmt.Errorf("%v: %w; galgo store check tells what is wrong with a store", store, err)
 	}
 	return objstore.Retrying(store, s.o.Clock, s.o.Random), nil
-}
-
-func (s *Service) plan(t timeline, source *metadata.RestoreSource) (*plan, error) {
-	root, _ := s.o.Metadata.View().User(galgo.NumericID(metadata.RootUser))
-	return newPlan(t, source, root.Name)
 }
 
 // Cancel ends the running restore. What it has added is removed afterwards.

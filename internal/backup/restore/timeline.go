@@ -37,7 +37,10 @@ func readTimeline(ctx context.Context, store objstore.Store, series *archive.Ser
 // versions is an object in the earlier backup and in the later one. One of them may be nil.
 type versions[T any] struct {
 	earlier, from *T
-	name          string // that it had at the point in time
+	// name is the one that it is restored under, unless the request has another. The next two are those in the backups.
+	name, earlierName, laterName string
+	// replaced means that it was deleted, and that another object which existed at the point in time has got its name.
+	replaced bool
 }
 
 // first returns the version whose properties are restored.
@@ -57,29 +60,30 @@ func match[T any](until uint64, earlier, from iter.Seq[*T], identify func(*T) id
 	if earlier != nil {
 		for o := range earlier {
 			then := identify(o)
-			byID[then.id], earlierID[then.name] = versions[T]{earlier: o, name: then.name}, then.id
+			byID[then.id], earlierID[then.name] = versions[T]{earlier: o, name: then.name, earlierName: then.name}, then.id
 		}
 	}
 	if from != nil {
 		for o := range from {
 			now := identify(o)
 			if v, ok := byID[now.id]; ok && identify(v.earlier).createdAt == now.createdAt {
-				v.from = o
+				v.from, v.laterName = o, now.name
 				byID[now.id] = v
 			} else if until == 0 || now.createdAt <= until {
-				byID[now.id], taken = versions[T]{from: o, name: now.name}, append(taken, now.name)
+				byID[now.id], taken = versions[T]{from: o, name: now.name, laterName: now.name}, append(taken, now.name)
 			}
 		}
 	}
-	// An object whose name was taken had been deleted or renamed by then, and its new name may be that of a third one.
+	// An object whose name was taken counts as deleted or renamed by then, and its new name may be that of a third one.
 	for i := 0; i < len(taken); i++ {
 		id, ok := earlierID[taken[i]]
 		switch v := byID[id]; {
 		case !ok || taken[i] == "" || v.earlier == nil:
 		case v.from == nil:
-			delete(byID, id)
+			v.replaced = true
+			byID[id] = v
 		default:
-			v.name = identify(v.from).name
+			v.name = v.laterName
 			byID[id], taken = v, append(taken, v.name)
 		}
 		delete(earlierID, taken[i])
@@ -88,6 +92,29 @@ func match[T any](until uint64, earlier, from iter.Seq[*T], identify func(*T) id
 		list = append(list, byID[id])
 	}
 	return list
+}
+
+// selectByName returns the stream or topic that has a name in either backup, or all that are restored if name is empty.
+// No backup says when something was renamed, so it refuses a name that has passed from one to another.
+func selectByName[T any](all []versions[T], kind, name string, source *metadata.RestoreSource) ([]versions[T], error) {
+	if name == "" {
+		return slices.DeleteFunc(all, func(v versions[T]) bool { return v.replaced }), nil
+	}
+	found := slices.DeleteFunc(all, func(v versions[T]) bool { return v.earlierName != name && v.laterName != name })
+	if len(found) < 2 {
+		return found, nil
+	}
+	if found[0].earlierName != name {
+		slices.Reverse(found)
+	}
+	way := func(otherName string, backup uint64) string {
+		if otherName == "" {
+			return fmt.Sprintf("use --backup %d without --at", backup)
+		}
+		return fmt.Sprintf("give its other name %q, or use --backup %d without --at", otherName, backup)
+	}
+	return nil, invalidf("the name %q is that of one %s in backup %d and of another in backup %d, and no backup says which of them had it at that time; "+
+		"for the first %s; for the second %s", name, kind, source.Earlier, source.Backup, way(found[0].laterName, source.Earlier), way(found[1].earlierName, source.Backup))
 }
 
 // of returns versions.first, and the backup that has it.

@@ -144,7 +144,7 @@ func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (p
 		err = explainMissing(ctx, series, err)
 		return archive.IsPermanent(err), err
 	}
-	w.plan, err = w.Service.plan(t, source)
+	w.plan, err = newPlan(t, source, w.o.Metadata.View())
 	return true, err
 }
 
