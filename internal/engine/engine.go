@@ -238,7 +238,8 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	}
 	revalidating := e.data[e.shardOf(group)].Revalidating() // Read first, so that the statistics are at least as new.
 	f := s.(*partition.Stats).Snapshot()
-	f.Behind, f.Shard = f.Behind || revalidating, e.data[e.shardOf(group)].Usage()
+	late := f.LacksImport && !e.View().IsRestoringGroup(group)
+	f.Behind, f.Shard = f.Behind || revalidating || late, e.data[e.shardOf(group)].Usage()
 	return f, true
 }
 
@@ -377,8 +378,7 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	}
 	e.onData(group, func(d *data.Shard) {
 		d.WhenReadable(vsr.GroupID(group), func(there bool) {
-			// A replica that is behind may still be importing when the metadata has opened its topic.
-			if there && !partition.IsImporting(d.Machine(vsr.GroupID(group))) {
+			if there {
 				f(d)
 			} else {
 				refuse()

@@ -85,8 +85,10 @@ func applyImport(m *Machine, e *Entry) Result {
 	return Result{}
 }
 
-// IsImporting reports whether the operations that m has applied have begun an import, and not ended it. m may be nil.
-func IsImporting(m *Machine) bool { return m != nil && m.imports == importing }
+// LacksImport reports whether m has yet to apply the end of an import: of one that it has begun, or that is expected.
+func LacksImport(m *Machine, expected bool) bool {
+	return m.imports == importing || expected && m.imports == notImported
+}
 
 // Importing reports whether an import has begun and not ended. The primary must propose no OpSend meanwhile.
 func (f *Frontier) Importing() bool { return f.imports == importing }

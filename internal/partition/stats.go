@@ -27,6 +27,8 @@ type Stats struct {
 	Revalidating atomic.Bool
 	// CatchingUp means that the replica lacks much of the partition, and may do so for hours. The shard sets it.
 	CatchingUp atomic.Bool
+	// LacksImport is the result of the function of that name. The shard sets it.
+	LacksImport atomic.Bool
 
 	primary atomic.Uint64 // see SetPrimary
 }
@@ -73,6 +75,7 @@ type Snapshot struct {
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
+	LacksImport   bool   // see Stats.LacksImport
 	Imported      bool   // a restore has filled the partition, and has finished; the offsets and sizes are at least as new
 	Primary       Primary
 
@@ -92,13 +95,13 @@ func (m *Machine) Stats() *Stats { return &m.stats }
 // Snapshot copies all values.
 func (s *Stats) Snapshot() Snapshot {
 	revalidating, expected, applied := s.Revalidating.Load(), s.Expected.Load(), s.applied.Load() // read first, so that the other values are at least as new
-	catchingUp, finished := s.CatchingUp.Load(), s.imported.Load()
+	catchingUp, lacksImport, finished := s.CatchingUp.Load(), s.LacksImport.Load(), s.imported.Load()
 	arrived := s.arrived.Load() // read early too, so that a fetch which waits for more bytes has seen these
 	first, end := s.first.Load(), s.end.Load()
 	snapshot := Snapshot{
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
-		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, Imported: finished,
+		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
 	primary := s.primary.Load()

@@ -29,6 +29,9 @@ type GroupSpec struct {
 	// Doubtful means that the node's previous disk may have voted in the group. Unless this disk
 	// has a view state for the group, the replica starts without the right to vote; see vsr.State.
 	Doubtful bool
+	// Restoring means that the partition was being restored when this replica started. One that starts later learns of
+	// the whole import with its first heartbeat; see vsr.Core.Barrier.
+	Restoring bool
 }
 
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
@@ -47,5 +50,6 @@ func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bo
 		ID: vsr.GroupID(p.Group), Incarnation: p.CreatedRevision, Stream: p.Stream, Topic: p.Topic, Partition: p.ID,
 		SegmentSize: o.SegmentSize, MessagesToSave: o.MessagesRequiredToSave, BytesToSave: o.SizeOfMessagesRequiredToSave,
 		Preallocate: o.PreallocateSegments, PurgeGeneration: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil},
+		Restoring: v.IsRestoring(t),
 	}, o, true
 }

@@ -33,22 +33,29 @@ func (d *Shard) watchPauses(ticks int64) {
 }
 
 // runReaders runs the reads whose op is applied, unless the group may lack ops that were committed
-// during a pause.
+// during a pause, or lacks its import.
 func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 	c := g.replica.Core()
 	if pauses.Count() > 0 {
 		g.machine.Stats().Revalidating.Store(c.Revalidating())
 	}
-	if !c.Revalidating() {
+	if !c.Revalidating() && !g.lacksImport() {
 		g.readers.RunApplied(c.CommitMin())
 	}
 }
+
+// lacksImport reports whether the replica does not have all that a restore gives its partition. The metadata opens the
+// topic as soon as any node has it.
+func (g *dataGroup) lacksImport() bool { return partition.LacksImport(g.machine, g.spec.Restoring) }
 
 // publishCatchingUp tells the readers of the group's statistics whether these are far out of date. A replica that only
 // fetches ops from a log is not, because readers can wait for that.
 func (g *dataGroup) publishCatchingUp() {
 	c := g.replica.Core()
 	if flag, now := &g.machine.Stats().CatchingUp, g.install.active || g.catchUp != nil || c.Transferring() || c.View().Doubt == vsr.DoubtAll; flag.Load() != now {
+		flag.Store(now)
+	}
+	if flag, now := &g.machine.Stats().LacksImport, g.lacksImport(); flag.Load() != now {
 		flag.Store(now)
 	}
 }
@@ -68,10 +75,10 @@ func (d *Shard) NoteReported(id vsr.GroupID, op vsr.Op) {
 }
 
 // WhenReadable calls f on the event loop with true once the group has applied the ops passed to
-// NoteReported and those committed during a pause. After a timeout it calls f with false.
+// NoteReported, those committed during a pause, and its import. After a timeout it calls f with false.
 func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 	g := d.requested(id)
-	if g == nil || g.reportedOp <= g.replica.Core().CommitMin() && !g.replica.Revalidating() {
+	if g == nil || g.reportedOp <= g.replica.Core().CommitMin() && !g.replica.Revalidating() && !g.lacksImport() {
 		f(true)
 		return
 	}
