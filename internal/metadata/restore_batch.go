@@ -13,7 +13,7 @@ const RestoreBatchMax = 1000
 
 // RestoreBatch is a part of what a restore adds to the metadata, in the order of its fields. Objects refer to each
 // other by name, because only a whole restore keeps all ids. What belongs to an object that has been deleted since an
-// earlier batch is skipped.
+// earlier batch is skipped, but a restore into one stream fails without that stream.
 type RestoreBatch struct {
 	Streams []RestoredStream
 	Topics  []RestoredTopic
@@ -127,10 +127,14 @@ func (s restorer) addRestoredStream(e RestoredStream) error {
 }
 
 func (s restorer) addRestoredTopic(e *RestoredTopic, changes []Change) ([]Change, error) {
-	if stream, ok := s.catalog.Stream(galgo.NamedID(e.Stream)); ok && e.First == 0 {
+	switch stream, ok := s.catalog.Stream(galgo.NamedID(e.Stream)); {
+	case e.First > 0:
+	case ok:
 		if err := s.createRestoredTopic(*stream, e); err != nil {
 			return nil, err
 		}
+	case !s.restore.last.Whole():
+		return nil, galgo.Errorf(galgo.CodeStreamNameNotFound, "stream %q was deleted or renamed before topic %q could be added to it; start the restore again", e.Stream, e.Name)
 	}
 	t, ok := s.restoringTopic(e.Stream, e.Name)
 	if !ok {

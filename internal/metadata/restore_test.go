@@ -113,6 +113,23 @@ func TestDeletionDuringRestore(t *testing.T) {
 	}
 }
 
+func TestATopicIsNotRestoredWithoutItsStream(t *testing.T) {
+	shop := galgo.NamedID("shop")
+	for op, request := range map[schema.Operation]schema.Body{
+		schema.OperationDeleteStream: schema.StreamRequest{Stream: shop}, schema.OperationUpdateStream: schema.UpdateStreamRequest{Stream: shop, Name: "other"},
+	} {
+		r := newRig(t).raise()
+		r.must(schema.OperationCreateStream, schema.CreateStreamRequest{Name: "shop"}.Append(nil))
+		r.restore(RestoreOp{Step: RestoreBegin, Number: 1, Source: RestoreSource{Stream: "shop", Topic: "orders"}},
+			RestoreOp{Step: RestoreAdd, Number: 1, Batch: RestoreBatch{Streams: []RestoredStream{{Name: "shop"}}}})
+		r.must(op, request.Append(nil))
+		err := r.m.View().TryRestore(RestoreOp{Step: RestoreAdd, Number: 1, Index: 1, Batch: RestoreBatch{Topics: wholeRestore(t, 1)[1].Batch.Topics}})
+		if err == nil || !strings.Contains(err.Error(), `stream "shop" was deleted or renamed`) {
+			t.Errorf("after %v: %v", op, err)
+		}
+	}
+}
+
 func TestTryRestoreNamesTheConflict(t *testing.T) {
 	r := newRig(t).raise()
 	if err := r.m.View().TryRestore(wholeRestore(t, 1)...); err != nil {

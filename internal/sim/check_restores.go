@@ -54,7 +54,7 @@ func (c *restoreCheck) learn(before, after *metadata.View, changes []metadata.Ch
 	case is.Phase == metadata.RestoreDone:
 		c.opens(before, &is)
 	case is.Phase == metadata.RestoreRemoving && is.Failure != "":
-		c.fails(&is)
+		c.fails(after, &is)
 	case !is.Running():
 		c.leavesNothing(after)
 	}
@@ -203,14 +203,16 @@ func describeCatalog(v *metadata.View, onlyComplete bool) string {
 	return b.String()
 }
 
-// fails checks that a restore fails only if the store has lost or spoiled an object, and that it names the object.
-func (c *restoreCheck) fails(r *metadata.Restore) {
+// fails checks that a restore fails only if its stream was deleted or the store has lost or spoiled an object, and that it
+// names the cause.
+func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	store := c.w.backups.store
 	objects := c.from.objects
 	if c.earlier != nil {
 		objects = slices.Concat(objects, c.earlier.objects)
 	}
-	switch {
+	switch _, exists := v.Stream(galgo.NamedID(r.AsStream)); {
+	case !r.Whole() && !exists && strings.Contains(r.Failure, fmt.Sprintf("stream %q was deleted", r.AsStream)):
 	case !strings.Contains(r.Failure, archive.SeriesID(r.Series).String()+"/"):
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
 	case slices.ContainsFunc(objects, func(name string) bool { return store.deleted[name] }):
