@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync"
-
-	"github.com/klauspost/compress/zstd"
 
 	"galgo"
 )
@@ -29,17 +26,6 @@ const (
 	indexMax = 2<<30 - 1
 	// packMax limits a pack, in bytes. One that is almost full may still take a batch of the largest size.
 	packMax = 256 << 20
-)
-
-var (
-	compressor = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest)) // The options are valid.
-		return e
-	})
-	decompressor = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(indexMax))
-		return d
-	})
 )
 
 func (x *Index) encode() []byte {

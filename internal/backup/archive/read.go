@@ -22,7 +22,7 @@ func (s *Series) ReadIndex(ctx context.Context, o Object) (*Index, error) {
 		return nil, fmt.Errorf("%s: %w: version %d, this release reads %d; use the release that wrote it", codec.name, ErrFormat, version, indexVersion)
 	}
 	var x *Index
-	plain, err := decompressor().DecodeAll(contents[0][1:], nil)
+	plain, err := expandIndex(contents[0][1:])
 	if err == nil {
 		x, err = decodeIndex(plain)
 	}
