@@ -55,12 +55,21 @@ func reach(ctx context.Context, store objstore.Store) error {
 	return nil
 }
 
-func (b *storedBackups) series(ctx context.Context, m *archive.Manifest) (*archive.Series, error) {
+// series opens the series of a backup. With a key it must be encrypted, as for a restore, unless allowUnencrypted is set.
+func (b *storedBackups) series(ctx context.Context, m *archive.Manifest, allowUnencrypted bool) (*archive.Series, error) {
 	keys, err := node.StoreKeys(b.settings)
 	if err != nil && m.Encrypted {
 		return nil, err
 	}
-	return archive.Open(ctx, b.store, m.ID.Series, keys)
+	series, err := archive.Open(ctx, b.store, m.ID.Series, keys)
+	if err == nil && b.settings.KeyFile != "" && !allowUnencrypted {
+		err = series.RequireEncrypted()
+	}
+	return series, err
+}
+
+func allowUnencryptedFlag(fs *flagSet, allow *bool) {
+	fs.BoolVar(allow, "allow-unencrypted", false, "accept a backup without a key, although store.key_file is set")
 }
 
 // unreadableError returns an error if a manifest could not be read.

@@ -17,6 +17,7 @@ func backupCopyCommand() *command {
 	var f storeFlags
 	var choice backupChoice
 	var targetSet []string
+	var allowUnencrypted bool
 	return &command{
 		use: "copy [URL] TARGET", short: "Copy a backup to another store", args: between(1, 2),
 		long: `Copy a backup to the store at the URL TARGET. It copies only what is missing there, and verifies what
@@ -26,6 +27,7 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 		flags: func(fs *flagSet) {
 			f.register(fs)
 			choice.register(fs, true)
+			allowUnencryptedFlag(fs, &allowUnencrypted)
 			fs.StringArrayVar(&targetSet, "target-set", nil, "key=value: like --set, but only for TARGET")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
@@ -55,7 +57,7 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 			t := table{{"Backup", inBytes("Copied")}}
 			for _, m := range chosen {
 				c := copiedBackup{Backup: m.ID}
-				series, err := b.series(ctx, &m)
+				series, err := b.series(ctx, &m, allowUnencrypted)
 				if err == nil {
 					c.Bytes, err = series.Copy(ctx, clock.System{}, &m, withRetries(target), byteProgress(e, "Copying", m.ID))
 				}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/metadata"
+	"galgo/internal/backup/restore"
 )
 
 func backupListCommand() *command {
@@ -84,30 +84,19 @@ partition; a compacted topic has fewer messages.` + storeSettingsHelp,
 }
 
 func (b *storedBackups) contents(ctx context.Context, m *archive.Manifest) (*backupContents, error) {
-	series, err := b.series(ctx, m)
+	series, err := b.series(ctx, m, true)
 	if err != nil {
 		return nil, err
 	}
-	index, err := series.ReadIndex(ctx, m.IndexObject())
+	c, err := restore.ReadContents(ctx, series, m)
 	if err != nil {
 		return nil, err
 	}
-	machine, err := metadata.Decode(index.State, index.Clients)
-	if err != nil {
-		return nil, err
-	}
-	view := machine.View()
-	contents := &backupContents{Backup: *m, Users: view.Counts().Users, Topics: []backedUpTopic{}}
-	for s := range view.Streams() {
-		for t := range view.Topics(s) {
+	contents := &backupContents{Backup: *m, Users: c.Counts().Users, Topics: []backedUpTopic{}}
+	for s := range c.Streams() {
+		for t := range c.CompleteTopics(s) {
 			topic := backedUpTopic{Stream: s.Name, Topic: t.Name, Partitions: t.Partitions, Groups: t.ConsumerGroups}
-			for p := range view.Partitions(t) {
-				// A restore applies a purge that only the metadata had.
-				if stored, ok := index.Partition(p.Group); ok && stored.Generation >= p.PurgeGeneration {
-					topic.Offsets += stored.Next - stored.First
-					topic.Bytes += stored.Bytes()
-				}
-			}
+			topic.Offsets, topic.Bytes = c.Measure(t)
 			contents.Topics = append(contents.Topics, topic)
 		}
 	}

@@ -101,7 +101,7 @@ func (r *backupRig) write(id archive.SeriesID, keyFile string) {
 		p.Next, p.Time, p.Segments[0].Extents = n, n, append(p.Segments[0].Extents, extent)
 		m := archive.Manifest{ID: archive.ID{Series: id, Number: n}, Time: time.Unix(1e9+int64(n), 0), Cluster: "main", Encrypted: keys != nil, Topics: 1, Messages: n, Bytes: p.Bytes()}
 		r.must(series.WritePack(ctx, pack))
-		r.must(series.WriteIndex(ctx, m.IndexObject(), &archive.Index{Time: n, State: view.EncodeState(), Clients: view.EncodeClients(), Partitions: []archive.Partition{p}}))
+		r.must(series.WriteIndex(ctx, m.IndexObject(), &archive.Index{Time: uint64(m.Time.UnixMicro()), State: view.EncodeState(), Clients: view.EncodeClients(), Partitions: []archive.Partition{p}}))
 		r.must(series.WriteManifest(ctx, &m))
 	}
 }
@@ -179,6 +179,17 @@ func TestEncryptedBackupsNeedTheirKey(t *testing.T) {
 	r.expect("backup verify ./copy --read", ExitOK, "sound")
 	if files, _ := os.ReadDir("store"); len(files) != 1 {
 		t.Errorf("the check has left something: %v", files)
+	}
+}
+
+func TestWithAKeyAnUnencryptedBackupIsAcceptedOnlyOnRequest(t *testing.T) {
+	r := newBackupRig(t)
+	r.writeKey("key")
+	r.write(0xa, "")
+	r.environ = []string{"GALGO_STORE_KEY_FILE=key"}
+	for _, line := range []string{"backup verify ./store", "backup copy ./store ./copy"} {
+		r.expect(line, ExitError, "are not encrypted", "--allow-unencrypted")
+		r.expect(line+" --allow-unencrypted", ExitOK, "a-2")
 	}
 }
 

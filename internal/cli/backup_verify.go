@@ -18,7 +18,7 @@ type backupVerdict struct {
 func backupVerifyCommand() *command {
 	var f storeFlags
 	var choice backupChoice
-	read := false
+	var read, allowUnencrypted bool
 	return &command{
 		use: "verify [URL]", short: "Verify a backup", args: between(0, 1),
 		long: `Verify that the index of a backup is sound, and that the store has all its objects with the right
@@ -28,6 +28,7 @@ missing or corrupt. Nothing is changed.` + storeSettingsHelp,
 		flags: func(fs *flagSet) {
 			f.register(fs)
 			choice.register(fs, true)
+			allowUnencryptedFlag(fs, &allowUnencrypted)
 			fs.BoolVar(&read, "read", false, "read and check every message")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
@@ -37,7 +38,7 @@ missing or corrupt. Nothing is changed.` + storeSettingsHelp,
 			}
 			var verdicts []backupVerdict
 			for _, m := range chosen {
-				problems, err := b.verify(ctx, &m, read, byteProgress(e, "Reading", m.ID))
+				problems, err := b.verify(ctx, &m, read, allowUnencrypted, byteProgress(e, "Reading", m.ID))
 				if err != nil {
 					return fmt.Errorf("verify backup %v: %w", m.ID, err)
 				}
@@ -52,8 +53,8 @@ missing or corrupt. Nothing is changed.` + storeSettingsHelp,
 	}
 }
 
-func (b *storedBackups) verify(ctx context.Context, m *archive.Manifest, read bool, progress archive.Progress) (problems []error, _ error) {
-	series, err := b.series(ctx, m)
+func (b *storedBackups) verify(ctx context.Context, m *archive.Manifest, read, allowUnencrypted bool, progress archive.Progress) (problems []error, _ error) {
+	series, err := b.series(ctx, m, allowUnencrypted)
 	switch {
 	case archive.IsPermanent(err) && !errors.Is(err, archive.ErrKey):
 		return []error{err}, nil

@@ -47,7 +47,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			fs.StringVar(&f.stream, "stream", "", "restore only this stream")
 			fs.StringVar(&f.topic, "topic", "", "restore only this topic, such as shop.orders")
 			fs.StringVar(&f.as, "as", "", "new name: of the stream, or with --topic of the topic, or STREAM.TOPIC")
-			fs.BoolVar(&f.allowUnencrypted, "allow-unencrypted", false, "accept a backup without a key, although store.key_file is set")
+			allowUnencryptedFlag(fs, &f.allowUnencrypted)
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
 			refuseEmpty(fs, "backup", "at", "stream", "topic", "as")
 		},

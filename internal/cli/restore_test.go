@@ -169,7 +169,7 @@ func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
 	for range 3 {
 		r.all("produce shop.orders " + strings.Repeat("x", 900_000))
 	}
-	r.all("backup create")
+	first := strings.TrimSpace(r.expect("backup create", ExitOK).stdout)
 
 	slow := startWithStore(t, store, func(c *config.Config) { c.Store.Rate = 1000 })
 	ctx, cancel := context.WithCancel(t.Context())
@@ -179,10 +179,12 @@ func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
 	slow.expect("restore status", ExitOK, "Phase importing")
+	unfinished := strings.TrimSpace(slow.expect("backup create", ExitOK).stdout)
+	slow.expect("backup show "+store+" -o json --backup "+unfinished, ExitOK, `"topics":[]`)
 	slow.expect("restore --topic shop.orders --as b", ExitError, "another restore is running")
 	slow.expect("restore cancel", ExitOK, "Cancelled the restore of everything")
 	slow.expect("stream list -o json", ExitOK, "[]")
-	slow.expect("restore --no-wait", ExitOK, "The restore goes on")
+	slow.expect("restore --no-wait --backup "+first, ExitOK, "The restore goes on")
 }
 
 func TestRestoreIsAwaitedAcrossAnOutage(t *testing.T) {

@@ -148,6 +148,15 @@ func (s *Series) ID() SeriesID { return s.id }
 // Encrypted reports whether the packs and indexes are encrypted.
 func (s *Series) Encrypted() bool { return s.key != nil }
 
+// RequireEncrypted returns an error unless the series is encrypted. It is for those who have a key, and so expect that.
+func (s *Series) RequireEncrypted() error {
+	if s.Encrypted() {
+		return nil
+	}
+	return fmt.Errorf("%w is set, but the backups of series %v are not encrypted, so anyone who can write to the store "+
+		"could have made them; if you know that they were made without a key, add --allow-unencrypted", ErrKey, s.id)
+}
+
 // Listed is an object in a listing.
 type Listed struct {
 	Object

@@ -3,49 +3,60 @@ package restore
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/storage/objstore"
 )
 
-// contents is what a backup holds, apart from its batches.
-type contents struct {
+// Contents is what a backup holds, apart from its batches.
+type Contents struct {
 	*metadata.View
 	series *archive.Series
 	index  *archive.Index
 }
 
-func readContents(ctx context.Context, store objstore.Store, series *archive.Series, number uint64) (*contents, error) {
-	id := archive.ID{Series: series.ID(), Number: number}
-	m, err := archive.ReadManifest(ctx, store, id)
-	if err != nil {
-		return nil, err
-	}
+// ReadContents reads the index of a backup, and checks that it agrees with the manifest and with its own metadata.
+func ReadContents(ctx context.Context, series *archive.Series, m *archive.Manifest) (*Contents, error) {
 	index, err := series.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
 		return nil, err
 	}
 	if index.Time == 0 || index.Time != uint64(max(m.Time.UnixMicro(), 1)) { // The key does not protect the manifest.
-		return nil, fmt.Errorf("the manifest of backup %v: %w: it has another time than its index", id, archive.ErrCorrupt)
+		return nil, fmt.Errorf("the manifest of backup %v: %w: it has another time than its index", m.ID, archive.ErrCorrupt)
 	}
 	machine, err := metadata.Decode(index.State, index.Clients)
 	if err != nil {
-		return nil, fmt.Errorf("the metadata of backup %v: %w: %v; use the release that wrote it, %s", id, archive.ErrFormat, err, m.Release)
+		return nil, fmt.Errorf("the metadata of backup %v: %w: %v; use the release that wrote it, %s", m.ID, archive.ErrFormat, err, m.Release)
 	}
-	c := &contents{machine.View(), series, index}
+	c := &Contents{machine.View(), series, index}
 	for p := range c.AllPartitions() {
 		if stored, ok := index.Partition(p.Group); !ok || stored.ID != p.ID {
-			return nil, fmt.Errorf("the index of backup %v: %w: it lacks the partition of group %d", id, archive.ErrCorrupt, p.Group)
+			return nil, fmt.Errorf("the index of backup %v: %w: it lacks the partition of group %d", m.ID, archive.ErrCorrupt, p.Group)
 		}
 	}
 	return c, nil
 }
 
+// CompleteTopics leaves out the topics that were themselves being restored when the backup was made.
+func (c *Contents) CompleteTopics(s *metadata.Stream) iter.Seq[*metadata.Topic] {
+	return slices.Values(slices.DeleteFunc(slices.Collect(c.Topics(s)), c.IsRestoring))
+}
+
+// Measure returns how many offsets and about how many bytes a restore of a topic has.
+func (c *Contents) Measure(t *metadata.Topic) (offsets, bytes uint64) {
+	for p := range c.Partitions(t) {
+		task := Task{From: c.source(p)}
+		offsets += task.From.Partition.Next - task.From.Partition.First
+		bytes += task.bytes()
+	}
+	return offsets, bytes
+}
+
 // source returns a partition as it is once it has done what the metadata has decided. It returns nil if p is.
-func (c *contents) source(p *metadata.Partition) *Source {
+func (c *Contents) source(p *metadata.Partition) *Source {
 	if p == nil {
 		return nil
 	}

@@ -112,7 +112,7 @@ func (c *catalog) restore(source metadata.RestoreSource, p *plan, open bool) {
 }
 
 // backup gives every partition three sealed segments of ten messages. Each has its last offset as its time.
-func (c *catalog) backup() *contents {
+func (c *catalog) backup() *Contents {
 	x := &archive.Index{}
 	for p := range c.m.View().AllPartitions() {
 		stored := archive.Partition{Group: p.Group, ID: p.ID, Generation: p.PurgeGeneration, Next: 30}
@@ -123,7 +123,7 @@ func (c *catalog) backup() *contents {
 		x.Partitions = append(x.Partitions, stored)
 	}
 	slices.SortFunc(x.Partitions, func(a, b archive.Partition) int { return int(a.Group) - int(b.Group) })
-	return &contents{View: c.m.View(), index: x}
+	return &Contents{View: c.m.View(), index: x}
 }
 
 func mustPlan(t *testing.T, line timeline, source metadata.RestoreSource) *plan {

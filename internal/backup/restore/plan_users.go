@@ -51,7 +51,7 @@ func (p *planner) tokensOf(u *metadata.User) (tokens []metadata.RestoredToken) {
 
 // permissions leaves out those on the streams and topics of a backup that are not restored. Others have their ids, or
 // will get them.
-func (p *planner) permissions(backup *contents, granted *galgo.Permissions) *galgo.Permissions {
+func (p *planner) permissions(backup *Contents, granted *galgo.Permissions) *galgo.Permissions {
 	if granted == nil {
 		return nil
 	}

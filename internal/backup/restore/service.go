@@ -145,10 +145,10 @@ func (s *Service) planRequest(ctx context.Context, req *Request, source *metadat
 	if err != nil {
 		return nil, err
 	}
-	if source.Encrypted = series.Encrypted(); s.o.Keys != nil && !source.Encrypted && !req.AllowUnencrypted {
-		return nil, invalidf("store.key_file is set, but the backups of series %v are not encrypted, so anyone who can write to the store "+
-			"could have made them; if you know that they were made without a key, add --allow-unencrypted", series.ID())
+	if err := series.RequireEncrypted(); err != nil && s.o.Keys != nil && !req.AllowUnencrypted {
+		return nil, invalidf("%v", err)
 	}
+	source.Encrypted = series.Encrypted()
 	for _, c := range choices {
 		chosen := c.apply(*source)
 		var t timeline

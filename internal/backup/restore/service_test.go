@@ -61,7 +61,7 @@ func TestANodeWithAKeyRestoresPlaintextOnlyOnRequest(t *testing.T) {
 
 func TestAManifestMustHaveTheTimeOfItsIndex(t *testing.T) {
 	store, series := plainSeries(t, 6)
-	if _, err := readContents(t.Context(), store, series, 1); !errors.Is(err, archive.ErrCorrupt) {
+	if _, err := readTimeline(t.Context(), store, series, &metadata.RestoreSource{Backup: 1}); !errors.Is(err, archive.ErrCorrupt) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -18,8 +18,8 @@ import (
 // in time between two. A backup knows when something was created, but not when it was deleted. So all that the earlier
 // backup has counts, unless something that was created in time has taken its id or name.
 type timeline struct {
-	from    *contents
-	earlier *contents // may be nil
+	from    *Contents
+	earlier *Contents // may be nil
 	until   uint64    // 0 for all of from
 }
 
@@ -27,9 +27,16 @@ func readTimeline(ctx context.Context, store objstore.Store, series *archive.Ser
 	if s.Encrypted && !series.Encrypted() {
 		return t, fmt.Errorf("the marker of series %v: %w: the series was encrypted when the restore began, and no longer is", series.ID(), archive.ErrCorrupt)
 	}
+	read := func(number uint64) (*Contents, error) {
+		m, err := archive.ReadManifest(ctx, store, archive.ID{Series: series.ID(), Number: number})
+		if err != nil {
+			return nil, err
+		}
+		return ReadContents(ctx, series, &m)
+	}
 	t.until = s.Until
-	if t.from, err = readContents(ctx, store, series, s.Backup); err == nil && s.Earlier != 0 {
-		t.earlier, err = readContents(ctx, store, series, s.Earlier)
+	if t.from, err = read(s.Backup); err == nil && s.Earlier != 0 {
+		t.earlier, err = read(s.Earlier)
 	}
 	return t, err
 }
@@ -118,7 +125,7 @@ func selectByName[T any](all []versions[T], kind, name string, source *metadata.
 }
 
 // of returns versions.first, and the backup that has it.
-func of[T any](t timeline, v versions[T]) (*contents, *T) {
+func of[T any](t timeline, v versions[T]) (*Contents, *T) {
 	if v.earlier != nil {
 		return t.earlier, v.earlier
 	}
@@ -126,7 +133,7 @@ func of[T any](t timeline, v versions[T]) (*contents, *T) {
 }
 
 // children returns the objects that belong to a parent, or nil if a backup lacks it.
-func children[P, T any](c *contents, parent *P, list func(*contents, *P) iter.Seq[*T]) iter.Seq[*T] {
+func children[P, T any](c *Contents, parent *P, list func(*Contents, *P) iter.Seq[*T]) iter.Seq[*T] {
 	if parent == nil {
 		return nil
 	}
@@ -142,12 +149,12 @@ func (t timeline) streams() []versions[metadata.Stream] {
 }
 
 func (t timeline) topics(s versions[metadata.Stream]) []versions[metadata.Topic] {
-	return match(t.until, children(t.earlier, s.earlier, (*contents).completeTopics), children(t.from, s.from, (*contents).completeTopics),
+	return match(t.until, children(t.earlier, s.earlier, (*Contents).CompleteTopics), children(t.from, s.from, (*Contents).CompleteTopics),
 		func(t *metadata.Topic) identity { return identity{t.ID, t.CreatedAt, t.Name} })
 }
 
 func (t timeline) partitions(topic versions[metadata.Topic]) []versions[metadata.Partition] {
-	return match(t.until, children(t.earlier, topic.earlier, (*contents).Partitions), children(t.from, topic.from, (*contents).Partitions),
+	return match(t.until, children(t.earlier, topic.earlier, (*Contents).Partitions), children(t.from, topic.from, (*Contents).Partitions),
 		func(p *metadata.Partition) identity { return identity{id: p.ID, createdAt: p.CreatedAt} })
 }
 
@@ -179,9 +186,4 @@ func (t timeline) consumerGroups(topic versions[metadata.Topic]) (list []version
 func (t timeline) hasFinished(s versions[metadata.Stream]) bool {
 	backup, stream := of(t, s)
 	return !backup.IsRestoringStream(stream) || len(t.topics(s)) > 0
-}
-
-// completeTopics leaves out the topics that were themselves being restored when the backup was made.
-func (c *contents) completeTopics(s *metadata.Stream) iter.Seq[*metadata.Topic] {
-	return slices.Values(slices.DeleteFunc(slices.Collect(c.Topics(s)), c.IsRestoring))
 }
