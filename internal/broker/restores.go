@@ -222,10 +222,11 @@ func (r Restores) administer(action string, about []slog.Attr, change func(conte
 		defer b.clock.AfterFunc(b.options.ReplyTimeout, cancel).Stop()
 		r.q.conn.link.Flush()
 		err := change(ctx, b.options.Restorer)
-		switch _, coded := errors.AsType[*galgo.Error](err); {
+		switch refusal, coded := errors.AsType[*galgo.Error](err); {
+		case coded && refusal.Code == galgo.CodeCannotReadFile && ctx.Err() != nil:
+			return galgo.Errorf(refusal.Code, "%s; nothing was restored, because reading the store took longer than the %v that a request may take", refusal.Detail, b.options.ReplyTimeout)
 		case err != nil && ctx.Err() != nil:
-			return galgo.Errorf(galgo.CodeTransientNotCommitted, "the store or the cluster has not responded within %v; "+
-				"galgo restore status shows whether the request has taken effect, and galgo store check tests the store", b.options.ReplyTimeout)
+			return galgo.Errorf(galgo.CodeTransientNotCommitted, "the cluster has not responded within %v; galgo restore status shows whether the request has taken effect", b.options.ReplyTimeout)
 		case err != nil && !coded:
 			return galgo.Errorf(galgo.CodeError, "%v", err)
 		}

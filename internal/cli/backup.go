@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/objstore"
@@ -38,21 +39,13 @@ func (f *storeFlags) backups(ctx context.Context, e *env, args []string) (*store
 		return nil, err
 	}
 	b := &storedBackups{store: withRetries(store), settings: settings}
-	if err = reach(ctx, store); err != nil {
+	if err = archive.Reach(ctx, store); err != nil {
 		return nil, err
 	}
-	if b.all, b.unreadable, err = archive.List(ctx, b.store); err != nil {
+	if b.all, b.unreadable, err = archive.List(ctx, clock.System{}, b.store); err != nil {
 		return nil, fmt.Errorf("%v: %w", store, err)
 	}
 	return b, nil
-}
-
-// reach makes one request without retries, so that a wrong address is reported at once.
-func reach(ctx context.Context, store objstore.Store) error {
-	if _, err := store.List(ctx, ""); err != nil {
-		return withHint(fmt.Errorf("%v: %w", store, err), "galgo store check tells what is wrong with a store.")
-	}
-	return nil
 }
 
 // series opens the series of a backup. With a key it must be encrypted, as for a restore, unless allowUnencrypted is set.

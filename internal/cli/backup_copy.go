@@ -48,7 +48,7 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 			}
 			chosen, err := choice.of(b)
 			if err == nil {
-				err = reach(ctx, target)
+				err = archive.Reach(ctx, target)
 			}
 			if err != nil {
 				return err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
@@ -140,7 +141,7 @@ func firstError(a, b error) error {
 }
 
 func checkNewestBackup(ctx context.Context, store objstore.Store, keys *cipher.Ring) (detail string, _ error) {
-	all, unreadable, err := archive.List(ctx, store)
+	all, unreadable, err := archive.List(ctx, clock.System{}, store)
 	switch {
 	case err != nil:
 		return "", err

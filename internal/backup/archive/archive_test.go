@@ -117,7 +117,7 @@ func TestACopyIsABackupAndASecondOneCopiesNoPack(t *testing.T) {
 	if err := problemOf(target, keys); err != nil {
 		t.Error(err)
 	}
-	if all, unreadable, err := List(ctx, target); err != nil || unreadable != nil || len(all) != 1 || all[0].ID != m.ID {
+	if all, unreadable, err := List(ctx, clock.System{}, target); err != nil || unreadable != nil || len(all) != 1 || all[0].ID != m.ID {
 		t.Errorf("the copy lists %v, %v, %v", all, unreadable, err)
 	}
 	if got := must(must(Open(ctx, target, testSeries, keys)).ReadIndex(ctx, m.IndexObject())); !reflect.DeepEqual(got, x) {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -82,38 +81,6 @@ func ReadManifest(ctx context.Context, store objstore.Store, id ID) (m Manifest,
 		err = fmt.Errorf("%s: %w: it is the manifest of backup %v", name, ErrCorrupt, m.ID)
 	}
 	return m, err
-}
-
-// List returns the backups of all series in a store, oldest first. unreadable has an error for each manifest that is
-// corrupt or of a later format. It needs no key.
-func List(ctx context.Context, store objstore.Store) (all []Manifest, unreadable []error, err error) {
-	top, err := store.List(ctx, "")
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, entry := range top {
-		series, ok := parseSeriesID(entry.Name)
-		if !ok || !entry.Dir {
-			continue
-		}
-		manifests, err := ListObjects(ctx, store, series, Manifests)
-		if err != nil {
-			return nil, nil, err
-		}
-		for _, o := range manifests {
-			switch m, err := ReadManifest(ctx, store, ID{series, o.Number}); {
-			case err == nil:
-				all = append(all, m)
-			case errors.Is(err, objstore.ErrNotFound): // It has just expired.
-			case IsPermanent(err):
-				unreadable = append(unreadable, err)
-			default:
-				return nil, nil, err
-			}
-		}
-	}
-	sortBackups(all)
-	return all, unreadable, nil
 }
 
 // Matching returns the backups that an id can mean. A number alone may match one in each series.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
 )
@@ -30,20 +31,29 @@ func (c choice) apply(s metadata.RestoreSource) metadata.RestoreSource {
 	return s
 }
 
+// read returns the contents of the backups. until is that of the source.
+func (c choice) read(ctx context.Context, series *archive.Series, until uint64) (t timeline, err error) {
+	t.until = until
+	if t.from, err = ReadContents(ctx, series, c.from); err == nil && c.earlier != nil {
+		t.earlier, err = ReadContents(ctx, series, c.earlier)
+	}
+	return t, err
+}
+
 // choose returns what a request may mean, best first. There are several only if it asks for a stream or topic and
 // leaves the backup open, because the newest backups lack what has been deleted. own is the series of this cluster.
-func choose(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) ([]choice, error) {
+func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *Request, own archive.SeriesID) ([]choice, error) {
 	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
 	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
 		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
 			return []choice{{from: &m}}, nil
 		}
 	}
-	return chooseFromList(ctx, store, r, own)
+	return chooseFromList(ctx, c, store, r, own)
 }
 
-func chooseFromList(ctx context.Context, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
-	all, unreadable, err := archive.List(ctx, store)
+func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
+	all, unreadable, err := archive.List(ctx, c, store)
 	switch {
 	case err != nil:
 		return nil, err

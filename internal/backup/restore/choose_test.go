@@ -30,7 +30,7 @@ func TestChoiceOfBackups(t *testing.T) {
 	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
 	want := func(r Request, own archive.SeriesID, want string) {
 		t.Helper()
-		choices, err := choose(t.Context(), store, &r, own)
+		choices, err := choose(t.Context(), clock.System{}, store, &r, own)
 		got := ""
 		for _, c := range choices {
 			s := c.apply(metadata.RestoreSource{})

@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -81,7 +80,8 @@ func (s *Service) Progress() (p Progress) {
 	return p
 }
 
-// Start checks a request, and returns once the cluster has recorded the restore. Its error has a code.
+// Start checks a request, and returns once the cluster has recorded the restore. If it cannot read the backup, also for
+// want of time, the error has CodeCannotReadFile.
 func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, error) {
 	if !s.starting.CompareAndSwap(false, true) { // The indexes of a large cluster take much memory.
 		return metadata.Restore{}, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
@@ -97,9 +97,6 @@ func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, err
 		return r, nil
 	case err == nil:
 		return metadata.Restore{Number: begin.Number, Token: begin.Token, RestoreSource: begin.Source, Phase: metadata.RestoreCreating}, nil
-	}
-	if _, coded := galgo.CodeOf(err); !coded {
-		err = galgo.Errorf(galgo.CodeCannotReadFile, "cannot restore: %v", err)
 	}
 	return metadata.Restore{}, err
 }
@@ -118,8 +115,14 @@ func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.Res
 	if err := view.TryRestore(begin); err != nil {
 		return begin, err
 	}
+	if ctx.Err() != nil { // The store is not to blame.
+		return begin, context.Cause(ctx)
+	}
 	p, err := s.planRequest(ctx, req, &begin.Source)
 	if err != nil {
+		if _, coded := galgo.CodeOf(err); !coded {
+			err = galgo.Errorf(galgo.CodeCannotReadFile, "cannot restore: %v", err)
+		}
 		return begin, err
 	}
 	p.measure(&begin.Source)
@@ -137,7 +140,7 @@ func (s *Service) planRequest(ctx context.Context, req *Request, source *metadat
 		return nil, err
 	}
 	source.URL = store.String()
-	choices, err := choose(ctx, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
+	choices, err := choose(ctx, s.o.Clock, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
 	if err != nil {
 		return nil, err
 	}
@@ -149,31 +152,14 @@ func (s *Service) planRequest(ctx context.Context, req *Request, source *metadat
 		return nil, invalidf("%v", err)
 	}
 	source.Encrypted = series.Encrypted()
-	for _, c := range choices {
-		chosen := c.apply(*source)
-		var t timeline
-		var p *plan
-		if t, err = readTimeline(ctx, store, series, &chosen); err == nil {
-			p, err = newPlan(t, &chosen, s.o.Metadata.View())
-		}
-		if err == nil {
-			*source = chosen
-			return p, series.CheckPacks(ctx, p.needed())
-		}
-		if !errors.Is(err, errNotInBackup) {
-			return nil, err
-		}
+	p, err := s.search(ctx, series, choices, source)
+	if err != nil {
+		return nil, err
 	}
-	switch first := choices[0]; {
-	case len(choices) > 1:
-		return nil, notFoundf("backup %v %v, and neither have the %d before it; galgo backup show lists what a backup has", first.from.ID, err, len(choices)-1)
-	case !first.until.IsZero():
-		return nil, notFoundf("at %s, series %v %v; galgo backup show lists what a backup has", formatTime(first.until), series.ID(), err)
-	}
-	return nil, notFoundf("backup %v %v; galgo backup show lists what it has", choices[0].from.ID, err)
+	return p, series.CheckPacks(ctx, p.needed())
 }
 
-// reach opens a store, and makes one request without retries, so that a wrong address is reported at once.
+// reach opens a store that responds.
 func (s *Service) reach(ctx context.Context, url string) (objstore.Store, error) {
 	if url == "" {
 		if url = s.o.URL; url == "" {
@@ -187,10 +173,7 @@ func (s *Service) reach(ctx context.Context, url string) (objstore.Store, error)
 	if len(store.String()) > metadata.RestoreURLMax {
 		return nil, invalidf("the URL of the store has more than %d bytes", metadata.RestoreURLMax)
 	}
-	if _, err := store.List(ctx, ""); err != nil {
-		return nil, fmt.Errorf("%v: %w; galgo store check tells what is wrong with a store", store, err)
-	}
-	return objstore.Retrying(store, s.o.Clock, s.o.Random), nil
+	return objstore.Retrying(store, s.o.Clock, s.o.Random), archive.Reach(ctx, store)
 }
 
 // Cancel ends the running restore. What it has added is removed afterwards.

@@ -27,18 +27,18 @@ func readTimeline(ctx context.Context, store objstore.Store, series *archive.Ser
 	if s.Encrypted && !series.Encrypted() {
 		return t, fmt.Errorf("the marker of series %v: %w: the series was encrypted when the restore began, and no longer is", series.ID(), archive.ErrCorrupt)
 	}
-	read := func(number uint64) (*Contents, error) {
+	manifest := func(number uint64) (*archive.Manifest, error) {
 		m, err := archive.ReadManifest(ctx, store, archive.ID{Series: series.ID(), Number: number})
-		if err != nil {
-			return nil, err
-		}
-		return ReadContents(ctx, series, &m)
+		return &m, err
 	}
-	t.until = s.Until
-	if t.from, err = read(s.Backup); err == nil && s.Earlier != 0 {
-		t.earlier, err = read(s.Earlier)
+	var c choice
+	if c.from, err = manifest(s.Backup); err == nil && s.Earlier != 0 {
+		c.earlier, err = manifest(s.Earlier)
 	}
-	return t, err
+	if err != nil {
+		return t, err
+	}
+	return c.read(ctx, series, s.Until)
 }
 
 // versions is an object in the earlier backup and in the later one. One of them may be nil.

@@ -1,0 +1,73 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"galgo/internal/clock"
+	"galgo/internal/storage/objstore"
+)
+
+// manifestReaders is the number of concurrent requests of List. Manifests are small, so only the latency counts.
+const manifestReaders = 16
+
+// Reach makes one request to a store that does not retry, so that a wrong address is reported at once.
+func Reach(ctx context.Context, store objstore.Store) error {
+	if _, err := store.List(ctx, ""); err != nil {
+		return fmt.Errorf("%v: %w; galgo store check tells what is wrong with a store", store, err)
+	}
+	return nil
+}
+
+// List returns the backups of all series in a store, oldest first. unreadable has an error for each manifest that is
+// corrupt or of a later format. It needs no key.
+func List(ctx context.Context, c clock.Clock, store objstore.Store) (all []Manifest, unreadable []error, err error) {
+	ids, err := listIDs(ctx, store)
+	if err != nil {
+		return nil, nil, err
+	}
+	manifests, errs := make([]Manifest, len(ids)), make([]error, len(ids))
+	group, ctx := clock.NewGroup(ctx, c, manifestReaders)
+	for i, id := range ids {
+		group.Go(func() error {
+			if manifests[i], errs[i] = ReadManifest(ctx, store, id); IsPermanent(errs[i]) {
+				return nil
+			}
+			return errs[i]
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, nil, err
+	}
+	for i, err := range errs {
+		if err == nil {
+			all = append(all, manifests[i])
+		} else if !errors.Is(err, objstore.ErrNotFound) { // That one has just expired.
+			unreadable = append(unreadable, err)
+		}
+	}
+	sortBackups(all)
+	return all, unreadable, nil
+}
+
+func listIDs(ctx context.Context, store objstore.Store) (ids []ID, _ error) {
+	top, err := store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range top {
+		series, ok := parseSeriesID(entry.Name)
+		if !ok || !entry.Dir {
+			continue
+		}
+		manifests, err := ListObjects(ctx, store, series, Manifests)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range manifests {
+			ids = append(ids, ID{series, o.Number})
+		}
+	}
+	return ids, nil
+}
