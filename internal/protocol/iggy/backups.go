@@ -54,15 +54,18 @@ type explained struct {
 
 // serveExplained is serveJSON for such a command. A refusal without a text is the status of the reply, as usual.
 func serveExplained[Request any](a *reader, body []byte, serve func(Request) (any, error)) galgo.Code {
-	return serveJSON(a, body, func(r Request) (explained, galgo.Code) {
-		result, err := serve(r)
-		refusal, ok := errors.AsType[*galgo.Error](err)
-		switch {
-		case !ok:
-			return explained{Result: result}, galgo.CodeOK
-		case refusal.Detail == "":
-			return explained{}, refusal.Code
-		}
+	return serveJSON(a, body, func(r Request) (explained, galgo.Code) { return explain(serve(r)) })
+}
+
+func explain(result any, err error) (explained, galgo.Code) {
+	switch refusal, coded := errors.AsType[*galgo.Error](err); {
+	case err == nil:
+		return explained{Result: result}, galgo.CodeOK
+	case !coded:
+		return explained{Code: galgo.CodeError, Reason: err.Error()}, galgo.CodeOK
+	case refusal.Detail == "":
+		return explained{}, refusal.Code
+	default:
 		return explained{Code: refusal.Code, Reason: refusal.Detail}, galgo.CodeOK
-	})
+	}
 }
