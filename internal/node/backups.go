@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 
 	"galgo/internal/backup"
 	"galgo/internal/backup/restore"
 	"galgo/internal/clock"
+	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
 )
@@ -39,6 +41,11 @@ func newBackups(n *Node) (*backups, error) {
 		LeadsMetadata: func() bool {
 			leader, known := n.engine.MetadataLeader()
 			return known && leader == peers.Self
+		},
+		Responsive: func(name string) bool {
+			return n.cluster != nil && slices.ContainsFunc(c.Cluster.Nodes, func(other config.Node) bool {
+				return other.Name == name && peers.Responsive(uint8(other.ReplicaID))
+			})
 		},
 	})
 	if c.Store.URL == "" {

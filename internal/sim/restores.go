@@ -54,6 +54,9 @@ func (r *restores) start(n *node, timers fastTimers) {
 			leader, known := e.MetadataLeader()
 			return known && leader == n.id
 		},
+		Responsive: func(name string) bool {
+			return n.monitor != nil && slices.ContainsFunc(r.w.nodes, func(other *node) bool { return other.String() == name && n.monitor.Responsive(other.id) })
+		},
 	})
 	n.tasks.Go(func() { n.restore.Run(b.ctx) })
 }

@@ -48,7 +48,7 @@ func TestASearchOfAllBackupsFitsIntoARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewService(Options{
 			URL: "memory", OpenStore: func(string) (objstore.Store, error) { return distantStore{store}, nil },
-			Metadata: fixedView{view: c.m.View()}, Clock: clock.System{}, Random: func() uint64 { return 1 },
+			Metadata: c, Clock: clock.System{}, Random: func() uint64 { return 1 },
 		})
 		search := func(timeout time.Duration) (source metadata.RestoreSource, err error) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -37,10 +37,12 @@ type Options struct {
 
 	Metadata      Metadata
 	LeadsMetadata func() bool
-	Local         Local
-	Clock         clock.Clock
-	Random        func() uint64 // It must be safe for concurrent use.
-	Log           *slog.Logger
+	// Responsive reports whether another node responds, given its name.
+	Responsive func(node string) bool
+	Local      Local
+	Clock      clock.Clock
+	Random     func() uint64 // It must be safe for concurrent use.
+	Log        *slog.Logger
 }
 
 // Service takes the requests of operators, and does this node's share of a restore. It is safe for concurrent use.

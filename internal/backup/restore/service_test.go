@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -14,15 +13,6 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 )
-
-// fixedView is the metadata of a service that proposes nothing.
-type fixedView struct {
-	backup.Proposer
-	view *metadata.View
-}
-
-func (f fixedView) View() *metadata.View  { return f.view }
-func (f fixedView) Fresh(done func(bool)) { done(true) }
 
 // plainSeries returns a series without a key, whose backup 1 is that of an empty cluster at 5 µs.
 func plainSeries(t *testing.T, manifestTime int64) (objstore.Store, *archive.Series) {
@@ -44,7 +34,7 @@ func TestANodeWithAKeyRestoresPlaintextOnlyOnRequest(t *testing.T) {
 	key, _ := cipher.NewKey(make([]byte, cipher.KeySize))
 	s := NewService(Options{
 		URL: "memory", OpenStore: func(string) (objstore.Store, error) { return store, nil }, Keys: cipher.NewRing(key),
-		Metadata: fixedView{view: newCatalog(t, "admin").m.View()}, Clock: clock.System{},
+		Metadata: newCatalog(t, "admin"), Clock: clock.System{},
 	})
 	var source metadata.RestoreSource
 	if _, err := s.planRequest(t.Context(), &Request{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {

@@ -184,7 +184,8 @@ func (w *worker) importAll(ctx context.Context, view *metadata.View) error {
 	return nil
 }
 
-// publishDelay records why this node waits, unless another does already, and takes that back when it goes on.
+// publishDelay records why this node waits, unless another does already, and takes that back when it goes on. The
+// metadata primary takes it back for a node that no longer responds, whose partitions others import.
 func (w *worker) publishDelay(ctx context.Context) {
 	var cause error
 	if unreadable := w.unreadable.Load(); unreadable != nil {
@@ -195,7 +196,8 @@ func (w *worker) publishDelay(ctx context.Context) {
 	case cause != nil && r.Delay == "":
 		w.o.Log.Warn("the restore waits, and goes on by itself once the cause is gone", "err", cause)
 		_ = w.propose(ctx, metadata.RestoreOp{Step: metadata.RestoreDelay, Number: r.Number, Node: w.o.Node, Reason: cause.Error()})
-	case cause == nil && r.Delay != "" && r.DelayedNode == w.o.Node:
+	case r.Delay == "":
+	case r.DelayedNode == w.o.Node && cause == nil, r.DelayedNode != w.o.Node && w.o.LeadsMetadata() && !w.o.Responsive(r.DelayedNode):
 		_ = w.propose(ctx, metadata.RestoreOp{Step: metadata.RestoreDelay, Number: r.Number})
 	}
 }
