@@ -46,6 +46,8 @@ func restoreInto(t *testing.T, change func(*config.Config)) *apitest.Node {
 	source.Do("POST /v1/streams", `{"name":"shop"}`).Want(http.StatusCreated)
 	source.Do("POST /v1/streams/shop/topics", `{"name":"orders","partition_count":1,"options":{"max_topic_size":"8MB"}}`).Want(http.StatusCreated)
 	sendLarge(source, 30)
+	source.Do("POST "+restoredTopic+"/groups", `{"name":"billing"}`).Want(http.StatusCreated)
+	source.Do("POST "+restoredTopic+"/groups/billing/seek", `{"offset":12}`).Want(http.StatusOK)
 	source.Do("GET /metrics", "").Want(http.StatusOK, "galgo_backup_last_timestamp_seconds 0\n")
 	source.Do("POST /v1/backups", "").Want(http.StatusAccepted)
 	awaitText(t, source, "GET /v1/overview", "newest_backup_at")
@@ -73,6 +75,8 @@ func TestRestoringTopicServesNoClient(t *testing.T) {
 		{"GET " + restoredTopic + "/messages", "", 503},
 		{"GET /v1/topics/shop.orders/messages?contains=x", "", 503},
 		{"POST " + restoredTopic + "/groups", `{"name":"g"}`, 503},
+		{"POST " + restoredTopic + "/groups/billing/seek", `{"to":"end"}`, 503},
+		{"POST " + restoredTopic + "/groups/billing/seek", `{"to":"start","dry_run":true}`, 503},
 		{"POST " + restoredTopic + "/purge", "", 409},
 		{"POST /v1/streams/shop/purge", "", 409},
 		{"GET " + iggy + "/messages?partition_id=0&count=1", "", 503},
@@ -84,6 +88,7 @@ func TestRestoringTopicServesNoClient(t *testing.T) {
 			n.In(t).Do(c.line, c.body).Want(c.status, "is being restored", "galgo restore status")
 		})
 	}
+	run("seek of a whole group", func(t *testing.T) { n.In(t).Do("POST /v1/consumer-groups/billing/seek", `{"to":"end"}`).Want(503) })
 	refuseIggyRequests(n, run)
 	refuseKafkaRequests(t, n, run)
 	all.Wait()
@@ -134,14 +139,19 @@ func refuseIggyRequests(n *apitest.Node, run func(string, func(*testing.T))) {
 	})
 }
 
-func refuseKafkaRequests(t *testing.T, n *apitest.Node, run func(string, func(*testing.T))) {
-	const name = "shop.orders"
+func kafkaClient(t *testing.T, n *apitest.Node) *kgo.Client {
 	k, err := kgo.NewClient(kgo.SeedBrokers(n.Node.Bound().Kafka), kgo.MaxVersions(kversion.V2_8_0()),
 		kgo.SASL(saslplain.Auth{User: auth.WellKnown, Pass: auth.WellKnown}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(k.Close)
+	return k
+}
+
+func refuseKafkaRequests(t *testing.T, n *apitest.Node, run func(string, func(*testing.T))) {
+	const name = "shop.orders"
+	k := kafkaClient(t, n)
 	for _, c := range []struct {
 		request kmsg.Request
 		want    *kerr.Error
@@ -161,6 +171,44 @@ func refuseKafkaRequests(t *testing.T, n *apitest.Node, run func(string, func(*t
 				t.Errorf("got %s, %v; want %s", text, err, c.want.Message)
 			}
 		})
+	}
+}
+
+// A member that got no offset would start at the end. The second process of the node imports without a limit.
+func TestKafkaMemberThatJoinsDuringARestoreStartsAtItsCommit(t *testing.T) {
+	t.Parallel()
+	var path string
+	n := restoreInto(t, func(c *config.Config) { c.Store.Rate, c.Kafka.Enabled, path = 1<<10, true, c.System.Path })
+	awaitText(t, n, "GET /v1/restore", `"importing"`)
+	k := kafkaClient(t, n)
+	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"shop.orders"}}
+	joined, err := (&kmsg.JoinGroupRequest{
+		Group: "billing", SessionTimeoutMillis: 60_000, RebalanceTimeoutMillis: 60_000, InstanceID: new("one"), ProtocolType: "consumer",
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}},
+	}).RequestWith(t.Context(), k)
+	if err != nil || joined.ErrorCode != 0 {
+		t.Fatalf("join: %+v, %v", joined, err)
+	}
+	assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "shop.orders", Partitions: []int32{0}}}}
+	synced, err := (&kmsg.SyncGroupRequest{
+		Group: "billing", Generation: joined.Generation, MemberID: joined.MemberID, InstanceID: new("one"),
+		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: joined.MemberID, MemberAssignment: assignment.AppendTo(nil)}},
+	}).RequestWith(t.Context(), k)
+	if err != nil || synced.ErrorCode != 0 {
+		t.Fatalf("sync: %+v, %v", synced, err)
+	}
+	committed := func(k *kgo.Client) string {
+		response, err := k.SeedBrokers()[0].Request(t.Context(), &kmsg.OffsetFetchRequest{Group: "billing", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "shop.orders", Partitions: []int32{0}}}})
+		return fmt.Sprintf("%+v, %v", response, err)
+	}
+	if got := committed(k); !strings.Contains(got, fmt.Sprintf("ErrorCode:%d ", kerr.CoordinatorLoadInProgress.Code)) {
+		t.Errorf("during the restore: %s", got)
+	}
+	n.Stop()
+	n = apitest.Start(t, func(c *config.Config) { c.System.Path, c.Kafka.Enabled = path, true })
+	awaitText(t, n, "GET /v1/restore", `"phase":"done"`)
+	if got := committed(kafkaClient(t, n)); !strings.Contains(got, "Offset:12 ") {
+		t.Errorf("after the restore: %s", got)
 	}
 }
 
