@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/permission"
@@ -17,24 +18,11 @@ const pausedTopicsListed = 100
 
 // Restorer runs the restores of a node; see restore.Service.
 type Restorer interface {
-	Start(ctx context.Context, r RestoreRequest) (metadata.Restore, error)
+	Start(ctx context.Context, r backend.RestoreRequest) (metadata.Restore, error)
 	Cancel(ctx context.Context) error
 	ResumeRetention(ctx context.Context, stream, topic string) error
 	// Imported returns what the running restore has imported on this node.
 	Imported() (partitions, bytes uint64)
-}
-
-// RestoreRequest is a restore.Request as clients send it.
-type RestoreRequest struct {
-	URL      string    `json:"url"`
-	Backup   string    `json:"backup"`
-	At       time.Time `json:"at"`
-	Stream   string    `json:"stream"`
-	Topic    string    `json:"topic"`
-	AsStream string    `json:"as_stream"`
-	AsTopic  string    `json:"as_topic"`
-
-	AllowUnencrypted bool `json:"allow_unencrypted"`
 }
 
 // RestoreStatus describes the restores of the cluster. All protocols report it as JSON.
@@ -133,7 +121,7 @@ func (r Restores) describe(m *metadata.Restore) Restore {
 }
 
 // Start checks and records a restore, and does not wait for it.
-func (r Restores) Start(request RestoreRequest) (started Restore, _ error) {
+func (r Restores) Start(request backend.RestoreRequest) (started Restore, _ error) {
 	var about []slog.Attr // The URL is left out, because a refused one may hold credentials. The status shows an accepted one.
 	for _, a := range [][2]string{{"backup", request.Backup}, {"stream", request.Stream}, {"topic", request.Topic}, {"as_stream", request.AsStream}, {"as_topic", request.AsTopic}} {
 		if a[1] != "" {
@@ -161,7 +149,7 @@ func (r Restores) Start(request RestoreRequest) (started Restore, _ error) {
 
 // checkRights keeps a restore from being a way to gain permissions. Any restore creates topics with the messages of any
 // stream. A whole one creates users too, and one from another store reads whatever the node's credentials and files allow.
-func (r Restores) checkRights(request *RestoreRequest) error {
+func (r Restores) checkRights(request *backend.RestoreRequest) error {
 	lacks := func(name permission.Name, what string) error {
 		return galgo.Errorf(galgo.CodeUnauthorized, "%s, which %s needs", permission.Lacking(name), what)
 	}

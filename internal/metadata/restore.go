@@ -224,9 +224,19 @@ func (s restorer) applyRestore(o *RestoreOp) (res result, err error) {
 	return res, err
 }
 
+// TryBeginRestore is TryRestore for an op of RestoreBegin, and takes no time.
+func (v *View) TryBeginRestore(o *RestoreOp) error { return restorer{&v.s}.checkBegin(o) }
+
 func (s restorer) beginRestore(o *RestoreOp) error {
-	r := &s.restore.last
-	switch {
+	if err := s.checkBegin(o); err != nil {
+		return err
+	}
+	s.restore.last = Restore{Number: o.Number, Token: o.Token, RestoreSource: o.Source, Phase: RestoreCreating, Started: s.timestamp}
+	return nil
+}
+
+func (s restorer) checkBegin(o *RestoreOp) error {
+	switch r := &s.restore.last; {
 	case r.Running():
 		return galgo.Errorf(CodeRestoring, "another restore is running; galgo restore status shows it, and galgo restore cancel ends it")
 	case o.Number != r.Number+1 || !s.rooted:
@@ -236,7 +246,6 @@ func (s restorer) beginRestore(o *RestoreOp) error {
 		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "a whole restore needs a cluster without streams, and this one has %d, such as %q; "+
 			"restore a part with --stream or --topic, or use an empty cluster", s.catalog.streams.len(), first.Name)
 	}
-	*r = Restore{Number: o.Number, Token: o.Token, RestoreSource: o.Source, Phase: RestoreCreating, Started: s.timestamp}
 	return nil
 }
 

@@ -1,21 +1,15 @@
 package node
 
 import (
-	"context"
 	"time"
 
 	"galgo/internal/backup/restore"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/metadata"
 )
 
 // restorer is the restore service as the broker uses it.
 type restorer struct{ *restore.Service }
-
-func (r restorer) Start(ctx context.Context, request broker.RestoreRequest) (metadata.Restore, error) {
-	return r.Service.Start(ctx, restore.Request(request))
-}
 
 func (r restorer) Imported() (partitions, bytes uint64) {
 	p := r.Progress()

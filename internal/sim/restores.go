@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/metadata"
@@ -117,10 +118,10 @@ func (r *restores) begin(pin bool) {
 	})
 }
 
-func (r *restores) drawRequest(pin bool) (req restore.Request, ok bool) {
+func (r *restores) drawRequest(pin bool) (req backend.RestoreRequest, ok bool) {
 	b := r.w.backups
 	if r.whole != nil {
-		return restore.Request{Backup: r.whole.String()}, true
+		return backend.RestoreRequest{Backup: r.whole.String()}, true
 	}
 	ids := b.check.keptIDs()
 	if len(ids) == 0 {

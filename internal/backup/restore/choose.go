@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -42,7 +43,7 @@ func (c choice) read(ctx context.Context, series *archive.Series, until uint64) 
 
 // choose returns what a request may mean, best first. There are several only if it asks for a stream or topic and
 // leaves the backup open, because the newest backups lack what has been deleted. own is the series of this cluster.
-func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *Request, own archive.SeriesID) ([]choice, error) {
+func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) ([]choice, error) {
 	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
 	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
 		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
@@ -52,7 +53,7 @@ func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *Request
 	return chooseFromList(ctx, c, store, r, own)
 }
 
-func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *Request, own archive.SeriesID) (choices []choice, _ error) {
+func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (choices []choice, _ error) {
 	all, unreadable, err := archive.List(ctx, c, store)
 	switch {
 	case err != nil:
@@ -105,7 +106,7 @@ func withoutAbandoned(ctx context.Context, store objstore.Store, series []archiv
 }
 
 // candidates returns the backups from whose series a request may be served, in the order of all.
-func candidates(all []archive.Manifest, r *Request) ([]archive.Manifest, error) {
+func candidates(all []archive.Manifest, r *backend.RestoreRequest) ([]archive.Manifest, error) {
 	if r.Backup != "" {
 		id, err := archive.ParseID(r.Backup)
 		if err != nil {

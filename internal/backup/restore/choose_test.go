@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -28,7 +29,7 @@ func TestChoiceOfBackups(t *testing.T) {
 		}
 	}
 	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
-	want := func(r Request, own archive.SeriesID, want string) {
+	want := func(r backend.RestoreRequest, own archive.SeriesID, want string) {
 		t.Helper()
 		choices, err := choose(t.Context(), clock.System{}, store, &r, own)
 		got := ""
@@ -40,38 +41,38 @@ func TestChoiceOfBackups(t *testing.T) {
 			t.Errorf("%+v: got %s, %v; want %s", r, got, err, want)
 		}
 	}
-	want(Request{}, 0, "has no backups")
+	want(backend.RestoreRequest{}, 0, "has no backups")
 	add(1, 10, 20, 30)
-	want(Request{}, 0, "[1: 0..3 at 30]")
-	want(Request{Stream: "s"}, 0, "[1: 0..3 at 30][1: 0..2 at 20][1: 0..1 at 10]")
-	want(Request{Stream: "s", Backup: " 2"}, 0, "[1: 0..2 at 20]")
-	want(Request{Backup: "4"}, 0, "no readable backup 4")
-	want(Request{Backup: "newest"}, 0, "is not the id of a backup")
-	want(Request{At: at(5)}, 0, "[1: 0..1 at 5]")
-	want(Request{At: at(20)}, 0, "[1: 0..2 at 20]")
-	want(Request{At: at(25)}, 0, "[1: 2..3 at 25]")
-	want(Request{At: at(35)}, 0, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{}, 0, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{Stream: "s"}, 0, "[1: 0..3 at 30][1: 0..2 at 20][1: 0..1 at 10]")
+	want(backend.RestoreRequest{Stream: "s", Backup: " 2"}, 0, "[1: 0..2 at 20]")
+	want(backend.RestoreRequest{Backup: "4"}, 0, "no readable backup 4")
+	want(backend.RestoreRequest{Backup: "newest"}, 0, "is not the id of a backup")
+	want(backend.RestoreRequest{At: at(5)}, 0, "[1: 0..1 at 5]")
+	want(backend.RestoreRequest{At: at(20)}, 0, "[1: 0..2 at 20]")
+	want(backend.RestoreRequest{At: at(25)}, 0, "[1: 2..3 at 25]")
+	want(backend.RestoreRequest{At: at(35)}, 0, "[1: 0..3 at 30]")
 
 	add(2, 40)
-	want(Request{}, 2, "several clusters")
-	want(Request{Backup: "1"}, 0, "several clusters")
-	want(Request{Backup: "2"}, 2, "[1: 0..2 at 20]")
-	want(Request{Stream: "s"}, 2, "[2: 0..1 at 40]")
-	want(Request{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
-	want(Request{Backup: "0000000000000001-1", At: at(45)}, 2, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{}, 2, "several clusters")
+	want(backend.RestoreRequest{Backup: "1"}, 0, "several clusters")
+	want(backend.RestoreRequest{Backup: "2"}, 2, "[1: 0..2 at 20]")
+	want(backend.RestoreRequest{Stream: "s"}, 2, "[2: 0..1 at 40]")
+	want(backend.RestoreRequest{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
+	want(backend.RestoreRequest{Backup: "0000000000000001-1", At: at(45)}, 2, "[1: 0..3 at 30]")
 
 	for _, index := range []string{"0000000002", "0000000003"} {
 		if err := store.Delete(t.Context(), "0000000000000001/indexes/"+index+"-0000000000000000"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want(Request{Stream: "s", At: at(25)}, 1, "[1: 1..3 at 25]")
+	want(backend.RestoreRequest{Stream: "s", At: at(25)}, 1, "[1: 1..3 at 25]")
 
 	if err := store.Put(t.Context(), "0000000000000002/manifests/0000000002", []byte("cut short")); err != nil {
 		t.Fatal(err)
 	}
-	want(Request{Stream: "s"}, 2, "manifests/0000000002")
-	want(Request{Backup: "3"}, 2, "[1: 0..3 at 30]")
-	want(Request{Backup: "0000000000000001-1"}, 2, "[1: 0..1 at 10]")
-	want(Request{Backup: "0000000000000001-4"}, 2, "no readable backup")
+	want(backend.RestoreRequest{Stream: "s"}, 2, "manifests/0000000002")
+	want(backend.RestoreRequest{Backup: "3"}, 2, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{Backup: "0000000000000001-1"}, 2, "[1: 0..1 at 10]")
+	want(backend.RestoreRequest{Backup: "0000000000000001-4"}, 2, "no readable backup")
 }

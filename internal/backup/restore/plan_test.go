@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -384,8 +385,8 @@ func TestRightsDoNotPassToAnotherTopic(t *testing.T) {
 func TestAPartGetsItsNewNamesAndNoUsers(t *testing.T) {
 	c := seeded(t, 2)
 	line := timeline{from: c.backup()}
-	for _, req := range []Request{{Stream: "shop", AsStream: "copy"}, {Stream: "shop", Topic: "a", AsTopic: "a2"}, {Stream: "shop", Topic: "a", AsStream: "other"}} {
-		source, _ := req.selection()
+	for _, req := range []backend.RestoreRequest{{Stream: "shop", AsStream: "copy"}, {Stream: "shop", Topic: "a", AsTopic: "a2"}, {Stream: "shop", Topic: "a", AsStream: "other"}} {
+		source, _ := selection(&req)
 		p := mustPlan(t, line, source)
 		c.restore(source, p, true)
 		if _, err := c.m.View().Topic(galgo.NamedID(source.AsStream), galgo.NamedID(p.topics[0].Name)); err != nil || len(p.users) > 0 {

@@ -6,27 +6,12 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
 
-// Request asks for a restore.
-type Request struct {
-	URL string // of the store; empty means that of the cluster's own backups
-	// Backup is the id or the number of a backup. Without it the newest is taken that has the stream or topic.
-	Backup string
-	// At is a point in time. With it, Backup only says whose backups are meant, in a store that several clusters use.
-	At time.Time
-	// Stream and Topic select a part of the backup. Topic needs Stream.
-	Stream, Topic string
-	// AsStream and AsTopic are the new names of that part. Empty ones keep the old.
-	AsStream, AsTopic string
-	// AllowUnencrypted lets a node that has a key restore a series that is not encrypted. Anyone who can write to the
-	// store could have made that series, and its users.
-	AllowUnencrypted bool
-}
-
 // selection returns the source without the store and the backups.
-func (r *Request) selection() (s metadata.RestoreSource, _ error) {
+func selection(r *backend.RestoreRequest) (s metadata.RestoreSource, _ error) {
 	switch {
 	case r.Topic != "" && r.Stream == "":
 		return s, invalidf("the topic %q needs the name of its stream", r.Topic)

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -54,7 +55,7 @@ func TestASearchOfAllBackupsFitsIntoARequest(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			source.Stream = "shop"
-			_, err = s.planRequest(ctx, &Request{Stream: "shop"}, &source)
+			_, err = s.planRequest(ctx, &backend.RestoreRequest{Stream: "shop"}, &source)
 			return source, err
 		}
 		if source, err := search(25 * time.Second); err != nil || source.Backup != 3 {

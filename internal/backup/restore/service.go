@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
@@ -84,7 +85,7 @@ func (s *Service) Progress() (p Progress) {
 
 // Start checks a request, and returns once the cluster has recorded the restore. If it cannot read the backup, also for
 // want of time, the error has CodeCannotReadFile.
-func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, error) {
+func (s *Service) Start(ctx context.Context, req backend.RestoreRequest) (metadata.Restore, error) {
 	if !s.starting.CompareAndSwap(false, true) { // The indexes of a large cluster take much memory.
 		return metadata.Restore{}, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
 	}
@@ -104,8 +105,8 @@ func (s *Service) Start(ctx context.Context, req Request) (metadata.Restore, err
 }
 
 // prepare returns the op that begins a restore, if all of it can be expected to succeed.
-func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.RestoreOp, err error) {
-	source, err := req.selection()
+func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (begin metadata.RestoreOp, err error) {
+	source, err := selection(req)
 	if err != nil {
 		return begin, err
 	}
@@ -114,7 +115,7 @@ func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.Res
 		return begin, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level3, level)
 	}
 	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
-	if err := view.TryRestore(begin); err != nil {
+	if err := view.TryBeginRestore(&begin); err != nil {
 		return begin, err
 	}
 	if ctx.Err() != nil { // The store is not to blame.
@@ -136,7 +137,7 @@ func (s *Service) prepare(ctx context.Context, req *Request) (begin metadata.Res
 }
 
 // planRequest chooses the backups for a request, enters them into source, and checks that the store has their packs.
-func (s *Service) planRequest(ctx context.Context, req *Request, source *metadata.RestoreSource) (*plan, error) {
+func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, source *metadata.RestoreSource) (*plan, error) {
 	store, err := s.reach(ctx, req.URL)
 	if err != nil {
 		return nil, err
@@ -197,7 +198,7 @@ func (s *Service) Cancel(ctx context.Context) error {
 // ResumeRetention lets retention and compaction run on a restored topic, on those of a stream if topic is empty, or on all
 // if both are.
 func (s *Service) ResumeRetention(ctx context.Context, stream, topic string) error {
-	source, err := (&Request{Stream: stream, Topic: topic}).selection()
+	source, err := selection(&backend.RestoreRequest{Stream: stream, Topic: topic})
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 )
 
@@ -34,7 +35,7 @@ func getRestore(a *reader, body []byte) galgo.Code {
 }
 
 func startRestore(a *reader, body []byte) galgo.Code {
-	return serveExplained(a, body, func(r broker.RestoreRequest) (any, error) { return broker.RestoresOf(a.Query).Start(r) })
+	return serveExplained(a, body, func(r backend.RestoreRequest) (any, error) { return broker.RestoresOf(a.Query).Start(r) })
 }
 
 func cancelRestore(a *reader, body []byte) galgo.Code {

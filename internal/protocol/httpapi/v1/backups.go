@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi"
 )
@@ -46,7 +47,7 @@ func getRestore(r *request) error {
 
 func startRestore(r *request) error {
 	var in struct {
-		broker.RestoreRequest
+		backend.RestoreRequest
 		At *string `json:"at"` // in any form that times have in this API
 	}
 	if err := r.decode(&in); err != nil {
