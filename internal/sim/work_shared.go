@@ -251,9 +251,11 @@ func (a *sharedConn) tryChange(c *sharedChange) bool {
 // checkChange checks that all responses to a change are the result of one op.
 func (a *sharedConn) checkChange(c *sharedChange, r *metadata.Response) {
 	at := &a.w.model.results[r.Op-1]
-	switch {
+	switch code, _, _ := schema.SplitResult(r.Body); {
 	case at.client != a.shared.id || at.request != c.number || !bytes.Equal(at.output.Body, r.Body):
 		a.w.fail("acknowledged", "request %d of session %d gets the response %+v, but that op is request %d of %v", c.number, a.shared.epoch, r, at.request, at.client)
+	case code == galgo.CodeTransientNotAccepted && c.result == 0: // It has not run, as with a join during a restore.
+		return
 	case c.result == r.Op:
 		a.w.cover.SharedChangesRepeated++
 	case c.result != 0:
