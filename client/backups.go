@@ -22,11 +22,11 @@ type BackupStatus struct {
 	Requested   bool           `json:"requested"`             // a request waits for its attempt
 	Running     *BackupAttempt `json:"running,omitempty"`
 	Failure     *BackupFailure `json:"failure,omitempty"`     // the last one, until a backup completes
-	AgeSeconds  *uint64        `json:"age_seconds,omitempty"` // of the newest backup
+	AgeSeconds  *uint64        `json:"age_seconds,omitempty"` // of the newest complete backup
 	Backups     []Backup       `json:"backups"`               // those that have not expired, oldest first
 }
 
-// Backup is a complete backup.
+// Backup describes a backup.
 type Backup struct {
 	ID       string    `json:"id"`
 	Number   uint64    `json:"number"`
@@ -34,6 +34,8 @@ type Backup struct {
 	Bytes    uint64    `json:"bytes"`    // of all its messages
 	Uploaded uint64    `json:"uploaded"` // the bytes that it added to the store
 	Pinned   bool      `json:"pinned"`
+	// Partial means that it lacks messages in some partitions. [BackupStatus.Failure] says why.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // BackupAttempt is the progress of a backup that is being made.

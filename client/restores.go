@@ -22,6 +22,8 @@ type RestoreRequest struct {
 
 	// AllowUnencrypted lets nodes that have store.key_file restore a backup that was made without a key.
 	AllowUnencrypted bool `json:"allow_unencrypted,omitempty"`
+	// AllowPartial accepts partitions of which the backup lacks messages. Each ends before the first missing one.
+	AllowPartial bool `json:"allow_partial,omitempty"`
 }
 
 // RestorePhase says how far a restore is.

@@ -18,4 +18,6 @@ type RestoreRequest struct {
 	// AllowUnencrypted lets a node that has a key restore a series that is not encrypted. Anyone who can write to the
 	// store could have made that series, and its users.
 	AllowUnencrypted bool `json:"allow_unencrypted"`
+	// AllowPartial accepts partitions of which the backup lacks messages. Each ends before the first missing one.
+	AllowPartial bool `json:"allow_partial"`
 }

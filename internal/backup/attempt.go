@@ -22,15 +22,12 @@ const (
 	saveInterval = time.Minute
 	// packsAfterCut is the number of packs from which an upload is worth doing before the cut, without pinned files.
 	packsAfterCut = 4
-	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election.
+	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election. The last one may be partial.
 	cutsMax  = 10
 	cutPause = 100 * time.Millisecond
 	// diskInterval is how often the free disk space is checked while files are pinned.
 	diskInterval = 100 * time.Millisecond
 )
-
-// errSegment wraps the errors of reading a local segment, after which another cut may succeed.
-var errSegment = errors.New("cannot read")
 
 // attempt is one try to make a backup.
 type attempt struct {
@@ -56,7 +53,7 @@ func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
 		return nil, err
 	}
 	for n := 0; ; n++ {
-		s, retry, err := a.uploadCut(ctx, min(holdMin<<n, holdMax))
+		s, retry, err := a.uploadCut(ctx, min(holdMin<<n, holdMax), n+1 == cutsMax)
 		if err == nil {
 			return a.finish(ctx, s)
 		}
@@ -74,6 +71,10 @@ func (a *attempt) newObject() archive.Object {
 func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	id := archive.SeriesID(a.records.Series)
 	if !a.records.Created {
+		// A store that only takes writes would otherwise gain a marker with every attempt.
+		if _, err := a.Store.List(ctx, ""); err != nil {
+			return err
+		}
 		if err := archive.Create(ctx, a.Store, id, a.Keys, a.fillRandom); err != nil {
 			return err
 		}
@@ -152,17 +153,23 @@ func (a *attempt) uploadAhead(ctx context.Context) error {
 	}
 }
 
-// uploadCut takes a cut and uploads it, which makes it the base. retry says that another cut may succeed.
-func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration) (s *snapshot, retry bool, err error) {
+// uploadCut takes a cut and uploads it, which makes it the base. retry says that another cut may succeed. Unless
+// partial is set, a partition that it cannot have is an error.
+func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial bool) (s *snapshot, retry bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer a.cutter.unpin()
 	a.watchDisk(ctx, cancel)
-	if s, err = a.cutter.cut(ctx, max(a.Random(), 1), timeout); err != nil {
+	if s, err = a.cutter.cut(ctx, max(a.Random(), 1), timeout, partial); err != nil {
 		return nil, ctx.Err() == nil, cmp.Or(context.Cause(ctx), err)
 	}
-	err = a.upload(ctx, s, newPlan(s, a.base))
-	return s, errors.Is(err, errSegment), cmp.Or(context.Cause(ctx), err)
+	if err = cmp.Or(a.upload(ctx, s, newPlan(s, a.base)), context.Cause(ctx)); err != nil {
+		return nil, false, cmp.Or(context.Cause(ctx), err)
+	}
+	if !partial && s.reason != nil {
+		return nil, true, s.reason
+	}
+	return s, false, nil
 }
 
 // watchDisk gives up a cut whose pinned files might fill the disk, as they would while the store is slow.
@@ -181,8 +188,8 @@ func (a *attempt) watchDisk(ctx context.Context, cancel context.CancelCauseFunc)
 	})
 }
 
-// upload carries out a plan, whose index then becomes the base. Before the cut it skips the segments that it cannot read
-// or that another replica contradicts, and stops after saveInterval.
+// upload carries out a plan, whose index then becomes the base. It skips the segments that it cannot read or that another
+// replica contradicts, and notes that in the snapshot. Before the cut it stops after saveInterval.
 func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	a.total.Store(a.done.Load() + p.bytes)
 	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
@@ -191,7 +198,9 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
 	}
 	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
-	var unreadable error
+	if !isCut { // A cut is small, or else the paced uploads have not kept up with the producers.
+		packer.pacer = &pacer{clock: a.Clock}
+	}
 	for i := 0; i < len(p.segments) && ctx.Err() == nil && (isCut || a.Clock.Now().Before(end)); i++ {
 		segment := &p.segments[i]
 		err := packer.add(ctx, segment)
@@ -200,15 +209,14 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 			at.Pos, at.Offset = corrupt.Pos, 0
 			a.cutter.replicas.Repair(segment.group, at)
 		}
-		if err != nil && isCut && unreadable == nil {
-			unreadable = fmt.Errorf("%w %s: %w", errSegment, s.describe(segment.group), err)
+		if err != nil {
+			s.lack(segment.group, fmt.Errorf("cannot read %s: %w", s.describe(segment.group), err))
 		}
 	}
 	for _, b := range packer.comparer.finish(ctx) {
 		a.cutter.replicas.Contest(b.group, b.from, b.until)
-		if b.segment.segment.Extents = nil; isCut {
-			unreadable = fmt.Errorf("%w %s: another replica has other messages from offset %d on, and they are being compared", errSegment, s.describe(b.group), b.from.Offset)
-		}
+		b.segment.segment.Extents = nil
+		s.lack(b.group, fmt.Errorf("another replica of %s has other messages from offset %d on, and they are being compared", s.describe(b.group), b.from.Offset))
 	}
 	if err := packer.finish(ctx, p.index); err != nil {
 		return err
@@ -216,8 +224,12 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	for _, pack := range packer.packs { // order-free: it fills a set
 		a.base.stored[pack] = true
 	}
+	for i := range p.index.Partitions {
+		part := &p.index.Partitions[i]
+		part.Partial = part.Partial || isCut && s.lacking[part.Group]
+	}
 	a.base.Index, a.base.local = p.index, true
-	return unreadable
+	return nil
 }
 
 // finish writes the index and the manifest of the cut that has been uploaded. It records the backup once the store has
@@ -239,9 +251,11 @@ func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, e
 	if err := a.confirmManifest(ctx, m.ID); err != nil {
 		return nil, fmt.Errorf("the store does not return what was written to it: %w", err)
 	}
-	err := a.log.propose(ctx, metadata.BackupOp{
-		Step: metadata.BackupFinish, Number: index.Number, Index: index.Random, Time: x.Time, Done: m.Uploaded, Total: m.Bytes, Expiry: a.Expiry,
-	})
+	op := metadata.BackupOp{Step: metadata.BackupFinish, Number: index.Number, Index: index.Random, Time: x.Time, Done: m.Uploaded, Total: m.Bytes, Expiry: a.Expiry}
+	if m.Partial > 0 {
+		op.Reason = fmt.Sprintf("it is partial, and lacks messages in %d of %d partitions: %v", m.Partial, m.Partitions, s.reason)
+	}
+	err := a.log.propose(ctx, op)
 	if _, recorded := a.Metadata.View().Backups().Find(index.Number); recorded { // even if the response was lost
 		err = nil
 	}
@@ -272,9 +286,14 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 	m := &archive.Manifest{
 		ID: archive.ID{Series: a.series.ID(), Number: index.Number}, Time: time.UnixMicro(s.time.UnixMicro()).UTC(), Cluster: a.ClusterName, Release: a.Release,
 		Encrypted: a.series.Encrypted(), Index: index.Random, Streams: counts.Streams, Topics: counts.Topics, Partitions: counts.Partitions,
-		Uploaded: a.done.Load(),
+		Partial: uint32(len(s.lacking)), Uploaded: a.done.Load(),
 	}
-	for _, state := range s.states {
+	for i, state := range s.states {
+		if s.lacking[s.groups[i]] {
+			part, _ := a.base.Partition(s.groups[i])
+			m.Bytes += part.Bytes()
+			continue
+		}
 		for _, segment := range state.Segments {
 			m.Messages += min(segment.Messages(), segment.Last+1-min(state.First, segment.Last+1))
 			m.Bytes += segment.Size

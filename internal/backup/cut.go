@@ -31,17 +31,25 @@ const (
 
 var errReplicasSlow = errors.New("the event loops of this node did not respond")
 
-// snapshot is the metadata, and the states of its partitions. Unless it is a cut, they are of different moments, and
-// states may be nil.
+// snapshot is the metadata, and the states of its partitions. Unless it is a cut, they are of different moments. A state
+// is nil if this node does not have it.
 type snapshot struct {
 	time   time.Time // of the instant; zero unless it is a cut
 	view   *metadata.View
 	groups []uint64 // ascending
 	states []*partition.Export
+
+	lacking map[uint64]bool // the groups that cannot be backed up in full
+	reason  error           // for the first of them
+}
+
+// lack notes that a group cannot be backed up in full.
+func (s *snapshot) lack(group uint64, reason error) {
+	s.lacking[group], s.reason = true, cmp.Or(s.reason, reason)
 }
 
 func newSnapshot(view *metadata.View) *snapshot {
-	s := &snapshot{view: view}
+	s := &snapshot{view: view, lacking: make(map[uint64]bool)}
 	for p := range view.AllPartitions() {
 		s.groups = append(s.groups, p.Group)
 	}
@@ -91,8 +99,9 @@ func (c cutter) current(ctx context.Context, view *metadata.View) (*snapshot, er
 
 func (c cutter) deadline() time.Time { return c.clock.Now().Add(replicaTimeout) }
 
-// cut returns the state of all groups at one instant. The caller must call unpin, even after an error.
-func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration) (*snapshot, error) {
+// cut returns the state of all groups at one instant. With partial it leaves out the partitions that it cannot have. The
+// caller must call unpin, even after an error.
+func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, partial bool) (*snapshot, error) {
 	// The other half of the timeout is for the release. A silent node that leads nothing then delays only one cut.
 	holds := c.requestAll(ctx, holdRequest{token, timeout}, c.clock.Now().Add(timeout/2))
 	instant, heads := c.clock.Now(), latestHeads(holds)
@@ -116,10 +125,21 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration) (*
 	s.time = instant
 	for _, group := range s.groups {
 		if !confirmed[vsr.GroupID(group)] {
-			return nil, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group))
+			s.lack(group, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group)))
 		}
 	}
-	return s, c.markedPartitions(ctx, s)
+	for groups := range slices.Chunk(s.groups, groupsAtOnce) {
+		if !partial && s.reason != nil {
+			break
+		}
+		if err := c.addMarked(ctx, s, groups); err != nil {
+			return nil, err
+		}
+	}
+	if !partial && s.reason != nil {
+		return nil, s.reason
+	}
+	return s, nil
 }
 
 // unpin lets the replicas remove the files of the last cut.
@@ -205,30 +225,37 @@ func (c cutter) markedMetadata(ctx context.Context) (*metadata.View, error) {
 	}
 }
 
-func (c cutter) markedPartitions(ctx context.Context, s *snapshot) error {
+// addMarked appends the states of groups to a cut. It waits for replicas that are behind their marks, unless the cut
+// lacks a partition anyway and the time for those has passed.
+func (c cutter) addMarked(ctx context.Context, s *snapshot, groups []uint64) error {
 	type result struct {
 		states  []*partition.Export
 		pending []bool
 	}
-	for groups := range slices.Chunk(s.groups, groupsAtOnce) {
-		for deadline := c.deadline(); ; {
-			r, ok := clock.Await(ctx, c.clock, deadline, func(done func(result)) {
-				c.replicas.Marked(groups, func(states []*partition.Export, pending []bool) { done(result{states, pending}) })
-			})
-			if !ok {
-				return errReplicasSlow
-			}
-			i := slices.Index(r.states, nil)
-			if i < 0 {
-				s.states = append(s.states, r.states...)
-				break
-			}
-			if !r.pending[i] || !c.pause(ctx, deadline) {
-				return fmt.Errorf("the replica of %s on this node is behind, or is being repaired", s.describe(groups[i]))
-			}
-		}
+	deadline := c.deadline()
+	if s.reason != nil {
+		deadline = s.time.Add(replicaTimeout)
 	}
-	return nil
+	for {
+		r, ok := clock.Await(ctx, c.clock, c.deadline(), func(done func(result)) {
+			c.replicas.Marked(groups, func(states []*partition.Export, pending []bool) { done(result{states, pending}) })
+		})
+		if !ok {
+			return errReplicasSlow
+		}
+		if slices.Contains(r.pending, true) && c.pause(ctx, deadline) {
+			continue
+		}
+		for i, state := range r.states {
+			if s.lacking[groups[i]] {
+				state = nil
+			} else if state == nil {
+				s.lack(groups[i], fmt.Errorf("the replica of %s on this node is behind, or is being repaired", s.describe(groups[i])))
+			}
+			s.states = append(s.states, state)
+		}
+		return context.Cause(ctx)
+	}
 }
 
 func (c cutter) pause(ctx context.Context, deadline time.Time) bool {

@@ -38,7 +38,7 @@ func TestACutCountsOnlyIfNoHoldEndedEarly(t *testing.T) {
 					time.Sleep(2 * holdMin)
 				}
 			}}
-			_, err := cutter{Holder: NewHolder(node, clock.System{})}.cut(context.Background(), token, holdMin)
+			_, err := cutter{Holder: NewHolder(node, clock.System{})}.cut(context.Background(), token, holdMin, true)
 			if early != (err != nil) || early && !strings.Contains(err.Error(), "did not all respond") {
 				t.Errorf("the hold ended early: %t; the cut returns %v", early, err)
 			}

@@ -21,6 +21,12 @@
 // must confirm, for each group, that it has entered no later view. A node also releases itself after a timeout, and
 // says so. In both cases the cut is taken again.
 //
+// # Partial backups
+//
+// A partition without a primary, or with a batch that no replica can read, must not cost the backups of all others. So the
+// last cut of an attempt marks such partitions as partial, and keeps what the store has of them. The others are of one
+// instant as always.
+//
 // # Rules
 //
 //   - B1: Only committed state leaves, and none that other replicas contradict. One of them hashes each uploaded block.
@@ -32,6 +38,8 @@
 //   - B6: An object is deleted only if an attempt that is over wrote it, and neither a kept backup nor the base names it.
 //     Later attempts take over only from the base, so a collector that is slow or runs twice deletes nothing they need.
 //   - B7: Nothing is written to a series that lacks its marker, or has an owner that the log does not know.
+//   - B8: A partition that is not complete as of the instant is marked as partial. The newest backup that has none never
+//     expires.
 //
 // No rule depends on a clock.
 package backup

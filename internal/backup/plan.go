@@ -45,8 +45,8 @@ type segmentRange struct {
 type base struct {
 	*archive.Index
 	stored map[archive.Pack]bool
-	// local means that this process has read the extents from its replicas, or has compared them with those. Offsets are
-	// given out again only after a restart.
+	// local means that this process has read the extents from its replicas, or has compared them with those, except in
+	// partial partitions. Offsets are given out again only after a restart.
 	local bool
 }
 
@@ -57,13 +57,11 @@ func newPlan(s *snapshot, from base) *plan {
 	for i, group := range s.groups {
 		state := s.states[i]
 		earlier, known := from.Partition(group)
+		described, _ := s.view.PartitionOf(group)
 		if state == nil {
-			if known && from.local {
-				p.index.Partitions = append(p.index.Partitions, *earlier)
-			}
+			p.index.Partitions = append(p.index.Partitions, from.carryOver(group, described.ID))
 			continue
 		}
-		described, _ := s.view.PartitionOf(group)
 		part := partitionOf(group, described.ID, state)
 		for j := range part.Segments {
 			if known && earlier.Generation == state.Generation {
@@ -98,6 +96,23 @@ func partitionOf(group uint64, id uint32, state *partition.Export) archive.Parti
 	return p
 }
 
+// carryOver returns what the base has of a partition whose state is not known.
+func (b base) carryOver(group uint64, id uint32) archive.Partition {
+	nothing := archive.Partition{Group: group, ID: id, Partial: true}
+	earlier, known := b.Partition(group)
+	if !known {
+		return nothing
+	}
+	for e := range earlier.Extents() {
+		if !b.stored[e.Pack] {
+			return nothing
+		}
+	}
+	carried := *earlier
+	carried.Partial, carried.Segments = true, slices.Clone(earlier.Segments)
+	return carried
+}
+
 // extentsOf returns the extents of an earlier state of a partition that are a prefix of segment i.
 func (b base) extentsOf(earlier *archive.Partition, state *partition.Export, i int) []archive.Extent {
 	info := state.Segments[i]
@@ -113,7 +128,7 @@ func (b base) extentsOf(earlier *archive.Partition, state *partition.Export, i i
 		}
 		end += e.Bytes
 	}
-	if len(extents) > 0 && !b.local && !hasBatch(state, i, end, extents[len(extents)-1].Last) {
+	if len(extents) > 0 && (!b.local || earlier.Partial) && !hasBatch(state, i, end, extents[len(extents)-1].Last) {
 		return nil
 	}
 	return slices.Clone(extents)

@@ -38,4 +38,23 @@ func TestAnExtentIsTakenOverOnlyIfItsLastBatchIsStillThere(t *testing.T) {
 	if got := (base{}).extentsOf(earlier, again, 0); len(got) != 0 {
 		t.Errorf("another batch at the same offset is taken for %v", got)
 	}
+	earlier.Partial = true // It may have been carried over from before the power loss.
+	if got := (base{local: true}).extentsOf(earlier, again, 0); len(got) != 0 {
+		t.Errorf("another batch in a partial partition is taken for %v", got)
+	}
+}
+
+func TestAPartitionWithoutAStateKeepsWhatTheStoreHas(t *testing.T) {
+	pack := archive.Pack{Size: 1}
+	earlier := archive.Partition{Group: 7, ID: 2, Next: 1, Segments: []archive.Segment{{Extents: []archive.Extent{{Pack: pack, Next: 1}}}}}
+	from := base{Index: &archive.Index{Partitions: []archive.Partition{earlier}}, stored: map[archive.Pack]bool{pack: true}}
+	if p := from.carryOver(7, 2); !p.Partial || p.Next != 1 || len(p.Segments) != 1 || from.Partitions[0].Partial {
+		t.Errorf("the partition is %+v", p)
+	}
+	if p := from.carryOver(8, 3); !p.Partial || p.Group != 8 || p.ID != 3 {
+		t.Errorf("a new partition is %+v", p)
+	}
+	if from.stored = nil; len(from.carryOver(7, 2).Segments) > 0 {
+		t.Error("an extent of a lost pack is carried over")
+	}
 }

@@ -83,6 +83,7 @@ func (s *Scheduler) leads() bool {
 
 func (s *Scheduler) due(view *metadata.View) bool {
 	records, restore, interval := view.Backups(), view.Restore(), s.o.Interval
+	_, recorded := records.Find(records.Last)
 	switch {
 	case view.Level() < schema.Level3:
 		return false
@@ -91,7 +92,7 @@ func (s *Scheduler) due(view *metadata.View) bool {
 	case interval == 0 || view.Counts().Partitions == 0 || restore.Running() && restore.Whole():
 		// The backup of a new, empty cluster would be the newest in the store just when an older one is to be restored.
 		return false
-	case records.Failure.Number == records.Last:
+	case records.Failure.Number == records.Last && !recorded: // Frequent partial backups would expire the older ones.
 		interval = min(interval, retryInterval)
 	}
 	if s.number == records.Last && s.number > 0 {
@@ -118,6 +119,9 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	case err == nil:
 		s.index, s.indexName = a.base.Index, m.IndexObject()
 		s.o.Log.Info("made a backup", "id", m.ID, "bytes", m.Bytes, "uploaded", m.Uploaded, "took", s.o.Clock.Now().Sub(s.began).Round(time.Millisecond))
+		if m.Partial > 0 {
+			s.o.Log.Error("the backup is partial", "id", m.ID, "err", s.o.Metadata.View().Backups().Failure.Reason)
+		}
 		s.collect(ctx, a.series, before.Requested)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	default:

@@ -11,18 +11,15 @@ import (
 	"galgo/internal/clock"
 )
 
-const (
-	// defaultPackSize is the size in bytes at which a pack is full.
-	defaultPackSize = 16 << 20
-	// uploadsMax limits the packs in flight, and so the memory of a backup.
-	uploadsMax = 3
-)
+// defaultPackSize is the size in bytes at which a pack is full.
+const defaultPackSize = 16 << 20
 
 // packer turns the batches of segments into packs, and uploads those while it reads on.
 type packer struct {
 	series   *archive.Series
 	size     int
 	name     func() archive.Object // of a new pack
+	pacer    *pacer
 	limiter  *clock.Limiter
 	comparer *comparer
 	progress func(bytes uint64)
@@ -36,7 +33,7 @@ type packer struct {
 	free [][]byte // the buffers of finished uploads
 }
 
-// add uploads what a segment lacks. After an error the segment keeps the extents that it had.
+// add uploads what a segment lacks. After an error the segment has the longest prefix that is known.
 func (p *packer) add(ctx context.Context, s *segmentPlan) error {
 	var extents []archive.Extent
 	for _, r := range s.ranges {
@@ -45,13 +42,22 @@ func (p *packer) add(ctx context.Context, s *segmentPlan) error {
 			continue
 		}
 		added, err := p.addRange(ctx, s, r)
-		if err != nil {
+		if extents = append(extents, added...); err != nil {
+			if endOf(extents) > endOf(s.segment.Extents) {
+				s.segment.Extents = extents
+			}
 			return err
 		}
-		extents = append(extents, added...)
 	}
 	s.segment.Extents = extents
 	return nil
+}
+
+func endOf(extents []archive.Extent) (offset uint64) {
+	if len(extents) == 0 {
+		return 0
+	}
+	return extents[len(extents)-1].Next
 }
 
 func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (extents []archive.Extent, err error) {
@@ -60,12 +66,15 @@ func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (
 		if len(block) == 0 {
 			return nil
 		}
+		p.pacer.rest(ctx)
+		defer p.pacer.beginRead()
 		p.comparer.add(ctx, s, pos, block)
 		extents, pos = p.addBlock(ctx, extents, block), pos+uint64(len(block))
 		p.progress(uint64(len(block)))
 		return p.limiter.Wait(ctx, len(block))
 	}
 	p.block = p.block[:0]
+	p.pacer.beginRead()
 	err = s.state.Read(s.i, r.from, r.offset, r.until, func(b batch.Batch) error {
 		limit := min(archive.BlockSize, p.size)
 		if len(p.block)+len(b) > limit {
@@ -80,10 +89,10 @@ func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (
 		p.block = append(p.block, b...)
 		return nil
 	})
-	if err == nil {
-		err = write(p.block)
+	if ctx.Err() == nil { // The batches before a corrupt one are sound.
+		err = cmp.Or(write(p.block), err)
 	}
-	return extents, err
+	return extents, cmp.Or(err, context.Cause(ctx))
 }
 
 // addBlock appends a block to the open pack, and to the last of the extents if it continues that.
@@ -122,6 +131,8 @@ func (p *packer) buffer() (b []byte) {
 func (p *packer) closePack(ctx context.Context) {
 	w := p.open
 	p.open, p.packs[w.Pack().Object] = nil, w.Pack()
+	p.uploads.SetLimit(p.pacer.uploads())
+	defer p.pacer.started()
 	p.uploads.Go(func() error {
 		err := p.series.WritePack(ctx, w)
 		p.mu.Lock()

@@ -37,7 +37,7 @@ type BackupStatus struct {
 	Requested bool           `json:"requested"`
 	Running   *BackupAttempt `json:"running,omitempty"`
 	Failure   *BackupFailure `json:"failure,omitempty"`     // the last one, until a backup completes
-	Age       *uint64        `json:"age_seconds,omitempty"` // of the newest backup
+	Age       *uint64        `json:"age_seconds,omitempty"` // of the newest complete backup
 	Backups   []KeptBackup   `json:"backups"`               // oldest first
 }
 
@@ -56,7 +56,7 @@ type BackupFailure struct {
 	Reason string `json:"reason"`
 }
 
-// KeptBackup is a complete backup that has not expired.
+// KeptBackup is a backup that has not expired.
 type KeptBackup struct {
 	ID       archive.ID `json:"id"`
 	Number   uint64     `json:"number"`
@@ -64,6 +64,7 @@ type KeptBackup struct {
 	Bytes    uint64     `json:"bytes"`
 	Uploaded uint64     `json:"uploaded"`
 	Pinned   bool       `json:"pinned"`
+	Partial  bool       `json:"partial,omitempty"`
 }
 
 // RequestedBackup tells a client which backup to wait for: the first with at least this number.
@@ -90,7 +91,7 @@ func (b Backups) Status() (BackupStatus, error) {
 	}
 	s.Requested, s.Backups = records.Requested, make([]KeptBackup, len(records.Kept))
 	for i, k := range records.Kept {
-		s.Backups[i] = KeptBackup{backupID(records.Series, k.Number()), k.Number(), timeOf(k.Time), k.Bytes, k.Uploaded, k.Pinned}
+		s.Backups[i] = KeptBackup{backupID(records.Series, k.Number()), k.Number(), timeOf(k.Time), k.Bytes, k.Uploaded, k.Pinned, k.Partial}
 	}
 	if records.Running {
 		s.Running = &BackupAttempt{records.Last, timeOf(records.Started), records.Done, records.Total}

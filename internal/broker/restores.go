@@ -134,6 +134,9 @@ func (r Restores) Start(request backend.RestoreRequest) (started Restore, _ erro
 	if request.AllowUnencrypted {
 		about = append(about, slog.Bool("allow_unencrypted", true))
 	}
+	if request.AllowPartial {
+		about = append(about, slog.Bool("allow_partial", true))
+	}
 	err := r.administer("start restore", about, func(ctx context.Context, restorer Restorer) error {
 		if err := r.checkRights(&request); err != nil {
 			return err

@@ -13,8 +13,8 @@ func backupCreateCommand() *command {
 	return newBackupCommand(client.Admin.RequestBackup, command{
 		use: "create", short: "Make a backup now",
 		long: `Make a backup of the running cluster in store.url, wait for it, and print its id. It has everything
-that was acknowledged before the command. The exit status is 1 if the attempt fails. Ctrl-C ends only
-the wait. Needs manage_servers.`,
+that was acknowledged before the command. The exit status is 1 if the attempt fails or the backup is
+partial. Ctrl-C ends only the wait. Needs manage_servers.`,
 		example: "  galgo backup create\n  galgo backup pin $(galgo backup create)",
 	})
 }
@@ -65,6 +65,8 @@ func (b *awaitedBackup) check(ctx context.Context, c *client.Client) (progress s
 		return "", err
 	}
 	switch i := slices.IndexFunc(s.Backups, func(k client.Backup) bool { return k.Number >= b.Number }); {
+	case i >= 0 && s.Backups[i].Partial:
+		return "", partialBackupError(&s, s.Backups[i])
 	case i >= 0:
 		b.made = &s.Backups[i]
 		return "", nil
@@ -76,6 +78,13 @@ func (b *awaitedBackup) check(ctx context.Context, c *client.Client) (progress s
 		return fmt.Sprintf("Backup %d: %s", s.Running.Number, bytesOfTotal(s.Running.BytesDone, s.Running.BytesTotal)), nil
 	}
 	return "Waiting for the backup to begin", nil
+}
+
+func partialBackupError(s *client.BackupStatus, b client.Backup) error {
+	if f := s.Failure; f != nil && f.Number == b.Number {
+		return fmt.Errorf("backup %s is made, but %s", b.ID, f.Reason)
+	}
+	return fmt.Errorf("backup %s is made, but it is partial; galgo backup show lists the topics that lack messages", b.ID)
 }
 
 func (b *awaitedBackup) print(e *env) error {

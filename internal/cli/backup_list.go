@@ -12,7 +12,7 @@ func backupListCommand() *command {
 	var f storeFlags
 	return &command{
 		use: "list [URL]", short: "List the backups in a store, oldest first", args: between(0, 1), flags: f.register,
-		long: `List the complete backups in a store, oldest first. It needs no key. "Uploaded" is what a backup
+		long: `List the backups in a store, oldest first. It needs no key. "Uploaded" is what a backup
 added to the earlier ones. The exit status is 1 if a manifest is unreadable.` + storeSettingsHelp,
 		example: "  galgo backup list\n  galgo backup list file:///mnt/backups --output json",
 		run: func(ctx context.Context, e *env, args []string) error {
@@ -20,9 +20,9 @@ added to the earlier ones. The exit status is 1 if a manifest is unreadable.` + 
 			if err != nil {
 				return err
 			}
-			t := table{{"Backup", "Time", "Cluster", "Topics", "Messages", inBytes("Size"), inBytes("Uploaded"), "Encrypted"}}
+			t := table{{"Backup", "Time", "Cluster", "Topics", "Messages", inBytes("Size"), inBytes("Uploaded"), "Encrypted", "Partial"}}
 			for _, m := range b.all {
-				t.add(m.ID, dateCell(uint64(m.Time.UnixMicro())), m.Cluster, m.Topics, numberCell(m.Messages), sizeCell(m.Bytes), sizeCell(m.Uploaded), m.Encrypted)
+				t.add(m.ID, dateCell(uint64(m.Time.UnixMicro())), m.Cluster, m.Topics, numberCell(m.Messages), sizeCell(m.Bytes), sizeCell(m.Uploaded), m.Encrypted, m.Partial > 0)
 			}
 			if err := e.print(append([]archive.Manifest{}, b.all...), t); err != nil {
 				return err
@@ -48,6 +48,7 @@ type backedUpTopic struct {
 	Groups     uint32 `json:"groups"`
 	Offsets    uint64 `json:"offsets"` // Compaction leaves fewer messages than offsets.
 	Bytes      uint64 `json:"bytes"`
+	Partial    bool   `json:"partial,omitempty"`
 }
 
 func backupShowCommand() *command {
@@ -74,9 +75,9 @@ partition; a compacted topic has fewer messages.` + storeSettingsHelp,
 			}
 			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, dateOfTime(m.Time), m.Release,
 				count(uint64(contents.Users), "user"), count(uint64(m.Streams), "stream"), count(m.Messages, "message"), sizeOf(m.Bytes))
-			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size")}}
+			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size"), "Partial"}}
 			for _, x := range contents.Topics {
-				t.add(x.Stream, x.Topic, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes))
+				t.add(x.Stream, x.Topic, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes), x.Partial)
 			}
 			return e.print(contents, t)
 		},
@@ -95,7 +96,7 @@ func (b *storedBackups) contents(ctx context.Context, m *archive.Manifest) (*bac
 	contents := &backupContents{Backup: *m, Users: c.Counts().Users, Topics: []backedUpTopic{}}
 	for s := range c.Streams() {
 		for t := range c.CompleteTopics(s) {
-			topic := backedUpTopic{Stream: s.Name, Topic: t.Name, Partitions: t.Partitions, Groups: t.ConsumerGroups}
+			topic := backedUpTopic{Stream: s.Name, Topic: t.Name, Partitions: t.Partitions, Groups: t.ConsumerGroups, Partial: c.IsPartial(t)}
 			topic.Offsets, topic.Bytes = c.Measure(t)
 			contents.Topics = append(contents.Topics, topic)
 		}

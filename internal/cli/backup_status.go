@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"galgo/client"
 )
@@ -46,8 +47,9 @@ func backupStatusTable(s *client.BackupStatus) table {
 		t.add("Expiry", fmt.Sprintf("keep the last %d, and the last of each of %s", s.KeepLast, count(uint64(s.KeepDaily), "day")))
 	}
 	t.add("Backups", len(s.Backups))
-	if n := len(s.Backups); n > 0 && s.AgeSeconds != nil {
-		newest := s.Backups[n-1]
+	complete := slices.DeleteFunc(slices.Clone(s.Backups), func(b client.Backup) bool { return b.Partial })
+	if n := len(complete); n > 0 && s.AgeSeconds != nil {
+		newest := complete[n-1]
 		t.add("Newest", newest.ID)
 		t.add("Time", dateCell(uint64(newest.Time.UnixMicro())))
 		t.add(dualCell{"Age (s)", "Age"}, dualCell{*s.AgeSeconds, humanAge(*s.AgeSeconds)})
@@ -66,9 +68,9 @@ func backupStatusTable(s *client.BackupStatus) table {
 }
 
 func keptBackupsTable(backups []client.Backup) table {
-	t := table{{"Backup", "Time", inBytes("Size"), inBytes("Uploaded"), "Pinned"}}
+	t := table{{"Backup", "Time", inBytes("Size"), inBytes("Uploaded"), "Pinned", "Partial"}}
 	for _, b := range backups {
-		t.add(b.ID, dateCell(uint64(b.Time.UnixMicro())), sizeCell(b.Bytes), sizeCell(b.Uploaded), b.Pinned)
+		t.add(b.ID, dateCell(uint64(b.Time.UnixMicro())), sizeCell(b.Bytes), sizeCell(b.Uploaded), b.Pinned, b.Partial)
 	}
 	return t
 }

@@ -21,8 +21,9 @@ import (
 
 // restoreFlags are shared with the subcommands, because the flags of a command may precede its subcommand.
 type restoreFlags struct {
-	backup, at, stream, topic, as string
-	noWait, allowUnencrypted      bool
+	backup, at, stream, topic, as  string
+	noWait                         bool
+	allowUnencrypted, allowPartial bool
 }
 
 func restoreCommand() *command {
@@ -48,6 +49,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			fs.StringVar(&f.topic, "topic", "", "restore only this topic, such as shop.orders")
 			fs.StringVar(&f.as, "as", "", "new name: of the stream, or with --topic of the topic, or STREAM.TOPIC")
 			allowUnencryptedFlag(fs, &f.allowUnencrypted)
+			fs.BoolVar(&f.allowPartial, "allow-partial", false, "accept partitions of which the backup lacks messages")
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
 			refuseEmpty(fs, "backup", "at", "stream", "topic", "as")
 		},
@@ -90,7 +92,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 }
 
 func (f *restoreFlags) request(e *env, args []string) (r client.RestoreRequest, err error) {
-	r.AllowUnencrypted = f.allowUnencrypted
+	r.AllowUnencrypted, r.AllowPartial = f.allowUnencrypted, f.allowPartial
 	if r.Stream, r.Topic, err = f.selection(); err != nil {
 		return r, err
 	}

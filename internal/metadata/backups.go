@@ -42,10 +42,11 @@ type Backups struct {
 	// Base is the index whose objects the next attempt may take over: that of the newest backup, or a later one of an
 	// unfinished attempt. It is zero if there is none.
 	Base BackupObject
-	// Kept lists the complete backups that have not expired, oldest first.
+	// Kept lists the backups that have not expired, oldest first.
 	Kept []Backup
 
-	// Failure is that of the latest attempt which failed, and is zero again after a complete backup. Failures counts all.
+	// Failure is that of the latest attempt which failed or made a partial backup, and is zero again after a complete
+	// backup. Failures counts all.
 	Failure  BackupFailure
 	Failures uint64
 }
@@ -56,13 +57,14 @@ type BackupAttempt struct{ Number, Token uint64 }
 // BackupObject names an object by the attempt that wrote it and a random number.
 type BackupObject struct{ Number, Random uint64 }
 
-// Backup describes a complete backup.
+// Backup describes a backup.
 type Backup struct {
 	Index    BackupObject // its Number is that of the backup
 	Time     uint64       // of its instant
 	Bytes    uint64       // of all its messages
 	Uploaded uint64       // by its own attempt
 	Pinned   bool
+	Partial  bool // It lacks messages in some partitions.
 }
 
 // Number returns the number of the backup in its series.
@@ -74,7 +76,7 @@ type BackupFailure struct {
 	Reason       string
 }
 
-// Expiry says which backups are kept besides the pinned ones. It counts, so a wrong clock cannot expire them all.
+// Expiry says which backups are kept besides the pinned ones and the newest complete one. It counts, so a wrong clock cannot expire them all.
 type Expiry struct {
 	KeepLast  uint32 // the newest; at least one is kept
 	KeepDaily uint32 // the newest of each of the last days, in UTC, that have a backup
@@ -85,10 +87,12 @@ func (v *View) Backups() Backups { return v.s.backups }
 
 // Newest returns the newest complete backup, or false if there is none.
 func (b Backups) Newest() (Backup, bool) {
-	if len(b.Kept) == 0 {
-		return Backup{}, false
+	for _, k := range slices.Backward(b.Kept) {
+		if !k.Partial {
+			return k, true
+		}
 	}
-	return b.Kept[len(b.Kept)-1], true
+	return Backup{}, false
 }
 
 // Find returns the position in Kept of the backup with a number.
@@ -157,12 +161,20 @@ func (b *Backups) advance(o BackupOp, now uint64, inUse []uint64) {
 	case BackupSave:
 		b.Base = index
 	case BackupFinish:
-		b.Running, b.Base, b.Failure = false, index, BackupFailure{}
-		b.Kept = o.Expiry.apply(append(slices.Clone(b.Kept), Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done}), inUse...)
+		made := Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done, Partial: o.Reason != ""}
+		b.Running, b.Base, b.Failure, b.Kept = false, index, BackupFailure{}, append(slices.Clone(b.Kept), made)
+		complete, _ := b.Newest()
+		if b.Kept = o.Expiry.apply(b.Kept, append(inUse, complete.Number())...); made.Partial {
+			b.fail(o, now)
+		}
 	case BackupFail:
-		b.Running, b.Failure = false, BackupFailure{o.Number, now, o.Reason}
-		b.Failures++
+		b.fail(o, now)
 	}
+}
+
+func (b *Backups) fail(o BackupOp, now uint64) {
+	b.Running, b.Failure = false, BackupFailure{o.Number, now, o.Reason}
+	b.Failures++
 }
 
 func (b *Backups) pin(number uint64, pinned bool) galgo.Code {

@@ -28,7 +28,7 @@ const (
 	BackupClaim                          // Number: the series is in the store, and no other cluster writes to it
 	BackupProgress                       // Number, Done, Total
 	BackupSave                           // Number, Index: an unfinished index becomes the base
-	BackupFinish                         // Number, Index, Time, Done, Total, Expiry
+	BackupFinish                         // Number, Index, Time, Done, Total, Expiry; Reason if it is partial
 	BackupFail                           // Number, Reason
 )
 
@@ -90,6 +90,8 @@ func (r *reader) reason() string {
 	return string(b)
 }
 
+const backupPinned, backupPartial = 1, 2
+
 // appendBackups appends
 //
 //	size  field
@@ -97,7 +99,7 @@ func (r *reader) reason() string {
 //	  88  series, last, token, started, done, total, base number and random, failures, failure number and time: u64 each
 //	 2+n  reason
 //	   4  attempts  count; each: number, token
-//	   4  kept      count; each: number, random, time, bytes, uploaded, and pinned as one byte
+//	   4  kept      count; each: number, random, time, bytes, uploaded, and a byte with 1 for pinned and 2 for partial
 func (s *state) appendBackups(b []byte) []byte {
 	k := &s.backups
 	b = appendBool(appendBool(appendBool(b, k.Created), k.Requested), k.Running)
@@ -109,6 +111,9 @@ func (s *state) appendBackups(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(len(k.Kept)))
 	for _, one := range k.Kept {
 		b = appendBool(appendUint64s(b, one.Index.Number, one.Index.Random, one.Time, one.Bytes, one.Uploaded), one.Pinned)
+		if one.Partial {
+			b[len(b)-1] |= backupPartial
+		}
 	}
 	return b
 }
@@ -123,7 +128,11 @@ func (s *state) decodeBackups(r *reader) {
 	}
 	var before uint64
 	for range r.count(2*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
-		one := Backup{BackupObject{r.u64(), r.u64()}, r.u64(), r.u64(), r.u64(), r.bool()}
+		one := Backup{Index: BackupObject{r.u64(), r.u64()}, Time: r.u64(), Bytes: r.u64(), Uploaded: r.u64()}
+		flags := r.u8()
+		if one.Pinned, one.Partial = flags&backupPinned != 0, flags&backupPartial != 0; flags > backupPinned|backupPartial {
+			r.fail(ErrCorrupt, "backup %d has the flags %#x", one.Number(), flags)
+		}
 		if one.Number() <= before || one.Number() > k.Last {
 			r.fail(ErrCorrupt, "backup %d follows backup %d, and the last attempt is %d", one.Number(), before, k.Last)
 		}

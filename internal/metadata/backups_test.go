@@ -70,3 +70,20 @@ func FuzzBackupOp(f *testing.F) {
 		}
 	})
 }
+
+func TestTheNewestCompleteBackupOutlastsPartialOnes(t *testing.T) {
+	var b Backups
+	for n, reason := range []string{"", "", "partial", "partial", "partial"} {
+		number := uint64(n + 1)
+		b.apply(BackupOp{Step: BackupBegin, Number: number}, number)
+		b.apply(BackupOp{Step: BackupFinish, Number: number, Time: number, Reason: reason, Expiry: Expiry{KeepLast: 2}}, number)
+	}
+	if newest, _ := b.Newest(); len(b.Kept) != 3 || newest.Number() != 2 || b.Failure.Number != 5 || b.Failures != 3 || b.Running {
+		t.Errorf("the records are %+v", b)
+	}
+	var decoded state
+	r := reader{b: (&state{backups: b}).appendBackups(nil)}
+	if decoded.decodeBackups(&r); r.end() != nil || !slices.Equal(decoded.backups.Kept, b.Kept) {
+		t.Errorf("decoded as %+v: %v", decoded.backups, r.end())
+	}
+}

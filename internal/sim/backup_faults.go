@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
+	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -19,6 +20,9 @@ type backupFaults struct {
 
 	slowHolds uint32 // a bit for each node that gets the request of the current hold late
 	muted     mutedReplica
+
+	withheld     uint64 // the group whose state the next withheldCuts cuts lack
+	withheldCuts int
 }
 
 // mutedReplica is a replica whose frames are dropped until a time.
@@ -123,4 +127,20 @@ func (f *backupFaults) mute(id replicaID, µs int64) {
 func (f *backupFaults) drops(m *vsr.Message) bool {
 	r := f.muted
 	return f.w.now < r.until && f.allowed() && m.Group == r.group && m.Kind != vsr.MessageShardHeartbeat && (m.From == r.node || m.To == r.node)
+}
+
+// withhold sometimes takes the state of one group out of so many cuts that a backup becomes partial. Few runs last long
+// enough for a real fault to do that.
+func (f *backupFaults) withhold(groups []uint64, states []*partition.Export, pending []bool) {
+	const cuts = 10
+	if f.withheldCuts == 0 && f.allowed() && f.w.backups.speed >= 10 && oneIn(f.rng, 20) {
+		f.withheld, f.withheldCuts = pick(f.rng, groups...), cuts
+	}
+	if f.withheldCuts == 0 || slices.Contains(pending, true) {
+		return
+	}
+	f.withheldCuts--
+	if i := slices.Index(groups, f.withheld); i >= 0 {
+		states[i] = nil
+	}
 }

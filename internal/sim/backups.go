@@ -132,10 +132,12 @@ func (w *world) primaryOf(group vsr.GroupID) (primary *node) {
 	return primary
 }
 
-// mustSucceed reports whether backups must succeed once the faults have ended. A single node cannot repair a segment.
-func (b *backups) mustSucceed() bool {
-	w := b.w
-	return w.model.metadata.View().Level() >= schema.Level3 && (len(w.nodes) > 1 || !w.atlas.mayBeCorrupt(w.nodes[0]))
+// mustSucceed reports whether backups must succeed once the faults have ended.
+func (b *backups) mustSucceed() bool { return b.w.model.metadata.View().Level() >= schema.Level3 }
+
+// mayBePartial reports whether a backup may then still be partial. A single node cannot repair a segment.
+func (b *backups) mayBePartial() bool {
+	return len(b.w.nodes) == 1 && b.w.atlas.mayBeCorrupt(b.w.nodes[0])
 }
 
 // progress checks that a restore ends and a backup completes while the load goes on, once the faults have ended.
@@ -158,7 +160,11 @@ func (b *backups) completes() func() string {
 	before := b.records().Last
 	return func() string {
 		r := b.records()
-		if newest, _ := r.Newest(); newest.Number() <= before {
+		newest, _ := r.Newest()
+		if b.mayBePartial() && len(r.Kept) > 0 {
+			newest = r.Kept[len(r.Kept)-1]
+		}
+		if newest.Number() <= before {
 			return fmt.Sprintf("no backup after attempt %d is complete; attempt %d has failed with %q", before, r.Failure.Number, r.Failure.Reason)
 		}
 		b.wanted = false

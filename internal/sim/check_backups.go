@@ -81,8 +81,15 @@ func (c *backupCheck) learn(p *vsr.Prepare, before *metadata.View) {
 	if was.Running && is.Running && is.Last > was.Last {
 		w.cover.BackupsResumed++
 	}
-	if newest, ok := is.Newest(); ok && was.Running && !is.Running && newest.Number() == is.Last {
+	if i, ok := is.Find(is.Last); ok && was.Running {
 		w.cover.Backups++
+		if is.Kept[i].Partial {
+			w.cover.BackupsPartial++
+		}
+		_, had := was.Newest()
+		if _, has := is.Newest(); had && !has {
+			w.fail("kept", "the last complete backup has expired with backup %d", is.Last)
+		}
 		c.kept()
 	}
 }
@@ -98,12 +105,15 @@ func (c *backupCheck) keptIDs() (ids []archive.ID) {
 
 // kept checks that the store has all objects of the backups that have not expired.
 func (c *backupCheck) kept() {
-	names := c.store.Names()
+	names, r := c.store.Names(), c.w.backups.records()
 	for _, id := range c.keptIDs() {
 		b := c.backups[id]
 		if b == nil {
 			c.w.fail("kept", "backup %v is recorded, but the store did not have all its objects when its manifest was written", id)
 			return
+		}
+		if i, _ := r.Find(id.Number); r.Kept[i].Partial != slices.ContainsFunc(b.Partitions, func(p archive.Partition) bool { return p.Partial }) {
+			c.w.fail("kept", "backup %v is recorded as partial: %v, and its index says otherwise", id, r.Kept[i].Partial)
 		}
 		for _, name := range b.objects {
 			if _, ok := slices.BinarySearch(names, name); !ok {
@@ -234,7 +244,7 @@ func (c *backupCheck) compare(b *checkedBackup) error {
 	}
 	for i := range b.Partitions {
 		p := &b.Partitions[i]
-		if b.view.IsRestoringGroup(p.Group) { // No restore uses it.
+		if b.view.IsRestoringGroup(p.Group) || p.Partial { // No restore takes it for complete.
 			continue
 		}
 		if err := cmp.Or(c.checkCommit(b, p), c.comparePartition(b, p)); err != nil {
@@ -262,7 +272,7 @@ func (c *backupCheck) checkCommit(b *checkedBackup, p *archive.Partition) error 
 		}
 		c.w.cover.CommitsBackedUp++
 		to, exists := b.Partition(uint64(at.send.group))
-		if exists && (to.Generation < at.generation || to.Generation == at.generation && to.Next <= at.base) || uint64(at.send.group) > b.view.GroupsIssued() {
+		if exists && !to.Partial && (to.Generation < at.generation || to.Generation == at.generation && to.Next <= at.base) || uint64(at.send.group) > b.view.GroupsIssued() {
 			return fmt.Errorf("it has the commit of offset %d without batch %d, which op %d of group %d had stored before", o.Offset, at.send.serial, at.op, at.send.group)
 		}
 	}

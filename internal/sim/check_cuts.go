@@ -115,6 +115,7 @@ func (r *checkedReplicas) Marked(groups []uint64, done func([]*partition.Export,
 				r.pinned = append(r.pinned, pinnedState{group, state})
 			}
 		}
+		r.n.w.backups.faults.withhold(groups, states, pending)
 		done(states, pending)
 	})
 }

@@ -75,6 +75,7 @@ type Coverage struct {
 
 	Backups, BackupsResumed, CommitsBackedUp                int // recorded; attempts that replaced a running one; commits of the copier in backups
 	CutsPurged, CutsTruncated                               int // states that lost their oldest segment during the upload
+	BackupsPartial                                          int
 	HoldsLate, ManifestsLate, UploadsForged, ObjectsDeleted int
 	Restores, RestoresToATime, RestoresWhole, Imports       int // completed restores; ops with batches
 	RestoresRemoved                                         int // cancelled or failed

@@ -184,24 +184,26 @@ func (r *restores) opened() {
 	}
 }
 
-// playSecondCluster restores the last backup of a run that has ended into an empty cluster of another size, which then
+// playSecondCluster restores the last complete backup of a run that has ended into an empty cluster of another size, which then
 // has a run of its own.
 func (r *restores) playSecondCluster(o Options) {
 	first := r.w
-	ids := first.backups.check.keptIDs()
-	if len(ids) == 0 || !oneIn(r.rng, 4) {
+	records := first.backups.records()
+	newest, ok := records.Newest()
+	if !ok || !oneIn(r.rng, 4) {
 		return
 	}
+	id := archive.ID{Series: archive.SeriesID(records.Series), Number: newest.Number()}
 	o.Replicas = pick(r.rng, slices.DeleteFunc([]int{1, 1, 3, 3, 5}, func(n int) bool { return n == first.plan.replicas })...)
 	p, _ := draw(o)                                             // It has accepted these options before.
 	p.faults[faultFork], p.faults[faultFailover] = false, false // Scenarios create streams.
 	p.steps, p.work.raiseAt = p.steps/3, 0
 
 	w := &world{seed: mix(first.seed), plan: p, now: first.now, trace: first.trace}
-	w.logf("a second cluster restores backup %v: %v", ids[len(ids)-1], &w.plan)
+	w.logf("a second cluster restores backup %v: %v", id, &w.plan)
 	w.assemble()
 	w.backups.inherit(first.backups)
-	w.backups.restores.whole = &ids[len(ids)-1]
+	w.backups.restores.whole = &id
 	w.run()
 
 	first.cover.Add(&w.cover)

@@ -148,6 +148,8 @@ var table = map[string]row{
 		why: "it is the interface to files, below all storage"},
 	"internal/storage/objstore": {internal: own("clock"),
 		why: "it is the interface to object stores, and its retries run unchanged in the simulator"},
+	"internal/storage/objstore/dirstore": {internal: own("storage/objstore"), external: []string{xsys},
+		why: "it keeps objects in files; x/sys writes them to the device in steps"},
 	"internal/storage/objstore/s3store": {internal: own("storage/objstore"), external: []string{"github.com/minio/minio-go/v7", "gopkg.in/ini.v1"},
 		why: "it hides the library of S3, which also reads credentials with ini"},
 	"internal/storage/objstore/storetest": {internal: own("freeport storage/objstore/..."), why: "it starts S3 servers for tests"},

@@ -26,6 +26,8 @@ type Partition struct {
 	Time        uint64 // of the last batch, in µs
 	Offsets     []StoredOffset
 	Segments    []Segment // oldest first, without gaps
+	// Partial means that the state may be older than the index, and that its segments may end early or be missing.
+	Partial bool
 }
 
 // StoredOffset is the offset of the last message that a consumer has processed.
@@ -111,6 +113,28 @@ func (p *Partition) Extents() iter.Seq[*Extent] {
 			}
 		}
 	}
+}
+
+// Prefix returns a partial partition up to its first missing message. No stored offset is beyond that.
+func (p *Partition) Prefix() *Partition {
+	prefix := *p
+	prefix.Next, prefix.Segments, prefix.Offsets = p.First, nil, nil
+	for _, s := range p.Segments {
+		if s.Base > prefix.Next {
+			break
+		}
+		prefix.Next, prefix.Segments = max(prefix.Next, s.Extents[len(s.Extents)-1].Next), append(prefix.Segments, s)
+	}
+	if n := len(prefix.Segments); n > 0 && prefix.Next < p.Next {
+		prefix.Segments[n-1].Sealed = false // The time of its last batch is not known.
+	}
+	for _, o := range p.Offsets {
+		if prefix.Next > 0 {
+			o.Offset = min(o.Offset, prefix.Next-1)
+			prefix.Offsets = append(prefix.Offsets, o)
+		}
+	}
+	return &prefix
 }
 
 // Bytes returns the size of the partition's batches.

@@ -20,6 +20,7 @@ import (
 //	  segments       count; each: base, edition, sealed,
 //	    extents      count; each: the pack's place in the list, position, length, bytes, next,
 //	                 and of the last batch: base, length, time, checksum
+//	partial          the group of each partial partition, ascending, up to the end
 const (
 	indexVersion = 1
 	// indexMax limits an index before and after compression, in bytes.
@@ -62,6 +63,11 @@ func (x *Index) encode() []byte {
 				pack, _ := slices.BinarySearchFunc(packs, e.Pack, comparePacks)
 				add(uint64(pack), e.Position, e.Length, e.Bytes, e.Next, e.Last.Base, e.Last.Length, e.Last.Time, e.Last.Checksum)
 			}
+		}
+	}
+	for _, p := range x.Partitions {
+		if p.Partial {
+			add(p.Group)
 		}
 	}
 	return b
@@ -116,27 +122,46 @@ func decodeIndex(b []byte) (*Index, error) {
 		d.packs = append(d.packs, Pack{Object{d.u64(), d.u64()}, d.upTo(packMax)})
 	}
 	for i := range d.count(8) {
-		p := d.partition(x.Time != 0)
+		p := d.partition()
 		d.check(i == 0 || p.Group > x.Partitions[i-1].Group, "the partitions are out of order")
 		if d.err != nil {
 			return nil, fmt.Errorf("group %d: %w", p.Group, d.err)
 		}
 		x.Partitions = append(x.Partitions, p)
 	}
+	for i := range x.Partitions {
+		p := &x.Partitions[i]
+		if group, n := binary.Uvarint(d.rest); n > 0 && group == p.Group {
+			p.Partial, d.rest = true, d.rest[n:]
+		}
+		if x.Time != 0 && !p.Partial && !p.isComplete() {
+			return nil, fmt.Errorf("group %d: its segments have a gap, or do not end where it does", p.Group)
+		}
+	}
 	d.check(len(d.rest) == 0, "bytes follow the last partition")
 	return x, d.err
 }
 
-// partition reads a partition. Unless it is complete, its segments may end early or be missing.
-func (d *indexDecoder) partition(complete bool) Partition {
+func (p *Partition) isComplete() bool {
+	next := p.First
+	for i, s := range p.Segments {
+		if s.Base > next || s.Base < next && i > 0 {
+			return false
+		}
+		next = s.Extents[len(s.Extents)-1].Next
+	}
+	return next == p.Next
+}
+
+func (d *indexDecoder) partition() Partition {
 	p := Partition{Group: d.u64(), ID: uint32(d.upTo(math.MaxUint32)), Generation: d.u64(), First: d.u64(), Next: d.u64(), Time: d.u64()}
 	for range d.count(3) {
 		p.Offsets = append(p.Offsets, StoredOffset{galgo.ConsumerKind(d.upTo(math.MaxUint8)), uint32(d.upTo(math.MaxUint32)), d.u64()})
 	}
-	next := p.First
-	for i := range d.count(4) {
+	var next uint64
+	for range d.count(4) {
 		s := Segment{Base: d.u64(), Edition: d.u64(), Sealed: d.upTo(1) == 1}
-		d.check(!complete || s.Base == next || i == 0 && s.Base < next, "its segments have a gap")
+		d.check(s.Base >= next, "its segments overlap")
 		next = s.Base
 		for range d.count(9) {
 			s.Extents = append(s.Extents, d.extent(next))
@@ -145,7 +170,7 @@ func (d *indexDecoder) partition(complete bool) Partition {
 		d.check(len(s.Extents) > 0, "a segment is empty")
 		p.Segments = append(p.Segments, s)
 	}
-	d.check(p.First <= p.Next && (!complete || next == p.Next), "its segments do not end where it does")
+	d.check(max(p.First, next) <= p.Next, "its segments end after it")
 	return p
 }
 

@@ -20,7 +20,7 @@ const format = 1
 // documentMax limits a marker, a key or a manifest, in bytes.
 const documentMax = 64 << 10
 
-// Manifest describes a complete backup. It is never encrypted, and names no stream or user.
+// Manifest describes a backup. It is never encrypted, and names no stream or user.
 type Manifest struct {
 	ID        ID        `json:"id"`
 	Time      time.Time `json:"time"` // of the instant
@@ -32,6 +32,7 @@ type Manifest struct {
 	Streams    uint32 `json:"streams"`
 	Topics     uint32 `json:"topics"`
 	Partitions uint32 `json:"partitions"`
+	Partial    uint32 `json:"partial_partitions,omitempty"` // see Partition.Partial; Messages does not count theirs
 	Messages   uint64 `json:"messages"`
 	Bytes      uint64 `json:"bytes"`    // of all batches
 	Uploaded   uint64 `json:"uploaded"` // bytes of batches that earlier attempts had not uploaded

@@ -2,6 +2,8 @@ package archive
 
 import (
 	"context"
+	"errors"
+	"slices"
 
 	"galgo/internal/clock"
 )
@@ -19,7 +21,8 @@ func (p Progress) report(n, total uint64) {
 }
 
 // Verify checks that the index of a backup is sound and that the store has all its packs. With read, it also verifies
-// every batch. problems has an error for each object that is missing or corrupt. err means that the check did not finish.
+// every batch. problems has an error for each object that is missing or corrupt, and for a partial backup. err means that
+// the check did not finish.
 func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if IsPermanent(err) {
@@ -30,6 +33,9 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	missing, err := s.missingPacks(ctx, x)
 	for _, p := range missing {
 		problems = append(problems, s.missing(p))
+	}
+	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Partial }) {
+		problems = append(problems, errors.New("it is partial; galgo backup show lists the topics that lack messages"))
 	}
 	if err != nil || !read {
 		return problems, err

@@ -59,7 +59,7 @@ func (s *Series) WriteIndex(ctx context.Context, o Object, x *Index) error {
 	return s.put(ctx, codec.name, codec.append(nil, append([]byte{indexVersion}, compressIndex(plain)...)))
 }
 
-// WriteManifest stores a manifest. From then on, readers take the backup for complete.
+// WriteManifest stores a manifest. From then on, readers take the backup for finished.
 func (s *Series) WriteManifest(ctx context.Context, m *Manifest) error {
 	return s.put(ctx, s.id.path(Manifests, Object{Number: m.ID.Number}), encodeDocument(m))
 }

@@ -55,6 +55,11 @@ func (c *Contents) Measure(t *metadata.Topic) (offsets, bytes uint64) {
 	return offsets, bytes
 }
 
+// IsPartial reports whether the backup lacks messages of a topic.
+func (c *Contents) IsPartial(t *metadata.Topic) bool {
+	return slices.ContainsFunc(slices.Collect(c.Partitions(t)), func(p *metadata.Partition) bool { return c.source(p).Partition.Partial })
+}
+
 // source returns a partition as it is once it has done what the metadata has decided. It returns nil if p is.
 func (c *Contents) source(p *metadata.Partition) *Source {
 	if p == nil {
@@ -62,7 +67,10 @@ func (c *Contents) source(p *metadata.Partition) *Source {
 	}
 	stored, _ := c.index.Partition(p.Group)
 	if stored.Generation < p.PurgeGeneration {
-		return &Source{c.series, &archive.Partition{Group: p.Group, ID: p.ID, Generation: p.PurgeGeneration}}
+		return &Source{c.series, &archive.Partition{Group: p.Group, ID: p.ID, Generation: p.PurgeGeneration, Partial: stored.Partial}}
+	}
+	if stored.Partial {
+		stored = stored.Prefix()
 	}
 	state := *stored
 	state.Offsets = slices.DeleteFunc(slices.Clone(state.Offsets), func(o archive.StoredOffset) bool {

@@ -125,6 +125,9 @@ func (p *planner) commits(topic *plannedTopic, g versions[metadata.ConsumerGroup
 			if task := &topic.tasks[o.Partition]; p.until > 0 && (version != g.earlier || task.Earlier == nil) {
 				o.Next, o.Text = int64(task.start().Partition.First), ""
 			}
+			if start := topic.tasks[o.Partition].start().Partition; start.Partial {
+				o.Next = min(o.Next, int64(start.Next))
+			}
 			o.Epoch = metadata.NoEpoch
 			byPartition[o.Partition] = o
 		}

@@ -159,6 +159,9 @@ func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, 
 	if err != nil {
 		return nil, err
 	}
+	if err := p.refusePartial(); err != nil && !req.AllowPartial {
+		return nil, err
+	}
 	return p, series.CheckPacks(ctx, p.needed())
 }
 

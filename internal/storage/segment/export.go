@@ -73,6 +73,9 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 		if s.seg.gone.Load() && !x.pinned.Load() { // The file may have been reused for another segment.
 			return ErrStale
 		}
+		if errors.Is(err, ErrStale) { // The walker blames any failure in a dropped segment on the drop, but this file is pinned.
+			return &CorruptionError{Kind: ErrCorrupt, Group: s.seg.group, File: s.seg.logName, Pos: w.pos, Reason: "the batch cannot be read"}
+		}
 		if err == nil {
 			err = visit(b)
 		}

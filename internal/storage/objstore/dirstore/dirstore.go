@@ -123,7 +123,7 @@ func (s *Store) writeFile(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err == nil {
+	if err = write(f, data); err == nil {
 		err = s.sync(f)
 	}
 	return errors.Join(err, f.Close())

@@ -84,7 +84,7 @@
 
 export {};
 
-/** @typedef {{id: string, number: number, time: string, bytes: number, uploaded: number, pinned: boolean}} Backup */
+/** @typedef {{id: string, number: number, time: string, bytes: number, uploaded: number, pinned: boolean, partial?: boolean}} Backup */
 /**
  * @typedef {object} Backups
  * @property {string} store

@@ -25,7 +25,7 @@ const Progress = ({ of: { bytes_done: done, bytes_total: total } }) =>
 
 /** @param {{data: Backups}} props */
 function Summary({ data: { backups, running, requested, interval_seconds: interval, keep_last: last, keep_daily: daily } }) {
-  const newest = backups.at(-1);
+  const newest = backups.filter((b) => !b.partial).at(-1);
   const idle = requested ? 'requested' : 'none';
   return html`
     <dl class="card figures">
@@ -35,9 +35,12 @@ function Summary({ data: { backups, running, requested, interval_seconds: interv
     </dl>`;
 }
 
+/** @param {Backup} backup */
+const marks = ({ pinned, partial }) => [pinned && 'pinned', partial && 'partial'].map((mark) => mark && html` <span class="badge">${mark}</span>`);
+
 /** @type {(may: boolean) => Column<Backup>[]} */
 const columns = (may) => [
-  ['Backup', (b) => html`<span title=${b.id}>${b.number}</span> ${b.pinned && html`<span class="badge">pinned</span>`}`],
+  ['Backup', (b) => html`<span title=${b.id}>${b.number}</span>${marks(b)}`],
   ['Time', (b) => toSeconds(b.time), 'wraps'],
   ['Size', (b) => size(b.bytes), 'num wide'],
   ['Uploaded', (b) => size(b.uploaded), 'num wide'],
