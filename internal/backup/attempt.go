@@ -25,6 +25,8 @@ const (
 	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election. The last one may be partial.
 	cutsMax  = 10
 	cutPause = 100 * time.Millisecond
+	// scrubPeriod is the number of attempts that read all packs once, at most. By default they take a month.
+	scrubPeriod = 3000
 	// diskInterval is how often the free disk space is checked while files are pinned.
 	diskInterval = 100 * time.Millisecond
 )
@@ -49,6 +51,7 @@ func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
 	if err := a.loadBase(ctx); err != nil {
 		return nil, err
 	}
+	a.scrub(ctx)
 	if err := a.uploadAhead(ctx); err != nil {
 		return nil, err
 	}
@@ -126,6 +129,19 @@ func (a *attempt) loadBase(ctx context.Context) (err error) {
 		return err
 	}
 	return nil
+}
+
+// scrub reads the next few packs of the base. A corrupt one is uploaded again, or else all later backups would depend on it.
+func (a *attempt) scrub(ctx context.Context) {
+	packs := a.base.Packs()
+	count := uint64(len(packs)+scrubPeriod-1) / scrubPeriod
+	for i := range count {
+		pack := packs[(a.records.Last*count+i)%uint64(len(packs))]
+		if err := a.series.ReadPack(ctx, pack); errors.Is(err, archive.ErrCorrupt) {
+			a.Log.Error("the store has corrupted an object; uploading its messages again. galgo backup verify --all --read shows the backups that need it", "err", err)
+			delete(a.base.stored, pack)
+		}
+	}
 }
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,7 +30,10 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 	if err != nil {
 		return err
 	}
-	indexes := []archive.Object{archive.Object(c.records.Base)}
+	var indexes []archive.Object
+	if c.records.Base != (metadata.BackupObject{}) {
+		indexes = append(indexes, archive.Object(c.records.Base))
+	}
 	for _, b := range slices.Backward(c.records.Kept) {
 		indexes = append(indexes, archive.Object(b.Index))
 	}
@@ -52,13 +56,19 @@ func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) e
 	if err != nil {
 		return err
 	}
+	var unreadable error
 	for _, index := range indexes {
-		if len(dead) == 0 {
-			return nil
+		mayNeed := func(pack archive.Object) bool { return pack.Number <= index.Number }
+		if !slices.ContainsFunc(dead, mayNeed) {
+			continue
 		}
 		x, err := c.series.ReadIndex(ctx, index)
-		if err != nil {
-			return fmt.Errorf("no pack is deleted while the index of backup %d cannot be read: %w", index.Number, err)
+		if archive.IsPermanent(err) {
+			dead = slices.DeleteFunc(dead, mayNeed)
+			unreadable = fmt.Errorf("no pack up to backup %d is deleted until that expires, because its index cannot be read; unpin it if it is pinned: %w", index.Number, err)
+			continue
+		} else if err != nil {
+			return err
 		}
 		needed := make(map[archive.Object]bool)
 		for e := range x.Extents() {
@@ -66,7 +76,7 @@ func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) e
 		}
 		dead = slices.DeleteFunc(dead, func(o archive.Object) bool { return needed[o] })
 	}
-	return c.delete(ctx, archive.Packs, dead)
+	return cmp.Or(c.delete(ctx, archive.Packs, dead), unreadable)
 }
 
 // listEnded lists the objects of the attempts that are over.

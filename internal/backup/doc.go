@@ -4,10 +4,10 @@
 // The metadata primary makes the backups, from its own replicas. An attempt
 //
 //  1. gets a number from the metadata log, and checks that the store has the cluster's series and no other writer;
-//  2. uploads the batches that the previous index lacks, until little is left;
+//  2. uploads the batches that the previous index lacks, or has in a pack that turns out corrupt, until little is left;
 //  3. takes the state of all groups at one instant, and uploads the rest while their files are pinned;
 //  4. writes index and manifest, reads them back, and records the backup in the log, which expires old ones;
-//  5. deletes the objects that no kept backup needs.
+//  5. deletes the objects that no kept backup needs, also after a failure.
 //
 // # One instant
 //
@@ -34,7 +34,7 @@
 //   - B3: A replica keeps its state at exactly the head, and keeps its files until they are uploaded.
 //   - B4: An extent is taken over only if the store lists its pack, and the segment still has its last batch. A topic
 //     that waits for no sync gives out offsets again after a power loss.
-//   - B5: A backup is recorded, and older ones expire, only after the store has shown all its objects.
+//   - B5: A backup is recorded, and makes older ones expire, only after the store has shown all its objects.
 //   - B6: An object is deleted only if an attempt that is over wrote it, and neither a kept backup nor the base names it.
 //     Later attempts take over only from the base, so a collector that is slow or runs twice deletes nothing they need.
 //   - B7: Nothing is written to a series that lacks its marker, or has an owner that the log does not know.

@@ -22,8 +22,10 @@ const (
 	progressInterval = time.Second
 	// retryInterval replaces a longer Options.Interval after a failure.
 	retryInterval = time.Minute
-	// collectInterval is how often scheduled backups look for packs to delete.
+	// Finding the packs to delete takes the index of every kept backup. So scheduled backups do it after collectInterval,
+	// or once they have uploaded a collectPart of their size.
 	collectInterval = time.Hour
+	collectPart     = 16
 )
 
 // Options configure a Scheduler.
@@ -58,12 +60,15 @@ type Scheduler struct {
 	// index is that of the latest backup of this process, which is stored as indexName.
 	index     *archive.Index
 	indexName archive.Object
+	// When packs were last collected, and the bytes that have been uploaded since.
 	collected time.Time
+	uploaded  uint64
 }
 
 // NewScheduler returns the scheduler of a node.
 func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
+	o.Expiry.Interval = uint64(o.Interval.Microseconds())
 	return &Scheduler{o: o, log: metadataLog{o.Metadata, o.Clock}}
 }
 
@@ -122,11 +127,16 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		if m.Partial > 0 {
 			s.o.Log.Error("the backup is partial", "id", m.ID, "err", s.o.Metadata.View().Backups().Failure.Reason)
 		}
-		s.collect(ctx, a.series, before.Requested)
+		s.uploaded += m.Uploaded
+		s.collect(ctx, a.series, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	default:
 		s.o.Log.Error("the backup failed", "store", s.o.Store.String(), "attempt", begin.Number, "err", err)
-		_ = s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error()}) // or else the next attempt ends it
+		fail := metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error(), Expiry: s.o.Expiry}
+		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
+		if s.log.propose(ctx, fail) == nil && a.series != nil {
+			s.collect(ctx, a.series, true)
+		}
 	}
 }
 
@@ -153,20 +163,20 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 	return m, err
 }
 
-// collect deletes what has expired with the latest backup, and what failed attempts have left.
-func (s *Scheduler) collect(ctx context.Context, series *archive.Series, requested bool) {
+// collect deletes what has expired, and what failed attempts have left. With packs it does not wait for collectInterval.
+func (s *Scheduler) collect(ctx context.Context, series *archive.Series, packs bool) {
 	view, now := s.o.Metadata.View(), s.o.Clock.Now()
 	records, restore := view.Backups(), view.Restore()
-	if records.Running || archive.SeriesID(records.Series) != series.ID() {
+	if records.Running || !records.Created || archive.SeriesID(records.Series) != series.ID() {
 		return
 	}
 	if restore.Cancellable() && restore.Series == records.Series { // Its backup may have expired just before it began.
 		return
 	}
-	packs := requested || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
+	packs = packs || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
 	if err := (collector{s.o.Clock, series, records}).collect(ctx, packs); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("cannot delete expired backups; the next backup tries again", "store", s.o.Store.String(), "err", err)
 	} else if packs {
-		s.collected = now
+		s.collected, s.uploaded = now, 0
 	}
 }

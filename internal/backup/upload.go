@@ -70,7 +70,7 @@ func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (
 		defer p.pacer.beginRead()
 		p.comparer.add(ctx, s, pos, block)
 		extents, pos = p.addBlock(ctx, extents, block), pos+uint64(len(block))
-		p.progress(uint64(len(block)))
+		defer p.progress(uint64(len(block)))
 		return p.limiter.Wait(ctx, len(block))
 	}
 	p.block = p.block[:0]

@@ -80,6 +80,9 @@ type BackupFailure struct {
 type Expiry struct {
 	KeepLast  uint32 // the newest; at least one is kept
 	KeepDaily uint32 // the newest of each of the last days, in UTC, that have a backup
+	// Interval is that of the schedule in µs, or 0. The oldest backup of each of the last KeepLast intervals that have one
+	// is kept too, so that many requests cannot expire the recent past.
+	Interval uint64
 }
 
 // Backups returns the records of the backups. Its slices must not be changed.
@@ -163,13 +166,21 @@ func (b *Backups) advance(o BackupOp, now uint64, inUse []uint64) {
 	case BackupFinish:
 		made := Backup{Index: index, Time: o.Time, Bytes: o.Total, Uploaded: o.Done, Partial: o.Reason != ""}
 		b.Running, b.Base, b.Failure, b.Kept = false, index, BackupFailure{}, append(slices.Clone(b.Kept), made)
-		complete, _ := b.Newest()
-		if b.Kept = o.Expiry.apply(b.Kept, append(inUse, complete.Number())...); made.Partial {
+		if b.expire(o.Expiry, inUse); made.Partial {
 			b.fail(o, now)
 		}
 	case BackupFail:
-		b.fail(o, now)
+		// No backup is added, so this expires only what a changed setting or an unpin has given up. That is the way out of a
+		// full store.
+		if b.fail(o, now); o.Expiry.KeepLast > 0 {
+			b.expire(o.Expiry, inUse)
+		}
 	}
+}
+
+func (b *Backups) expire(e Expiry, inUse []uint64) {
+	complete, _ := b.Newest()
+	b.Kept = e.apply(b.Kept, append(inUse, complete.Number())...)
 }
 
 func (b *Backups) fail(o BackupOp, now uint64) {
@@ -198,13 +209,18 @@ func (b *Backups) pin(number uint64, pinned bool) galgo.Code {
 
 // apply returns the backups that do not expire.
 func (e Expiry) apply(all []Backup, inUse ...uint64) (kept []Backup) {
-	var days uint32
+	var days, intervals uint32
 	for i, b := range slices.Backward(all) {
 		endsDay := i == len(all)-1 || b.Time/microsPerDay != all[i+1].Time/microsPerDay
 		if endsDay {
 			days++
 		}
-		if b.Pinned || slices.Contains(inUse, b.Number()) || len(all)-i <= int(max(e.KeepLast, 1)) || endsDay && days <= e.KeepDaily {
+		startsInterval := e.Interval > 0 && (i == 0 || b.Time/e.Interval != all[i-1].Time/e.Interval)
+		if startsInterval {
+			intervals++
+		}
+		recent := len(all)-i <= int(max(e.KeepLast, 1)) || startsInterval && intervals <= e.KeepLast
+		if b.Pinned || slices.Contains(inUse, b.Number()) || recent || endsDay && days <= e.KeepDaily {
 			kept = append(kept, b)
 		}
 	}

@@ -29,7 +29,7 @@ const (
 	BackupProgress                       // Number, Done, Total
 	BackupSave                           // Number, Index: an unfinished index becomes the base
 	BackupFinish                         // Number, Index, Time, Done, Total, Expiry; Reason if it is partial
-	BackupFail                           // Number, Reason
+	BackupFail                           // Number, Reason, Expiry
 )
 
 // BackupOp is the body of schema.OperationBackup. Applying one again does no harm.
@@ -40,6 +40,7 @@ const (
 //	  2    56  number, token, series, index, time, done, total: u64 each
 //	 58     8  keep_last, keep_daily: u32 each
 //	 66   2+n  reason   UTF-8
+//	        8  interval of the expiry, in µs; absent if it is 0
 type BackupOp struct {
 	Step                  BackupStep
 	Number, Token, Series uint64
@@ -52,14 +53,23 @@ type BackupOp struct {
 // Encode returns the body. It shortens a long Reason.
 func (o BackupOp) Encode() []byte {
 	b := appendUint64s([]byte{internalVersion, uint8(o.Step)}, o.Number, o.Token, o.Series, o.Index, o.Time, o.Done, o.Total)
-	return appendReason(le.AppendUint32(le.AppendUint32(b, o.Expiry.KeepLast), o.Expiry.KeepDaily), o.Reason)
+	b = appendReason(le.AppendUint32(le.AppendUint32(b, o.Expiry.KeepLast), o.Expiry.KeepDaily), o.Reason)
+	if o.Expiry.Interval == 0 {
+		return b
+	}
+	return le.AppendUint64(b, o.Expiry.Interval)
 }
 
 // DecodeBackupOp reads the body of schema.OperationBackup.
 func DecodeBackupOp(body []byte) (BackupOp, error) {
 	r := reader{part: "backup body", b: body}
 	r.version(internalVersion)
-	o := BackupOp{BackupStep(r.u8()), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), Expiry{r.u32(), r.u32()}, r.reason()}
+	o := BackupOp{BackupStep(r.u8()), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), Expiry{KeepLast: r.u32(), KeepDaily: r.u32()}, r.reason()}
+	if r.off < len(r.b) {
+		if o.Expiry.Interval = r.u64(); o.Expiry.Interval == 0 {
+			r.fail(ErrCorrupt, "the interval is present, and 0")
+		}
+	}
 	if o.Step < BackupRequest || o.Step > BackupFail {
 		r.fail(ErrVersion, "step %d is unknown", o.Step)
 	}
@@ -127,7 +137,7 @@ func (s *state) decodeBackups(r *reader) {
 		k.Attempts = append(k.Attempts, BackupAttempt{r.u64(), r.u64()})
 	}
 	var before uint64
-	for range r.count(2*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
+	for range r.count(3*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
 		one := Backup{Index: BackupObject{r.u64(), r.u64()}, Time: r.u64(), Bytes: r.u64(), Uploaded: r.u64()}
 		flags := r.u8()
 		if one.Pinned, one.Partial = flags&backupPinned != 0, flags&backupPartial != 0; flags > backupPinned|backupPartial {

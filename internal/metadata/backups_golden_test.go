@@ -53,6 +53,8 @@ func TestGoldenNumbersOfBackupsAndRestores(t *testing.T) {
 func TestGoldenBackupOp(t *testing.T) {
 	op := BackupOp{Step: BackupFinish, Number: 1, Token: 2, Series: 3, Index: 4, Time: 5, Done: 6, Total: 7, Expiry: Expiry{KeepLast: 8, KeepDaily: 9}, Reason: "r"}
 	checkGoldenOp(t, op, DecodeBackupOp, "01"+"09"+hexOfUint64s(1, 2, 3, 4, 5, 6, 7)+"08000000"+"09000000"+"010072")
+	op.Expiry.Interval = 10
+	checkGoldenOp(t, op, DecodeBackupOp, "01"+"09"+hexOfUint64s(1, 2, 3, 4, 5, 6, 7)+"08000000"+"09000000"+"010072"+hexOfUint64s(10))
 }
 
 func TestGoldenRestoreOp(t *testing.T) {

@@ -17,11 +17,7 @@ func TestBackupsExpireByCount(t *testing.T) {
 		b.apply(BackupOp{Step: BackupFinish, Number: n, Time: (n - 1) * microsPerDay / 3, Expiry: Expiry{KeepLast: 2, KeepDaily: 3}}, 0)
 		b.apply(BackupOp{Step: BackupPin, Number: 2}, 0)
 	}
-	var kept []uint64
-	for _, k := range b.Kept {
-		kept = append(kept, k.Number())
-	}
-	if want := []uint64{2, 6, 9, 11, 12}; !slices.Equal(kept, want) {
+	if kept, want := keptNumbers(b), []uint64{2, 6, 9, 11, 12}; !slices.Equal(kept, want) {
 		t.Errorf("kept %v, want %v", kept, want)
 	}
 	if left := (Expiry{}).apply(b.Kept[1:]); len(left) != 1 || left[0].Number() != 12 {
@@ -85,5 +81,34 @@ func TestTheNewestCompleteBackupOutlastsPartialOnes(t *testing.T) {
 	r := reader{b: (&state{backups: b}).appendBackups(nil)}
 	if decoded.decodeBackups(&r); r.end() != nil || !slices.Equal(decoded.backups.Kept, b.Kept) {
 		t.Errorf("decoded as %+v: %v", decoded.backups, r.end())
+	}
+}
+
+func keptNumbers(b Backups) (numbers []uint64) {
+	for _, k := range b.Kept {
+		numbers = append(numbers, k.Number())
+	}
+	return numbers
+}
+
+func TestManyRequestsDoNotExpireTheRecentPast(t *testing.T) {
+	var b Backups
+	expiry := Expiry{KeepLast: 3, Interval: 100}
+	for n, time := range []uint64{100, 200, 300, 400, 401, 402, 403, 404, 405} {
+		b.apply(BackupOp{Step: BackupBegin, Number: uint64(n + 1)}, time)
+		b.apply(BackupOp{Step: BackupFinish, Number: uint64(n + 1), Time: time, Expiry: expiry}, time)
+	}
+	if got, want := keptNumbers(b), []uint64{2, 3, 4, 7, 8, 9}; !slices.Equal(got, want) {
+		t.Errorf("kept %v, want %v", got, want)
+	}
+	for n, c := range []struct {
+		expiry Expiry
+		want   []uint64
+	}{{expiry, keptNumbers(b)}, {Expiry{}, keptNumbers(b)}, {Expiry{KeepLast: 1}, []uint64{9}}} {
+		b.apply(BackupOp{Step: BackupBegin, Number: uint64(10 + n)}, 1e9)
+		b.apply(BackupOp{Step: BackupFail, Number: uint64(10 + n), Expiry: c.expiry}, 1e9)
+		if got := keptNumbers(b); !slices.Equal(got, c.want) {
+			t.Errorf("a failure with %+v keeps %v, want %v", c.expiry, got, c.want)
+		}
 	}
 }

@@ -46,6 +46,12 @@ func (s *Series) readObject(ctx context.Context, codec blockCodec, limit int64) 
 	return object, contents, named(codec.name, err)
 }
 
+// ReadPack verifies the blocks of a pack with one request.
+func (s *Series) ReadPack(ctx context.Context, p Pack) error {
+	_, _, err := s.readObject(ctx, s.blocks(Packs, p.Object), packMax)
+	return err
+}
+
 // ReadExtent returns the blocks of an extent of p. Each holds whole batches, back to back: about BlockSize bytes, or one
 // larger batch alone. Blocks and batches have been verified, and the caller owns the memory.
 func (s *Series) ReadExtent(ctx context.Context, p *Partition, e *Extent) (blocks [][]byte, err error) {

@@ -3,6 +3,8 @@
 package test
 
 import (
+	"encoding/base64"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -69,5 +71,38 @@ func TestACorruptBatchCostsOnlyItsPartition(t *testing.T) {
 	check(t, c.DeleteTopic(t.Context(), stream, topic))
 	if b := awaitBackup(t, c, requestBackup(t, c), false); b.Partial {
 		t.Errorf("without the corrupt topic the backup is %+v", b)
+	}
+}
+
+// Backups recover from a store that has corrupted a pack, and a failed attempt frees what a changed setting has given up.
+func TestBackupsRecoverFromTheirStore(t *testing.T) {
+	t.Parallel()
+	store := directoryStore(t)
+	objects := func(kind string) []string {
+		names, _ := filepath.Glob(filepath.Join(strings.TrimPrefix(store.url, "file://"), "*", kind, "0*"))
+		return names
+	}
+	s := newServer(t, store.onRequest()...)
+	s.start()
+	c := s.dial()
+	stream, topic := createTopic(t, c, 1)
+	_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1000)}})
+	check(t, err)
+	awaitBackup(t, c, requestBackup(t, c), false)
+	flipByte(t, objects("packs")[0], 500)
+	awaitBackup(t, c, requestBackup(t, c), false)
+	if out, status := run(t, nil, "backup", "verify", "--read", store.url); status != 0 {
+		t.Fatalf("the second backup depends on the corrupt pack: %s", out)
+	}
+
+	s.stop()
+	key := filepath.Join(t.TempDir(), "key") // The series has none, so attempts fail.
+	check(t, os.WriteFile(key, []byte(base64.StdEncoding.EncodeToString(make([]byte, 32))), 0o600))
+	s.env = append(s.env, "GALGO_BACKUP_KEEP_LAST=1", "GALGO_STORE_KEY_FILE="+key)
+	s.start()
+	requestBackup(t, s.dial())
+	until(t, "the first backup is deleted", func() bool { return len(objects("packs")) == 1 && len(objects("manifests")) == 1 })
+	if out, status := run(t, nil, "backup", "verify", "--read", "--backup", "2", store.url); status != 0 {
+		t.Errorf("the second backup: %s", out)
 	}
 }
