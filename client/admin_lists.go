@@ -79,6 +79,10 @@ type WholeGroupTopic struct {
 	Stream string `json:"stream"`
 	Topic  string `json:"topic"`
 	Backlog
+	// A topic does not count towards the group's Backlog while it is being restored. If it was restored under another
+	// name, it counts only once the group has joined or committed there.
+	Restoring  bool                  `json:"restoring,omitempty"`
+	UnusedCopy bool                  `json:"unused_copy,omitempty"`
 	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // only from [Admin.Group]
 }
 

@@ -100,7 +100,7 @@ func TestRefusalsOfSeveralCallsAddUp(t *testing.T) {
 func TestTopicAtANodeThatIsCatchingUp(t *testing.T) {
 	withThreeServers(t, func(t *testing.T, servers threeServers) {
 		partial, id := schema.TopicDetails{TopicInfo: schema.TopicInfo{Name: "t"}}, galgo.NumericID(1)
-		partial.MarkCatchingUp()
+		partial.AddMark(schema.MarkCatchingUp)
 		servers["a"].Script(wire.CommandGetTopic, clienttest.OK(partial.Append(nil)))
 		c := servers.dial(t)
 		defer c.Close()

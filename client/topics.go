@@ -27,6 +27,8 @@ type Topic struct {
 	// CatchingUp means that the node that has responded has yet to copy messages of the topic. The sizes, counts and
 	// offsets of the topic and its partitions are then too low; another node has the right ones.
 	CatchingUp bool
+	// Restoring means that the topic is being restored from a backup. Its counts are too low, and its sends and reads wait.
+	Restoring bool
 }
 
 // Partition describes one partition of a topic, with its last offset, size and message count.
@@ -62,11 +64,12 @@ func TopicOption(key string, value galgo.Value) galgo.Header {
 func topicOf(t schema.TopicInfo) Topic {
 	explicit, _ := t.Options.Entries() // well formed, as it comes from a decoder
 	derived, _ := t.DerivedOptions.Entries()
+	derived = slices.DeleteFunc(derived, func(o galgo.Header) bool { return schema.IsMark(string(o.Key.Data)) })
 	return Topic{
 		ID: t.ID, Name: t.Name, CreatedAt: t.CreatedAt, PartitionsCount: t.PartitionsCount,
 		MessageExpiry: t.MessageExpiry, Compression: t.Compression, MaxSize: t.MaxTopicSize,
-		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, DefaultOptions: slices.DeleteFunc(derived, schema.IsCatchingUp),
-		CatchingUp: t.CatchingUp(),
+		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, DefaultOptions: derived,
+		CatchingUp: t.HasMark(schema.MarkCatchingUp), Restoring: t.HasMark(schema.MarkRestoring),
 	}
 }
 

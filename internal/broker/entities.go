@@ -185,7 +185,10 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	info.AddDurabilityOptions()
 	var catchingUp bool
 	if info.Size, info.MessagesCount, catchingUp = q.sumOfTopic(t); catchingUp {
-		info.MarkCatchingUp()
+		info.AddMark(schema.MarkCatchingUp)
+	}
+	if q.view.IsRestoring(t) {
+		info.AddMark(schema.MarkRestoring)
 	}
 	return info
 }

@@ -20,18 +20,21 @@ func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) groups.Lag
 	return m.Measure(ctx, q.conn.Consumer(), q.view, e.Group)
 }
 
-// Lags measures the lag of every group that is not abandoned, in the order of their paths. It checks no permission.
+// Lags measures the lag of every group that is not abandoned, in the order of their paths. It leaves out the topics that
+// are being restored, and checks no permission.
 func (b *Broker) Lags(ctx context.Context, m *groups.LagMeter) iter.Seq2[Entry, groups.Lag] {
 	return func(yield func(Entry, groups.Lag) bool) {
 		q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelGroup}
-		l.walk(q.view, func(e Entry) bool { return q.IsAbandoned(e) || yield(e, q.Lag(ctx, m, e)) })
+		l.walk(q.view, func(e Entry) bool {
+			return q.IsAbandoned(e) || q.view.IsRestoring(e.Topic) || yield(e, q.Lag(ctx, m, e))
+		})
 	}
 }
 
-// IsAbandoned reports whether a group has been unused for so long that Kafka would have expired its offsets. Its lag is
-// no reason for an alert.
+// IsAbandoned reports whether a group has been unused for so long that Kafka would have expired its offsets, or was
+// restored into a copy that nobody reads. Its lag is no reason for an alert.
 func (q *Query) IsAbandoned(e Entry) bool {
-	return e.Group.Abandoned(uint64(q.conn.broker.clock.Now().UnixMicro()))
+	return q.view.IsUnusedCopy(e.Group) || e.Group.Abandoned(uint64(q.conn.broker.clock.Now().UnixMicro()))
 }
 
 // UncommittedPartitions is groups.UncommittedPartitions for a group that a client names.

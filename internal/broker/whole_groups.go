@@ -49,6 +49,9 @@ type GroupTopic struct {
 	TopicID  uint32 `json:"topic_id"`
 	GroupID  uint32 `json:"id"`
 	LagReport
+	// With either of these, the topic does not count towards the lag of the whole group.
+	Restoring  bool             `json:"restoring,omitempty"`
+	UnusedCopy bool             `json:"unused_copy,omitempty"`
 	Partitions []GroupPartition `json:"partitions,omitzero"` // not in lists
 }
 
@@ -166,12 +169,15 @@ func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartiti
 		l := q.Lag(ctx, q.meter, e)
 		t := GroupTopic{
 			Name: e.FullName(), Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, GroupID: e.Group.ID,
-			LagReport: q.lagReport(l.Known, l.Messages, l.Oldest),
+			LagReport: q.lagReport(l.Known, l.Messages, l.Oldest), Restoring: q.view.IsRestoring(e.Topic), UnusedCopy: q.view.IsUnusedCopy(e.Group),
 		}
 		if withPartitions {
 			t.Partitions = q.groupPartitions(l.Partitions)
 		}
 		g.Topics, g.NoCommit, g.Abandoned = append(g.Topics, t), g.NoCommit+l.NoCommit, g.Abandoned && q.IsAbandoned(e)
+		if t.Restoring || t.UnusedCopy {
+			continue
+		}
 		// As within a topic, partitions without a commit are left out of the sum, and one that cannot be read makes it unknown.
 		measured, unreadable = measured || l.Known, unreadable || !l.Known && !l.Uncommitted()
 		messages += l.Messages

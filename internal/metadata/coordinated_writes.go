@@ -197,6 +197,7 @@ func (e *subscriptionEdit) finish() {
 	for _, key := range slices.Sorted(maps.Keys(e.subscriptions)) {
 		g, _ := e.s.groups.get(key)
 		k := e.subscriptions[key]
+		e.s.groups.unused.delete(key)
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
 			e.s.groups.setSubscription(g, nil)

@@ -17,6 +17,7 @@ type groupTable struct {
 	revoking        cow[groupKey, struct{}] // the groups that have a revoked partition
 	subscriptions   cow[string, groupKey]   // the groups that have a Subscription, by subscriptionKey
 	coordinatorMade cow[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
+	unused          cow[groupKey, struct{}] // see View.IsUnusedCopy
 	owned           int                     // the partitions that have an owner, summed over all groups
 }
 
@@ -28,13 +29,14 @@ func newGroupTable() groupTable {
 		revoking:        newCow[groupKey, struct{}](),
 		subscriptions:   newCow[string, groupKey](),
 		coordinatorMade: newCow[topicKey, uint32](),
+		unused:          newCow[groupKey, struct{}](),
 	}
 }
 
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		gt.table.copied(), gt.names.copied(), gt.memberships.copied(),
-		gt.revoking.copied(), gt.subscriptions.copied(), gt.coordinatorMade.copied(), gt.owned,
+		gt.revoking.copied(), gt.subscriptions.copied(), gt.coordinatorMade.copied(), gt.unused.copied(), gt.owned,
 	}
 }
 
@@ -53,6 +55,7 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 	gt.owned -= len(g.owners)
 	gt.revoking.delete(g.key())
 	gt.subscriptions.delete(subscriptionKey(g))
+	gt.unused.delete(g.key())
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
 	}
@@ -66,6 +69,7 @@ func (gt *groupTable) join(old *ConsumerGroup, id galgo.ClientID, partitions uin
 	g.rebalance(partitions, now, busy)
 	gt.put(g)
 	gt.memberships.set(membershipKey(id, g.key()), g.key())
+	gt.unused.delete(g.key())
 }
 
 // leave removes members from a group and reassigns all partitions to the remaining members.

@@ -35,8 +35,10 @@ func (k topicKey) partition(id uint32) partitionKey {
 // partitions returns the key range of a topic's partitions.
 func (k topicKey) partitions() (from, to partitionKey) { return k.partition(0), (k + 1).partition(0) }
 
+const groupKeySize = 8 + 4
+
 func (k topicKey) group(id uint32) groupKey {
-	var b [8 + 4]byte
+	var b [groupKeySize]byte
 	binary.BigEndian.PutUint64(b[:], uint64(k))
 	binary.BigEndian.PutUint32(b[8:], id)
 	return groupKey(b[:])

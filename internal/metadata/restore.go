@@ -56,6 +56,9 @@ type RestoreSource struct {
 // Whole reports whether everything is restored, with its ids.
 func (s *RestoreSource) Whole() bool { return s.Stream == "" }
 
+// Renames reports whether the selection gets another name than it has in the backup.
+func (s *RestoreSource) Renames() bool { return s.AsStream != s.Stream || s.AsTopic != s.Topic }
+
 // Restore is the running restore, or else the last one. Times are in µs since the Unix epoch.
 type Restore struct {
 	// Number counts the restores of the cluster, and is 0 before the first. Token is random, and tells the node that has
@@ -138,6 +141,11 @@ func (v *View) Restore() Restore { return v.s.restore.last }
 // IsRestoring reports whether a topic is being restored. Its partitions are incomplete, and must not serve clients.
 func (v *View) IsRestoring(t *Topic) bool { return v.s.restore.has(t) }
 
+// IsImporting reports whether a topic is being restored, and has all its partitions, groups and commits in the metadata.
+func (v *View) IsImporting(t *Topic) bool {
+	return v.s.restore.last.Phase == RestoreImporting && v.s.restore.has(t)
+}
+
 // IsRestoringStream reports whether a stream or one of its topics is being restored.
 func (v *View) IsRestoringStream(s *Stream) bool { return v.s.restore.touches(s) }
 
@@ -145,6 +153,10 @@ func (v *View) IsRestoringStream(s *Stream) bool { return v.s.restore.touches(s)
 func (v *View) IsRestoringGroup(group uint64) bool {
 	return v.s.restore.hasPartition(&v.s.catalog, group)
 }
+
+// IsUnusedCopy reports whether a consumer group was restored into a topic with another name, and nobody has joined or
+// committed there since. The programs of the group read the original, so its lag in the copy says nothing about them.
+func (v *View) IsUnusedCopy(g *ConsumerGroup) bool { return v.s.groups.unused.has(g.key()) }
 
 // IsRetentionPaused reports whether a topic is exempt from retention and compaction, because it is being restored or
 // the operator has not resumed them since.

@@ -263,6 +263,9 @@ func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 		t.ConsumerGroups++
 		s.catalog.putTopic(t)
 		s.groups.add(g)
+		if s.restore.last.Renames() {
+			s.groups.unused.set(g.key(), struct{}{})
+		}
 	}
 	if e.Origin != OriginExisting {
 		k := &Subscription{Origin: e.Origin, Used: s.timestamp}

@@ -195,6 +195,31 @@ func decodeRestore(s *state, r *reader) {
 	}
 }
 
+// appendUnusedCopies appends
+//
+//	size  field
+//	   4  count    each, ascending:
+//	   8    topic  stream<<17 | id, big endian
+//	   4    group  big endian
+func appendUnusedCopies(s *state, b []byte) []byte {
+	b = le.AppendUint32(b, uint32(s.groups.unused.len()))
+	s.groups.unused.all(func(key groupKey, _ struct{}) bool { b = append(b, key...); return true })
+	return b
+}
+
+func decodeUnusedCopies(s *state, r *reader) {
+	var before groupKey
+	for range r.count(math.MaxUint32, groupKeySize) {
+		key := groupKey(r.bytes(groupKeySize))
+		if key <= before || !s.groups.has(key) {
+			r.fail(ErrCorrupt, "the unused consumer group %x is missing or out of order", key)
+			return
+		}
+		s.groups.unused.set(key, struct{}{})
+		before = key
+	}
+}
+
 type markKey interface {
 	~uint32 | ~uint64
 }

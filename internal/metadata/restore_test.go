@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -177,5 +178,36 @@ func TestABackupDoesNotExpireWhileItIsRestored(t *testing.T) {
 	r.restore(RestoreOp{Step: RestoreOpen, Number: 1})
 	if kept := backUp(4); kept != 1 {
 		t.Errorf("%d backups are kept afterwards", kept)
+	}
+}
+
+func TestGroupOfACopyIsUnusedUntilItCommits(t *testing.T) {
+	for _, name := range []string{"shop", "old"} {
+		r, ops := newRig(t).raise(), wholeRestore(t, 1)
+		ops[0].Source.Stream, ops[0].Source.AsStream = name, "shop"
+		r.restore(append(ops, RestoreOp{Step: RestoreOpen, Number: 1})...)
+		unused := func() (names []string) {
+			v := restored(t, r.m).View()
+			for g := range v.AllConsumerGroups() {
+				if v.IsUnusedCopy(g) {
+					names = append(names, g.Name)
+				}
+			}
+			return names
+		}
+		if got := unused(); (len(got) == 2) != (name == "old") {
+			t.Fatalf("%q are unused after the restore of %s as shop", got, name)
+		}
+		k, _ := r.m.View().CoordinatedGroup("kafka")
+		p, _ := r.m.View().PartitionAt(0, 2, 1)
+		w := GroupWrite{Name: k.Name, After: k.Version, Commits: []Commit{CommitIn(p, 43, NoEpoch, "")}}
+		r.apply(Input{Operation: schema.OperationGroupWrite, Body: w.Encode()})
+		if got := unused(); slices.Contains(got, "kafka") || slices.Contains(got, "native") != (name == "old") {
+			t.Errorf("%q are unused after a commit of kafka", got)
+		}
+		r.must(schema.OperationDeleteStream, schema.StreamRequest{Stream: galgo.NamedID("shop")}.Append(nil))
+		if n := r.m.s.groups.unused.len(); n > 0 {
+			t.Errorf("%d marks have outlived their groups", n)
+		}
 	}
 }

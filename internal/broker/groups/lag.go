@@ -96,6 +96,9 @@ func UncommittedPartitions(view *metadata.View, g *metadata.ConsumerGroup) []uin
 func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View, g *metadata.ConsumerGroup) Lag {
 	m.prune(view)
 	t := view.TopicOfGroup(g)
+	if view.IsRestoring(t) {
+		return Lag{Partitions: make([]PartitionLag, t.Partitions)}
+	}
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, t.Partitions)}
 	for p := range view.Partitions(t) {
 		one := PartitionLag{Known: true}

@@ -68,7 +68,7 @@ var scopes = map[galgo.OptionScope]string{galgo.ScopeTopic: "topic", galgo.Scope
 // retry has the same bytes.
 func (p *params) options(scope galgo.OptionScope, values map[string]galgo.Value, sent sentOptions) codec.Options {
 	for key, member := range sent {
-		if key == schema.OptionCatchingUp {
+		if schema.IsMark(key) {
 			continue // The client has copied it from the description of a topic.
 		}
 		info, known := schema.FindOption(scope, key)

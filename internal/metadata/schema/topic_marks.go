@@ -1,0 +1,33 @@
+package schema
+
+import (
+	"slices"
+
+	"galgo"
+)
+
+// Marks are not options that anybody can set. Iggy's description of a topic has no other place for a flag, and its
+// clients ignore options that they do not know.
+const (
+	// MarkCatchingUp says that the responding node has yet to copy messages of the topic, so that its sizes, counts and
+	// offsets are too low.
+	MarkCatchingUp = "catching_up"
+	// MarkRestoring says that the topic is being restored from a backup.
+	MarkRestoring = "restoring"
+)
+
+// IsMark reports whether the key of an option is that of a mark.
+func IsMark(key string) bool { return key == MarkCatchingUp || key == MarkRestoring }
+
+// AddMark adds a mark to the derived options.
+func (t *TopicInfo) AddMark(mark string) {
+	if derived, err := t.DerivedOptions.Entries(); err == nil {
+		t.DerivedOptions = encodeSorted(append(derived, galgo.Header{Key: galgo.StringValue(mark), Value: galgo.BoolValue(true)}))
+	}
+}
+
+// HasMark reports whether the derived options have a mark.
+func (t TopicInfo) HasMark(mark string) bool {
+	derived, _ := t.DerivedOptions.Entries()
+	return slices.ContainsFunc(derived, func(o galgo.Header) bool { return string(o.Key.Data) == mark })
+}
