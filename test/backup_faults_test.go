@@ -3,7 +3,6 @@
 package test
 
 import (
-	"encoding/base64"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,13 +95,38 @@ func TestBackupsRecoverFromTheirStore(t *testing.T) {
 	}
 
 	s.stop()
-	key := filepath.Join(t.TempDir(), "key") // The series has none, so attempts fail.
-	check(t, os.WriteFile(key, []byte(base64.StdEncoding.EncodeToString(make([]byte, 32))), 0o600))
-	s.env = append(s.env, "GALGO_BACKUP_KEEP_LAST=1", "GALGO_STORE_KEY_FILE="+key)
+	check(t, os.Mkdir(filepath.Join(filepath.Dir(objects("manifests")[0]), "0000000003"), 0o700)) // The third attempt cannot write its manifest.
+	s.env = append(s.env, "GALGO_BACKUP_KEEP_LAST=1")
 	s.start()
 	requestBackup(t, s.dial())
-	until(t, "the first backup is deleted", func() bool { return len(objects("packs")) == 1 && len(objects("manifests")) == 1 })
+	until(t, "the first backup is deleted", func() bool { return len(objects("packs")) == 1 && len(objects("indexes")) == 1 })
 	if out, status := run(t, nil, "backup", "verify", "--read", "--backup", "2", store.url); status != 0 {
 		t.Errorf("the second backup: %s", out)
+	}
+}
+
+// Many small extents are uploaded again as one. That must not give up a batch which only the store still has.
+func TestABackupKeepsABatchThatTheDiskHasCorrupted(t *testing.T) {
+	t.Parallel()
+	store := directoryStore(t)
+	s := newServer(t, store.onRequest()...)
+	s.start()
+	c := s.dial()
+	stream, topic := createTopic(t, c, 1)
+	for i := range 18 {
+		if i == 2 {
+			s.stop()
+			flipByte(t, filepath.Join(s.dir, "groups/00000000000000000001/00000000000000000000.log"), 500)
+			s.start()
+			c = s.dial()
+		}
+		_, err := c.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 10_000)}})
+		check(t, err)
+		if b := awaitBackup(t, c, requestBackup(t, c), false); b.Partial {
+			t.Fatalf("backup %d is partial", b.Number)
+		}
+	}
+	if out, status := run(t, nil, "backup", "verify", "--read", store.url); status != 0 {
+		t.Error(out)
 	}
 }

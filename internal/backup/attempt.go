@@ -25,8 +25,6 @@ const (
 	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election. The last one may be partial.
 	cutsMax  = 10
 	cutPause = 100 * time.Millisecond
-	// scrubPeriod is the number of attempts that read all packs once, at most. By default they take a month.
-	scrubPeriod = 3000
 	// diskInterval is how often the free disk space is checked while files are pinned.
 	diskInterval = 100 * time.Millisecond
 )
@@ -34,11 +32,13 @@ const (
 // attempt is one try to make a backup.
 type attempt struct {
 	*Options
-	log     metadataLog
-	cutter  cutter
-	records metadata.Backups // as of its beginning
-	series  *archive.Series
-	base    base
+	log      metadataLog
+	cutter   cutter
+	records  metadata.Backups // as of its beginning
+	series   *archive.Series
+	claimed  bool // The series has no other writer.
+	scrubber *scrubber
+	base     base
 
 	done, total atomic.Uint64 // bytes
 }
@@ -51,7 +51,7 @@ func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
 	if err := a.loadBase(ctx); err != nil {
 		return nil, err
 	}
-	a.scrub(ctx)
+	a.scrubber.scrub(ctx, a.series, a.base, a.Log)
 	if err := a.uploadAhead(ctx); err != nil {
 		return nil, err
 	}
@@ -98,6 +98,7 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	if err := a.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupClaim, Number: a.records.Last}); err != nil {
 		return err
 	}
+	a.claimed = true
 	if err := a.series.WriteOwner(ctx, archive.Object{Number: a.records.Last, Random: a.records.Token}); err != nil {
 		return err
 	}
@@ -129,19 +130,6 @@ func (a *attempt) loadBase(ctx context.Context) (err error) {
 		return err
 	}
 	return nil
-}
-
-// scrub reads the next few packs of the base. A corrupt one is uploaded again, or else all later backups would depend on it.
-func (a *attempt) scrub(ctx context.Context) {
-	packs := a.base.Packs()
-	count := uint64(len(packs)+scrubPeriod-1) / scrubPeriod
-	for i := range count {
-		pack := packs[(a.records.Last*count+i)%uint64(len(packs))]
-		if err := a.series.ReadPack(ctx, pack); errors.Is(err, archive.ErrCorrupt) {
-			a.Log.Error("the store has corrupted an object; uploading its messages again. galgo backup verify --all --read shows the backups that need it", "err", err)
-			delete(a.base.stored, pack)
-		}
-	}
 }
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.
@@ -210,7 +198,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	a.total.Store(a.done.Load() + p.bytes)
 	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
 	packer := &packer{
-		series: a.series, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, a.Cluster, a.Clock),
+		series: a.series, stored: a.base.stored, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, a.Cluster, a.Clock),
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
 	}
 	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
@@ -319,17 +307,21 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 }
 
 // checkOwners returns an error if a copy of the cluster writes to the series. Each would delete what the other needs. It
-// also returns the records of owners that are too old to tell anything.
-func checkOwners(ctx context.Context, series *archive.Series, records metadata.Backups) (old []archive.Object, err error) {
-	owners, err := series.List(ctx, archive.Owners)
-	for _, o := range owners {
-		switch {
-		case len(records.Attempts) > 0 && o.Number < records.Attempts[0].Number:
-			old = append(old, o.Object)
-		case !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}):
+// also returns the owners, oldest first.
+func checkOwners(ctx context.Context, series *archive.Series, records metadata.Backups) (owners []archive.Object, err error) {
+	listed, err := series.List(ctx, archive.Owners)
+	for _, o := range listed {
+		owners = append(owners, o.Object)
+		if !isForgotten(o.Object, records) && !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}) {
 			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: a copy of the cluster uses the same store, "+
 				"or older disks were put back. Run galgo store init to start a new series beside it", series.ID(), o.Number)
 		}
 	}
-	return old, err
+	slices.SortFunc(owners, func(a, b archive.Object) int { return cmp.Compare(a.Number, b.Number) })
+	return owners, err
+}
+
+// isForgotten reports whether an owner is too old to tell anything.
+func isForgotten(owner archive.Object, records metadata.Backups) bool {
+	return len(records.Attempts) > 0 && owner.Number < records.Attempts[0].Number
 }

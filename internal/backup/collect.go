@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -27,9 +28,14 @@ type collector struct {
 // every kept backup, so it is optional.
 func (c collector) collect(ctx context.Context, packs bool) error {
 	owners, err := checkOwners(ctx, c.series, c.records)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case len(owners) == 0:
+		return errors.New("the store shows no owner of the series; if it is a directory, check that it is mounted")
 	}
+	// The last owner stays whatever its age, because it is what stops a copy of the cluster.
+	owners = slices.DeleteFunc(owners[:len(owners)-1], func(o archive.Object) bool { return !isForgotten(o, c.records) })
 	var indexes []archive.Object
 	if c.records.Base != (metadata.BackupObject{}) {
 		indexes = append(indexes, archive.Object(c.records.Base))

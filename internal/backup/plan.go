@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/batch"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
 
@@ -59,7 +60,7 @@ func newPlan(s *snapshot, from base) *plan {
 		earlier, known := from.Partition(group)
 		described, _ := s.view.PartitionOf(group)
 		if state == nil {
-			p.index.Partitions = append(p.index.Partitions, from.carryOver(group, described.ID))
+			p.index.Partitions = append(p.index.Partitions, from.carryOver(described))
 			continue
 		}
 		part := partitionOf(group, described.ID, state)
@@ -76,7 +77,10 @@ func newPlan(s *snapshot, from base) *plan {
 		needed[e.Pack] += e.Length
 	}
 	for _, segment := range segments {
-		n := segment.divide(func(pack archive.Pack) bool { return from.stored[pack] && needed[pack]*sparsePack >= pack.Size })
+		var n uint64
+		segment.ranges, n = segment.divide(withoutSmallEnd(segment.segment.Extents), func(pack archive.Pack) bool {
+			return from.stored[pack] && needed[pack]*sparsePack >= pack.Size
+		})
 		if n > 0 {
 			p.segments, p.bytes = append(p.segments, segment), p.bytes+n
 		}
@@ -97,10 +101,10 @@ func partitionOf(group uint64, id uint32, state *partition.Export) archive.Parti
 }
 
 // carryOver returns what the base has of a partition whose state is not known.
-func (b base) carryOver(group uint64, id uint32) archive.Partition {
-	nothing := archive.Partition{Group: group, ID: id, Partial: true}
-	earlier, known := b.Partition(group)
-	if !known {
+func (b base) carryOver(p *metadata.Partition) archive.Partition {
+	nothing := archive.Partition{Group: p.Group, ID: p.ID, Partial: true}
+	earlier, known := b.Partition(p.Group)
+	if !known || earlier.Generation < p.PurgeGeneration {
 		return nothing
 	}
 	for e := range earlier.Extents() {
@@ -144,29 +148,34 @@ func hasBatch(state *partition.Export, i int, end uint64, want archive.BatchID) 
 	return err == nil && found
 }
 
-// divide sets the ranges of the segment, and returns the bytes to upload.
-func (s *segmentPlan) divide(usable func(archive.Pack) bool) (upload uint64) {
-	size, extents := s.state.Segments[s.i].Size, s.segment.Extents
-	pos, offset := uint64(0), s.segment.Base
-	again := func(until uint64) {
-		upload += until - pos
-		if n := len(s.ranges); n > 0 && s.ranges[n-1].extent == nil {
-			s.ranges[n-1].until = until
-		} else {
-			s.ranges = append(s.ranges, segmentRange{from: pos, until: until, offset: offset})
-		}
-	}
+// withoutSmallEnd leaves out the small extents at the end, if there are so many that they should become one.
+func withoutSmallEnd(extents []archive.Extent) []archive.Extent {
 	small := 0
 	for small < len(extents) && extents[len(extents)-1-small].Bytes < smallExtent {
 		small++
 	}
 	if small >= smallExtentsMax {
-		extents = extents[:len(extents)-small]
+		return extents[:len(extents)-small]
+	}
+	return extents
+}
+
+// divide returns the ranges of the segment, given the extents with which it begins, and the bytes to upload.
+func (s *segmentPlan) divide(extents []archive.Extent, usable func(archive.Pack) bool) (ranges []segmentRange, upload uint64) {
+	size := s.state.Segments[s.i].Size
+	pos, offset := uint64(0), s.segment.Base
+	again := func(until uint64) {
+		upload += until - pos
+		if n := len(ranges); n > 0 && ranges[n-1].extent == nil {
+			ranges[n-1].until = until
+		} else {
+			ranges = append(ranges, segmentRange{from: pos, until: until, offset: offset})
+		}
 	}
 	for i := range extents {
 		e := &extents[i]
 		if usable(e.Pack) {
-			s.ranges = append(s.ranges, segmentRange{extent: e})
+			ranges = append(ranges, segmentRange{extent: e})
 		} else {
 			again(pos + e.Bytes)
 		}
@@ -175,5 +184,5 @@ func (s *segmentPlan) divide(usable func(archive.Pack) bool) (upload uint64) {
 	if pos < size {
 		again(size)
 	}
-	return upload
+	return ranges, upload
 }

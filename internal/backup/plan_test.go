@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/batch"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
@@ -48,13 +49,17 @@ func TestAPartitionWithoutAStateKeepsWhatTheStoreHas(t *testing.T) {
 	pack := archive.Pack{Size: 1}
 	earlier := archive.Partition{Group: 7, ID: 2, Next: 1, Segments: []archive.Segment{{Extents: []archive.Extent{{Pack: pack, Next: 1}}}}}
 	from := base{Index: &archive.Index{Partitions: []archive.Partition{earlier}}, stored: map[archive.Pack]bool{pack: true}}
-	if p := from.carryOver(7, 2); !p.Partial || p.Next != 1 || len(p.Segments) != 1 || from.Partitions[0].Partial {
+	known := &metadata.Partition{Group: 7, ID: 2}
+	if p := from.carryOver(known); !p.Partial || p.Next != 1 || len(p.Segments) != 1 || from.Partitions[0].Partial {
 		t.Errorf("the partition is %+v", p)
 	}
-	if p := from.carryOver(8, 3); !p.Partial || p.Group != 8 || p.ID != 3 {
+	if p := from.carryOver(&metadata.Partition{Group: 8, ID: 3}); !p.Partial || p.Group != 8 || p.ID != 3 {
 		t.Errorf("a new partition is %+v", p)
 	}
-	if from.stored = nil; len(from.carryOver(7, 2).Segments) > 0 {
+	if p := from.carryOver(&metadata.Partition{Group: 7, PurgeGeneration: 1}); len(p.Segments) > 0 {
+		t.Error("purged messages are carried over")
+	}
+	if from.stored = nil; len(from.carryOver(known).Segments) > 0 {
 		t.Error("an extent of a lost pack is carried over")
 	}
 }

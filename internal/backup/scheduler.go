@@ -63,13 +63,14 @@ type Scheduler struct {
 	// When packs were last collected, and the bytes that have been uploaded since.
 	collected time.Time
 	uploaded  uint64
+	scrubber  scrubber
 }
 
 // NewScheduler returns the scheduler of a node.
 func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
 	o.Expiry.Interval = uint64(o.Interval.Microseconds())
-	return &Scheduler{o: o, log: metadataLog{o.Metadata, o.Clock}}
+	return &Scheduler{o: o, log: metadataLog{o.Metadata, o.Clock}, scrubber: scrubber{cursor: o.Random()}}
 }
 
 // Run makes backups until ctx ends.
@@ -111,7 +112,7 @@ func (s *Scheduler) due(view *metadata.View) bool {
 func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	begin := metadata.BackupOp{Step: metadata.BackupBegin, Number: before.Last + 1, Token: s.o.Random(), Series: max(s.o.Random(), 1)}
 	_ = s.log.propose(ctx, begin) // The records show the outcome, even if the response was lost.
-	a := &attempt{Options: &s.o, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
+	a := &attempt{Options: &s.o, scrubber: &s.scrubber, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
 	if !a.records.Running || a.records.Last != begin.Number || a.records.Token != begin.Token {
 		return
 	}
@@ -134,7 +135,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		s.o.Log.Error("the backup failed", "store", s.o.Store.String(), "attempt", begin.Number, "err", err)
 		fail := metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error(), Expiry: s.o.Expiry}
 		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
-		if s.log.propose(ctx, fail) == nil && a.series != nil {
+		if s.log.propose(ctx, fail) == nil && a.claimed {
 			s.collect(ctx, a.series, true)
 		}
 	}
@@ -167,7 +168,7 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 func (s *Scheduler) collect(ctx context.Context, series *archive.Series, packs bool) {
 	view, now := s.o.Metadata.View(), s.o.Clock.Now()
 	records, restore := view.Backups(), view.Restore()
-	if records.Running || !records.Created || archive.SeriesID(records.Series) != series.ID() {
+	if records.Running || archive.SeriesID(records.Series) != series.ID() {
 		return
 	}
 	if restore.Cancellable() && restore.Series == records.Series { // Its backup may have expired just before it began.

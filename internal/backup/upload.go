@@ -17,6 +17,7 @@ const defaultPackSize = 16 << 20
 // packer turns the batches of segments into packs, and uploads those while it reads on.
 type packer struct {
 	series   *archive.Series
+	stored   map[archive.Pack]bool
 	size     int
 	name     func() archive.Object // of a new pack
 	pacer    *pacer
@@ -33,31 +34,32 @@ type packer struct {
 	free [][]byte // the buffers of finished uploads
 }
 
-// add uploads what a segment lacks. After an error the segment has the longest prefix that is known.
+// add uploads what a segment lacks. After an error the segment has the extents before the batch that cannot be read.
 func (p *packer) add(ctx context.Context, s *segmentPlan) error {
-	var extents []archive.Extent
-	for _, r := range s.ranges {
+	extents, err := p.addRanges(ctx, s, s.ranges)
+	if err != nil && ctx.Err() == nil {
+		// The store may still have that batch, in an extent that was to be uploaded again only to save space.
+		required, _ := s.divide(s.segment.Extents, func(pack archive.Pack) bool { return p.stored[pack] })
+		if !slices.Equal(required, s.ranges) {
+			extents, err = p.addRanges(ctx, s, required)
+		}
+	}
+	s.segment.Extents = extents
+	return err
+}
+
+func (p *packer) addRanges(ctx context.Context, s *segmentPlan, ranges []segmentRange) (extents []archive.Extent, _ error) {
+	for _, r := range ranges {
 		if r.extent != nil {
 			extents = append(extents, *r.extent)
 			continue
 		}
 		added, err := p.addRange(ctx, s, r)
 		if extents = append(extents, added...); err != nil {
-			if endOf(extents) > endOf(s.segment.Extents) {
-				s.segment.Extents = extents
-			}
-			return err
+			return extents, err
 		}
 	}
-	s.segment.Extents = extents
-	return nil
-}
-
-func endOf(extents []archive.Extent) (offset uint64) {
-	if len(extents) == 0 {
-		return 0
-	}
-	return extents[len(extents)-1].Next
+	return extents, nil
 }
 
 func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (extents []archive.Extent, err error) {

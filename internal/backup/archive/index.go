@@ -126,7 +126,8 @@ func (p *Partition) Prefix() *Partition {
 		prefix.Next, prefix.Segments = max(prefix.Next, s.Extents[len(s.Extents)-1].Next), append(prefix.Segments, s)
 	}
 	if n := len(prefix.Segments); n > 0 && prefix.Next < p.Next {
-		prefix.Segments[n-1].Sealed = false // The time of its last batch is not known.
+		last := &prefix.Segments[n-1]
+		last.Sealed, prefix.Time = false, last.Extents[len(last.Extents)-1].Last.Time
 	}
 	for _, o := range p.Offsets {
 		if prefix.Next > 0 {

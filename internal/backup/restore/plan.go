@@ -86,7 +86,11 @@ func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 	topic.OffsetEpoch, topic.NextConsumerGroup = last.OffsetEpoch, last.NextConsumerGroup
 	for _, part := range p.partitions(t) {
 		topic.Epochs = append(topic.Epochs, part.first().OffsetEpoch)
-		topic.tasks = append(topic.tasks, Task{From: p.from.source(part.from), Earlier: p.earlier.source(part.earlier), Until: p.until})
+		task := Task{From: p.from.source(part.from), Earlier: p.earlier.source(part.earlier), Until: p.until}
+		if e := task.Earlier; e != nil && task.From != nil && e.Partition.Partial && len(e.Partition.Segments) == 0 {
+			task.Earlier = nil // It has nothing that the later backup could continue.
+		}
+		topic.tasks = append(topic.tasks, task)
 	}
 	p.plan.topics = append(p.plan.topics, topic)
 	p.restoredTopics[t.earlier], p.restoredTopics[t.from] = true, true

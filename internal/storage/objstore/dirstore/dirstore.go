@@ -63,7 +63,7 @@ func (s *Store) request(ctx context.Context, name string, serve func(path string
 			return fmt.Errorf("%w: the directory %s does not exist; mount or create it", objstore.ErrRefused, parent)
 		}
 	}
-	for _, lasting := range []error{fs.ErrPermission, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EFBIG, syscall.ENOTDIR, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP} {
+	for _, lasting := range []error{fs.ErrPermission, fs.ErrExist, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EFBIG, syscall.ENOTDIR, syscall.EISDIR, syscall.ENAMETOOLONG, syscall.ELOOP} {
 		if errors.Is(err, lasting) {
 			return fmt.Errorf("%w: %w", objstore.ErrRefused, err)
 		}
