@@ -16,8 +16,9 @@ import (
 // commit is the part of a request for one partition. It is skipped if its code is already set.
 type commit struct {
 	metadata.Commit
-	topic *metadata.Topic
-	code  int16
+	topic    *metadata.Topic
+	code     int16
+	repeated bool // it succeeds without a write
 }
 
 var commitErrors = map[metadata.CommitResult]*kerr.Error{
@@ -68,7 +69,7 @@ func (r *request) commit(group string, list []commit, check func(*groupHost) *ke
 		for i := range list {
 			c := &list[i]
 			report := func(result metadata.CommitResult) { c.code = coordinator.Code(commitErrors[result]) }
-			if err == nil && c.code == 0 && !h.Commit(c.topic, c.Commit, report) {
+			if err == nil && c.code == 0 && !c.repeated && !h.Commit(c.topic, c.Commit, report) {
 				forbidden, c.code = true, kerr.GroupAuthorizationFailed.Code
 			}
 		}
@@ -86,7 +87,11 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 	for _, requested := range q.Topics {
 		t, code := r.offsetTopic(view, requested.Topic, requested.TopicID)
 		for _, p := range requested.Partitions {
-			list = append(list, commitIn(view, t, code, p))
+			c := commitIn(view, t, code, p)
+			if code == 0 && repeatsRestoredCommit(view, t, q.Group, p) {
+				c = commit{repeated: true}
+			}
+			list = append(list, c)
 		}
 	}
 	seek := q.MemberID == "" && r.isSeek(view, q.Group, list)

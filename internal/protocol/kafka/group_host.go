@@ -112,7 +112,10 @@ func callGroup[T any](r *request, name string, run func(h *groupHost, respond fu
 	if err := r.checkGroup(view, name, may); err != nil {
 		return none, err
 	}
-	response, refusal, aborted := groups.Do(r.ctx, r.server.groups, name, run)
+	response, refusal, aborted := groups.Do(r.ctx, r.server.groups, name, func(h *groupHost, respond func(T)) {
+		h.Group().fenceMembersOfRestoredTopics()
+		run(h, respond)
+	})
 	if aborted {
 		r.outcome = galgo.CodeTransientNotCommitted
 	}

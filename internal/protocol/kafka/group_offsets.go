@@ -89,6 +89,9 @@ func (s *groupReader) offsets(q kmsg.OffsetFetchRequestGroup) (list []fetchedOff
 func (s *groupReader) allPartitions(group string) (topics []requestedOffsets) {
 	for _, g := range s.parts(group) {
 		e := s.entryOf(g)
+		if s.view.IsRestoring(e.Topic) { // A monitor would then ask for its end offsets, and fail for the whole group.
+			continue
+		}
 		t := requestedOffsets{Topic: e.FullName(), TopicID: topicID(e.Topic)}
 		for p := range int32(e.Topic.Partitions) {
 			t.Partitions = append(t.Partitions, p)
@@ -104,7 +107,7 @@ func (s *groupReader) offsetsIn(group string, requested requestedOffsets) (fetch
 		return uncommitted(requested, 0), nil
 	}
 	result := uncommitted(requested, code)
-	if code == 0 && s.view.IsRestoring(t) { // A consumer that is told of no offset resets its position.
+	if code == 0 && awaitsOffsets(s.view, t, group) { // A consumer that is told of no offset resets its position.
 		return result, kerr.CoordinatorLoadInProgress
 	}
 	for i := 0; i < len(result.Partitions) && code == 0; i++ {

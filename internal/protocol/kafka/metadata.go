@@ -89,7 +89,8 @@ func refusedTopic(item kmsg.MetadataRequestTopic, code int16) kmsg.MetadataRespo
 func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
-	if view.IsRestoring(e.Topic) { // It may still lack partitions, so a producer would place its keys wrongly.
+	restoring := view.IsRestoring(e.Topic)
+	if restoring && !view.IsImporting(e.Topic) { // It may lack partitions, so a producer would place its keys wrongly.
 		t.ErrorCode = kerr.LeaderNotAvailable.Code
 		return t
 	}
@@ -98,7 +99,11 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {
 			replicas = c.replicasOf(p)
 		}
-		t.Partitions = append(t.Partitions, c.describePartition(int32(i), leader, replicas))
+		p := c.describePartition(int32(i), leader, replicas)
+		if restoring { // With an error of the whole topic, librdkafka would not join its group, and not read its other topics.
+			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
+		}
+		t.Partitions = append(t.Partitions, p)
 	}
 	return t
 }

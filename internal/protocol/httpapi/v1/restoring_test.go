@@ -161,7 +161,7 @@ func refuseKafkaRequests(t *testing.T, n *apitest.Node, run func(string, func(*t
 		{&kmsg.FetchRequest{ReplicaID: -1, SessionEpoch: -1, MaxBytes: 1000, Topics: []kmsg.FetchRequestTopic{{Topic: name, Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 29}}}}}, kerr.NotLeaderForPartition},
 		{&kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: name, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: -1}}}}}, kerr.NotLeaderForPartition},
 		{&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: name, Partitions: make([]kmsg.DeleteRecordsRequestTopicPartition, 1)}}}, kerr.NotLeaderForPartition},
-		{&kmsg.OffsetFetchRequest{Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: name, Partitions: []int32{0}}}}, kerr.CoordinatorLoadInProgress},
+		{&kmsg.OffsetFetchRequest{Group: "billing", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: name, Partitions: []int32{0}}}}, kerr.CoordinatorLoadInProgress},
 		{&kmsg.OffsetCommitRequest{Group: "g", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{{Topic: name, Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}}, kerr.CoordinatorLoadInProgress},
 		{&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: 2}}}, kerr.PolicyViolation},
 	} {

@@ -127,7 +127,7 @@ func (g *Group) HasEpoch(id string, epoch int32) *kerr.Error {
 
 func (g *Group) depart(gone *Member, epoch int32) {
 	if epoch == epochLeave || gone.Instance == nil {
-		g.remove(func(m *Member) bool { return m == gone })
+		g.Remove(func(m *Member) bool { return m == gone })
 		return
 	}
 	gone.Epoch, gone.Previous, gone.Revoked, gone.lastHeartbeat, g.changed = epochStaticLeave, 0, nil, g.env.Now(), true

@@ -57,6 +57,15 @@ type Summary struct {
 	Type     string `json:"type,omitempty"`
 	Protocol string `json:"protocol,omitempty"` // the selected protocol, or the server-side assignor
 	Assigns  bool   `json:"assigns,omitempty"`  // the protocol is "consumer", though members may be classic
+	// Checked belongs to the host. Changing it needs no write: a successor repeats the check for the same members.
+	Checked Check `json:"checked,omitzero"`
+}
+
+// Check is the state of the metadata when the host last looked for members that subscribe to restored topics.
+type Check struct {
+	Op      uint64 `json:"op"`
+	Restore uint64 `json:"restore,omitempty"` // the number of the last restore
+	Batches uint64 `json:"batches,omitempty"` // that it had added
 }
 
 // Group is the membership of one group. Callers must not write its fields.
@@ -118,14 +127,14 @@ func (g *Group) Idle() bool { return len(g.Members)+len(g.pendingIDs) == 0 }
 // ForgetNewIDs stops waiting for the clients that were given a member id and have not joined with it.
 func (g *Group) ForgetNewIDs() { clear(g.pendingIDs) }
 
-func (g *Group) RemoveAll() { g.remove(func(*Member) bool { return true }) }
+func (g *Group) RemoveAll() { g.Remove(func(*Member) bool { return true }) }
 
 // Tick expires sessions, rebalances and unused member ids.
 func (g *Group) Tick() {
 	now := g.env.Now()
 	maps.DeleteFunc(g.pendingIDs, func(_ string, until time.Time) bool { return now.After(until) })
 	late := (g.State == Preparing || g.State == Completing) && now.After(g.deadline)
-	g.remove(func(m *Member) bool {
+	g.Remove(func(m *Member) bool {
 		switch {
 		case m.joining != nil, m.syncing != nil:
 			return false
@@ -139,8 +148,8 @@ func (g *Group) Tick() {
 	g.completeJoin()
 }
 
-// remove removes members, and starts a rebalance among the others.
-func (g *Group) remove(gone func(*Member) bool) {
+// Remove removes members, and starts a rebalance among the others.
+func (g *Group) Remove(gone func(*Member) bool) {
 	n := len(g.Members)
 	g.Members = slices.DeleteFunc(g.Members, func(m *Member) bool {
 		if !gone(m) {

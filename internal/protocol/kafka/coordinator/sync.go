@@ -95,7 +95,7 @@ func (g *Group) Leave(id string, instance *string) *kerr.Error {
 		id = m.ID
 	}
 	gone, err := g.identify(id, instance)
-	g.remove(func(m *Member) bool { return m == gone })
+	g.Remove(func(m *Member) bool { return m == gone })
 	return err
 }
 
