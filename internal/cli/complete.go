@@ -16,7 +16,7 @@ var errCatchingUp = fmt.Errorf("%w", galgo.Errorf(galgo.CodeTransientNotAccepted
 
 // requireComplete returns err, or else errCatchingUp if the node lacks messages of any of the topics.
 func requireComplete(err error, topics ...client.Topic) error {
-	if err == nil && slices.ContainsFunc(topics, func(t client.Topic) bool { return t.CatchingUp }) {
+	if err == nil && slices.ContainsFunc(topics, func(t client.Topic) bool { return t.CatchingUp && !t.Restoring }) {
 		return errCatchingUp
 	}
 	return err

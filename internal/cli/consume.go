@@ -75,7 +75,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		for _, name := range topics {
-			topic, err := findTopic(limited, c, name)
+			topic, err := useTopic(limited, e, c, name)
 			if err != nil {
 				return err
 			}
@@ -164,6 +164,10 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	cfg.OnOutage = func(err error) {
 		if cfg.End != (client.Position{}) { // A script that reads to an end must not hang.
 			stop(err)
+			return
+		}
+		if cause := restoreBehind(reading, c.e, conn, err); cause != nil {
+			c.e.say("Waiting, because %v.", cause)
 			return
 		}
 		c.e.say("The server is unavailable; consume resumes when it is back: %v", err)

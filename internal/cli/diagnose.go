@@ -59,7 +59,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	s, unknown := c.Stats(ctx)
 	switch {
 	case unknown != nil || s.TotalDiskSpace == 0:
-		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled)
+		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled+" A topic also waits while it is being restored.")
 	case s.FreeDiskSpace < diskFullBelow:
 		return withHint(err, fmt.Sprintf("The disk of the server %s is full: %s of %s are free. Free some disk space; the server then resumes by itself.",
 			escape.Text(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))

@@ -140,7 +140,11 @@ func (e *env) withConnection(ctx context.Context, login client.Option, do func(c
 	defer func() { err = errors.Join(err, c.Close()) }()
 	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
-	return explainStall(ctx, c, do(limited, c))
+	err = do(limited, c)
+	if cause := restoreBehind(ctx, e, c, err); cause != nil {
+		return cause
+	}
+	return explainStall(ctx, c, err)
 }
 
 type credentials struct{ token, username, password string }

@@ -27,7 +27,10 @@ do not count. Where a group of Kafka clients has no commit, its lag is unknown a
 counts as 0.
 
 A single name that is no stream's is a group with all its topics, or else STREAM.TOPIC.
---over then applies to the total of all topics. --group always means a group.`,
+--over then applies to the total of all topics. --group always means a group.
+
+A topic that is being restored is left out. One that was restored under another name
+counts for --over only once the group has been used there.`,
 		example:  "  galgo group lag workers\n  galgo group lag orders events workers --over 1000 || echo workers are slow",
 		args:     between(0, 3),
 		connects: true,
@@ -56,6 +59,12 @@ A single name that is no stream's is a group with all its topics, or else STREAM
 		},
 	}
 }
+
+// These say why the lag of a group in a topic does not count.
+const (
+	lagOfRestoring  = "The lag of %s in %s is left out, because the topic is being restored."
+	lagOfUnusedCopy = "The lag of %s in %s does not count, because the topic is a restored copy in which the group has not been used."
+)
 
 // lagView is the lag of a group in a partition.
 type lagView struct {
@@ -93,8 +102,17 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 	}
 	views, slow := []lagView{}, []error(nil)
 	err = eachGroup(ctx, c, ids, func(g groupRef) error {
+		if g.topic.Restoring {
+			e.say(lagOfRestoring, g.group.Name, topicname.Join(g.stream.Name, g.topic.Name))
+			return nil
+		}
 		lags, total, err := g.lag(ctx, c, time.Now())
-		slow = append(slow, checkLag(fmt.Sprintf("%s of topic %s of stream %s", g.group.Name, g.topic.Name, g.stream.Name), total, over))
+		behind := checkLag(fmt.Sprintf("%s of topic %s of stream %s", g.group.Name, g.topic.Name, g.stream.Name), total, over)
+		if behind != nil && g.isUnusedCopy(ctx, c) {
+			e.say(lagOfUnusedCopy, g.group.Name, topicname.Join(g.stream.Name, g.topic.Name))
+		} else {
+			slow = append(slow, behind)
+		}
 		views = append(views, lags...)
 		return err
 	})
@@ -113,8 +131,17 @@ func checkLag(group string, total uint64, over int64) error {
 }
 
 func printWholeLag(e *env, g client.WholeGroup, over int64) error {
-	views, total := []lagView{}, uint64(0)
+	views, total, topics := []lagView{}, uint64(0), uint64(0)
 	for _, t := range g.Topics {
+		switch {
+		case t.Restoring:
+			e.say(lagOfRestoring, g.Name, t.Name)
+			continue
+		case t.UnusedCopy:
+			e.say(lagOfUnusedCopy, g.Name, t.Name)
+		default:
+			topics++
+		}
 		for _, p := range t.Partitions {
 			if p.Lag == nil && !p.NoCommit {
 				return fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(t.Name))
@@ -126,11 +153,13 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 			if v.Age != nil {
 				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
 			}
-			views, total = append(views, v), total+v.Lag
+			if views = append(views, v); !t.UnusedCopy {
+				total += v.Lag
+			}
 		}
 	}
 	err := e.print(views, lagTable(views))
-	e.say("Group %s is %s behind in %s.", g.Name, count(total, "message"), count(uint64(len(g.Topics)), "topic"))
+	e.say("Group %s is %s behind in %s.", g.Name, count(total, "message"), count(topics, "topic"))
 	return errors.Join(err, checkLag(g.Name, total, over))
 }
 
@@ -224,6 +253,14 @@ func groupsOf(ctx context.Context, c *client.Client, stream, topic galgo.Identif
 	}
 	d, err := c.ConsumerGroup(ctx, stream, topic, *id)
 	return []client.GroupInfo{d.GroupInfo}, err
+}
+
+// isUnusedCopy reports false if the server cannot tell, so that the lag counts.
+func (g *groupRef) isUnusedCopy(ctx context.Context, c *client.Client) bool {
+	whole, _ := c.Admin().Group(ctx, g.group.Name)
+	return slices.ContainsFunc(whole.Topics, func(t client.WholeGroupTopic) bool {
+		return t.UnusedCopy && t.Stream == g.stream.Name && t.Topic == g.topic.Name
+	})
 }
 
 // lag returns the lag of the group in each partition, and the total.

@@ -242,6 +242,7 @@ func (e *env) inTopic(ctx context.Context, args []string, do func(ctx context.Co
 		if err != nil {
 			return err
 		}
+		e.topics = append(e.topics, topicIDs{stream, topic})
 		return nameMissing(ctx, c, do(ctx, c, stream, topic), stream, topic)
 	})
 }

@@ -89,6 +89,7 @@ func messagePoll(ctx context.Context, e *env, f *pollFlags, args []string) error
 		if r.Stream, r.Topic, err = resolveTopic(limited, c, args); err != nil {
 			return err
 		}
+		e.topics = append(e.topics, topicIDs{r.Stream, r.Topic})
 		p := partitionRef{c, r.Stream, r.Topic, r.Partition}
 		defer func() { err = p.nameMissing(limited, err, r.Consumer) }()
 		if r.Consumer, err = p.resolveConsumer(limited, r.Consumer, orElse(f.group, f.consumer)); err != nil {

@@ -70,7 +70,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
 
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
-		topic, err := findTopic(limited, c, name)
+		topic, err := useTopic(limited, e, c, name)
 		if err != nil {
 			return err
 		}

@@ -87,6 +87,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 		r.sayDone(e)
 	default:
 		e.say("%s", work.hint)
+		sayRestart(e, r.Restore)
 	}
 	return printIfJSON(e, r.RestoreStatus)
 }

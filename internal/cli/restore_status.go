@@ -143,6 +143,7 @@ func (a *awaitedRestore) sayDone(e *env) {
 	if r.Stream != "" {
 		e.say("Permissions on single streams and topics are not restored; galgo user grant gives them.")
 	}
+	sayRestart(e, r)
 	sayPaused(e, &a.RestoreStatus)
 }
 

@@ -60,9 +60,10 @@ type env struct {
 	globals globals
 	// ignoreLogin makes the command log in without the saved login.
 	ignoreLogin    bool
-	addressPrinted sync.Once // see printAddress
-	fullName       string    // of the topic, if an argument has given it; see splitTopicArgument
-	shorthandNotes []string  // see legacyShorthand
+	addressPrinted sync.Once  // see printAddress
+	fullName       string     // of the topic, if an argument has given it; see splitTopicArgument
+	shorthandNotes []string   // see legacyShorthand
+	topics         []topicIDs // see restoreBehind
 }
 
 // getenv returns the value of an environment variable. It reads galgo's own variables by the same

@@ -42,6 +42,7 @@ type topic struct {
 	Count       uint32            `json:"partitions_count"`
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
+	Restoring   bool              `json:"restoring,omitempty"`
 	client.TopicRetention
 }
 
@@ -49,7 +50,7 @@ func topicOf(t namedTopic) topic {
 	v := topic{
 		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: limitOf(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: durationOf(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
-		Options: make(map[string]string),
+		Options: make(map[string]string), Restoring: t.Restoring,
 	}
 	for _, o := range append(t.DefaultOptions, t.Options...) {
 		v.Options[o.Key.String()] = o.Value.String()
@@ -94,6 +95,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
+		defer noteRestoring(e, topics...)
 		return e.print(topicViews(topics), topicTable(e.humanized(), topics...))
 	})
 }
@@ -110,6 +112,7 @@ func topicListAll(ctx context.Context, e *env) error {
 		for _, v := range topics {
 			t.add(v.fullName, v.PartitionsCount, numberCell(v.MessagesCount), sizeCell(v.Size), durationCell(v.MessageExpiry), limitCell(v.MaxSize))
 		}
+		defer noteRestoring(e, topics...)
 		return e.print(topicViews(topics), t)
 	})
 }
@@ -185,6 +188,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
+		defer noteRestoring(e, namedTopic{d.Topic, fullName})
 		return e.print(v, t)
 	})
 }
