@@ -240,6 +240,7 @@ var documented = []struct {
 	{formats, "metadata.section", layout("metadata.section")},
 	{formats, "metadata.appendBackups", layout("metadata.appendBackups")},
 	{formats, "metadata.appendRestore", layout("metadata.appendRestore")},
+	{formats, "metadata.appendUnusedCopies", layout("metadata.appendUnusedCopies")},
 	{formats, "metadata.BackupOp", layout("metadata.BackupOp")},
 	{formats, "metadata.RestoreOp", layout("metadata.RestoreOp")},
 	{formats, "metadata.appendRestoreSource", layout("metadata.appendRestoreSource")},
