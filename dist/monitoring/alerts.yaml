@@ -181,8 +181,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The restore cannot read the store'
-          description: 'galgo restore status names the node and the reason. The restore continues when the store is back; galgo restore cancel ends it.'
+          summary: 'The restore waits for the store or for disk space'
+          description: 'galgo restore status names the node and the reason. The restore continues when that is mended; galgo restore cancel ends it.'
       - alert: GalgoRetentionPaused
         expr: galgo_retention_paused_topics > 0
         for: 24h

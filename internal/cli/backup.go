@@ -81,6 +81,7 @@ type backupChoice struct {
 
 func (c *backupChoice) register(fs *flagSet, several bool) {
 	fs.StringVar(&c.id, "backup", "", "id or number of the backup (default: the newest)")
+	oneValue(fs, "backup")
 	if several {
 		fs.BoolVar(&c.all, "all", false, "every backup in the store")
 	}
@@ -113,10 +114,18 @@ func (c *backupChoice) of(b *storedBackups) ([]archive.Manifest, error) {
 	return b.all[len(b.all)-1:], nil
 }
 
-func (b *storedBackups) find(text string) ([]archive.Manifest, error) {
+func parseBackupFlag(text string) (archive.ID, error) {
 	id, err := archive.ParseID(text)
 	if err != nil {
-		return nil, usagef("--backup: %v", err)
+		return id, withHint(usagef("--backup: %v", err), "For the newest backup, leave --backup out.")
+	}
+	return id, nil
+}
+
+func (b *storedBackups) find(text string) ([]archive.Manifest, error) {
+	id, err := parseBackupFlag(text)
+	if err != nil {
+		return nil, err
 	}
 	found := archive.Matching(b.all, id)
 	switch {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"galgo/internal/backup/archive"
@@ -20,7 +21,8 @@ func backupCopyCommand() *command {
 	var allowUnencrypted bool
 	return &command{
 		use: "copy [URL] TARGET", short: "Copy a backup to another store", args: between(1, 2),
-		long: `Copy a backup to the store at the URL TARGET. It copies only what is missing there, and verifies what
+		long: `Copy a backup, by default the newest, to the store at the URL TARGET. --all goes on past a damaged
+one, and then exits with status 1. It copies only what is missing there, and verifies what
 it reads. An interrupted copy is no backup; run the command again to continue it. An encrypted
 backup stays encrypted with the same key. Nothing in TARGET ever expires.` + storeSettingsHelp,
 		example: "  galgo backup copy file:///mnt/usb/galgo\n  galgo backup copy /mnt/backups s3://offsite/galgo --all --target-set store.region=eu-west-1",
@@ -53,7 +55,7 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 			if err != nil {
 				return err
 			}
-			var copies []copiedBackup
+			copies, damaged := []copiedBackup{}, []error(nil)
 			t := table{{"Backup", inBytes("Copied")}}
 			for _, m := range chosen {
 				c := copiedBackup{Backup: m.ID}
@@ -62,12 +64,17 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 					c.Bytes, err = series.Copy(ctx, clock.System{}, &m, withRetries(target), byteProgress(e, "Copying", m.ID))
 				}
 				if err != nil {
-					return fmt.Errorf("copy backup %v from %v to %v: %w", m.ID, b.store, target, err)
+					err = fmt.Errorf("copy backup %v from %v to %v: %w", m.ID, b.store, target, err)
+					if len(chosen) == 1 || !archive.IsPermanent(err) {
+						return err
+					}
+					damaged = append(damaged, err)
+					continue
 				}
 				copies = append(copies, c)
 				t.add(c.Backup, sizeCell(c.Bytes))
 			}
-			return e.print(copies, t)
+			return errors.Join(append(damaged, e.print(copies, t))...)
 		},
 	}
 }

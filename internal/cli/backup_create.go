@@ -25,7 +25,8 @@ func storeInitCommand() *command {
 		long: `Start a new series of backups in the cluster's store.url, wait for its first backup, and print the id.
 A new cluster does not need this. It is for a store that was moved or emptied, and for a cluster that
 was started from copied directories; galgo backup status says so then. The first backup uploads
-everything. The earlier backups stay in their store, and no longer expire. Needs manage_servers.`,
+everything. The earlier backups stay in their store, and no longer expire. The cluster forgets them
+and their pins; galgo backup list shows them, and --backup restores them. Needs manage_servers.`,
 	})
 }
 

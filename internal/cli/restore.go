@@ -13,7 +13,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/backup/archive"
 	"galgo/internal/config"
 	"galgo/internal/topicname"
 	"galgo/internal/when"
@@ -51,7 +50,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			allowUnencryptedFlag(fs, &f.allowUnencrypted)
 			fs.BoolVar(&f.allowPartial, "allow-partial", false, "accept partitions of which the backup lacks messages")
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
-			refuseEmpty(fs, "backup", "at", "stream", "topic", "as")
+			oneValue(fs, "backup", "at", "stream", "topic", "as")
 		},
 		run:  f.restore,
 		subs: []*command{restoreStatusCommand(f), restoreCancelCommand(f), resumeRetentionCommand(f)},
@@ -76,6 +75,9 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 		work.check = r.check
 	}
 	if err := work.run(ctx, e); err != nil {
+		if f.stream == "" && request.Stream == topicname.DefaultStream && exitOf(err) == ExitNotFound {
+			return withHint(err, "A topic is named STREAM.TOPIC. A name without a stream is in the stream "+topicname.DefaultStream+".")
+		}
 		return err
 	}
 	switch r.Restore.Phase {
@@ -101,12 +103,12 @@ func (f *restoreFlags) request(e *env, args []string) (r client.RestoreRequest, 
 		return r, err
 	}
 	if r.Backup = f.backup; f.backup != "" {
-		if _, err := archive.ParseID(f.backup); err != nil {
-			return r, usagef("--backup: %v", err)
+		if _, err := parseBackupFlag(f.backup); err != nil {
+			return r, err
 		}
 	}
 	if f.at != "" {
-		µs, err := parseWhen("--at", f.at, time.Now())
+		µs, err := parseWhen("--at", withoutMinus(f.at), time.Now())
 		if err != nil {
 			return r, err
 		}
@@ -116,6 +118,14 @@ func (f *restoreFlags) request(e *env, args []string) (r client.RestoreRequest, 
 		r.URL, err = storeURLForNodes(e, args[0])
 	}
 	return r, err
+}
+
+// withoutMinus reads -5m as 5m, which is how galgo group seek takes an age.
+func withoutMinus(at string) string {
+	if _, ok := when.ParseAge(strings.TrimPrefix(at, "-")); ok {
+		return strings.TrimPrefix(at, "-")
+	}
+	return at
 }
 
 // selection returns the stream and the topic of --stream and --topic.
@@ -178,19 +188,23 @@ func storeURLForNodes(e *env, typed string) (string, error) {
 	return "", err
 }
 
-// refuseEmpty makes string flags refuse an empty value. A script with an unset variable would otherwise select everything.
-func refuseEmpty(fs *flagSet, names ...string) {
+// oneValue makes string flags refuse an empty value, and a second one. A script with an unset variable would otherwise
+// select everything, and of two topics only the last would be restored.
+func oneValue(fs *flagSet, names ...string) {
 	for _, name := range names {
 		flag := fs.Lookup(name)
-		flag.Value = nonEmpty{flag.Value}
+		flag.Value = &singleValue{Value: flag.Value}
 	}
 }
 
-type nonEmpty struct{ pflag.Value }
+type singleValue struct{ pflag.Value }
 
-func (v nonEmpty) Set(text string) error {
-	if text == "" {
+func (v *singleValue) Set(text string) error {
+	switch earlier := v.String(); {
+	case text == "":
 		return errors.New("want a value, or leave the flag out")
+	case earlier != "" && earlier != text:
+		return fmt.Errorf("the flag takes one value, and already has %q; run the command once for each", earlier)
 	}
 	return v.Value.Set(text)
 }

@@ -87,7 +87,7 @@ deleted then. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.stream, "stream", "", "only the topics of this stream")
 			fs.StringVar(&f.topic, "topic", "", "only this topic, such as shop.orders")
-			refuseEmpty(fs, "stream", "topic")
+			oneValue(fs, "stream", "topic")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if *f != (restoreFlags{stream: f.stream, topic: f.topic}) {
@@ -186,7 +186,7 @@ func restoredPart(r *client.Restore) string {
 func restoreProgress(r *client.Restore) string {
 	text := fmt.Sprintf("%s, %s of %s", bytesOfTotal(r.BytesDone, r.BytesTotal), withCommas(r.PartitionsDone), count(r.Partitions, "partition"))
 	if r.Delay != "" {
-		text += fmt.Sprintf("; %s cannot read the store, and keeps trying: %s", orElse(r.DelayedNode, "a node"), r.Delay)
+		text += fmt.Sprintf("; %s waits, and keeps trying: %s", orElse(r.DelayedNode, "a node"), r.Delay)
 	}
 	return text
 }

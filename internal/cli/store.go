@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node"
@@ -33,14 +34,21 @@ func (f *storeFlags) register(fs *flagSet) {
 	fs.StringArrayVar(&f.set, "set", nil, "key=value: set a key, such as store.endpoint=https://s3.example.com")
 }
 
+func (f *storeFlags) input(e *env, more ...string) config.LoadInput {
+	return config.LoadInput{File: f.file, Env: e.program.Environ, Set: slices.Concat(f.set, more), OtherEnv: otherEnv}
+}
+
 // open opens the store at the URL in args, or else at store.url. more overrides the settings.
 func (f *storeFlags) open(e *env, args []string, more ...string) (objstore.Store, config.Store, error) {
-	c, err := config.LoadStore(config.LoadInput{File: f.file, Env: e.program.Environ, Set: slices.Concat(f.set, more), OtherEnv: otherEnv})
+	c, err := config.LoadStore(f.input(e, more...))
 	if err != nil {
 		return nil, c, asUsage(err)
 	}
 	url := c.URL
 	if len(args) > 0 {
+		if _, err := archive.ParseID(args[0]); err == nil {
+			return nil, c, usagef("%s is not the URL of a store; a backup is given as --backup %[1]s", args[0])
+		}
 		if url, err = config.ResolveStoreURL(args[0], e.rawVariable); err != nil {
 			return nil, c, usagef("the URL of the store: %v", err)
 		}

@@ -39,6 +39,11 @@ request is retried. The exit status is 1 if any check fails. Run it on each node
 				return context.Cause(ctx)
 			}
 			c.Sound = c.first == nil
+			if url, err := config.ParseStoreURL(c.Store); err == nil && url.Dir != "" {
+				if data := config.LoadDataPath(f.input(e)); sameDevice(url.Dir, data) {
+					c.Warning = fmt.Sprintf("%s is on the same device as the data in %s, so one failure loses both; check that the device of the backups is mounted", url.Dir, data)
+				}
+			}
 			t := table{{"Check", "Result", "Detail"}}
 			for _, r := range c.Results {
 				t.add(r.Check, map[bool]string{true: "ok", false: "FAILED"}[r.OK], r.Detail)
@@ -46,7 +51,9 @@ request is retried. The exit status is 1 if any check fails. Run it on each node
 			if err := e.print(c, t); err != nil {
 				return err
 			}
-			if c.Sound {
+			if c.Warning != "" {
+				e.say("Warning: %s.", c.Warning)
+			} else if c.Sound {
 				e.say("Nothing is wrong with %v.", store)
 			}
 			return c.first
@@ -58,6 +65,7 @@ type storeCheck struct {
 	Store   string        `json:"store"`
 	Sound   bool          `json:"sound"`
 	Results []checkResult `json:"checks"`
+	Warning string        `json:"warning,omitempty"`
 	first   error
 }
 
@@ -151,6 +159,9 @@ func checkNewestBackup(ctx context.Context, store objstore.Store, keys *cipher.R
 		return "there are none yet", nil
 	}
 	newest := all[len(all)-1]
-	_, err = archive.Open(ctx, store, newest.ID.Series, keys)
+	series, err := archive.Open(ctx, store, newest.ID.Series, keys)
+	if err == nil && keys != nil && !series.Encrypted() {
+		err = fmt.Errorf("store.key_file is set, but the newest series, %v, is not encrypted; once every node has the key, galgo store init starts one that is", series.ID())
+	}
 	return fmt.Sprintf("%s; the newest is %v", count(uint64(len(all)), "backup"), newest.ID), err
 }

@@ -156,3 +156,10 @@ func LoadStore(in LoadInput) (Store, error) {
 	own := slices.DeleteFunc(l.problems, func(p *Problem) bool { return section(p.Key) != "store" })
 	return l.cfg.Store, join(append(malformed, own...))
 }
+
+// LoadDataPath returns system.path, whatever is wrong with the configuration.
+func LoadDataPath(in LoadInput) string {
+	l := applyLayers(in)
+	l.finish()
+	return l.cfg.System.Path
+}

@@ -17,7 +17,8 @@ var localLayouts = []string{
 	"2006-01-02", "2006-01-02 15:04", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02T15:04:05",
 }
 
-var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05 UTC", "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00"}
+var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05 UTC", "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00",
+	"2006-01-02 15:04:05 -0700", "Mon Jan _2 15:04:05 UTC 2006"}
 
 // Parse parses a time that a user has typed, and returns µs since the epoch. A time without a zone
 // is in the location of now.
@@ -63,6 +64,15 @@ func parseMoment(s string, now time.Time) (time.Time, bool) {
 		return time.Date(year, month, day, 0, 0, 0, 0, now.Location()), true
 	case "yesterday":
 		return time.Date(year, month, day-1, 0, 0, 0, 0, now.Location()), true
+	}
+	clock, yesterday := strings.CutPrefix(strings.TrimPrefix(strings.ToLower(s), "today "), "yesterday ")
+	if yesterday {
+		day--
+	}
+	for _, layout := range []string{"15:04", "15:04:05"} {
+		if t, err := time.Parse(layout, clock); err == nil {
+			return time.Date(year, month, day, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), now.Location()), true
+		}
 	}
 	age, ok := ParseAge(s)
 	return now.Add(-age), ok

@@ -138,7 +138,7 @@ var (
 	backupDone     = define(gauge, "galgo_backup_done_bytes", "Bytes that the running backup has uploaded.")
 	backupLeft     = define(gauge, "galgo_backup_left_bytes", "Bytes that the running backup has yet to upload.")
 	restoreRunning = define(gauge, "galgo_restore_running", "1 while a restore is running.")
-	restoreDelayed = define(gauge, "galgo_restore_delayed", "1 while the running restore cannot read the store.")
+	restoreDelayed = define(gauge, "galgo_restore_delayed", "1 while the running restore waits for the store or for disk space.")
 	restoreDone    = define(gauge, "galgo_restore_done_bytes", "Bytes of the running restore that this node has.")
 	restoreLeft    = define(gauge, "galgo_restore_left_bytes", "Bytes of the running restore that this node lacks.")
 	pausedTopics   = define(gauge, "galgo_retention_paused_topics", "Restored topics whose retention and compaction have not been resumed.")

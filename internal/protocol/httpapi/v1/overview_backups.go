@@ -39,7 +39,7 @@ func (o *overview) checkBackups(b metadata.Backups, store *config.Store, interva
 
 func (o *overview) checkRestore(q *broker.Query, view *metadata.View) {
 	if r := view.Restore(); r.Delay != "" {
-		o.report(severityWarning, "restore_delayed", subject{Node: r.DelayedNode}, "the restore cannot read the store: "+r.Delay,
+		o.report(severityWarning, "restore_delayed", subject{Node: r.DelayedNode}, "the restore waits: "+r.Delay,
 			"it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
 	}
 	_, paused := view.CountRestored()
