@@ -61,9 +61,12 @@ type Restore struct {
 
 	StartedAt   time.Time `json:"started_at"`
 	EndedAt     time.Time `json:"ended_at,omitzero"` // zero while it runs
-	Delay       string    `json:"delay,omitempty"`   // why DelayedNode cannot read the store; it keeps trying
+	Delay       string    `json:"delay,omitempty"`   // why DelayedNode waits, such as for the store or for disk space
 	DelayedNode string    `json:"delayed_node,omitempty"`
 	Failure     string    `json:"failure,omitempty"`
+
+	// Warnings say how it may restore less, or something else, than was meant. Only StartRestore returns them.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // RestoreStatus describes the restores of a cluster.

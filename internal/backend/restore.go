@@ -1,6 +1,10 @@
 package backend
 
-import "time"
+import (
+	"time"
+
+	"galgo/internal/metadata"
+)
 
 // RestoreRequest asks for a restore. All protocols take it as JSON.
 type RestoreRequest struct {
@@ -20,4 +24,11 @@ type RestoreRequest struct {
 	AllowUnencrypted bool `json:"allow_unencrypted"`
 	// AllowPartial accepts partitions of which the backup lacks messages. Each ends before the first missing one.
 	AllowPartial bool `json:"allow_partial"`
+}
+
+// StartedRestore is the response to a RestoreRequest.
+type StartedRestore struct {
+	metadata.Restore
+	// Warnings say how it may restore less, or something else, than the request means. They are not stored.
+	Warnings []string
 }

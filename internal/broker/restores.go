@@ -18,7 +18,7 @@ const pausedTopicsListed = 100
 
 // Restorer runs the restores of a node; see restore.Service.
 type Restorer interface {
-	Start(ctx context.Context, r backend.RestoreRequest) (metadata.Restore, error)
+	Start(ctx context.Context, r backend.RestoreRequest) (backend.StartedRestore, error)
 	Cancel(ctx context.Context) error
 	ResumeRetention(ctx context.Context, stream, topic string) error
 	// Imported returns what the running restore has imported on this node.
@@ -59,6 +59,8 @@ type Restore struct {
 	Delay       string `json:"delay,omitempty"`
 	DelayedNode string `json:"delayed_node,omitempty"`
 	Failure     string `json:"failure,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"` // only in the response to Start
 }
 
 // ResumeRequest selects paused topics: all, those of a stream, or one.
@@ -143,7 +145,8 @@ func (r Restores) Start(request backend.RestoreRequest) (started Restore, _ erro
 		}
 		m, err := restorer.Start(ctx, request)
 		if err == nil {
-			started = r.describe(&m)
+			started = r.describe(&m.Restore)
+			started.Warnings = m.Warnings
 		}
 		return err
 	})

@@ -107,7 +107,7 @@ func (c *backupChoice) of(b *storedBackups) ([]archive.Manifest, error) {
 	case len(b.unreadable) > 0:
 		return nil, withHint(b.unreadableError(), "Choose a backup with --backup; galgo backup list shows the readable ones.")
 	case len(b.all) == 0:
-		return nil, fmt.Errorf("%v has no backups; give the URL that is the cluster's store.url", b.store)
+		return nil, archive.NoBackups(b.store)
 	case c.all:
 		return b.all, nil
 	}

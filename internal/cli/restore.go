@@ -63,11 +63,16 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 		return err
 	}
 	var r awaitedRestore
+	var warnings []string
 	work := clusterWork{hint: "The restore goes on; galgo restore status shows it, and galgo restore cancel ends it."}
 	work.start = func(ctx context.Context, c *client.Client) error {
 		started, err := c.Admin().StartRestore(ctx, request)
 		if r.Restore = &started; err == nil {
 			e.say("Restoring %s.", describeRestore(&started))
+			warnings = started.Warnings
+			for _, w := range warnings {
+				e.say("Warning: %s.", w)
+			}
 		}
 		return err
 	}
@@ -91,6 +96,7 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 		e.say("%s", work.hint)
 		sayRestart(e, r.Restore)
 	}
+	r.Restore.Warnings = warnings
 	return printIfJSON(e, r.RestoreStatus)
 }
 

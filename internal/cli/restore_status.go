@@ -135,7 +135,11 @@ func (a *awaitedRestore) check(ctx context.Context, c *client.Client) (progress 
 
 func (a *awaitedRestore) sayDone(e *env) {
 	r := a.Restore
-	e.say("Restored %s: %s, %s, %s, in %v.", restoredPart(r), count(r.Topics, "topic"), count(r.Partitions, "partition"), sizeOf(r.BytesTotal),
+	size := sizeOf(r.BytesTotal)
+	if r.PointInTime { // The total is known before the messages are cut at that time.
+		size = "at most " + size
+	}
+	e.say("Restored %s: %s, %s, %s, in %v.", restoredPart(r), count(r.Topics, "topic"), count(r.Partitions, "partition"), size,
 		max(0, r.EndedAt.Sub(r.StartedAt)).Round(10*time.Millisecond))
 	if r.UsersSkipped > 0 {
 		e.say("Skipped %s of the backup whose name exists here. Those keep their passwords and permissions.", count(r.UsersSkipped, "user"))

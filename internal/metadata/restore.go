@@ -71,7 +71,7 @@ type Restore struct {
 	Batches uint64
 	// UsersSkipped counts the users of the backup whose names existed, and who were left as they are.
 	UsersSkipped uint64
-	// Delay says why the node DelayedNode cannot read the store. Failure says why the restore has failed.
+	// Delay says why the node DelayedNode waits. Failure says why the restore has failed.
 	Delay, DelayedNode, Failure string
 }
 

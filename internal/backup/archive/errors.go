@@ -15,6 +15,10 @@ var (
 	ErrKey = errors.New("store.key_file")
 )
 
+// RepairAdvice tells an operator what to do about a pack that is missing or corrupt.
+const RepairAdvice = "Later backups share a corrupt object until it is gone: move it out of the store, and run galgo backup create, " +
+	"which uploads again what the cluster still has. For other messages, galgo backup verify --all --read finds a sound backup"
+
 // IsPermanent reports whether an error of this package is about the backup itself, so that waiting for the store
 // does not help.
 func IsPermanent(err error) bool {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
+	"strings"
 
 	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
@@ -18,6 +20,15 @@ func Reach(ctx context.Context, store objstore.Store) error {
 		return fmt.Errorf("%v: %w; galgo store check tells what is wrong with a store", store, err)
 	}
 	return nil
+}
+
+// NoBackups returns the error for a store in which List finds nothing.
+func NoBackups(store objstore.Store) error {
+	parent, last := path.Split(strings.TrimSuffix(store.String(), "/"))
+	if _, ok := parseSeriesID(last); ok {
+		return fmt.Errorf("%v has no backups, and is named like the directory of one series; give the URL above it, %s", store, strings.TrimSuffix(parent, "/"))
+	}
+	return fmt.Errorf("%v has no backups; give the URL that is the store.url of the cluster that made them", store)
 }
 
 // List returns the backups of all series in a store, oldest first. unreadable has an error for each manifest that is

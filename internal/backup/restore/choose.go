@@ -41,56 +41,89 @@ func (c choice) read(ctx context.Context, series *archive.Series, until uint64) 
 	return t, err
 }
 
-// choose returns what a request may mean, best first. There are several only if it asks for a stream or topic and
-// leaves the backup open, because the newest backups lack what has been deleted. own is the series of this cluster.
-func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) ([]choice, error) {
+// shortlist is what a request may mean.
+type shortlist struct {
+	// choices has the best first. There are several only if the request asks for a stream or topic and leaves the backup
+	// open, because the newest backups lack what has been deleted.
+	choices []choice
+	// others describes the other series of the store, unless the request has named its series.
+	others string
+}
+
+// othersHint returns the end of a refusal, which points to the other series.
+func (l shortlist) othersHint() string {
+	if l.others == "" {
+		return ""
+	}
+	return ". The store also has other series, which --backup selects: " + l.others
+}
+
+// choose finds the backups for a request. own is the series of this cluster.
+func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (shortlist, error) {
 	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
 	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
 		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
-			return []choice{{from: &m}}, nil
+			return shortlist{choices: []choice{{from: &m}}}, nil
 		}
 	}
 	return chooseFromList(ctx, c, store, r, own)
 }
 
-func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (choices []choice, _ error) {
+func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (l shortlist, _ error) {
 	all, unreadable, err := archive.List(ctx, c, store)
 	switch {
 	case err != nil:
-		return nil, err
+		return l, err
 	case len(unreadable) > 0 && (r.Backup == "" || !r.At.IsZero()):
-		return nil, invalidf("%v has a manifest that cannot be read, and may be the right one: %v; choose a backup with --backup alone", store, unreadable[0])
+		return l, invalidf("%v has a manifest that cannot be read, and may be the right one: %v; choose a backup with --backup alone", store, unreadable[0])
 	case len(all) == 0 && len(unreadable) == 0:
-		return nil, notFoundf("%v has no backups; give the URL that was the cluster's store.url. A directory must be mounted on the servers", store)
+		return l, notFoundf("%v. A directory must be mounted on the servers", archive.NoBackups(store))
 	}
 	matching, err := candidates(all, r)
 	if err != nil {
-		return nil, err
+		return l, err
 	}
 	if len(matching) == 0 {
-		return nil, notFoundf("%v has no readable backup %s; galgo backup list shows those that it has", store, r.Backup)
+		return l, notFoundf("%v has no readable backup %s; galgo backup list shows those that it has", store, r.Backup)
 	}
 	// A whole restore goes into an empty cluster, whose own backups are hardly what is wanted.
 	if isOwn := func(m archive.Manifest) bool { return m.ID.Series == own }; r.Stream != "" && slices.ContainsFunc(matching, isOwn) {
 		matching = inSeries(matching, own)
 	}
 	series := matching[0].ID.Series
-	switch {
-	case matching[len(matching)-1].ID.Series != series:
-		return nil, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, describeSeries(matching))
-	case r.At.IsZero() && (r.Backup != "" || r.Stream == ""):
-		return []choice{{from: &matching[len(matching)-1]}}, nil
+	if matching[len(matching)-1].ID.Series != series {
+		return l, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, describeSeries(matching))
+	}
+	if id, _ := archive.ParseID(r.Backup); id.Series == 0 {
+		l.others = describeSeries(slices.DeleteFunc(slices.Clone(all), func(m archive.Manifest) bool { return m.ID.Series == series }))
+	}
+	if r.At.IsZero() && (r.Backup != "" || r.Stream == "") {
+		l.choices = []choice{{from: &matching[len(matching)-1]}}
+		return l, nil
 	}
 	if all, err = withoutAbandoned(ctx, store, inSeries(all, series)); err != nil {
-		return nil, err
+		return l, err
 	}
-	if !r.At.IsZero() {
-		return []choice{around(all, r.At)}, nil
+	switch newest := &all[len(all)-1]; {
+	case r.At.IsZero():
+		for i := range slices.Backward(all) {
+			l.choices = append(l.choices, choice{from: &all[i]})
+		}
+	case r.At.After(newest.Time):
+		return l, invalidf("%s%s", explainTooLate(newest, r.At, own), l.othersHint())
+	default:
+		l.choices = []choice{around(all, r.At)}
 	}
-	for i := range slices.Backward(all) {
-		choices = append(choices, choice{from: &all[i]})
+	return l, nil
+}
+
+// explainTooLate refuses a point in time after the newest backup of a series, which lacks the messages in between.
+func explainTooLate(newest *archive.Manifest, at time.Time, own archive.SeriesID) string {
+	text := fmt.Sprintf("no backup reaches %s: the newest of its series is of %s, %v earlier. ", formatTime(at), formatTime(newest.Time), max(at.Sub(newest.Time).Round(time.Second), time.Second))
+	if newest.ID.Series == own {
+		text += "If that time has passed, run galgo backup create, and try again. "
 	}
-	return choices, nil
+	return text + fmt.Sprintf("With --backup %v and without --at you get that backup as it is", newest.ID)
 }
 
 // withoutAbandoned leaves out the manifests of a series that arrived after their attempts had been given up and their
@@ -137,7 +170,7 @@ func describeSeries(all []archive.Manifest) string {
 	return strings.Join(newest, ", ")
 }
 
-// around returns the backups of a series on either side of a point in time. If none is later, it takes the last as it is.
+// around returns the backups of a series on either side of a point in time. The last must not be before it.
 func around(series []archive.Manifest, at time.Time) choice {
 	later := len(series)
 	for later > 0 && series[later-1].Time.After(at) {
@@ -146,7 +179,7 @@ func around(series []archive.Manifest, at time.Time) choice {
 	switch {
 	case later == 0:
 		return choice{from: &series[0], until: at}
-	case later == len(series) || series[later-1].Time.Equal(at):
+	case series[later-1].Time.Equal(at):
 		return choice{from: &series[later-1]}
 	}
 	return choice{from: &series[later], earlier: &series[later-1], until: at}

@@ -31,9 +31,9 @@ func TestChoiceOfBackups(t *testing.T) {
 	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
 	want := func(r backend.RestoreRequest, own archive.SeriesID, want string) {
 		t.Helper()
-		choices, err := choose(t.Context(), clock.System{}, store, &r, own)
+		list, err := choose(t.Context(), clock.System{}, store, &r, own)
 		got := ""
-		for _, c := range choices {
+		for _, c := range list.choices {
 			s := c.apply(metadata.RestoreSource{})
 			got += fmt.Sprintf("[%d: %d..%d at %d]", s.Series, s.Earlier, s.Backup, s.Time/3600e6)
 		}
@@ -51,7 +51,9 @@ func TestChoiceOfBackups(t *testing.T) {
 	want(backend.RestoreRequest{At: at(5)}, 0, "[1: 0..1 at 5]")
 	want(backend.RestoreRequest{At: at(20)}, 0, "[1: 0..2 at 20]")
 	want(backend.RestoreRequest{At: at(25)}, 0, "[1: 2..3 at 25]")
-	want(backend.RestoreRequest{At: at(35)}, 0, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{At: at(35)}, 0, "5h0m0s earlier. With --backup 0000000000000001-3 and")
+	want(backend.RestoreRequest{At: at(35)}, 1, "run galgo backup create")
+	want(backend.RestoreRequest{At: at(30)}, 0, "[1: 0..3 at 30]")
 
 	add(2, 40)
 	want(backend.RestoreRequest{}, 2, "several clusters")
@@ -59,7 +61,8 @@ func TestChoiceOfBackups(t *testing.T) {
 	want(backend.RestoreRequest{Backup: "2"}, 2, "[1: 0..2 at 20]")
 	want(backend.RestoreRequest{Stream: "s"}, 2, "[2: 0..1 at 40]")
 	want(backend.RestoreRequest{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
-	want(backend.RestoreRequest{Backup: "0000000000000001-1", At: at(45)}, 2, "[1: 0..3 at 30]")
+	want(backend.RestoreRequest{Backup: "0000000000000001-1", At: at(25)}, 2, "[1: 2..3 at 25]")
+	want(backend.RestoreRequest{Stream: "s", At: at(35)}, 2, "other series, which --backup selects: 0000000000000002-1")
 
 	for _, index := range []string{"0000000002", "0000000003"} {
 		if err := store.Delete(t.Context(), "0000000000000001/indexes/"+index+"-0000000000000000"); err != nil {

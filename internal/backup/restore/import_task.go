@@ -24,6 +24,7 @@ type Source struct {
 // message that it had at that time. Without Earlier it gets what From has up to Until, and no stored offsets.
 type Task struct {
 	Group uint64 // of the new partition
+	Name  string // of the new partition, for messages
 	// From is the partition in the backup. For a point in time it is the one in the first backup after that time, and
 	// Earlier the one in the last backup before it. Either is nil if its backup lacks the partition, but not both.
 	From, Earlier *Source

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/partition"
+	"galgo/internal/storage/objstore"
 )
 
 // Limits of the imports on one node.
@@ -66,7 +68,7 @@ type importRun struct {
 // imported on the local replicas. Any other result is the cause of ctx's end, or an error that waiting does not cure.
 func (im *Importer) Run(ctx context.Context, tasks []Task) error {
 	defer im.delay.Store(nil)
-	run := importRun{im, newBudget(im.Clock, readBytesMax), newBudget(im.Clock, proposedBytesMax)}
+	run := importRun{im, newBudget(im.Clock, im.readAhead()), newBudget(im.Clock, proposedBytesMax)}
 	group, groupCtx := clock.NewGroup(ctx, im.Clock, importsMax)
 	left, running := make([]int, len(tasks)), make([]atomic.Bool, len(tasks))
 	for i := range left {
@@ -94,6 +96,10 @@ func (im *Importer) Run(ctx context.Context, tasks []Task) error {
 	return context.Cause(ctx)
 }
 
+// readAhead returns the bytes that may be read before they are imported. The rate limits the imports, so a second's worth
+// makes it limit the reads too.
+func (im *Importer) readAhead() uint64 { return min(cmp.Or(im.Rate, readBytesMax), readBytesMax) }
+
 func (im *Importer) isImported(t *Task) bool {
 	s, _ := im.Local.Stats(t.Group)
 	return s.Imported
@@ -116,7 +122,7 @@ func (r importRun) importWhileLeading(ctx context.Context, t *Task) error {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case isPermanent(err):
-			return fmt.Errorf("import partition %d into group %d: %w", t.start().Partition.ID, t.Group, err)
+			return fmt.Errorf("import %s: %w", t.Name, withAdvice(err))
 		default:
 			r.pause(ctx, &retry, err)
 		}
@@ -128,6 +134,14 @@ func isPermanent(err error) bool {
 	code, _ := galgo.CodeOf(err)
 	return archive.IsPermanent(err) || errors.Is(err, errOtherMessages) ||
 		code == partition.CodeNotImportable || code == galgo.CodeInvalidFormat || code == galgo.CodeFeatureUnavailable
+}
+
+// withAdvice adds the next step to the error of a pack that is missing or corrupt.
+func withAdvice(err error) error {
+	if errors.Is(err, archive.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
+		return fmt.Errorf("%w. %s", err, archive.RepairAdvice)
+	}
+	return err
 }
 
 // backoff is the last pause between the attempts of something.

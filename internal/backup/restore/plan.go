@@ -179,7 +179,7 @@ func (p *plan) tasks(view *metadata.View) (tasks []Task, _ error) {
 		left--
 		for part := range view.Partitions(t) {
 			task := planned.tasks[part.ID]
-			task.Group = part.Group
+			task.Group, task.Name = part.Group, planned.describePartition(part.ID)
 			tasks = append(tasks, task)
 		}
 	}

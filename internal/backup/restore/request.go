@@ -2,6 +2,7 @@ package restore
 
 import (
 	"cmp"
+	"fmt"
 	"time"
 	"unicode/utf8"
 
@@ -39,3 +40,13 @@ func notFoundf(format string, args ...any) error {
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+func formatMicros(µs uint64) string { return formatTime(time.UnixMicro(int64(µs))) }
+
+// describeSelection names the stream or topic of a source as the backup does.
+func describeSelection(s *metadata.RestoreSource) string {
+	if s.Topic == "" {
+		return fmt.Sprintf("the stream %q", s.Stream)
+	}
+	return fmt.Sprintf("the topic %q in stream %q", s.Topic, s.Stream)
+}

@@ -55,7 +55,7 @@ func TestASearchOfAllBackupsFitsIntoARequest(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			source.Stream = "shop"
-			_, err = s.planRequest(ctx, &backend.RestoreRequest{Stream: "shop"}, &source)
+			_, _, err = s.planRequest(ctx, &backend.RestoreRequest{Stream: "shop"}, &source)
 			return source, err
 		}
 		if source, err := search(25 * time.Second); err != nil || source.Backup != 3 {

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -85,84 +86,105 @@ func (s *Service) Progress() (p Progress) {
 
 // Start checks a request, and returns once the cluster has recorded the restore. If it cannot read the backup, also for
 // want of time, the error has CodeCannotReadFile.
-func (s *Service) Start(ctx context.Context, req backend.RestoreRequest) (metadata.Restore, error) {
+func (s *Service) Start(ctx context.Context, req backend.RestoreRequest) (started backend.StartedRestore, _ error) {
 	if !s.starting.CompareAndSwap(false, true) { // The indexes of a large cluster take much memory.
-		return metadata.Restore{}, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
+		return started, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
 	}
 	defer s.starting.Store(false)
-	begin, err := s.prepare(ctx, &req)
+	begin, warnings, err := s.prepare(ctx, &req)
 	if err == nil {
 		s.o.Log.Info("starting a restore", "store", begin.Source.URL, "id", archive.ID{Series: archive.SeriesID(begin.Source.Series), Number: begin.Source.Backup})
 		err = s.propose(ctx, begin)
 	}
 	switch r := s.freshView(ctx).Restore(); {
 	case begin.Token != 0 && r.Token == begin.Token: // even if the response was lost
-		return r, nil
+		started.Restore = r
 	case err == nil:
-		return metadata.Restore{Number: begin.Number, Token: begin.Token, RestoreSource: begin.Source, Phase: metadata.RestoreCreating}, nil
+		started.Restore = metadata.Restore{Number: begin.Number, Token: begin.Token, RestoreSource: begin.Source, Phase: metadata.RestoreCreating}
+	default:
+		return started, err
 	}
-	return metadata.Restore{}, err
+	started.Warnings = warnings
+	return started, nil
 }
 
 // prepare returns the op that begins a restore, if all of it can be expected to succeed.
-func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (begin metadata.RestoreOp, err error) {
+func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (begin metadata.RestoreOp, warnings []string, err error) {
 	source, err := selection(req)
 	if err != nil {
-		return begin, err
+		return begin, nil, err
 	}
 	view := s.freshView(ctx)
 	if level := view.Level(); level < schema.Level3 {
-		return begin, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level3, level)
+		return begin, nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level3, level)
 	}
 	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
 	if err := view.TryBeginRestore(&begin); err != nil {
-		return begin, err
+		return begin, nil, err
 	}
 	if ctx.Err() != nil { // The store is not to blame.
-		return begin, context.Cause(ctx)
+		return begin, nil, context.Cause(ctx)
 	}
-	p, err := s.planRequest(ctx, req, &begin.Source)
+	p, warnings, err := s.planRequest(ctx, req, &begin.Source)
 	if err != nil {
 		if _, coded := galgo.CodeOf(err); !coded {
 			err = galgo.Errorf(galgo.CodeCannotReadFile, "cannot restore: %v", err)
 		}
-		return begin, err
+		return begin, nil, err
 	}
 	p.measure(&begin.Source)
 	view = s.o.Metadata.View()
 	if all := uint64(view.Counts().Partitions) + begin.Source.Partitions; s.o.PartitionsMax > 0 && all > uint64(s.o.PartitionsMax) {
-		return begin, galgo.Errorf(galgo.CodeTooManyPartitions, "the cluster would have %d partitions, and metadata.partitions_max is %d; raise that setting, or restore less", all, s.o.PartitionsMax)
+		return begin, nil, galgo.Errorf(galgo.CodeTooManyPartitions, "the cluster would have %d partitions, and metadata.partitions_max is %d; raise that setting, or restore less", all, s.o.PartitionsMax)
 	}
-	return begin, view.TryRestore(append([]metadata.RestoreOp{begin}, p.ops(begin.Number)...)...)
+	if err := view.TryRestore(append([]metadata.RestoreOp{begin}, p.ops(begin.Number)...)...); err != nil {
+		return begin, nil, err
+	}
+	return begin, warnings, s.checkSpace(begin.Source.Bytes)
+}
+
+// checkSpace refuses a restore that would wait for this node's disk. Every read needs room for all that may be read ahead.
+func (s *Service) checkSpace(bytes uint64) error {
+	if bytes == 0 {
+		return nil
+	}
+	if err := s.o.Local.CheckImportSpace(bytes + readBytesMax); err != nil {
+		return fmt.Errorf("the restore has %.1f MB, and does not fit on the node that took the request: %w; make room on every node, or restore less", float64(bytes)/1e6, err)
+	}
+	return nil
 }
 
 // planRequest chooses the backups for a request, enters them into source, and checks that the store has their packs.
-func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, source *metadata.RestoreSource) (*plan, error) {
+func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, source *metadata.RestoreSource) (_ *plan, warnings []string, _ error) {
 	store, err := s.reach(ctx, req.URL)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	source.URL = store.String()
-	choices, err := choose(ctx, s.o.Clock, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
+	list, err := choose(ctx, s.o.Clock, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	series, err := archive.Open(ctx, store, choices[0].from.ID.Series, s.o.Keys)
+	series, err := archive.Open(ctx, store, list.choices[0].from.ID.Series, s.o.Keys)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := series.RequireEncrypted(); err != nil && s.o.Keys != nil && !req.AllowUnencrypted {
-		return nil, invalidf("%v", err)
+		return nil, nil, invalidf("%v", err)
 	}
 	source.Encrypted = series.Encrypted()
-	p, err := s.search(ctx, series, choices, source)
+	p, err := s.search(ctx, series, list, req.Stream != "" && req.Backup == "" && req.At.IsZero(), source)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := p.refusePartial(); err != nil && !req.AllowPartial {
-		return nil, err
+		return nil, nil, err
 	}
-	return p, series.CheckPacks(ctx, p.needed())
+	if err := series.CheckPacks(ctx, p.needed()); err != nil {
+		return nil, nil, withAdvice(err)
+	}
+	warnings, err = p.review(ctx, list, source)
+	return p, warnings, withAdvice(err)
 }
 
 // reach opens a store that responds.

@@ -38,10 +38,10 @@ func TestANodeWithAKeyRestoresPlaintextOnlyOnRequest(t *testing.T) {
 		Metadata: newCatalog(t, "admin"), Clock: clock.System{},
 	})
 	var source metadata.RestoreSource
-	if _, err := s.planRequest(t.Context(), &backend.RestoreRequest{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {
+	if _, _, err := s.planRequest(t.Context(), &backend.RestoreRequest{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {
 		t.Errorf("got %v, want a refusal that names the flag", err)
 	}
-	if _, err := s.planRequest(t.Context(), &backend.RestoreRequest{AllowUnencrypted: true}, &source); err != nil {
+	if _, _, err := s.planRequest(t.Context(), &backend.RestoreRequest{AllowUnencrypted: true}, &source); err != nil {
 		t.Error(err)
 	}
 	source.Encrypted = true

@@ -269,7 +269,7 @@ func (c *Config) checkReserve(n, fraction, bytes uint64) error {
 	}
 	free, total, err := c.Free()
 	if reserve := min(total/fraction, bytes); err == nil && total > 0 && free < n+reserve {
-		return fmt.Errorf("%w: it needs %d bytes, and %d must stay free, but the disk has %d", disk.ErrNoSpace, n, reserve, free)
+		return fmt.Errorf("%w: it needs %.1f MB, and %.1f MB must stay free, but the disk has %.1f MB", disk.ErrNoSpace, float64(n)/1e6, float64(reserve)/1e6, float64(free)/1e6)
 	}
 	return nil
 }
