@@ -203,7 +203,7 @@ func describeCatalog(v *metadata.View, onlyComplete bool) string {
 	return b.String()
 }
 
-// fails checks that a restore fails only if its stream was deleted or the store has lost or spoiled an object, and that it
+// fails checks that a restore fails only if its stream was deleted, its name was taken, or the store has lost or spoiled an object, and that it
 // names the cause.
 func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	store := c.w.backups.store
@@ -213,6 +213,7 @@ func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	}
 	switch _, exists := v.Stream(galgo.NamedID(r.AsStream)); {
 	case !r.Whole() && !exists && strings.Contains(r.Failure, fmt.Sprintf("stream %q was deleted", r.AsStream)):
+	case !r.Whole() && strings.Contains(r.Failure, galgo.CodeTopicNameAlreadyExists.String()): // A client has taken the name since.
 	case !strings.Contains(r.Failure, archive.SeriesID(r.Series).String()+"/"):
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
 	case slices.ContainsFunc(objects, func(name string) bool { return store.deleted[name] }):

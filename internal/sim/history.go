@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,7 +66,10 @@ type changeInput struct {
 }
 
 // changeOutput is the response of an operation: whether it succeeded.
-type changeOutput struct{ ok bool }
+type changeOutput struct {
+	ok   bool
+	code galgo.Code
+}
 
 // add adds an operation with its response.
 func (h *history) add(client int, in changeInput, began int64, out changeOutput, ended int64) {
@@ -78,7 +82,10 @@ func (h *history) add(client int, in changeInput, began int64, out changeOutput,
 // note adds the executed changes of a request.
 func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
 	for _, o := range outcomes {
-		h.add(r.client.index, o.input, r.began, changeOutput{ok: o.code == galgo.CodeOK}, ended)
+		if o.input.kind == joinGroup && o.code == galgo.CodeConsumerGroupMemberNotFound {
+			continue // The session was detached because its node has restarted, which the model does not cover.
+		}
+		h.add(r.client.index, o.input, r.began, changeOutput{o.code == galgo.CodeOK, o.code}, ended)
 	}
 }
 
@@ -146,18 +153,38 @@ func (h *history) check() error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if !porcupine.CheckOperations(model, streams[name]) {
-			return fmt.Errorf("the history of stream %s is not linearizable:\n%s", name, listing(streams[name]))
+		if ops := streams[name]; !porcupine.CheckOperations(model, ops) {
+			return fmt.Errorf("the history of stream %s is not linearizable; no order goes beyond the line:\n%s", name, listing(model, ops))
 		}
 	}
 	return nil
 }
 
-func listing(ops []porcupine.Operation) string {
+// listing shows the end of the longest order that the model accepts, and the operations that are left.
+func listing(model porcupine.Model, ops []porcupine.Operation) string {
+	const shown = 20
+	_, info := porcupine.CheckOperationsVerbose(model, ops, 0)
+	var order []int
+	for _, partial := range info.PartialLinearizations()[0] {
+		if len(partial) > len(order) || len(partial) == len(order) && slices.Compare(partial, order) < 0 {
+			order = partial
+		}
+	}
+	accepted := len(order)
+	for i := range ops {
+		if !slices.Contains(order[:accepted], i) {
+			order = append(order, i)
+		}
+	}
+	slices.SortStableFunc(order[accepted:], func(a, b int) int { return cmp.Compare(ops[a].Return, ops[b].Return) })
 	var b strings.Builder
-	for _, op := range ops[max(0, len(ops)-60):] {
+	for n := max(0, accepted-shown); n < min(len(order), accepted+shown); n++ {
+		if n == accepted {
+			b.WriteString("  ----\n")
+		}
+		op := ops[order[n]]
 		in, out := op.Input.(changeInput), op.Output.(changeOutput)
-		fmt.Fprintf(&b, "  client %d  %s to %s  %v %s %s %d: %+v\n", op.ClientId, seconds(op.Call), seconds(op.Return), in.kind, in.topic, in.other, in.count, out)
+		fmt.Fprintf(&b, "  client %d  %s to %s  %v %s %s %d: %v\n", op.ClientId, seconds(op.Call), seconds(op.Return), in.kind, in.topic, in.other, in.count, out.code)
 	}
 	return b.String()
 }

@@ -123,7 +123,8 @@ func (l *sessionLedger) withhold(key requestKey) {
 }
 
 func (l *sessionLedger) checkWithheld(key requestKey) {
-	if l.withheld[key] && l.committed[key] {
+	// The deletion of a partition may fail a fetch whose offset is being stored, and takes that offset with it.
+	if l.withheld[key] && l.committed[key] && l.w.model.exists(key.group) {
 		l.w.fail("fetches", "fetch %d of %v has stored an offset in group %d, but has returned no messages of it", key.number, key.client, key.group)
 	}
 }

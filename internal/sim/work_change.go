@@ -248,8 +248,7 @@ func (r *changeRecord) replied(reply metadata.Response) {
 		}
 	}
 	if r.input.kind == joinGroup && outcomes[0].code == galgo.CodeConsumerGroupMemberNotFound {
-		// The session was detached because its node has restarted. The history does not model that.
-		outcomes[0].input.kind, c.session.epoch = unchecked, 0
+		c.session.epoch = 0 // It was detached because its node has restarted.
 	}
 	for _, change := range at.output.Changes {
 		switch change.Kind {
