@@ -73,26 +73,32 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 		if s.seg.gone.Load() && !x.pinned.Load() { // The file may have been reused for another segment.
 			return ErrStale
 		}
-		if errors.Is(err, ErrStale) { // The walker blames any failure in a dropped segment on the drop, but this file is pinned.
-			return &CorruptionError{Kind: ErrCorrupt, Group: s.seg.group, File: s.seg.logName, Pos: w.pos, Reason: "the batch cannot be read"}
-		}
 		if err == nil {
 			err = visit(b)
 		}
 		if err != nil {
-			return err
+			return x.explain(w, err)
 		}
 	}
-	return s.readUnwritten(w, until, visit)
+	return x.explain(w, x.readUnwritten(s, w, until, visit))
+}
+
+// explain corrects an error of the walker, which blames any failure in a dropped segment on the drop, even if it is pinned.
+func (x *Export) explain(w *walker, err error) error {
+	if errors.Is(err, ErrStale) && x.pinned.Load() {
+		return &CorruptionError{Kind: ErrCorrupt, Group: w.seg.group, File: w.seg.logName, Pos: w.pos, Reason: "the batch cannot be read"}
+	}
+	return err
 }
 
 // readUnwritten continues a walk with the batches that are only in memory.
-func (s *span) readUnwritten(w *walker, until uint64, visit func(batch.Batch) error) error {
+func (x *Export) readUnwritten(s *span, w *walker, until uint64, visit func(batch.Batch) error) error {
 	for _, b := range s.unwritten {
 		if b.pos != w.pos || b.pos >= until {
 			continue
 		}
 		if body := batch.Batch(b.body); body.ValidateStored() != nil || body.BaseOffset() != w.next {
+			x.st.suspect.Store(true)
 			return w.corruption("the batch is corrupt in memory")
 		}
 		if err := visit(b.body); err != nil {
