@@ -60,7 +60,7 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 		case ctx.Err() != nil:
 			e.say("%s", w.hint)
 			return ctx.Err()
-		case !errors.Is(err, client.ErrDisconnected) && !errors.Is(err, context.DeadlineExceeded) && !isTransient(err):
+		case !errors.Is(err, client.ErrDisconnected) && !errors.Is(err, context.DeadlineExceeded) && !isStalled(err):
 			return err
 		case time.Since(responded) > awaitOutageMax:
 			return withHint(err, w.hint)

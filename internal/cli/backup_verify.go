@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
@@ -81,6 +82,9 @@ func printVerdicts(e *env, verdicts []backupVerdict, read bool) error {
 		return err
 	}
 	if len(bad) > 0 {
+		if strings.Contains(bad[0].Problems[0], "/"+string(archive.Packs)+"/") {
+			e.say("%s.", archive.RepairAdvice)
+		}
 		return fmt.Errorf("%s cannot be restored in full; the first is %v: %s", count(uint64(len(bad)), "backup"), bad[0].Backup, bad[0].Problems[0])
 	}
 	if !read {

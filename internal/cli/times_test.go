@@ -52,7 +52,7 @@ func TestParseWhen(t *testing.T) {
 func TestParseWhenRefuses(t *testing.T) {
 	for _, s := range []string{
 		"", " ", "nonsense", "20260131", "5", "99999999999999999999", "9300000000000000000", "-5", "ago", "1", "1x", "h", "1h nonsense", "2026-13-01", "2026-02-30",
-		"1969-12-31T00:00:00Z", "90 years ago", "999999999w", "99w99999999w", "12:00", "31.01.2026",
+		"1969-12-31T00:00:00Z", "90 years ago", "999999999w", "99w99999999w", "25:00", "31.01.2026",
 	} {
 		got, err := parseWhen("--timestamp", s, time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC))
 		if !errors.Is(err, errUsage) || !strings.Contains(err.Error(), "1970") {

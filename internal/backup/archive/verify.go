@@ -20,15 +20,6 @@ func (p Progress) report(n, total uint64) {
 	}
 }
 
-// PackError is a problem that Verify has found with a pack.
-type PackError struct {
-	Pack Pack
-	Err  error
-}
-
-func (e *PackError) Error() string { return e.Err.Error() }
-func (e *PackError) Unwrap() error { return e.Err }
-
 // Verify checks that the index of a backup is sound and that the store has all its packs. With read, it also verifies
 // every batch. problems has an error for each object that is missing or corrupt, and for a partial backup. err means that
 // the check did not finish.
@@ -41,7 +32,7 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	}
 	missing, err := s.missingPacks(ctx, x)
 	for _, p := range missing {
-		problems = append(problems, &PackError{p, s.missing(p)})
+		problems = append(problems, s.missing(p))
 	}
 	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Partial }) {
 		problems = append(problems, errors.New("it is partial; galgo backup show lists the topics that lack messages"))
@@ -75,7 +66,7 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing
 		group.Go(func() error {
 			for _, e := range byPack[p] {
 				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
-					found[i] = &PackError{p, err}
+					found[i] = err
 					break
 				} else if err != nil {
 					return err

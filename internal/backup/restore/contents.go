@@ -60,19 +60,6 @@ func (c *Contents) IsPartial(t *metadata.Topic) bool {
 	return slices.ContainsFunc(slices.Collect(c.Partitions(t)), func(p *metadata.Partition) bool { return c.source(p).Partition.Partial })
 }
 
-// Needs reports whether a restore of a topic reads a pack.
-func (c *Contents) Needs(t *metadata.Topic, pack archive.Pack) bool {
-	for p := range c.Partitions(t) {
-		task := Task{From: c.source(p)}
-		for e := range task.extents(0) {
-			if e.Pack == pack {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // source returns a partition as it is once it has done what the metadata has decided. It returns nil if p is.
 func (c *Contents) source(p *metadata.Partition) *Source {
 	if p == nil {
