@@ -1,6 +1,7 @@
 package kafka_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -56,7 +57,9 @@ func (c *crew) member(options ...kgo.Opt) *kgo.Client {
 func (c *crew) next(k *kgo.Client, topic string) (offset int64) {
 	c.t.Helper()
 	c.until("a record of "+topic+" arrives", func() bool {
-		for r := range k.PollRecords(nil, 1).RecordsAll() {
+		ctx, cancel := context.WithTimeout(c.t.Context(), 100*time.Millisecond)
+		defer cancel()
+		for r := range k.PollRecords(ctx, 1).RecordsAll() {
 			offset = r.Offset
 			return r.Topic == topic && r.Partition == 0
 		}
