@@ -192,6 +192,7 @@ func (c *cleaner) ended(p *cleaning, err error) {
 		c.host.Retries().Add(func() { c.consider(g, *c.retention.limitsOf(g)) })
 	case !errors.Is(err, errInterrupted):
 		c.stats.Failures++
+		g.replica.Touch() // A turn repairs a batch that the pass has found corrupt in memory, even in an idle partition.
 		if k.failures++; sched.ShouldLog(k.failures) {
 			c.note("cannot compact a partition now; it keeps its old messages, and the node retries after data_maintenance.messages.interval", "group", g.spec.ID, "attempt", k.failures, "err", err)
 		}

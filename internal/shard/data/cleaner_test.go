@@ -24,13 +24,14 @@ type compactedShard struct {
 	enabled  bool
 	unsound  bool
 	full     bool
+	roll     uint64 // see Retention.RollBytes
 	onRead   func() // is called before each read of a rewrite
 }
 
 func (s *compactedShard) Revision() uint64                         { return 1 + s.revision }
 func (s *compactedShard) Unread(vsr.GroupID, uint64) (uint64, int) { return 0, 0 }
 func (s *compactedShard) Rule(vsr.GroupID) partition.Retention {
-	return partition.Retention{Compaction: partition.Compaction{Enabled: s.enabled}}
+	return partition.Retention{Compaction: partition.Compaction{Enabled: s.enabled}, Seal: s.roll > 0, RollBytes: s.roll}
 }
 
 func (s *compactedShard) setPolicy(enabled bool) { s.enabled, s.revision = enabled, s.revision+1 }
@@ -185,6 +186,26 @@ func TestViewChangesThatStarveCompactionAreAFailure(t *testing.T) {
 		if lost.add(c.cleanedAt) != c.failure {
 			t.Errorf("pass %d: a failure: %t", i, !c.failure)
 		}
+	}
+}
+
+// Nothing but the pass reads or writes the partition, so nothing else would find the corruption.
+func TestPassRepairsABatchThatIsCorruptInMemory(t *testing.T) {
+	s := newCompactedShard(t)
+	s.setPolicy(false)
+	s.roll = 1 // A short segment is not written when it is sealed.
+	s.retain()
+	stored(t, s.Shard, s.exec, 1, 5000)
+	stored(t, s.Shard, s.exec, 1, 10)
+	store := s.groups.byID[1].machine.Store()
+	store.Evict(0)
+	store.CorruptBatch(0, 8*100)
+	s.setPolicy(true)
+	s.retain()
+	s.retain()
+	s.wantMessages(3, 1)
+	if failures := s.Stats().Cleaner.Failures; failures != 1 {
+		t.Errorf("%d passes have failed, want the first", failures)
 	}
 }
 

@@ -15,7 +15,7 @@ const rereadFailuresMax = 8
 // rereading counts the WAL reads that replace batches which have become corrupt in memory.
 type rereading struct{ underWay, failures int }
 
-// repair replaces the batches of a tail that a poll or a write has found corrupt in memory.
+// repair replaces the batches of a tail that a reader or a write has found corrupt in memory.
 func (tc *tailCache) repair(g *dataGroup) {
 	if g.rereading.underWay > 0 {
 		return

@@ -65,7 +65,7 @@ func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint
 		}
 		return nil
 	}
-	x := Scanner{span: *s, cfg: p.cfg}
+	x := Scanner{*s, p.cfg, p.tailSuspect}
 	err = x.with(byName, Position{}, func(r *salvageReader) error {
 		r.seek(target{value: below - 1})
 		for from, r.readSize = r.next, windowMin; r.pos < r.end && r.next < below; {

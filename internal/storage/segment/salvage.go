@@ -169,7 +169,7 @@ func (p *Plan) Lenient() bool { return p.lenient }
 
 // salvageSpan is readSpan for a segment that has patches or corruption.
 func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
-	x := Scanner{span: *s, cfg: p.cfg}
+	x := Scanner{*s, p.cfg, p.tailSuspect}
 	err = x.with(byName, Position{}, func(r *salvageReader) error {
 		for r.seek(p.want); r.pos < r.end && !full; {
 			p.suspect = r.position()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
 
@@ -44,14 +45,15 @@ func (s *segment) position(pos, offset uint64) Position {
 // ErrStale if the segment has been dropped.
 type Scanner struct {
 	span
-	cfg *Config
+	cfg         *Config
+	tailSuspect *atomic.Bool // points to Store.suspect
 }
 
 // Scan returns a scanner for the segment or the replacement at a position, or nil if there is none.
 func (st *Store) Scan(at Position) *Scanner {
 	for _, s := range [...]*segment{st.segmentFrom(at), st.rewriter.seg} {
 		if s != nil && !st.closed && s.position(0, 0).SameSegment(at) {
-			return &Scanner{s.span(s.size, st.tail.unwritten(), st.rewriter.tail.unwritten()), &st.cfg}
+			return &Scanner{s.span(s.size, st.tail.unwritten(), st.rewriter.tail.unwritten()), &st.cfg, &st.suspect}
 		}
 	}
 	return nil
@@ -88,7 +90,7 @@ func (st *Store) segmentFrom(at Position) *segment {
 func (x *Scanner) On(d disk.Disk) *Scanner {
 	cfg := *x.cfg
 	cfg.Disk = d
-	return &Scanner{x.span, &cfg}
+	return &Scanner{x.span, &cfg, x.tailSuspect}
 }
 
 // File returns the name of the segment's .log file.
@@ -168,10 +170,15 @@ func (x *Scanner) each(r *salvageReader, until uint64, visit func([]byte)) *Posi
 		visit(b)
 	}
 	for _, b := range x.unwritten {
-		if b.pos == r.pos && b.pos < until && batch.Batch(b.body).ValidateStored() == nil {
-			r.pos, r.next = b.pos+uint64(len(b.body)), b.base+uint64(b.count)
-			visit(b.body)
+		if b.pos != r.pos || b.pos >= until {
+			continue
 		}
+		if batch.Batch(b.body).ValidateStored() != nil {
+			x.tailSuspect.Store(true)
+			break
+		}
+		r.pos, r.next = b.pos+uint64(len(b.body)), b.base+uint64(b.count)
+		visit(b.body)
 	}
 	return nil
 }
