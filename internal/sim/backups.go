@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -175,7 +176,7 @@ func (b *backups) completes() func() string {
 // finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
 func (b *backups) finish() {
 	w := b.w
-	if b.restoreEnds() && b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && w.awaitUnderLoad(b.completes()) && w.awaitUnderLoad(b.check.garbage) {
+	if b.restoreEnds() && b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && b.leavesNoGarbage() {
 		b.forge()
 	}
 	b.cancel()
@@ -183,6 +184,29 @@ func (b *backups) finish() {
 	if !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
 		w.fail("liveness", "the cluster has not converged after its backups: %s", w.waitsFor())
 	}
+}
+
+// leavesNoGarbage waits for a backup and for its deletions, and reports whether the run goes on. A primary that is replaced
+// just as it records a backup leaves them to the next one, so each view change allows for another backup.
+func (b *backups) leavesNoGarbage() bool {
+	view, completes := b.metadataView(), b.completes()
+	return b.w.awaitUnderLoad(completes) && b.w.awaitUnderLoad(func() string {
+		left := cmp.Or(completes(), b.check.garbage())
+		if now := b.metadataView(); left != "" && now > view {
+			view, completes = now, b.completes()
+		}
+		return left
+	})
+}
+
+// metadataView returns the view of the metadata primary, or 0 if there is none.
+func (b *backups) metadataView() vsr.View {
+	n := b.w.primaryOf(vsr.MetadataGroup)
+	if n == nil {
+		return 0
+	}
+	s, _ := n.status(vsr.MetadataGroup)
+	return s.State.View
 }
 
 // forge gives the primary a wrong batch with valid checksums, and starts a new series, so that it is read.

@@ -152,7 +152,13 @@ func (f *failover) killAndRestart(a, b *node, flaps bool) {
 	}
 	f.expectNoPrimaries(a, waits)
 	f.await("liveness", convergeTimeout, f.behind)
-	f.await("balance", 6*f.timeout, f.misplaced)
+	limit := 6 * f.timeout
+	if flaps && restarted != nil {
+		// That node has seen one outage less. It may be given a group of a when it already takes a for healthy, and
+		// then keeps the group as if a had stepped down.
+		limit += micros(f.w.plan.balancerPeriods().Settled)
+	}
+	f.await("balance", limit, f.misplaced)
 }
 
 // excuse notes the replicas that cannot lead, because the others have released ops that they have missed. Frames that

@@ -186,7 +186,7 @@ func (r *restores) opened() {
 
 // playSecondCluster restores the last complete backup of a run that has ended into an empty cluster of another size, which then
 // has a run of its own.
-func (r *restores) playSecondCluster(o Options) {
+func (r *restores) playSecondCluster(o Options, traced bool) {
 	first := r.w
 	records := first.backups.records()
 	newest, ok := records.Newest()
@@ -200,6 +200,7 @@ func (r *restores) playSecondCluster(o Options) {
 	p.steps, p.work.raiseAt = p.steps/3, 0
 
 	w := &world{seed: mix(first.seed), plan: p, now: first.now, trace: first.trace}
+	w.trace.on = traced
 	w.logf("a second cluster restores backup %v: %v", id, &w.plan)
 	w.assemble()
 	w.backups.inherit(first.backups)

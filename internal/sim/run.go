@@ -67,7 +67,7 @@ func play(o Options, traced bool) (*world, error) {
 	w.assemble()
 	w.run()
 	if p.faults[faultRestore] && w.failure == nil && !w.over {
-		w.backups.restores.playSecondCluster(o)
+		w.backups.restores.playSecondCluster(o, traced)
 	}
 	return w, nil
 }
