@@ -39,6 +39,7 @@ type attempt struct {
 	claimed  bool // The series has no other writer.
 	scrubber *scrubber
 	base     base
+	pacer    pacer
 
 	done, total atomic.Uint64 // bytes
 }
@@ -134,6 +135,7 @@ func (a *attempt) loadBase(ctx context.Context) (err error) {
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.
 func (a *attempt) uploadAhead(ctx context.Context) error {
+	a.pacer = pacer{clock: a.Clock, inFlight: uploadsMax * a.PackSize}
 	for before := uint64(math.MaxUint64); ; {
 		s, err := a.cutter.current(ctx, a.Metadata.View())
 		if err != nil {
@@ -202,8 +204,8 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
 	}
 	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
-	if !isCut { // A cut is small, or else the paced uploads have not kept up with the producers.
-		packer.pacer = &pacer{clock: a.Clock}
+	if !isCut && a.Rate == 0 { // A cut is small, or else the paced uploads have not kept up with the producers.
+		packer.limiter = &a.pacer
 	}
 	for i := 0; i < len(p.segments) && ctx.Err() == nil && (isCut || a.Clock.Now().Before(end)); i++ {
 		segment := &p.segments[i]

@@ -8,72 +8,50 @@ import (
 )
 
 const (
-	// restMin is the shortest pause of the reader. Shorter ones are added up.
-	restMin = time.Millisecond
 	// uploadsMax limits the packs in flight, and so the memory of a backup.
 	uploadsMax = 3
-	// packsTimed is the number of packs over which the throughput of uploads is measured.
-	packsTimed = 4
+	// pacedShare is the part of its full speed at which an upload runs.
+	pacedShare = 2.0 / 3
 )
 
-// pacer keeps an upload from saturating a disk or a link, where the requests of clients would queue behind it. It needs
-// no setting, because it derives its limits from the speeds that it sees. A nil pacer limits nothing.
+// The phases of a pacer, which repeat.
+const (
+	// phaseWarmUp uses up buffers and the burst allowance of a cloud disk, which would make the speed look too high.
+	phaseWarmUp = iota
+	phaseMeasure
+	phaseLimit
+)
+
+// phaseMin is the least duration of each phase.
+var phaseMin = [...]time.Duration{phaseWarmUp: 2 * time.Second, phaseMeasure: 3 * time.Second, phaseLimit: 5 * time.Minute}
+
+// pacer keeps an upload from saturating a disk or a link, where the requests of clients would queue behind it. It measures
+// the full speed from time to time, and stays below that in between. Pauses in proportion to the work would not do, because
+// a disk that is throttled to a rate is fast until it stalls.
 type pacer struct {
-	clock clock.Clock
+	clock    clock.Clock
+	inFlight int // the most bytes that uploads buffer; a measurement needs at least as many
 
-	readSince time.Time
-	owed      time.Duration // the pause that is due
-
-	packs      int // whose uploads have started
-	timedSince time.Time
-	alone      time.Duration // for packsTimed uploads, one after the other
-	concurrent bool
+	limiter *clock.Limiter // nil outside of phaseLimit
+	phase   int
+	since   time.Time // of the phase
+	bytes   int       // in the phase
 }
 
-// beginRead marks the start of the work that the next rest pays for.
-func (p *pacer) beginRead() {
-	if p != nil {
-		p.readSince = p.clock.Now()
-	}
-}
-
-// rest pauses so that reading takes at most 60 % of the time.
-func (p *pacer) rest(ctx context.Context) {
-	if p == nil {
-		return
-	}
+// Wait returns when n more bytes may be uploaded, or with the cause of ctx's end.
+func (p *pacer) Wait(ctx context.Context, n int) error {
 	now := p.clock.Now()
-	worked := min(max(now.Sub(p.readSince), 0), time.Second) // A clock that jumps must not stop the backup.
-	if p.owed += worked * 2 / 3; p.owed >= restMin {
-		clock.Sleep(ctx, p.clock, p.owed)
-		p.owed = max(min(p.owed-p.clock.Now().Sub(now), 0), -restMin)
+	if p.since.IsZero() {
+		p.since = now
 	}
-}
-
-// uploads returns the number of packs that may be in flight.
-func (p *pacer) uploads() int {
-	if p == nil || p.concurrent {
-		return uploadsMax
+	if took := now.Sub(p.since); took >= phaseMin[p.phase] && (p.bytes >= p.inFlight || p.phase == phaseLimit) {
+		if p.limiter = nil; p.phase == phaseMeasure {
+			p.limiter = clock.NewLimiter(p.clock, uint64(pacedShare*float64(p.bytes)/took.Seconds()))
+		}
+		p.phase, p.since, p.bytes = (p.phase+1)%len(phaseMin), now, 0
 	}
-	return 1
-}
-
-// started is called when the upload of a pack has started. The first packs go one at a time, and the next ones together.
-// They stay together only if that is much faster, as it is where the speed of one connection is the limit.
-func (p *pacer) started() {
-	if p == nil {
-		return
+	if p.bytes += n; p.limiter == nil {
+		return context.Cause(ctx)
 	}
-	const aloneEnd = packsTimed
-	const togetherStart = aloneEnd + uploadsMax - 1 // Until then no pack waits for another.
-	switch now := p.clock.Now(); p.packs {
-	case 0, togetherStart:
-		p.timedSince = now
-	case aloneEnd:
-		p.alone, p.concurrent = now.Sub(p.timedSince), true
-	case togetherStart + 2*uploadsMax:
-		together := now.Sub(p.timedSince) * packsTimed / (2 * uploadsMax)
-		p.concurrent = together*3/2 <= p.alone
-	}
-	p.packs++
+	return p.limiter.Wait(ctx, n)
 }

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,51 +8,45 @@ import (
 	"galgo/internal/clock"
 )
 
-func TestReadsLeaveTheDiskIdle(t *testing.T) {
-	for _, read := range []time.Duration{30 * time.Microsecond, 3 * time.Millisecond, 300 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
-			const reads = 1000
-			p, start := &pacer{clock: clock.System{}}, time.Now()
-			for range reads {
-				p.beginRead()
-				time.Sleep(read)
-				p.rest(t.Context())
-			}
-			if share := 100 * reads * read / time.Since(start); share < 59 || share > 61 {
-				t.Errorf("reads of %v take %d %% of the time", read, share)
-			}
-		})
-	}
+// throttledDisk is fast, but stalls for 100 ms whenever it has used up its allowance, as the disks of virtual machines do.
+type throttledDisk struct {
+	rate, allowance float64 // bytes per second; bytes, at most those of one second
+	last            time.Time
+	stalled         time.Duration
 }
 
-func TestUploadsAreConcurrentOnlyIfThatIsFaster(t *testing.T) {
-	for name, c := range map[string]struct {
-		read, upload time.Duration
-		lanes, want  int // lanes is the number of uploads that the store serves at full speed.
-	}{
-		"a connection is the limit": {10 * time.Millisecond, 200 * time.Millisecond, 100, uploadsMax},
-		"the link is the limit":     {10 * time.Millisecond, 200 * time.Millisecond, 1, 1},
-		"the reads are the limit":   {100 * time.Millisecond, 110 * time.Millisecond, 100, 1},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			p, lanes := &pacer{clock: clock.System{}}, make(chan struct{}, c.lanes)
-			uploads, _ := clock.NewGroup(t.Context(), clock.System{}, 1)
-			var limits []int
-			for range 40 {
-				time.Sleep(c.read)
-				limits = append(limits, p.uploads())
-				uploads.SetLimit(p.uploads())
-				uploads.Go(func() error {
-					lanes <- struct{}{}
-					time.Sleep(c.upload)
-					<-lanes
-					return nil
-				})
-				p.started()
-			}
-			if err := uploads.Wait(); err != nil || slices.ContainsFunc(limits[20:], func(n int) bool { return n != c.want }) {
-				t.Errorf("%s: the limits are %v, want %d in the end: %v", name, limits, c.want, err)
-			}
-		})
+func (d *throttledDisk) read(n int) {
+	for {
+		d.allowance, d.last = min(d.allowance+d.rate*time.Since(d.last).Seconds(), d.rate), time.Now()
+		if d.allowance >= float64(n) {
+			break
+		}
+		d.stalled += 100 * time.Millisecond
+		time.Sleep(100 * time.Millisecond)
 	}
+	d.allowance -= float64(n)
+	time.Sleep(time.Duration(n)) // 1 GB/s
+}
+
+func TestPacerFollowsTheSpeedOfADiskWithoutSaturatingIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const block, period = 1 << 20, 10 * time.Minute
+		p, disk := &pacer{clock: clock.System{}, inFlight: uploadsMax * defaultPackSize}, &throttledDisk{}
+		upload := func(d time.Duration) (bytes float64) {
+			for end := time.Now().Add(d); time.Now().Before(end); bytes += block {
+				disk.read(block)
+				if err := p.Wait(t.Context(), block); err != nil {
+					t.Fatal(err)
+				}
+			}
+			return bytes
+		}
+		for _, disk.rate = range []float64{250e6, 50e6, 300e6} {
+			upload(phaseMin[phaseLimit] + 10*time.Second)
+			disk.stalled = 0
+			if share := upload(period) / period.Seconds() / disk.rate; share < 0.6 || share > 0.75 || disk.stalled > period/40 {
+				t.Errorf("the upload takes %.2f of %.0f MB/s, and the disk stalls for %v in %v", share, disk.rate/1e6, disk.stalled, period)
+			}
+		}
+	})
 }

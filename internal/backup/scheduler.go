@@ -35,7 +35,7 @@ type Options struct {
 
 	Interval time.Duration // between the starts of backups; 0 means only on request
 	Expiry   metadata.Expiry
-	Rate     uint64 // bytes per second; 0 means no limit
+	Rate     uint64 // bytes per second; 0 means that uploads pace themselves
 	PackSize int    // bytes; 0 means 16 MiB
 
 	ClusterName, Release string // for manifests

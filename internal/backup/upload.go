@@ -14,14 +14,18 @@ import (
 // defaultPackSize is the size in bytes at which a pack is full.
 const defaultPackSize = 16 << 20
 
+// limiter is a clock.Limiter or a pacer.
+type limiter interface {
+	Wait(ctx context.Context, bytes int) error
+}
+
 // packer turns the batches of segments into packs, and uploads those while it reads on.
 type packer struct {
 	series   *archive.Series
 	stored   map[archive.Pack]bool
 	size     int
 	name     func() archive.Object // of a new pack
-	pacer    *pacer
-	limiter  *clock.Limiter
+	limiter  limiter
 	comparer *comparer
 	progress func(bytes uint64)
 
@@ -68,15 +72,12 @@ func (p *packer) addRange(ctx context.Context, s *segmentPlan, r segmentRange) (
 		if len(block) == 0 {
 			return nil
 		}
-		p.pacer.rest(ctx)
-		defer p.pacer.beginRead()
 		p.comparer.add(ctx, s, pos, block)
 		extents, pos = p.addBlock(ctx, extents, block), pos+uint64(len(block))
 		defer p.progress(uint64(len(block)))
 		return p.limiter.Wait(ctx, len(block))
 	}
 	p.block = p.block[:0]
-	p.pacer.beginRead()
 	err = s.state.Read(s.i, r.from, r.offset, r.until, func(b batch.Batch) error {
 		limit := min(archive.BlockSize, p.size)
 		if len(p.block)+len(b) > limit {
@@ -133,8 +134,6 @@ func (p *packer) buffer() (b []byte) {
 func (p *packer) closePack(ctx context.Context) {
 	w := p.open
 	p.open, p.packs[w.Pack().Object] = nil, w.Pack()
-	p.uploads.SetLimit(p.pacer.uploads())
-	defer p.pacer.started()
 	p.uploads.Go(func() error {
 		err := p.series.WritePack(ctx, w)
 		p.mu.Lock()

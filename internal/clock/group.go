@@ -48,9 +48,6 @@ func (g *Group) Go(f func() error) {
 	})
 }
 
-// SetLimit changes the limit for the next calls of Go.
-func (g *Group) SetLimit(limit int) { g.limit = limit }
-
 // Wait returns the first error, once all tasks have ended.
 func (g *Group) Wait() error {
 	defer g.cancel(nil)

@@ -53,7 +53,7 @@ var storeKeys = []key{
 	{name: "store.key_file", def: "", at: func(c *Config) any { return &c.Store.KeyFile },
 		help: "file with the key that encrypts backups, in the format of system.encryption.key_file; keep a copy outside the cluster"},
 	{name: "store.rate", def: "0", at: func(c *Config) any { return &c.Store.Rate },
-		help: "bytes per second that this node uploads for a backup, or reads for a restore; 0: no limit"},
+		help: "bytes per second that this node uploads for a backup, or reads for a restore; 0: backups pace themselves, and restores have no limit"},
 
 	{name: "backup.interval", def: "15m", at: func(c *Config) any { return &c.Backup.Interval },
 		help: "time between backups, and so about what a disaster loses; 0: only on request"},
