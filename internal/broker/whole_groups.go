@@ -174,13 +174,13 @@ func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartiti
 		if withPartitions {
 			t.Partitions = q.groupPartitions(l.Partitions)
 		}
-		g.Topics, g.NoCommit, g.Abandoned = append(g.Topics, t), g.NoCommit+l.NoCommit, g.Abandoned && q.IsAbandoned(e)
+		g.Topics, g.Abandoned = append(g.Topics, t), g.Abandoned && q.IsAbandoned(e)
 		if t.Restoring || t.UnusedCopy {
 			continue
 		}
 		// As within a topic, partitions without a commit are left out of the sum, and one that cannot be read makes it unknown.
 		measured, unreadable = measured || l.Known, unreadable || !l.Known && !l.Uncommitted()
-		messages += l.Messages
+		messages, g.NoCommit = messages+l.Messages, g.NoCommit+l.NoCommit
 		if l.Oldest > 0 && (oldest == 0 || l.Oldest < oldest) {
 			oldest = l.Oldest
 		}

@@ -60,3 +60,17 @@ func TestLagInACopyCountsOnceTheGroupReadsIt(t *testing.T) {
 	r.expect("restore --topic shop.orders", ExitOK, restart)
 	r.expect("group lag shop.orders --over 0", ExitError, "is 2 messages behind")
 }
+
+func TestSeekOfAWholeGroupLeavesOutAnUnusedCopy(t *testing.T) {
+	t.Parallel()
+	store := t.TempDir()
+	backUpOrders(t, store)
+	r := startWithStore(t, store, func(c *config.Config) { c.Store.Rate = 1000 })
+	r.all("topic create shop.orders", "group create shop.orders billing", "restore --topic shop.orders --as copy --no-wait")
+	for !strings.Contains(r.expect("restore status", ExitOK).stdout, "importing") {
+		time.Sleep(20 * time.Millisecond)
+	}
+	for _, flags := range []string{"", "--all-topics"} {
+		r.expect("--timeout 5s group seek billing --to end "+flags, ExitOK, "shop.copy is left out", "of topic orders")
+	}
+}

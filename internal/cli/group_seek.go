@@ -189,6 +189,7 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 type groupPart struct {
 	stream, topic, group galgo.Identifier
 	topicName            string // empty if the command line has named the topic
+	unusedCopy           bool
 }
 
 // whileAllIdle is whileIdle for all parts at once.

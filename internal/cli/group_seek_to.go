@@ -88,6 +88,9 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 		return nil, err
 	}
 	topics := f.topics
+	if len(topics) == 0 {
+		parts = e.withoutUnusedCopies(parts)
+	}
 	// A script must not begin to move the offsets of another application on the day when that chooses the same name.
 	if len(parts) > 1 && len(topics) == 0 && !f.allTopics && !coordinated {
 		var names []string
@@ -108,21 +111,37 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 	return parts, nil
 }
 
+// withoutUnusedCopies leaves out the restored copies in which a group is unused, unless it has no other topic. A seek
+// there would wait for the restore, and would make the lag in the copy count.
+func (e *env) withoutUnusedCopies(all []groupPart) (used []groupPart) {
+	if !slices.ContainsFunc(all, func(p groupPart) bool { return !p.unusedCopy }) {
+		return all
+	}
+	for _, p := range all {
+		if p.unusedCopy {
+			e.say("%s is left out, because it is a restored copy in which the group has not been used. --topic selects it.", escape.Text(p.topicName))
+		} else {
+			used = append(used, p)
+		}
+	}
+	return used
+}
+
 // partsNamed returns the groups with a name, and whether they are one group of Kafka's protocol.
 func partsNamed(ctx context.Context, c *client.Client, name string) (parts []groupPart, coordinated bool, _ error) {
-	add := func(stream, topic, fullName string) {
-		parts = append(parts, groupPart{galgo.NamedID(stream), galgo.NamedID(topic), galgo.NamedID(name), fullName})
+	add := func(stream, topic, fullName string, unusedCopy bool) {
+		parts = append(parts, groupPart{galgo.NamedID(stream), galgo.NamedID(topic), galgo.NamedID(name), fullName, unusedCopy})
 	}
 	g, err := c.Admin().Group(ctx, name)
 	for _, t := range g.Topics {
-		add(t.Stream, t.Topic, t.Name)
+		add(t.Stream, t.Topic, t.Name, t.UnusedCopy)
 	}
 	if !isTooOld(err) {
 		return parts, g.Protocol == "kafka", err
 	}
 	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
 		if g.group.Name == name {
-			add(g.stream.Name, g.topic.Name, topicname.Join(g.stream.Name, g.topic.Name))
+			add(g.stream.Name, g.topic.Name, topicname.Join(g.stream.Name, g.topic.Name), false)
 		}
 		return nil
 	})

@@ -3,6 +3,7 @@ package metadata
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -67,7 +68,7 @@ func TestGoldenRestoreOp(t *testing.T) {
 		}},
 		Tokens: []RestoredToken{{User: "ann", Name: "ci", Hash: TokenHash{0xff}, ExpiresAt: 13}},
 		Groups: []RestoredGroup{{
-			Stream: "s", Topic: "t", Name: "g", ID: 14, Origin: OriginCoordinator, Owner: "o", Creator: "c", Payer: "p",
+			Stream: "s", Topic: "t", Name: "g", ID: 14, Unused: true, Origin: OriginCoordinator, Owner: "o", Creator: "c", Payer: "p",
 			Offsets: []CommittedOffset{{Partition: 15, Next: 16, Epoch: NoEpoch, Text: "x"}},
 		}},
 	}}
@@ -77,10 +78,10 @@ func TestGoldenRestoreOp(t *testing.T) {
 		one+"0173"+"0174"+"05000000"+"06000000"+hexOfUint64s(7)+options+"08000000"+one+"09000000"+
 		one+"0a000000"+"0b000000"+"03616e6e"+hexOfUint64s(12)+"02002468"+"01"+"01"+"0b000000"+"0000000000010000000000"+
 		one+"03616e6e"+"026369"+"ff"+strings.Repeat("00", 31)+hexOfUint64s(13)+
-		one+"0173"+"0174"+"0167"+"0e000000"+"02"+"016f"+"0163"+"0170"+one+"0f000000"+hexOfUint64s(16)+"ffffffff"+"010078")
+		one+"0173"+"0174"+"0167"+"0e000000"+"01"+"02"+"016f"+"0163"+"0170"+one+"0f000000"+hexOfUint64s(16)+"ffffffff"+"010078")
 }
 
-// sectionsRig has both sections of a snapshot, with another value in each field.
+// sectionsRig has the first two sections of a snapshot, with another value in each field.
 func sectionsRig(t testing.TB) *rig {
 	r := newRig(t).raise()
 	r.restore(wholeRestore(t, 1)...)
@@ -114,5 +115,33 @@ func TestGoldenSections(t *testing.T) {
 	decoded := New()
 	if err := decoded.s.decodeState(state); err != nil || !reflect.DeepEqual(decoded.s.backups, m.s.backups) || decoded.s.restore.last != m.s.restore.last {
 		t.Errorf("decodes to %+v and %+v, %v", decoded.s.backups, decoded.s.restore.last, err)
+	}
+}
+
+func TestGoldenUnusedCopies(t *testing.T) {
+	const topic = "0000000000060002"
+	const native, kafka = topic + "00000004", topic + "00000008"
+	const section = "03" + "02000000" + native + kafka
+	m := copyRig(t).m
+	if got := hex.EncodeToString(m.s.encodeSections()); !strings.HasSuffix(got, section) {
+		t.Fatalf("the sections encode to\n%s, want them to end with\n%s", got, section)
+	}
+	before, after, _ := strings.Cut(hex.EncodeToString(m.View().EncodeState()), section)
+	for name, c := range map[string]struct {
+		rest string
+		want error
+	}{
+		"sound":        {section + after, nil},
+		"empty":        {"03" + "00000000" + after, ErrCorrupt},
+		"out of order": {"03" + "02000000" + kafka + native + after, ErrCorrupt},
+		"twice":        {"03" + "02000000" + kafka + kafka + after, ErrCorrupt},
+		"no group":     {"03" + "01000000" + topic + "00000005" + after, ErrCorrupt},
+		"huge count":   {"03" + "ffffffff" + native + kafka + after, ErrTruncated},
+		"cut short":    {section[:len(section)-2], ErrTruncated},
+	} {
+		state, _ := hex.DecodeString(before + c.rest)
+		if err := New().s.decodeState(state); !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
 	}
 }

@@ -56,9 +56,6 @@ type RestoreSource struct {
 // Whole reports whether everything is restored, with its ids.
 func (s *RestoreSource) Whole() bool { return s.Stream == "" }
 
-// Renames reports whether the selection gets another name than it has in the backup.
-func (s *RestoreSource) Renames() bool { return s.AsStream != s.Stream || s.AsTopic != s.Topic }
-
 // Restore is the running restore, or else the last one. Times are in µs since the Unix epoch.
 type Restore struct {
 	// Number counts the restores of the cluster, and is 0 before the first. Token is random, and tells the node that has

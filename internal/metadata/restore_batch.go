@@ -63,6 +63,7 @@ type RestoredToken struct {
 type RestoredGroup struct {
 	Stream, Topic, Name string
 	ID                  uint32
+	Unused              bool // see View.IsUnusedCopy
 	// Unless Origin is OriginExisting, the group is part of a coordinated group, and the other fields apply.
 	Origin                Origin
 	Owner, Creator, Payer string // names of users, or empty
@@ -263,7 +264,7 @@ func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 		t.ConsumerGroups++
 		s.catalog.putTopic(t)
 		s.groups.add(g)
-		if s.restore.last.Renames() {
+		if e.Unused {
 			s.groups.unused.set(g.key(), struct{}{})
 		}
 	}

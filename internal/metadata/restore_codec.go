@@ -91,7 +91,7 @@ func appendNames(b []byte, names ...string) []byte {
 //	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at
-//	groups   stream, topic, name, id, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
+//	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = appendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return appendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = appendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
@@ -107,7 +107,7 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 		return le.AppendUint64(append(appendNames(b, e.User, e.Name), e.Hash[:]...), e.ExpiresAt)
 	})
 	return appendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
-		b = append(le.AppendUint32(appendNames(b, e.Stream, e.Topic, e.Name), e.ID), uint8(e.Origin))
+		b = append(appendBool(le.AppendUint32(appendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
 		return appendList(appendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, appendCommittedOffset)
 	})
 }
@@ -154,7 +154,7 @@ func (r *reader) restoredToken() RestoredToken {
 
 func (r *reader) restoredGroup() RestoredGroup {
 	e := RestoredGroup{
-		r.name(1, NameMax), r.name(1, NameMax), r.name(1, NameMax), r.u32(), Origin(r.u8()),
+		r.name(1, NameMax), r.name(1, NameMax), r.name(1, NameMax), r.u32(), r.bool(), Origin(r.u8()),
 		r.name(0, UsernameMax), r.name(0, UsernameMax), r.name(0, UsernameMax), r.committedOffsets(PartitionsMax),
 	}
 	if e.Origin > OriginCoordinator || e.Origin == OriginExisting && len(e.Offsets) > 0 {

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 	"testing"
 
@@ -181,33 +180,41 @@ func TestABackupDoesNotExpireWhileItIsRestored(t *testing.T) {
 	}
 }
 
-func TestGroupOfACopyIsUnusedUntilItCommits(t *testing.T) {
-	for _, name := range []string{"shop", "old"} {
-		r, ops := newRig(t).raise(), wholeRestore(t, 1)
-		ops[0].Source.Stream, ops[0].Source.AsStream = name, "shop"
-		r.restore(append(ops, RestoreOp{Step: RestoreOpen, Number: 1})...)
-		unused := func() (names []string) {
-			v := restored(t, r.m).View()
-			for g := range v.AllConsumerGroups() {
-				if v.IsUnusedCopy(g) {
-					names = append(names, g.Name)
-				}
+// copyRig has the unused groups native and kafka.
+func copyRig(t testing.TB) *rig {
+	r, ops := newRig(t).raise(), wholeRestore(t, 1)
+	for i := range ops[2].Batch.Groups {
+		ops[2].Batch.Groups[i].Unused = true
+	}
+	r.restore(append(ops, RestoreOp{Step: RestoreOpen, Number: 1})...)
+	return r
+}
+
+func TestGroupOfACopyIsUnusedUntilItJoinsOrCommits(t *testing.T) {
+	for want, use := range map[string]func(*rig){
+		"native kafka": func(*rig) {},
+		"native": func(r *rig) {
+			k, _ := r.m.View().CoordinatedGroup("kafka")
+			p, _ := r.m.View().PartitionAt(3, 2, 1)
+			w := GroupWrite{Name: k.Name, After: k.Version, Commits: []Commit{CommitIn(p, 43, NoEpoch, "")}}
+			r.apply(Input{Operation: schema.OperationGroupWrite, Body: w.Encode()})
+		},
+		"kafka": func(r *rig) {
+			r.must(schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: restoredOrders.Stream, Topic: restoredOrders.Topic, Group: galgo.NamedID("native")}.Append(nil))
+		},
+		"": func(r *rig) { r.must(schema.OperationDeleteTopic, restoredOrders.Append(nil)) },
+	} {
+		r := copyRig(t)
+		use(r)
+		var unused []string
+		v := restored(t, r.m).View() // It refuses a mark without a group.
+		for g := range v.AllConsumerGroups() {
+			if v.IsUnusedCopy(g) {
+				unused = append(unused, g.Name)
 			}
-			return names
 		}
-		if got := unused(); (len(got) == 2) != (name == "old") {
-			t.Fatalf("%q are unused after the restore of %s as shop", got, name)
-		}
-		k, _ := r.m.View().CoordinatedGroup("kafka")
-		p, _ := r.m.View().PartitionAt(0, 2, 1)
-		w := GroupWrite{Name: k.Name, After: k.Version, Commits: []Commit{CommitIn(p, 43, NoEpoch, "")}}
-		r.apply(Input{Operation: schema.OperationGroupWrite, Body: w.Encode()})
-		if got := unused(); slices.Contains(got, "kafka") || slices.Contains(got, "native") != (name == "old") {
-			t.Errorf("%q are unused after a commit of kafka", got)
-		}
-		r.must(schema.OperationDeleteStream, schema.StreamRequest{Stream: galgo.NamedID("shop")}.Append(nil))
-		if n := r.m.s.groups.unused.len(); n > 0 {
-			t.Errorf("%d marks have outlived their groups", n)
+		if got := strings.Join(unused, " "); got != want {
+			t.Errorf("%q are unused, want %q", got, want)
 		}
 	}
 }

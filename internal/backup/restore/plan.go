@@ -101,7 +101,8 @@ func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 
 func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGroup]) {
 	backup, first := of(p.timeline, g)
-	group := metadata.RestoredGroup{Stream: topic.Stream, Topic: topic.Name, Name: g.name, ID: first.ID}
+	renamed := p.source.AsStream != p.source.Stream || p.source.AsTopic != p.source.Topic
+	group := metadata.RestoredGroup{Stream: topic.Stream, Topic: topic.Name, Name: g.name, ID: first.ID, Unused: renamed || backup.IsUnusedCopy(first)}
 	if first.KeepsOffsets() {
 		group.Origin, group.Owner, group.Offsets = first.Subscription.Origin, p.userName(first.Subscription.Owner.Born), p.commits(topic, g)
 		if k, ok := backup.CoordinatedGroup(g.name); ok {

@@ -399,3 +399,20 @@ func TestAPartGetsItsNewNamesAndNoUsers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheGroupsOfACopyStayUnusedInALaterRestore(t *testing.T) {
+	c := seeded(t, 1)
+	source, _ := selection(&backend.RestoreRequest{Stream: "shop", Topic: "a", AsTopic: "copy"})
+	c.restore(source, mustPlan(t, timeline{from: c.backup()}, source), true)
+	for _, req := range []backend.RestoreRequest{{}, {Stream: "shop"}} {
+		source, _ := selection(&req)
+		target := newCatalog(t, "admin")
+		target.restore(source, mustPlan(t, timeline{from: c.backup()}, source), true)
+		for topic, want := range map[string]bool{"a": false, "copy": true} {
+			v := target.m.View()
+			if g, _ := v.ConsumerGroup(target.topic(topic), galgo.NamedID("billing")); v.IsUnusedCopy(g) != want {
+				t.Errorf("%+v: the group of topic %s is unused: %v, want %v", req, topic, !want, want)
+			}
+		}
+	}
+}

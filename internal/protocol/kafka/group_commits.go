@@ -88,7 +88,7 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 		t, code := r.offsetTopic(view, requested.Topic, requested.TopicID)
 		for _, p := range requested.Partitions {
 			c := commitIn(view, t, code, p)
-			if code == 0 && repeatsRestoredCommit(view, t, q.Group, p) {
+			if code == 0 && repeatsRestoredCommit(view, r.session.Actor, t, q.Group, p) {
 				c = commit{repeated: true}
 			}
 			list = append(list, c)

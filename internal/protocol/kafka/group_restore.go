@@ -23,14 +23,15 @@ func awaitsOffsets(view *metadata.View, t *metadata.Topic, group string) bool {
 }
 
 // repeatsRestoredCommit reports whether a commit in a topic that is being restored equals the stored one. The Java client
-// commits its position also in the partitions of which it has read nothing.
-func repeatsRestoredCommit(view *metadata.View, t *metadata.Topic, group string, q kmsg.OffsetCommitRequestTopicPartition) bool {
+// commits its position also in the partitions of which it has read nothing. A user who may not use the group there
+// must not learn its offsets by guessing.
+func repeatsRestoredCommit(view *metadata.View, who metadata.Actor, t *metadata.Topic, group string, q kmsg.OffsetCommitRequestTopicPartition) bool {
 	if !view.IsImporting(t) {
 		return false
 	}
 	g, exists := view.ConsumerGroup(t, galgo.NamedID(group))
 	p, ok := partitionIn(view, t, q.Partition)
-	if !exists || !ok || !g.KeepsOffsets() {
+	if !exists || !ok || !g.KeepsOffsets() || !view.MayUseCoordinatedGroup(who, g) {
 		return false
 	}
 	o, stored := g.Subscription.Offset(p.ID)

@@ -41,7 +41,13 @@ func sendLarge(n *apitest.Node, messages int) {
 
 // restoreInto backs up 30 messages of a topic with a limit of 8 MB, and starts their restore on another node.
 func restoreInto(t *testing.T, change func(*config.Config)) *apitest.Node {
-	url := "file://" + t.TempDir()
+	url, n := backUpOrders(t), apitest.Start(t, change)
+	n.Do("POST /v1/restore", fmt.Sprintf(`{"url":%q,"stream":"shop"}`, url)).Want(http.StatusAccepted)
+	return n
+}
+
+func backUpOrders(t *testing.T) (url string) {
+	url = "file://" + t.TempDir()
 	source := apitest.Start(t, func(c *config.Config) { c.Store.URL, c.Backup.Interval = url, 0 })
 	source.Do("POST /v1/streams", `{"name":"shop"}`).Want(http.StatusCreated)
 	source.Do("POST /v1/streams/shop/topics", `{"name":"orders","partition_count":1,"options":{"max_topic_size":"8MB"}}`).Want(http.StatusCreated)
@@ -52,9 +58,28 @@ func restoreInto(t *testing.T, change func(*config.Config)) *apitest.Node {
 	source.Do("POST /v1/backups", "").Want(http.StatusAccepted)
 	awaitText(t, source, "GET /v1/overview", "newest_backup_at")
 	source.Do("GET /metrics", "").Want(http.StatusOK, "galgo_backup_last_size_bytes 3.", "galgo_backup_failing 0")
-	n := apitest.Start(t, change)
-	n.Do("POST /v1/restore", fmt.Sprintf(`{"url":%q,"stream":"shop"}`, url)).Want(http.StatusAccepted)
-	return n
+	return url
+}
+
+func TestSeekOfAWholeGroupLeavesOutAnUnusedCopy(t *testing.T) {
+	t.Parallel()
+	url := backUpOrders(t)
+	for phase, rate := range map[string]config.ByteSize{`"importing"`: 1 << 10, `"phase":"done"`: 0} {
+		n := apitest.Start(t, func(c *config.Config) { c.Store.Rate = rate })
+		n.Do("POST /v1/streams", `{"name":"shop"}`).Want(http.StatusCreated)
+		n.Do("POST /v1/streams/shop/topics", `{"name":"orders","partition_count":1}`).Want(http.StatusCreated)
+		n.Do("POST "+restoredTopic+"/groups", `{"name":"billing"}`).Want(http.StatusCreated)
+		n.Do("POST /v1/restore", fmt.Sprintf(`{"url":%q,"stream":"shop","as_stream":"copy"}`, url)).Want(http.StatusAccepted)
+		awaitText(t, n, "GET /v1/restore", phase)
+		const seek = "POST /v1/consumer-groups/billing/seek"
+		n.Do(seek, `{"to":"end"}`).Want(http.StatusOK, `"partitions":[{"topic":"shop.orders"`)
+		n.Do("GET /v1/consumer-groups/billing", "").Want(http.StatusOK, `"unused_copy":true`)
+		if rate == 0 {
+			n.Do(seek, `{"to":"end","topics":["copy.orders"],"dry_run":true}`).Want(http.StatusOK, `"topic":"copy.orders"`)
+			n.Do("DELETE "+restoredTopic, "").Want(http.StatusNoContent)
+			n.Do(seek, `{"to":"end"}`).Want(http.StatusOK, `"topic":"copy.orders"`)
+		}
+	}
 }
 
 func TestRestoringTopicServesNoClient(t *testing.T) {

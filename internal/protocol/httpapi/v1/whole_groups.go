@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -97,8 +98,9 @@ func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err err
 		return nil, r.wholeGroupRefusal(code)
 	}
 	chosen := map[string]bool{}
+	onlyCopies := !slices.ContainsFunc(parts, func(e broker.Entry) bool { return !q.IsUnusedCopy(e) })
 	for _, e := range parts {
-		chosen[e.FullName()] = in.Topics == nil
+		chosen[e.FullName()] = in.Topics == nil && (onlyCopies || !q.IsUnusedCopy(e))
 	}
 	for _, name := range in.Topics {
 		if _, ok := chosen[name]; !ok {
