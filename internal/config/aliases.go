@@ -84,6 +84,10 @@ func (l *loader) converted(name string, assign func(p any) error) func(p any) er
 	switch name {
 	case previousKeysAlias:
 		return joinedList(assign)
+	case storeRateKey:
+		return rewritten(assign, withoutPerSecond)
+	case backupIntervalKey:
+		return rewritten(assign, refuseCapitalM)
 	case connectionsAlias: // Iggy takes 0 for no limit.
 		return mappedCount(assign, func(n int) int { return cmp.Or(n, connectionsMax) })
 	case pendingPollsAlias: // Iggy's limit is for each shard, and by default it runs a shard on each CPU.

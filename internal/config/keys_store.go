@@ -31,7 +31,11 @@ type Backup struct {
 	KeepDaily int
 }
 
-const storeURLKey = "store.url"
+const (
+	storeURLKey       = "store.url"
+	storeRateKey      = "store.rate"
+	backupIntervalKey = "backup.interval"
+)
 
 var storeKeys = []key{
 	{name: storeURLKey, def: "", at: func(c *Config) any { return &c.Store.URL },
@@ -52,15 +56,42 @@ var storeKeys = []key{
 		help: "PEM file with certificates that are trusted for the S3 server, in addition to those of the system"},
 	{name: "store.key_file", def: "", at: func(c *Config) any { return &c.Store.KeyFile },
 		help: "file with the key that encrypts backups, in the format of system.encryption.key_file; keep a copy outside the cluster"},
-	{name: "store.rate", def: "0", at: func(c *Config) any { return &c.Store.Rate },
+	{name: storeRateKey, def: "0", at: func(c *Config) any { return &c.Store.Rate },
 		help: "bytes per second that this node uploads for a backup, or reads for a restore; 0: backups pace themselves, and restores have no limit"},
 
-	{name: "backup.interval", def: "15m", at: func(c *Config) any { return &c.Backup.Interval },
+	{name: backupIntervalKey, def: "15m", at: func(c *Config) any { return &c.Backup.Interval },
 		help: "time between backups, and so about what a disaster loses; 0: only on request"},
 	{name: "backup.keep_last", def: "96", min: "1", max: "10000", at: func(c *Config) any { return &c.Backup.KeepLast },
 		help: "number of newest backups that are kept"},
 	{name: "backup.keep_daily", def: "14", min: "0", max: "10000", at: func(c *Config) any { return &c.Backup.KeepDaily },
 		help: "number of days of which the last backup is kept too"},
+}
+
+// rewritten extends assign to pass the text of a value through rewrite before it is parsed.
+func rewritten(assign func(p any) error, rewrite func(string) (string, error)) func(p any) error {
+	return func(p any) error {
+		var text string
+		if assign(&text) != nil {
+			return assign(p) // Its error names the type of the setting.
+		}
+		text, err := rewrite(text)
+		if err != nil {
+			return err
+		}
+		return setText(p, text)
+	}
+}
+
+func withoutPerSecond(rate string) (string, error) {
+	return strings.TrimSuffix(strings.TrimSpace(rate), "/s"), nil
+}
+
+// refuseCapitalM refuses the short unit of a month. Whoever means minutes by 15M would get no backup for a year.
+func refuseCapitalM(interval string) (string, error) {
+	if strings.Contains(interval, "M") {
+		return "", errWant("want min or month as the unit, such as 15min or 1month, since M could be either")
+	}
+	return interval, nil
 }
 
 func (v *validation) store(c *Config) {

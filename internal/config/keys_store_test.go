@@ -57,6 +57,8 @@ func TestBadStoreSettingsAreRefusedByCause(t *testing.T) {
 		"backup.interval=1h":                              "want store.url",
 		"backup.keep_daily=0":                             "want store.url",
 		"store.url=/b,backup.keep_last=0":                 "backup.keep_last",
+		"store.url=/b,backup.interval=15M":                "want min or month",
+		"store.rate=10Mbit/s":                             "want a number of bytes",
 		"store.endpoint=minio:9000":                       "https://",
 		"store.endpoint=https://ann:s3cret@minio":         "store.secret_access_key",
 		"store.endpoint=https://minio/bucket":             "store.url",
@@ -72,6 +74,21 @@ func TestBadStoreSettingsAreRefusedByCause(t *testing.T) {
 		if got := onlyProblem(t, LoadInput{Set: strings.Split(settings, ",")}).Error(); !strings.Contains(got, want) || strings.Contains(got, "s3cret") {
 			t.Errorf("%s: got %q, want %s and no secret", settings, got, want)
 		}
+	}
+}
+
+func TestStoreRateMayBePerSecond(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "galgo.toml")
+	for _, value := range []string{`"10MB/s"`, `"10 MB /s "`, `"10MB"`, `10_000_000`} {
+		if err := os.WriteFile(file, []byte("[store]\nrate = "+value+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c, _ := mustLoad(t, LoadInput{File: file}); c.Store.Rate != 10e6 {
+			t.Errorf("%s: got %v", value, c.Store.Rate)
+		}
+	}
+	if c, _ := mustLoad(t, LoadInput{Env: []string{"GALGO_STORE_RATE=10MB/s"}}); c.Store.Rate != 10e6 {
+		t.Errorf("from a variable: got %v", c.Store.Rate)
 	}
 }
 
