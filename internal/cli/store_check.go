@@ -39,11 +39,7 @@ request is retried. The exit status is 1 if any check fails. Run it on each node
 				return context.Cause(ctx)
 			}
 			c.Sound = c.first == nil
-			if url, err := config.ParseStoreURL(c.Store); err == nil && url.Dir != "" {
-				if data := config.LoadDataPath(f.input(e)); sameDevice(url.Dir, data) {
-					c.Warning = fmt.Sprintf("%s is on the same device as the data in %s, so one failure loses both; check that the device of the backups is mounted", url.Dir, data)
-				}
-			}
+			c.Warning = node.SharedDeviceWarning(c.Store, config.LoadDataPath(f.input(e)))
 			t := table{{"Check", "Result", "Detail"}}
 			for _, r := range c.Results {
 				t.add(r.Check, map[bool]string{true: "ok", false: "FAILED"}[r.OK], r.Detail)

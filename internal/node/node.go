@@ -220,6 +220,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })
+	jobs.Go(func() { n.watchBackupDisks(ctx) })
 	err = n.serveAll(ctx, listeners)
 	stop()
 	jobs.Wait()

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"sync"
 
 	"galgo/internal/config"
@@ -31,6 +32,22 @@ func OpenStore(c config.Store, url string) (objstore.Store, error) {
 		return nil, err
 	}
 	return store, nil
+}
+
+// SharedDeviceWarning returns "" unless the store at a URL is a directory on the device of the data directory.
+func SharedDeviceWarning(url, data string) string {
+	u, err := config.ParseStoreURL(url)
+	if err != nil || u.Dir == "" {
+		return ""
+	}
+	existing := u.Dir
+	if _, err := os.Stat(existing); err != nil { // The first backup creates it.
+		existing = filepath.Dir(existing)
+	}
+	if !sameDevice(existing, data) {
+		return ""
+	}
+	return fmt.Sprintf("%s is on the same device as the data in %s, so one failure loses both; check that the device of the backups is mounted", u.Dir, data)
 }
 
 // lastStore keeps the store that was opened last, so that the retries of a restore share its connections.

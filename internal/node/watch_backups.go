@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"galgo/internal/clock"
 )
 
 const (
@@ -13,8 +15,8 @@ const (
 	pausedFreePercent = 20
 )
 
-// watchBackups adds the metrics of backups and restores, and warns of paused retention until work ends.
-func (n *Node) watchBackups(work context.Context) {
+// watchBackups adds the metrics of backups and restores.
+func (n *Node) watchBackups() {
 	if n.cfg.Store.URL != "" {
 		n.metrics.WatchBackups(n.engine.View, n.cfg.Backup.Interval)
 	}
@@ -22,10 +24,22 @@ func (n *Node) watchBackups(work context.Context) {
 		p := n.backups.restore.Progress()
 		return p.DoneBytes, p.TotalBytes
 	})
+}
+
+// watchBackupDisks warns of a store on the device of the data, and then of paused retention until ctx ends.
+func (n *Node) watchBackupDisks(ctx context.Context) {
 	if n.owned == nil {
 		return
 	}
-	go every(work, pausedCheckInterval, func() {
+	// A mount that hangs must not keep the node from stopping.
+	url, data := n.cfg.Store.URL, n.cfg.System.Path
+	warning, _ := clock.Await(ctx, clock.System{}, time.Time{}, func(done func(string)) {
+		go func() { done(SharedDeviceWarning(url, data)) }()
+	})
+	if warning != "" {
+		n.log.Warn("store.url: " + warning)
+	}
+	every(ctx, pausedCheckInterval, func() {
 		_, paused := n.engine.View().CountRestored()
 		if free, total, err := n.owned.Free(); err == nil {
 			warnOfPausedRetention(n.log, paused, free, total)

@@ -1,9 +1,19 @@
 package node
 
 import (
+	"context"
+	"fmt"
+	"io"
 	"log/slog"
+	"path/filepath"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/memnet"
 )
 
 func TestPausedRetentionIsLoggedWhileTheDiskFills(t *testing.T) {
@@ -17,5 +27,30 @@ func TestPausedRetentionIsLoggedWhileTheDiskFills(t *testing.T) {
 		if strings.Contains(out.String(), "galgo restore resume-retention") != c.warns {
 			t.Errorf("%+v: logged %q", c, out.String())
 		}
+	}
+}
+
+func TestAStoreOnTheDeviceOfTheDataIsLoggedAtTheStart(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("devices are not compared")
+	}
+	c := runConfig()
+	c.System.Path, c.Store.URL = t.TempDir(), filepath.Join(t.TempDir(), "not yet created")
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	if err := Run(ctx, Options{Config: c, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Network: memnet.New(0).Host("node"), Ready: func(n *Node) {
+		watcher.Go(func() {
+			defer stop()
+			for !strings.Contains(fmt.Sprint(n.warnings.Warnings()), "on the same device as the data") {
+				if !clock.Sleep(ctx, clock.System{}, 10*time.Millisecond) {
+					t.Error("the warning is missing")
+					return
+				}
+			}
+		})
+	}}); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build !unix
 
-package cli
+package node
 
 // sameDevice cannot tell on this system.
 func sameDevice(a, b string) bool { return false }
