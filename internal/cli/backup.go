@@ -93,12 +93,25 @@ func (c *backupChoice) open(ctx context.Context, e *env, f *storeFlags, args []s
 	if err != nil {
 		return nil, nil, err
 	}
-	chosen, err := c.of(b)
+	chosen, err := c.of(e, b)
 	return b, chosen, err
 }
 
-// of returns at least one backup. An unreadable manifest may be that of the newest, so only an id gets past one.
-func (c *backupChoice) of(b *storedBackups) ([]archive.Manifest, error) {
+// of returns at least one backup. If it has chosen one of several series, it says so.
+func (c *backupChoice) of(e *env, b *storedBackups) ([]archive.Manifest, error) {
+	chosen, err := c.selected(b)
+	if id, _ := archive.ParseID(c.id); err != nil || c.all || id.Series != 0 {
+		return chosen, err
+	}
+	m := &chosen[0]
+	if others := archive.DescribeSeries(b.all, m.ID.Series); others != "" {
+		e.say("This is backup %v, of the cluster %q. The store also has other series, which --backup selects: %s.", m.ID, m.Cluster, others)
+	}
+	return chosen, nil
+}
+
+// selected applies the flags. An unreadable manifest may be that of the newest backup, so only an id gets past one.
+func (c *backupChoice) selected(b *storedBackups) ([]archive.Manifest, error) {
 	switch {
 	case c.id != "" && c.all:
 		return nil, usagef("give either --backup or --all")

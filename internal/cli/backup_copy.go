@@ -48,7 +48,7 @@ backup stays encrypted with the same key. Nothing in TARGET ever expires.` + sto
 			case target.String() == b.store.String() && targetSettings == b.settings:
 				return usagef("%v is both the source and the target", target)
 			}
-			chosen, err := choice.of(b)
+			chosen, err := choice.of(e, b)
 			if err == nil {
 				err = archive.Reach(ctx, target)
 			}

@@ -42,3 +42,21 @@ func TestCopyOfAllBackupsGoesOnPastADamagedOne(t *testing.T) {
 	r.expect("backup copy --all "+store+" "+target, ExitError, "corrupt")
 	r.expect("backup verify "+target+" --backup 2", ExitOK)
 }
+
+func TestCommandsSayWhichOfSeveralSeriesTheyTake(t *testing.T) {
+	r := newBackupRig(t)
+	r.write(0xa, "")
+	const notice = "other series"
+	quiet := func(line string) {
+		if got := r.expect(line, ExitOK); strings.Contains(got.stderr, notice) {
+			t.Errorf("%s: %s", line, got.stderr)
+		}
+	}
+	quiet("backup verify ./store")
+	r.write(0xb, "")
+	for _, line := range []string{"backup verify ./store", "backup show ./store", "backup copy ./store ./copy"} {
+		r.expect(line, ExitOK, "This is backup 000000000000000b-2", notice, "000000000000000a-2")
+	}
+	quiet("backup verify ./store --all")
+	quiet("backup show ./store --backup 000000000000000a-1")
+}

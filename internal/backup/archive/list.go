@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
@@ -60,6 +62,18 @@ func List(ctx context.Context, c clock.Clock, store objstore.Store) (all []Manif
 	}
 	sortBackups(all)
 	return all, unreadable, nil
+}
+
+// DescribeSeries names the newest backup of each of the latest series but one, which may be 0. all is in the order of List.
+func DescribeSeries(all []Manifest, except SeriesID) string {
+	const shownMax = 5
+	var newest []string
+	for i, m := range slices.Backward(all) {
+		if len(newest) < shownMax && m.ID.Series != except && (i == len(all)-1 || m.ID.Series != all[i+1].ID.Series) {
+			newest = append(newest, fmt.Sprintf("%v (cluster %q, %s, %d messages)", m.ID, m.Cluster, m.Time.UTC().Format(time.RFC3339), m.Messages))
+		}
+	}
+	return strings.Join(newest, ", ")
 }
 
 func listIDs(ctx context.Context, store objstore.Store) (ids []ID, _ error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"galgo/internal/backend"
@@ -92,10 +91,10 @@ func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r 
 	}
 	series := matching[0].ID.Series
 	if matching[len(matching)-1].ID.Series != series {
-		return l, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, describeSeries(matching))
+		return l, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, archive.DescribeSeries(matching, 0))
 	}
 	if id, _ := archive.ParseID(r.Backup); id.Series == 0 {
-		l.others = describeSeries(slices.DeleteFunc(slices.Clone(all), func(m archive.Manifest) bool { return m.ID.Series == series }))
+		l.others = archive.DescribeSeries(all, series)
 	}
 	if r.At.IsZero() && (r.Backup != "" || r.Stream == "") {
 		l.choices = []choice{{from: &matching[len(matching)-1]}}
@@ -156,18 +155,6 @@ func candidates(all []archive.Manifest, r *backend.RestoreRequest) ([]archive.Ma
 
 func inSeries(all []archive.Manifest, series archive.SeriesID) []archive.Manifest {
 	return slices.DeleteFunc(slices.Clone(all), func(m archive.Manifest) bool { return m.ID.Series != series })
-}
-
-// describeSeries names the newest backup of each of the latest series.
-func describeSeries(all []archive.Manifest) string {
-	const shownMax = 5
-	var newest []string
-	for i, m := range slices.Backward(all) {
-		if len(newest) < shownMax && (i == len(all)-1 || m.ID.Series != all[i+1].ID.Series) {
-			newest = append(newest, fmt.Sprintf("%v (cluster %q, %s, %d messages)", m.ID, m.Cluster, formatTime(m.Time), m.Messages))
-		}
-	}
-	return strings.Join(newest, ", ")
 }
 
 // around returns the backups of a series on either side of a point in time. The last must not be before it.
