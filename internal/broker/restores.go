@@ -211,9 +211,9 @@ func (r Restores) administer(action string, about []slog.Attr, change func(conte
 		if b.options.Restorer == nil {
 			return errorOf(galgo.CodeFeatureUnavailable)
 		}
-		ctx, cancel := context.WithCancel(r.q.ctx)
-		defer cancel()
-		defer b.clock.AfterFunc(b.options.ReplyTimeout, cancel).Stop()
+		ctx, cancel := context.WithCancelCause(r.q.ctx)
+		defer cancel(nil)
+		defer b.clock.AfterFunc(b.options.ReplyTimeout, func() { cancel(errors.New("no response in time")) }).Stop()
 		r.q.conn.link.Flush()
 		err := change(ctx, b.options.Restorer)
 		switch refusal, coded := errors.AsType[*galgo.Error](err); {

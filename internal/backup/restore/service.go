@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -128,6 +129,9 @@ func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (beg
 	p, warnings, err := s.planRequest(ctx, req, &begin.Source)
 	if err != nil {
 		if _, coded := galgo.CodeOf(err); !coded {
+			if url := begin.Source.URL; !strings.Contains(err.Error(), url) {
+				err = fmt.Errorf("%s: %w", url, err)
+			}
 			err = galgo.Errorf(galgo.CodeCannotReadFile, "cannot restore: %v", err)
 		}
 		return begin, nil, err

@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 
@@ -74,10 +76,18 @@ func (s *Store) translateTransport(err error) error {
 	switch {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w: %s does not use TLS; write http:// in store.endpoint", objstore.ErrRefused, host)
+	case isStall(err):
+		return fmt.Errorf("%s, the server of %v, has accepted the connection, but not responded for %v; check that it works, that store.endpoint has its port, and any proxy or firewall on the way", host, s, s.stallTimeout)
 	case objstore.IsTemporary(err):
 		return fmt.Errorf("%s: %w", host, err)
 	}
 	return err
+}
+
+// isStall reports whether the deadline of a stallConn has passed.
+func isStall(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op != "dial" && errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // redact removes the credentials from a server's text. The error pages of proxies may quote the request.

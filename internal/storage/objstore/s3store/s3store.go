@@ -47,6 +47,7 @@ type Store struct {
 	responses      *responseChecker
 	bucket, prefix string
 	region         string
+	stallTimeout   time.Duration
 }
 
 // New returns a store without making a request.
@@ -55,11 +56,12 @@ func New(o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport, err := newTransport(o.CAFile, cmp.Or(o.StallTimeout, time.Minute))
+	stallTimeout := cmp.Or(o.StallTimeout, time.Minute)
+	transport, err := newTransport(o.CAFile, stallTimeout)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{credentials: o.credentials(transport, region), responses: &responseChecker{next: transport}, bucket: o.Bucket, prefix: o.Prefix, region: region}
+	s := &Store{credentials: o.credentials(transport, region), responses: &responseChecker{next: transport}, bucket: o.Bucket, prefix: o.Prefix, region: region, stallTimeout: stallTimeout}
 	// With a region the library does not ask for the bucket's. It never follows a redirect.
 	s.core, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: s.credentials, Secure: endpoint.Scheme == "https", Transport: s.responses, Region: region, MaxRetries: 1,

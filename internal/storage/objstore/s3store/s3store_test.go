@@ -142,6 +142,8 @@ func TestShortAndStalledResponsesAreTemporary(t *testing.T) {
 	for _, name := range []string{"short", "silent", "stalled"} {
 		if _, err := open(t, o).Get(t.Context(), name, 100); !objstore.IsTemporary(err) {
 			t.Errorf("%s: got %v, want a temporary error", name, err)
+		} else if text := err.Error(); name != "short" && !(strings.Contains(text, "of s3://") && strings.Contains(text, "not responded for 100ms; check")) {
+			t.Errorf("%s: got %v, want the store and what to check", name, err)
 		}
 	}
 }
