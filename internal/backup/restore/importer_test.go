@@ -12,6 +12,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/config"
+	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/objstore"
@@ -221,6 +222,39 @@ func TestImportKeepsToTheRateAndCanBeStopped(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// stuckNode takes imports, and commits none.
+type stuckNode struct{ Local }
+
+func (stuckNode) Import(partition.ImportRequest, func(error)) {}
+
+func TestImportBoundsItsReadAhead(t *testing.T) {
+	const partitions, extent = 12, 900 << 10 // Without the bound, each partition would read readsMax extents.
+	for rate, most := range map[uint64]int64{0: readBytesMax, 4 << 20: 4 << 20} {
+		inVirtualTime(t, func(t *testing.T) {
+			c, g := newEngines(t, 1, partitions, nil)
+			var tasks []Task
+			var stores []*memstore.Store
+			for i := range g {
+				h := newHistory(t, uint32(i), 0)
+				for range readsMax + 1 {
+					h.sent(1, extent)
+				}
+				tasks, stores = append(tasks, Task{Group: g[i], From: h.source()}), append(stores, h.store)
+			}
+			c.node(0).importer = NewImporter(ImporterOptions{Local: stuckNode{c.node(0).Engine}, Clock: clock.System{}, Rate: rate})
+			c.runOn(0, tasks...)
+			time.Sleep(5 * time.Second)
+			var read int64
+			for _, s := range stores {
+				read += s.Counts().BytesRead
+			}
+			if read < most-2*extent || read > most+proposedBytesMax {
+				t.Errorf("at the rate %d it has read %d bytes, want %d and what it has proposed", rate, read, most)
+			}
+		})
+	}
 }
 
 func TestImportOfManyPartitionsBoundsItsRequests(t *testing.T) {

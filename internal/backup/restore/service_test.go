@@ -2,6 +2,8 @@ package restore
 
 import (
 	"errors"
+	"log/slog"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/disk"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 )
@@ -54,5 +57,42 @@ func TestAManifestMustHaveTheTimeOfItsIndex(t *testing.T) {
 	store, series := plainSeries(t, 6)
 	if _, err := readTimeline(t.Context(), store, series, &metadata.RestoreSource{Backup: 1}); !errors.Is(err, archive.ErrCorrupt) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// smallDisk is a node that has only a disk.
+type smallDisk struct {
+	Local
+	free uint64
+}
+
+func (d smallDisk) CheckImportSpace(n uint64) error {
+	if n > d.free {
+		return disk.ErrNoSpace
+	}
+	return nil
+}
+
+func TestARestoreThatDoesNotFitOnTheDiskIsRefused(t *testing.T) {
+	source, h := newCatalog(t, "root"), newHistory(t, 0, 0).sent(3, 500_000)
+	source.create("orders", 1)
+	view := source.m.View()
+	p, _ := view.Partition(source.topic("orders"), 0)
+	h.Group = p.Group
+	m := archive.Manifest{ID: archive.ID{Series: 1, Number: 2}, Time: time.UnixMicro(5)}
+	index := &archive.Index{Time: 5, State: view.EncodeState(), Clients: view.EncodeClients(), Partitions: []archive.Partition{h.Partition}}
+	h.must(errors.Join(h.series.WriteIndex(t.Context(), m.IndexObject(), index), h.series.WriteManifest(t.Context(), &m)))
+
+	enough := h.Bytes() + readBytesMax
+	for _, free := range []uint64{enough - 1, enough} {
+		target := newCatalog(t, "admin")
+		_, err := NewService(Options{
+			URL: "memory", OpenStore: func(string) (objstore.Store, error) { return h.store, nil }, Metadata: target, Local: smallDisk{free: free},
+			Clock: clock.System{}, Random: rand.Uint64, Log: slog.New(slog.DiscardHandler),
+		}).Start(t.Context(), backend.RestoreRequest{Backup: m.ID.String()})
+		refused := errors.Is(err, disk.ErrNoSpace) && strings.Contains(err.Error(), "has 1.5 MB") && strings.Contains(err.Error(), "make room")
+		if r := target.m.View().Restore(); refused != (free < enough) || r.Running() == refused {
+			t.Errorf("with %d of %d bytes: got %v, and the phase %v", free, enough, err, r.Phase)
+		}
 	}
 }

@@ -5,9 +5,12 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
 	"galgo/internal/observe/logging"
 )
 
@@ -37,5 +40,40 @@ func TestLimitThatIsNearlyReachedIsAProblem(t *testing.T) {
 	o.checkLimits([]limits.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}})
 	if want := []problem{{severityWarning, "limit_nearly_reached", "the limit tight is at 80 of 100", limitAdvice, subject{}}}; !reflect.DeepEqual(o.Problems, want) {
 		t.Errorf("got %v, want %v", o.Problems, want)
+	}
+}
+
+func TestProblemsOfBackups(t *testing.T) {
+	const interval, now = 10 * time.Minute, 100 * time.Hour // A backup is overdue after an hour.
+	ago := func(d time.Duration) uint64 { return uint64((now - d).Microseconds()) }
+	made := func(age time.Duration) metadata.Backups {
+		return metadata.Backups{Kept: []metadata.Backup{{Time: ago(age)}}}
+	}
+	failed := made(time.Minute)
+	failed.Failure = metadata.BackupFailure{Number: 2, Reason: "the store is full"}
+	for name, c := range map[string]struct {
+		backups          metadata.Backups
+		url              string
+		interval, uptime time.Duration
+		want             string
+	}{
+		"in time":         {made(time.Hour), "s3://b", interval, now, ""},
+		"overdue":         {made(61 * time.Minute), "s3://b", interval, time.Minute, "backup_overdue: the newest backup is 1h1m0s old, and backup.interval is 10m0s"},
+		"only on request": {made(now / 2), "s3://b", 0, now, ""},
+		"no store":        {failed, "", interval, now, ""},
+		"just started":    {metadata.Backups{}, "s3://b", interval, time.Hour, ""},
+		"never made":      {metadata.Backups{}, "s3://b", interval, 2 * time.Hour, "backup_overdue: there is no complete backup"},
+		"failed":          {failed, "s3://b", interval, now, "backup_failed: the last backup has failed: the store is full"},
+	} {
+		var o overview
+		o.Time, o.StartedAt = timestamp(ago(0)), timestamp(ago(c.uptime))
+		o.checkBackups(c.backups, &config.Store{URL: c.url}, c.interval)
+		got := ""
+		for _, p := range o.Problems {
+			got += p.Code + ": " + p.Reason
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
 	}
 }
