@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/config"
 	"galgo/internal/topicname"
 	"galgo/internal/when"
@@ -46,7 +47,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			fs.StringVar(&f.at, "at", "", "restore the messages up to a time: "+when.Forms)
 			fs.StringVar(&f.stream, "stream", "", "restore only this stream")
 			fs.StringVar(&f.topic, "topic", "", "restore only this topic, such as shop.orders")
-			fs.StringVar(&f.as, "as", "", "new name: of the stream, or with --topic of the topic, or STREAM.TOPIC")
+			fs.StringVar(&f.as, "as", "", "new name: of the stream, or with --topic of the topic, or STREAM.TOPIC in a stream that exists")
 			allowUnencryptedFlag(fs, &f.allowUnencrypted)
 			fs.BoolVar(&f.allowPartial, "allow-partial", false, "accept partitions of which the backup lacks messages")
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
@@ -66,6 +67,9 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 	var warnings []string
 	work := clusterWork{hint: "The restore goes on; galgo restore status shows it, and galgo restore cancel ends it."}
 	work.start = func(ctx context.Context, c *client.Client) error {
+		if err := f.checkTargetStream(ctx, c, &request); err != nil {
+			return err
+		}
 		started, err := c.Admin().StartRestore(ctx, request)
 		if r.Restore = &started; err == nil {
 			e.say("Restoring %s.", describeRestore(&started))
@@ -163,6 +167,18 @@ func (f *restoreFlags) newNames(stream, topic string) (asStream, asTopic string,
 		asTopic = f.as
 	}
 	return asStream, asTopic, cmp.Or(err, checkNames("--as", asStream, asTopic))
+}
+
+// checkTargetStream refuses to create a stream for a topic's new name, whose dot may have been meant as part of that name.
+func (f *restoreFlags) checkTargetStream(ctx context.Context, c *client.Client, r *client.RestoreRequest) error {
+	if r.AsTopic == "" || r.AsStream == "" || r.AsStream == r.Stream {
+		return nil
+	}
+	if _, err := c.Stream(ctx, galgo.NamedID(r.AsStream)); !isMissing(err) {
+		return nil // The restore itself reports any other cause.
+	}
+	return withHint(usagef("--as %q means the topic %q in the stream %q, which does not exist", f.as, r.AsTopic, r.AsStream),
+		"Create that stream first, or write --as "+escape.Text(topicname.Join(r.Stream, f.as))+" to stay in the stream of the topic.")
 }
 
 func checkNames(flag string, names ...string) error {

@@ -96,6 +96,8 @@ func TestRestoreOfParts(t *testing.T) {
 
 	r.expect("restore --topic shop.orders", ExitOK, "Restored the topic shop.orders: 1 topic", "Retention is paused for 1 restored topic: shop.orders.")
 	r.expect("restore --topic shop.orders --as before --at "+between, ExitOK, "shop.orders as shop.before up to")
+	r.expect("restore --topic shop.orders --as old.orders", ExitUsage, `the stream "old", which does not exist`, "--as shop.old.orders")
+	r.all("stream create old")
 	r.expect("restore --stream shop --topic orders --as old.orders --backup 1 -o json", ExitOK, `"phase":"done"`, `"retention_paused":3`)
 	r.expect("restore --stream shop --as copy --backup 1", ExitOK, "the stream shop as copy")
 	for topic, want := range map[string]string{"shop.orders": "one\ntwo\n", "shop.before": "one\n", "old.orders": "one\ntwo\n", "copy.orders": "one\ntwo\n"} {

@@ -6,12 +6,14 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/topicname"
 )
 
 const (
@@ -48,11 +50,14 @@ func getRestore(r *request) error {
 func startRestore(r *request) error {
 	var in struct {
 		backend.RestoreRequest
-		At *string `json:"at"` // in any form that times have in this API
+		At     *string  `json:"at"` // in any form that times have in this API
+		Backup backupID `json:"backup"`
 	}
 	if err := r.decode(&in); err != nil {
 		return err
 	}
+	in.RestoreRequest.Backup = string(in.Backup)
+	in.Stream, in.Topic = streamAndTopic(in.Stream, in.Topic)
 	if in.At != nil {
 		in.RestoreRequest.At = time.UnixMicro(int64(min(r.time("at", *in.At), timeMax)))
 	}
@@ -60,6 +65,26 @@ func startRestore(r *request) error {
 		return r.paramErr
 	}
 	return r.administer(http.StatusAccepted, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).Start(in.RestoreRequest) })
+}
+
+// backupID is the id of a backup, or its number as POST /v1/backups returns it.
+type backupID string
+
+func (id *backupID) UnmarshalJSON(text []byte) error {
+	if _, err := strconv.ParseUint(string(text), 10, 64); err == nil {
+		*id = backupID(text)
+	} else if json.Unmarshal(text, (*string)(id)) != nil {
+		return httpapi.Invalid("backup", "backup is %s, want the id or the number of a backup", brief(text))
+	}
+	return nil
+}
+
+// streamAndTopic reads a topic that comes without a stream as STREAM.TOPIC, if it has a dot.
+func streamAndTopic(stream, topic string) (string, string) {
+	if s, t, ok := topicname.Split(topic); ok && stream == "" && strings.Contains(topic, ".") {
+		return s, t
+	}
+	return stream, topic
 }
 
 func cancelRestore(r *request) error {
@@ -71,6 +96,7 @@ func resumeRetention(r *request) error {
 	if err := r.decode(&in); err != nil {
 		return err
 	}
+	in.Stream, in.Topic = streamAndTopic(in.Stream, in.Topic)
 	return r.administer(http.StatusOK, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).ResumeRetention(in) })
 }
 

@@ -31,14 +31,18 @@ func TestBackupAndRestore(t *testing.T) {
 
 	n.Do("POST /v1/restore", `{"at":"soon"}`).Want(400, `"field":"at"`)
 	n.Do("POST /v1/restore", `{"topic":"t"}`).Want(400, "its stream")
-	n.Do("POST /v1/restore", `{"stream":"s","topic":"t","as_topic":"u"}`).Want(202, `"as_topic":"u"`)
+	n.Do("POST /v1/restore", `{"backup":-1}`).Want(400, `"field":"backup"`, "the id or the number")
+	n.Do("POST /v1/restore", `{"stream":1}`).Want(400, `"field":"stream"`)
+	n.Do("POST /v1/restore", `{"stream":"s","topic":"s.t"}`).Want(404, `has no topic \"s.t\" in stream`)
+	n.Do("POST /v1/restore", `{"topic":"s.t","backup":"9"}`).Want(404, "no readable backup 9")
+	n.Do("POST /v1/restore", `{"topic":"s.t","backup":1,"as_topic":"u"}`).Want(202, `"stream":"s","topic":"t"`, `"as_topic":"u"`)
 	awaitBody(t, n, "GET /v1/restore", `"phase":"done"`)
 	n.Do("GET /v1/topics/s.u/messages", "").Want(200, "kept")
 	n.Do("GET /v1/restore", "").Want(200, `"retention_paused":1,"retention_paused_topics":["s.u"]`)
 	watcher := addUser(t, n, "watcher", &galgo.Permissions{Global: galgo.GlobalPermissions{ReadServers: true}})
 	watcher.Do("GET /v1/restore", "").Want(200, `"retention_paused":1,"retention_paused_topics":[]`)
 	n.Do("DELETE /v1/restore", "").Want(404, "no restore is running")
-	n.Do("POST /v1/restore/resume-retention", `{}`).Want(200, `{"resumed":1}`)
+	n.Do("POST /v1/restore/resume-retention", `{"topic":"s.u"}`).Want(200, `{"resumed":1}`)
 }
 
 // Only the metadata primary makes backups, so its store.url decides at every node.
