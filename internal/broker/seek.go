@@ -34,12 +34,8 @@ func (b *Broker) Lags(ctx context.Context, m *groups.LagMeter) iter.Seq2[Entry, 
 // IsAbandoned reports whether a group has been unused for so long that Kafka would have expired its offsets, or was
 // restored into a copy that nobody reads. Its lag is no reason for an alert.
 func (q *Query) IsAbandoned(e Entry) bool {
-	return q.IsUnusedCopy(e) || e.Group.Abandoned(uint64(q.conn.broker.clock.Now().UnixMicro()))
+	return q.view.IsUnusedCopy(e.Group) || e.Group.Abandoned(uint64(q.conn.broker.clock.Now().UnixMicro()))
 }
-
-// IsUnusedCopy is metadata.View.IsUnusedCopy. A seek of a whole group leaves such a topic out, because it would wait for
-// the restore, and would make the lag there count.
-func (q *Query) IsUnusedCopy(e Entry) bool { return q.view.IsUnusedCopy(e.Group) }
 
 // UncommittedPartitions is groups.UncommittedPartitions for a group that a client names.
 func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]uint32, galgo.Code) {

@@ -50,7 +50,7 @@ func (n *Node) watchEngine(work context.Context) {
 	go n.broker.Limits().Run(work)
 	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
 	n.metrics.WatchTransfers(n.engine.Transfers)
-	n.watchBackups()
+	n.backups.addMetrics(n)
 	for i, l := range n.loops {
 		name := "metadata"
 		if i > 0 {

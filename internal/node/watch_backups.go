@@ -15,13 +15,13 @@ const (
 	pausedFreePercent = 20
 )
 
-// watchBackups adds the metrics of backups and restores.
-func (n *Node) watchBackups() {
+// addMetrics adds the metrics of backups and restores.
+func (b *backups) addMetrics(n *Node) {
 	if n.cfg.Store.URL != "" {
 		n.metrics.WatchBackups(n.engine.View, n.cfg.Backup.Interval)
 	}
 	n.metrics.WatchRestores(n.engine.View, func() (done, total uint64) {
-		p := n.backups.restore.Progress()
+		p := b.restore.Progress()
 		return p.DoneBytes, p.TotalBytes
 	})
 }

@@ -36,6 +36,7 @@ func TestAStoreOnTheDeviceOfTheDataIsLoggedAtTheStart(t *testing.T) {
 	}
 	c := runConfig()
 	c.System.Path, c.Store.URL = t.TempDir(), filepath.Join(t.TempDir(), "not yet created")
+	c.TCP.Address, c.HTTP.Enabled, c.QUIC.Enabled, c.WebSocket.Enabled = "0.0.0.0:1", false, false, false
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	var watcher sync.WaitGroup

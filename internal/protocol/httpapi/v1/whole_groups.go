@@ -98,9 +98,11 @@ func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err err
 		return nil, r.wholeGroupRefusal(code)
 	}
 	chosen := map[string]bool{}
-	onlyCopies := !slices.ContainsFunc(parts, func(e broker.Entry) bool { return !q.IsUnusedCopy(e) })
+	// An unused copy is left out, because the seek would wait for its restore, and would make the lag there count.
+	inUse := func(e broker.Entry) bool { return !r.Conn.View().IsUnusedCopy(e.Group) }
+	onlyCopies := !slices.ContainsFunc(parts, inUse)
 	for _, e := range parts {
-		chosen[e.FullName()] = in.Topics == nil && (onlyCopies || !q.IsUnusedCopy(e))
+		chosen[e.FullName()] = in.Topics == nil && (onlyCopies || inUse(e))
 	}
 	for _, name := range in.Topics {
 		if _, ok := chosen[name]; !ok {
