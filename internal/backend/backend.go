@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/partition"
@@ -61,9 +62,9 @@ type Backend interface {
 	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
 
 	// Leader reports the primary of a consensus group, as far as this node knows.
-	Leader(group uint64, done func(replica uint8, known bool))
+	Leader(group uint64, done func(node membership.NodeID, known bool))
 	// Groups reports the state of this node's replica of each consensus group.
-	Groups(done func(replica uint8, groups []GroupStatus))
+	Groups(done func(node membership.NodeID, groups []GroupStatus))
 	// Corruption reports the corruption that this node has found and repaired.
 	Corruption(done func(Corruption))
 	// Transfers reports the progress of the checkpoint transfers to this node.

@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -26,7 +27,7 @@ const (
 // Node is a cluster node, as it is advertised to clients. A port of 0 is disabled.
 type Node struct {
 	Name      string
-	Replica   uint8
+	Replica   membership.NodeID
 	Address   string // IP address or host name that clients can dial
 	TCP       uint16
 	QUIC      uint16
@@ -55,9 +56,9 @@ type Membership struct {
 // node can reach and that are not catching up.
 func (r Membership) Replicas() (all, inSync []uint8) {
 	for _, n := range r.Nodes {
-		all = append(all, n.Replica)
+		all = append(all, uint8(n.Replica))
 		if n.Status == NodeHealthy && !n.CatchingUp {
-			inSync = append(inSync, n.Replica)
+			inSync = append(inSync, uint8(n.Replica))
 		}
 	}
 	return all, inSync
@@ -81,15 +82,15 @@ type GroupStatus struct {
 	Group                    uint64
 	Stream, Topic, Partition uint32
 	View, LogView            uint32
-	Head                     uint64 // last op in the log here
-	CommitMin                uint64 // last op applied here
-	CommitMax                uint64 // last op known here to be committed
-	State                    uint8  // a vsr.Status
-	Leader                   uint8  // the primary of View
-	Primary                  bool   // this node may propose now
-	Led                      bool   // Leader is known to be active
-	Readable                 bool   // the local state is recent enough to serve reads
-	Transferring             bool   // this node is receiving a checkpoint from another
+	Head                     uint64            // last op in the log here
+	CommitMin                uint64            // last op applied here
+	CommitMax                uint64            // last op known here to be committed
+	State                    uint8             // a vsr.Status
+	Leader                   membership.NodeID // the primary of View
+	Primary                  bool              // this node may propose now
+	Led                      bool              // Leader is known to be active
+	Readable                 bool              // the local state is recent enough to serve reads
+	Transferring             bool              // this node is receiving a checkpoint from another
 }
 
 // StepDown requests that this node give up the primary role.
@@ -112,5 +113,5 @@ const (
 type SteppedDown struct {
 	Group     uint64
 	Outcome   StepDownOutcome
-	Successor uint8 // the replica that is asked to take over, with StepDownBegun
+	Successor membership.NodeID // the node that is asked to take over, with StepDownBegun
 }

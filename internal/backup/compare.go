@@ -11,6 +11,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 )
 
@@ -44,19 +45,19 @@ type comparer struct {
 	cluster  Cluster
 	clock    clock.Clock
 	requests *clock.Group
-	next     uint8 // the node to try first
+	next     membership.NodeID // the node to try first
 
 	blocks []summedBlock // not sent yet
 	bytes  uint64
 
 	mu        sync.Mutex
-	silent    map[uint8]bool
+	silent    map[membership.NodeID]bool
 	different []summedBlock
 }
 
 func newComparer(ctx context.Context, cluster Cluster, c clock.Clock) *comparer {
 	requests, _ := clock.NewGroup(ctx, c, sumRequestsMax)
-	return &comparer{cluster: cluster, clock: c, requests: requests, silent: make(map[uint8]bool)}
+	return &comparer{cluster: cluster, clock: c, requests: requests, silent: make(map[membership.NodeID]bool)}
 }
 
 // add takes the block that starts at a byte position of a segment.
@@ -84,11 +85,11 @@ func (c *comparer) flush(ctx context.Context) {
 }
 
 // choose returns the other nodes in turn, so that they share the reads.
-func (c *comparer) choose() (to uint8, ok bool) {
+func (c *comparer) choose() (to membership.NodeID, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for range c.cluster.Replicas {
-		to, c.next = c.next, (c.next+1)%uint8(c.cluster.Replicas)
+		to, c.next = c.next, (c.next+1)%membership.NodeID(c.cluster.Replicas)
 		if to != c.cluster.Self && !c.silent[to] && c.cluster.Responsive(to) {
 			return to, true
 		}
@@ -96,7 +97,7 @@ func (c *comparer) choose() (to uint8, ok bool) {
 	return 0, false
 }
 
-func (c *comparer) request(ctx context.Context, to uint8, blocks []summedBlock) {
+func (c *comparer) request(ctx context.Context, to membership.NodeID, blocks []summedBlock) {
 	ranges := make(sumRequest, len(blocks))
 	for i, b := range blocks {
 		ranges[i] = b.blockRange

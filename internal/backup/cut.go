@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
@@ -70,12 +71,12 @@ func (s *snapshot) describe(group uint64) string {
 
 // Cluster is how a node reaches the others. It is zero for a single node.
 type Cluster struct {
-	Self     uint8
+	Self     membership.NodeID
 	Replicas int
 	// Call sends a request to another node; see peer.Links.
-	Call func(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Call func(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 	// Responsive reports whether a node responds. Producers would otherwise wait for a silent one during every hold.
-	Responsive func(replica uint8) bool
+	Responsive func(replica membership.NodeID) bool
 }
 
 // cutter takes snapshots of the cluster.
@@ -161,7 +162,7 @@ func (c cutter) requestAll(ctx context.Context, req holdRequest, deadline time.T
 					done(struct{}{})
 				}
 			}
-			switch to := uint8(i); {
+			switch to := membership.NodeID(i); {
 			case to == c.cluster.Self:
 				c.serve(req, respond)
 			case !c.cluster.Responsive(to):

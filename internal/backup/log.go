@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/clock"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -34,7 +35,7 @@ type Proposer interface {
 type Metadata interface {
 	Proposer
 	View() *metadata.View
-	MetadataLeader() (replica uint8, known bool)
+	MetadataLeader() (replica membership.NodeID, known bool)
 }
 
 // Propose retries an op, which must be safe to repeat, until it has a result. The error of a rejection has only its code.

@@ -138,7 +138,7 @@ func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 // PrimaryElsewhere returns the view of a partition, and whether another node is known to be its primary.
 func (b *Broker) PrimaryElsewhere(group uint64) (view uint32, elsewhere bool) {
 	stats, _ := b.backend.Stats(group)
-	return stats.Primary.View, stats.Primary.Known && stats.Primary.Replica != b.options.Home.Replica
+	return stats.Primary.View, stats.Primary.Known && stats.Primary.Node != b.options.Home.Replica
 }
 
 // Open returns the number of open connections.

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/topicname"
@@ -194,7 +195,7 @@ func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
 
 // LocateMember returns the node (by replica id) that a group member is connected to, and the member's address if it is
 // connected to this node. It requires the permission to see clients.
-func (q *Query) LocateMember(m *metadata.Member) (replica uint8, address string, ok bool) {
+func (q *Query) LocateMember(m *metadata.Member) (replica membership.NodeID, address string, ok bool) {
 	client, ok := q.view.Client(m.Client)
 	if !ok || !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, "", false

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/membership"
 )
 
 func TestListsOfAllNodesTakeTurns(t *testing.T) {
@@ -18,7 +19,7 @@ func TestListsOfAllNodesTakeTurns(t *testing.T) {
 		const lists, atOnce = 20, 4
 		r, requests := newRig(t), make(chan func([]byte), lists)
 		r.node.Others = []backend.Node{{Name: "other", Replica: 1}}
-		r.options.RequestReport = func(_ uint8, _ []byte, done func([]byte)) { requests <- done }
+		r.options.RequestReport = func(_ membership.NodeID, _ []byte, done func([]byte)) { requests <- done }
 		r.broker = broker.New(r.options, r.node)
 		who := r.root()
 		var served atomic.Int32

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 )
 
@@ -42,7 +43,7 @@ type Options struct {
 	Isolated func() bool
 	// RequestReport passes a request to Broker.Report at another node. It calls done once, with nil if that fails. It may be
 	// nil.
-	RequestReport func(replica uint8, request []byte, done func(response []byte))
+	RequestReport func(replica membership.NodeID, request []byte, done func(response []byte))
 	// IsRebalancing reads the stored state of a coordinated group, whose format belongs to its protocol; nil: never.
 	IsRebalancing func(coordinatorState []byte) bool
 	// Clock is the only source of time, waiting and concurrency; nil: clock.System.

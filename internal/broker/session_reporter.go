@@ -9,6 +9,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/clock"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -69,7 +70,7 @@ func (r *sessionReporter) run(ctx context.Context) {
 func (r *sessionReporter) expiredOp(ctx context.Context, view *metadata.View) (op uint64) {
 	b, now := r.broker, r.broker.clock.Now()
 	leads := await.True(ctx, &r.waiter, func(done func(bool)) {
-		b.backend.Leader(0, func(replica uint8, known bool) { done(known && replica == b.options.Home.Replica) })
+		b.backend.Leader(0, func(replica membership.NodeID, known bool) { done(known && replica == b.options.Home.Replica) })
 	})
 	// After a pause of this process, the clients need time to be heard again.
 	if n := len(r.applied); !leads || n > 0 && now.Sub(r.applied[n-1].time) > r.timeout/2 {

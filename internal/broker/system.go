@@ -9,6 +9,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -94,16 +95,16 @@ func (c *Conn) client(view *metadata.View) Client {
 }
 
 // ConsensusGroups returns the status of this node's replicas. It works even if this node reaches no other node.
-func (q *Query) ConsensusGroups() (replica uint8, groups []backend.GroupStatus, code galgo.Code) {
+func (q *Query) ConsensusGroups() (replica membership.NodeID, groups []backend.GroupStatus, code galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
 	}
 	type response struct {
-		replica uint8
+		replica membership.NodeID
 		groups  []backend.GroupStatus
 	}
 	reply, ok := await.Local(q.ctx, &q.conn.waiter, func(done func(response)) {
-		q.conn.broker.backend.Groups(func(replica uint8, groups []backend.GroupStatus) { done(response{replica, groups}) })
+		q.conn.broker.backend.Groups(func(replica membership.NodeID, groups []backend.GroupStatus) { done(response{replica, groups}) })
 	})
 	if !ok {
 		return 0, nil, galgo.CodeTransientNotAccepted

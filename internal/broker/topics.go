@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 )
 
@@ -103,7 +104,7 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 		if partitions <= leaderLookupsMax {
 			c.lookUpLeaders(topics, done)
 		} else {
-			c.broker.backend.Groups(func(_ uint8, groups []backend.GroupStatus) { done(groups) })
+			c.broker.backend.Groups(func(_ membership.NodeID, groups []backend.GroupStatus) { done(groups) })
 		}
 	}, nil)
 	for _, g := range groups {
@@ -129,7 +130,7 @@ func (c *Conn) lookUpLeaders(topics []Entry, done func([]backend.GroupStatus)) {
 	}
 	var completed atomic.Int64
 	for i := range groups {
-		c.broker.backend.Leader(groups[i].Group, func(replica uint8, known bool) {
+		c.broker.backend.Leader(groups[i].Group, func(replica membership.NodeID, known bool) {
 			groups[i].Leader, groups[i].Led = replica, known
 			if completed.Add(1) == int64(len(groups)) {
 				done(groups)

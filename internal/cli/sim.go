@@ -24,6 +24,7 @@ type simFlags struct {
 	untilFailure bool
 	jobs         int
 	limit        time.Duration
+	shuffle      bool
 	worker       bool
 }
 
@@ -61,6 +62,7 @@ func (f *simFlags) register(fs *flagSet) {
 	fs.IntVar(&f.replicas, "replicas", 0, "nodes of the cluster, 1 to 6 (default: drawn from the seed)")
 	fs.IntVar(&f.steps, "steps", 0, "events until all faults end (default: drawn from the seed)")
 	fs.StringVar(&f.faults, "faults", "", "faults to inject, separated by commas (default: drawn from the seed)")
+	fs.BoolVar(&f.shuffle, "shuffle", false, "order the members of each consensus group differently")
 	fs.BoolVar(&f.trace, "trace", false, "print every event")
 	fs.BoolVar(&f.untilFailure, "until-failure", false, "continue after the last seed, until one fails")
 	fs.IntVarP(&f.jobs, "jobs", "j", runtime.NumCPU(), "number of worker processes")
@@ -102,7 +104,7 @@ func (f *simFlags) check() (from, to uint64, err error) {
 }
 
 func (f *simFlags) options(seed uint64) sim.Options {
-	o := sim.Options{Seed: seed, Replicas: f.replicas, Steps: f.steps}
+	o := sim.Options{Seed: seed, Replicas: f.replicas, Steps: f.steps, Shuffle: f.shuffle}
 	if f.faults != "" {
 		o.Faults = strings.Split(f.faults, ",")
 	}
@@ -120,6 +122,9 @@ func (f *simFlags) command(seed uint64) string {
 	}
 	if f.faults != "" {
 		words += " --faults " + f.faults
+	}
+	if f.shuffle {
+		words += " --shuffle"
 	}
 	return words
 }

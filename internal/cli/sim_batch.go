@@ -160,6 +160,9 @@ func (f *simFlags) workerArgs(from, to uint64) []string {
 	if f.replicas > 0 {
 		args = append(args, "--replicas", strconv.Itoa(f.replicas))
 	}
+	if f.shuffle {
+		args = append(args, "--shuffle")
+	}
 	if f.steps > 0 {
 		args = append(args, "--steps", strconv.Itoa(f.steps))
 	}

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -41,7 +42,7 @@ type cluster struct {
 // clusterNetwork carries what a node sends to the others.
 type clusterNetwork struct{ c *cluster }
 
-func (p clusterNetwork) Send(m vsr.Message) { p.c.mail = append(p.c.mail, m) }
+func (p clusterNetwork) Send(f membership.Frame) { p.c.mail = append(p.c.mail, f.Message) }
 
 var clusterTiming = vsr.Timing{
 	HeartbeatTicks: 3, RetransmitTicks: 3, ElectionTicks: 15, ViewChangeTicks: 15, RepeatTicks: 4,
@@ -73,7 +74,7 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 		Members: groups.NewMembers(metadata.Home{}, c.cfg.ConsumerGroup.RebalancingTimeout),
 		Keys:    keysOf(i),
 		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
-		Replica: uint8(i), Replicas: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming,
+		Node: membership.NodeID(i), Nodes: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)
@@ -142,7 +143,7 @@ func (c *cluster) pass() (busy bool) {
 					c.bytes += len(m.Data)
 				}
 			}
-			w.engine.Deliver(got)
+			w.engine.Deliver(membership.Frame{Message: got})
 			busy = true
 		}
 	}
@@ -464,7 +465,7 @@ func TestTransferCutAtEachDiskCall(t *testing.T) {
 func (c *cluster) separateHomes() {
 	c.homes = make([]metadata.Home, len(c.nodes))
 	for i, w := range c.nodes {
-		c.homes[i] = metadata.Home{Replica: uint8(i), Boot: c.lives[i]}
+		c.homes[i] = metadata.Home{Replica: membership.NodeID(i), Boot: c.lives[i]}
 		*w.groups() = *groups.NewMembers(c.homes[i], c.cfg.ConsumerGroup.RebalancingTimeout)
 		w.groups().Attach(w.engine.View, w.engine.poll, func(uint64) bool { return true })
 	}

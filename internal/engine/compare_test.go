@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -242,7 +243,7 @@ func TestHashesOfAnotherVersionRaiseNoAlarm(t *testing.T) {
 		}
 		m.Offset++
 		m.Identity[0] ^= 1 + m.From
-		c.nodes[m.To].engine.Deliver(m)
+		c.nodes[m.To].engine.Deliver(membership.Frame{Message: m})
 		return true
 	}
 	c.change()

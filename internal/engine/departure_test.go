@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
@@ -33,7 +34,7 @@ func newShared(t *testing.T, heartbeat time.Duration) shared {
 // join signs a client in at a node, in that node's present life, and makes it a member.
 func (s shared) join(client byte, node int) {
 	s.t.Helper()
-	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: uint8(node), Boot: s.lives[node]}}
+	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: membership.NodeID(node), Boot: s.lives[node]}}
 	id := galgo.ClientID{client}
 	epoch := s.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: by.Append(nil)}).Op
 	s.metadata(metadata.Request{Operation: schema.OperationJoinConsumerGroup, Client: id, Session: epoch, Request: epoch, Body: namedGroup()})
@@ -209,7 +210,7 @@ func TestMembersOfAnAbsentNodeAreDetachedEarly(t *testing.T) {
 	s.join(2, cut)
 	s.join(3, cut)
 	producer := galgo.ClientID{4}
-	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: uint8(cut), Boot: s.lives[cut]}}
+	by := metadata.Credential{Kind: metadata.CredentialPassword, Op: 1, Home: metadata.Home{Replica: membership.NodeID(cut), Boot: s.lives[cut]}}
 	epoch := s.metadata(metadata.Request{Operation: schema.OperationRegister, Client: producer, Body: by.Append(nil)}).Op
 	s.lost = isolated(cut)
 	primary := s.nodes[leads]

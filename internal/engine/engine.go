@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -67,10 +68,11 @@ type Engine struct {
 	retention   retention
 	segmentSize uint64 // see Options
 
-	supports func(schema.Level) bool // see Options
-	revoking func()                  // see Options
+	supports     func(schema.Level) bool           // see Options
+	membershipOf func(vsr.GroupID) membership.List // see Options
+	revoking     func()                            // see Options
 
-	replica        uint8
+	node           membership.NodeID
 	durable        bool          // partition.durability, for topics that do not set their own
 	leader         atomic.Int32  // The metadata primary, or -1 while it is unknown.
 	current        atomic.Bool   // The local metadata may be read. See Current.
@@ -387,14 +389,14 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	}, refuse)
 }
 
-// Deliver passes a message from another replica to its consensus group. It drops a message that is
-// not addressed to this replica.
-func (e *Engine) Deliver(m vsr.Message) { e.DeliverThen(m, func() {}) }
+// Deliver passes a frame from another node to its consensus group. It drops a frame that is
+// not addressed to this node.
+func (e *Engine) Deliver(m membership.Frame) { e.DeliverThen(m, func() {}) }
 
 // DeliverThen is Deliver for a caller that limits the messages in flight. It calls done when the
 // message has been handled.
-func (e *Engine) DeliverThen(m vsr.Message, done func()) {
-	if m.To != e.replica {
+func (e *Engine) DeliverThen(m membership.Frame, done func()) {
+	if m.To() != e.node {
 		done()
 		return
 	}
@@ -405,11 +407,11 @@ func (e *Engine) DeliverThen(m vsr.Message, done func()) {
 	e.onData(uint64(m.Group), func(d *data.Shard) { d.Deliver(m); done() }, func() {})
 }
 
-// LinkDown notifies all groups that the connection to a replica broke, which suggests that the
-// replica has failed.
-func (e *Engine) LinkDown(replica uint8) {
-	e.metaLoop.Post(func() { e.meta.LinkDown(replica) })
+// LinkDown notifies all groups that the connection to a node broke, which suggests that the
+// node has failed.
+func (e *Engine) LinkDown(node membership.NodeID) {
+	e.metaLoop.Post(func() { e.meta.LinkDown(node) })
 	for i, d := range e.data {
-		e.dataLoops[i].Post(func() { d.LinkDown(replica) })
+		e.dataLoops[i].Post(func() { d.LinkDown(node) })
 	}
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"sync/atomic"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -10,7 +11,7 @@ import (
 
 // Leader reports the primary of a group, as far as this node knows. done runs on the event loop of
 // the group.
-func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
+func (e *Engine) Leader(group uint64, done func(node membership.NodeID, known bool)) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
 		done(e.MetadataLeader())
 		return
@@ -19,9 +20,9 @@ func (e *Engine) Leader(group uint64, done func(replica uint8, known bool)) {
 }
 
 // MetadataLeader returns the primary of the metadata group. Any goroutine may call it.
-func (e *Engine) MetadataLeader() (replica uint8, known bool) {
+func (e *Engine) MetadataLeader() (node membership.NodeID, known bool) {
 	l := e.leader.Load()
-	return uint8(l), l >= 0 && !e.meta.Revalidating()
+	return membership.NodeID(l), l >= 0 && !e.meta.Revalidating()
 }
 
 // Current implements backend.Backend. It is false while the local metadata may be out of date, or
@@ -36,7 +37,7 @@ func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }
 
 // setLeader is called by the metadata group to report its primary, and whether the local metadata
 // may be read.
-func (e *Engine) setLeader(primary uint8, known, readable bool) {
+func (e *Engine) setLeader(primary membership.NodeID, known, readable bool) {
 	e.current.Store(readable)
 	l := int32(-1)
 	if known {

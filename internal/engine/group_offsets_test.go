@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -105,7 +106,7 @@ func TestOffsetOfADeletedGroupIsSwept(t *testing.T) {
 
 // committed is the last committed op of a consensus group.
 func (g *grouped) committed(group uint64) (op uint64) {
-	g.engine.Groups(func(_ uint8, all []backend.GroupStatus) {
+	g.engine.Groups(func(_ membership.NodeID, all []backend.GroupStatus) {
 		for _, s := range all {
 			if s.Group == group {
 				op = s.CommitMin

@@ -13,7 +13,7 @@ type imports struct{ engine *Engine }
 // Leads reports whether this node was the primary of a partition when its shard last looked.
 func (im imports) Leads(group uint64) bool {
 	s, ok := im.engine.Stats(group)
-	return ok && s.Primary.Known && s.Primary.Replica == im.engine.replica
+	return ok && s.Primary.Known && s.Primary.Node == im.engine.node
 }
 
 // CheckImportSpace is data.Importer.CheckSpace. All shards share one disk.

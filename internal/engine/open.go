@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -63,8 +64,11 @@ func ClusterID(name string) (id [16]byte) {
 type Options struct {
 	Config config.Config
 
-	Replica  uint8
-	Replicas int // 0 means 1
+	Node  membership.NodeID
+	Nodes int // in the cluster; 0 means 1
+	// MembershipOf, if set, overrides the membership of every group, which is otherwise membership.All. A simulation
+	// orders the nodes differently for each group. The result must have all nodes, and must never change.
+	MembershipOf func(vsr.GroupID) membership.List
 	// Members tracks the members of consumer groups. Open requires it.
 	Members backend.Members
 	// Boot is the boot number of this replica (see vsr.Config). In a cluster it is not 0.
@@ -89,7 +93,7 @@ type Options struct {
 	// may keep unsynced files open until a checkpoint.
 	SegmentFiles, UnsyncedSegments int
 	// LeastElectionTicks: see vsr.Config.
-	LeastElectionTicks func(primary uint8) int
+	LeastElectionTicks func(primary membership.NodeID) int
 	// ResumedMax: see data.Config.
 	ResumedMax int
 	// SyncApart: see data.Config.
@@ -116,7 +120,7 @@ type Options struct {
 	// group is moving a partition to another member. It must not block.
 	Revoking func()
 	// Refused, if set, is called on an event loop for each invalid message from a peer.
-	Refused func(from uint8, err error)
+	Refused func(from membership.NodeID, err error)
 	// Supports, if set, reports whether the operations of a feature level may be proposed. See
 	// backend.Levels.
 	Supports func(schema.Level) bool
@@ -132,14 +136,17 @@ type Options struct {
 func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
-	o.Replicas = max(o.Replicas, 1)
+	o.Nodes = max(o.Nodes, 1)
+	if all := membership.All(o.Nodes); o.MembershipOf == nil {
+		o.MembershipOf = func(vsr.GroupID) membership.List { return all }
+	}
 	if err := RepairFromCopies(d, &o); err != nil {
 		return nil, err
 	}
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{replica: o.Replica, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{node: o.Node, membershipOf: o.MembershipOf, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e
@@ -177,7 +184,7 @@ func Untouched(d disk.Disk, o Options) (bool, error) { return datadir.Unused(d, 
 func (o *Options) format() datadir.Config {
 	c := o.Config
 	format := datadir.Config{
-		Identity: superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: o.Replica, ReplicaCount: uint8(max(o.Replicas, 1)), CreatedAt: o.Clock.Now()},
+		Identity: superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: uint8(o.Node), ReplicaCount: uint8(max(o.Nodes, 1)), CreatedAt: o.Clock.Now()},
 		Shards:   c.System.Shards, WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
 	}
 	binary.LittleEndian.PutUint64(format.Identity.Node[:], o.Random())
@@ -189,12 +196,12 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 	c := o.Config
 	e.metaLoop = o.Loop()
 	e.meta, err = meta.Open(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Pipeline: c.Metadata.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Members: e.membershipOf(vsr.MetadataGroup), Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
 		Feed:    feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
-		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.loadAbsent, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())
@@ -286,7 +293,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 func (o *Options) replication(r *Replicas) replica.Replication {
 	return replica.Replication{
 		Liveness: r.loadLiveness, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
-		Replica: o.Replica, Replicas: o.Replicas, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Replicas > 1,
+		Node: o.Node, Nodes: o.Nodes, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Nodes > 1,
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),
 		CompareTicks:   uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
@@ -312,7 +319,7 @@ func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
 	s, o, ok := shard.SpecOf(v, group)
 	if ok {
-		s.Sync, s.Doubtful = e.syncs(o), e.meta.Doubts(s.Incarnation)
+		s.Members, s.Sync, s.Doubtful = e.membershipOf(s.ID), e.syncs(o), e.meta.Doubts(s.Incarnation)
 		s.SegmentSize = cmp.Or(e.segmentSize, s.SegmentSize)
 	}
 	return s, ok

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -321,7 +322,7 @@ func TestCheckpointIsReadOnceForAllWhoAsk(t *testing.T) {
 	before := b.disks[source].Reads()
 	const questions = 20
 	for range questions {
-		b.nodes[source].engine.Deliver(ask)
+		b.nodes[source].engine.Deliver(membership.Frame{Message: ask})
 	}
 	b.until("the offers are sent", func() bool {
 		for busy := true; busy; busy = b.pass() { // the source compares its state first

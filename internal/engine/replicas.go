@@ -3,16 +3,16 @@ package engine
 import (
 	"sync/atomic"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard/data"
-	"galgo/internal/vsr"
 )
 
 // Replicas are all replicas of a node, as its failure detector and its balancer see them. Any goroutine may
 // call its methods.
 type Replicas struct {
 	engine   *Engine
-	liveness atomic.Uint64 // both sets of a vsr.Liveness
+	liveness atomic.Uint64 // both sets of a membership.Liveness
 	lagging  atomic.Int64  // see replica.Replication
 	absent   atomic.Uint32 // see meta.Config
 }
@@ -27,16 +27,18 @@ func (r *Replicas) Current() bool { return r.engine.Current() }
 func (r *Replicas) Lagging() bool { return r.lagging.Load() > 0 }
 
 // SetLiveness tells the next elections which nodes are up.
-func (r *Replicas) SetLiveness(l vsr.Liveness) {
+func (r *Replicas) SetLiveness(l membership.Liveness) {
 	r.liveness.Store(uint64(l.Degraded)<<32 | uint64(l.Responsive))
 }
 
 // SetAbsent names the nodes whose clients lose their memberships in consumer groups.
-func (r *Replicas) SetAbsent(nodes uint32) { r.absent.Store(nodes) }
+func (r *Replicas) SetAbsent(nodes membership.NodeSet) { r.absent.Store(uint32(nodes)) }
 
-func (r *Replicas) loadLiveness() vsr.Liveness {
+func (r *Replicas) loadAbsent() membership.NodeSet { return membership.NodeSet(r.absent.Load()) }
+
+func (r *Replicas) loadLiveness() membership.Liveness {
 	both := r.liveness.Load()
-	return vsr.Liveness{Responsive: uint32(both), Degraded: uint32(both >> 32)}
+	return membership.Liveness{Responsive: membership.NodeSet(both), Degraded: membership.NodeSet(both >> 32)}
 }
 
 // AbandonRequests responds to the requests that wait in partitions; see data.Shard.AbandonRequests.
@@ -48,7 +50,7 @@ func (r *Replicas) Rebalance(p *replica.Placement) {
 }
 
 // Evacuate moves the primaries of all groups to the given nodes, as far as those are caught up.
-func (r *Replicas) Evacuate(to uint32) {
+func (r *Replicas) Evacuate(to membership.NodeSet) {
 	r.engine.metaLoop.Post(func() { r.engine.meta.Evacuate(to) })
 	r.onEachShard(func(d *data.Shard) { d.Evacuate(to) })
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -54,10 +55,10 @@ func (e *Engine) Status(group vsr.GroupID) (replica.Status, bool) {
 }
 
 // Groups implements backend.Backend.
-func (e *Engine) Groups(done func(replica uint8, groups []backend.GroupStatus)) {
+func (e *Engine) Groups(done func(node membership.NodeID, groups []backend.GroupStatus)) {
 	view := e.View()
 	found := make([][]backend.GroupStatus, 1+len(e.data))
-	finish := countdown(len(found), func() { done(e.replica, slices.Concat(found...)) })
+	finish := countdown(len(found), func() { done(e.node, slices.Concat(found...)) })
 	for i := range found {
 		e.VisitStatuses(i, func(s replica.Status) { found[i] = append(found[i], groupStatus(view, s)) }, finish)
 	}

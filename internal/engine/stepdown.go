@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
@@ -43,7 +44,7 @@ func (e *Engine) stepDown(loop int, req backend.StepDown) (found []backend.Stepp
 	return found
 }
 
-func steppedDown(id vsr.GroupID, to uint8, err error) backend.SteppedDown {
+func steppedDown(id vsr.GroupID, to membership.NodeID, err error) backend.SteppedDown {
 	s := backend.SteppedDown{Group: uint64(id), Successor: to}
 	switch {
 	case err == nil:

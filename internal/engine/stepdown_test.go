@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -188,12 +189,12 @@ func TestGroupsOfANode(t *testing.T) {
 	want := c.sendMany(g, nil, 3)
 	c.all(g, len(want))
 	for i, w := range c.nodes {
-		var replica uint8
+		var replica membership.NodeID
 		var got []backend.GroupStatus
 		answered := false
-		w.engine.Groups(func(r uint8, all []backend.GroupStatus) { replica, got, answered = r, all, true })
+		w.engine.Groups(func(r membership.NodeID, all []backend.GroupStatus) { replica, got, answered = r, all, true })
 		c.until("the node answers", func() bool { return answered })
-		if replica != uint8(i) || len(got) != 2 || got[0].Group != uint64(vsr.MetadataGroup) || got[1].Group != g {
+		if replica != membership.NodeID(i) || len(got) != 2 || got[0].Group != uint64(vsr.MetadataGroup) || got[1].Group != g {
 			t.Fatalf("node %d as %d: %+v", i, replica, got)
 		}
 		s := got[1]

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/codec"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard/data"
@@ -220,14 +221,14 @@ func TestMessagesForAnotherReplicaAreDropped(t *testing.T) {
 	for _, id := range []uint64{0, g} {
 		before := c.status(1, id)
 		m := vsr.Message{Kind: vsr.MessageStartViewChange, From: 2, To: 0, Group: vsr.GroupID(id), Incarnation: before.Incarnation, Boot: 1 << 40, View: before.State.View + 7}
-		c.nodes[1].engine.Deliver(m)
+		c.nodes[1].engine.Deliver(membership.Frame{Message: m})
 		for c.nodes[1].step() {
 		}
 		if after := c.status(1, id); after.State != before.State {
 			t.Errorf("group %d went from %+v to %+v", id, before.State, after.State)
 		}
 		m.To = 1
-		c.nodes[1].engine.Deliver(m)
+		c.nodes[1].engine.Deliver(membership.Frame{Message: m})
 		for c.nodes[1].step() {
 		}
 		if after := c.status(1, id); after.State.View != m.View {

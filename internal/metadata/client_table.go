@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
@@ -116,12 +117,12 @@ func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 	ct.put(&c)
 }
 
-// attachedAt yields the sessions that are connected to a replica's processes with boot numbers up
+// attachedAt yields the sessions that are connected to a node's processes with boot numbers up
 // to and including boot. Boot number 0 means a standalone node; its sessions are yielded only if
 // boot is 0.
-func (ct *clientTable) attachedAt(replica uint8, boot uint64, f func(*Client) bool) {
-	to := Home{replica, boot}.key() + "\xff\xff\xff\xff\xff"
-	ct.attached.between(Home{replica, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
+func (ct *clientTable) attachedAt(node membership.NodeID, boot uint64, f func(*Client) bool) {
+	to := Home{node, boot}.key() + "\xff\xff\xff\xff\xff"
+	ct.attached.between(Home{node, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
 		c, _ := ct.get(slot)
 		return f(c)
 	})

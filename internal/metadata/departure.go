@@ -5,24 +5,25 @@ import (
 	"math"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
-// Home identifies the process that holds a session's connection, by replica index and boot number,
+// Home identifies the process that holds a session's connection, by node id and boot number,
 // which grows with each start of the node. It is zero on a standalone node, which has no boot
 // numbers.
 type Home struct {
-	Replica uint8
+	Replica membership.NodeID
 	Boot    uint64
 }
 
-func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, h.Replica), h.Boot) }
+func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, byte(h.Replica)), h.Boot) }
 
-func (r *reader) home() Home { return Home{Replica: r.u8(), Boot: r.u64()} }
+func (r *reader) home() Home { return Home{Replica: membership.NodeID(r.u8()), Boot: r.u64()} }
 
-// key orders homes by replica, then boot number.
+// key orders homes by node, then boot number.
 func (h Home) key() string {
-	return string(binary.BigEndian.AppendUint64([]byte{h.Replica}, h.Boot))
+	return string(binary.BigEndian.AppendUint64([]byte{byte(h.Replica)}, h.Boot))
 }
 
 // attachedKey orders sessions by home, then slot.
@@ -84,16 +85,16 @@ func (s *state) departing(d Departure) (list []*Client) {
 	return list
 }
 
-// DepartureOf returns the Departure to propose when a replica's processes up to and including the
+// DepartureOf returns the Departure to propose when a node's processes up to and including the
 // given boot number have ended. It returns false if no session is connected to those processes.
-func (v *View) DepartureOf(replica uint8, boot uint64) (d Departure, any bool) {
-	v.s.clients.attachedAt(replica, boot, func(*Client) bool { any = true; return false })
-	return Departure{Home{replica, boot}, v.s.applied}, any
+func (v *View) DepartureOf(node membership.NodeID, boot uint64) (d Departure, any bool) {
+	v.s.clients.attachedAt(node, boot, func(*Client) bool { any = true; return false })
+	return Departure{Home{node, boot}, v.s.applied}, any
 }
 
-// MembersAt returns up to limit sessions that are connected to a replica and belong to a consumer group.
-func (v *View) MembersAt(replica uint8, limit int) (list []*Client) {
-	v.s.clients.attachedAt(replica, math.MaxUint64, func(c *Client) bool {
+// MembersAt returns up to limit sessions that are connected to a node and belong to a consumer group.
+func (v *View) MembersAt(node membership.NodeID, limit int) (list []*Client) {
+	v.s.clients.attachedAt(node, math.MaxUint64, func(c *Client) bool {
 		if v.s.groups.membershipCount(c.ID) > 0 {
 			list = append(list, c)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -124,7 +125,7 @@ func (p *pair) detach(t *rapid.T) {
 }
 
 func drawHome(t *rapid.T) Home {
-	return Home{rapid.Uint8Range(0, 1).Draw(t, "replica"), rapid.Uint64Range(0, 2).Draw(t, "life")}
+	return Home{membership.NodeID(rapid.Uint8Range(0, 1).Draw(t, "replica")), rapid.Uint64Range(0, 2).Draw(t, "life")}
 }
 
 // depart detaches the sessions of a node, as of now or of a few ops ago.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
@@ -294,7 +295,7 @@ func dumpIndexes(v *View) string {
 			fmt.Fprintf(&b, "%x in %d/%d/%d: %t %v\n", c.ID[:1], g.Stream, g.Topic, g.ID, ok, m != nil)
 		}
 	}
-	for replica := range uint8(2) {
+	for replica := range membership.NodeID(2) {
 		for _, boot := range []uint64{0, 2} {
 			v.s.clients.attachedAt(replica, boot, func(c *Client) bool {
 				fmt.Fprintf(&b, "%x attached at %v\n", c.ID[:1], c.Home)
@@ -310,7 +311,7 @@ func dumpIndexes(v *View) string {
 
 func (o *oracle) dumpIndexes() string {
 	var members, revoking, attached []string
-	for replica := range uint8(2) {
+	for replica := range membership.NodeID(2) {
 		for boot := range uint64(3) {
 			for _, c := range o.clients {
 				if c.home == (Home{replica, boot}) && !c.detached {

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/backup/restore"
 	"galgo/internal/clock"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
 )
@@ -44,7 +45,7 @@ func newBackups(n *Node) (*backups, error) {
 		},
 		Responsive: func(name string) bool {
 			return n.cluster != nil && slices.ContainsFunc(c.Cluster.Nodes, func(other config.Node) bool {
-				return other.Name == name && peers.Responsive(uint8(other.ReplicaID))
+				return other.Name == name && peers.Responsive(membership.NodeID(other.ReplicaID))
 			})
 		},
 	})

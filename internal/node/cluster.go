@@ -18,6 +18,7 @@ import (
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk"
@@ -46,7 +47,7 @@ var (
 type cluster struct {
 	node     *Node
 	disk     disk.Disk
-	self     uint8
+	self     membership.NodeID
 	replicas int
 	links    *peer.Links
 	running  sync.WaitGroup
@@ -76,7 +77,7 @@ func (n *Node) joinCluster(d disk.Disk) error {
 		return nil
 	}
 	n.cluster = &cluster{
-		node: n, disk: d, self: uint8(c.ReplicaID), replicas: len(c.Nodes), reported: make([]bool, len(c.Nodes)), wake: make(chan struct{}, 1),
+		node: n, disk: d, self: membership.NodeID(c.ReplicaID), replicas: len(c.Nodes), reported: make([]bool, len(c.Nodes)), wake: make(chan struct{}, 1),
 		revoking: make(chan struct{}, 1),
 	}
 	return n.cluster.makeLinks()
@@ -109,7 +110,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 	}
 	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
-	o.Replica, o.Replicas, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
+	o.Node, o.Nodes, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
 }
 
 // The default and the minimum of cluster.heartbeat_timeout in releases below peer.VersionQuiesce.
@@ -121,7 +122,7 @@ const (
 // leastElectionTicks gives a primary of an earlier release the timeout that it expects, unless this node is configured
 // with one that such a release could have too. Its heartbeats are rarer and fall behind under load, and it misses
 // pauses of up to a second, after which it would serve stale reads if it had been replaced.
-func (c *cluster) leastElectionTicks(primary uint8) int {
+func (c *cluster) leastElectionTicks(primary membership.NodeID) int {
 	version := c.links.Status(primary).Version
 	if version == 0 || version >= peer.VersionQuiesce || c.node.cfg.Cluster.Timing.HeartbeatTimeout >= earlierTimeoutMin {
 		return 0
@@ -153,7 +154,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if c == nil {
 		return nil
 	}
-	o.Replica, o.Replicas = c.self, c.replicas
+	o.Node, o.Nodes = c.self, c.replicas
 	var phase peer.Phase
 	var number, last uint64
 	err := c.node.retryOnFullDisk(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
@@ -324,7 +325,7 @@ func (c *cluster) others() (all bool, begun string, formed bool) {
 		if i == int(c.self) {
 			continue
 		}
-		s := c.links.Status(uint8(i))
+		s := c.links.Status(membership.NodeID(i))
 		all = all && s.Connected
 		formed = formed && s.Connected && s.Accepted && s.Phase >= peer.Formatted
 		if s.Connected && s.Phase == peer.Joined {
@@ -337,7 +338,7 @@ func (c *cluster) others() (all bool, begun string, formed bool) {
 // missing names the nodes that this one waits for.
 func (c *cluster) missing() (names []string) {
 	for i := range c.replicas {
-		if s := c.links.Status(uint8(i)); i != int(c.self) && (!s.Connected || s.Phase == peer.Empty) {
+		if s := c.links.Status(membership.NodeID(i)); i != int(c.self) && (!s.Connected || s.Phase == peer.Empty) {
 			names = append(names, c.name(i))
 		}
 	}
@@ -401,7 +402,7 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 }
 
 // Deliver implements peer.Handler.
-func (c *cluster) Deliver(m vsr.Message, done func()) {
+func (c *cluster) Deliver(m membership.Frame, done func()) {
 	if e := c.engine.Load(); e != nil {
 		e.DeliverThen(m, done)
 	} else {
@@ -410,7 +411,7 @@ func (c *cluster) Deliver(m vsr.Message, done func()) {
 }
 
 // HandleCall implements peer.Handler.
-func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([]byte)) {
+func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []byte, answer func([]byte)) {
 	if subject == router.SubjectReport {
 		c.serveReport(question, answer)
 	} else if subject == router.SubjectSurvey {
@@ -427,7 +428,7 @@ func (c *cluster) HandleCall(from, subject uint8, question []byte, answer func([
 }
 
 // StatusChanged implements peer.Handler.
-func (c *cluster) StatusChanged(replica uint8) {
+func (c *cluster) StatusChanged(replica membership.NodeID) {
 	if s := c.links.Status(replica); c.setReported(replica, s.Connected) && s.Connected {
 		c.node.log.Info("connected to a peer", "node", c.name(int(replica)), "it is", s.Phase.String())
 	}
@@ -435,7 +436,7 @@ func (c *cluster) StatusChanged(replica uint8) {
 }
 
 // LinkDown implements peer.Handler.
-func (c *cluster) LinkDown(replica uint8) {
+func (c *cluster) LinkDown(replica membership.NodeID) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected {
 		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.name(int(replica)))
 	}
@@ -450,7 +451,7 @@ func (c *cluster) LinkDown(replica uint8) {
 
 // setReported remembers whether a peer was last logged as connected, and reports whether that state
 // has changed.
-func (c *cluster) setReported(replica uint8, there bool) bool {
+func (c *cluster) setReported(replica membership.NodeID, there bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	changed := c.reported[replica] != there

@@ -163,7 +163,7 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 	if err := n.joinCluster(d); err != nil {
 		t.Fatal(err)
 	}
-	o := engine.Options{Config: c[0], Replicas: 3, Clock: wallClock{}, Random: randomUint64}
+	o := engine.Options{Config: c[0], Nodes: 3, Clock: wallClock{}, Random: randomUint64}
 	if next, err := n.cluster.nextPhase(peer.Empty, o); next != peer.Empty || err != nil {
 		t.Errorf("alone an empty node comes to be %v, %v", next, err)
 	}
@@ -195,7 +195,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 	if err := n.joinCluster(d); err != nil {
 		t.Fatal(err)
 	}
-	if err := engine.Format(d, engine.Options{Config: c[2], Replica: 2, Replicas: 3, Clock: wallClock{}, Random: randomUint64}); err != nil {
+	if err := engine.Format(d, engine.Options{Config: c[2], Node: 2, Nodes: 3, Clock: wallClock{}, Random: randomUint64}); err != nil {
 		t.Fatal(err)
 	}
 	copied := d.Clone()

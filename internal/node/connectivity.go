@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
+	"galgo/internal/membership"
 )
 
 // watch runs the failure detector and the balancer until work ends.
@@ -19,7 +20,7 @@ func (c *cluster) watch(work context.Context) {
 	}).Step)
 }
 
-func (c *cluster) handleProbe(from uint8) []byte {
+func (c *cluster) handleProbe(from membership.NodeID) []byte {
 	if m := c.monitor.Load(); m != nil {
 		return m.HandleProbe(from)
 	}

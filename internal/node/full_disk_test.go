@@ -66,7 +66,7 @@ func TestFullDiskIsAWarning(t *testing.T) {
 // A node of a cluster that has formatted its disk, and has done nothing else, waits for room too.
 func TestFormattedNodeWaitsForRoom(t *testing.T) {
 	c, d := members(t, 2), empty()
-	if err := engine.Format(d, engine.Options{Config: c[0], Replicas: 2, Clock: wallClock{}, Random: randomUint64}); err != nil {
+	if err := engine.Format(d, engine.Options{Config: c[0], Nodes: 2, Clock: wallClock{}, Random: randomUint64}); err != nil {
 		t.Fatal(err)
 	}
 	d.Inject(memdisk.Fault{Class: memdisk.NoSpace})

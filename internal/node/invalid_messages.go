@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/vsr"
+	"galgo/internal/membership"
 )
 
 // invalidLogInterval limits how often invalid messages from one peer are logged.
@@ -13,13 +13,13 @@ const invalidLogInterval = 10 * time.Second
 // invalidMessages counts the invalid messages from each peer.
 type invalidMessages struct {
 	mu     sync.Mutex
-	count  [vsr.ReplicasMax]int
-	logged [vsr.ReplicasMax]time.Time
+	count  [membership.NodesMax]int
+	logged [membership.NodesMax]time.Time
 }
 
 // logInvalid logs the sender of a message that no correct node sends. The handshake has
 // authenticated that sender.
-func (c *cluster) logInvalid(from uint8, err error) {
+func (c *cluster) logInvalid(from membership.NodeID, err error) {
 	f := &c.invalid
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -108,7 +109,7 @@ func (n *Node) levels() backend.Levels {
 // levelOf is the feature level that the last handshake with a peer implies, or 0 before the first
 // handshake.
 func (c *cluster) levelOf(replica int) schema.Level {
-	return levelOfLinks(c.links.Status(uint8(replica)).Version)
+	return levelOfLinks(c.links.Status(membership.NodeID(replica)).Version)
 }
 
 func levelOfLinks(version uint16) schema.Level {

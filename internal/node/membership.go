@@ -6,6 +6,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 )
 
 // membership describes the cluster to a client with this address. self is the index of this node.
@@ -22,9 +23,9 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
 		members.Nodes = append(members.Nodes, backend.Node{
-			Name: m.Name, Replica: uint8(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
+			Name: m.Name, Replica: membership.NodeID(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status, Level: level,
-			CatchingUp: n.cluster != nil && n.cluster.catchingUp(uint8(m.ReplicaID)),
+			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),
 		})
 	}
 	if n.http == nil || n.http.awaited.Load() {
@@ -34,7 +35,7 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 }
 
 // catchingUp reports whether a node says that it is far behind.
-func (c *cluster) catchingUp(replica uint8) bool {
+func (c *cluster) catchingUp(replica membership.NodeID) bool {
 	m := c.monitor.Load()
 	return m != nil && m.Lagging(replica)
 }
@@ -51,12 +52,12 @@ func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus
 		}
 		return role, backend.NodeHealthy
 	}
-	switch s := c.links.Status(uint8(replica)); {
+	switch s := c.links.Status(membership.NodeID(replica)); {
 	case !s.Connected:
 		return role, backend.NodeUnreachable
 	case s.Phase != peer.Joined:
 		return role, backend.NodeStarting
-	case c.monitor.Load().Unreachable(uint8(replica)):
+	case c.monitor.Load().Unreachable(membership.NodeID(replica)):
 		return role, backend.NodeUnreachable
 	}
 	return role, backend.NodeHealthy

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/replica"
@@ -37,7 +38,7 @@ func (n *Node) watchPeers() {
 	n.metrics.WatchPeers(func() map[string]metrics.Peer {
 		peers := map[string]metrics.Peer{}
 		for _, other := range n.cfg.Cluster.Nodes {
-			if id := uint8(other.ReplicaID); id != n.cluster.self {
+			if id := membership.NodeID(other.ReplicaID); id != n.cluster.self {
 				peers[other.Name] = metrics.Peer{Connected: n.cluster.links.Status(id).Connected, CatchingUp: n.cluster.catchingUp(id)}
 			}
 		}

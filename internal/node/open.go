@@ -113,7 +113,7 @@ func (c *cluster) repair(o *engine.Options) error {
 	if c == nil {
 		return nil
 	}
-	o.Replica, o.Replicas = c.self, c.replicas
+	o.Node, o.Nodes = c.self, c.replicas
 	return engine.RepairFromCopies(c.disk, o)
 }
 

@@ -5,10 +5,11 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
+	"galgo/internal/membership"
 )
 
 // requestReport implements broker.Options.RequestReport. A single node has no other node to call it for.
-func (c *cluster) requestReport(replica uint8, request []byte, done func([]byte)) {
+func (c *cluster) requestReport(replica membership.NodeID, request []byte, done func([]byte)) {
 	c.links.Call(replica, peer.Control, router.SubjectReport, nil, request, func(response []byte, _ error) { done(bytes.Clone(response)) })
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
@@ -29,7 +30,7 @@ func (c *cluster) survey(work context.Context, links router.Peers) schema.Level 
 			continue
 		}
 		ctx, cancel := context.WithTimeout(work, surveyTimeout)
-		response, ok := router.Survey(ctx, links, uint8(replica))
+		response, ok := router.Survey(ctx, links, membership.NodeID(replica))
 		cancel()
 		if ok {
 			c.node.clock.recordPeer(c.name(replica), response.Clock)

@@ -6,13 +6,14 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
 // oddPeer answers as the test says for replica 1, and with the time for the others.
 type oddPeer func(done func([]byte, error))
 
-func (p oddPeer) Call(to uint8, _ peer.Channel, _ uint8, _, _ []byte, done func([]byte, error)) func() {
+func (p oddPeer) Call(to membership.NodeID, _ peer.Channel, _ uint8, _, _ []byte, done func([]byte, error)) func() {
 	if to == 1 {
 		p(done)
 	} else {

@@ -3,6 +3,7 @@ package partition
 import (
 	"sync/atomic"
 
+	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
 )
 
@@ -35,14 +36,14 @@ type Stats struct {
 
 // Primary is the primary of a partition, as one replica sees it.
 type Primary struct {
-	View    uint32
-	Replica uint8
-	Known   bool // the replica has heard from it recently
+	View  uint32
+	Node  membership.NodeID
+	Known bool // the replica has heard from it recently
 }
 
 // SetPrimary publishes the primary. The shard calls it.
 func (s *Stats) SetPrimary(p Primary) {
-	packed := uint64(p.View)<<32 | uint64(p.Replica)<<1
+	packed := uint64(p.View)<<32 | uint64(p.Node)<<1
 	if p.Known {
 		packed |= 1
 	}
@@ -105,7 +106,7 @@ func (s *Stats) Snapshot() Snapshot {
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
 	primary := s.primary.Load()
-	snapshot.Primary = Primary{View: uint32(primary >> 32), Replica: uint8(primary >> 1), Known: primary&1 != 0}
+	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
 	if s.usage != nil {
 		snapshot.Resident, snapshot.Unwritten, snapshot.Obsolete = s.usage.Load()
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
@@ -35,6 +36,7 @@ type compareEnv struct {
 // owner is the part of a Group that its comparer and its Transfer use. Unlike Group, it has no type parameter.
 type owner interface {
 	Core() *vsr.Core
+	Members() membership.List
 	Touch()
 	removed() bool
 	// refuseWaiting fails all proposals in flight with an unknown outcome.
@@ -57,7 +59,7 @@ type comparer struct {
 	id      vsr.GroupID
 	of      owner
 	machine hashable
-	members Members
+	members ownMembers
 
 	rounds  []*round // oldest first
 	awaited vsr.Op   // highest op of any round
@@ -70,7 +72,7 @@ type comparer struct {
 }
 
 // start enables the comparison. The group must have its core.
-func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members Members, of owner, machine hashable) {
+func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members ownMembers, of owner, machine hashable) {
 	if members.Single() {
 		return
 	}
@@ -171,7 +173,7 @@ func (c *comparer) roundAt(op vsr.Op) *round {
 	if len(c.rounds) == roundsKept {
 		c.rounds = slices.Delete(c.rounds, 0, 1)
 	}
-	r := &round{op: op, votes: make([]vote, c.members.Count)}
+	r := &round{op: op, votes: make([]vote, c.members.Len())}
 	c.rounds, c.awaited = append(c.rounds, r), max(c.awaited, op)
 	return r
 }
@@ -192,7 +194,7 @@ func (c *comparer) hashIfAt(r *round) {
 	if r.op != c.of.Core().CommitMin() || r.hashing || c.hashes >= hashingMax {
 		return
 	}
-	r.votes[c.members.Self], r.hashing = vote{}, true
+	r.votes[c.members.self], r.hashing = vote{}, true
 	c.hashes++
 	c.machine.Hash(func(h stateHash) {
 		r.hashing = false
@@ -200,14 +202,14 @@ func (c *comparer) hashIfAt(r *round) {
 		if !slices.Contains(c.rounds, r) { // the hashed state may have been replaced meanwhile
 			return
 		}
-		r.votes[c.members.Self] = vote{h, c.verdict}
+		r.votes[c.members.self] = vote{h, c.verdict}
 		c.evaluate(r)
 		c.broadcast(vsr.MessageHash, r.op, h)
 	})
 }
 
 func (c *comparer) broadcast(kind vsr.MessageKind, op vsr.Op, h stateHash) {
-	for to := range c.members.Others() {
+	for to := range c.members.others() {
 		c.send(to, kind, op, h)
 	}
 }
@@ -247,8 +249,8 @@ func (c *comparer) onRequest(m *vsr.Message) {
 	switch r := c.roundAt(m.Op); {
 	case r != nil && r.op >= c.of.Core().CommitMin():
 		c.hashIfAt(r)
-	case r != nil && !r.votes[c.members.Self].hash.IsZero():
-		c.send(m.From, vsr.MessageHash, r.op, r.votes[c.members.Self].hash)
+	case r != nil && !r.votes[c.members.self].hash.IsZero():
+		c.send(m.From, vsr.MessageHash, r.op, r.votes[c.members.self].hash)
 	case c.of.Core().IsPrimary():
 		c.startRoundSoon()
 	}
@@ -260,7 +262,7 @@ func (c *comparer) onHash(from uint8, op vsr.Op, w vote) {
 		return
 	}
 	r.votes[from] = w
-	if r.votes[c.members.Self].hash.IsZero() {
+	if r.votes[c.members.self].hash.IsZero() {
 		c.hashIfAt(r) // the request for this round may have been lost
 		return
 	}

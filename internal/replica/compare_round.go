@@ -77,17 +77,17 @@ func (r *round) contradicts(h stateHash) bool {
 	return others > outvoted || r.isMajority(outvoted)
 }
 
-// String lists the votes for the operator.
-func (r *round) String() string {
+// describe lists the votes for the operator, who knows a replica by the id of its node.
+func (r *round) describe(members ownMembers) string {
 	parts := make([]string, len(r.votes))
 	for i, w := range r.votes {
-		switch {
+		switch node := members.Node(uint8(i)); {
 		case w.hash.IsZero():
-			parts[i] = fmt.Sprintf("replica %d has not responded", i)
+			parts[i] = fmt.Sprintf("replica %d has not responded", node)
 		case w.verdict&Unconfirmed != 0:
-			parts[i] = fmt.Sprintf("replica %d has %x (unconfirmed copy)", i, w.hash[:4])
+			parts[i] = fmt.Sprintf("replica %d has %x (unconfirmed copy)", node, w.hash[:4])
 		default:
-			parts[i] = fmt.Sprintf("replica %d has %x", i, w.hash[:4])
+			parts[i] = fmt.Sprintf("replica %d has %x", node, w.hash[:4])
 		}
 	}
 	return fmt.Sprintf("at op %d %s", r.op, strings.Join(parts, ", "))

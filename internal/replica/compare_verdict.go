@@ -68,7 +68,7 @@ func (c *comparer) evaluate(r *round) {
 	if r.op < c.evaluated {
 		return
 	}
-	own := r.votes[c.members.Self].hash
+	own := r.votes[c.members.self].hash
 	switch right := r.majority(); {
 	case !right.IsZero():
 		c.logDissenters(r, right)
@@ -97,7 +97,7 @@ func (c *comparer) noteAgreement(r *round, own stateHash) {
 
 func (c *comparer) evaluateWithoutMajority(r *round) {
 	c.evaluated, c.contested = r.op, nil
-	own := r.votes[c.members.Self].hash
+	own := r.votes[c.members.self].hash
 	if own.IsZero() { // the round was dropped while this replica was hashing again
 		return
 	}
@@ -105,7 +105,7 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 	case !right.IsZero():
 		c.decide(r, right, Unconfirmed|Trusted)
 	case c.sound() && r.contradicts(own): // the dissenter may have learned meanwhile that it is outvoted
-		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the states of the replicas differ, and none has a majority: "+r.String()+
+		c.setVerdict(c.verdict&Unconfirmed|Disputed, "the states of the replicas differ, and none has a majority: "+r.describe(c.members)+
 			"; this replica does not serve until there is a majority. Start the nodes that are down, or see galgo trust --help")
 	}
 }
@@ -114,15 +114,15 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 // clears all verdict flags except those in keep.
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	c.evaluated, c.contested = r.op, nil
-	if r.votes[c.members.Self].hash != right {
-		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.String()+"; it does not serve until it has installed a checkpoint from a peer, which it does by itself")
+	if r.votes[c.members.self].hash != right {
+		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.describe(c.members)+"; it does not serve until it has installed a checkpoint from a peer, which it does by itself")
 		return
 	}
 	if c.of.Core().Transferring() {
 		keep |= Unconfirmed // the flag may be meant for the state that is being received
 	}
 	if c.verdict&^keep != 0 { // otherwise nothing changes, and the text would be most of a round's cost
-		c.setVerdict(c.verdict&keep, "the state is confirmed: "+r.String())
+		c.setVerdict(c.verdict&keep, "the state is confirmed: "+r.describe(c.members))
 	}
 	c.deferNextRound()
 	if r.op >= c.offer.op {
@@ -136,9 +136,9 @@ func (c *comparer) logDissenters(r *round, right stateHash) {
 		switch bit := uint32(1) << i; {
 		case w.hash == right:
 			c.logged &^= bit
-		case !w.hash.IsZero() && uint8(i) != c.members.Self && c.logged&bit == 0:
+		case !w.hash.IsZero() && uint8(i) != c.members.self && c.logged&bit == 0:
 			c.logged |= bit
-			c.note("the state of another replica differs from the majority; that replica stops serving the group and repairs itself from a peer's checkpoint. Check that node's RAM; if this recurs, report a bug", "group", c.id, "replica", i, "detail", r.String())
+			c.note("the state of another replica differs from the majority; that replica stops serving the group and repairs itself from a peer's checkpoint. Check that node's RAM; if this recurs, report a bug", "group", c.id, "replica", c.members.Node(uint8(i)), "detail", r.describe(c.members))
 		}
 	}
 }
@@ -246,7 +246,7 @@ func (c *comparer) replaceWithoutResponse() {
 	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout {
 		return
 	}
-	for peer := range uint8(c.members.Count) {
+	for peer := range uint8(c.members.Len()) {
 		_ = core.StepDown(peer) // only a primary steps down, to the first peer that can take over
 	}
 	if core.CommitMax() > core.CommitMin() {

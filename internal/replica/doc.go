@@ -5,6 +5,9 @@
 // event loop share a [Host] and a [LogWriter], which commits their records together. The package knows nothing about
 // what the ops mean. An idle group quiesces: the heartbeats of its host then stand for its own.
 //
+// A group is the only place where node ids become replica indexes; see package membership. Its methods, its frames and
+// its log lines have node ids. Its core, and the parts that work on the messages of the core, have replica indexes.
+//
 // A group guarantees the following:
 //
 //   - An op counts towards the quorum only after the log has completed its append.
@@ -13,5 +16,5 @@
 //   - A state that other replicas contradict is neither served nor offered as a checkpoint.
 //
 // The shard that drives a group recovers it with [ReplayLog], [NewGroup] and [Group.Start]. It then passes in
-// proposals, messages and ticks, calls [Group.Turn] whenever the group has asked for it, and flushes the log writer.
+// proposals, frames and ticks, calls [Group.Turn] whenever the group has asked for it, and flushes the log writer.
 package replica

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -40,7 +41,7 @@ type Storage interface {
 type GroupConfig struct {
 	ID          vsr.GroupID
 	Incarnation uint64
-	Members     Members
+	Members     membership.List // must include this node
 
 	Log     *wal.Log // for reading
 	Storage Storage  // for writing
@@ -63,7 +64,7 @@ type Group[R any] struct {
 	host        *Host
 	id          vsr.GroupID
 	incarnation uint64
-	members     Members
+	members     ownMembers
 	machine     StateMachine[R]
 	log         *wal.Log
 	storage     Storage
@@ -98,11 +99,15 @@ type Group[R any] struct {
 
 // NewGroup returns a group without a core. Until Start, only Append, Writing and Transfer may be called.
 func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R] {
+	members := ownMembers{cfg.Members, cfg.Members.Replica(h.cfg.Node)}
+	if members.self == membership.NoReplica {
+		panic(fmt.Sprintf("replica: group %d: node %d is not among the members %b; this is a bug in galgo", cfg.ID, h.cfg.Node, members.Set()))
+	}
 	g := &Group[R]{
-		host: h, id: cfg.ID, incarnation: cfg.Incarnation, members: cfg.Members, machine: machine,
+		host: h, id: cfg.ID, incarnation: cfg.Incarnation, members: members, machine: machine,
 		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake,
 		later: cfg.ResumeLater, resumed: cfg.Resumed, coreTick: h.now,
-		reporter: viewReporter{replica: cfg.Members.Self, note: h.cfg.Note, limit: &h.reports, events: &h.events},
+		reporter: viewReporter{members: members, note: h.cfg.Note, limit: &h.reports, events: &h.events},
 	}
 	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g}
 	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
@@ -113,13 +118,9 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 // Start creates the VSR core. log is the result of ReplayLog, or empty for a new group. The caller sets State, Fresh
 // and Checkpoint of from.
 func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
-	cfg := &g.host.cfg
 	g.recovered = log.rest
 	g.reporter.startFrom(from.State)
-	g.rawCore = vsr.New(vsr.Config{
-		Cluster: cfg.Cluster, Group: g.id, Incarnation: g.incarnation, Replica: g.members.Self, Replicas: g.members.Count,
-		Pipeline: cfg.Pipeline, Boot: cfg.Boot, Rand: cfg.Rand, Timing: cfg.Timing, Liveness: cfg.Liveness, LeastElectionTicks: cfg.LeastElectionTicks,
-	}, log.recovered(from))
+	g.rawCore = vsr.New(g.coreConfig(), log.recovered(from))
 	if len(log.holes) > 0 {
 		g.holes = &logHoles{files: log.holes}
 		g.reportHoles()
@@ -132,9 +133,6 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
 	g.dormant = g.later != nil && !g.members.Single()
 	g.resumeLater()
 }
-
-// Members returns the membership of the group.
-func (g *Group[R]) Members() Members { return g.members }
 
 // Transfer returns the part of the group that sends and receives checkpoints.
 func (g *Group[R]) Transfer() *Transfer { return &g.transfer }
@@ -182,7 +180,7 @@ func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(
 // its own disk is slower. A lagging primary must not give a final refusal that those ops could
 // invalidate.
 func (g *Group[R]) Lagging() bool {
-	return g.host.cfg.Network != nil && g.Core().CommitMin() < g.Core().CommitMax()
+	return !g.members.Single() && g.Core().CommitMin() < g.Core().CommitMax()
 }
 
 // begin starts a group of which this disk has no record. The primary of the first view persists its
@@ -193,7 +191,7 @@ func (g *Group[R]) Lagging() bool {
 // view. A backup need not persist its view state, because the first op in its log shows that it
 // took part.
 func (g *Group[R]) begin() {
-	if g.host.cfg.Network == nil || g.Core().Primary() != g.members.Self {
+	if g.members.Single() || g.Core().Primary() != g.members.self {
 		return
 	}
 	g.beginning = true
@@ -207,14 +205,17 @@ func (g *Group[R]) begin() {
 	})
 }
 
-// Valid reports whether a message is one that a correct replica could have sent. It reports any other message to
+// Valid reports whether a frame is one that a correct member could have sent. It reports any other frame to
 // Replication.Refused, and the caller must drop it.
-func (g *Group[R]) Valid(m *vsr.Message) bool { return g.host.valid(m, g.Core().Check(m)) }
+func (g *Group[R]) Valid(f *membership.Frame) bool {
+	m := g.members.Message(f)
+	return g.host.valid(f, g.Core().Check(&m))
+}
 
-// Step handles a valid message from another replica. It drops messages while begin waits for the disk:
+// Step handles a valid frame from another member. It drops frames while begin waits for the disk:
 // the responses could not be sent, and would pile up for as long as the disk is full.
-func (g *Group[R]) Step(m vsr.Message) {
-	current := g.host.links.heard(&m)
+func (g *Group[R]) Step(f *membership.Frame) {
+	m, current := g.members.Message(f), g.host.links.heard(f)
 	g.Resume()
 	switch {
 	case g.beginning || g.comparer.step(&m):
@@ -303,7 +304,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 		r := g.Core().Ready()
 		g.store(&r)
 		for i := range r.Send {
-			g.host.cfg.Network.Send(r.Send[i])
+			g.host.cfg.Network.Send(g.members.Frame(&r.Send[i]))
 		}
 		for i := range r.Commit {
 			g.commit(&r.Commit[i])
@@ -410,7 +411,7 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 	}
 	result := g.machine.Apply(p)
 	g.Core().Applied(c.Op)
-	g.dirty = g.dirty || g.host.cfg.Network != nil // applying frees a slot, which lets the VSR core repair more ops
+	g.dirty = g.dirty || !g.members.Single() // applying frees a slot, which lets the VSR core repair more ops
 	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
 	g.comparer.applied(c.Op)
 }

@@ -1,9 +1,9 @@
 package replica
 
 import (
-	"math/bits"
 	"sync/atomic"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
@@ -11,17 +11,17 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Network sends messages to other replicas. It may lose, delay, duplicate and reorder them. Send is
-// called on an event loop and must not block. The memory that a message refers to is immutable.
-type Network interface{ Send(m vsr.Message) }
+// Network sends frames to other nodes. It may lose, delay, duplicate and reorder them. Send is
+// called on an event loop and must not block. The memory that a frame refers to is immutable.
+type Network interface{ Send(f membership.Frame) }
 
 // Replication holds the replication settings that all groups of a node share.
 type Replication struct {
-	Replica  uint8
-	Replicas int
+	Node  membership.NodeID // this node
+	Nodes int               // in the cluster; the members of a group are in its GroupConfig
 	// Boot is the boot number of this node, which increases with every start; see vsr.Config.
 	Boot    uint64
-	Network Network // nil for a single replica
+	Network Network // nil for a single node
 	Rand    vsr.Random
 	Timing  vsr.Timing
 	Pauses  sched.PauseLimits
@@ -29,13 +29,13 @@ type Replication struct {
 	// the ticks are. 0 means no limit.
 	HeartbeatLimit int64
 	// LeastElectionTicks extends the election timeout for some primaries; see vsr.Config. It may be nil.
-	LeastElectionTicks func(primary uint8) int
+	LeastElectionTicks func(primary membership.NodeID) int
 	// Liveness guides elections; see vsr.Config. It may be nil.
-	Liveness func() vsr.Liveness
+	Liveness func() membership.Liveness
 	// Lagging, unless it is nil, counts the groups that are far behind; see vsr.Core.FarBehind.
 	Lagging *atomic.Int64
 	// Refused is called for each invalid message. It may be nil.
-	Refused func(from uint8, err error)
+	Refused func(from membership.NodeID, err error)
 	// RepairLogs lets a node start with corrupt ops in a log, which it then fetches from other
 	// replicas.
 	RepairLogs bool
@@ -44,8 +44,13 @@ type Replication struct {
 	CompareTicks uint64
 }
 
-// Members returns the membership of a group that has a replica on every node of the cluster.
-func (r *Replication) Members() Members { return Members{Self: r.Replica, Count: r.Replicas} }
+// InCluster reports whether there are other nodes. Whether a group has other members is a question for its membership.
+func (r *Replication) InCluster() bool { return r.Nodes > 1 }
+
+// IsOtherNode reports whether an id is that of another node of the cluster.
+func (r *Replication) IsOtherNode(node membership.NodeID) bool {
+	return int(node) < r.Nodes && node != r.Node
+}
 
 // HostConfig configures a Host.
 type HostConfig struct {
@@ -94,7 +99,7 @@ func NewHost(cfg HostConfig) *Host {
 
 // LoadVerdicts reads the verdicts that the groups had when the node stopped. Call it before starting a group.
 func (h *Host) LoadVerdicts() (err error) {
-	if h.cfg.Replicas > 1 {
+	if h.cfg.InCluster() {
 		h.compareEnv.found, err = h.compareEnv.files.read()
 	}
 	return err
@@ -140,38 +145,32 @@ func (h *Host) IdleTicks(due uint64) int {
 	return max(ticks, 0)
 }
 
-// StepHeartbeat handles a heartbeat from a shard of another node.
-func (h *Host) StepHeartbeat(m *vsr.Message) {
-	self := vsr.Config{Replica: h.cfg.Replica, Replicas: h.cfg.Replicas, Boot: h.cfg.Boot}
-	if h.valid(m, vsr.CheckShardHeartbeat(m, &self, h.links.beat)) {
-		h.links.onHeartbeat(m)
+// StepHeartbeat handles a heartbeat from a shard of another node. It belongs to no group, so it is validated like a
+// message of a group of all nodes.
+func (h *Host) StepHeartbeat(f *membership.Frame) {
+	self := vsr.Config{Replica: uint8(h.cfg.Node), Replicas: h.cfg.Nodes, Boot: h.cfg.Boot}
+	if h.valid(f, vsr.CheckShardHeartbeat(&f.Message, &self, h.links.beat)) {
+		h.links.onHeartbeat(f)
 	}
 }
 
 // valid reports the result of the validation of a message to Replication.Refused, and returns whether it is valid.
-func (h *Host) valid(m *vsr.Message, err error) bool {
+func (h *Host) valid(f *membership.Frame, err error) bool {
 	if err != nil && h.cfg.Refused != nil {
-		h.cfg.Refused(m.From, err)
+		h.cfg.Refused(f.From(), err)
 	}
 	return err == nil
 }
 
 // LinkDown reports that the connection to a node broke. It counts as silent until its next message.
-func (h *Host) LinkDown(replica uint8) {
-	if int(replica) < len(h.links.nodes) {
-		h.links.nodes[replica].heardAt = 0
+func (h *Host) LinkDown(node membership.NodeID) {
+	if int(node) < len(h.links.nodes) {
+		h.links.nodes[node].heardAt = 0
 	}
 }
 
 // Quiesces reports whether the current process of a node is known to let its groups quiesce.
-func (h *Host) Quiesces(replica uint8) bool { return len(h.links.nodes[replica].links) > 0 }
-
-// HearsQuorum reports whether enough nodes for an election have sent a message to this event loop within the election
-// timeout.
-func (h *Host) HearsQuorum() bool {
-	silent := bits.OnesCount32(h.links.silent &^ (1 << h.cfg.Replica))
-	return h.cfg.Replicas-silent >= vsr.QuorumsOf(h.cfg.Replicas).ViewChange
-}
+func (h *Host) Quiesces(node membership.NodeID) bool { return len(h.links.nodes[node].links) > 0 }
 
 // Paused ends the quiescence of all groups after a pause of the event loop. They may have lost their views meanwhile,
 // so the next heartbeat must not confirm them. The shard then calls Group.Paused for each.

@@ -34,7 +34,7 @@ type keptCheckpoint struct {
 }
 
 // observe learns from a message what its sender needs.
-func (r *LogRetention) observe(m *vsr.Message, members Members) {
+func (r *LogRetention) observe(m *vsr.Message, members ownMembers) {
 	var op vsr.Op
 	switch {
 	case m.Kind == vsr.MessagePrepareOk && int(m.From) < len(r.peers):
@@ -52,9 +52,9 @@ func (r *LogRetention) observe(m *vsr.Message, members Members) {
 		return
 	}
 	if r.peers == nil {
-		r.peers = make([]peerNeed, members.Count)
+		r.peers = make([]peerNeed, members.Len())
 	}
-	if members.IsPeer(m.From) {
+	if members.isPeer(m.From) {
 		r.peers[m.From] = peerNeed{op, r.host.now + retentionTimeouts*uint64(r.host.cfg.Timing.Repair())}
 	}
 }

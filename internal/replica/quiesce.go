@@ -1,6 +1,9 @@
 package replica
 
-import "galgo/internal/vsr"
+import (
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
+)
 
 // quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/protocol.md.
 //
@@ -18,7 +21,7 @@ type quiescer struct {
 	position      vsr.Position // at the last check
 	writtenAt     uint64       // tick at which the primary last saw a new head; 0: never
 	peers         []agreement  // by replica; nil if there is none
-	linksDown     uint32       // a bit for each broken connection that the core has not been told yet
+	linksDown     uint32       // a bit for each replica with a broken connection that the core has not been told yet
 	awaitsPrimary bool         // the core has yet to be told to wait for its primary
 	waking        bool         // the group waits for Group.Resume
 }
@@ -46,7 +49,7 @@ func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
 	if q.peers == nil {
 		return
 	}
-	c.NoteSilent(q.links.silent)
+	q.noteSilent(c)
 	for i, a := range q.peers {
 		if a.received > 0 {
 			c.NoteHeartbeat(uint8(i), int(coreTick)-int(a.link.heardAt))
@@ -54,9 +57,11 @@ func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
 	}
 }
 
+func (q *quiescer) noteSilent(c *vsr.Core) { c.NoteSilent(q.of.Members().Replicas(q.links.silent)) }
+
 // tick makes an idle primary send quiesce if it has had no new op for a heartbeat interval. It repeats that at the same
 // interval for the backups that have not responded.
-func (q *quiescer) tick(c *vsr.Core, members Members) {
+func (q *quiescer) tick(c *vsr.Core, members ownMembers) {
 	if q.links.cfg.Shards == 0 || !c.IsPrimary() {
 		return
 	}
@@ -68,25 +73,25 @@ func (q *quiescer) tick(c *vsr.Core, members Members) {
 	if q.position = position; !idle || q.writtenAt > 0 && now-q.writtenAt < q.links.interval {
 		return
 	}
-	for to := range members.Others() {
+	for to := range members.others() {
 		if q.peers != nil && !q.peers[to].needsRequest(now) || !c.Acknowledged(to) {
 			continue
 		}
-		if l := q.links.linkOf(to, q.id); l != nil {
-			q.declare(c, vsr.MessageQuiesce, l)
+		if l := q.links.linkOf(members.Node(to), q.id); l != nil {
+			q.declare(c, vsr.MessageQuiesce, to, l)
 			q.peers[to].retryAt = now + q.links.interval
 		}
 	}
 }
 
-func (q *quiescer) declare(c *vsr.Core, kind vsr.MessageKind, l *shardLink) {
+func (q *quiescer) declare(c *vsr.Core, kind vsr.MessageKind, to uint8, l *shardLink) {
 	if q.peers == nil {
-		q.peers = make([]agreement, len(q.links.nodes))
+		q.peers = make([]agreement, q.of.Members().Len())
 	}
 	m := q.links.message(kind, l)
-	m.Op, m.Identity = c.Head(), c.HeadIdentity()
+	m.To, m.Op, m.Identity = to, c.Head(), c.HeadIdentity()
 	c.Send(m)
-	q.peers[l.replica].link, q.peers[l.replica].sent, l.groups[q.id] = l, m.Beat, q
+	q.peers[to].link, q.peers[to].sent, l.groups[q.id] = l, m.Beat, q
 	q.of.Touch()
 }
 
@@ -98,18 +103,18 @@ func (q *quiescer) step(m *vsr.Message) {
 	if q.links.cfg.Shards == 0 || !idle || position != (vsr.Position{View: m.View, Head: m.Op}) {
 		return
 	}
-	l := q.links.linkOf(m.From, q.id)
+	l := q.links.linkOf(q.of.Members().Node(m.From), q.id)
 	unrequested := m.Kind == vsr.MessageQuiesceOk && (q.peers == nil || q.peers[m.From].link == nil)
 	if l == nil || unrequested || !q.links.accepts(l, m) {
 		return
 	}
 	if m.Kind == vsr.MessageQuiesce {
 		q.position = position
-		q.declare(c, vsr.MessageQuiesceOk, l)
+		q.declare(c, vsr.MessageQuiesceOk, m.From, l)
 	}
 	q.peers[m.From].received = max(q.peers[m.From].received, m.Beat)
 	c.SetQuiesced(m.From, true)
-	c.NoteSilent(q.links.silent)
+	q.noteSilent(c)
 	c.Wake()
 	q.of.Touch()
 }
@@ -139,7 +144,8 @@ func (q *quiescer) revokeAll(c *vsr.Core) {
 //
 // A revocation that is older than the last declaration of that replica is ignored. It is repeated until it is acknowledged,
 // and the group may have quiesced again meanwhile.
-func (q *quiescer) revoked(from uint8, beat uint64) {
+func (q *quiescer) revoked(node membership.NodeID, beat uint64) {
+	from := q.of.Members().Replica(node)
 	if a := q.peers[from]; a.received > 0 && a.received <= beat {
 		c := q.forget(from)
 		q.links.revoke(a.link, q.id, a.sent)
@@ -150,8 +156,8 @@ func (q *quiescer) revoked(from uint8, beat uint64) {
 
 // linkEnded handles the end of all agreements with a shard. That concerns many groups at once, so the group wakes when
 // the shard has the time. If the other shard is alive, it is waking its groups too, and a backup waits for that.
-func (q *quiescer) linkEnded(replica uint8, alive bool) {
-	q.forget(replica)
+func (q *quiescer) linkEnded(node membership.NodeID, alive bool) {
+	q.forget(q.of.Members().Replica(node))
 	q.awaitsPrimary = alive
 	q.of.resumeLater()
 }
@@ -189,7 +195,7 @@ func (g *Group[R]) wakeNow() {
 	if q.awaitsPrimary {
 		c.AwaitPrimary()
 	}
-	for r := range g.members.Others() {
+	for r := range g.members.others() {
 		if q.linksDown>>r&1 != 0 {
 			c.LinkDown(r)
 		}
@@ -226,9 +232,10 @@ func (g *Group[R]) Paused() {
 	g.resumeLater()
 }
 
-// LinkDown reports that the connection to a replica broke.
-func (g *Group[R]) LinkDown(replica uint8) {
-	if g.members.IsPeer(replica) && g.rawCore.Primary() == replica { // the core ignores any other
+// LinkDown reports that the connection to a node broke.
+func (g *Group[R]) LinkDown(node membership.NodeID) {
+	replica := g.members.Replica(node)
+	if g.members.isPeer(replica) && g.rawCore.Primary() == replica { // the core ignores any other
 		g.quiescer.linksDown |= 1 << replica
 		g.resumeLater()
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -33,12 +34,13 @@ type ReplayConfig struct {
 	Log     *wal.Log
 	Dir     string // of the log, for error messages
 	Group   vsr.GroupID
-	Members Members
+	Members membership.List
 	// Checkpoint is the header of the last op that the state already contains.
 	Checkpoint vsr.Header
 	// Committed is an op that the caller knows to be committed, or 0.
 	Committed vsr.Op
-	// KeepHoles turns an op with a corrupt body into a hole for peers to fill. Without it, such an op is an error.
+	// KeepHoles turns an op with a corrupt body into a hole for peers to fill. Without it, or without peers,
+	// such an op is an error.
 	KeepHoles bool
 	// CorruptFile returns the corrupt file that an error of Log.Read names, or "". See CorruptLogFile.
 	CorruptFile func(error) string
@@ -47,7 +49,7 @@ type ReplayConfig struct {
 // read returns an op of the log, or only its header if the op becomes a hole.
 func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
 	p, err := cfg.Log.Read(cfg.Group, op)
-	if file := cfg.CorruptFile(err); file != "" && cfg.KeepHoles {
+	if file := cfg.CorruptFile(err); file != "" && cfg.KeepHoles && !cfg.Members.Single() {
 		r.holes[op] = file
 		p.Header, err = cfg.Log.Header(cfg.Group, op)
 	}

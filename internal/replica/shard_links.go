@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -21,9 +22,9 @@ type shardLinks struct {
 	// beat numbers the heartbeats and the quiesce messages of this shard together, so that a receiver can tell in
 	// which order they were sent.
 	beat   uint64
-	nodes  []peerNode   // by replica
-	all    []*shardLink // of all nodes, oldest first
-	silent uint32       // a bit for each node that has sent nothing for an election timeout
+	nodes  []peerNode         // by node id
+	all    []*shardLink       // of all nodes, oldest first
+	silent membership.NodeSet // the nodes that have sent nothing for an election timeout
 }
 
 // peerNode is what a shard knows about the current process of another node.
@@ -36,8 +37,8 @@ type peerNode struct {
 
 // shardLink is the relation to one shard of another node. It lasts as long as the processes at both ends.
 type shardLink struct {
-	replica uint8
-	shard   uint32
+	node  membership.NodeID
+	shard uint32
 
 	epoch   uint64
 	groups  map[vsr.GroupID]*quiescer // those that have sent a quiesce message over this link in this epoch
@@ -53,20 +54,20 @@ type revocation struct {
 }
 
 func newShardLinks(cfg *HostConfig, now *uint64) shardLinks {
-	return shardLinks{cfg: cfg, now: now, timeout: uint64(cfg.Timing.Election()), interval: uint64(cfg.Timing.Heartbeat()), nodes: make([]peerNode, cfg.Replicas)}
+	return shardLinks{cfg: cfg, now: now, timeout: uint64(cfg.Timing.Election()), interval: uint64(cfg.Timing.Heartbeat()), nodes: make([]peerNode, cfg.Nodes)}
 }
 
 // heard records a valid message of any kind, and reports whether it is from the current process of its node. A new
 // process has forgotten all agreements, and may run another release or another number of shards.
-func (s *shardLinks) heard(m *vsr.Message) bool {
-	n := &s.nodes[m.From]
+func (s *shardLinks) heard(m *membership.Frame) bool {
+	n := &s.nodes[m.From()]
 	if m.Boot < n.boot {
 		return false
 	}
 	if m.Boot > n.boot {
 		old := n.links
 		*n = peerNode{boot: m.Boot}
-		s.all = slices.DeleteFunc(s.all, func(l *shardLink) bool { return l.replica == m.From })
+		s.all = slices.DeleteFunc(s.all, func(l *shardLink) bool { return l.node == m.From() })
 		for _, l := range old {
 			if l != nil {
 				l.dropGroups(false)
@@ -79,26 +80,26 @@ func (s *shardLinks) heard(m *vsr.Message) bool {
 
 // linkOf returns the link to the shard that has a group on another node, if that shard is heard. Otherwise it returns
 // nil, and makes sure that the shard gets a heartbeat.
-func (s *shardLinks) linkOf(replica uint8, id vsr.GroupID) *shardLink {
-	n := &s.nodes[replica]
+func (s *shardLinks) linkOf(node membership.NodeID, id vsr.GroupID) *shardLink {
+	n := &s.nodes[node]
 	if len(n.links) == 0 {
 		if !n.probed {
 			n.probed = true
-			s.sendHeartbeat(&shardLink{replica: replica}, id)
+			s.sendHeartbeat(&shardLink{node: node}, id)
 		}
 		return nil
 	}
-	if l := s.link(replica, uint32(uint64(id)%uint64(len(n.links)))); l.ack > 0 && *s.now-l.heardAt < s.timeout {
+	if l := s.link(node, uint32(uint64(id)%uint64(len(n.links)))); l.ack > 0 && *s.now-l.heardAt < s.timeout {
 		return l
 	}
 	return nil
 }
 
 // link returns the link to a shard, and creates it if necessary.
-func (s *shardLinks) link(replica uint8, shard uint32) *shardLink {
-	n := &s.nodes[replica]
+func (s *shardLinks) link(node membership.NodeID, shard uint32) *shardLink {
+	n := &s.nodes[node]
 	if n.links[shard] == nil {
-		n.links[shard] = &shardLink{replica: replica, shard: shard, groups: map[vsr.GroupID]*quiescer{}}
+		n.links[shard] = &shardLink{node: node, shard: shard, groups: map[vsr.GroupID]*quiescer{}}
 		s.all = append(s.all, n.links[shard])
 	}
 	return n.links[shard]
@@ -151,7 +152,7 @@ func (s *shardLinks) beginEpoch(l *shardLink, epoch uint64, alive bool) {
 
 func (l *shardLink) dropGroups(alive bool) {
 	for _, id := range slices.Sorted(maps.Keys(l.groups)) {
-		l.groups[id].linkEnded(l.replica, alive)
+		l.groups[id].linkEnded(l.node, alive)
 	}
 	clear(l.groups)
 }
@@ -169,42 +170,42 @@ func (s *shardLinks) send(l *shardLink) {
 		s.beginEpoch(l, l.epoch+1, true)
 		return
 	}
-	s.sendHeartbeat(l, vsr.GroupID(len(s.nodes[l.replica].links))+vsr.GroupID(l.shard)) // 0 would select the metadata
+	s.sendHeartbeat(l, vsr.GroupID(len(s.nodes[l.node].links))+vsr.GroupID(l.shard)) // 0 would select the metadata
 }
 
 // sendHeartbeat sends a heartbeat to the shard that would have a group with the id via.
 func (s *shardLinks) sendHeartbeat(l *shardLink, via vsr.GroupID) {
 	m := s.message(vsr.MessageShardHeartbeat, l)
-	m.From, m.Boot, m.Group = s.cfg.Replica, s.cfg.Boot, via
+	m.Boot, m.Group = s.cfg.Boot, via
 	for _, r := range l.revoked {
 		m.Data = r.Append(m.Data)
 	}
-	s.cfg.Network.Send(m)
+	s.cfg.Network.Send(membership.NewFrame(s.cfg.Node, l.node, m))
 }
 
-// message returns a message for a link, with the next number.
+// message returns a message for a link, with the next number. The caller addresses it.
 func (s *shardLinks) message(kind vsr.MessageKind, l *shardLink) vsr.Message {
 	s.beat++
 	return vsr.Message{
-		Kind: kind, To: l.replica, Beat: s.beat, Echo: s.nodes[l.replica].boot,
+		Kind: kind, Beat: s.beat, Echo: s.nodes[l.node].boot,
 		Rest: &vsr.Rest{Link: vsr.ShardLink{Shard: s.cfg.Shard, Shards: s.cfg.Shards, Epoch: l.epoch, Ack: l.ack}},
 	}
 }
 
 // onHeartbeat processes a valid heartbeat. Only a new one counts: the network may deliver an old one long after its
 // sender has failed, or after a later one has revoked a group.
-func (s *shardLinks) onHeartbeat(m *vsr.Message) {
+func (s *shardLinks) onHeartbeat(m *membership.Frame) {
 	if !s.heard(m) {
 		return
 	}
-	n := &s.nodes[m.From]
+	n := &s.nodes[m.From()]
 	if len(n.links) == 0 {
 		n.links = make([]*shardLink, m.Link.Shards)
 	}
 	if int(m.Link.Shards) != len(n.links) {
 		return
 	}
-	l := s.link(m.From, m.Link.Shard)
+	l := s.link(m.From(), m.Link.Shard)
 	if m.Echo != s.cfg.Boot { // it is meant for an earlier process of this node
 		return
 	}
@@ -216,7 +217,7 @@ func (s *shardLinks) onHeartbeat(m *vsr.Message) {
 	}
 	for r := range m.Revocations() {
 		if q := l.groups[r.Group]; q != nil {
-			q.revoked(m.From, r.Beat)
+			q.revoked(m.From(), r.Beat)
 		}
 	}
 	l.ack, l.newest, l.heardAt = m.Beat, m.Beat, *s.now

@@ -3,19 +3,20 @@ package replica
 import (
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
 type lastMessage struct{ vsr.Message }
 
-func (n *lastMessage) Send(m vsr.Message) { n.Message = m }
+func (n *lastMessage) Send(f membership.Frame) { n.Message = f.Message }
 
 // A heartbeat confirms all groups that it does not revoke, so it must never omit a revocation.
 func TestTooManyRevocationsBeginAnEpoch(t *testing.T) {
 	var now uint64
 	net := &lastMessage{}
-	s := newShardLinks(&HostConfig{Replication: Replication{Replicas: 2, Boot: 1, Network: net}, Shards: 1}, &now)
-	s.onHeartbeat(&vsr.Message{From: 1, Boot: 1, Echo: 1, Beat: 1, Rest: &vsr.Rest{Link: vsr.ShardLink{Shards: 1}}})
+	s := newShardLinks(&HostConfig{Replication: Replication{Nodes: 2, Boot: 1, Network: net}, Shards: 1}, &now)
+	s.onHeartbeat(&membership.Frame{Message: vsr.Message{From: 1, Boot: 1, Echo: 1, Beat: 1, Rest: &vsr.Rest{Link: vsr.ShardLink{Shards: 1}}}})
 	for id := range vsr.GroupID(vsr.RevocationsMax) {
 		s.revoke(s.all[0], id, 1)
 	}

@@ -1,6 +1,9 @@
 package replica
 
-import "galgo/internal/vsr"
+import (
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
+)
 
 // Status describes this node's replica of one group.
 type Status struct {
@@ -17,7 +20,7 @@ type Status struct {
 	Retaining    bool // it keeps log below its checkpoint for a peer
 	Holes        int  // ops in its log whose bodies are corrupt
 	Nacked       int  // see vsr.Core.Nacked
-	Leader       uint8
+	Leader       membership.NodeID
 	Led          bool   // Leader is the primary, and has been heard from recently
 	Readable     bool   // the applied state is recent enough for reads
 	AwaitsResume bool   // it has not woken since a start or a pause, so an overloaded shard drops its messages
@@ -43,8 +46,11 @@ func (g *Group[R]) Status() Status {
 	return s
 }
 
-// Primary returns the primary, and whether this replica has heard from it recently.
-func (g *Group[R]) Primary() (uint8, bool) { return g.Core().KnownPrimary() }
+// Primary returns the node of the primary, and whether this replica has heard from it recently.
+func (g *Group[R]) Primary() (membership.NodeID, bool) {
+	primary, known := g.Core().KnownPrimary()
+	return g.members.Node(primary), known
+}
 
 // Readable reports whether the applied state is recent enough to serve reads, as far as the VSR core can know.
 func (g *Group[R]) Readable() bool { return !g.host.pauses.Overdue() && g.Core().Current() }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
@@ -47,7 +48,7 @@ type transferable interface {
 type TransferHooks struct {
 	// Fetch fetches and verifies a checkpoint in place of Staging, which collects all bytes in one
 	// file. It ends by calling TransferStored or TransferFailed of the VSR core.
-	Fetch func(source uint8, o vsr.Offer)
+	Fetch func(source membership.NodeID, o vsr.Offer)
 	// Unreadable reports that the local checkpoint could not be read, so its files may be corrupt.
 	Unreadable func(Parts)
 }
@@ -73,7 +74,7 @@ func (c *Transfer) do(t vsr.Transfer) {
 		c.read(t)
 	case vsr.TransferBegin:
 		if c.hooks.Fetch != nil {
-			c.hooks.Fetch(t.To, t.Offer)
+			c.hooks.Fetch(c.of.Members().Node(t.To), t.Offer)
 		} else {
 			c.begin(t.Offer)
 		}
@@ -161,7 +162,7 @@ func (c *Transfer) respondToRequesters(o offered) {
 func (c *Transfer) respond(to uint8, o offered) {
 	if o.parts != nil {
 		if c.offers == nil {
-			c.offers = make([]offered, c.host.cfg.Replicas)
+			c.offers = make([]offered, c.of.Members().Len())
 		}
 		c.offers[to], c.usedAt = o, c.host.now
 	}

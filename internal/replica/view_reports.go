@@ -39,7 +39,7 @@ func (l *reportLimit) tick(note func(string, ...any)) {
 
 // viewReporter logs and counts the view changes, log repairs and checkpoint transfers of one group.
 type viewReporter struct {
-	replica uint8
+	members ownMembers
 	note    func(string, ...any)
 	limit   *reportLimit
 	events  *Events // also counts the events that are not logged
@@ -58,16 +58,16 @@ func (r *viewReporter) startFrom(s vsr.State) { r.view, r.begun = s.View, s.View
 func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	s := c.View()
 	if s.View != r.view {
-		r.write("view change started", "group", id, "view", r.view, "next", s.View, "its primary", c.Primary(), "why", r.cause(c))
+		r.write("view change started", "group", id, "view", r.view, "next", s.View, "its primary", r.members.Node(c.Primary()), "why", r.cause(c))
 		r.view, r.begun = s.View, false
 		r.events.ViewChanges++
 	}
 	if settled := s.LogView == s.View && c.Status() == vsr.StatusNormal; settled && !r.begun {
 		r.begun = true
-		if c.Primary() == r.replica {
+		if c.Primary() == r.members.self {
 			r.events.ElectionsWon++
 		}
-		r.write("view change completed", "group", id, "view", s.View, "primary", c.Primary(), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
+		r.write("view change completed", "group", id, "view", s.View, "primary", r.members.Node(c.Primary()), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
 	}
 	r.reportRepair(id, c)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -14,7 +15,7 @@ func TestViewChangesAreLogged(t *testing.T) {
 	var told []string
 	note := func(msg string, args ...any) { told = append(told, fmt.Sprint(append([]any{msg}, args...)...)) }
 	rate := &reportLimit{}
-	n := viewReporter{note: note, limit: rate, events: new(Events)}
+	n := viewReporter{members: ownMembers{membership.NewList(1, 2, 0), 1}, note: note, limit: rate, events: new(Events)}
 	n.startFrom(vsr.State{})
 	c := vsr.New(vsr.Config{Group: 7, Replicas: 3, Replica: 1, Pipeline: 8, Boot: 1}, vsr.Recovered{Fresh: true})
 	n.report(7, c)
@@ -26,7 +27,7 @@ func TestViewChangesAreLogged(t *testing.T) {
 	for range 2 {
 		n.report(7, c)
 	}
-	want := fmt.Sprint("view change started", "group", 7, "view", 0, "next", 1, "its primary", 1, "why", "the connection to the primary broke")
+	want := fmt.Sprint("view change started", "group", 7, "view", 0, "next", 1, "its primary", 2, "why", "the connection to the primary broke")
 	if !slices.Equal(told, []string{want}) {
 		t.Errorf("told %q, want %q", told, want)
 	}

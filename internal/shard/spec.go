@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -11,6 +12,7 @@ import (
 type GroupSpec struct {
 	ID          vsr.GroupID
 	Incarnation uint64
+	Members     membership.List
 	Stream      uint32
 	Topic       uint32
 	Partition   uint32
@@ -35,7 +37,7 @@ type GroupSpec struct {
 }
 
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
-// such group. The caller sets Sync and Doubtful.
+// such group. The caller sets Members, Sync and Doubtful.
 func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bool) {
 	p, ok := v.PartitionOf(group)
 	if !ok {

@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -124,9 +125,9 @@ func (f *backupFaults) mute(id replicaID, µs int64) {
 }
 
 // drops reports whether a frame is lost.
-func (f *backupFaults) drops(m *vsr.Message) bool {
+func (f *backupFaults) drops(m *membership.Frame) bool {
 	r := f.muted
-	return f.w.now < r.until && f.allowed() && m.Group == r.group && m.Kind != vsr.MessageShardHeartbeat && (m.From == r.node || m.To == r.node)
+	return f.w.now < r.until && f.allowed() && m.Group == r.group && m.Kind != vsr.MessageShardHeartbeat && (m.From() == r.node || m.To() == r.node)
 }
 
 // withhold sometimes takes the state of one group out of so many cuts that a backup becomes partial. Few runs last long

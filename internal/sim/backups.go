@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/backup"
 	"galgo/internal/clock"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"
@@ -54,7 +55,7 @@ func newBackups(w *world) *backups {
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	var keys *cipher.Ring
 	if oneIn(rng, 3) {
-		keys = ringOf(w.seed, vsr.ReplicasMax)
+		keys = ringOf(w.seed, membership.NodesMax)
 	}
 	b.options = backup.Options{
 		Keys: keys, PackSize: pick(rng, 1<<10, 8<<10, 1<<20), Random: rng.Uint64, Expiry: metadata.Expiry{KeepLast: 1 + rng.Uint32N(3)},

@@ -3,6 +3,7 @@ package sim
 import (
 	"strings"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -23,7 +24,7 @@ type contacts struct {
 }
 
 type heartbeatID struct {
-	from       uint8
+	from       membership.NodeID
 	shard      uint32
 	boot, beat uint64
 }
@@ -38,7 +39,7 @@ type heartbeatSource struct {
 type heardBy struct {
 	view  vsr.View // in which this replica was last seen as the primary
 	leads bool
-	ticks [vsr.ReplicasMax]int
+	ticks [membership.NodesMax]int
 }
 
 func newContacts(w *world) *contacts {
@@ -48,7 +49,7 @@ func newContacts(w *world) *contacts {
 	}
 }
 
-func (c *contacts) sends(n *node, m *vsr.Message) {
+func (c *contacts) sends(n *node, m *membership.Frame) {
 	switch {
 	case m.Kind == vsr.MessageShardHeartbeat:
 		var groups []replica.Status
@@ -57,7 +58,7 @@ func (c *contacts) sends(n *node, m *vsr.Message) {
 				groups = append(groups, s)
 			}
 		}
-		c.sent[heartbeatID{m.From, m.Link.Shard, m.Boot, m.Beat}] = groups
+		c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] = groups
 	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessageCommit || m.Kind == vsr.MessageStartView):
 		delete(c.leading, groupInProcess{n.id, n.process, m.Group})
 	case m.Kind == vsr.MessageCommit, m.Kind == vsr.MessageStartView: // A backup with a slow disk confirms a new view late.
@@ -66,9 +67,9 @@ func (c *contacts) sends(n *node, m *vsr.Message) {
 }
 
 // receives records a message that a node receives. An old heartbeat of a shard proves nothing.
-func (c *contacts) receives(n *node, m *vsr.Message) {
+func (c *contacts) receives(n *node, m *membership.Frame) {
 	if m.Kind != vsr.MessageShardHeartbeat {
-		c.hears(n, m.Group, m.From)
+		c.hears(n, m.Group, m.From())
 		if m.Kind == vsr.MessageQuiesce && c.isNew(n, m.Group, m) {
 			n.endSilence(m.Group)
 		}
@@ -77,20 +78,20 @@ func (c *contacts) receives(n *node, m *vsr.Message) {
 	if !c.isNew(n, 0, m) {
 		return
 	}
-	for _, sender := range c.sent[heartbeatID{m.From, m.Link.Shard, m.Boot, m.Beat}] {
+	for _, sender := range c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] {
 		s, ok := c.w.checks.seen[n.id][sender.Group]
 		if !ok || s.State.View != sender.State.View {
 			continue
 		}
-		c.hears(n, s.Group, m.From)
+		c.hears(n, s.Group, m.From())
 		if sender.Primary && sender.Head <= s.CommitMin {
 			n.endSilence(s.Group)
 		}
 	}
 }
 
-func (c *contacts) isNew(n *node, group vsr.GroupID, m *vsr.Message) bool {
-	source := heartbeatSource{groupInProcess{n.id, n.process, group}, heartbeatID{from: m.From, shard: m.Link.Shard, boot: m.Boot}}
+func (c *contacts) isNew(n *node, group vsr.GroupID, m *membership.Frame) bool {
+	source := heartbeatSource{groupInProcess{n.id, n.process, group}, heartbeatID{from: m.From(), shard: m.Link.Shard, boot: m.Boot}}
 	was := c.newest[source]
 	c.newest[source] = max(was, m.Beat)
 	return m.Beat > was
@@ -104,7 +105,7 @@ func (c *contacts) of(n *node, group vsr.GroupID) *heardBy {
 	return c.heard[key]
 }
 
-func (c *contacts) hears(n *node, group vsr.GroupID, from uint8) {
+func (c *contacts) hears(n *node, group vsr.GroupID, from membership.NodeID) {
 	c.of(n, group).ticks[from] = n.loops[n.loopOf(group)].ticks
 }
 
@@ -130,7 +131,7 @@ func (c *contacts) inContact(n *node, s *replica.Status) int {
 	begins := !h.leads || h.view != s.State.View
 	h.leads, h.view = true, s.State.View
 	count := 1
-	for i := range uint8(p.replicas) {
+	for i := range membership.NodeID(p.replicas) {
 		if begins {
 			h.ticks[i] = now
 		}

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"math/bits"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
 // groupInProcess identifies the replica of a group in one process of one node.
 type groupInProcess struct {
-	node    uint8
+	node    membership.NodeID
 	process int
 	group   vsr.GroupID
 }
@@ -22,15 +23,15 @@ type hashesHeard struct {
 	copied        bool // The replica has installed a peer's checkpoint.
 }
 
-func (s *memoryFaults) receives(n *node, m *vsr.Message) {
+func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 	if m.Kind != vsr.MessageHash {
 		return
 	}
 	key := groupInProcess{n.id, n.process, m.Group}
 	h := s.heard[key]
-	h.all |= 1 << m.From
+	h.all |= 1 << m.From()
 	if replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
-		h.original |= 1 << m.From
+		h.original |= 1 << m.From()
 	}
 	s.heard[key] = h
 }

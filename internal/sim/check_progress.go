@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -57,7 +58,7 @@ func (w *world) runFor(µs int64) bool {
 
 // replicaID identifies the replica of a group on a node.
 type replicaID struct {
-	node  uint8
+	node  membership.NodeID
 	group vsr.GroupID
 }
 

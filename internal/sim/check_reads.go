@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -66,7 +67,7 @@ func (k *checks) silent(n *node, group vsr.GroupID) bool {
 // receives records a message that a node receives. Only a new heartbeat or a start_view from its
 // primary ends a silence. The first heartbeat after a silence carries the commit point that reads
 // must then include.
-func (k *checks) receives(n *node, m *vsr.Message) {
+func (k *checks) receives(n *node, m *membership.Frame) {
 	k.contacts.receives(n, m)
 	if m.Kind == vsr.MessageShardHeartbeat {
 		return

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
@@ -36,8 +37,8 @@ type transferCheck struct {
 	staged, written int64 // bytes of batches that it has written to staged files, and to those or segments
 	continued       int64 // those of the staged bytes that continue a segment which it had begun
 
-	offers map[offerKey]promisedLog // looked up, never ranged over
-	logged [vsr.ReplicasMax]int64   // bytes of the ops that each node has applied
+	offers map[offerKey]promisedLog   // looked up, never ranged over
+	logged [membership.NodesMax]int64 // bytes of the ops that each node has applied
 
 	// proposed counts the bytes that n has prepared as a primary. It writes large batches before they are committed.
 	proposed     int64
@@ -51,7 +52,7 @@ type committedBatch struct {
 }
 
 type offerKey struct {
-	source uint8
+	source membership.NodeID
 	group  vsr.GroupID
 }
 
@@ -82,7 +83,7 @@ func isStagedSegment(name string) bool {
 	return strings.HasSuffix(name, ".staged") && strings.Contains(name, ".log.")
 }
 
-func (t *transferCheck) writes(node uint8, name string, size int) {
+func (t *transferCheck) writes(node membership.NodeID, name string, size int) {
 	if isStagedSegment(name) && t.w.nodes[node].lowOnSpace() {
 		t.w.fail("transfer", "n%d writes %s, although its disk is nearly full", node, name)
 	}
@@ -167,7 +168,7 @@ func (t *transferCheck) noted(n *node, msg string) {
 
 // removes notes that a node may be making room for a transfer. Its checkpoint still lists the segment,
 // so a restart finds that missing.
-func (t *transferCheck) removes(node uint8, name string) {
+func (t *transferCheck) removes(node membership.NodeID, name string) {
 	var group vsr.GroupID
 	if n := t.w.nodes[node]; n.engine != nil && n.lowOnSpace() {
 		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && !strings.HasSuffix(name, ".staged") {
@@ -301,22 +302,22 @@ func (t *transferCheck) restart(n *node) (lost int64) {
 
 // receives and sends check that a source keeps the log above its offer, at least for half of the time
 // and of the bytes that it should.
-func (t *transferCheck) receives(source *node, m *vsr.Message) {
+func (t *transferCheck) receives(source *node, m *membership.Frame) {
 	key := offerKey{source.id, m.Group}
-	if p, open := t.offers[key]; t.watches(m.From) && m.Kind == vsr.MessageRequestOffer && (!open || p.above > 0) {
+	if p, open := t.offers[key]; t.watches(m.From()) && m.Kind == vsr.MessageRequestOffer && (!open || p.above > 0) {
 		t.offers[key] = promisedLog{at: t.w.now, logged: t.logged[source.id]}
 	}
 }
 
-func (t *transferCheck) watches(node uint8) bool {
+func (t *transferCheck) watches(node membership.NodeID) bool {
 	return t.n != nil && t.n.id == node && t.offers != nil
 }
 
-func (t *transferCheck) sends(source *node, m *vsr.Message) {
+func (t *transferCheck) sends(source *node, m *membership.Frame) {
 	if source == t.n && m.Kind == vsr.MessagePrepare && m.Op > t.lastProposed[m.Group] {
 		t.proposed, t.lastProposed[m.Group] = t.proposed+int64(m.Prepare.Size), m.Op
 	}
-	if !t.watches(m.To) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
+	if !t.watches(m.To()) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
 		return
 	}
 	key, c := offerKey{source.id, m.Group}, &t.w.plan.config
@@ -336,7 +337,7 @@ func (t *transferCheck) sends(source *node, m *vsr.Message) {
 
 // alterTransfer returns a message of a transfer as it may leave its sender. A chunk of a partition may
 // be corrupt, and a request for an offer may look like that of an earlier release.
-func (s *nemesis) alterTransfer(m vsr.Message) vsr.Message {
+func (s *nemesis) alterTransfer(m membership.Frame) membership.Frame {
 	switch {
 	case s.w.faultsEnded || m.Group == vsr.MetadataGroup:
 	case m.Kind == vsr.MessageRequestOffer && oneIn(s.strayRand, 4):

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -31,19 +32,19 @@ func opByHand(op vsr.Op, consumer uint32) *vsr.Prepare {
 	return p
 }
 
-func acknowledgement(view vsr.View, op vsr.Op) *vsr.Message {
-	return &vsr.Message{Kind: vsr.MessagePrepareOk, Group: handGroup, View: view, Op: op}
+func acknowledgement(view vsr.View, op vsr.Op) *membership.Frame {
+	return &membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepareOk, Group: handGroup, View: view, Op: op}}
 }
 
 // aBackup returns a backup of the metadata group, and a function that makes heartbeats of its primary.
-func aBackup(w *world) (*node, func(commit vsr.Op) *vsr.Message) {
+func aBackup(w *world) (*node, func(commit vsr.Op) *membership.Frame) {
 	n := w.nodes[0]
 	s, _ := n.status(vsr.MetadataGroup)
 	if s.Leader == n.id {
 		n = w.nodes[1]
 	}
-	return n, func(commit vsr.Op) *vsr.Message {
-		return &vsr.Message{Kind: vsr.MessageCommit, View: s.State.View, Commit: commit, Beat: 1<<32 + uint64(commit)}
+	return n, func(commit vsr.Op) *membership.Frame {
+		return &membership.Frame{Message: vsr.Message{Kind: vsr.MessageCommit, View: s.State.View, Commit: commit, Beat: 1<<32 + uint64(commit)}}
 	}
 }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -206,7 +207,7 @@ func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) boo
 
 // sends checks a message that a node sends. The view and log_view in it must be durable: they must
 // be on the sender's disk after a power loss at this moment.
-func (k *checks) sends(n *node, m *vsr.Message) {
+func (k *checks) sends(n *node, m *membership.Frame) {
 	k.contacts.sends(n, m)
 	if m.Kind < vsr.MessageSuspect || m.Kind > vsr.MessagePresentView {
 		return
@@ -241,7 +242,7 @@ func (k *checks) sends(n *node, m *vsr.Message) {
 	}
 }
 
-func (k *checks) acknowledges(n *node, m *vsr.Message) {
+func (k *checks) acknowledges(n *node, m *membership.Frame) {
 	was, is := k.acked[n.id][m.Group], acknowledged{m.View, m.Op}
 	if is.view == was.view {
 		is.op = max(is.op, was.op)

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
-	"galgo/internal/vsr"
+	"galgo/internal/membership"
 )
 
 // startMonitor starts the failure detector and the balancer.
@@ -38,7 +38,7 @@ type releasedReplicas struct {
 	n *node
 }
 
-func (r releasedReplicas) SetLiveness(l vsr.Liveness) {
+func (r releasedReplicas) SetLiveness(l membership.Liveness) {
 	if !r.n.isReleased() {
 		r.Replicas.SetLiveness(l)
 	}
@@ -54,13 +54,13 @@ func (p *plan) balancerPeriods() balancer.Periods {
 }
 
 // linkDown reports to a running node that its connection to another broke.
-func (n *node) linkDown(replica uint8) {
+func (n *node) linkDown(replica membership.NodeID) {
 	n.monitor.LinkDown(replica)
 	n.engine.LinkDown(replica)
 }
 
 // Probe implements connectivity.Peers.
-func (r *rpc) Probe(to uint8, done func([]byte, error)) (cancel func()) {
+func (r *rpc) Probe(to membership.NodeID, done func([]byte, error)) (cancel func()) {
 	w := r.from.w
 	if other := w.nodes[to]; other.engine == nil && !w.net.isCut(r.from, other) && !w.net.isCut(other, r.from) {
 		done(nil, peer.ErrStopped)
@@ -74,10 +74,10 @@ func (r *rpc) Probe(to uint8, done func([]byte, error)) (cancel func()) {
 
 // Reset implements connectivity.Peers. It does nothing, because the end of a connection would fail the requests that
 // the router must give up by itself, and no request is delivered after a cut.
-func (r *rpc) Reset(uint8) {}
+func (r *rpc) Reset(membership.NodeID) {}
 
 // handleCall serves a request of another node.
-func (n *node) handleCall(from, subject uint8, request []byte, respond func([]byte)) {
+func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
 	if subject == peer.SubjectProbe && !n.isReleased() {
 		respond(n.monitor.HandleProbe(from))
 		return

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
@@ -161,7 +162,9 @@ func (a *segmentAtlas) forge() {
 	if !ok {
 		return
 	}
-	a.apart = func(m *vsr.Message) bool { return m.Kind.AboutRange() && (m.From != n.id && m.From != other.id) }
+	a.apart = func(m *membership.Frame) bool {
+		return m.Kind.AboutRange() && (m.From() != n.id && m.From() != other.id)
+	}
 	w.runUntil(3*second, func() bool { return false })
 	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.repaired(n.disk) || !bytes.Equal(s.read(other, other.disk), s.right)) {
 		w.fail("mending", "%v and %v differ in %s at byte %d, and one adopts the other's copy without a majority", n, other, s.file, s.Pos)

@@ -3,6 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -17,13 +18,13 @@ type echoes struct {
 }
 
 type echoKey struct {
-	to    uint8
+	to    membership.NodeID
 	kind  vsr.MessageKind
 	group vsr.GroupID
 }
 
 type echo struct {
-	from  uint8
+	from  membership.NodeID
 	frame []byte
 }
 
@@ -55,35 +56,35 @@ func newEchoes(w *world) *echoes {
 }
 
 // passes records a message and, if it is a request, may replay old responses to its sender.
-func (e *echoes) passes(m *vsr.Message, frame []byte) {
+func (e *echoes) passes(m *membership.Frame, frame []byte) {
 	if e.w.faultsEnded || !e.w.plan.faults[faultEcho] && !e.w.plan.faults[faultFork] {
 		return
 	}
 	if len(frame) <= echoBytesMax {
-		k := echoKey{m.To, m.Kind, m.Group}
+		k := echoKey{m.To(), m.Kind, m.Group}
 		if list := e.kept[k]; len(list) < echoesMax {
-			e.kept[k] = append(list, echo{m.From, frame})
+			e.kept[k] = append(list, echo{m.From(), frame})
 		} else {
-			list[e.rng.IntN(echoesMax)] = echo{m.From, frame}
+			list[e.rng.IntN(echoesMax)] = echo{m.From(), frame}
 		}
 	}
 	kinds := staleResponses[m.Kind]
 	if len(kinds) == 0 || !e.w.plan.faults[faultEcho] || !oneIn(e.rng, e.rate) {
 		return
 	}
-	list := e.kept[echoKey{m.From, pick(e.rng, kinds...), m.Group}]
+	list := e.kept[echoKey{m.From(), pick(e.rng, kinds...), m.Group}]
 	for range min(len(list), 1+e.rng.IntN(4)) {
-		e.repeat(m.From, list[e.rng.IntN(len(list))])
+		e.repeat(m.From(), list[e.rng.IntN(len(list))])
 	}
 }
 
-func (e *echoes) repeat(to uint8, old echo) {
+func (e *echoes) repeat(to membership.NodeID, old echo) {
 	e.w.cover.Echoes++
 	e.w.after(between(e.rng, 0, e.w.plan.network.delayMin), func() { e.w.net.arrive(old.from, e.w.nodes[to], old.frame) })
 }
 
 // all replays every recorded message of a group to a replica.
-func (e *echoes) all(to uint8, group vsr.GroupID) {
+func (e *echoes) all(to membership.NodeID, group vsr.GroupID) {
 	for kind := vsr.MessageSuspect; kind <= vsr.MessageHeaders; kind++ {
 		for _, old := range e.kept[echoKey{to, kind, group}] {
 			e.repeat(to, old)

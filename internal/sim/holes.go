@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
@@ -216,7 +217,7 @@ func (k *checks) holeHasACause(n *node, s replica.Status) {
 }
 
 // nacksNothingHeld checks that a replica with corrupt ops does not nack an op of its log in a vote.
-func (k *checks) nacksNothingHeld(n *node, m *vsr.Message) {
+func (k *checks) nacksNothingHeld(n *node, m *membership.Frame) {
 	if m.Kind != vsr.MessageDoViewChange || m.Unknown {
 		return
 	}

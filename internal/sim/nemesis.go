@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -332,7 +333,7 @@ func (s *nemesis) foreign() bool {
 		replicas += 1 + s.rng.IntN(3)
 	case 1:
 		replicas = max(replicas, 2)
-		replica = uint8((int(n.id) + 1) % replicas)
+		replica = membership.NodeID((int(n.id) + 1) % replicas)
 	case 2:
 		c.Cluster.Name = "another"
 	}
@@ -340,7 +341,7 @@ func (s *nemesis) foreign() bool {
 	image := n.disk.Clone()
 	e, err := engine.Open(image, engine.Options{
 		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
-		Keys:    n.keys, Config: c, Replica: replica, Replicas: replicas, Boot: n.boots + 1, Network: port{n}, Timing: p.timing, Clock: n,
+		Keys:    n.keys, Config: c, Node: replica, Nodes: replicas, Boot: n.boots + 1, Network: port{n}, Timing: p.timing, Clock: n,
 		Random: rand.New(rand.NewPCG(s.rng.Uint64(), 1)).Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced,
 		Loop: func() engine.Loop { return &loop{node: n, dead: true} },
 		Fail: func(error) {}, Note: func(string, ...any) {},
@@ -367,11 +368,11 @@ func (s *nemesis) cut() bool {
 	return true
 }
 
-func (s *nemesis) two() (a, b uint8) {
+func (s *nemesis) two() (a, b membership.NodeID) {
 	n := len(s.w.nodes)
 	x := s.rng.IntN(n)
 	y := (x + 1 + s.rng.IntN(n-1)) % n
-	return uint8(x), uint8(y)
+	return membership.NodeID(x), membership.NodeID(y)
 }
 
 func (s *nemesis) partition() bool {
@@ -380,7 +381,7 @@ func (s *nemesis) partition() bool {
 	for i := range s.w.nodes {
 		for j := range s.w.nodes {
 			if side>>i&1 != side>>j&1 {
-				s.w.net.sever(uint8(i), uint8(j))
+				s.w.net.sever(membership.NodeID(i), membership.NodeID(j))
 			}
 		}
 	}

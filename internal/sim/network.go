@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -36,8 +37,8 @@ func drawNetwork(rng *rand.Rand, faults map[fault]bool) networkPlan {
 type network struct {
 	w    *world
 	rng  *rand.Rand
-	cut  map[[2]uint8]bool // from, to; looked up, never ranged over
-	head []byte            // scratch space for encoding a frame
+	cut  map[[2]membership.NodeID]bool // from, to; looked up, never ranged over
+	head []byte                        // scratch space for encoding a frame
 
 	calls       *rand.Rand // For the requests of routers.
 	tamperRand  *rand.Rand
@@ -48,7 +49,7 @@ type network struct {
 
 func newNetwork(w *world) *network {
 	return &network{
-		w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]uint8]bool{},
+		w: w, rng: stream(w.seed, partNetwork), calls: stream(w.seed, partCalls), tamperRand: stream(w.seed, partInvalid), cut: map[[2]membership.NodeID]bool{},
 		quiescence: newQuiescenceFaults(w), revocations: &revocationFaults{w: w, rng: stream(w.seed, partQuiescence+3)},
 	}
 }
@@ -57,23 +58,23 @@ func newNetwork(w *world) *network {
 type port struct{ n *node }
 
 // Send implements replica.Network.
-func (p port) Send(m vsr.Message) {
+func (p port) Send(m membership.Frame) {
 	w := p.n.w
 	w.checks.sends(p.n, &m)
 	w.transfers.sends(p.n, &m)
 	m = w.nemesis.alterTransfer(m)
 	w.cover.frame(m.Kind)
-	head, body := vsr.AppendFrame(w.net.head[:0], &m)
+	head, body := vsr.AppendFrame(w.net.head[:0], &m.Message)
 	w.net.head = head
 	w.net.send(p.n, &m, bytes.Join([][]byte{head, body}, nil))
 }
 
-func (t *network) send(from *node, m *vsr.Message, frame []byte) {
-	w, to := t.w, m.To
+func (t *network) send(from *node, m *membership.Frame, frame []byte) {
+	w, to := t.w, m.To()
 	w.markBytes(markFrame, uint64(from.id)<<8|uint64(to), frame[:min(len(frame), vsr.EnvelopeSize)])
 	p := &w.plan.network
 	w.echoes.passes(m, frame)
-	if t.cut[[2]uint8{from.id, to}] || w.nemesis.scenario != nil && w.nemesis.scenario.observe(m) || w.atlas.apart != nil && w.atlas.apart(m) {
+	if t.cut[[2]membership.NodeID{from.id, to}] || w.nemesis.scenario != nil && w.nemesis.scenario.observe(m) || w.atlas.apart != nil && w.atlas.apart(m) {
 		w.cover.FramesCut++
 		return
 	}
@@ -98,18 +99,18 @@ func (t *network) send(from *node, m *vsr.Message, frame []byte) {
 
 // deliver passes a frame to the current process of its receiver, unless the link has been cut
 // meanwhile.
-func (t *network) deliver(from uint8, to *node, frame []byte) {
-	if !t.cut[[2]uint8{from, to.id}] {
+func (t *network) deliver(from membership.NodeID, to *node, frame []byte) {
+	if !t.cut[[2]membership.NodeID{from, to.id}] {
 		t.arrive(from, to, frame)
 	}
 }
 
-func (t *network) arrive(from uint8, to *node, frame []byte) {
+func (t *network) arrive(from membership.NodeID, to *node, frame []byte) {
 	w := t.w
 	if to.engine == nil || to.paused && to.pause.deaf {
 		return
 	}
-	m, err := vsr.DecodeFrame(frame)
+	m, err := decodeFrame(frame)
 	if err != nil {
 		w.fail("frame", "a frame from node %d cannot be decoded: %v", from, err)
 		return
@@ -124,6 +125,11 @@ func (t *network) arrive(from uint8, to *node, frame []byte) {
 	to.engine.Deliver(m)
 }
 
+func decodeFrame(b []byte) (membership.Frame, error) {
+	m, err := vsr.DecodeFrame(b)
+	return membership.Frame{Message: m}, err
+}
+
 // down reports to the other nodes that their connections to a node broke. Some of them do not
 // notice.
 func (t *network) down(n *node) {
@@ -132,7 +138,7 @@ func (t *network) down(n *node) {
 			continue
 		}
 		t.w.after(between(t.rng, 0, 50*millisecond), func() {
-			if other.engine != nil && !t.cut[[2]uint8{n.id, other.id}] {
+			if other.engine != nil && !t.cut[[2]membership.NodeID{n.id, other.id}] {
 				other.linkDown(n.id)
 			}
 		})
@@ -140,15 +146,15 @@ func (t *network) down(n *node) {
 }
 
 // sever cuts a link in one direction, and may break connections over it.
-func (t *network) sever(from, to uint8) {
-	t.cut[[2]uint8{from, to}] = true
-	for _, pair := range [][2]uint8{{from, to}, {to, from}} {
+func (t *network) sever(from, to membership.NodeID) {
+	t.cut[[2]membership.NodeID{from, to}] = true
+	for _, pair := range [][2]membership.NodeID{{from, to}, {to, from}} {
 		if n := t.w.nodes[pair[0]]; n.engine != nil && oneIn(t.rng, 3) {
 			n.linkDown(pair[1])
 		}
 	}
 }
 
-func (t *network) isCut(from, to *node) bool { return t.cut[[2]uint8{from.id, to.id}] }
+func (t *network) isCut(from, to *node) bool { return t.cut[[2]membership.NodeID{from.id, to.id}] }
 
 func (t *network) heal() { clear(t.cut) }

@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
@@ -55,7 +56,7 @@ func (e ending) String() string {
 // of a process, so that events of an earlier process can be dropped.
 type node struct {
 	w       *world
-	id      uint8
+	id      membership.NodeID
 	process int
 	boots   uint64
 
@@ -103,7 +104,7 @@ type node struct {
 	applied  map[vsr.GroupID]vsr.Op
 }
 
-func (w *world) newNode(id uint8) *node {
+func (w *world) newNode(id membership.NodeID) *node {
 	n := &node{w: w, id: id, slow: 1, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
 	for i := range n.rngs {
 		n.rngs[i] = stream(w.seed, ofNode(id, i))
@@ -118,8 +119,8 @@ func (w *world) newNode(id uint8) *node {
 }
 
 // ringOf returns the encryption keys of a node, with nonces that are the same in every run of a seed.
-func ringOf(seed uint64, id uint8) *cipher.Ring {
-	key, err := cipher.NewKey(bytes.Repeat([]byte{id + 1}, cipher.KeySize))
+func ringOf(seed uint64, id membership.NodeID) *cipher.Ring {
+	key, err := cipher.NewKey(bytes.Repeat([]byte{byte(id) + 1}, cipher.KeySize))
 	if err != nil {
 		panic(err) // The key has a constant, valid size.
 	}
@@ -204,7 +205,7 @@ func (n *node) start() {
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	e, err := engine.Open(n.tap, engine.Options{
 		Members: members,
-		Keys:    n.keys, Config: p.config, Replica: n.id, Replicas: p.replicas, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
+		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.replicas, MembershipOf: p.membershipOf, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}

@@ -28,6 +28,7 @@ type plan struct {
 	apart     int    // WAL writes of at least this many bytes are synced by a separate call
 	segments  uint64 // the segment size in bytes; 0: the topic's
 	encrypted int    // number of nodes, from the first on, whose disks are encrypted
+	shuffle   uint64 // seeds the order of the members of each group; 0: by node id
 
 	faults map[fault]bool
 	// every is the mean time between two faults, in µs.
@@ -154,6 +155,9 @@ func draw(o Options) (plan, error) {
 	p.faults[faultRevoke] = oneIn(stream(o.Seed, partQuiescence+2), 16)
 	if o.Replicas > 0 {
 		p.replicas = o.Replicas
+	}
+	if o.Shuffle {
+		p.shuffle = stream(o.Seed, partMembers).Uint64() | 1
 	}
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes

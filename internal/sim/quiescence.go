@@ -3,6 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -66,10 +67,10 @@ func (q *quiescenceFaults) muteLater() {
 func (q *quiescenceFaults) hasEarlierRelease() bool { return q.earlier>>(q.w.nodes[0].boots%64)&1 != 0 }
 
 // drops reports whether a message is lost.
-func (q *quiescenceFaults) drops(m *vsr.Message) bool {
-	if m.Kind >= vsr.MessageQuiesce && m.Kind <= vsr.MessageShardHeartbeat && (m.From == 0 || m.To == 0) && q.hasEarlierRelease() {
+func (q *quiescenceFaults) drops(m *membership.Frame) bool {
+	if m.Kind >= vsr.MessageQuiesce && m.Kind <= vsr.MessageShardHeartbeat && (m.From() == 0 || m.To() == 0) && q.hasEarlierRelease() {
 		return true
 	}
 	muted := q.muted != 0 && m.Group == q.muted && m.Kind != vsr.MessageShardHeartbeat && !q.w.faultsEnded
-	return muted && (q.senders>>m.From|q.targets>>m.To)&1 != 0
+	return muted && (q.senders>>m.From()|q.targets>>m.To())&1 != 0
 }

@@ -1,6 +1,10 @@
 package sim
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"galgo/internal/membership"
+)
 
 // part identifies a part of the simulation with its own random stream, so that an extra draw in one
 // part does not change the others.
@@ -59,7 +63,7 @@ const (
 	nodeStreams
 )
 
-func ofNode(id uint8, which int) part { return partNode + part(int(id)*nodeStreams+which) }
+func ofNode(id membership.NodeID, which int) part { return partNode + part(int(id)*nodeStreams+which) }
 
 // stream returns the random stream of one part of a run.
 func stream(seed uint64, p part) *rand.Rand {

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -30,8 +31,8 @@ type revocationFaults struct {
 
 	declaration []byte // the last quiesce frame
 	group       vsr.GroupID
-	primary     uint8
-	backup      uint8
+	primary     membership.NodeID
+	backup      membership.NodeID
 	how         disturbance
 	until       int64  // the end of the disturbance
 	kept        []byte // the frame to repeat
@@ -39,7 +40,7 @@ type revocationFaults struct {
 }
 
 // drops reports whether a frame is lost.
-func (r *revocationFaults) drops(m *vsr.Message, frame []byte) bool {
+func (r *revocationFaults) drops(m *membership.Frame, frame []byte) bool {
 	switch w := r.w; {
 	case !w.plan.faults[faultRevoke] || w.faultsEnded || w.nemesis.scenario != nil:
 		return false
@@ -47,20 +48,20 @@ func (r *revocationFaults) drops(m *vsr.Message, frame []byte) bool {
 		r.awaitAgreement(m, frame)
 		return false
 	case m.Kind != vsr.MessageShardHeartbeat:
-		return m.Group == r.group && (m.To == r.backup || m.From == r.backup)
-	case m.From == r.backup && m.To == r.primary:
+		return m.Group == r.group && (m.To() == r.backup || m.From() == r.backup)
+	case m.From() == r.backup && m.To() == r.primary:
 		return r.how == backupUnheard
 	}
-	return m.From == r.primary && m.To == r.backup && r.dropsHeartbeat(m, frame)
+	return m.From() == r.primary && m.To() == r.backup && r.dropsHeartbeat(m, frame)
 }
 
 // awaitAgreement begins a disturbance when a backup responds to the last quiesce message.
-func (r *revocationFaults) awaitAgreement(m *vsr.Message, frame []byte) {
+func (r *revocationFaults) awaitAgreement(m *membership.Frame, frame []byte) {
 	w := r.w
 	if m.Kind == vsr.MessageQuiesce {
-		r.declaration, r.group, r.primary, r.backup = frame, m.Group, m.From, m.To
+		r.declaration, r.group, r.primary, r.backup = frame, m.Group, m.From(), m.To()
 	}
-	if m.Kind != vsr.MessageQuiesceOk || m.Group != r.group || m.From != r.backup || m.To != r.primary {
+	if m.Kind != vsr.MessageQuiesceOk || m.Group != r.group || m.From() != r.backup || m.To() != r.primary {
 		return
 	}
 	timeout := w.plan.electionTimeout()
@@ -93,7 +94,7 @@ func (r *revocationFaults) restart(n *node) {
 }
 
 // dropsHeartbeat handles a heartbeat from a shard of the primary to the backup.
-func (r *revocationFaults) dropsHeartbeat(m *vsr.Message, frame []byte) bool {
+func (r *revocationFaults) dropsHeartbeat(m *membership.Frame, frame []byte) bool {
 	if r.w.nodes[r.primary].loopOf(r.group) != 1+int(m.Link.Shard) {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 )
 
 // rpc implements router.Peers for one process. As with peer.Links, the requests on one channel of a
@@ -11,8 +12,8 @@ import (
 // connection, and then all requests that wait for a response on it fail.
 type rpc struct {
 	from   *node
-	conns  map[uint8]*rpcConn // By the node at the other end. Only looked up.
-	closed bool               // The process has ended.
+	conns  map[membership.NodeID]*rpcConn // By the node at the other end. Only looked up.
+	closed bool                           // The process has ended.
 }
 
 // rpcConn is a connection to one process of another node.
@@ -36,7 +37,7 @@ func (c *rpcCall) finish(response []byte, err error) {
 }
 
 // Call implements router.Peers.
-func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
+func (r *rpc) Call(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func()) {
 	w, call := r.from.w, &rpcCall{done}
 	c := r.connect(to)
 	if c == nil {
@@ -72,7 +73,7 @@ func (r *rpc) Call(to uint8, channel peer.Channel, subject uint8, head, body []b
 }
 
 // connect returns the connection to a node, or nil if there is none and none can be made.
-func (r *rpc) connect(id uint8) *rpcConn {
+func (r *rpc) connect(id membership.NodeID) *rpcConn {
 	w := r.from.w
 	if r.closed || int(id) >= len(w.nodes) || id == r.from.id {
 		return nil
@@ -104,7 +105,7 @@ func (r *rpc) carries(c *rpcConn, from, to *node) bool {
 
 // disconnect breaks a connection. The sender notices the break only after a delay, and keeps
 // sending until then.
-func (r *rpc) disconnect(id uint8, c *rpcConn) {
+func (r *rpc) disconnect(id membership.NodeID, c *rpcConn) {
 	if c != nil && !c.broken {
 		r.disconnectAfter(between(r.from.w.net.calls, 0, 200*millisecond), id, c)
 	}
@@ -113,7 +114,7 @@ func (r *rpc) disconnect(id uint8, c *rpcConn) {
 // linkTimeout is the silence after which peer.Links closes a connection.
 const linkTimeout = 6 * second
 
-func (r *rpc) disconnectAfter(delay int64, id uint8, c *rpcConn) {
+func (r *rpc) disconnectAfter(delay int64, id membership.NodeID, c *rpcConn) {
 	if c.broken {
 		return
 	}
@@ -125,7 +126,7 @@ func (r *rpc) disconnectAfter(delay int64, id uint8, c *rpcConn) {
 }
 
 // close ends a broken connection, and fails its requests.
-func (r *rpc) close(id uint8, c *rpcConn) {
+func (r *rpc) close(id membership.NodeID, c *rpcConn) {
 	if r.conns[id] != c {
 		return
 	}
@@ -140,7 +141,7 @@ func (r *rpc) close(id uint8, c *rpcConn) {
 
 // closeBroken ends the broken connections without waiting for their timeouts.
 func (r *rpc) closeBroken() {
-	for id := range uint8(len(r.from.w.nodes)) {
+	for id := range membership.NodeID(len(r.from.w.nodes)) {
 		if c := r.conns[id]; c != nil && c.broken {
 			r.close(id, c)
 		}

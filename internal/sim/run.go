@@ -2,6 +2,8 @@ package sim
 
 import (
 	"io"
+
+	"galgo/internal/membership"
 )
 
 // Options configure a run.
@@ -10,6 +12,7 @@ type Options struct {
 	Replicas int      // 0: chosen by the seed
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
+	Shuffle  bool     // each group orders its members differently
 	Trace    io.Writer
 }
 
@@ -77,7 +80,7 @@ func (w *world) assemble() {
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
 	for i := range w.plan.replicas {
-		w.nodes = append(w.nodes, w.newNode(uint8(i)))
+		w.nodes = append(w.nodes, w.newNode(membership.NodeID(i)))
 	}
 	if w.plan.faults[faultBackup] {
 		w.backups = newBackups(w)

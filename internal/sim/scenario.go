@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -26,12 +27,12 @@ type scenario struct {
 	name        string
 	steps       []step
 	trigger     *trigger
-	begun       bool              // the first step has fired, and has set the next three fields
-	first       uint8             // the sender of its message
-	other       uint8             // the receiver of its message
-	op          vsr.Op            // the op of its message
-	cut         map[[2]uint8]bool // links that the scenario has cut
-	readFrom    *node             // the node that clients read from most
+	begun       bool                          // the first step has fired, and has set the next three fields
+	first       membership.NodeID             // the sender of its message
+	other       membership.NodeID             // the receiver of its message
+	op          vsr.Op                        // the op of its message
+	cut         map[[2]membership.NodeID]bool // links that the scenario has cut
+	readFrom    *node                         // the node that clients read from most
 	sent        map[vsr.GroupID]highestSent
 	noRequests  bool // clients send nothing
 	onlyReads   bool // clients only read, from readFrom
@@ -209,8 +210,8 @@ type trigger struct {
 	fired     bool
 	op        vsr.Op
 	at        int64
-	from      uint8
-	to        uint8
+	from      membership.NodeID
+	to        membership.NodeID
 	delivered int
 }
 
@@ -237,7 +238,7 @@ func (s *nemesis) beginScenario() {
 		if s.w.faultsEnded {
 			return
 		}
-		d := &scenario{s: s, rng: s.scenarioRand, group: s.drawScenarioGroup(), name: "random steps", cut: map[[2]uint8]bool{}, sent: map[vsr.GroupID]highestSent{}}
+		d := &scenario{s: s, rng: s.scenarioRand, group: s.drawScenarioGroup(), name: "random steps", cut: map[[2]membership.NodeID]bool{}, sent: map[vsr.GroupID]highestSent{}}
 		if oneIn(d.rng, 4) {
 			for range 3 + d.rng.IntN(8) {
 				d.steps = append(d.steps, drawStep(d.rng))
@@ -347,7 +348,7 @@ func (d *scenario) next() {
 
 // observe is called for each message that is sent, and reports whether to drop it. Messages that
 // are sent at the same moment, as in a broadcast, count as one.
-func (d *scenario) observe(m *vsr.Message) (lost bool) {
+func (d *scenario) observe(m *membership.Frame) (lost bool) {
 	t := d.trigger
 	again := m.Kind == vsr.MessagePrepare && m.Op <= d.sent[m.Group].op
 	if p := m.Prepare; m.Kind == vsr.MessagePrepare && !again {
@@ -356,9 +357,9 @@ func (d *scenario) observe(m *vsr.Message) (lost bool) {
 		})
 	}
 	if again && t != nil && t.fresh && !t.fired {
-		return d.cut[[2]uint8{m.From, m.To}]
+		return d.cut[[2]membership.NodeID{m.From(), m.To()}]
 	}
-	severed := d.cut[[2]uint8{m.From, m.To}]
+	severed := d.cut[[2]membership.NodeID{m.From(), m.To()}]
 	if severed && (t == nil || t.by == nobody) { // A step that names its sender also matches the messages of an isolated node.
 		return true
 	}
@@ -367,7 +368,7 @@ func (d *scenario) observe(m *vsr.Message) (lost bool) {
 
 // matchTrigger fires the trigger if the message matches, and reports whether the step drops the
 // message.
-func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
+func (d *scenario) matchTrigger(m *membership.Frame) (lost bool) {
 	w, t := d.s.w, d.trigger
 	if t == nil || m.Kind != t.kind {
 		return false
@@ -375,8 +376,8 @@ func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
 	if awaited := t.firstOp && !t.fired; awaited && !d.isFirstOp(m) || !awaited && m.Group != d.group {
 		return false
 	}
-	if who, named := d.fixedRole(t.by); named && m.From != who {
-		d.cutOffOther(t, m.From)
+	if who, named := d.fixedRole(t.by); named && m.From() != who {
+		d.cutOffOther(t, m.From())
 		return false
 	}
 	if t.reaches && m.Op < d.op || t.newCommit && !t.fired && !d.hasNewCommit(m) {
@@ -386,22 +387,22 @@ func (d *scenario) matchTrigger(m *vsr.Message) (lost bool) {
 		if t.firstOp {
 			d.group = m.Group
 		}
-		t.fired, t.at, t.from, t.to, t.op = true, w.now, m.From, m.To, m.Op
+		t.fired, t.at, t.from, t.to, t.op = true, w.now, m.From(), m.To(), m.Op
 		w.after(0, func() { d.fire(t) })
 	}
-	if w.now != t.at || m.From != t.from {
+	if w.now != t.at || m.From() != t.from {
 		return t.deliverTo == 0 && m.Op == t.op && d.trigger == t // Retransmissions are dropped too.
 	}
-	if t.delivered < t.deliverTo && (t.deliverTo == all || t.newCommit && d.isNewCommit(m, m.To) || !t.newCommit && !oneIn(d.rng, 3)) {
+	if t.delivered < t.deliverTo && (t.deliverTo == all || t.newCommit && d.isNewCommit(m, m.To()) || !t.newCommit && !oneIn(d.rng, 3)) {
 		t.delivered++
-		t.to = m.To
+		t.to = m.To()
 		return false
 	}
 	return true
 }
 
 // isFirstOp reports whether a message carries the first op of a partition that all nodes have.
-func (d *scenario) isFirstOp(m *vsr.Message) bool {
+func (d *scenario) isFirstOp(m *membership.Frame) bool {
 	if m.Group == vsr.MetadataGroup || m.Op != 1 {
 		return false
 	}
@@ -422,9 +423,9 @@ func (d *scenario) knownToAll(group vsr.GroupID) bool {
 }
 
 // hasNewCommit reports whether a prepare carries a commit point that is new to any node.
-func (d *scenario) hasNewCommit(m *vsr.Message) bool {
-	for to := range uint8(len(d.s.w.nodes)) {
-		if to != m.From && d.isNewCommit(m, to) {
+func (d *scenario) hasNewCommit(m *membership.Frame) bool {
+	for to := range membership.NodeID(len(d.s.w.nodes)) {
+		if to != m.From() && d.isNewCommit(m, to) {
 			return true
 		}
 	}
@@ -435,7 +436,7 @@ func (d *scenario) hasNewCommit(m *vsr.Message) bool {
 // metadata group there are two more conditions: no earlier prepare carried that commit point, and
 // the newly committed ops create a partition whose first primary is the receiver. Such a receiver
 // writes to its disk at once.
-func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
+func (d *scenario) isNewCommit(m *membership.Frame, receiver membership.NodeID) bool {
 	to := d.s.w.nodes[receiver]
 	if to.engine == nil {
 		return false
@@ -451,7 +452,7 @@ func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
 	known := min(max(s.CommitMax, d.sent[m.Group].commit), m.Prepare.Commit)
 	for _, r := range results[known:m.Prepare.Commit] {
 		for _, c := range r.output.Changes {
-			if c.Kind == metadata.GroupCreated && uint8(c.Group%uint64(len(d.s.w.nodes))) == receiver {
+			if c.Kind == metadata.GroupCreated && d.s.w.plan.firstPrimary(vsr.GroupID(c.Group)) == receiver {
 				return true
 			}
 		}
@@ -460,8 +461,8 @@ func (d *scenario) isNewCommit(m *vsr.Message, receiver uint8) bool {
 }
 
 // cutOffOther isolates a sender that the step is not waiting for; see step.until.
-func (d *scenario) cutOffOther(t *trigger, who uint8) {
-	if !t.until || t.fired || d.cut[[2]uint8{who, d.first}] {
+func (d *scenario) cutOffOther(t *trigger, who membership.NodeID) {
+	if !t.until || t.fired || d.cut[[2]membership.NodeID{who, d.first}] {
 		return
 	}
 	d.s.w.after(0, func() {
@@ -494,7 +495,7 @@ func (d *scenario) fire(t *trigger) {
 }
 
 // fixedRole returns the node of a role that the first step has determined.
-func (d *scenario) fixedRole(r role) (uint8, bool) {
+func (d *scenario) fixedRole(r role) (membership.NodeID, bool) {
 	switch r {
 	case firstSender:
 		return d.first, true
@@ -505,7 +506,7 @@ func (d *scenario) fixedRole(r role) (uint8, bool) {
 }
 
 // inRole returns the node that has a role in the current step.
-func (d *scenario) inRole(r role, t *trigger) (uint8, bool) {
+func (d *scenario) inRole(r role, t *trigger) (membership.NodeID, bool) {
 	switch r {
 	case firstSender, firstReceiver:
 		return d.fixedRole(r)
@@ -514,8 +515,8 @@ func (d *scenario) inRole(r role, t *trigger) (uint8, bool) {
 	case receiver:
 		return t.to, true
 	case bystander, bystanderLink:
-		var others []uint8
-		for i := range uint8(len(d.s.w.nodes)) {
+		var others []membership.NodeID
+		for i := range membership.NodeID(len(d.s.w.nodes)) {
 			if i != t.from && i != t.to {
 				others = append(others, i)
 			}
@@ -556,9 +557,9 @@ func (d *scenario) injectFaults(t *trigger) {
 }
 
 // cutOff severs all links of a node.
-func (d *scenario) cutOff(victim uint8, silentCut bool) {
+func (d *scenario) cutOff(victim membership.NodeID, silentCut bool) {
 	d.s.w.logf("n%d is cut off", victim)
-	for other := range uint8(len(d.s.w.nodes)) {
+	for other := range membership.NodeID(len(d.s.w.nodes)) {
 		if other != victim {
 			d.sever(victim, other, silentCut)
 		}
@@ -566,13 +567,13 @@ func (d *scenario) cutOff(victim uint8, silentCut bool) {
 }
 
 // sever cuts a link, sometimes in one direction only. The nodes may notice that the connection breaks.
-func (d *scenario) sever(a, b uint8, silentCut bool) {
+func (d *scenario) sever(a, b membership.NodeID, silentCut bool) {
 	w := d.s.w
-	d.cut[[2]uint8{a, b}] = true
+	d.cut[[2]membership.NodeID{a, b}] = true
 	if !oneIn(d.rng, 12) {
-		d.cut[[2]uint8{b, a}] = true
+		d.cut[[2]membership.NodeID{b, a}] = true
 	}
-	for _, pair := range [][2]uint8{{a, b}, {b, a}} {
+	for _, pair := range [][2]membership.NodeID{{a, b}, {b, a}} {
 		if n := w.nodes[pair[0]]; n.engine != nil && !silentCut && oneIn(d.rng, 2) {
 			n.linkDown(pair[1])
 		}

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
@@ -25,12 +26,12 @@ import (
 type segmentAtlas struct {
 	w       *world
 	rng     *rand.Rand
-	period  time.Duration           // of the scrub; 0: no scrub until all faults end
-	apart   func(*vsr.Message) bool // if set, selects frames to drop; see forge
+	period  time.Duration                // of the scrub; 0: no scrub until all faults end
+	apart   func(*membership.Frame) bool // if set, selects frames to drop; see forge
 	ranges  []corruptRange
 	indexes []corruptIndex
-	saved   [vsr.ReplicasMax]map[vsr.GroupID]vsr.Op // lower bounds of the checkpoints on each disk
-	touched [vsr.ReplicasMax]bool                   // the disk was corrupted at some time
+	saved   [membership.NodesMax]map[vsr.GroupID]vsr.Op // lower bounds of the checkpoints on each disk
+	touched [membership.NodesMax]bool                   // the disk was corrupted at some time
 }
 
 // storedBatch is a batch in a segment.

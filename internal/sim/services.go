@@ -17,6 +17,7 @@ import (
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -31,14 +32,14 @@ type services struct {
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
 	broker      *broker.Broker
-	coordinator *groups.Coordinator[*membership]
+	coordinator *groups.Coordinator[*singleMember]
 }
 
 // startServices runs when the engine of the node has opened.
 func (n *node) startServices(members *groups.Members) {
 	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
 	n.tasks = &scheduler{n: n, rng: rng}
-	n.rpc = &rpc{from: n, conns: map[uint8]*rpcConn{}}
+	n.rpc = &rpc{from: n, conns: map[membership.NodeID]*rpcConn{}}
 	e := n.engine
 	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
 	var b backend.Backend = e
@@ -56,7 +57,7 @@ func (n *node) startServices(members *groups.Members) {
 		Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)
 	n.broker.Serve()
-	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreMembership)
+	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
 	n.coordinator.Start()
 	if w.backups != nil {
 		w.backups.start(n)

@@ -61,6 +61,9 @@ func flagsOf(o Options) (flags string) {
 	if len(o.Faults) > 0 {
 		flags += " --faults " + strings.Join(o.Faults, ",")
 	}
+	if o.Shuffle {
+		flags += " --shuffle"
+	}
 	return flags
 }
 
@@ -132,6 +135,13 @@ func TestOneFaultAtATime(t *testing.T) {
 			}
 			run(t, Options{Seed: uint64(100 + i), Replicas: replicas, Steps: 8000, Faults: []string{string(f)}})
 		}
+	}
+}
+
+// TestShuffledMembers plays clusters in which the replica index of a node differs from its id, and from group to group.
+func TestShuffledMembers(t *testing.T) {
+	for seed := range uint64(8) {
+		run(t, Options{Seed: seed, Replicas: 3 + 2*int(seed%2), Steps: 12000, Shuffle: true})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"galgo/internal/membership"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -12,7 +13,7 @@ import (
 // crash at such a call, after which every call fails and nothing reaches the disk.
 type tap struct {
 	w     *world
-	node  uint8
+	node  membership.NodeID
 	d     *memdisk.Disk
 	dead  bool
 	crash *plannedCrash

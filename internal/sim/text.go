@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
-	"galgo/internal/vsr"
 )
 
 // describe formats a consensus message as one line.
-func describe(m *vsr.Message) string {
+func describe(m *membership.Frame) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v g%d view %d log_view %d commit %d", m.Kind, m.Group, m.View, m.LogView, m.Commit)
 	if m.Op > 0 {

@@ -13,10 +13,10 @@ import (
 // memberTimeout is how long the member of a coordinated group stays after its join.
 const memberTimeout = time.Second
 
-// membership is the smallest protocol that a coordinator can host: a group has at most one member,
+// singleMember is the smallest protocol that a coordinator can host: a group has at most one member,
 // and each change begins a generation. It stands in for Kafka's rebalance protocol.
-type membership struct {
-	host       *groups.Host[*membership]
+type singleMember struct {
+	host       *groups.Host[*singleMember]
 	generation uint32
 	member     string // Empty if there is none.
 	user       metadata.Actor
@@ -29,22 +29,22 @@ type membership struct {
 	committed map[uint64]int64
 }
 
-func restoreMembership(h *groups.Host[*membership], generation uint32, state []byte) *membership {
-	return &membership{host: h, generation: generation, member: string(state), joined: h.Now(), committed: map[uint64]int64{}}
+func restoreSingleMember(h *groups.Host[*singleMember], generation uint32, state []byte) *singleMember {
+	return &singleMember{host: h, generation: generation, member: string(state), joined: h.Now(), committed: map[uint64]int64{}}
 }
 
-func (m *membership) set(member string) {
+func (m *singleMember) set(member string) {
 	m.member, m.joined, m.changed = member, m.host.Now(), true
 	m.generation++
 }
 
-func (m *membership) Tick() {
+func (m *singleMember) Tick() {
 	if m.member != "" && m.host.Now().Sub(m.joined) > memberTimeout {
 		m.RemoveAll()
 	}
 }
 
-func (m *membership) Snapshot() (uint32, []byte) {
+func (m *singleMember) Snapshot() (uint32, []byte) {
 	if !m.changed {
 		m.generation++ // So that the ledger can require a new generation of every snapshot.
 	}
@@ -52,19 +52,19 @@ func (m *membership) Snapshot() (uint32, []byte) {
 	return m.generation, []byte(m.member)
 }
 
-func (m *membership) Subscribers() []metadata.TopicSubscribers {
+func (m *singleMember) Subscribers() []metadata.TopicSubscribers {
 	if m.member == "" {
 		return nil
 	}
 	return []metadata.TopicSubscribers{{Topic: m.topic, Members: []metadata.Subscriber{{Client: m.member, Partitions: []uint32{0}}}}}
 }
 
-func (m *membership) Size() (int, metadata.Actor) { return min(len(m.member), 1), m.user }
-func (m *membership) Changed() bool               { return m.changed }
-func (m *membership) Idle() bool                  { return m.member == "" }
-func (m *membership) Rebalancing() bool           { return false }
-func (m *membership) ForgetNewIDs()               {}
-func (m *membership) RemoveAll()                  { m.set("") }
+func (m *singleMember) Size() (int, metadata.Actor) { return min(len(m.member), 1), m.user }
+func (m *singleMember) Changed() bool               { return m.changed }
+func (m *singleMember) Idle() bool                  { return m.member == "" }
+func (m *singleMember) Rebalancing() bool           { return false }
+func (m *singleMember) ForgetNewIDs()               {}
+func (m *singleMember) RemoveAll()                  { m.set("") }
 
 // coordinate sends a request about a coordinated group: a join, a leave, commits or its deletion.
 func (c *client) coordinate() {
@@ -89,7 +89,7 @@ func (c *client) coordinate() {
 		// are tested too.
 		if c.w.seed%3 == 0 && g.Subscription == nil && len(g.Members) == 0 && (g.Generation > 1 || oneIn(c.rng, 10)) {
 			name = g.Name
-			run = func(h *groups.Host[*membership], sent *sentCommits) {
+			run = func(h *groups.Host[*singleMember], sent *sentCommits) {
 				if p, ok := h.View().PartitionAt(g.Stream, g.Topic, 0); ok {
 					c.commit(h, p, sent)
 				}
@@ -103,7 +103,7 @@ func (c *client) coordinate() {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer n.tasks.AfterFunc(duration(2*c.w.plan.work.timeout), cancel).Stop()
-		_, refusal, _ := groups.Do(ctx, n.coordinator, name, func(h *groups.Host[*membership], respond func(struct{})) {
+		_, refusal, _ := groups.Do(ctx, n.coordinator, name, func(h *groups.Host[*singleMember], respond func(struct{})) {
 			run(h, &sent)
 			respond(struct{}{})
 		})
@@ -120,7 +120,7 @@ func (c *client) coordinate() {
 }
 
 // changeGroup runs on the group's coordinator (groups.Host).
-func (c *client) changeGroup(h *groups.Host[*membership], sent *sentCommits) {
+func (c *client) changeGroup(h *groups.Host[*singleMember], sent *sentCommits) {
 	partitions, m := slices.Collect(h.View().AllPartitions()), h.Group()
 	switch {
 	case oneIn(c.rng, 20):
@@ -141,7 +141,7 @@ func (c *client) changeGroup(h *groups.Host[*membership], sent *sentCommits) {
 }
 
 // commit commits an offset that is at least as high as every offset that the coordinator knows of.
-func (c *client) commit(h *groups.Host[*membership], p *metadata.Partition, sent *sentCommits) {
+func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, sent *sentCommits) {
 	known := h.Group().committed
 	known[p.Group] = max(known[p.Group], commitsIn(h.View())[commitKeyIn(h.Name(), p)].Next) + c.rng.Int64N(100)
 	commit := metadata.CommitIn(p, known[p.Group], int32(c.index), c.String())

@@ -91,48 +91,49 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression metadata/... partition permission position topicname"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression membership metadata/... partition permission position topicname"), external: []string{xsync},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
-	"internal/broker/brokertest": {internal: own(". auth backend metadata/... partition storage/disk/memdisk storage/segment"),
+	"internal/broker/brokertest": {internal: own(". auth backend membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
 	"internal/auth": {internal: own("."), external: []string{xcrypt},
 		why: "it hashes and checks passwords, without sessions or sockets"},
-	"internal/backend": {internal: own(". metadata/... partition vsr"),
+	"internal/backend": {internal: own(". membership metadata/... partition vsr"),
 		why: "it is the contract between broker and engine, so it knows neither"},
 
 	// Backups.
-	"internal/backup": {internal: own(". backend backup/archive batch clock cluster/peer metadata/... partition permission replica storage/cipher storage/objstore vsr"), external: []string{xxh3},
+	"internal/backup": {internal: own(". backend backup/archive batch clock cluster/peer membership metadata/... partition permission replica storage/cipher storage/objstore vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
 	"internal/backup/archive": {internal: own(". batch clock storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Replication.
-	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer metadata/... partition vsr"),
+	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer membership metadata/... partition vsr"),
 		why: "it wraps one backend as another, and forwards to peers"},
-	"internal/cluster/connectivity": {internal: own("clock cluster/peer vsr"),
+	"internal/cluster/connectivity": {internal: own("clock cluster/peer membership vsr"),
 		why: "the failure detector exchanges probes, and knows no group"},
-	"internal/cluster/balancer": {internal: own("cluster/connectivity engine replica"),
+	"internal/cluster/balancer": {internal: own("cluster/connectivity engine membership replica"),
 		why: "it turns the history of the nodes into a placement of primaries"},
-	"internal/cluster/peer": {internal: own("socket vsr"), external: []string{xxh3},
+	"internal/cluster/peer": {internal: own("membership socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
-	"internal/engine": {internal: own(". vsr storage/... replica/... backend batch config metadata/... partition shard/..."),
+	"internal/engine": {internal: own(". vsr membership storage/... replica/... backend batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
-	"internal/shard": {internal: own(". vsr storage/... replica/... batch compaction metadata/... partition shard/..."), external: []string{xxh3},
+	"internal/shard": {internal: own(". vsr membership storage/... replica/... batch compaction metadata/... partition shard/..."), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
-	"internal/replica": {internal: own(". vsr storage/... replica/..."), external: []string{xxh3},
+	"internal/replica": {internal: own(". vsr membership storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
-	"internal/vsr": {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
-	"internal/metadata": {internal: own(". codec metadata/schema topicname"), external: []string{btree},
+	"internal/vsr":        {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
+	"internal/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},
+	"internal/metadata": {internal: own(". codec membership metadata/schema topicname"), external: []string{btree},
 		why: "a state machine knows its operations and its state; snapshots are copy-on-write trees"},
 	"internal/metadata/feed": {internal: own(". codec metadata metadata/schema partition"),
 		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
 	"internal/metadata/schema": {internal: own(". codec"),
 		why: "clients link the operations of the metadata, so they must not need the state machine"},
-	"internal/partition": {internal: own(". batch storage/segment"), external: []string{xxh3},
+	"internal/partition": {internal: own(". batch membership storage/segment"), external: []string{xxh3},
 		why: "the state machine of a partition leaves files to the segment store"},
 	"internal/compaction": {internal: own("batch compression partition record storage/disk storage/segment"), external: []string{xxh3},
 		why: "it turns segments into operations of a partition, and knows nothing of consensus"},
-	"internal/verify": {internal: own(". vsr storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
+	"internal/verify": {internal: own(". vsr membership storage/... replica/... batch metadata/... partition shard/..."), external: []string{xxh3},
 		why: "it opens data directories as a shard does, on an overlay, and compares the results"},
 
 	// Storage.
@@ -190,10 +191,10 @@ var table = map[string]row{
 }
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". auth backend batch broker/... codec compression config metadata/... partition permission protocol/iggy/wire record topicname "
+const aboveBroker = ". auth backend batch broker/... codec compression config membership metadata/... partition permission protocol/iggy/wire record topicname "
 
 // server is everything that a node is made of.
-const server = ". auth backend backup/... batch broker/... clock cluster/... codec compression config engine metadata/... observe/... partition " +
+const server = ". auth backend backup/... batch broker/... clock cluster/... codec compression config engine membership metadata/... observe/... partition " +
 	"protocol/... replica/... shard/... storage/... topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go

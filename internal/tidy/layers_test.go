@@ -21,7 +21,7 @@ var layers = [][]string{
 	{"internal/shard"},
 	{"internal/replica", "internal/compaction"},
 	{"internal/metadata", "internal/partition"},
-	{"internal/storage"},
+	{"internal/storage", "internal/membership"},
 	{"internal/vsr", "internal/batch", "internal/codec", "internal/compression"},
 }
 

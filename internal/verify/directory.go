@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
@@ -242,15 +243,18 @@ type inert struct{}
 
 func (inert) Go(sched.Queue, func() error, func(error)) {}
 func (inert) Now() uint64                               { return 0 }
-func (inert) Send(vsr.Message)                          {}
+func (inert) Send(membership.Frame)                     {}
 
 func (p *directory) replication() replica.Replication {
-	r := replica.Replication{Replica: p.id.Replica, Replicas: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
-	if r.Replicas > 1 {
+	r := replica.Replication{Node: membership.NodeID(p.id.Replica), Nodes: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
+	if r.InCluster() {
 		r.Boot, r.Network = p.boot.Number+1, inert{}
 	}
 	return r
 }
+
+// members returns the membership of every group.
+func (p *directory) members() membership.List { return membership.All(int(p.id.ReplicaCount)) }
 
 // openMetadata recovers the metadata group as the server does at startup. It returns nil if the
 // server would refuse to start.
@@ -261,7 +265,7 @@ func (p *directory) openMetadata() *groupCopy {
 	var err error
 	p.meta, err = meta.Open(meta.Config{
 		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
-		Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
+		Members: p.members(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 	})
 	if err != nil {
 		p.meta = nil
@@ -294,7 +298,7 @@ func (p *directory) openShard(i int, view *metadata.View) error {
 	var specs []shard.GroupSpec
 	for q := range view.AllPartitions() {
 		if s, _, ok := p.spec(vsr.GroupID(q.Group)); ok && int(q.Group%uint64(p.shards)) == i {
-			s.Sync, s.Doubtful = true, p.meta.Doubts(s.Incarnation)
+			s.Members, s.Sync, s.Doubtful = p.members(), true, p.meta.Doubts(s.Incarnation)
 			specs = append(specs, s)
 		}
 	}

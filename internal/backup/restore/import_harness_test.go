@@ -21,6 +21,7 @@ import (
 	"galgo/internal/compression"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -162,12 +163,12 @@ func (c *engines) node(i int) *engineNode {
 }
 
 // Send implements replica.Network.
-func (c *engines) Send(m vsr.Message) {
-	head, body := vsr.AppendFrame(nil, &m)
+func (c *engines) Send(m membership.Frame) {
+	head, body := vsr.AppendFrame(nil, &m.Message)
 	if got, err := vsr.DecodeFrame(append(head, body...)); err != nil {
 		c.t.Error(err)
-	} else if n := c.node(int(m.To)); n != nil {
-		n.Deliver(got)
+	} else if n := c.node(int(m.To())); n != nil {
+		n.Deliver(membership.Frame{Message: got})
 	}
 }
 
@@ -181,7 +182,7 @@ func (c *engines) start(i int) {
 		Fail: func(err error) { c.t.Errorf("node %d: %v", i, err) }, Note: func(msg string, args ...any) { c.t.Log(i, msg, args) },
 	}
 	if len(c.nodes) > 1 {
-		o.Replica, o.Replicas, o.Boot, o.Network = uint8(i), len(c.nodes), c.boot, c
+		o.Node, o.Nodes, o.Boot, o.Network = membership.NodeID(i), len(c.nodes), c.boot, c
 		o.Timing = vsr.Timing{
 			HeartbeatTicks: 3, RetransmitTicks: 3, ElectionTicks: 15, ViewChangeTicks: 15, RepeatTicks: 4, ProbeTicks: 4, ProbeAttempts: 3, RepairTicks: 4, TransferRounds: 5,
 		}

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/backend"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -242,7 +243,7 @@ func (n *Node) Cluster(netip.Addr) backend.Membership {
 }
 
 // Groups implements backend.Backend.
-func (n *Node) Groups(done func(uint8, []backend.GroupStatus)) {
+func (n *Node) Groups(done func(membership.NodeID, []backend.GroupStatus)) {
 	n.Post(func() { done(1, []backend.GroupStatus{{View: 3}, {Group: 7}}) })
 }
 
@@ -449,7 +450,7 @@ func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
 	})
 }
 
-func (n *Node) Leader(_ uint64, done func(uint8, bool)) { done(0, true) }
+func (n *Node) Leader(_ uint64, done func(membership.NodeID, bool)) { done(0, true) }
 
 // isMember checks that a member owns the partition.
 func (n *Node) isMember(group uint64, kind galgo.ConsumerKind, key uint32, client galgo.ClientID, has func(*metadata.ConsumerGroup, galgo.ClientID, uint32) bool) bool {

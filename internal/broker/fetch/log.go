@@ -9,6 +9,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/compression"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -103,7 +104,9 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
 	cluster := f.backend.Cluster(netip.Addr{})
 	return await.True(ctx, f.waiter, func(done func(bool)) {
-		f.backend.Leader(l.Group(), func(replica uint8, known bool) { done(known && replica == cluster.Nodes[cluster.Self].Replica) })
+		f.backend.Leader(l.Group(), func(replica membership.NodeID, known bool) {
+			done(known && replica == cluster.Nodes[cluster.Self].Replica)
+		})
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/await"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -35,7 +36,9 @@ func (f *Fetcher) Route(ctx context.Context, who metadata.Actor, stream, topic g
 		case !exists:
 			return galgo.CodePartitionNotFound
 		}
-		known := await.True(ctx, f.waiter, func(done func(bool)) { f.backend.Leader(p.Group, func(_ uint8, known bool) { done(known) }) })
+		known := await.True(ctx, f.waiter, func(done func(bool)) {
+			f.backend.Leader(p.Group, func(_ membership.NodeID, known bool) { done(known) })
+		})
 		stats, _ := f.backend.Stats(p.Group)
 		if !known || !stats.Primary.Known {
 			return galgo.CodeTransientNotAccepted

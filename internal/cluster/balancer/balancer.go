@@ -15,6 +15,7 @@ import (
 
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 )
 
@@ -41,7 +42,7 @@ func PeriodsOf(settled time.Duration) Periods {
 // Local is what the balancer needs from the replicas of this node. See engine.Replicas.
 type Local interface {
 	Rebalance(*replica.Placement)
-	Evacuate(to uint32)
+	Evacuate(to membership.NodeSet)
 }
 
 // Options configure a balancer.

@@ -6,27 +6,27 @@ import (
 
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/replica"
-	"galgo/internal/vsr"
 )
 
 const interval = 250 * time.Millisecond
 
 // What node 0 of three knows about node 1.
 var (
-	healthy = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b111}}
-	down    = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b101}, Down: 0b010}
-	lagging = connectivity.State{Liveness: vsr.Liveness{Responsive: 0b111, Degraded: 0b010}}
+	healthy = connectivity.State{Liveness: membership.Liveness{Responsive: 0b111}}
+	down    = connectivity.State{Liveness: membership.Liveness{Responsive: 0b101}, Down: 0b010}
+	lagging = connectivity.State{Liveness: membership.Liveness{Responsive: 0b111, Degraded: 0b010}}
 )
 
 type rig struct {
 	*Balancer
 	placement *replica.Placement
 	moves     int // that the rate has allowed, of up to 100 in a step
-	evacuated uint32
+	evacuated membership.NodeSet
 }
 
-func (r *rig) Evacuate(to uint32) { r.evacuated = to }
+func (r *rig) Evacuate(to membership.NodeSet) { r.evacuated = to }
 
 func (r *rig) Rebalance(p *replica.Placement) {
 	r.placement = p
@@ -115,7 +115,7 @@ func TestNodeIsAboutToBecomeHealthy(t *testing.T) {
 	for _, step := range []struct {
 		state connectivity.State
 		d     time.Duration
-		soon  uint32
+		soon  membership.NodeSet
 	}{{down, time.Minute, 0}, {lagging, time.Minute, 0}, {healthy, 5 * time.Second, 0}, {healthy, 10 * time.Second, 0b010}, {healthy, 20 * time.Second, 0}} {
 		if r.run(step.state, step.d); r.placement.AlmostHealthy != step.soon {
 			t.Errorf("after %v of %+v: %03b, want %03b", step.d, step.state, r.placement.AlmostHealthy, step.soon)

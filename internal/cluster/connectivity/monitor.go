@@ -13,7 +13,6 @@ package connectivity
 import (
 	"context"
 	"errors"
-	"math/bits"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -37,8 +37,8 @@ const (
 
 // Peers are the links to the other nodes. See peer.Links.
 type Peers interface {
-	Probe(to uint8, done func(response []byte, err error)) (cancel func())
-	Reset(to uint8)
+	Probe(to membership.NodeID, done func(response []byte, err error)) (cancel func())
+	Reset(to membership.NodeID)
 }
 
 // Local is what the monitor needs from the replicas of this node. See engine.Replicas.
@@ -47,16 +47,16 @@ type Local interface {
 	Current() bool
 	// Lagging reports whether any replica is far behind.
 	Lagging() bool
-	SetLiveness(vsr.Liveness)
+	SetLiveness(membership.Liveness)
 	// SetAbsent names the nodes that serve no clients any more, because they are isolated or do not run.
-	SetAbsent(nodes uint32)
+	SetAbsent(nodes membership.NodeSet)
 	// AbandonRequests responds to the requests that wait for other nodes.
 	AbandonRequests()
 }
 
 // Options connect a monitor to its environment. All are required.
 type Options struct {
-	Self    uint8
+	Self    membership.NodeID
 	Nodes   int
 	Timeout time.Duration // the election timeout
 	Local   Local
@@ -65,14 +65,14 @@ type Options struct {
 	Note    func(msg string, args ...any) // logs an event for the operator
 }
 
-// State is the result of a round. The sets have a bit for each node.
+// State is the result of a round.
 type State struct {
-	vsr.Liveness
+	membership.Liveness
 	// Down nodes have not responded for a timeout, or have lost their connection.
-	Down uint32
+	Down membership.NodeSet
 	// Better nodes should take over the primaries of this one. Either they reach every node that this one reaches, and
 	// also one to which its link is cut. Or they are healthy, while this one lags.
-	Better uint32
+	Better membership.NodeSet
 }
 
 // Monitor probes the other nodes. It is safe for concurrent use.
@@ -126,23 +126,27 @@ func (m *Monitor) Interval() time.Duration { return m.interval }
 func (m *Monitor) Isolated() bool { return m.isolated.Load() }
 
 // Responsive reports whether a node has responded recently.
-func (m *Monitor) Responsive(replica uint8) bool { return m.responsive.Load()>>replica&1 != 0 }
+func (m *Monitor) Responsive(id membership.NodeID) bool {
+	return membership.NodeSet(m.responsive.Load()).Has(id)
+}
 
 // Unreachable reports whether no client should be sent to a node: it has not responded for an election
 // timeout, or says that it is isolated.
-func (m *Monitor) Unreachable(replica uint8) bool { return m.unreachable.Load()>>replica&1 != 0 }
+func (m *Monitor) Unreachable(id membership.NodeID) bool {
+	return membership.NodeSet(m.unreachable.Load()).Has(id)
+}
 
 // Lagging reports whether a node, which may be this one, says that it has been far behind for an election timeout.
-func (m *Monitor) Lagging(replica uint8) bool {
+func (m *Monitor) Lagging(id membership.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.nodes[replica].report.flags&flagLagging != 0
+	return m.nodes[id].report.flags&flagLagging != 0
 }
 
 // Run probes until ctx ends, and passes the result of each round to observe.
 func (m *Monitor) Run(ctx context.Context, observe func(State)) {
 	for {
-		for r := range uint8(m.o.Nodes) {
+		for r := range membership.NodeID(m.o.Nodes) {
 			m.probe(r)
 		}
 		if !clock.Sleep(ctx, m.o.Clock, m.interval) {
@@ -157,7 +161,7 @@ func (m *Monitor) Run(ctx context.Context, observe func(State)) {
 
 // HandleProbe returns the response to a probe. If the sender was taken for down, it is probed at once,
 // so that the end of an outage does not wait for the next round.
-func (m *Monitor) HandleProbe(from uint8) []byte {
+func (m *Monitor) HandleProbe(from membership.NodeID) []byte {
 	m.mu.Lock()
 	n := &m.nodes[from]
 	own, back := m.nodes[m.o.Self].report, !n.up && !n.probedBack
@@ -171,11 +175,11 @@ func (m *Monitor) HandleProbe(from uint8) []byte {
 
 // LinkDown reports that the connection to a node broke. Call it before the groups learn of that, so that
 // their elections know.
-func (m *Monitor) LinkDown(replica uint8) { m.record(replica, nil, peer.ErrLost) }
+func (m *Monitor) LinkDown(id membership.NodeID) { m.record(id, nil, peer.ErrLost) }
 
 // probe sends a probe. It does not wait for the previous one, whose response may have been dropped, and
 // gives up on those that are several timeouts old.
-func (m *Monitor) probe(to uint8) {
+func (m *Monitor) probe(to membership.NodeID) {
 	if to == m.o.Self {
 		return
 	}
@@ -191,7 +195,7 @@ func (m *Monitor) probe(to uint8) {
 }
 
 // record takes the result of a probe.
-func (m *Monitor) record(from uint8, response []byte, err error) {
+func (m *Monitor) record(from membership.NodeID, response []byte, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := &m.nodes[from]
@@ -220,19 +224,19 @@ func (m *Monitor) endRound() State {
 	m.lagging = countIf(m.o.Local.Lagging(), m.lagging)
 	m.stale = countIf(!m.o.Local.Current(), m.stale)
 	for r := range m.nodes {
-		if n := &m.nodes[r]; uint8(r) != m.o.Self {
+		if n := &m.nodes[r]; membership.NodeID(r) != m.o.Self {
 			n.silent, n.unheard, n.probedBack = n.silent+1, n.unheard+1, false
 		}
 	}
-	responsive, reached := m.where(isResponsive), uint32(0)
+	responsive, reached := m.where(isResponsive), membership.NodeSet(0)
 	for r := range m.nodes {
-		if responsive>>r&1 != 0 && uint8(r) != m.o.Self {
+		if responsive>>r&1 != 0 && membership.NodeID(r) != m.o.Self {
 			reached |= m.nodes[r].report.reaches
 		}
 	}
 	healthy := responsive &^ m.degraded(responsive) &^ m.where(inMinority) & m.where(reports)
 	// A node of an earlier release may reach another without reporting it.
-	informed := bits.OnesCount32(responsive) >= m.quorums.ViewChange && responsive&^m.where(reports) == 0
+	informed := responsive.Len() >= m.quorums.ViewChange && responsive&^m.where(reports) == 0
 	for r := range m.nodes {
 		n := &m.nodes[r]
 		n.unreached = countIf(informed && (responsive|reached)>>r&1 == 0, n.unreached)
@@ -276,7 +280,7 @@ func inMinority(n *node) bool   { return n.report.flags&flagMinority != 0 }
 func reports(n *node) bool { return n.report.reaches != 0 }
 
 // where returns the set of the nodes for which a condition holds.
-func (m *Monitor) where(holds func(*node) bool) (set uint32) {
+func (m *Monitor) where(holds func(*node) bool) (set membership.NodeSet) {
 	for r := range m.nodes {
 		if holds(&m.nodes[r]) {
 			set |= 1 << r
@@ -291,18 +295,18 @@ func (m *Monitor) publish() {
 	isolated := m.isIsolated()
 	m.reportSelf(responsive, isolated)
 	m.state = State{
-		Liveness: vsr.Liveness{Responsive: responsive, Degraded: m.degraded(responsive)},
+		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive)},
 		Down:     silent | m.where(func(n *node) bool { return !n.up }), Better: m.better(responsive),
 	}
-	m.responsive.Store(responsive)
-	m.unreachable.Store(silent | m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 }))
+	m.responsive.Store(uint32(responsive))
+	m.unreachable.Store(uint32(silent | m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 })))
 	m.o.Local.SetLiveness(m.state.Liveness)
 	m.o.Local.SetAbsent(m.where(m.isAbsent))
 	switch {
 	case m.Isolated() == isolated:
 	case isolated:
-		for _, r := range members(silent) {
-			m.o.Peers.Reset(uint8(r))
+		for id := range silent.Nodes() {
+			m.o.Peers.Reset(id)
 		}
 		m.o.Note("this node has no contact with a quorum; it refuses requests and disconnects their clients until it has. Check the network and the other nodes", "silent replicas", members(silent))
 	default:
@@ -313,14 +317,14 @@ func (m *Monitor) publish() {
 
 // reportSelf updates this node's own report. A link counts as cut, and the node as lagging, only after a
 // timeout: when a node dies, the others notice that in different rounds.
-func (m *Monitor) reportSelf(responsive uint32, isolated bool) {
-	own, self := &m.nodes[m.o.Self].report, uint32(1)<<m.o.Self
+func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
+	own, self := &m.nodes[m.o.Self].report, membership.SetOf(m.o.Self)
 	cut := m.where(func(n *node) bool { return n.missed >= m.timeout })
 	*own = report{reaches: responsive&^m.where(inMinority) | self, cut: cut}
 	if m.lags() {
 		own.flags |= flagLagging
 	}
-	if bits.OnesCount32(responsive) < m.quorums.ViewChange {
+	if responsive.Len() < m.quorums.ViewChange {
 		own.flags |= flagMinority
 	}
 	if isolated {
@@ -334,7 +338,7 @@ func (m *Monitor) reportSelf(responsive uint32, isolated bool) {
 
 // degraded returns the nodes that lag or are isolated, and both ends of each cut link. A node in a minority misses nearly
 // all others, which says nothing about them.
-func (m *Monitor) degraded(responsive uint32) (set uint32) {
+func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSet) {
 	for r := range m.nodes {
 		switch n := &m.nodes[r]; {
 		case responsive>>r&1 == 0:
@@ -349,7 +353,7 @@ func (m *Monitor) degraded(responsive uint32) (set uint32) {
 
 // better returns State.Better. Each of these nodes reaches strictly more nodes than this one, or is healthy while
 // this one is not, so no primary is handed back and forth.
-func (m *Monitor) better(responsive uint32) uint32 {
+func (m *Monitor) better(responsive membership.NodeSet) membership.NodeSet {
 	own := m.nodes[m.o.Self].report
 	return responsive & m.where(func(n *node) bool {
 		return m.isHealthier(n) || n.report.reaches&own.cut != 0 && own.reaches&^n.report.reaches == 0
@@ -367,19 +371,19 @@ func (m *Monitor) isAbsent(n *node) bool {
 //
 // A node whose peers may be restarting is isolated later. Its clients have nowhere to go, and do better to wait here.
 func (m *Monitor) isIsolated() bool {
-	if elsewhere := m.where(func(n *node) bool { return n.unheard > m.timeout }); bits.OnesCount32(elsewhere) < m.quorums.Replication {
+	if elsewhere := m.where(func(n *node) bool { return n.unheard > m.timeout }); elsewhere.Len() < m.quorums.Replication {
 		return false
 	}
 	heardWithin := func(rounds int) int {
-		return bits.OnesCount32(m.where(func(n *node) bool { return n.silent <= rounds }))
+		return m.where(func(n *node) bool { return n.silent <= rounds }).Len()
 	}
 	return heardWithin(m.timeout) < m.quorums.ViewChange && !m.o.Local.Current() || heardWithin(2*m.timeout) < m.quorums.Replication
 }
 
 // members lists the nodes of a set.
-func members(set uint32) (replicas []int) {
-	for ; set != 0; set &= set - 1 {
-		replicas = append(replicas, bits.TrailingZeros32(set))
+func members(set membership.NodeSet) (ids []int) {
+	for id := range set.Nodes() {
+		ids = append(ids, int(id))
 	}
-	return replicas
+	return ids
 }

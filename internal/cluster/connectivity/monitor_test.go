@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
 // cluster runs the rounds of several monitors by hand.
 type cluster struct {
 	nodes []*testNode
-	cut   map[[2]uint8]bool
+	cut   map[[2]membership.NodeID]bool
 	held  []func() // probes that wait for the end of a cut
 }
 
@@ -24,18 +25,18 @@ type testNode struct {
 	response         []byte // replaces that of its monitor, unless it is nil
 	stopped          bool
 	resets           int
-	absent           uint32
+	absent           membership.NodeSet
 	last             State
 }
 
-func (n *testNode) Current() bool            { return n.current }
-func (n *testNode) Lagging() bool            { return n.lagging }
-func (n *testNode) SetLiveness(vsr.Liveness) {}
-func (n *testNode) SetAbsent(nodes uint32)   { n.absent = nodes }
-func (n *testNode) AbandonRequests()         {}
-func (n *testNode) Reset(uint8)              { n.resets++ }
+func (n *testNode) Current() bool                      { return n.current }
+func (n *testNode) Lagging() bool                      { return n.lagging }
+func (n *testNode) SetLiveness(membership.Liveness)    {}
+func (n *testNode) SetAbsent(nodes membership.NodeSet) { n.absent = nodes }
+func (n *testNode) AbandonRequests()                   {}
+func (n *testNode) Reset(membership.NodeID)            { n.resets++ }
 
-func (n *testNode) Probe(to uint8, done func([]byte, error)) func() {
+func (n *testNode) Probe(to membership.NodeID, done func([]byte, error)) func() {
 	deliver := func() {
 		if other := n.c.nodes[to]; other.stopped {
 			done(nil, peer.ErrStopped)
@@ -45,7 +46,7 @@ func (n *testNode) Probe(to uint8, done func([]byte, error)) func() {
 			done(other.HandleProbe(n.o.Self), nil)
 		}
 	}
-	if n.c.cut[[2]uint8{n.o.Self, to}] || n.c.cut[[2]uint8{to, n.o.Self}] {
+	if n.c.cut[[2]membership.NodeID{n.o.Self, to}] || n.c.cut[[2]membership.NodeID{to, n.o.Self}] {
 		n.c.held = append(n.c.held, deliver)
 	} else {
 		deliver()
@@ -54,8 +55,8 @@ func (n *testNode) Probe(to uint8, done func([]byte, error)) func() {
 }
 
 func newCluster(size int) *cluster {
-	c := &cluster{cut: map[[2]uint8]bool{}}
-	for i := range uint8(size) {
+	c := &cluster{cut: map[[2]membership.NodeID]bool{}}
+	for i := range membership.NodeID(size) {
 		n := &testNode{c: c, current: true}
 		n.Monitor = New(Options{Self: i, Nodes: size, Timeout: time.Second, Local: n, Peers: n, Note: func(string, ...any) {}})
 		c.nodes = append(c.nodes, n)
@@ -67,7 +68,7 @@ func newCluster(size int) *cluster {
 func (c *cluster) run(rounds int, each func()) {
 	for range rounds {
 		for _, n := range c.nodes {
-			for r := range uint8(len(c.nodes)) {
+			for r := range membership.NodeID(len(c.nodes)) {
 				n.probe(r)
 			}
 			n.last = n.endRound()
@@ -78,9 +79,9 @@ func (c *cluster) run(rounds int, each func()) {
 	}
 }
 
-func (c *cluster) sever(from uint8, to ...uint8) {
+func (c *cluster) sever(from membership.NodeID, to ...membership.NodeID) {
 	for _, r := range to {
-		c.cut[[2]uint8{from, r}] = true
+		c.cut[[2]membership.NodeID{from, r}] = true
 	}
 }
 
@@ -94,7 +95,7 @@ func (c *cluster) heal() {
 
 // Nobody takes the death of a node, or its being in a minority, for a cut link of its own.
 func TestNodeInAMinority(t *testing.T) {
-	for _, others := range [][]uint8{{1, 2, 3, 4}, {1, 2, 3}} {
+	for _, others := range [][]membership.NodeID{{1, 2, 3, 4}, {1, 2, 3}} {
 		c := newCluster(5)
 		c.sever(0, others...)
 		c.nodes[0].current = false
@@ -180,7 +181,7 @@ func TestCutLink(t *testing.T) {
 	c := newCluster(3)
 	c.sever(0, 1)
 	c.run(2*roundsPerTimeout, nil)
-	for i, better := range []uint32{0b100, 0b100, 0} {
+	for i, better := range []membership.NodeSet{0b100, 0b100, 0} {
 		if n := c.nodes[i]; n.Isolated() || n.last.Better != better {
 			t.Errorf("node %d: %+v", i, n.last)
 		}
@@ -192,14 +193,14 @@ func TestCutLink(t *testing.T) {
 
 func TestNodeIsAbsentOnlyOnceItIsIsolated(t *testing.T) {
 	for name, tt := range map[string]struct {
-		cutFrom []uint8
+		cutFrom []membership.NodeID
 		earlier []int // nodes of an earlier release
-		want    uint32
+		want    membership.NodeSet
 	}{
-		"cut off":                            {cutFrom: []uint8{1, 2}, want: 0b001},
-		"one link":                           {cutFrom: []uint8{1}},
-		"one link beside an earlier release": {cutFrom: []uint8{1}, earlier: []int{2}},
-		"an earlier release is cut off":      {cutFrom: []uint8{1, 2}, earlier: []int{0}},
+		"cut off":                            {cutFrom: []membership.NodeID{1, 2}, want: 0b001},
+		"one link":                           {cutFrom: []membership.NodeID{1}},
+		"one link beside an earlier release": {cutFrom: []membership.NodeID{1}, earlier: []int{2}},
+		"an earlier release is cut off":      {cutFrom: []membership.NodeID{1, 2}, earlier: []int{0}},
 	} {
 		c := newCluster(3)
 		for _, i := range tt.earlier {
@@ -278,7 +279,7 @@ func TestEarlierReleaseIsUpAndAStartingNodeIsNot(t *testing.T) {
 	c := newCluster(3)
 	c.nodes[1].response, c.nodes[2].response = []byte{}, Starting()
 	c.run(3*roundsPerTimeout, nil)
-	if n := c.nodes[0]; n.Isolated() || n.last != (State{Liveness: vsr.Liveness{Responsive: 0b011}, Down: 0b100}) {
+	if n := c.nodes[0]; n.Isolated() || n.last != (State{Liveness: membership.Liveness{Responsive: 0b011}, Down: 0b100}) {
 		t.Errorf("%+v", n.last)
 	}
 }

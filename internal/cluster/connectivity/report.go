@@ -1,6 +1,10 @@
 package connectivity
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"galgo/internal/membership"
+)
 
 // report is the response to a probe: what a node says about itself. The sets have a bit for each node.
 // Later releases may append more. Earlier ones respond with no bytes, which shows only that they are
@@ -11,7 +15,7 @@ import "encoding/binary"
 //	  4     4  cut      the nodes that do not respond to it, but to others
 //	  8     1  flags    1 starting, 2 lagging, 4 in a minority, 8 isolated
 type report struct {
-	reaches, cut uint32
+	reaches, cut membership.NodeSet
 	flags        uint8
 }
 
@@ -25,8 +29,8 @@ const (
 )
 
 func (r report) append(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint32(b, r.reaches)
-	return append(binary.LittleEndian.AppendUint32(b, r.cut), r.flags)
+	b = binary.LittleEndian.AppendUint32(b, uint32(r.reaches))
+	return append(binary.LittleEndian.AppendUint32(b, uint32(r.cut)), r.flags)
 }
 
 // decodeReport returns the zero report for a response that is too short. It drops the bits of nodes
@@ -36,7 +40,7 @@ func decodeReport(b []byte, nodes int) report {
 		return report{}
 	}
 	all := uint32(1<<nodes - 1)
-	return report{binary.LittleEndian.Uint32(b) & all, binary.LittleEndian.Uint32(b[4:]) & all, b[8]}
+	return report{membership.NodeSet(binary.LittleEndian.Uint32(b) & all), membership.NodeSet(binary.LittleEndian.Uint32(b[4:]) & all), b[8]}
 }
 
 // Starting returns the response to a probe for a node that has no Monitor yet.

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/socket"
 	"galgo/internal/vsr"
 )
@@ -246,15 +247,16 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 	switch kind {
 	case recordFrame:
 		m, err := vsr.DecodeFrame(body)
+		f := membership.Frame{Message: m}
 		switch {
 		case err != nil:
 			return err
-		case m.From != in.link.id || m.To != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
+		case f.From() != in.link.id || f.To() != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
 			return fmt.Errorf("%w: wrong sender, recipient or channel: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
 		case in.joined && m.Boot > in.boot: // The group would drop all later frames of the peer.
 			return fmt.Errorf("%w: %v with boot number %d on a connection with boot number %d", ErrRecord, m.Kind, m.Boot, in.boot)
 		}
-		l.handler.Deliver(m, done)
+		l.handler.Deliver(f, done)
 		return nil
 	case recordCall:
 		in.handleRequest(body)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"galgo/internal/vsr"
+	"galgo/internal/membership"
 )
 
 // Errors of Links.Call.
@@ -28,11 +28,11 @@ type calls struct {
 	mu      sync.Mutex
 	next    uint64 // Starts at a random value, so that a response to an earlier process matches no request.
 	pending map[uint64]call
-	bytes   [vsr.ReplicasMax]int // Size of the pending requests, by peer.
+	bytes   [membership.NodesMax]int // Size of the pending requests, by peer.
 }
 
 type call struct {
-	to   uint8
+	to   membership.NodeID
 	size int
 	done func(response []byte, err error)
 }
@@ -40,7 +40,7 @@ type call struct {
 func newCalls() *calls { return &calls{next: rand.Uint64(), pending: map[uint64]call{}} }
 
 // begin registers a request and assigns its ID. It returns false if too many are pending.
-func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, ok bool) {
+func (c *calls) begin(to membership.NodeID, size int, done func([]byte, error)) (id uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	size += requestOverhead
@@ -54,7 +54,7 @@ func (c *calls) begin(to uint8, size int, done func([]byte, error)) (id uint64, 
 }
 
 // beginUnlimited registers a request that counts towards no limit of bytes.
-func (c *calls) beginUnlimited(to uint8, done func([]byte, error)) (id uint64) {
+func (c *calls) beginUnlimited(to membership.NodeID, done func([]byte, error)) (id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next++
@@ -93,12 +93,14 @@ func (c *calls) forget(id uint64) {
 
 // complete passes a response to the callback of its request. It ignores a response from any peer
 // other than the one that the request was sent to.
-func (c *calls) complete(from uint8, id uint64, response []byte) { c.finish(from, id, response, nil) }
+func (c *calls) complete(from membership.NodeID, id uint64, response []byte) {
+	c.finish(from, id, response, nil)
+}
 
 // fail completes a request with ErrLost.
-func (c *calls) fail(from uint8, id uint64) { c.finish(from, id, nil, ErrLost) }
+func (c *calls) fail(from membership.NodeID, id uint64) { c.finish(from, id, nil, ErrLost) }
 
-func (c *calls) finish(from uint8, id uint64, response []byte, err error) {
+func (c *calls) finish(from membership.NodeID, id uint64, response []byte, err error) {
 	c.mu.Lock()
 	q, ok := c.pending[id]
 	ok = ok && q.to == from
@@ -112,7 +114,7 @@ func (c *calls) finish(from uint8, id uint64, response []byte, err error) {
 }
 
 // failAll completes all requests to a peer with ErrLost, in the order in which they were sent.
-func (c *calls) failAll(to uint8) {
+func (c *calls) failAll(to membership.NodeID) {
 	var ids []uint64
 	over := map[uint64]call{}
 	c.mu.Lock()
@@ -138,7 +140,7 @@ const shortBody = 16 << 10
 // sent. done is called once, on any goroutine, with the response, ErrNotSent or ErrLost, and must
 // not block. After cancel, done is no longer called, but the request counts towards the limits
 // until it completes or fails, as it does at the peer.
-func (l *Links) Call(to uint8, channel Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func()) {
+func (l *Links) Call(to membership.NodeID, channel Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func()) {
 	nothing := func() {}
 	if int(to) >= len(l.peers) || to == l.o.Self {
 		done(nil, ErrNotSent)

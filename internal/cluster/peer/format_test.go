@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
-func frameOf(to uint8) vsr.Message { return vsr.Message{Kind: vsr.MessageSuspect, To: to, View: 3} }
+func frameOf(to membership.NodeID) membership.Frame {
+	return membership.NewFrame(0, to, vsr.Message{Kind: vsr.MessageSuspect, View: 3})
+}
 
 func exampleHello() hello {
 	h := hello{

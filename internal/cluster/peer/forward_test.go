@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -19,16 +20,16 @@ import (
 type leading struct {
 	recorder
 	links   *Links
-	self    uint8
+	self    membership.NodeID
 	mu      sync.Mutex
 	op      vsr.Op
 	pending map[vsr.Op]func([]byte)
 }
 
-func (h *leading) Deliver(m vsr.Message, done func()) {
+func (h *leading) Deliver(m membership.Frame, done func()) {
 	switch m.Kind {
 	case vsr.MessagePrepare:
-		h.links.Send(vsr.Message{Kind: vsr.MessagePrepareOk, From: h.self, To: m.From, Op: m.Op})
+		h.links.Send(membership.NewFrame(h.self, m.From(), vsr.Message{Kind: vsr.MessagePrepareOk, Op: m.Op}))
 	case vsr.MessagePrepareOk:
 		h.mu.Lock()
 		respond := h.pending[m.Op]
@@ -39,14 +40,14 @@ func (h *leading) Deliver(m vsr.Message, done func()) {
 	done()
 }
 
-func (h *leading) HandleCall(_, _ uint8, request []byte, respond func([]byte)) {
+func (h *leading) HandleCall(_ membership.NodeID, _ uint8, request []byte, respond func([]byte)) {
 	h.mu.Lock()
 	h.op++
 	p := &vsr.Prepare{Header: vsr.Header{Group: 7, Op: h.op, Timestamp: uint64(h.op)}, Body: request}
 	h.pending[h.op] = respond
 	h.mu.Unlock()
 	p.Finalize()
-	h.links.Send(vsr.Message{Kind: vsr.MessagePrepare, From: h.self, To: 1 - h.self, Op: p.Op, Identity: p.Identity, Prepare: p})
+	h.links.Send(membership.NewFrame(h.self, 1-h.self, vsr.Message{Kind: vsr.MessagePrepare, Op: p.Op, Identity: p.Identity, Prepare: p}))
 }
 
 // Two nodes ask each other more than the bound on requests allows, and each response waits for a
@@ -56,8 +57,8 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
 	var hs [2]*leading
 	for i, l := range []net.Listener{la, lb} {
-		h := &leading{self: uint8(i), pending: map[vsr.Op]func([]byte){}}
-		links, err := New(options(uint8(i), la.Addr().String(), lb.Addr().String()), h)
+		h := &leading{self: membership.NodeID(i), pending: map[vsr.Op]func([]byte){}}
+		links, err := New(options(membership.NodeID(i), la.Addr().String(), lb.Addr().String()), h)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +68,7 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 		n.begin(t, l)
 	}
 	for i, h := range hs {
-		node{Links: h.links, recorder: &h.recorder}.await(t, uint8(1-i))
+		node{Links: h.links, recorder: &h.recorder}.await(t, membership.NodeID(1-i))
 	}
 	body := bytes.Repeat([]byte{7}, 1<<20)
 	var all sync.WaitGroup
@@ -76,7 +77,7 @@ func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
 			all.Go(func() {
 				for {
 					outcome := make(chan error, 1)
-					hs[i].links.Call(uint8(1-i), Bulk, 2, nil, body, func(_ []byte, err error) { outcome <- err })
+					hs[i].links.Call(membership.NodeID(1-i), Bulk, 2, nil, body, func(_ []byte, err error) { outcome <- err })
 					err := <-outcome
 					if err == nil {
 						return
@@ -106,7 +107,7 @@ type silent struct {
 	asked int
 }
 
-func (h *silent) HandleCall(uint8, uint8, []byte, func([]byte)) { h.asked++ }
+func (h *silent) HandleCall(membership.NodeID, uint8, []byte, func([]byte)) { h.asked++ }
 
 // A request beyond the bound gets an empty response, and the records behind it are read.
 func TestRequestsBeyondTheBoundGetEmptyResponses(t *testing.T) {
@@ -133,7 +134,7 @@ func TestRequestsBeyondTheBoundGetEmptyResponses(t *testing.T) {
 	if response := <-got; len(response) != 0 {
 		t.Errorf("answered with %q", response)
 	}
-	b.Send(vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0})
+	b.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageCommit, From: 1, To: 0}})
 	a.holds(t, "what follows is read", func() bool { return len(a.frames) == 1 })
 	if h.asked != 1 {
 		t.Errorf("asked %d times", h.asked)
@@ -146,7 +147,7 @@ type ordered struct {
 	seen []uint32
 }
 
-func (h *ordered) HandleCall(_, _ uint8, request []byte, respond func([]byte)) {
+func (h *ordered) HandleCall(_ membership.NodeID, _ uint8, request []byte, respond func([]byte)) {
 	h.seen = append(h.seen, binary.LittleEndian.Uint32(request))
 	respond([]byte{1})
 }

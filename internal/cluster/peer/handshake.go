@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+
+	"galgo/internal/membership"
 )
 
 // bindingLabel is the TLS exporter label of the channel binding. The proofs cover the binding, so a
@@ -26,7 +28,7 @@ func bindingOf(conn net.Conn) ([]byte, error) {
 	return s.ExportKeyingMaterial(bindingLabel, nil, macSize)
 }
 
-func (l *Links) newHello(to uint8, channel Channel) hello {
+func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 	h := hello{
 		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.prove(),
 		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.o.Nodes[l.o.Self].Name,
@@ -41,7 +43,7 @@ func (l *Links) newHello(to uint8, channel Channel) hello {
 // dialerHandshake performs the dialer's side of the handshake. It returns the acceptor's verdict
 // even if the connection is refused, because the verdict has the highest boot number that the
 // acceptor has seen of this node.
-func (l *Links) dialerHandshake(conn net.Conn, to uint8, channel Channel) (v verdict, err error) {
+func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (v verdict, err error) {
 	var t transcript
 	if t.binding, err = bindingOf(conn); err != nil {
 		return v, err

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"galgo/internal/membership"
 )
 
 // The supported versions of the protocol between nodes. Two nodes use the highest version that both
@@ -88,7 +90,7 @@ const flagProves = 1 // The sender has a shared secret: it sends proofs and requ
 type hello struct {
 	versionMin, versionMax uint16
 	channel                Channel
-	from, to               uint8
+	from, to               membership.NodeID
 	proves                 bool
 	cluster, membership    [16]byte
 	boot, last             uint64
@@ -176,7 +178,7 @@ func (h *hello) append(b []byte) []byte {
 	b = append(b, handshakeMagic...)
 	b = le.AppendUint16(b, h.versionMin)
 	b = le.AppendUint16(b, h.versionMax)
-	b = append(b, byte(h.channel), h.from, h.to, flags(h.proves))
+	b = append(b, byte(h.channel), byte(h.from), byte(h.to), flags(h.proves))
 	b = append(b, h.cluster[:]...)
 	b = append(b, h.membership[:]...)
 	b = le.AppendUint64(b, h.boot)
@@ -214,7 +216,7 @@ func decodeHello(b []byte) (hello, error) {
 	}
 	le := binary.LittleEndian
 	h := hello{
-		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: b[13], to: b[14], proves: b[15]&flagProves != 0,
+		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: membership.NodeID(b[13]), to: membership.NodeID(b[14]), proves: b[15]&flagProves != 0,
 		cluster: [16]byte(b[16:32]), membership: [16]byte(b[32:48]), boot: le.Uint64(b[48:]), phase: Phase(b[56]), last: le.Uint64(b[64:]), nonce: [nonceSize]byte(b[72:104]),
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}

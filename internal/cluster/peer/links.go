@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -22,8 +23,8 @@ type Node struct {
 type Options struct {
 	Cluster     [16]byte
 	ClusterName string
-	Self        uint8
-	Nodes       []Node // by replica id
+	Self        membership.NodeID
+	Nodes       []Node // by node id
 	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
@@ -40,13 +41,13 @@ type Options struct {
 // connections and must not block.
 type Handler interface {
 	// Deliver receives a consensus message. The handler calls done when it has finished with it.
-	Deliver(m vsr.Message, done func())
+	Deliver(f membership.Frame, done func())
 	// HandleCall receives a request. The handler calls respond exactly once, at any time.
-	HandleCall(from, subject uint8, request []byte, respond func([]byte))
+	HandleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte))
 	// StatusChanged reports that Links.Status of a peer may have changed.
-	StatusChanged(replica uint8)
+	StatusChanged(replica membership.NodeID)
 	// LinkDown reports that the connection to a peer broke.
-	LinkDown(replica uint8)
+	LinkDown(replica membership.NodeID)
 	// NewerBootSeen reports that a peer has seen a higher boot number of this node, or any boot
 	// number while this node has not joined. err is ErrOutdatedDisk if this node's disk should hold
 	// that boot number and does not, which means that the disk is an old copy.
@@ -95,8 +96,8 @@ func New(o Options, h Handler) (*Links, error) {
 		peers: make([]*link, len(o.Nodes)),
 	}
 	for i := range o.Nodes {
-		if uint8(i) != o.Self {
-			l.peers[i] = newLink(l, uint8(i))
+		if membership.NodeID(i) != o.Self {
+			l.peers[i] = newLink(l, membership.NodeID(i))
 		}
 	}
 	return l, nil
@@ -128,12 +129,12 @@ func (l *Links) Run(ctx context.Context, listener net.Listener) error {
 
 // Send implements replica.Network. It never blocks: it drops the message if there is no connection
 // or the queue is full.
-func (l *Links) Send(m vsr.Message) {
-	if int(m.To) >= len(l.peers) || l.peers[m.To] == nil {
+func (l *Links) Send(f membership.Frame) {
+	if int(f.To()) >= len(l.peers) || l.peers[f.To()] == nil {
 		return
 	}
-	channel, r := route(&m)
-	l.peers[m.To].out[channel].queue.put(frameEntry(m), r)
+	channel, r := route(&f.Message)
+	l.peers[f.To()].out[channel].queue.put(frameEntry(f.Message), r)
 }
 
 // route returns the channel and the priority of a message.
@@ -185,7 +186,7 @@ type Status struct {
 }
 
 // Status returns this node's view of a peer.
-func (l *Links) Status(replica uint8) Status {
+func (l *Links) Status(replica membership.NodeID) Status {
 	if int(replica) >= len(l.peers) || l.peers[replica] == nil {
 		return Status{}
 	}
@@ -198,7 +199,7 @@ func (l *Links) Status(replica uint8) Status {
 // link holds all connections between this node and one peer.
 type link struct {
 	links *Links
-	id    uint8
+	id    membership.NodeID
 	out   [channels]*outgoing
 
 	mu      sync.Mutex
@@ -223,7 +224,7 @@ type dialedConn struct {
 // errReplaced is the cause with which connections to an earlier process of the peer are closed.
 var errReplaced = errors.New("peer: the node has restarted")
 
-func newLink(l *Links, id uint8) *link {
+func newLink(l *Links, id membership.NodeID) *link {
 	k := &link{links: l, id: id}
 	for channel := range channels {
 		k.out[channel] = newOutgoing(k, channel)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"galgo/internal/freeport"
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -21,19 +22,19 @@ import (
 type recorder struct {
 	mu       sync.Mutex
 	frames   []vsr.Message
-	down     []uint8
+	down     []membership.NodeID
 	asked    int
 	outlived uint64
 }
 
-func (r *recorder) Deliver(m vsr.Message, done func()) {
+func (r *recorder) Deliver(m membership.Frame, done func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.frames = append(r.frames, m)
+	r.frames = append(r.frames, m.Message)
 	done()
 }
 
-func (r *recorder) HandleCall(_, subject uint8, request []byte, respond func([]byte)) {
+func (r *recorder) HandleCall(_ membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
 	r.mu.Lock()
 	r.asked++
 	r.mu.Unlock()
@@ -42,9 +43,9 @@ func (r *recorder) HandleCall(_, subject uint8, request []byte, respond func([]b
 	}
 }
 
-func (r *recorder) StatusChanged(uint8) {}
+func (r *recorder) StatusChanged(membership.NodeID) {}
 
-func (r *recorder) LinkDown(replica uint8) {
+func (r *recorder) LinkDown(replica membership.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.down = append(r.down, replica)
@@ -79,7 +80,7 @@ type node struct {
 	stop func()
 }
 
-func options(self uint8, addresses ...string) Options {
+func options(self membership.NodeID, addresses ...string) Options {
 	o := Options{Cluster: [16]byte{1}, ClusterName: "c", Self: self, Log: slog.New(slog.DiscardHandler)}
 	for i, a := range addresses {
 		o.Nodes = append(o.Nodes, Node{fmt.Sprint("n", i), a})
@@ -149,7 +150,7 @@ func pair(t *testing.T, change func(*Options)) (a, b node) {
 }
 
 // await waits until both channels to a peer take frames.
-func (n node) await(t *testing.T, peer uint8) {
+func (n node) await(t *testing.T, peer membership.NodeID) {
 	t.Helper()
 	n.holds(t, fmt.Sprintf("connected to %d", peer), func() bool {
 		for _, o := range n.peers[peer].out {
@@ -176,8 +177,8 @@ func TestFrames(t *testing.T) {
 	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, allocFirst, 5 << 20}
 	for i, size := range sizes {
 		p := prepare(vsr.Op(i+1), size)
-		a.Send(vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p})
-		a.Send(vsr.Message{Kind: vsr.MessageCommit, To: 1, Op: p.Op, Beat: uint64(i + 1)})
+		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p}})
+		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageCommit, To: 1, Op: p.Op, Beat: uint64(i + 1)}})
 	}
 	b.holds(t, "all frames are there", func() bool { return len(b.frames) == 2*len(sizes) })
 	var beat uint64
@@ -208,7 +209,7 @@ func TestRequests(t *testing.T) {
 		response []byte
 		err      error
 	}
-	ask := func(to, subject uint8, head, body []byte) chan outcome {
+	ask := func(to membership.NodeID, subject uint8, head, body []byte) chan outcome {
 		c := make(chan outcome, 2)
 		a.Call(to, Channel(len(body)%2), subject, head, body, func(response []byte, err error) { c <- outcome{response, err} })
 		return c
@@ -309,8 +310,8 @@ func TestHigherBootReplacesLower(t *testing.T) {
 	a.holds(t, "the later process is connected", func() bool { return a.Status(1).Connected && a.Status(1).Boot == 300 })
 	var first vsr.Message
 	a.holds(t, "the later process is heard", func() bool {
-		later.Send(vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 77})
-		b.Send(vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 66})
+		later.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 77}})
+		b.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0, View: 66}})
 		if len(a.frames) > 0 {
 			first = a.frames[0]
 		}

@@ -4,6 +4,8 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+
+	"galgo/internal/membership"
 )
 
 // Limits on the connections that have not finished the handshake.
@@ -25,7 +27,7 @@ type pendingHandshakes struct {
 // nodeAddress is the key of a node's last known address. There are two for each node, one for each
 // direction.
 type nodeAddress struct {
-	node   uint8
+	node   membership.NodeID
 	dialed bool // True for the address that this node dialed, false for the one that the peer dialed from.
 }
 
@@ -43,7 +45,7 @@ func newPendingHandshakes(nodes []Node) *pendingHandshakes {
 	for i, n := range nodes {
 		host, _, err := net.SplitHostPort(n.Address)
 		if ip, bad := netip.ParseAddr(host); err == nil && bad == nil {
-			b.sources[nodeAddress{uint8(i), true}] = sourceOfIP(ip)
+			b.sources[nodeAddress{membership.NodeID(i), true}] = sourceOfIP(ip)
 		}
 	}
 	return b

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"galgo/internal/membership"
 )
 
 // fakeAddr is an address in a network that exists in the test only.
@@ -117,13 +119,13 @@ func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
 				})
 				time.Sleep(time.Second)
 				for i := range nodes {
-					o := options(uint8(i), c.addresses[0], c.addresses[1])
+					o := options(membership.NodeID(i), c.addresses[0], c.addresses[1])
 					o.Dial = func(ctx context.Context, _ string) (net.Conn, error) { return doors[1-i].connect(ctx, at[i]) }
 					nodes[i] = run(t, o, doors[i])
 				}
 				time.Sleep(time.Second)
 				for i, n := range nodes {
-					if s := n.Status(uint8(1 - i)); !s.Connected || !s.Accepted {
+					if s := n.Status(membership.NodeID(1 - i)); !s.Connected || !s.Accepted {
 						t.Errorf("node %d after a second: %+v", i, s)
 					}
 				}

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"galgo/internal/membership"
 )
 
 // SubjectProbe is the subject of the empty request that Probe sends. The handler must respond at once.
@@ -19,7 +21,7 @@ var errReset = errors.New("peer: this node is isolated, and has discarded the re
 // Probe is Call for the failure detector. A probe is exempt from the limits on requests, and goes ahead of
 // them, or a busy peer would look like a dead one. The caller limits its probes, and must cancel those that
 // get no response: a peer drops its responses until it has dialed this node.
-func (l *Links) Probe(to uint8, done func(response []byte, err error)) (cancel func()) {
+func (l *Links) Probe(to membership.NodeID, done func(response []byte, err error)) (cancel func()) {
 	out, id := l.peers[to].out[Control], l.calls.beginUnlimited(to, done)
 	if !out.queue.force(dataEntry(recordCall, append(binary.LittleEndian.AppendUint64(nil, id), SubjectProbe), nil), priorityResponse) {
 		err := ErrNotSent
@@ -34,7 +36,7 @@ func (l *Links) Probe(to uint8, done func(response []byte, err error)) (cancel f
 // Reset discards the writes that this node has forwarded to a peer and that have not arrived yet, by resetting
 // their connection. Otherwise TCP would deliver them when a cut link heals, perhaps after their clients have
 // made later writes through another node.
-func (l *Links) Reset(to uint8) {
+func (l *Links) Reset(to membership.NodeID) {
 	k := l.peers[to]
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"galgo/internal/membership"
 )
 
 // keeping responds only to probes.
@@ -14,7 +16,7 @@ type keeping struct {
 	kept atomic.Int64
 }
 
-func (h *keeping) HandleCall(_, subject uint8, _ []byte, respond func([]byte)) {
+func (h *keeping) HandleCall(_ membership.NodeID, subject uint8, _ []byte, respond func([]byte)) {
 	if subject == SubjectProbe {
 		respond([]byte("report"))
 	} else {
@@ -22,7 +24,7 @@ func (h *keeping) HandleCall(_, subject uint8, _ []byte, respond func([]byte)) {
 	}
 }
 
-func probe(l *Links, to uint8) (response string, err error) {
+func probe(l *Links, to membership.NodeID) (response string, err error) {
 	done := make(chan struct{})
 	l.Probe(to, func(b []byte, e error) { response, err = string(b), e; close(done) })
 	<-done
@@ -35,7 +37,7 @@ func TestProbeBesideAFullWindow(t *testing.T) {
 	var nodes [2]node
 	var handlers [2]keeping
 	for i, l := range []net.Listener{la, lb} {
-		links, err := New(options(uint8(i), la.Addr().String(), lb.Addr().String()), &handlers[i])
+		links, err := New(options(membership.NodeID(i), la.Addr().String(), lb.Addr().String()), &handlers[i])
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -46,8 +47,8 @@ func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 		go newIncoming(b.peers[0], h.channel, h.boot, conn).read()
 	}
 	b.holds(t, "the known frames arrive", func() bool {
-		a.Send(vsr.Message{Kind: 255, To: 1})
-		a.Send(vsr.Message{Kind: vsr.MessageSuspect, To: 1})
+		a.Send(membership.Frame{Message: vsr.Message{Kind: 255, To: 1}})
+		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageSuspect, To: 1}})
 		return len(b.frames) > 2
 	})
 	if a.Status(1).Version != 1 {

@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // isolated. The response then counts as lost.
 type forwarded[T any] struct {
 	req *request[T]
-	to  uint8
+	to  membership.NodeID
 
 	mu       sync.Mutex
 	over     bool
@@ -35,7 +36,7 @@ type forwarded[T any] struct {
 }
 
 // forward sends the request to another node.
-func (req *request[T]) forward(to uint8, attempt uint64) {
+func (req *request[T]) forward(to membership.NodeID, attempt uint64) {
 	f := &forwarded[T]{req: req, to: to}
 	head, body := req.encode(attempt)
 	cancel := req.router.peers.Call(to, req.channel, req.subject, head, body, func(response []byte, err error) {
@@ -82,7 +83,7 @@ func (f *forwarded[T]) check() {
 	}
 }
 
-func (f *forwarded[T]) leaderIs(leader uint8, known bool) {
+func (f *forwarded[T]) leaderIs(leader membership.NodeID, known bool) {
 	if !known || leader == f.to {
 		return
 	}
@@ -110,13 +111,13 @@ func (f *forwarded[T]) giveUp() bool {
 // leaderLookup is the last lookup of a queue's primary for its forwarded requests.
 type leaderLookup struct {
 	at     time.Time
-	leader uint8
+	leader membership.NodeID
 	known  bool
 }
 
 // recentLeader is Backend.Leader for the group of the queue. The requests of a queue share a result, because an
 // overloaded node may have many thousands waiting, and each lookup is work for an event loop.
-func (q *queue) recentLeader(done func(leader uint8, known bool)) {
+func (q *queue) recentLeader(done func(leader membership.NodeID, known bool)) {
 	now := q.router.clock.Now()
 	q.mu.Lock()
 	last := q.lookup
@@ -129,7 +130,7 @@ func (q *queue) recentLeader(done func(leader uint8, known bool)) {
 		done(last.leader, last.known)
 		return
 	}
-	q.router.Leader(q.key.group, func(leader uint8, known bool) {
+	q.router.Leader(q.key.group, func(leader membership.NodeID, known bool) {
 		q.mu.Lock()
 		q.lookup.leader, q.lookup.known = leader, known
 		q.mu.Unlock()

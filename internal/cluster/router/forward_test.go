@@ -8,18 +8,19 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 )
 
 type fakeConnectivity struct{ isolated, silent atomic.Bool }
 
-func (c *fakeConnectivity) Isolated() bool        { return c.isolated.Load() }
-func (c *fakeConnectivity) Responsive(uint8) bool { return !c.silent.Load() }
+func (c *fakeConnectivity) Isolated() bool                    { return c.isolated.Load() }
+func (c *fakeConnectivity) Responsive(membership.NodeID) bool { return !c.silent.Load() }
 
 // silentPeers never respond, as behind a cut link.
 type silentPeers struct{}
 
-func (silentPeers) Call(uint8, peer.Channel, uint8, []byte, []byte, func([]byte, error)) func() {
+func (silentPeers) Call(membership.NodeID, peer.Channel, uint8, []byte, []byte, func([]byte, error)) func() {
 	return func() {}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -37,7 +38,7 @@ func (r *Router) Fresh(done func(ok bool)) {
 // localFreshness reports this node's last applied op. The result is ok only on a primary whose metadata
 // is current.
 func (r *Router) localFreshness(done func(freshness)) {
-	r.Leader(uint64(vsr.MetadataGroup), func(leader uint8, known bool) {
+	r.Leader(uint64(vsr.MetadataGroup), func(leader membership.NodeID, known bool) {
 		done(freshness{r.View().Op(), known && leader == r.self && r.Current()})
 	})
 }

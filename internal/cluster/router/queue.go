@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/membership"
 )
 
 // queueKey identifies a queue by the client and the consensus group that it writes to.
@@ -41,10 +42,10 @@ const (
 
 // queuedRequest is a request in a queue.
 type queuedRequest interface {
-	send(to uint8, attempt uint64) // Sends to a node, and later calls queue.finished.
-	fail()                         // Gives up and responds to the client.
-	number() uint64                // Increases in the order of arrival.
-	deadline() *time.Time          // Zero until the first refusal.
+	send(to membership.NodeID, attempt uint64) // Sends to a node, and later calls queue.finished.
+	fail()                                     // Gives up and responds to the client.
+	number() uint64                            // Increases in the order of arrival.
+	deadline() *time.Time                      // Zero until the first refusal.
 }
 
 // queue holds the requests of one client to one consensus group, in the order of arrival.
@@ -64,14 +65,14 @@ type queue struct {
 	refused  []queuedRequest // in this attempt, in order
 	reason   outcome         // The outcome of the first refusal, or outcomeDone if there was none.
 	attempt  uint64
-	to       uint8 // The node that this attempt goes to.
-	window   int   // The limit of inFlight.
-	sending  bool  // sendWaiting is running, on another goroutine or further up the stack.
-	paused   bool  // A lookup of the primary or a backoff is in progress.
+	to       membership.NodeID // The node that this attempt goes to.
+	window   int               // The limit of inFlight.
+	sending  bool              // sendWaiting is running, on another goroutine or further up the stack.
+	paused   bool              // A lookup of the primary or a backoff is in progress.
 
 	lookup leaderLookup
 
-	refusedBy      uint8 // This node gets no request before notBefore.
+	refusedBy      membership.NodeID // This node gets no request before notBefore.
 	notBefore      time.Time
 	refusalBackoff time.Duration // The last backoff after a refusal.
 	lookupBackoff  time.Duration // The last backoff between lookups of the primary.
@@ -237,12 +238,12 @@ func (q *queue) pauseThen(next func()) {
 
 // findLeader looks up the primary of the group in this node's state.
 func (q *queue) findLeader(refusedHere bool) {
-	q.router.Leader(q.key.group, func(leader uint8, known bool) { q.leaderIs(leader, known, refusedHere) })
+	q.router.Leader(q.key.group, func(leader membership.NodeID, known bool) { q.leaderIs(leader, known, refusedHere) })
 }
 
 // leaderIs takes the result of findLeader. It resumes sending, schedules another lookup, or gives
 // up.
-func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
+func (q *queue) leaderIs(leader membership.NodeID, known, refusedHere bool) {
 	now := q.router.clock.Now()
 	q.mu.Lock()
 	self := known && leader == q.router.self
@@ -267,7 +268,7 @@ func (q *queue) leaderIs(leader uint8, known, refusedHere bool) {
 }
 
 // resume ends the pause and sends the waiting requests to the given node.
-func (q *queue) resume(to uint8) {
+func (q *queue) resume(to membership.NodeID) {
 	q.mu.Lock()
 	q.to, q.paused, q.lookup = to, false, leaderLookup{}
 	q.mu.Unlock()

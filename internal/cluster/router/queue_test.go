@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -22,14 +23,14 @@ type heldPeers struct {
 }
 
 type held struct {
-	to      uint8
+	to      membership.NodeID
 	channel peer.Channel
 	request uint64
 	attempt uint64
 	answer  func([]byte, error)
 }
 
-func (p *heldPeers) Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *heldPeers) Call(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	h := held{to: to, channel: channel, answer: done}
 	_, attempt, rest, _ := cutAttempt(slices.Concat(head, body))
 	h.attempt = attempt
@@ -245,7 +246,7 @@ type lossyNode struct {
 // link is the connection from one node to another: first in, first out, until it breaks.
 type link struct {
 	to       *lossyNode
-	from     uint8
+	from     membership.NodeID
 	life     int
 	inFlight []*question
 }
@@ -296,12 +297,12 @@ func (n *lossyNode) Send(req partition.SendRequest, done func(partition.SendRepl
 	})
 }
 
-func (n *lossyNode) Leader(_ uint64, done func(uint8, bool)) {
+func (n *lossyNode) Leader(_ uint64, done func(membership.NodeID, bool)) {
 	n.post(func() {
 		if n.net.draw(5) == 0 {
 			done(0, false)
 		} else {
-			done(uint8(n.net.leader), true)
+			done(membership.NodeID(n.net.leader), true)
 		}
 	})
 }
@@ -312,7 +313,7 @@ type peersOf struct {
 	self int
 }
 
-func (p *peersOf) Call(to uint8, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *peersOf) Call(to membership.NodeID, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	if p.net.draw(20) == 0 {
 		done(nil, peer.ErrNotSent)
 		return func() {}
@@ -393,12 +394,12 @@ func TestOrderOverLinksThatLose(t *testing.T) {
 			c := &lossy{rng: rand.New(rand.NewPCG(seed, 1)), leader: int(seed % 3), known: map[uint64]bool{}}
 			for i := range c.nodes {
 				n := &lossyNode{fakeNode: &fakeNode{told: map[uint64]uint64{}}, net: c, self: i}
-				n.router = newRouter(n, uint8(i), &peersOf{c, i})
+				n.router = newRouter(n, membership.NodeID(i), &peersOf{c, i})
 				c.nodes[i] = n
 			}
 			for i := range c.wires {
 				for j := range c.wires[i] {
-					c.wires[i][j] = &link{to: c.nodes[j], from: uint8(i)}
+					c.wires[i][j] = &link{to: c.nodes[j], from: membership.NodeID(i)}
 				}
 			}
 			const each = 30
@@ -486,7 +487,7 @@ type slowPeers struct {
 	asked            []uint64
 }
 
-func (p *slowPeers) Call(_ uint8, _ peer.Channel, _ uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *slowPeers) Call(_ membership.NodeID, _ peer.Channel, _ uint8, head, body []byte, done func([]byte, error)) func() {
 	_, _, rest, _ := cutAttempt(slices.Concat(head, body))
 	req, _, _ := decodeSend(rest)
 	if req.Request == 1 {
@@ -524,10 +525,10 @@ type openRequest struct {
 	sent  bool
 }
 
-func (r *openRequest) send(uint8, uint64)   { r.sent = true }
-func (r *openRequest) fail()                {}
-func (r *openRequest) number() uint64       { return r.n }
-func (r *openRequest) deadline() *time.Time { return &r.until }
+func (r *openRequest) send(membership.NodeID, uint64) { r.sent = true }
+func (r *openRequest) fail()                          {}
+func (r *openRequest) number() uint64                 { return r.n }
+func (r *openRequest) deadline() *time.Time           { return &r.until }
 
 // Two requests of a queue end at the same moment. The first goroutine removes the empty queue,
 // and a new one takes its place. The second goroutine must not remove the new one: a third

@@ -3,7 +3,7 @@ package router
 import (
 	"sync"
 
-	"galgo/internal/vsr"
+	"galgo/internal/membership"
 )
 
 // refusedMax limits how many refused queues are remembered for each other node.
@@ -14,7 +14,7 @@ const refusedMax = 4096
 // The other node begins the next attempt once it has all responses.
 type remoteOrder struct {
 	mu    sync.Mutex
-	nodes [vsr.ReplicasMax]nodeOrder
+	nodes [membership.NodesMax]nodeOrder
 }
 
 // nodeOrder is the state of remoteOrder for one other node.
@@ -30,7 +30,7 @@ type nodeOrder struct {
 // remoteWrite is a write that another node has forwarded.
 type remoteWrite struct {
 	order   *remoteOrder
-	from    uint8
+	from    membership.NodeID
 	process uint64 // Identifies the process that forwarded the write.
 	key     queueKey
 	attempt uint64

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 )
 
@@ -52,7 +53,7 @@ func (req *request[T]) deadline() *time.Time { return &req.until }
 // Admit implements partition.Gate.
 func (req *request[T]) Admit() bool { return req.queue.nothingRefused() }
 
-func (req *request[T]) send(to uint8, attempt uint64) {
+func (req *request[T]) send(to membership.NodeID, attempt uint64) {
 	if to == req.router.self {
 		req.execute(req, req.onLocalResponse)
 	} else {

@@ -8,9 +8,9 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/vsr"
 )
 
 // subjectApplied is a request to respond once a given metadata op is applied. A node of an earlier
@@ -51,9 +51,9 @@ func (r *Router) awaitRevocation(req *metadata.Request, done func(metadata.Respo
 		respond := sync.OnceFunc(func() { done(v) })
 		timeout := r.clock.AfterFunc(revocationWait, respond)
 		var responses atomic.Int32
-		for replica := range uint8(vsr.ReplicasMax) { // A request to this node, or to one that does not exist, fails at once.
+		for replica := range membership.NodeID(membership.NodesMax) { // A request to this node, or to one that does not exist, fails at once.
 			r.peers.Call(replica, peer.Control, subjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
-				if responses.Add(1) == vsr.ReplicasMax {
+				if responses.Add(1) == membership.NodesMax {
 					timeout.Stop()
 					respond()
 				}

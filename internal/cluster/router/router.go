@@ -32,6 +32,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -62,20 +63,20 @@ type Local interface {
 
 // Peers sends requests to other nodes. See peer.Links.
 type Peers interface {
-	Call(to uint8, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Call(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 }
 
 // Connectivity is what the router needs from the failure detector. See connectivity.Monitor.
 type Connectivity interface {
 	Isolated() bool
-	Responsive(replica uint8) bool
+	Responsive(replica membership.NodeID) bool
 }
 
 // Router is the broker's backend on a cluster node. It executes each write locally or forwards it
 // to the primary.
 type Router struct {
 	Local
-	self         uint8
+	self         membership.NodeID
 	peers        Peers
 	connectivity Connectivity
 	clock        clock.Clock
@@ -91,7 +92,7 @@ type Router struct {
 
 // Options connect a router to its environment. All are required.
 type Options struct {
-	Self         uint8 // The replica number of this node.
+	Self         membership.NodeID // The id of this node.
 	Peers        Peers
 	Connectivity Connectivity
 	Clock        clock.Clock

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -84,11 +85,11 @@ func (n *fakeNode) Metadata(req metadata.Request, done func(metadata.Response)) 
 	done(r)
 }
 
-func (n *fakeNode) Leader(_ uint64, done func(uint8, bool)) {
+func (n *fakeNode) Leader(_ uint64, done func(membership.NodeID, bool)) {
 	n.mu.Lock()
 	l := next(&n.leader)
 	n.mu.Unlock()
-	done(uint8(max(l, 0)), l >= 0)
+	done(membership.NodeID(max(l, 0)), l >= 0)
 }
 
 func (n *fakeNode) Reached(op uint64, done func(bool)) {
@@ -103,12 +104,12 @@ func (n *fakeNode) Stored(req partition.OffsetRequest) { n.stored = append(n.sto
 // fakePeers asks the router of another node, or fails.
 type fakePeers struct {
 	mu     sync.Mutex
-	others map[uint8]*Router
+	others map[membership.NodeID]*Router
 	fail   []error // of the next questions; nil: delivered; the last one stays
-	asked  []uint8
+	asked  []membership.NodeID
 }
 
-func (p *fakePeers) Call(to uint8, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
+func (p *fakePeers) Call(to membership.NodeID, _ peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) func() {
 	p.mu.Lock()
 	p.asked = append(p.asked, to)
 	err := next(&p.fail)
@@ -137,7 +138,7 @@ func twoNodes(here, there *fakeNode, fail ...error) (*Router, *fakePeers) {
 	for _, n := range []*fakeNode{here, there} {
 		n.told = map[uint64]uint64{}
 	}
-	p := &fakePeers{others: map[uint8]*Router{}, fail: fail}
+	p := &fakePeers{others: map[membership.NodeID]*Router{}, fail: fail}
 	p.others[1] = newRouter(there, 1, p)
 	return newRouter(here, 0, p), p
 }
@@ -367,6 +368,6 @@ func TestKindsOfSendsTravel(t *testing.T) {
 
 func (*fakeNode) AnnounceCommit() {}
 
-func newRouter(local Local, self uint8, peers Peers) *Router {
+func newRouter(local Local, self membership.NodeID, peers Peers) *Router {
 	return New(local, Options{Self: self, Peers: peers, Connectivity: new(fakeConnectivity), Clock: clock.System{}, Random: rand.Uint64})
 }

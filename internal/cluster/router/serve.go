@@ -6,14 +6,14 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/vsr"
 )
 
 // HandleCall executes or refuses a request that a peer has forwarded, and never forwards it again. An
 // empty response means that the request was not executed.
-func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byte)) {
+func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, respond func([]byte)) {
 	switch subject {
 	case subjectMetadata:
 		if req, err := decodeMetadata(body); err == nil {
@@ -42,7 +42,7 @@ func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byt
 		if subject != subjectSend && !slices.Contains(writeSubjects[:], subject) {
 			break
 		}
-		if process, attempt, rest, err := cutAttempt(body); err == nil && from < vsr.ReplicasMax {
+		if process, attempt, rest, err := cutAttempt(body); err == nil && from < membership.NodesMax {
 			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt}
 			r.executeRemote(w, subject, rest, respond)
 			return
@@ -54,7 +54,7 @@ func (r *Router) HandleCall(from, subject uint8, body []byte, respond func([]byt
 // refuse responds that the request was not executed. On the primary the response says that it is
 // busy, so that the sender backs off. Otherwise the sender looks up the primary again.
 func (r *Router) refuse(group uint64, respond func([]byte)) {
-	r.Leader(group, func(leader uint8, known bool) {
+	r.Leader(group, func(leader membership.NodeID, known bool) {
 		if known && leader == r.self {
 			respond([]byte{reasonBusy})
 		} else {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
@@ -30,7 +31,7 @@ func (s SurveyResponse) Append(b []byte) []byte {
 
 // Survey requests the wall clock and the highest allowed feature level of a node. ok is false if
 // the node is unreachable, runs a schema.Level1 release, or has not responded when ctx ends.
-func Survey(ctx context.Context, links Peers, replica uint8) (_ SurveyResponse, ok bool) {
+func Survey(ctx context.Context, links Peers, replica membership.NodeID) (_ SurveyResponse, ok bool) {
 	onResponse := make(chan []byte, 1)
 	cancel := links.Call(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
 	select {

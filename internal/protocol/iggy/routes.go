@@ -42,7 +42,7 @@ func (c *conn012) getRoute(ctx context.Context, r *request) {
 		return
 	}
 	c.respond(r, wire.Route{
-		Incarnation: route.Partition.Incarnation(), MetadataOp: route.Op, Partitions: route.Partitions, View: route.Primary.View, Primary: route.Primary.Replica,
+		Incarnation: route.Partition.Incarnation(), MetadataOp: route.Op, Partitions: route.Partitions, View: route.Primary.View, Primary: uint8(route.Primary.Node),
 	}.Append(nil))
 }
 

@@ -48,7 +48,7 @@ func (a *reader) cluster([]byte) galgo.Code {
 func nodeOf(n *backend.Node) wire.ClusterNode {
 	return wire.ClusterNode{
 		Name: n.Name, Address: n.Address, TCP: n.TCP, QUIC: n.QUIC, HTTP: n.HTTP, WebSocket: n.WebSocket,
-		Role: wire.NodeRole(n.Role), Status: wire.NodeStatus(n.Status), Replica: n.Replica,
+		Role: wire.NodeRole(n.Role), Status: wire.NodeStatus(n.Status), Replica: uint8(n.Replica),
 	}
 }
 
@@ -178,7 +178,7 @@ func (c *conn) getGroups(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
-	reply := wire.NodeGroups{Replica: replica, Groups: make([]wire.GroupStatus, 0, len(groups))}
+	reply := wire.NodeGroups{Replica: uint8(replica), Groups: make([]wire.GroupStatus, 0, len(groups))}
 	for i := range groups {
 		reply.Groups = append(reply.Groups, groupStatus(&groups[i]))
 	}
@@ -188,7 +188,7 @@ func (c *conn) getGroups(ctx context.Context, r *request) {
 func groupStatus(g *backend.GroupStatus) wire.GroupStatus {
 	s := wire.GroupStatus{
 		Group: g.Group, Stream: g.Stream, Topic: g.Topic, Partition: g.Partition, View: g.View, LogView: g.LogView,
-		Head: g.Head, CommitMin: g.CommitMin, CommitMax: g.CommitMax, State: wire.GroupState(g.State), Leader: g.Leader,
+		Head: g.Head, CommitMin: g.CommitMin, CommitMax: g.CommitMax, State: wire.GroupState(g.State), Leader: uint8(g.Leader),
 	}
 	for flag, set := range map[wire.GroupFlags]bool{
 		wire.GroupPrimary: g.Primary, wire.GroupLed: g.Led, wire.GroupReadable: g.Readable, wire.GroupTransferring: g.Transferring,
@@ -214,7 +214,7 @@ func (c *conn) stepDown(ctx context.Context, r *request) {
 	}
 	var reply wire.StepDownReply
 	for _, g := range groups {
-		reply.Groups = append(reply.Groups, wire.SteppedDown{Group: g.Group, Outcome: wire.StepDownOutcome(g.Outcome), Successor: g.Successor})
+		reply.Groups = append(reply.Groups, wire.SteppedDown{Group: g.Group, Outcome: wire.StepDownOutcome(g.Outcome), Successor: uint8(g.Successor)})
 	}
 	c.respondBounded(ctx, r, reply.Append(nil))
 }

@@ -37,7 +37,7 @@ type checkpointer struct {
 	segments              *segmentWriter
 	tables                tableStore
 	shard                 uint32
-	replicated            bool
+	inCluster             bool
 	walLimit, walFileSize int64            // see Config
 	onSaved               func(*dataGroup) // the group has a newer checkpoint in the current table
 
@@ -369,7 +369,7 @@ func (k *checkpointer) finish(err error) {
 	for _, f := range done {
 		f(err)
 	}
-	if k.replicated {
+	if k.inCluster {
 		k.wakeInstalls()
 	}
 }

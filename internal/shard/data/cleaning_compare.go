@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo/internal/compaction"
+	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
@@ -16,7 +17,7 @@ import (
 // The primary alone decides what a pass removes, and a swap destroys the copies that could outvote a wrong batch with
 // valid checksums. So a majority must have all that the pass reads, and no replica may have anything else.
 func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next func()) {
-	if len(segments) == 0 || p.cfg.Replicas == 1 {
+	if len(segments) == 0 || p.g.spec.Members.Single() {
 		next()
 		return
 	}
@@ -37,7 +38,7 @@ func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next
 	}, func() {
 		p.peers.request(vsr.MessageRequestSum, rangeOf(at, found.Next.Pos), &rangeRequest{
 			g: p.g, wanted: vsr.MessageSum,
-			done: func(responses []vsr.Message, _ bool) {
+			done: func(responses []membership.Frame, _ bool) {
 				if at.Base < p.low() { // and so are the older segments
 					next()
 				} else if err := p.judge(at, found.Sums, responses); err != nil {
@@ -58,7 +59,7 @@ var (
 )
 
 // judge returns an error unless the responses allow the pass to use a range.
-func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, responses []vsr.Message) error {
+func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, responses []membership.Frame) error {
 	end, equal := sums[len(sums)-1].End, 1
 	for _, m := range responses {
 		switch r := m.Range; {
@@ -72,7 +73,7 @@ func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, respons
 	switch {
 	case equal <= len(responses) && p.g.cleaning.wait.continues(p.view, p.host.Now(), p.machine.Store().Bytes()):
 		return errPeerBehind
-	case equal <= p.cfg.Replicas/2:
+	case equal <= p.g.spec.Members.Len()/2:
 		return errNoMajority
 	}
 	return nil

@@ -44,9 +44,9 @@ func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Boun
 		if g.machine.Generation() != generation {
 			return g.machine.Generation() > generation
 		}
-		// A single node never lags. Messages that it lacks were lost in a power failure and will
+		// A group of one never lags. Messages that it lacks were lost in a power failure and will
 		// not arrive.
-		lags := d.cfg.Replicas > 1 && g.machine.Before(bound)
+		lags := !g.spec.Members.Single() && g.machine.Before(bound)
 		return !lags && g.machine.Bounded(bound, g.sync) == 0
 	}, done)
 }

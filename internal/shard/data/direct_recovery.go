@@ -23,7 +23,7 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	if first < 0 {
 		first = len(direct)
 	}
-	if err := rc.checkDirectOps(cfg, direct[:first]); err != nil {
+	if err := rc.checkDirectOps(s, cfg, direct[:first]); err != nil {
 		return nil, err
 	}
 	doubtful := direct[first:]
@@ -45,8 +45,8 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 // checkDirectOps fails if a synced direct write is corrupt, before any file of the group is
 // changed. If peers can supply the batches, it only ensures that the files exist, and the replay
 // turns corrupt batches into holes.
-func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp) error {
-	if rc.cfg.RepairLogs {
+func (rc *recovery) checkDirectOps(s shard.GroupSpec, cfg partition.Config, durable []wal.DirectOp) error {
+	if rc.cfg.RepairLogs && !s.Members.Single() {
 		return segment.EnsureExtentFiles(cfg.Config)
 	}
 	for _, p := range durable {
@@ -97,11 +97,11 @@ func (p *directWriter) resume(checkpoint vsr.Op) {
 	}
 }
 
-// mayLackSegments reports whether a partition may start with missing segments. A single node
+// mayLackSegments reports whether a partition may start with missing segments. A group of one
 // refuses to start if the partition's whole directory is missing. That points to a failed restore
 // or mount, and new messages would then conflict with the old ones.
 func (rc *recovery) mayLackSegments(s shard.GroupSpec, c *partition.Checkpoint) bool {
-	if rc.cfg.Replicas > 1 || c == nil {
+	if !s.Members.Single() || c == nil {
 		return true
 	}
 	_, err := rc.cfg.Disk.List(segment.Dir(uint64(s.ID)))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
@@ -27,7 +28,7 @@ const comparingMax = 2
 type fetch struct {
 	fr          *fetcher
 	g           *dataGroup
-	source      uint8
+	source      membership.NodeID
 	offer       vsr.Offer
 	checkpoints int // that it has waited for; see fetcher.enqueueWhenSaved
 	ended       bool
@@ -93,8 +94,7 @@ func (f *fetch) requestNext() bool {
 }
 
 func (f *fetch) request(c *chunk) {
-	f.g.replica.Core().Send(vsr.Message{Kind: vsr.MessageRequestChunk, To: f.source, Offset: c.at, Length: uint32(c.size), Rest: &vsr.Rest{Offer: f.offer}})
-	f.g.replica.Touch()
+	f.g.replica.Send(f.source, vsr.Message{Kind: vsr.MessageRequestChunk, Offset: c.at, Length: uint32(c.size), Rest: &vsr.Rest{Offer: f.offer}})
 }
 
 // tick repeats the requests that have had no response, and finally gives the source up.
@@ -118,10 +118,10 @@ func (f *fetch) tick() {
 }
 
 // onChunk handles a response. One without data means that the source no longer has the checkpoint.
-func (f *fetch) onChunk(m *vsr.Message) {
+func (f *fetch) onChunk(m *membership.Frame) {
 	i := slices.IndexFunc(f.chunks, func(c *chunk) bool { return c.at == m.Offset && c.data == nil })
 	switch {
-	case i < 0 || m.From != f.source || m.Offer != f.offer:
+	case i < 0 || m.From() != f.source || m.Offer != f.offer:
 	case len(m.Data) == 0:
 		f.fr.abandon(f)
 	case len(m.Data) == f.chunks[i].size:
@@ -315,7 +315,7 @@ func (f *fetch) verify() {
 func (f *fetch) compare(r *run) {
 	f.runs = append(f.runs, r)
 	f.buffer(len(r.Batches))
-	f.requestSums(r.Run, r.segment, 1<<f.source, func(confirmed bool) {
+	f.requestSums(r.Run, r.segment, membership.SetOf(f.source), func(confirmed bool) {
 		if !confirmed {
 			f.g.catchUp.noteUncompared(r.From)
 		}

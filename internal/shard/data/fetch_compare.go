@@ -3,18 +3,19 @@ package data
 import (
 	"fmt"
 
+	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
-// requestSums compares a run with the copies of the other replicas, except those with a bit in except.
+// requestSums compares a run with the copies of the other replicas, except those on the nodes in except.
 // A wrong batch can have valid checksums, and its copy would be a second vote for it. A difference
 // ends the fetch. Otherwise then learns whether a replica other than the source has the whole run.
-func (f *fetch) requestSums(r *segment.Run, in *segment.Incoming, except uint8, then func(confirmed bool)) {
+func (f *fetch) requestSums(r *segment.Run, in *segment.Incoming, except membership.NodeSet, then func(confirmed bool)) {
 	where := rangeOf(r.From, r.End())
 	f.fr.peers.request(vsr.MessageRequestSum, where, &rangeRequest{
 		g: f.g, wanted: vsr.MessageSum, except: except,
-		done: func(responses []vsr.Message, _ bool) {
+		done: func(responses []membership.Frame, _ bool) {
 			if f.ended {
 				return
 			}
@@ -22,11 +23,11 @@ func (f *fetch) requestSums(r *segment.Run, in *segment.Incoming, except uint8, 
 			for _, m := range responses {
 				if m.Range.End > 0 && !r.Matches(segment.RangeSum{End: m.Range.End, Sum: m.Range.Sum}) {
 					f.fr.peers.sendRangeToAll(f.g, vsr.MessageRecheck, where)
-					f.fr.reject(f, nil, fmt.Errorf("replica %d has other messages from offset %d on", m.From, r.From.Offset))
+					f.fr.reject(f, nil, fmt.Errorf("replica %d has other messages from offset %d on", m.From(), r.From.Offset))
 					f.g.stage(f.fr.env, in.Discard, func(error) {})
 					return
 				}
-				confirmed = confirmed || m.From != f.source && m.Range.End == r.End()
+				confirmed = confirmed || m.From() != f.source && m.Range.End == r.End()
 			}
 			then(confirmed)
 		},
@@ -52,12 +53,7 @@ func (f *fetch) compareAgain(staged []*segment.Incoming) {
 
 // hasThird reports whether a replica other than the source responds.
 func (f *fetch) hasThird() bool {
-	for r := range f.g.replica.Members().Others() {
-		if r != f.source && f.fr.peers.silent&(1<<r) == 0 {
-			return true
-		}
-	}
-	return false
+	return f.g.replica.Peers()&^membership.SetOf(f.source)&^f.fr.peers.silent != 0
 }
 
 // compareStaged compares the first of the segments from a position on, and then goes on with the others.

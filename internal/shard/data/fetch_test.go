@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
@@ -28,11 +29,11 @@ func newFetchRig(t *testing.T) *fetchRig {
 	r := &fetchRig{network: &sent{}, free: 1 << 30, third: func(q vsr.Range) vsr.Range { return vsr.Range{Question: q.Question} }}
 	r.offer, r.bytes = sourceOfOne(t)
 	r.Shard, r.exec = newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Replicas: 3, Boot: 1, Network: r.network}
+		c.Replication = replica.Replication{Nodes: 3, Boot: 1, Network: r.network}
 		c.Transfers, c.TransferWindow = shard.NewTransferMeter(c.Clock, 0), 1<<20
 		c.Free = func() (uint64, uint64, error) { return r.free, 2000, nil }
 	})
-	r.Create(spec(1))
+	r.Create(clusterSpec(1))
 	return r
 }
 
@@ -55,7 +56,7 @@ func (r *fetchRig) fetch() (kinds []vsr.MessageKind) {
 		default:
 			continue
 		}
-		r.Deliver(m)
+		r.Deliver(membership.Frame{Message: m})
 	}
 	return kinds
 }

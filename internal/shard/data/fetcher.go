@@ -2,10 +2,10 @@ package data
 
 import (
 	"errors"
-	"math/bits"
 	"slices"
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
@@ -103,7 +103,7 @@ func (g *dataGroup) hasCatchUpToEnd() bool {
 }
 
 // begin implements replica.TransferHooks.Fetch.
-func (fr *fetcher) begin(g *dataGroup, source uint8, o vsr.Offer) {
+func (fr *fetcher) begin(g *dataGroup, source membership.NodeID, o vsr.Offer) {
 	f := &fetch{fr: fr, g: g, source: source, offer: o, todo: []fetchRange{{size: min(o.Size, firstChunk)}}}
 	if g.catchUp == nil {
 		g.catchUp = &catchUp{}
@@ -152,7 +152,7 @@ func (fr *fetcher) count(g *dataGroup, change shard.TransferCounts) {
 }
 
 // deliver handles a chunk from a peer.
-func (fr *fetcher) deliver(g *dataGroup, m *vsr.Message) {
+func (fr *fetcher) deliver(g *dataGroup, m *membership.Frame) {
 	if g.catchUp != nil && g.catchUp.fetch != nil {
 		g.catchUp.fetch.onChunk(m)
 	}
@@ -213,10 +213,11 @@ func (fr *fetcher) tick() {
 }
 
 // watchQuorum suspends the rate limit while the other nodes cannot commit without this one. The limit
-// would then only prolong the outage of the clients that it is meant to spare.
+// would then only prolong the outage of the clients that it is meant to spare. It counts the nodes of the
+// cluster, because the limit is shared by all groups, and each of those is on all nodes.
 func (fr *fetcher) watchQuorum() {
-	responding := fr.cfg.Replicas - 1 - bits.OnesCount8(fr.peers.silent)
-	if responding >= vsr.QuorumsOf(fr.cfg.Replicas).Replication || fr.peers.silent == 0 {
+	responding := fr.cfg.Nodes - 1 - fr.peers.silent.Len()
+	if responding >= vsr.QuorumsOf(fr.cfg.Nodes).Replication || fr.peers.silent == 0 {
 		fr.short = 0
 	} else if fr.short++; fr.short == fr.cfg.Timing.Transfer() && fr.meter.Status().Limit > 0 {
 		fr.note("catching up without the rate limit: another node does not respond, so writes wait for this one", "shard", fr.cfg.Shard)
@@ -228,8 +229,8 @@ func (fr *fetcher) allow(n int) bool {
 	return fr.short >= fr.cfg.Timing.Transfer() || fr.meter.Allow(n)
 }
 
-// sourceLost ends all fetches from a replica, so that the waiting ones need not time out one by one.
-func (fr *fetcher) sourceLost(source uint8) {
+// sourceLost ends all fetches from a node, so that the waiting ones need not time out one by one.
+func (fr *fetcher) sourceLost(source membership.NodeID) {
 	for _, f := range slices.Concat(fr.running, fr.again, fr.small, fr.large) {
 		if f.source == source {
 			fr.abandon(f)

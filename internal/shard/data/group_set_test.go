@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
@@ -29,7 +30,7 @@ func newTrio(t *testing.T, seed uint64) *trio {
 		w.nets[i] = &sent{}
 		w.shards[i], w.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
 			c.Replication = replica.Replication{
-				Replicas: 3, Replica: uint8(i), Boot: 1, Network: w.nets[i], Rand: rand.New(rand.NewPCG(seed, uint64(i))),
+				Nodes: 3, Node: membership.NodeID(i), Boot: 1, Network: w.nets[i], Rand: rand.New(rand.NewPCG(seed, uint64(i))),
 				Timing: vsr.Timing{HeartbeatTicks: 8, RetransmitTicks: 4, ElectionTicks: 30, ViewChangeTicks: 30, RepeatTicks: 6, ProbeTicks: 8, RepairTicks: 8, CommitTicks: 1},
 			}
 		})
@@ -42,7 +43,7 @@ func (w *trio) create() {
 	for range 4 {
 		w.created++
 		for _, d := range w.shards {
-			d.Create(spec(w.created))
+			d.Create(clusterSpec(w.created))
 		}
 	}
 }
@@ -66,7 +67,7 @@ func (w *trio) step() {
 	case 5:
 		w.cut = w.rng.IntN(6)
 	case 6:
-		d.LinkDown(uint8(w.rng.IntN(3)))
+		d.LinkDown(membership.NodeID(w.rng.IntN(3)))
 	case 7:
 		to, err := d.StepDown(id)
 		w.say("%d: a step down: %d, %v", i, to, err)
@@ -96,7 +97,7 @@ func (w *trio) carry(from int) {
 	for _, m := range messages {
 		w.say("%d to %d: %v of group %d, view %d, op %d, beat %d", m.From, m.To, m.Kind, m.Group, m.View, m.Op, m.Beat)
 		if int(m.To) != w.cut && from != w.cut && w.rng.IntN(20) > 0 {
-			w.shards[m.To].Deliver(m)
+			w.shards[m.To].Deliver(membership.Frame{Message: m})
 			drive(w.shards[m.To], w.execs[m.To])
 		}
 	}
@@ -148,10 +149,10 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 func sleeping(t *testing.T, groups vsr.GroupID) (*Shard, *manual) {
 	t.Helper()
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Replicas: 3, Replica: 2, Boot: 1, Network: &sent{}}
+		c.Replication = replica.Replication{Nodes: 3, Node: 2, Boot: 1, Network: &sent{}}
 	})
 	for id := range groups {
-		d.Create(spec(3*id + 3)) // led by another replica
+		d.Create(clusterSpec(3*id + 3)) // led by another replica
 	}
 	drive(d, exec)
 	for range 3 {
@@ -172,7 +173,7 @@ func TestRemovedGroupIsNotWoken(t *testing.T) {
 	d, exec := sleeping(t, 2)
 	p := &vsr.Prepare{Header: vsr.Header{Group: 6, Op: 1, Timestamp: 1, Operation: partition.OpPurge}, Body: partition.AppendPurge(nil, 1)}
 	p.Finalize()
-	d.Deliver(vsr.Message{Kind: vsr.MessagePrepare, To: 2, Group: 6, Boot: 1, Op: 1, Identity: p.Identity, Prepare: p})
+	d.Deliver(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 2, Group: 6, Boot: 1, Op: 1, Identity: p.Identity, Prepare: p}})
 	d.Turn()
 	d.Tick()
 	d.Turn()

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
@@ -15,13 +16,13 @@ import (
 func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 	net := &sent{}
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Replicas: 3, Replica: 1, Boot: 1, Network: net}
+		c.Replication = replica.Replication{Nodes: 3, Node: 1, Boot: 1, Network: net}
 	})
-	d.Create(spec(1))
+	d.Create(clusterSpec(1))
 	request := vsr.Message{Kind: vsr.MessageRequestStartView, From: 2, To: 1, Group: 1, Boot: 1, View: 1, LogView: 0}
 	const rangeClient = 1000
 	for range rangeClient {
-		d.Deliver(request)
+		d.Deliver(membership.Frame{Message: request})
 		d.Tick()
 	}
 	d.Turn()
@@ -29,7 +30,7 @@ func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 		t.Fatalf("%d messages have left before it is on the disk that the group has begun", len(net.messages))
 	}
 	drive(d, exec)
-	d.Deliver(request)
+	d.Deliver(membership.Frame{Message: request})
 	drive(d, exec)
 	if n := len(net.messages); n == 0 || n > 10 {
 		t.Errorf("%d messages, want an answer or two", n)

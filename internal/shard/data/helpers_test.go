@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
@@ -58,7 +59,7 @@ func (s *slow) Go(l sched.Queue, job func() error, done func(error)) {
 // sent keeps the messages that leave a replica.
 type sent struct{ messages []vsr.Message }
 
-func (s *sent) Send(m vsr.Message) { s.messages = append(s.messages, m) }
+func (s *sent) Send(f membership.Frame) { s.messages = append(s.messages, f.Message) }
 
 // newData makes the driver of a shard whose jobs run when the test says so.
 func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manual) {
@@ -68,7 +69,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 	}
 	exec := &manual{}
 	c := Config{
-		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Replicas: 1}, Pipeline: 32,
+		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Nodes: 1}, Pipeline: 32,
 		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
@@ -84,7 +85,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 
 func dataConfig(t *testing.T, d *memdisk.Disk, exec sched.Executor) Config {
 	return Config{
-		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Replicas: 1}, Pipeline: 32,
+		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Nodes: 1}, Pipeline: 32,
 		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
@@ -109,7 +110,14 @@ func drive(d *Shard, m *manual) {
 }
 
 func spec(id vsr.GroupID) shard.GroupSpec {
-	return shard.GroupSpec{ID: id, SegmentSize: 1 << 20, MessagesToSave: 1 << 20, BytesToSave: 1 << 30, Sync: true}
+	return shard.GroupSpec{ID: id, Members: membership.All(1), SegmentSize: 1 << 20, MessagesToSave: 1 << 20, BytesToSave: 1 << 30, Sync: true}
+}
+
+// clusterSpec describes a group that is on all of three nodes.
+func clusterSpec(id vsr.GroupID) shard.GroupSpec {
+	s := spec(id)
+	s.Members = membership.All(3)
+	return s
 }
 
 func record(size int) []byte {

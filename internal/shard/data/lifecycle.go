@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -31,13 +32,13 @@ func (d *Shard) Create(s shard.GroupSpec) {
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
 	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
 	g.directWriter = directWriter{dw: d.direct, g: g}
-	g.sync = s.Sync || d.cfg.Replicas > 1
+	g.sync = s.Sync || d.cfg.InCluster()
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
-		ID: s.ID, Incarnation: s.Incarnation, Members: d.cfg.Members(), Log: d.log, Storage: &g.directWriter, Sync: g.sync,
+		ID: s.ID, Incarnation: s.Incarnation, Members: s.Members, Log: d.log, Storage: &g.directWriter, Sync: g.sync,
 		Fatal: func(err error) bool { return errors.Is(err, segment.ErrSync) },
 		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.resumer.add(g) }, Resumed: func() { d.resumer.count(g) },
 		Transfer: replica.TransferHooks{
-			Fetch:      func(source uint8, o vsr.Offer) { d.fetcher.begin(g, source, o) },
+			Fetch:      func(source membership.NodeID, o vsr.Offer) { d.fetcher.begin(g, source, o) },
 			Unreadable: func(p replica.Parts) { d.offers.offerUnreadable(g, p) },
 		},
 	}, stateMachine{d, g})
@@ -49,7 +50,7 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 // startCore starts the replica of a group from its replayed log. promised is the view state on
 // disk, or nil if there is none.
 func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.Promise) {
-	r := vsr.Recovered{State: d.firstState(g.spec.ID), Fresh: promised == nil, Checkpoint: g.saved.head.Op}
+	r := vsr.Recovered{State: firstState(&g.spec), Fresh: promised == nil, Checkpoint: g.saved.head.Op}
 	switch {
 	case promised != nil:
 		r.State = promised.State
@@ -62,9 +63,10 @@ func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.P
 	g.publishCatchingUp()
 }
 
-// firstState returns the view in which a group starts. That view's primary is the preferred one.
-func (d *Shard) firstState(id vsr.GroupID) vsr.State {
-	v := vsr.View(d.cfg.Members().Preferred(id))
+// firstState returns the view in which a group starts. That view's primary is the preferred one, the first of
+// vsr.Ranking.
+func firstState(s *shard.GroupSpec) vsr.State {
+	v := vsr.View(uint64(s.ID) % uint64(s.Members.Len()))
 	return vsr.State{View: v, LogView: v}
 }
 

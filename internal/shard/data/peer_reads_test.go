@@ -3,6 +3,7 @@ package data
 import (
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -39,7 +40,7 @@ func TestReleasedOpsAreGoneWithoutIO(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.run(idleHeartbeat)
-	source.Deliver(request)
+	source.Deliver(membership.Frame{Message: request})
 	source.Turn()
 	if gone := c.nets[1].take(vsr.MessageGone); gone != len(request.Refs) || len(exec.jobs) > 0 {
 		t.Errorf("%d of %d ops are reported as gone, and %d jobs wait", gone, len(request.Refs), len(exec.jobs))
@@ -52,7 +53,7 @@ func TestRepeatedRequestIsReadOnce(t *testing.T) {
 	source := c.shards[1]
 	for round := range 2 { // The first responses may get lost.
 		for range 3 {
-			source.Deliver(request)
+			source.Deliver(membership.Frame{Message: request})
 			source.Turn()
 		}
 		drive(source, c.execs[1])

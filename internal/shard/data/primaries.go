@@ -3,6 +3,7 @@ package data
 import (
 	"errors"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -12,7 +13,7 @@ var ErrNoGroup = errors.New("shard: no such group on this node")
 
 // StepDown hands the role of primary of a group to another replica; see replica.Group.StepDown. It
 // also fails with ErrNoGroup.
-func (d *Shard) StepDown(id vsr.GroupID) (uint8, error) {
+func (d *Shard) StepDown(id vsr.GroupID) (membership.NodeID, error) {
 	g := d.groups.byID[id]
 	if g == nil || g.gone {
 		return 0, ErrNoGroup
@@ -66,7 +67,7 @@ func (d *Shard) Rebalance(p *replica.Placement) {
 const evacuationsMax = 512
 
 // Evacuate moves primaries to the given nodes, as far as those are caught up. The caller repeats it.
-func (d *Shard) Evacuate(to uint32) {
+func (d *Shard) Evacuate(to membership.NodeSet) {
 	moved := 0
 	for _, g := range d.groups.sorted {
 		if moved < evacuationsMax && g.replica.Evacuate(to) {

@@ -3,6 +3,7 @@ package data
 import (
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
@@ -44,14 +45,14 @@ func createdCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
 		c.shards[i], c.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
 			cfg.Shards, cfg.WALFileSize = 1, 1<<20
 			cfg.Replication = replica.Replication{
-				Replicas: 3, Replica: uint8(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare, HeartbeatLimit: 2 * idleHeartbeat,
+				Nodes: 3, Node: membership.NodeID(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare, HeartbeatLimit: 2 * idleHeartbeat,
 				Timing:  vsr.Timing{HeartbeatTicks: idleHeartbeat, ElectionTicks: idleElection, CommitTicks: 1},
 				Pauses:  sched.PauseLimits{Clocks: func() (int64, int64) { return c.now, c.now }, Lag: idleElection / 3, Tick: idleElection / 6},
-				Refused: func(from uint8, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
+				Refused: func(from membership.NodeID, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
 			}
 		})
 		for id := range groups {
-			c.shards[i].Create(spec(id + 1))
+			c.shards[i].Create(clusterSpec(id + 1))
 		}
 	}
 	return c
@@ -83,7 +84,7 @@ func (c *idleCluster) exchange() (some bool) {
 		for _, m := range messages {
 			c.frames[m.Kind]++
 			if some = true; !c.stopped[m.To] && (c.lost == nil || !c.lost(&m)) {
-				c.shards[m.To].Deliver(m)
+				c.shards[m.To].Deliver(membership.Frame{Message: m})
 			}
 		}
 	}
@@ -139,7 +140,7 @@ func TestMessagesWakeABoundedNumberOfGroups(t *testing.T) {
 	c.shards[0].resumer.limit = limit
 	for _, d := range c.shards {
 		for id := range vsr.GroupID(groups) {
-			d.Create(spec(id + 4))
+			d.Create(clusterSpec(id + 4))
 		}
 	}
 	for range 2 * idleHeartbeat {
@@ -235,7 +236,7 @@ func TestPauseLimitsTheGroupsThatAreAwake(t *testing.T) {
 // However long the election timeout is, an idle event loop must not sleep for so long that it sees a pause.
 func TestIdleTicksAreFew(t *testing.T) {
 	d, _ := newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
-		cfg.Replication = replica.Replication{Replicas: 3, Boot: 1, Network: &sent{}, Timing: vsr.Timing{HeartbeatTicks: 6000, ElectionTicks: 60000}}
+		cfg.Replication = replica.Replication{Nodes: 3, Boot: 1, Network: &sent{}, Timing: vsr.Timing{HeartbeatTicks: 6000, ElectionTicks: 60000}}
 	})
 	if d.Tick(); d.IdleTicks() != 12 {
 		t.Errorf("%d ticks may be deferred, want 12", d.IdleTicks())

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
@@ -92,7 +93,7 @@ func (rk *rangeChecker) compareSums(g *dataGroup, from segment.Position, sums []
 	end := sums[len(sums)-1].End
 	rk.peers.request(vsr.MessageRequestSum, rangeOf(from, end), &rangeRequest{
 		g: g, wanted: vsr.MessageSum,
-		done: func(responses []vsr.Message, _ bool) {
+		done: func(responses []membership.Frame, _ bool) {
 			for i := range responses {
 				if r := responses[i].Range; r.End > 0 && !slices.Contains(sums, segment.RangeSum{End: r.End, Sum: r.Sum}) {
 					rk.repairer.contest(g, from, end)

@@ -2,6 +2,7 @@ package data
 
 import (
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
@@ -60,10 +61,10 @@ func (g *dataGroup) publishCatchingUp() {
 	}
 }
 
-// publishPrimary tells the readers of the group's statistics which replica is the primary.
+// publishPrimary tells the readers of the group's statistics which node is the primary.
 func (g *dataGroup) publishPrimary() {
-	replica, known := g.replica.Primary()
-	g.machine.Stats().SetPrimary(partition.Primary{View: uint32(g.replica.Core().View().View), Replica: replica, Known: known})
+	node, known := g.replica.Primary()
+	g.machine.Stats().SetPrimary(partition.Primary{View: uint32(g.replica.Core().View().View), Node: node, Known: known})
 }
 
 // NoteReported records that a client of this node has got the result of an op from a primary on
@@ -88,7 +89,7 @@ func (d *Shard) WhenReadable(id vsr.GroupID, f func(applied bool)) {
 
 // Primary returns the primary of a group, and whether this replica has heard from it recently. The
 // statistics of the group are then at least as new.
-func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
+func (d *Shard) Primary(id vsr.GroupID) (membership.NodeID, bool) {
 	g := d.requested(id)
 	if g != nil {
 		g.publishPrimary()
@@ -96,7 +97,7 @@ func (d *Shard) Primary(id vsr.GroupID) (uint8, bool) {
 	return d.primaryOf(g)
 }
 
-func (d *Shard) primaryOf(g *dataGroup) (uint8, bool) {
+func (d *Shard) primaryOf(g *dataGroup) (membership.NodeID, bool) {
 	if g == nil || d.pauses.Overdue() {
 		return 0, false
 	}

@@ -45,7 +45,7 @@ func OpenLog(cfg Config) (*Shard, error) {
 		return nil, err
 	}
 	bodies, recovered, err := openBodyStore(&cfg, datadir.LogDir(cfg.Shard), wal.Options{
-		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: cfg.Replica, Shard: cfg.Shard,
+		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: uint8(cfg.Node), Shard: cfg.Shard,
 		Repairable: cfg.RepairLogs,
 	})
 	if err != nil {

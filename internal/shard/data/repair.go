@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
@@ -34,8 +35,8 @@ const (
 // them from memory until they are written.
 type repairer struct {
 	*env
-	peers      *rangeClient
-	replicated bool
+	peers     *rangeClient
+	inCluster bool
 
 	ranges   []*corruptRange
 	busy     bool
@@ -131,7 +132,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 // A fetch may have removed the oldest segments to make room, and the checkpoint lists them until the
 // transfer is complete. So these count as dropped until the group has caught up; see suspectKept.
 func (m *repairer) suspectMissing(g *dataGroup) {
-	if m.replicated {
+	if !g.spec.Members.Single() {
 		g.repair.droppedBelow = g.machine.Store().MissingBelow()
 	}
 	for _, at := range g.machine.Store().Missing() {
@@ -274,15 +275,15 @@ func (m *repairer) runRound(w *corruptRange) {
 	m.peers.request(vsr.MessageRequestCopy, rangeOf(*w.at, 0), &rangeRequest{
 		g: w.g, wanted: vsr.MessageCopy,
 		hurried: func() bool { return len(w.polls) > 0 && !w.contested },
-		done:    func(responses []vsr.Message, all bool) { m.vote(w, responses, all) },
+		done:    func(responses []membership.Frame, all bool) { m.vote(w, responses, all) },
 	})
 }
 
-func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
-	h := segment.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Count}
+func (m *repairer) vote(w *corruptRange, responses []membership.Frame, all bool) {
+	h := segment.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Len()}
 	for i := range responses {
 		if a := &responses[i]; len(a.Data) > 0 && positionOf(a.Range).SameSegment(h.From) {
-			h.Copies = append(h.Copies, segment.Copy{Replica: a.From, From: positionOf(a.Range), Batches: a.Data})
+			h.Copies = append(h.Copies, segment.Copy{Replica: uint8(a.From()), From: positionOf(a.Range), Batches: a.Data})
 		}
 	}
 	w.incomplete = w.incomplete || !all
@@ -301,11 +302,11 @@ func (m *repairer) vote(w *corruptRange, responses []vsr.Message, all bool) {
 }
 
 func (m *repairer) notifyDissenters(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) {
-	for _, replica := range j.Dissenters {
+	for _, node := range j.Dissenters {
 		if sched.ShouldLog(w.attempts) {
-			m.note("another replica has different messages in a segment; if a majority has outvoted that replica, it repairs its segment by itself; otherwise the replicas keep comparing until one version has a majority", "replica", replica, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
+			m.note("another replica has different messages in a segment; if a majority has outvoted that replica, it repairs its segment by itself; otherwise the replicas keep comparing until one version has a majority", "replica", node, "group", w.g.spec.ID, "file", x.File(), "outvoted", !j.Disputed)
 		}
-		m.peers.sendRange(w.g, replica, vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
+		m.peers.sendRange(w.g, membership.NodeID(node), vsr.MessageRecheck, rangeOf(*w.at, j.Next.Pos+1))
 	}
 }
 
@@ -481,7 +482,7 @@ func (m *repairer) resume(elapsed time.Duration) {
 			m.groups.activate(g)
 		}
 	}
-	if !m.replicated {
+	if !m.inCluster { // A single node has no ticks.
 		for _, w := range m.ranges {
 			w.pause = max(0, w.pause-int(elapsed/(10*time.Millisecond)))
 		}

@@ -3,6 +3,7 @@ package data
 import (
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
@@ -27,27 +28,27 @@ type rangeRequest struct {
 	id        uint64
 	g         *dataGroup
 	wanted    vsr.MessageKind
-	hurried   func() bool // for copies only: reports whether a poll is waiting
-	except    uint8       // a bit for each replica that does not get the request
-	missing   uint8       // a bit for each replica that has not responded
-	responses []vsr.Message
+	hurried   func() bool        // for copies only: reports whether a poll is waiting
+	except    membership.NodeSet // the members that do not get the request
+	missing   membership.NodeSet // the members that have not responded
+	responses []membership.Frame
 	useful    bool // a complete copy has arrived, so the request can end early
 	ticks     int  // until the timeout
-	done      func(responses []vsr.Message, all bool)
+	done      func(responses []membership.Frame, all bool)
 }
 
-// rangeClient sends range requests and collects the responses. It remembers which replicas do not
+// rangeClient sends range requests and collects the responses. It remembers which nodes do not
 // respond, so that each of them costs only one full timeout.
 type rangeClient struct {
 	network replica.Network
-	self    uint8
+	self    membership.NodeID
 	boot    uint64
 	timeout int // of a request, in ticks
 
 	open   []*rangeRequest
 	sent   uint32
-	silent uint8 // a bit for each replica that let a request time out
-	nodes  [vsr.ReplicasMax]struct {
+	silent membership.NodeSet // the nodes that let a request time out
+	nodes  [membership.NodesMax]struct {
 		boot      uint64
 		responses bool // in this boot it has sent a range message, so its release supports them
 	}
@@ -61,15 +62,15 @@ func positionOf(r vsr.Range) segment.Position {
 	return segment.Position{Generation: r.Generation, Base: r.Base, Pos: r.Pos, Offset: r.Offset, Edition: r.Edition}
 }
 
-func (s *rangeClient) sendRange(g *dataGroup, to uint8, kind vsr.MessageKind, r vsr.Range) {
-	s.network.Send(vsr.Message{
-		Kind: kind, From: s.self, To: to, Group: g.spec.ID, Incarnation: g.spec.Incarnation, Boot: s.boot, Rest: &vsr.Rest{Range: r},
-	})
+func (s *rangeClient) sendRange(g *dataGroup, to membership.NodeID, kind vsr.MessageKind, r vsr.Range) {
+	s.network.Send(membership.NewFrame(s.self, to, vsr.Message{
+		Kind: kind, Group: g.spec.ID, Incarnation: g.spec.Incarnation, Boot: s.boot, Rest: &vsr.Rest{Range: r},
+	}))
 }
 
 // sendRangeToAll sends a message to all other replicas.
 func (s *rangeClient) sendRangeToAll(g *dataGroup, kind vsr.MessageKind, r vsr.Range) {
-	for to := range g.replica.Members().Others() {
+	for to := range g.replica.Peers().Nodes() {
 		s.sendRange(g, to, kind, r)
 	}
 }
@@ -79,11 +80,9 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 	q.ticks = s.timeout
 	q.id = s.boot<<32 | uint64(s.sent)
 	r.Question = q.id
-	for to := range q.g.replica.Members().Others() {
-		if q.except&(1<<to) == 0 {
-			q.missing |= 1 << to
-			s.sendRange(q.g, to, kind, r)
-		}
+	q.missing = q.g.replica.Peers() &^ q.except
+	for to := range q.missing.Nodes() {
+		s.sendRange(q.g, to, kind, r)
 	}
 	s.open = append(s.open, q)
 	s.review(q)
@@ -104,17 +103,17 @@ func (s *rangeClient) review(q *rangeRequest) {
 	}
 }
 
-// heard is called for every message. A replica stops counting as silent if it is known to support
+// heard is called for every message. A node stops counting as silent if it is known to support
 // range requests or has restarted.
-func (s *rangeClient) heard(m *vsr.Message) {
-	if int(m.From) >= len(s.nodes) {
+func (s *rangeClient) heard(m *membership.Frame) {
+	if int(m.From()) >= len(s.nodes) {
 		return
 	}
-	p := &s.nodes[m.From]
+	p := &s.nodes[m.From()]
 	restarted := m.Boot > p.boot
 	p.boot, p.responses = max(p.boot, m.Boot), m.Kind.AboutRange() || p.responses && !restarted
 	if restarted || p.responses {
-		s.silent &^= 1 << m.From
+		s.silent &^= membership.SetOf(m.From())
 	}
 }
 
@@ -125,10 +124,10 @@ func (s *rangeClient) tick() {
 	}
 }
 
-func (s *rangeClient) onResponse(m *vsr.Message) {
+func (s *rangeClient) onResponse(m *membership.Frame) {
 	for _, q := range s.open {
-		if q.id == m.Range.Question && q.wanted == m.Kind && q.g.spec.ID == m.Group && q.g.spec.Incarnation == m.Incarnation && q.missing&(1<<m.From) != 0 {
-			q.missing &^= 1 << m.From
+		if q.id == m.Range.Question && q.wanted == m.Kind && q.g.spec.ID == m.Group && q.g.spec.Incarnation == m.Incarnation && q.missing.Has(m.From()) {
+			q.missing &^= membership.SetOf(m.From())
 			q.responses, q.useful = append(q.responses, *m), q.useful || len(m.Data) > 0 && m.Range.End == 0
 			s.review(q)
 			return
@@ -136,9 +135,10 @@ func (s *rangeClient) onResponse(m *vsr.Message) {
 	}
 }
 
-// deliverRange handles a message about a segment range.
-func (d *Shard) deliverRange(m vsr.Message) {
-	if !d.cfg.Members().IsPeer(m.From) {
+// deliverRange handles a message about a segment range. Deliver has checked that the sender is a member, if the group
+// exists.
+func (d *Shard) deliverRange(m membership.Frame) {
+	if !d.cfg.IsOtherNode(m.From()) {
 		return
 	}
 	g := d.groups.byID[m.Group]
@@ -160,14 +160,14 @@ func (d *Shard) deliverRange(m vsr.Message) {
 
 // serveRange responds to request_copy and request_sum. The response is empty if this replica lacks
 // the segment.
-func (m *repairer) serveRange(g *dataGroup, req *vsr.Message) {
+func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 	if m.groups.recovering || g != nil && g.install.active {
 		return // the segment may exist, and an empty response could wrongly end a dispute
 	}
-	response := vsr.Message{
-		Kind: vsr.MessageCopy, From: m.peers.self, To: req.From, Group: req.Group, Incarnation: req.Incarnation, Boot: m.peers.boot,
+	response := membership.NewFrame(m.peers.self, req.From(), vsr.Message{
+		Kind: vsr.MessageCopy, Group: req.Group, Incarnation: req.Incarnation, Boot: m.peers.boot,
 		Rest: &vsr.Rest{Range: vsr.Range{Question: req.Range.Question}},
-	}
+	})
 	read := readCopy
 	if req.Kind == vsr.MessageRequestSum {
 		response.Kind, read = vsr.MessageSum, readSum

@@ -3,6 +3,7 @@ package data
 import (
 	"testing"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -16,8 +17,8 @@ func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 		boot uint64
 		want int
 	}{{vsr.MessageCommit, 1, whole}, {vsr.MessageCommit, 1, silentTicks}, {vsr.MessageCommit, 2, whole}, {vsr.MessageSum, 2, whole}, {vsr.MessageCommit, 2, whole}} {
-		s.heard(&vsr.Message{Kind: step.kind, From: 1, Boot: step.boot})
-		s.open = []*rangeRequest{{missing: 1 << 1, ticks: whole, done: func([]vsr.Message, bool) {}}}
+		s.heard(&membership.Frame{Message: vsr.Message{Kind: step.kind, From: 1, Boot: step.boot}})
+		s.open = []*rangeRequest{{missing: 1 << 1, ticks: whole, done: func([]membership.Frame, bool) {}}}
 		ticks := 0
 		for s.review(s.open[0]); len(s.open) > 0; s.tick() {
 			ticks++
@@ -40,5 +41,5 @@ func TestNoWaiterForAFullScanIsDropped(t *testing.T) {
 
 func TestShardWithoutItsGroupsSendsNoEmptyResponse(t *testing.T) {
 	m := &repairer{env: &env{groups: &groupSet{recovering: true}}} // it has no network: an answer would panic
-	m.serveRange(nil, &vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)})
+	m.serveRange(nil, &membership.Frame{Message: vsr.Message{Kind: vsr.MessageRequestCopy, Rest: new(vsr.Rest)}})
 }

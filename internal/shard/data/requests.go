@@ -298,9 +298,9 @@ func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done
 }
 
 // Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
-// that any replica had served before.
+// that any replica had served before. A single node needs none.
 func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	if d.cfg.Replicas == 1 {
+	if !d.cfg.InCluster() {
 		done(partition.OffsetReply{})
 		return
 	}

@@ -3,6 +3,7 @@ package data
 import (
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -54,9 +55,9 @@ func (r *resumer) turn() {
 // The limit here is more than the resumers of all nodes allow together. Suppose that an overload
 // has left 50,000 groups awake. Their ticks and retransmissions then keep the nodes overloaded. A pause stops them on one
 // node, but the messages of the other nodes would wake them again at once.
-func (r *resumer) sheds(g *dataGroup, m *vsr.Message) bool {
-	overloaded := len(r.resumed) >= r.limit*(g.replica.Members().Count+1)
-	return overloaded && g.replica.AwaitsResume() && m.Kind != vsr.MessagePrepare && r.host.Quiesces(m.From)
+func (r *resumer) sheds(g *dataGroup, m *membership.Frame) bool {
+	overloaded := len(r.resumed) >= r.limit*(g.replica.Members().Len()+1)
+	return overloaded && g.replica.AwaitsResume() && m.Kind != vsr.MessagePrepare && r.host.Quiesces(m.From())
 }
 
 // count records that a group has resumed.
@@ -82,9 +83,9 @@ func (r *resumer) tick() {
 	if len(r.resumed) == 0 {
 		return
 	}
-	now, quorum := r.host.Now(), r.host.HearsQuorum()
+	now := r.host.Now()
 	r.resumed = slices.DeleteFunc(r.resumed, func(w resumedGroup) bool {
-		return w.g.gone || w.g.replica.Stopped() || w.g.head.Op > w.op || quorum && now >= w.until
+		return w.g.gone || w.g.replica.Stopped() || w.g.head.Op > w.op || now >= w.until && w.g.replica.HearsQuorum()
 	})
 }
 

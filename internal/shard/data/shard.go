@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -73,14 +74,13 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 		}),
 	}
 	d := &Shard{env: e, cfg: cfg, pauses: host.Pauses(), bodies: bodies}
-	replicated := cfg.Replicas > 1
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
 	d.ckpt = &checkpointer{
-		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, replicated: replicated,
+		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, inCluster: cfg.InCluster(),
 		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize,
 	}
 
@@ -89,8 +89,8 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
 
-	d.peers = &rangeClient{network: cfg.Network, self: cfg.Replica, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
-	d.repairer = &repairer{env: e, peers: d.peers, replicated: replicated}
+	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
+	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster()}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
@@ -208,7 +208,7 @@ func (d *Shard) Tick() {
 	d.segments.tick()
 	d.retention.tick()
 	d.cleaner.tick()
-	if d.cfg.Replicas == 1 {
+	if !d.cfg.InCluster() {
 		return
 	}
 	d.host.Retries().Tick()
@@ -236,7 +236,7 @@ func (d *Shard) tickGroup(g *dataGroup) {
 
 // Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (d *Shard) Ticking() bool {
-	return d.cfg.Replicas > 1 || d.writing() || d.ckpt.ticking() || d.retention.ticking() || d.cleaner.ticking()
+	return d.cfg.InCluster() || d.writing() || d.ckpt.ticking() || d.retention.ticking() || d.cleaner.ticking()
 }
 
 // writing reports whether the timers of recent or failed writes are running.
@@ -246,7 +246,7 @@ func (d *Shard) writing() bool {
 
 // IdleTicks returns the number of ticks that the event loop may defer until its next input.
 func (d *Shard) IdleTicks() int {
-	if d.cfg.Replicas == 1 || d.writing() || d.resumer.ticking() || d.retention.ticking() || len(d.peers.open) > 0 {
+	if !d.cfg.InCluster() || d.writing() || d.resumer.ticking() || d.retention.ticking() || len(d.peers.open) > 0 {
 		return 0
 	}
 	return d.host.IdleTicks(d.groups.schedule.earliest)
@@ -258,9 +258,9 @@ func (d *Shard) Close() error {
 	return errors.Join(d.fetcher.close(), d.cleaner.close(), d.direct.close(), d.log.Close())
 }
 
-// Deliver handles a message from another replica. It drops a consensus message for a group that
+// Deliver handles a frame from another node. It drops a consensus message for a group that
 // this node does not have, or not yet; the sender retries.
-func (d *Shard) Deliver(msg vsr.Message) {
+func (d *Shard) Deliver(msg membership.Frame) {
 	d.peers.heard(&msg)
 	switch g := d.groups.byID[msg.Group]; {
 	case msg.Kind == vsr.MessageShardHeartbeat:
@@ -272,15 +272,15 @@ func (d *Shard) Deliver(msg vsr.Message) {
 	case g != nil && msg.Kind == vsr.MessageChunk:
 		d.fetcher.deliver(g, &msg)
 	case g != nil:
-		g.replica.Step(msg)
+		g.replica.Step(&msg)
 	}
 }
 
-// LinkDown reports that the connection to a replica broke.
-func (d *Shard) LinkDown(replica uint8) {
-	d.host.LinkDown(replica)
-	d.fetcher.sourceLost(replica)
+// LinkDown reports that the connection to a node broke.
+func (d *Shard) LinkDown(node membership.NodeID) {
+	d.host.LinkDown(node)
+	d.fetcher.sourceLost(node)
 	for _, g := range d.groups.sorted {
-		g.replica.LinkDown(replica)
+		g.replica.LinkDown(node)
 	}
 }

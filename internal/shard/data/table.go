@@ -122,7 +122,7 @@ type tableStore struct {
 }
 
 func tablesOf(cfg Config) tableStore {
-	store := snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
+	store := snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Nodes), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
 	return tableStore{store, cfg.Cluster, cfg.Shard}
 }
 

@@ -29,8 +29,8 @@ const markerText = "Keep this file. It says that the *.copy files are up to date
 
 // WithCopies returns the disk through which to write the files that have second copies. A single
 // node keeps no copies.
-func WithCopies(d disk.Disk, replicas int) disk.Disk {
-	if replicas > 1 {
+func WithCopies(d disk.Disk, nodes int) disk.Disk {
+	if nodes > 1 {
 		return disk.WithCopies(d)
 	}
 	return d

@@ -26,7 +26,7 @@ func (m *Shard) respond(a replica.Applied[metadata.Output]) {
 	finished := m.held.op(a.Prepare.Op)
 	response := done
 	done = func() { finished(); response() }
-	if m.cfg.Replicas == 1 {
+	if m.cfg.Members.Single() { // A restart takes the whole log as committed.
 		m.cfg.Changed(a.Result.Changes, done)
 		return
 	}

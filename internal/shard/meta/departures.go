@@ -3,9 +3,9 @@ package meta
 import (
 	"math"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/vsr"
 )
 
 // departureTicks is the interval at which the primary looks for sessions of nodes that have
@@ -17,14 +17,14 @@ const departureTicks = 50
 // with a higher boot number has arrived, or if the node has been silent for too long. Only the
 // primary acts on an ended boot, by proposing an op.
 type liveness struct {
-	nodes      [vsr.ReplicasMax]lastHeard
+	nodes      [membership.NodesMax]lastHeard
 	ticks      uint64
 	leads      bool
 	leadsSince uint64 // tick at which this replica became the primary
 	proposing  bool   // a departure is in flight
 }
 
-// lastHeard describes the last message from a replica.
+// lastHeard describes the last message from a node.
 type lastHeard struct {
 	tick uint64
 	boot uint64 // highest boot number seen, or 0
@@ -32,18 +32,18 @@ type lastHeard struct {
 
 // heard records a message. It ignores a delayed message from an earlier boot, which says nothing
 // about the current one.
-func (a *liveness) heard(from uint8, boot uint64) {
+func (a *liveness) heard(from membership.NodeID, boot uint64) {
 	if int(from) >= len(a.nodes) || boot < a.nodes[from].boot {
 		return
 	}
 	a.nodes[from] = lastHeard{a.ticks, boot}
 }
 
-// endedBoot returns the highest boot number of a replica that has ended, or 0. Silence counts only
+// endedBoot returns the highest boot number of a node that has ended, or 0. Silence counts only
 // from the moment at which this replica became the primary, because a new primary has had no time
 // to hear from the others.
-func (a *liveness) endedBoot(replica uint8, timeout uint64) uint64 {
-	s := &a.nodes[replica]
+func (a *liveness) endedBoot(node membership.NodeID, timeout uint64) uint64 {
+	s := &a.nodes[node]
 	if timeout > 0 && a.ticks-max(s.tick, a.leadsSince) >= timeout {
 		return math.MaxUint64
 	}
@@ -64,8 +64,8 @@ func (m *Shard) proposeDeparture() {
 	if !serves || a.proposing || a.ticks%departureTicks != 0 {
 		return
 	}
-	for replica := range uint8(m.cfg.Replicas) {
-		if d, any := m.departureOf(replica); any {
+	for node := range membership.NodeID(m.cfg.Nodes) {
+		if d, any := m.departureOf(node); any {
 			a.proposing = true
 			m.Submit(metadata.Request{Operation: schema.OperationDepart, Body: d.Encode()}, func(metadata.Response) { a.proposing = false })
 			return
@@ -86,24 +86,24 @@ func (m *Shard) detachAbsentMembers() {
 	if m.cfg.Absent == nil {
 		return
 	}
-	for replica := range uint8(m.cfg.Replicas) {
-		if m.cfg.Absent()>>replica&1 == 0 {
+	for node := range membership.NodeID(m.cfg.Nodes) {
+		if !m.cfg.Absent().Has(node) {
 			continue
 		}
-		for _, c := range m.machine.View().MembersAt(replica, detachesMax) {
+		for _, c := range m.machine.View().MembersAt(node, detachesMax) {
 			m.Submit(metadata.Request{Operation: schema.OperationDetach, Client: c.ID, Session: c.Epoch, User: c.User}, func(metadata.Response) {})
 		}
 	}
 }
 
-// departureOf returns the departure to propose for a replica, or false if none is needed.
-func (m *Shard) departureOf(replica uint8) (metadata.Departure, bool) {
-	over := m.liveness.endedBoot(replica, m.cfg.AbsenceTicks)
-	if replica == m.cfg.Replica {
+// departureOf returns the departure to propose for a node, or false if none is needed.
+func (m *Shard) departureOf(node membership.NodeID) (metadata.Departure, bool) {
+	over := m.liveness.endedBoot(node, m.cfg.AbsenceTicks)
+	if node == m.cfg.Node {
 		over = m.cfg.Boot - min(m.cfg.Boot, 1)
 	}
 	if over == 0 {
 		return metadata.Departure{}, false
 	}
-	return m.machine.View().DepartureOf(replica, over)
+	return m.machine.View().DepartureOf(node, over)
 }

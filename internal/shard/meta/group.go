@@ -17,7 +17,7 @@ func (m *Shard) startGroup(log *replica.Replay, from vsr.Recovered) error {
 		return ErrPartitionsDiverged
 	}
 	m.group = replica.NewGroup[metadata.Output](m.host, replica.GroupConfig{
-		ID: vsr.MetadataGroup, Members: m.cfg.Members(), Log: m.log, Storage: storage{m.writer, m}, Sync: true,
+		ID: vsr.MetadataGroup, Members: m.cfg.Members, Log: m.log, Storage: storage{m.writer, m}, Sync: true,
 		Wake: func() {}, // every Turn serves the only group
 	}, stateMachine{m})
 	m.transfer, m.Cutter = m.group.Transfer(), Cutter{m: m}

@@ -3,6 +3,7 @@ package meta
 import (
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -37,7 +38,7 @@ func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 
 // Primary returns the primary of the metadata group, and whether this replica has heard from it
 // recently.
-func (m *Shard) Primary() (uint8, bool) { return m.group.Primary() }
+func (m *Shard) Primary() (membership.NodeID, bool) { return m.group.Primary() }
 
 // Readable reports whether this node's metadata is recent enough to serve reads.
 func (m *Shard) Readable() bool { return m.group.Readable() }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/replica"
@@ -23,7 +24,7 @@ func Open(cfg Config) (*Shard, error) {
 		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
 	m := &Shard{cfg: cfg, feed: feed.NewLog(cfg.Feed), host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
-	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, cfg.Replica, cfg.Replicas)
+	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, uint8(cfg.Node), cfg.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +63,7 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 	if err != nil {
 		return err
 	}
-	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.Replicas); err != nil {
+	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.Members); err != nil {
 		return err
 	}
 	m.super = superblockWriter{store: store, exec: m.cfg.Executor, note: m.cfg.Note, fail: m.cfg.Fail, state: state}
@@ -79,8 +80,8 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 // It writes the superblock even if nothing has changed. The previous process may have failed to
 // sync the directory. The newest record would then be readable but could vanish in a power loss,
 // and a later sync would not reveal that.
-func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, replicas int) (superblock.State, error) {
-	if replicas == 1 {
+func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, members membership.List) (superblock.State, error) {
+	if members.Single() {
 		return state, nil
 	}
 	state.CommitMax = max(state.CommitMax, uint64(applied))
@@ -140,7 +141,7 @@ func (m *Shard) loadSnapshot(state superblock.State) (vsr.Header, error) {
 
 func (m *Shard) openLog() (wal.RecoveredGroup, error) {
 	log, recovered, err := wal.Open(m.cfg.Disk, layout.MetadataLog, wal.Options{
-		FileSize: m.cfg.WALFileSize, FilesSpare: m.cfg.WALSpare, Salt: m.cfg.Salt, Vault: m.cfg.Vault, Cluster: m.cfg.Cluster, Replica: m.cfg.Replica, Shard: datadir.MetadataShard,
+		FileSize: m.cfg.WALFileSize, FilesSpare: m.cfg.WALSpare, Salt: m.cfg.Salt, Vault: m.cfg.Vault, Cluster: m.cfg.Cluster, Replica: uint8(m.cfg.Node), Shard: datadir.MetadataShard,
 		Repairable: m.cfg.RepairLogs,
 	})
 	if err != nil {
@@ -162,7 +163,7 @@ func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay,
 	defer m.feed.Publish()
 	known := vsr.Op(state.CommitMax)
 	r, err := replica.ReplayLog(replica.ReplayConfig{
-		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Members: m.cfg.Members(), Checkpoint: base, Committed: known,
+		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Members: m.cfg.Members, Checkpoint: base, Committed: known,
 		KeepHoles: m.cfg.RepairLogs, CorruptFile: replica.CorruptLogFile,
 	}, func(p *vsr.Prepare) { m.apply(p) })
 	if err != nil {

@@ -83,7 +83,7 @@ func (m *Shard) NoteRepaired(f corruption.Finding) { m.findings.Repaired(f) }
 // see datadir.RenewCopies. repaired is the result of datadir.RepairFromCopies, which is added to
 // the statistics.
 func (m *Shard) KeepCopies(repaired []corruption.Finding) error {
-	if m.cfg.Replicas == 1 {
+	if !m.cfg.InCluster() {
 		return nil
 	}
 	for _, f := range repaired {

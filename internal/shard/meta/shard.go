@@ -3,6 +3,7 @@ package meta
 import (
 	"sync/atomic"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -25,7 +26,8 @@ type Config struct {
 	Executor sched.Executor
 	Cluster  [16]byte
 	replica.Replication
-	Pipeline int // maximum number of uncommitted ops
+	Members  membership.List // of the metadata group
+	Pipeline int             // maximum number of uncommitted ops
 	// PartitionsMax limits the total number of partitions; 0 means no limit. Ops that are already
 	// in the pipeline may exceed it.
 	PartitionsMax int
@@ -57,16 +59,16 @@ type Config struct {
 	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.
 	// With 0, they are detached only when the node restarts.
 	AbsenceTicks uint64
-	// Absent has a bit for each node that is known to serve no clients. Its members of consumer groups
+	// Absent returns the nodes that are known to serve no clients. Their members of consumer groups
 	// are detached without waiting for AbsenceTicks. It may be nil.
-	Absent func() uint32
+	Absent func() membership.NodeSet
 	// Installed reports that a peer's snapshot has replaced the metadata and has been published.
 	// The node adjusts its groups to it, and then calls done.
 	Installed func(done func())
 	// CaughtUp has the node recover its partitions from the published view; see Shard.BehindGroups.
 	CaughtUp func()
 	// OnPrimary gets the results of Shard.Primary and Shard.Readable after each turn. It may be nil.
-	OnPrimary func(primary uint8, known, readable bool)
+	OnPrimary func(primary membership.NodeID, known, readable bool)
 	// Observe is called before each op is applied, including during recovery. It may be nil.
 	Observe func(*vsr.Prepare)
 	// Fail stops the node.
@@ -159,7 +161,7 @@ func (m *Shard) Tick() {
 	m.writer.Tick()
 	m.ckpt.backoff.Tick()
 	m.handOver()
-	if m.cfg.Replicas == 1 {
+	if !m.cfg.InCluster() {
 		return
 	}
 	m.proposeDeparture()
@@ -176,12 +178,12 @@ func (m *Shard) Tick() {
 
 // Ticking reports whether the shard needs ticks. If not, the event loop may sleep until the next input.
 func (m *Shard) Ticking() bool {
-	return m.cfg.Replicas > 1 || m.writer.Ticking() || m.ckpt.backoff.Waiting() || m.machine.View().IsRevoking()
+	return m.cfg.InCluster() || m.writer.Ticking() || m.ckpt.backoff.Waiting() || m.machine.View().IsRevoking()
 }
 
 // IdleTicks returns the number of ticks that the event loop may defer until its next input.
 func (m *Shard) IdleTicks() int {
-	if m.cfg.Replicas == 1 || m.writer.Ticking() || m.machine.View().IsRevoking() || len(m.readers) > 0 {
+	if !m.cfg.InCluster() || m.writer.Ticking() || m.machine.View().IsRevoking() || len(m.readers) > 0 {
 		return 0
 	}
 	return m.host.IdleTicks(m.group.SleepUntil())
@@ -221,16 +223,16 @@ func (m *Shard) Close() error { return m.log.Close() }
 // LogFirst returns the lowest op that the log still holds.
 func (m *Shard) LogFirst() vsr.Op { return m.log.First(vsr.MetadataGroup) }
 
-// Deliver handles a message from another replica.
-func (m *Shard) Deliver(msg vsr.Message) {
+// Deliver handles a frame from another node.
+func (m *Shard) Deliver(msg membership.Frame) {
 	if !m.group.Valid(&msg) {
 		return
 	}
-	m.liveness.heard(msg.From, msg.Boot)
-	m.group.Step(msg)
+	m.liveness.heard(msg.From(), msg.Boot)
+	m.group.Step(&msg)
 }
 
-// LinkDown reports that the connection to a replica broke.
-func (m *Shard) LinkDown(replica uint8) {
-	m.group.LinkDown(replica)
+// LinkDown reports that the connection to a node broke.
+func (m *Shard) LinkDown(node membership.NodeID) {
+	m.group.LinkDown(node)
 }

@@ -24,7 +24,7 @@ const (
 const sectionVersion = 1
 
 func snapshotsOf(cfg *Config) *snapshot.Store {
-	return snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Replicas), layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
+	return snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Nodes), layout.MetadataSnapshots, snapshot.ExtMetadata, cfg.Vault)
 }
 
 func writeSnapshot(cfg Config, head vsr.Header, view *metadata.View) ([16]byte, error) {

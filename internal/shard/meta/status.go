@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 )
@@ -13,7 +14,7 @@ func (m *Shard) Stats() shard.Stats {
 }
 
 // StepDown hands the role of primary to another replica; see replica.Group.StepDown.
-func (m *Shard) StepDown() (uint8, error) {
+func (m *Shard) StepDown() (membership.NodeID, error) {
 	to, err := m.group.StepDown()
 	if err == nil {
 		m.cfg.Note("stepping down as the primary of the metadata group, as requested", "to replica", to, "view", m.group.Core().View().View)
@@ -22,7 +23,7 @@ func (m *Shard) StepDown() (uint8, error) {
 }
 
 // Evacuate moves the primary to one of the given nodes, if one is caught up.
-func (m *Shard) Evacuate(to uint32) { m.group.Evacuate(to) }
+func (m *Shard) Evacuate(to membership.NodeSet) { m.group.Evacuate(to) }
 
 // Status describes the metadata group.
 func (m *Shard) Status() replica.Status {

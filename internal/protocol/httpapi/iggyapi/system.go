@@ -72,6 +72,6 @@ func getCluster(r *httpapi.Request) error {
 	membership := r.Conn.Cluster()
 	return r.JSON(http.StatusOK, cluster{membership.Name, each(membership.Nodes, func(n backend.Node) clusterNode {
 		ports := endpoints{n.TCP, n.QUIC, n.HTTP, n.WebSocket, n.WebSocket}
-		return clusterNode{n.Replica, n.Name, n.Address, ports, wire.NodeRole(n.Role).String(), wire.NodeStatus(n.Status).String()}
+		return clusterNode{uint8(n.Replica), n.Name, n.Address, ports, wire.NodeRole(n.Role).String(), wire.NodeStatus(n.Status).String()}
 	})})
 }

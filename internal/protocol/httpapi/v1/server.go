@@ -8,6 +8,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 )
@@ -56,7 +57,7 @@ type node struct {
 var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
 
 // nodeIndex returns the index of a replica in cluster.nodes.
-func (r *request) nodeIndex(replica uint8) int {
+func (r *request) nodeIndex(replica membership.NodeID) int {
 	c := &r.Server.Config.Cluster
 	return max(0, slices.IndexFunc(c.Nodes, func(n config.Node) bool { return c.Enabled && n.ReplicaID == int(replica) }))
 }

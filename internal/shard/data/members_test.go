@@ -1,0 +1,76 @@
+package data
+
+import (
+	"testing"
+
+	"galgo/internal/membership"
+	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// On a node of a cluster, a group of one commits by itself, and still syncs.
+func TestGroupOfOneInACluster(t *testing.T) {
+	net, disk := &sent{}, memdisk.New(memdisk.Options{})
+	inCluster := replica.Replication{Nodes: 3, Node: 2, Boot: 1, Network: net}
+	d, exec := newData(t, disk, func(c *Config) { c.Replication = inCluster })
+	s := memorySpec(1)
+	s.Members = membership.NewList(2)
+	d.Create(s)
+	stored(t, d, exec, 1, 10)
+	for range 200 {
+		d.Tick()
+		drive(d, exec)
+	}
+	if leader, known := d.Primary(1); leader != 2 || !known || len(net.messages) > 0 {
+		t.Errorf("node %d leads (known: %t) and %d frames were sent, want node 2 and none", leader, known, len(net.messages))
+	}
+	stored(t, d, exec, 1, 10)
+
+	c := dataConfig(t, disk.PowerLoss(nil), &manual{})
+	c.Replication = inCluster
+	again, err := Open(c, []shard.GroupSpec{s}, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantMessages(t, again, 1, 2)
+}
+
+// A group sends to its members alone, and refuses the frames of the other nodes.
+func TestGroupOnSomeNodes(t *testing.T) {
+	net, refused := &sent{}, membership.NodeSet(0)
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Replication = replica.Replication{Nodes: 12, Node: 4, Boot: 1, Network: net}
+		c.Refused = func(from membership.NodeID, _ error) { refused |= membership.SetOf(from) }
+	})
+	s := spec(1)
+	s.Members = membership.NewList(11, 4, 0) // Replica 1 leads the first view of group 1.
+	d.Create(s)
+	drive(d, exec)
+	d.store(1, 10)
+	drive(d, exec)
+	var receivers membership.NodeSet
+	for _, m := range net.messages {
+		if f := (membership.Frame{Message: m}); f.Kind == vsr.MessagePrepare && f.From() == 4 {
+			receivers |= membership.SetOf(f.To())
+		}
+	}
+	if want := membership.SetOf(0) | membership.SetOf(11); receivers != want {
+		t.Fatalf("the prepare went to the nodes %b, want %b", receivers, want)
+	}
+
+	status, _ := d.Status(1)
+	ack := vsr.Message{Kind: vsr.MessagePrepareOk, Group: 1, Boot: 1, View: 1, LogView: 1, Op: status.Head, Identity: status.HeadIdentity}
+	for _, step := range []struct {
+		from   membership.NodeID
+		stored uint64
+	}{{2, 0}, {11, 1}} {
+		d.Deliver(membership.NewFrame(step.from, 4, ack))
+		drive(d, exec)
+		wantMessages(t, d, 1, step.stored)
+	}
+	if refused != membership.SetOf(2) {
+		t.Errorf("frames of the nodes %b were refused, want only of node 2", refused)
+	}
+}
