@@ -62,7 +62,7 @@ func (f *simFlags) register(fs *flagSet) {
 	fs.IntVar(&f.replicas, "replicas", 0, "nodes of the cluster, 1 to 6 (default: drawn from the seed)")
 	fs.IntVar(&f.steps, "steps", 0, "events until all faults end (default: drawn from the seed)")
 	fs.StringVar(&f.faults, "faults", "", "faults to inject, separated by commas (default: drawn from the seed)")
-	fs.BoolVar(&f.shuffle, "shuffle", false, "order the members of each consensus group differently")
+	fs.BoolVar(&f.shuffle, "shuffle", false, "order the members of each consensus group differently (default: drawn from the seed)")
 	fs.BoolVar(&f.trace, "trace", false, "print every event")
 	fs.BoolVar(&f.untilFailure, "until-failure", false, "continue after the last seed, until one fails")
 	fs.IntVarP(&f.jobs, "jobs", "j", runtime.NumCPU(), "number of worker processes")

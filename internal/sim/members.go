@@ -10,7 +10,7 @@ import (
 // partMembers is the random stream for the order of the members of groups.
 const partMembers part = 1 << 58
 
-// membershipOf returns the membership of a group. With Options.Shuffle a node has different replica indexes in
+// membershipOf returns the membership of a group. In a run that shuffles, a node has different replica indexes in
 // different groups, so code that takes one for the other fails.
 func (p *plan) membershipOf(group vsr.GroupID) membership.List {
 	if p.shuffle == 0 {

@@ -156,8 +156,8 @@ func draw(o Options) (plan, error) {
 	if o.Replicas > 0 {
 		p.replicas = o.Replicas
 	}
-	if o.Shuffle {
-		p.shuffle = stream(o.Seed, partMembers).Uint64() | 1
+	if members := stream(o.Seed, partMembers); oneIn(members, 4) || o.Shuffle {
+		p.shuffle = members.Uint64() | 1
 	}
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes
@@ -311,6 +311,9 @@ func (p *plan) String() string {
 	}
 	if p.work.compaction.keys > 0 {
 		on[len(on)-1] += fmt.Sprintf("; %d keys with %s", p.work.compaction.keys, strings.Fields(string(p.work.compaction.configs)))
+	}
+	if p.shuffle != 0 && p.replicas > 1 {
+		on[len(on)-1] += "; members shuffled"
 	}
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",

@@ -12,7 +12,7 @@ type Options struct {
 	Replicas int      // 0: chosen by the seed
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
-	Shuffle  bool     // each group orders its members differently
+	Shuffle  bool     // each group orders its members differently; false: chosen by the seed
 	Trace    io.Writer
 }
 
