@@ -211,7 +211,7 @@ func TestGroupIsAsOldAsItIs(t *testing.T) {
 		d.Tick()
 		drive(d, exec)
 	}
-	d.Create(spec(6))
+	d.Create(clusterSpec(6))
 	drive(d, exec)
 	if age := d.groups.byID[6].replica.Core().ViewAge(); age > 1 {
 		t.Errorf("a new group is in its view for %d ticks", age)
