@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"galgo"
+	"galgo/internal/compression"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
@@ -24,8 +25,9 @@ type Backend interface {
 	// Fresh calls done once View includes everything that any node had acknowledged before the
 	// call. ok is false after a timeout.
 	Fresh(done func(ok bool))
-	// Stats returns the statistics of a partition, or false if this node has no replica of it yet.
-	Stats(group uint64) (partition.Snapshot, bool)
+	// Stats returns the statistics of a partition. ok is false if it is deleted, or so new that it is known to be empty.
+	// Those of a partition on other nodes are a copy, which may be Unknown.
+	Stats(group uint64) (_ partition.Snapshot, ok bool)
 	// AwaitStats calls done once the statistics of a partition include every write that this node has acknowledged. ok
 	// is false after a timeout.
 	AwaitStats(group uint64, done func(ok bool))
@@ -84,17 +86,19 @@ type Backend interface {
 
 // PollRequest requests messages from a partition.
 type PollRequest struct {
-	Group      uint64
-	Kind       galgo.ConsumerKind
-	Key        uint32
-	Member     galgo.ClientID // The member that polls, for a consumer group.
-	OwnerEpoch uint64         // The generation of the group since which the member owns the partition.
-	Strategy   galgo.PollingStrategy
-	Below      uint64 // See partition.PollRequest.
-	Count      uint32
-	Bytes      int             // The limit on the size of the batches. 0 means the size of a frame.
-	Plan       *partition.Plan // The node fills it in, and owns it until done is called.
-	Handle     any             // Copied from the reply, for Polled.
+	Group uint64
+	Kind  galgo.ConsumerKind
+	// PassThrough is that of the plan's Decompression. A node without the partition needs it before the read.
+	PassThrough compression.Codecs
+	Key         uint32
+	Member      galgo.ClientID // The member that polls, for a consumer group.
+	OwnerEpoch  uint64         // The generation of the group since which the member owns the partition.
+	Strategy    galgo.PollingStrategy
+	Below       uint64 // See partition.PollRequest.
+	Count       uint32
+	Bytes       int             // The limit on the size of the batches. 0 means the size of a frame.
+	Plan        *partition.Plan // The node fills it in, and owns it until done is called.
+	Handle      any             // Copied from the reply, for Polled.
 	// Suspect is the batch at which the previous plan could not be read. The node repairs it from its peers before it
 	// plans the read again. If the repair fails, the new plan ends before the batch.
 	Suspect *partition.Position

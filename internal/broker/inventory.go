@@ -2,7 +2,7 @@ package broker
 
 import "galgo/internal/metadata"
 
-// TopicSize is the sum of this node's statistics for the partitions of a topic.
+// TopicSize is the sum of this node's statistics for the partitions of a topic that it has.
 type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64
@@ -18,6 +18,9 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 		size := TopicSize{Entry: e}
 		for p := range view.Partitions(e.Topic) {
 			f, _ := b.backend.Stats(p.Group)
+			if f.Remote {
+				continue
+			}
 			size.Messages += f.Messages
 			size.Bytes += f.SizeBytes
 			size.Segments += f.Segments

@@ -71,7 +71,7 @@ func (q *Query) allows(rule metadata.Rule, stream, topic uint32) bool {
 }
 
 // partitionStats returns statistics that include every write that this node has acknowledged. A
-// partition that the node does not have yet is reported as empty.
+// partition that the node does not have yet is reported as empty, and one on other nodes that do not respond as catching up.
 func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 	f, ok := q.conn.broker.backend.Stats(p.Group)
 	if f.Behind && !f.CatchingUp && q.awaitVisible(p.Group) {
@@ -80,7 +80,7 @@ func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 	if !ok {
 		f = partition.Snapshot{}
 	}
-	f.Segments = max(f.Segments, 1)
+	f.Segments, f.CatchingUp = max(f.Segments, 1), f.CatchingUp || f.Unknown
 	return f
 }
 
@@ -92,7 +92,7 @@ func (q *Query) RequireComplete() { q.strict = true }
 // incomplete reports whether this node is catching up in any of the partitions.
 func (q *Query) incomplete(partitions iter.Seq[*metadata.Partition]) bool {
 	for p := range partitions {
-		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp {
+		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp || f.Remote && q.partitionStats(p).CatchingUp {
 			return true
 		}
 	}

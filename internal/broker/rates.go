@@ -46,7 +46,7 @@ func (b *Broker) totalsOf(view *metadata.View, t *metadata.Topic) (sum topicTota
 		sum.offsets += f.EndOffset
 		sum.arrived += f.Arrived
 		sum.purges += f.Generation
-		sum.incomplete = sum.incomplete || !ok || f.CatchingUp
+		sum.incomplete = sum.incomplete || !ok || f.CatchingUp || f.Unknown
 		size += f.SizeBytes
 	}
 	return sum, size

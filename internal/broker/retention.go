@@ -115,7 +115,11 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
 	for p := range q.view.Partitions(t) {
-		if f, _ := backend.Stats(p.Group); f.Held == 0 || q.ctx.Err() != nil {
+		f, _ := backend.Stats(p.Group)
+		if f.Remote {
+			f = q.partitionStats(p)
+		}
+		if f.Held == 0 || q.ctx.Err() != nil {
 			continue
 		}
 		consumers, _ := q.consumers(p)

@@ -28,6 +28,9 @@ func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	s.ClientsCount = q.conn.broker.registry.count()
 	for p := range q.view.AllPartitions() {
 		f := q.partitionStats(p)
+		if f.Unknown { // The response cannot say that its sums are too low.
+			return backend.Stats{}, galgo.CodeTransientNotAccepted
+		}
 		s.MessagesSize += f.SizeBytes
 		s.MessagesCount += f.Messages
 		s.SegmentsCount += uint32(f.Segments)

@@ -68,9 +68,10 @@ type Engine struct {
 	retention   retention
 	segmentSize uint64 // see Options
 
-	supports     func(schema.Level) bool           // see Options
-	membershipOf func(vsr.GroupID) membership.List // see Options
-	revoking     func()                            // see Options
+	Locator Locator
+
+	supports func(schema.Level) bool // see Options
+	revoking func()                  // see Options
 
 	node           membership.NodeID
 	durable        bool          // partition.durability, for topics that do not set their own
@@ -127,7 +128,7 @@ func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 		case metadata.GroupCreated:
 			spec, ok := e.spec(e.View(), c.Group)
 			e.onData(c.Group, func(d *data.Shard) {
-				if ok { // otherwise the partition was deleted since
+				if ok { // otherwise the partition was deleted since, or is on other nodes
 					e.createGroup(d, spec)
 				}
 				finish()
@@ -136,10 +137,12 @@ func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
 			e.onData(c.Group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(c.Group), finish) }, func() {})
 		case metadata.GroupPurged:
 			e.members.ForgetPartition(c.Group)
-			e.onData(c.Group, func(d *data.Shard) { d.Purge(vsr.GroupID(c.Group), c.Generation, finish) }, func() {})
+			e.onData(c.Group, func(d *data.Shard) {
+				d.Purge(vsr.GroupID(c.Group), c.Generation, e.Locator.afterPurges(c.Group, finish))
+			}, func() {})
 		case metadata.GroupTruncated:
 			e.onData(c.Group, func(d *data.Shard) {
-				d.Truncate(vsr.GroupID(c.Group), c.Generation, partition.Bound{Below: c.Below, Until: c.Until}, finish)
+				d.Truncate(vsr.GroupID(c.Group), c.Generation, partition.Bound{Below: c.Below, Until: c.Until}, e.Locator.afterPurges(c.Group, finish))
 			}, func() {})
 		case metadata.ConsumerGroupRemoved:
 			e.removeOffsetsOf(c, finish)
@@ -166,8 +169,8 @@ func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
 }
 
 func (e *Engine) removeGroup(d *data.Shard, id vsr.GroupID, done func()) {
+	e.Locator.leaves(uint64(id))
 	e.stats.Delete(uint64(id))
-	e.members.ForgetPartition(uint64(id))
 	d.Remove(id, done)
 }
 
@@ -178,6 +181,7 @@ func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 			raise(&s.Expected, old.(*partition.Stats).Expected.Load())
 		}
 		e.stats.Store(uint64(id), s)
+		e.Locator.arrives(d, id, s)
 	}
 }
 
@@ -185,6 +189,7 @@ func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 // peer. It calls done on the metadata event loop when the groups match.
 func (e *Engine) reconcileGroups(done func()) {
 	view := e.View()
+	e.Locator.forgetDeleted()
 	done = countdown(len(e.data), done)
 	for i, d := range e.data {
 		specs := e.specs(view, i, len(e.data))
@@ -213,9 +218,13 @@ func (e *Engine) catchUpPurges(d *data.Shard, specs []shard.GroupSpec, settled f
 	done := countdown(2*len(specs)+1, func() { e.metaLoop.Post(settled) })
 	for _, s := range specs {
 		d.Purge(s.ID, s.PurgeGeneration, done)
-		d.Truncate(s.ID, s.PurgeGeneration, s.Deleted, done)
+		d.Truncate(s.ID, s.PurgeGeneration, s.Deleted, e.Locator.afterPurges(uint64(s.ID), done))
 	}
-	done()
+	if d == e.data[0] { // One shard is enough to wait for the partitions on other nodes.
+		e.Locator.catchUpPurges(done)
+	} else {
+		done()
+	}
 }
 
 // View implements backend.Backend.
@@ -234,6 +243,9 @@ func (e *Engine) Host() backend.Stats { return e.host() }
 
 // Stats implements backend.Backend.
 func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
+	if e.Locator.isRemote(group) {
+		return e.Locator.reader().Stats(group), true
+	}
 	s, ok := e.stats.Load(group)
 	if !ok {
 		return partition.Snapshot{}, false
@@ -242,11 +254,16 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	f := s.(*partition.Stats).Snapshot()
 	late := f.LacksImport && !e.View().IsRestoringGroup(group)
 	f.Behind, f.Shard = f.Behind || revalidating || late, e.data[e.shardOf(group)].Usage()
+	f.Arrived += e.Locator.arrivedElsewhere(group)
 	return f, true
 }
 
 // AwaitStats implements backend.Backend.
 func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
+	if e.Locator.isRemote(group) {
+		e.Locator.reader().AwaitStats(group, done)
+		return
+	}
 	e.read(group, func(*data.Shard) { done(true) }, func() { done(false) })
 }
 
@@ -345,7 +362,11 @@ func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 }
 
 func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
-	r := partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below}
+	if e.Locator.isRemote(req.Group) {
+		e.Locator.poll(req, done)
+		return
+	}
+	r := partitionPoll(req)
 	refuse := func() { done(backend.PollReply{Code: galgo.CodeTransientNotAccepted}) }
 	if req.Suspect != nil {
 		e.pollAfterRepair(req, r, done)
@@ -354,15 +375,24 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 	e.read(req.Group, func(d *data.Shard) { done(backend.PollReply{Code: d.Poll(vsr.GroupID(req.Group), r, req.Plan)}) }, refuse)
 }
 
+func partitionPoll(req backend.PollRequest) partition.PollRequest {
+	return partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below}
+}
+
 // Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
-	var end func() // Only the event loop uses it.
-	e.onData(group, func(d *data.Shard) { end = d.Watch(vsr.GroupID(group), arrived, wake) }, wake)
-	return func() { e.onData(group, func(*data.Shard) { end() }, func() {}) }
+	if e.Locator.isRemote(group) {
+		return e.Locator.reader().Watch(group, arrived, wake)
+	}
+	return e.Locator.WatchReplica(group, arrived-min(arrived, e.Locator.arrivedElsewhere(group)), wake)
 }
 
 // Offset implements backend.Backend.
 func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
+	if e.Locator.isRemote(group) {
+		e.Locator.offset(group, kind, key, done)
+		return
+	}
 	e.read(group, func(d *data.Shard) {
 		stored, current, found, code := d.Offset(vsr.GroupID(group), kind, key)
 		done(partition.OffsetReply{Code: code, Found: found, Stored: stored, Current: current})
@@ -372,9 +402,7 @@ func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done 
 // read runs f on the event loop of a group, once the group has applied every op that this node has
 // acknowledged to a client. If the wait times out, it calls refuse.
 func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
-	// The caller may have looked up the group and its permission in outdated metadata. A partition that is being restored
-	// would show a wrong end and no stored offsets.
-	if e.meta.Revalidating() || e.View().IsRestoringGroup(group) {
+	if e.Locator.mustRefuseReads(group) {
 		refuse()
 		return
 	}

@@ -4,16 +4,18 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/membership"
-	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
-// Leader reports the primary of a group, as far as this node knows. done runs on the event loop of
-// the group.
+// Leader reports the primary of a group, as far as this node knows.
 func (e *Engine) Leader(group uint64, done func(node membership.NodeID, known bool)) {
 	if vsr.GroupID(group) == vsr.MetadataGroup {
 		done(e.MetadataLeader())
+		return
+	}
+	if e.Locator.isRemote(group) {
+		e.Locator.reader().Leader(group, done)
 		return
 	}
 	e.onData(group, func(d *data.Shard) { done(d.Primary(vsr.GroupID(group))) }, func() { done(0, false) })
@@ -61,10 +63,19 @@ func (e *Engine) Acknowledged(group, op uint64) {
 		raise(&e.acknowledgedOp, op)
 		return
 	}
-	if s, ok := e.stats.Load(group); ok {
-		raise(&s.(*partition.Stats).Expected, op)
+	if e.Locator.mayLack() {
+		e.Locator.Observed(group, op, 0)
+	} else {
+		e.Locator.expect(group, op)
 	}
-	e.onData(group, func(d *data.Shard) { d.NoteReported(vsr.GroupID(group), vsr.Op(op)) }, func() {})
+}
+
+// expect makes the reads of the local replica wait for an op.
+func (l *Locator) expect(group, op uint64) {
+	if s := l.localStats(group); s != nil {
+		raise(&s.Expected, op)
+	}
+	l.engine.onData(group, func(d *data.Shard) { d.NoteReported(vsr.GroupID(group), vsr.Op(op)) }, func() {})
 }
 
 // raise atomically sets *to to n, unless *to is already higher.

@@ -12,8 +12,12 @@ type imports struct{ engine *Engine }
 
 // Leads reports whether this node was the primary of a partition when its shard last looked.
 func (im imports) Leads(group uint64) bool {
-	s, ok := im.engine.Stats(group)
-	return ok && s.Primary.Known && s.Primary.Node == im.engine.node
+	s := im.engine.Locator.localStats(group)
+	if s == nil {
+		return false
+	}
+	primary := s.Snapshot().Primary
+	return primary.Known && primary.Node == im.engine.node
 }
 
 // CheckImportSpace is data.Importer.CheckSpace. All shards share one disk.

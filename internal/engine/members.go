@@ -31,7 +31,7 @@ func (e *Engine) removeOffsetsOf(c metadata.Change, finish func()) {
 	for i, d := range e.data {
 		e.dataLoops[i].Post(func() {
 			for _, id := range shards[i] {
-				d.ForgetGroup(id, c.ConsumerGroup, finish)
+				d.ForgetGroup(id, c.ConsumerGroup, e.Locator.afterForgetting(uint64(id), c.ConsumerGroup, finish))
 			}
 		})
 	}

@@ -66,8 +66,8 @@ type Options struct {
 
 	Node  membership.NodeID
 	Nodes int // in the cluster; 0 means 1
-	// MembershipOf, if set, overrides the membership of every group, which is otherwise membership.All. A simulation
-	// orders the nodes differently for each group. The result must have all nodes, and must never change.
+	// MembershipOf, if set, overrides the membership of every group, which is otherwise membership.All. A node that is
+	// not in the result has no replica of the group. The metadata group must have all nodes, and no result may change.
 	MembershipOf func(vsr.GroupID) membership.List
 	// Members tracks the members of consumer groups. Open requires it.
 	Members backend.Members
@@ -137,19 +137,17 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
 	o.Nodes = max(o.Nodes, 1)
-	if all := membership.All(o.Nodes); o.MembershipOf == nil {
-		o.MembershipOf = func(vsr.GroupID) membership.List { return all }
-	}
 	if err := RepairFromCopies(d, &o); err != nil {
 		return nil, err
 	}
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{node: o.Node, membershipOf: o.MembershipOf, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{node: o.Node, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e
+	e.Locator.engine, e.Locator.all, e.Locator.membershipOf = e, membership.All(o.Nodes), o.MembershipOf
 	e.members.Attach(e.View, e.poll, e.Leads)
 	vault, err := datadir.VaultOf(d, o.Keys)
 	if err != nil {
@@ -196,7 +194,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 	c := o.Config
 	e.metaLoop = o.Loop()
 	e.meta, err = meta.Open(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Members: e.membershipOf(vsr.MetadataGroup), Pipeline: c.Metadata.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Members: e.Locator.MembersOf(nil, uint64(vsr.MetadataGroup)), Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax,
@@ -315,11 +313,12 @@ func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 }
 
 // spec describes a partition group as the metadata knows it. It returns false if the metadata has
-// no group with that id.
+// no group with that id, or gives this node no replica of it.
 func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
 	s, o, ok := shard.SpecOf(v, group)
+	ok = ok && e.Locator.isMember(v, group)
 	if ok {
-		s.Members, s.Sync, s.Doubtful = e.membershipOf(s.ID), e.syncs(o), e.meta.Doubts(s.Incarnation)
+		s.Members, s.Sync, s.Doubtful = e.Locator.MembersOf(v, group), e.syncs(o), e.meta.Doubts(s.Incarnation)
 		s.SegmentSize = cmp.Or(e.segmentSize, s.SegmentSize)
 	}
 	return s, ok

@@ -170,10 +170,16 @@ func addCompaction(r *partition.Retention, configs schema.TopicConfigs, segmentS
 
 // Consumers implements backend.Backend.
 func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
-	e.read(group, func(d *data.Shard) {
-		r := limits{e}.Rule(vsr.GroupID(group))
-		done(d.Consumers(vsr.GroupID(group), r, committedConsumers(e.View(), group, r.Now)))
-	}, func() { done(nil, false) })
+	if e.Locator.isRemote(group) {
+		e.Locator.consumers(group, done)
+		return
+	}
+	e.read(group, func(d *data.Shard) { done(limits{e}.consumers(d, group)) }, func() { done(nil, false) })
+}
+
+func (l limits) consumers(d *data.Shard, group uint64) ([]partition.Consumer, bool) {
+	r := l.Rule(vsr.GroupID(group))
+	return d.Consumers(vsr.GroupID(group), r, committedConsumers(l.View(), group, r.Now))
 }
 
 // committedConsumers lists the consumer groups whose offsets in a partition are stored in the
@@ -219,18 +225,14 @@ func (e *Engine) resolveSegments(req metadata.Request, run func(metadata.Request
 		hand()
 		return
 	}
-	refuse := func() {
-		done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: schema.Logged(req.Operation), Code: galgo.CodeTransientNotAccepted})
-	}
-	e.onData(p.Group, func(d *data.Shard) {
-		generation, bound, ok := d.Oldest(vsr.GroupID(p.Group), int(min(m.Segments, segmentsAtOnce)))
+	e.Locator.oldest(p.Group, int(min(m.Segments, segmentsAtOnce)), func(generation uint64, bound partition.Bound, ok bool) {
 		if !ok {
-			refuse()
+			done(metadata.Response{Outcome: metadata.OutcomeResult, Operation: schema.Logged(req.Operation), Code: galgo.CodeTransientNotAccepted})
 			return
 		}
 		t.Group, t.Generation, t.Below, t.Until = p.Group, generation, bound.Below, bound.Until
 		hand()
-	}, refuse)
+	})
 }
 
 // segmentsAtOnce bounds the segments that one request deletes. No partition has more.

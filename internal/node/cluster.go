@@ -15,6 +15,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/remote"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -56,6 +57,7 @@ type cluster struct {
 
 	engine  atomic.Pointer[engine.Engine]
 	router  atomic.Pointer[router.Router]
+	remote  atomic.Pointer[remote.Service]
 	monitor atomic.Pointer[connectivity.Monitor]
 	broker  atomic.Pointer[broker.Broker]
 	holder  atomic.Pointer[backup.Holder]
@@ -385,6 +387,7 @@ func (n *Node) beginStop() {
 	n.stopping.Store(true)
 	if n.cluster != nil {
 		n.cluster.router.Load().Stop()
+		n.cluster.remote.Load().Stop()
 	}
 }
 
@@ -394,7 +397,10 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 	m := connectivity.New(connectivity.Options{
 		Self: c.self, Nodes: c.replicas, Timeout: c.node.cfg.Cluster.Timing.HeartbeatTimeout, Local: e.Replicas(), Peers: c.links, Clock: clock.System{}, Note: c.node.note,
 	})
-	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Connectivity: m, Clock: clock.System{}, Random: rand.Uint64})
+	reads := remote.New(remote.Options{Self: c.self, Local: &e.Locator, Peers: c.links, Connectivity: m, Clock: clock.System{}})
+	e.Locator.Connect(reads)
+	c.remote.Store(reads)
+	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Connectivity: m, Clock: clock.System{}, Random: rand.Uint64, Remote: reads})
 	c.engine.Store(e)
 	c.router.Store(r)
 	c.monitor.Store(m)
@@ -420,6 +426,8 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		answer(c.handleProbe(from))
 	} else if h := c.holder.Load(); subject == backup.Subject && h != nil {
 		h.HandleCall(question, answer)
+	} else if r := c.remote.Load(); subject == remote.Subject && r != nil {
+		r.HandleCall(from, question, answer)
 	} else if r := c.router.Load(); r != nil {
 		r.HandleCall(from, subject, question, answer)
 	} else {

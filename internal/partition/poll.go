@@ -13,6 +13,8 @@ type (
 	Plan = segment.Plan
 	// Reply holds the messages that a Plan has read.
 	Reply = segment.Reply
+	// Received holds the messages that another node has read.
+	Received = segment.Received
 	// Decompression says how the read of a Plan treats compressed batches.
 	Decompression = segment.Decompression
 	// ReadAhead holds messages that were read before their poll arrived.

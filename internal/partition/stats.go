@@ -30,6 +30,8 @@ type Stats struct {
 	CatchingUp atomic.Bool
 	// LacksImport is the result of the function of that name. The shard sets it.
 	LacksImport atomic.Bool
+	// Learner means that the replica is no member of its group. The node then reads from those that are.
+	Learner atomic.Bool
 
 	primary atomic.Uint64 // see SetPrimary
 }
@@ -78,6 +80,8 @@ type Snapshot struct {
 	CatchingUp    bool   // see Stats.CatchingUp
 	LacksImport   bool   // see Stats.LacksImport
 	Imported      bool   // a restore has filled the partition, and has finished; the offsets and sizes are at least as new
+	Remote        bool   // the values are a copy from another node; Behind is also set once that is a second old
+	Unknown       bool   // no member has confirmed the copy, so the values mean nothing
 	Primary       Primary
 
 	CleanedBelow uint64 // each key has one message at most below this offset

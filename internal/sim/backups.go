@@ -26,6 +26,9 @@ func (p *plan) drawBackups(o Options) {
 		p.faults[faultBackup] = oneIn(rng, 4)
 		p.faults[faultRestore] = p.faults[faultBackup] && oneIn(rng, 2)
 	}
+	if p.isSpread() { // A backup takes all partitions from the replicas of one node.
+		p.faults[faultBackup], p.faults[faultRestore] = false, false
+	}
 	if p.faults[faultBackup] = p.faults[faultBackup] || p.faults[faultRestore]; p.faults[faultBackup] {
 		p.work.raiseAt = min(p.work.raiseAt, p.steps/16)
 	}

@@ -32,23 +32,26 @@ func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.Sen
 	b.open++
 	b.Backend.Send(req, func(r partition.SendReply) {
 		b.open--
+		if r.Code == galgo.CodeOK {
+			b.n.show(vsr.GroupID(req.Group), vsr.Op(r.Op))
+		}
 		done(r)
 	})
 }
 
 // Poll implements backend.Backend.
 func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
+	served := b.n.beginRead(vsr.GroupID(req.Group))
 	b.Backend.Poll(req, func(r backend.PollReply) {
 		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
 			q := pollCheck{
 				n: b.n, process: b.process, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan,
 			}
-			q.op = b.n.commitMin(q.group)
-			b.n.w.checks.reads(b.n, q.group, q.op)
+			q.op, q.remote = served()
 			q.read()
 		}
-		if r.Code != galgo.CodeOK && !slices.Contains(expectedPollCodes, r.Code) {
+		if r.Code != galgo.CodeOK && !slices.Contains(expectedPollCodes, r.Code) && !b.n.w.atlas.explains(vsr.GroupID(req.Group), r.Code) {
 			b.n.w.fail("polls", "poll of group %d at node %d fails with %v", req.Group, b.n.id, r.Code)
 		}
 		done(r)
@@ -80,6 +83,9 @@ func (b *checkedBackend) write(op backend.Op, req partition.OffsetRequest, done 
 	repeated := shared != nil && shared.op != 0
 	b.Backend.Write(op, req, func(r partition.OffsetReply) {
 		b.open--
+		if r.Code == galgo.CodeOK {
+			b.n.show(vsr.GroupID(req.Group), vsr.Op(r.Op))
+		}
 		if shared != nil {
 			shared.checkResponse(b.n.w, r, repeated)
 		} else {

@@ -112,14 +112,13 @@ func (c *contacts) hears(n *node, group vsr.GroupID, from membership.NodeID) {
 // turned checks a group after an iteration of its event loop. It must not be readable unless a backup
 // has heard its primary, or the primary a quorum, within the election timeout.
 func (c *contacts) turned(n *node, s *replica.Status) {
-	p := &c.w.plan
-	switch {
-	case p.replicas == 1:
+	switch members := c.w.membershipOf(s.Group); {
+	case members.Single():
 	case s.Leader != n.id:
 		if s.Readable && c.w.checks.silent(n, s.Group) {
 			c.w.fail("contact", "node %d would serve reads of group %d, but has had no heartbeat from its primary for an election timeout", n.id, s.Group)
 		}
-	case s.Readable && c.inContact(n, s) < vsr.QuorumsOf(p.replicas).Replication:
+	case s.Readable && c.inContact(n, s) < vsr.QuorumsOf(members.Len()).Replication:
 		c.w.fail("contact", "node %d would serve reads of group %d as its primary, but has heard no quorum for an election timeout", n.id, s.Group)
 	}
 }
@@ -131,7 +130,7 @@ func (c *contacts) inContact(n *node, s *replica.Status) int {
 	begins := !h.leads || h.view != s.State.View
 	h.leads, h.view = true, s.State.View
 	count := 1
-	for i := range membership.NodeID(p.replicas) {
+	for i := range c.w.membershipOf(s.Group).Set().Nodes() {
 		if begins {
 			h.ticks[i] = now
 		}

@@ -32,11 +32,11 @@ func isSegment(name string) bool {
 var errNoState = errors.New("the WAL has no state record of the group")
 
 // durableState reads the view and log_view of a group from a disk.
-func durableState(d *memdisk.Disk, shards, replicas int, group vsr.GroupID) (vsr.State, error) {
-	s, err := stateRecord(d, logDirOf(group, shards), group)
+func (w *world) durableState(d *memdisk.Disk, group vsr.GroupID) (vsr.State, error) {
+	s, err := stateRecord(d, logDirOf(group, w.plan.config.System.Shards), group)
 	if errors.Is(err, errNoState) {
 		// The first view of a group needs no record, because it follows from the group ID.
-		first := firstView(group, replicas)
+		first := w.firstView(group)
 		return vsr.State{View: first, LogView: first}, nil
 	}
 	return s, err
@@ -49,14 +49,6 @@ func logDirOf(group vsr.GroupID, shards int) string {
 		return "metadata/wal"
 	}
 	return logDir(int(uint64(group) % uint64(shards)))
-}
-
-// firstView returns the view in which a group begins.
-func firstView(group vsr.GroupID, replicas int) vsr.View {
-	if group == vsr.MetadataGroup {
-		return 0
-	}
-	return vsr.View(uint64(group) % uint64(replicas))
 }
 
 // stateRecord reads the newest state record of a group in a WAL.

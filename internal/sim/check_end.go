@@ -38,9 +38,8 @@ func (w *world) waitsFor() string {
 	if left := w.memoryFaults.waitsFor(); left != "" {
 		return left
 	}
-	first := w.statuses(w.nodes[0])
 	for _, n := range w.nodes {
-		if left := w.agrees(n, first); left != "" {
+		if left := w.agrees(n); left != "" {
 			return left
 		}
 	}
@@ -55,20 +54,26 @@ func (w *world) statuses(n *node) (all []replica.Status) {
 	return all
 }
 
-// agrees compares the groups of a node with those of the first node and with the model.
-func (w *world) agrees(n *node, first []replica.Status) string {
-	all := w.statuses(n)
-	if want := 1 + w.model.metadata.View().Counts().Partitions; len(all) != int(want) {
+// agrees compares the groups of a node with those of their first members and with the model.
+func (w *world) agrees(n *node) string {
+	all, want := w.statuses(n), 1
+	for p := range w.model.metadata.View().AllPartitions() {
+		if n.isMember(vsr.GroupID(p.Group)) {
+			want++
+		}
+	}
+	if len(all) != want {
 		return fmt.Sprintf("%v has %d groups, the metadata %d", n, len(all), want)
 	}
-	for i, s := range all {
-		switch f := first[i]; {
+	for _, s := range all {
+		first := w.membersOf(s.Group)[0]
+		switch f, _ := first.status(s.Group); {
 		case s.CommitMin < w.model.group(s.Group).head():
 			return fmt.Sprintf("%v group %d: %s; op %d was applied", n, s.Group, statusString(s), w.model.group(s.Group).head())
 		case s.CommitMin != s.Head || s.Status != vsr.StatusNormal || s.State.LogView != s.State.View:
 			return fmt.Sprintf("%v group %d: %s", n, s.Group, statusString(s))
 		case s.Group != f.Group || s.Head != f.Head || s.HeadIdentity != f.HeadIdentity || s.State.View != f.State.View:
-			return fmt.Sprintf("%v group %d: %s; n0: %s", n, s.Group, statusString(s), statusString(f))
+			return fmt.Sprintf("%v group %d: %s; %v: %s", n, s.Group, statusString(s), first, statusString(f))
 		}
 	}
 	return ""
@@ -163,22 +168,25 @@ func (w *world) checkpoint(l *loop, done func()) {
 	})
 }
 
-// compareFiles checks that the segments of all nodes are equal byte for byte or, if they are
+// compareFiles checks that the segments of all members of a group are equal byte for byte or, if they are
 // encrypted, batch for batch.
 func (w *world) compareFiles() {
-	first := w.segments(w.nodes[0])
-	for _, n := range w.nodes[1:] {
-		files := w.segments(n)
-		for i := range max(len(first), len(files)) {
-			w.cover.FilesCompared++
-			switch {
-			case i >= len(first) || i >= len(files) || first[i].name != files[i].name:
-				w.fail("segments", "the segment files differ: node 0 has %v, node %d has %v", namesOf(first), n.id, namesOf(files))
-				return
-			case !bytes.Equal(first[i].content, files[i].content):
-				w.fail("segments", "%s has %d bytes at node 0 and %d bytes at node %d; the copies differ at position %d", first[i].name, len(first[i].content),
-					len(files[i].content), n.id, differenceAt(first[i].content, files[i].content))
-				return
+	for p := range w.model.metadata.View().AllPartitions() {
+		members := w.membersOf(vsr.GroupID(p.Group))
+		first := w.segments(members[0], p.Group)
+		for _, n := range members[1:] {
+			files := w.segments(n, p.Group)
+			for i := range max(len(first), len(files)) {
+				w.cover.FilesCompared++
+				switch {
+				case i >= len(first) || i >= len(files) || first[i].name != files[i].name:
+					w.fail("segments", "the segment files differ: %v has %v, %v has %v", members[0], namesOf(first), n, namesOf(files))
+					return
+				case !bytes.Equal(first[i].content, files[i].content):
+					w.fail("segments", "%s has %d bytes at %v and %d bytes at %v; the copies differ at position %d", first[i].name, len(first[i].content),
+						members[0], len(files[i].content), n, differenceAt(first[i].content, files[i].content))
+					return
+				}
 			}
 		}
 	}
@@ -189,11 +197,10 @@ type segmentFile struct {
 	content []byte
 }
 
-// segments returns the segment files of all groups that exist.
-func (w *world) segments(n *node) (files []segmentFile) {
+// segments returns the segment files of a group.
+func (w *world) segments(n *node, group uint64) (files []segmentFile) {
 	for _, name := range n.disk.Names() {
-		var group uint64
-		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err != nil || !strings.HasSuffix(name, ".log") || !w.model.exists(vsr.GroupID(group)) {
+		if !strings.HasPrefix(name, segment.Dir(group)+"/") || !strings.HasSuffix(name, ".log") {
 			continue
 		}
 		content, err := segment.DecryptLog(n.disk.Bytes(name), group, name, n.vault())

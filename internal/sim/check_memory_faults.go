@@ -39,7 +39,7 @@ func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 // confirmable reports whether a replica has received enough hashes to treat its copied state as
 // confirmed.
 func (s *memoryFaults) confirmable(n *node, group vsr.GroupID) bool {
-	h, nodes := s.heard[groupInProcess{n.id, n.process, group}], len(s.w.nodes)
+	h, nodes := s.heard[groupInProcess{n.id, n.process, group}], s.w.membershipOf(group).Len()
 	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
 }
 
@@ -89,7 +89,7 @@ func (s *memoryFaults) copied(n *node, g *corruptGroup) {
 		s.w.fail("spoiled", "%v has copied a corrupt state of group %d, although a majority was available for a comparison", n, g.id)
 	}
 	g.holders[mark] |= 1 << n.id
-	g.lost = g.holders[mark] == 1<<len(s.w.nodes)-1
+	g.lost = g.holders[mark] == uint32(s.w.membershipOf(g.id).Set())
 }
 
 // installed checks that a replica that has installed a peer's checkpoint has recorded on disk that
@@ -110,10 +110,11 @@ func (s *memoryFaults) installed(n *node, group vsr.GroupID) {
 // waitsFor describes a state that is not repaired yet, or returns "". All nodes must be up.
 func (s *memoryFaults) waitsFor() string {
 	for _, g := range s.groups {
-		for _, n := range s.w.nodes {
+		members := s.w.membersOf(g.id)
+		for _, n := range members {
 			is, ok := n.status(g.id)
 			mark := n.corruptionMark(g.id)
-			if ok && (!is.Verdict.Sound() || is.Transferring || mark != s.w.nodes[0].corruptionMark(g.id) || mark != 0 && !g.lost) {
+			if ok && (!is.Verdict.Sound() || is.Transferring || mark != members[0].corruptionMark(g.id) || mark != 0 && !g.lost) {
 				return fmt.Sprintf("%v has the mark %d and the verdict %b in group %d", n, mark, is.Verdict, g.id)
 			}
 		}
@@ -138,14 +139,14 @@ func (s *memoryFaults) operate() {
 
 // toTrust returns the node with the best state of a group that cannot repair itself, or nil.
 func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
-	votes, furthest := 0, vsr.Op(0)
-	for _, n := range s.w.nodes {
+	members, votes, furthest := s.w.membersOf(g.id), 0, vsr.Op(0)
+	for _, n := range members {
 		if n.engine == nil || !s.w.faultsEnded {
 			return nil
 		}
 		furthest = max(furthest, n.commitMin(g.id))
 	}
-	for _, n := range s.w.nodes {
+	for _, n := range members {
 		is, ok := n.status(g.id)
 		right := n.corruptionMark(g.id) == 0
 		switch {
@@ -160,7 +161,7 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 			best = n
 		}
 	}
-	if votes > len(s.w.nodes)/2 {
+	if votes > len(members)/2 {
 		return nil
 	}
 	return best

@@ -71,7 +71,7 @@ func (w *world) catchingUp() func() string {
 	goals, caughtUp := w.model.goals(), map[replicaID]bool{}
 	return func() (left string) {
 		for i, g := range goals {
-			for _, n := range w.nodes {
+			for _, n := range w.membersOf(g.group) {
 				id := replicaID{n.id, g.group}
 				if caughtUp[id] || g.group != vsr.MetadataGroup && !w.model.exists(g.group) {
 					continue

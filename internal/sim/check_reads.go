@@ -32,7 +32,7 @@ func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 // view began. It also fails if this process serves a read before it has received any message of the
 // group, because a group that looks new to the node may have a long history.
 func (k *checks) includesEarlierViews(n *node, group vsr.GroupID, op vsr.Op) {
-	if k.w.plan.replicas == 1 {
+	if k.w.membershipOf(group).Single() {
 		return
 	}
 	if !n.hears[group] {
@@ -110,7 +110,7 @@ func follows(s *replica.Status) bool {
 // Once heartbeats resume, its reads must include the commit point of the first one.
 func (k *checks) afterSilence(n *node, group vsr.GroupID, op vsr.Op) {
 	s, _ := n.status(group)
-	if k.w.plan.replicas == 1 || s.Leader == n.id {
+	if k.w.membershipOf(group).Single() || s.Leader == n.id {
 		return
 	}
 	if k.silent(n, group) {

@@ -182,6 +182,7 @@ func (t *transferCheck) removes(node membership.NodeID, name string) {
 func (t *transferCheck) run() {
 	w := t.w
 	n, replace := pick(t.rng, w.nodes...), oneIn(t.rng, 2)
+	replace = replace && !w.plan.spread.keepers.Has(n.id)
 	damaged := func(n *node) bool { return n.corrupt || n.replaced || n.holed || w.atlas.mayBeCorrupt(n) }
 	if !oneIn(t.rng, 6) && w.plan.hasFaults() || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
 		return
@@ -276,7 +277,7 @@ func (t *transferCheck) notInSegments(n *node) (missed, replayed int64) {
 			return has
 		}
 		switch s, _ := n.status(b.group); {
-		case b.op <= s.Saved:
+		case b.op <= s.Saved, !n.isMember(b.group):
 		case b.op <= s.CommitMin:
 			replayed += b.size
 		case t.w.model.exists(b.group) || slices.ContainsFunc(t.w.nodes, offers):

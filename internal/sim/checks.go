@@ -117,6 +117,9 @@ func (k *checks) turned(n *node, loop int) {
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
 		}
+		if !ok && !n.isMember(s.Group) {
+			k.w.fail("remote", "%v has a replica of group %d, but is no member", n, s.Group)
+		}
 		if !ok {
 			n.silences[s.Group] = silence{since: n.loops[loop].ticks}
 			n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
@@ -221,7 +224,7 @@ func (k *checks) sends(n *node, m *membership.Frame) {
 	if m.Kind == vsr.MessagePrepareOk {
 		k.acknowledges(n, m)
 	}
-	if m.Kind == vsr.MessageStartView && m.View != firstView(m.Group, k.w.plan.replicas) { // The first view begins without a start_view.
+	if m.Kind == vsr.MessageStartView && m.View != k.w.firstView(m.Group) { // The first view begins without a start_view.
 		k.w.model.group(m.Group).begins(m.View)
 	}
 	shown := k.shown[n.id][m.Group]
@@ -231,7 +234,7 @@ func (k *checks) sends(n *node, m *membership.Frame) {
 	}
 	k.w.cover.GateReads++
 	image := n.disk.Clone().PowerLoss(nil)
-	d, err := durableState(image, k.w.plan.config.System.Shards, k.w.plan.replicas, m.Group)
+	d, err := k.w.durableState(image, m.Group)
 	if err != nil {
 		k.w.fail("gate", "node %d sends %s, but a power loss now would leave no state record of the group: %v", n.id, describe(m), err)
 		return

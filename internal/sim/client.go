@@ -9,6 +9,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // workPlan describes the workload of the clients.
@@ -216,6 +217,17 @@ func (c *client) do(kind work) {
 func (c *client) move() {
 	if n := len(c.w.nodes); n > 1 {
 		c.moveTo(c.w.nodes[(int(c.node.id)+1+c.rng.IntN(n-1))%n])
+	}
+}
+
+// aimAt mostly switches to the primary of a group, if partitions are spread. A client that calls the engine would
+// otherwise spend the run on looking for it.
+func (c *client) aimAt(group vsr.GroupID) {
+	if !c.w.plan.isSpread() || oneIn(c.rng, 4) {
+		return
+	}
+	if n := c.w.primaryOf(group); n != nil && n != c.node {
+		c.moveTo(n)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/remote"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
 )
@@ -84,6 +85,10 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 	}
 	if subject == backup.Subject {
 		n.w.backups.faults.deliver(n, request, respond)
+		return
+	}
+	if subject == remote.Subject {
+		n.remote.service.HandleCall(from, request, respond)
 		return
 	}
 	n.router.HandleCall(from, subject, request, respond)

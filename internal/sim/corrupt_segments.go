@@ -157,11 +157,12 @@ func (a *segmentAtlas) damageIndex(s corruptRange) bool {
 // the forged batch until the scrub finds it.
 func (a *segmentAtlas) forge() {
 	w := a.w
-	n, other := w.nodes[len(w.nodes)-1], w.nodes[0]
+	n := w.nodes[len(w.nodes)-1]
 	s, ok := a.forgeOn(n)
 	if !ok {
 		return
 	}
+	other := w.membersOf(s.group)[0]
 	a.apart = func(m *membership.Frame) bool {
 		return m.Kind.AboutRange() && (m.From() != n.id && m.From() != other.id)
 	}

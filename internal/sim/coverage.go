@@ -68,6 +68,7 @@ type Coverage struct {
 	AnsweredFromTable, Evictions, Fenced, Logins           int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost   int
 	GateReads, StatesCompared, FilesCompared               int
+	RemoteReads, Learners                                  int // reads that another node has served; replicas that were marked as learners
 	Outvoted                                               int // replicas whose state a majority contradicted
 	Linearized                                             int
 	Denied, TokensMade, TokensSwept, UsersGone             int

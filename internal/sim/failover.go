@@ -26,7 +26,7 @@ func (p *plan) drawFailover(o Options) {
 	if len(o.Faults) == 0 {
 		p.faults[faultFailover] = oneIn(rng, 8)
 	}
-	p.faults[faultFailover] = p.faults[faultFailover] && p.replicas >= 3
+	p.faults[faultFailover] = p.faults[faultFailover] && p.replicas >= 3 && p.spread.keepers == 0 // A group of one has no failover.
 }
 
 // failover is the phase of faultFailover.
@@ -101,7 +101,7 @@ func (f *failover) eachPartition(visit func(group vsr.GroupID, primary, first *n
 	for p := range f.w.model.metadata.View().AllPartitions() {
 		group := vsr.GroupID(p.Group)
 		var primary, first *node
-		for r := range f.w.plan.membershipOf(group).Ranking(group) {
+		for r := range f.w.membershipOf(group).Ranking(group) {
 			n := f.w.nodes[r]
 			if n.engine == nil {
 				continue
@@ -133,7 +133,7 @@ func (f *failover) killAndRestart(a, b *node, flaps bool) {
 	waits := slices.Repeat([]int64{healthy - f.timeout/2}, len(f.w.nodes))
 	var restarted *node
 	f.kill(a)
-	if len(f.w.nodes) >= 5 {
+	if len(f.w.nodes) >= 5 && !f.w.plan.isSpread() {
 		f.kill(b)
 		b.start()
 		restarted = b
@@ -169,7 +169,7 @@ func (f *failover) excuse() {
 		statuses := f.w.statuses(n)
 		degraded := n.monitor.Lagging(n.id) && slices.ContainsFunc(statuses, func(s replica.Status) bool { return s.Transferring })
 		for _, s := range statuses {
-			elected := s.Status == vsr.StatusViewChange && f.w.plan.primaryIn(s.Group, s.State.View) == n.id
+			elected := s.Status == vsr.StatusViewChange && f.w.primaryIn(s.Group, s.State.View) == n.id
 			if degraded || elected && s.Transferring {
 				f.excused[replicaID{n.id, s.Group}] = true
 			}
@@ -179,7 +179,7 @@ func (f *failover) excuse() {
 
 // mayLead reports whether every node that ranks above n is down or excused.
 func (f *failover) mayLead(n *node, group vsr.GroupID) bool {
-	for r := range f.w.plan.membershipOf(group).Ranking(group) {
+	for r := range f.w.membershipOf(group).Ranking(group) {
 		if r == n.id || f.w.nodes[r].engine != nil && !f.excused[replicaID{r, group}] {
 			return r == n.id
 		}
@@ -197,7 +197,7 @@ func (f *failover) kill(n *node) {
 		f.excuse()
 		for _, survivor := range f.up() {
 			for _, s := range w.statuses(survivor) {
-				if elect := w.nodes[w.plan.primaryIn(s.Group, s.State.View)]; s.Status == vsr.StatusViewChange && elect.engine == nil {
+				if elect := w.nodes[w.primaryIn(s.Group, s.State.View)]; s.Status == vsr.StatusViewChange && elect.engine == nil {
 					w.fail("balance", "%v tries to elect %v, which is down, in group %d", survivor, elect, s.Group)
 				}
 			}

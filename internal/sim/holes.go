@@ -28,7 +28,7 @@ type opOfGroup struct {
 // supply it.
 func (a atlas) allows(n *node, key opOfGroup) bool {
 	lost := a[key] | 1<<n.id
-	return bits.OnesCount32(lost) < vsr.QuorumsOf(n.w.plan.replicas).Replication ||
+	return bits.OnesCount32(lost) < vsr.QuorumsOf(n.w.membershipOf(key.group).Len()).Replication ||
 		slices.ContainsFunc(n.w.nodes, func(o *node) bool { return lost&(1<<o.id) == 0 && o.applied[key.group] >= key.op })
 }
 

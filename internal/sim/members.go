@@ -2,33 +2,109 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
-// partMembers is the random stream for the order of the members of groups.
-const partMembers part = 1 << 58
+// The random streams for the members of groups.
+const (
+	partMembers part = 1<<58 + iota
+	partSpread
+	partLearners
+)
 
-// membershipOf returns the membership of a group. In a run that shuffles, a node has different replica indexes in
-// different groups, so code that takes one for the other fails.
-func (p *plan) membershipOf(group vsr.GroupID) membership.List {
-	if p.shuffle == 0 {
-		return membership.All(p.replicas)
+// spreadPlan describes a cluster in which only some nodes have each partition.
+type spreadPlan struct {
+	sizes []int // of the partitions' groups, to pick from; nil if all nodes have all partitions
+	// keepers are the nodes that groups of one are on. Their disks are never lost, because nothing could replace them.
+	keepers membership.NodeSet
+}
+
+// drawSpread may replace the size of the cluster.
+func (p *plan) drawSpread(o Options) {
+	if !o.Spread {
+		return
 	}
+	rng := stream(o.Seed, partSpread)
+	if nodes := pick(rng, 4, 4, 5, 5, 6, 7, 8, 9); o.Replicas == 0 {
+		p.replicas = nodes
+	}
+	p.shuffle, p.spread.sizes = rng.Uint64()|1, []int{3, 3}
+	p.steps = p.steps * p.replicas / 3 // More nodes need more steps for the same work.
+	if p.replicas > 5 {
+		p.spread.sizes = append(p.spread.sizes, 5)
+	}
+	if oneIn(rng, 2) {
+		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.NodeSet(1+rng.IntN(3))
+	}
+}
+
+// isSpread reports whether nodes may lack partitions.
+func (p *plan) isSpread() bool { return p.spread.sizes != nil }
+
+// membershipOf returns the membership of a group. All checks and faults take it from here.
+//
+// In a run that shuffles, a node has different replica indexes in different groups, so code that takes one for the other fails.
+func (w *world) membershipOf(group vsr.GroupID) membership.List {
+	if w.plan.shuffle == 0 {
+		return membership.All(w.plan.replicas)
+	}
+	list, ok := w.memberships[group]
+	if !ok {
+		list = w.plan.drawMembership(group)
+		w.memberships[group] = list
+	}
+	return list
+}
+
+func (p *plan) drawMembership(group vsr.GroupID) membership.List {
+	rng := rand.New(rand.NewPCG(p.shuffle, uint64(group)))
 	var nodes []membership.NodeID
-	for _, id := range rand.New(rand.NewPCG(p.shuffle, uint64(group))).Perm(p.replicas) {
+	for _, id := range rng.Perm(p.replicas) {
 		nodes = append(nodes, membership.NodeID(id))
 	}
-	return membership.NewList(nodes...)
+	if !p.isSpread() || group == vsr.MetadataGroup {
+		return membership.NewList(nodes...)
+	}
+	size := pick(rng, p.spread.sizes...)
+	if size == 1 {
+		return membership.NewList(pick(rng, slices.Collect(p.spread.keepers.Nodes())...))
+	}
+	return membership.NewList(nodes[:min(size, len(nodes))]...)
+}
+
+// membershipSeam returns engine.Options.MembershipOf. It is nil for the memberships of production.
+func (w *world) membershipSeam() func(vsr.GroupID) membership.List {
+	if w.plan.shuffle == 0 {
+		return nil
+	}
+	return w.membershipOf
+}
+
+// membersOf returns the nodes that have a group, by id.
+func (w *world) membersOf(group vsr.GroupID) (members []*node) {
+	for id := range w.membershipOf(group).Set().Nodes() {
+		members = append(members, w.nodes[id])
+	}
+	return members
+}
+
+func (n *node) isMember(group vsr.GroupID) bool { return n.w.membershipOf(group).Set().Has(n.id) }
+
+// firstView returns the view in which a group begins.
+func (w *world) firstView(group vsr.GroupID) vsr.View {
+	return vsr.View(uint64(group) % uint64(w.membershipOf(group).Len()))
 }
 
 // primaryIn returns the node that leads a view of a group.
-func (p *plan) primaryIn(group vsr.GroupID, view vsr.View) membership.NodeID {
-	return p.membershipOf(group).Node(uint8(int(view) % p.replicas))
+func (w *world) primaryIn(group vsr.GroupID, view vsr.View) membership.NodeID {
+	members := w.membershipOf(group)
+	return members.Node(uint8(int(view) % members.Len()))
 }
 
 // firstPrimary returns the node that leads a new group.
-func (p *plan) firstPrimary(group vsr.GroupID) membership.NodeID {
-	return p.primaryIn(group, firstView(group, p.replicas))
+func (w *world) firstPrimary(group vsr.GroupID) membership.NodeID {
+	return w.primaryIn(group, w.firstView(group))
 }

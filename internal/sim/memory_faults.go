@@ -96,15 +96,20 @@ func (s *memoryFaults) whenIdle() {
 	}
 }
 
-// injectFaults corrupts one group on one, two or all nodes.
+// injectFaults corrupts one group on one, two or all of its members.
 func (s *memoryFaults) injectFaults(f fault, do func(*node, vsr.GroupID) bool) {
 	groups := []vsr.GroupID{vsr.MetadataGroup}
 	for p := range s.w.model.metadata.View().AllPartitions() {
 		groups = append(groups, vsr.GroupID(p.Group))
 	}
-	group, all := pick(s.rng, groups...), len(s.w.nodes)
+	group := pick(s.rng, groups...)
+	members := s.w.membersOf(group)
+	all := len(members)
+	if all == 1 && f == faultSpoil { // Only a comparison can find it.
+		return
+	}
 	for _, i := range s.rng.Perm(all)[:min(all, pick(s.rng, 1, 1, 1, 1, 1, 1, 2, all))] {
-		if n := s.w.nodes[i]; n.engine != nil && do(n, group) {
+		if n := members[i]; n.engine != nil && do(n, group) {
 			s.w.cover.countFault(f)
 			s.w.logf("memory of group %d changes at %v: %s", group, n, f)
 		}

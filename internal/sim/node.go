@@ -205,7 +205,7 @@ func (n *node) start() {
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	e, err := engine.Open(n.tap, engine.Options{
 		Members: members,
-		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.replicas, MembershipOf: p.membershipOf, Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
+		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.replicas, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
@@ -458,7 +458,7 @@ func (n *node) missing() string {
 	// A group that this node has not created yet may start in doubt on this node, even if the group
 	// is newer than the disk.
 	for id := vsr.GroupID(1); id <= vsr.GroupID(n.w.model.metadata.View().GroupsIssued()); id++ {
-		if _, ok := n.status(id); !ok && n.w.model.exists(id) {
+		if _, ok := n.status(id); !ok && n.w.model.exists(id) && n.isMember(id) {
 			return fmt.Sprintf("group %d is not there", id)
 		}
 	}

@@ -92,7 +92,7 @@ func (k *checks) notStaleAfterPause(n *node, s *replica.Status) {
 		return
 	}
 	serves := s.Readable || s.Group == vsr.MetadataGroup && n.engine.Current()
-	if f, ok := n.engine.Stats(uint64(s.Group)); ok && !f.Behind && n.pause.had[s.Group] {
+	if f, ok := n.engine.Stats(uint64(s.Group)); ok && !f.Behind && !f.Remote && n.pause.had[s.Group] {
 		serves = true // It would report counts and sizes.
 	}
 	if owed := n.pause.owed[s.Group]; serves {

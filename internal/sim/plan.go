@@ -29,6 +29,7 @@ type plan struct {
 	segments  uint64 // the segment size in bytes; 0: the topic's
 	encrypted int    // number of nodes, from the first on, whose disks are encrypted
 	shuffle   uint64 // seeds the order of the members of each group; 0: by node id
+	spread    spreadPlan
 
 	faults map[fault]bool
 	// every is the mean time between two faults, in µs.
@@ -159,6 +160,7 @@ func draw(o Options) (plan, error) {
 	if members := stream(o.Seed, partMembers); oneIn(members, 4) || o.Shuffle {
 		p.shuffle = members.Uint64() | 1
 	}
+	p.drawSpread(o)
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes
 	}
@@ -312,7 +314,9 @@ func (p *plan) String() string {
 	if p.work.compaction.keys > 0 {
 		on[len(on)-1] += fmt.Sprintf("; %d keys with %s", p.work.compaction.keys, strings.Fields(string(p.work.compaction.configs)))
 	}
-	if p.shuffle != 0 && p.replicas > 1 {
+	if p.isSpread() {
+		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)
+	} else if p.shuffle != 0 && p.replicas > 1 {
 		on[len(on)-1] += "; members shuffled"
 	}
 	c := &p.config

@@ -4,6 +4,7 @@ import (
 	"io"
 
 	"galgo/internal/membership"
+	"galgo/internal/vsr"
 )
 
 // Options configure a run.
@@ -13,6 +14,7 @@ type Options struct {
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
 	Shuffle  bool     // each group orders its members differently; false: chosen by the seed
+	Spread   bool     // each partition is on 1, 3 or 5 of 4 to 9 nodes
 	Trace    io.Writer
 }
 
@@ -77,6 +79,7 @@ func play(o Options, traced bool) (*world, error) {
 
 // assemble creates the parts of a world from its plan.
 func (w *world) assemble() {
+	w.memberships = map[vsr.GroupID]membership.List{}
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
 	for i := range w.plan.replicas {
@@ -104,6 +107,7 @@ func (w *world) run() {
 		}
 		w.nemesis.begin()
 		w.memoryFaults.begin()
+		w.beginLearners()
 		if w.backups != nil {
 			w.backups.begin()
 		}

@@ -78,7 +78,7 @@ const (
 	nobody        role = iota
 	sender             // the sender of the message
 	receiver           // a node that receives it or, if none does, one that it was addressed to
-	bystander          // any other node
+	bystander          // any other member
 	bystanderLink      // the link between the sender and a bystander
 	firstSender        // the sender of the first step
 	firstReceiver      // the receiver of the first step
@@ -292,7 +292,7 @@ func (d *scenario) startWhenReady(timeout int) {
 		if n.engine != nil {
 			s, ok = n.status(d.group)
 		}
-		ready = ready && ok && s.Status == vsr.StatusNormal && s.State.View == s.State.LogView && !n.paused
+		ready = ready && (!n.isMember(d.group) || ok && s.Status == vsr.StatusNormal && s.State.View == s.State.LogView && !n.paused)
 	}
 	if !ready && timeout > 0 {
 		w.after(10*millisecond, func() {
@@ -409,9 +409,9 @@ func (d *scenario) isFirstOp(m *membership.Frame) bool {
 	return d.knownToAll(m.Group)
 }
 
-// knownToAll reports whether all nodes are up and have a group.
+// knownToAll reports whether all members of a group are up and have it.
 func (d *scenario) knownToAll(group vsr.GroupID) bool {
-	for _, n := range d.s.w.nodes {
+	for _, n := range d.s.w.membersOf(group) {
 		if n.engine == nil {
 			return false
 		}
@@ -452,7 +452,7 @@ func (d *scenario) isNewCommit(m *membership.Frame, receiver membership.NodeID) 
 	known := min(max(s.CommitMax, d.sent[m.Group].commit), m.Prepare.Commit)
 	for _, r := range results[known:m.Prepare.Commit] {
 		for _, c := range r.output.Changes {
-			if c.Kind == metadata.GroupCreated && d.s.w.plan.firstPrimary(vsr.GroupID(c.Group)) == receiver {
+			if c.Kind == metadata.GroupCreated && d.s.w.firstPrimary(vsr.GroupID(c.Group)) == receiver {
 				return true
 			}
 		}
@@ -516,7 +516,7 @@ func (d *scenario) inRole(r role, t *trigger) (membership.NodeID, bool) {
 		return t.to, true
 	case bystander, bystanderLink:
 		var others []membership.NodeID
-		for i := range membership.NodeID(len(d.s.w.nodes)) {
+		for i := range d.s.w.membershipOf(d.group).Set().Nodes() {
 			if i != t.from && i != t.to {
 				others = append(others, i)
 			}

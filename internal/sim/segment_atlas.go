@@ -237,7 +237,7 @@ func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	q.n.engine.Poll(backend.PollRequest{
 		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
 	}, func(r backend.PollReply) {
-		again.op = q.n.commitMin(q.group)
+		again.op, again.remote = q.n.readOp(q.group)
 		if r.Code == galgo.CodeOK {
 			q.n.w.after(millisecond, again.read)
 		}
@@ -262,4 +262,9 @@ func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 	}
 	first, wanted := q.first(), append(q.offsets(), 0)[0]
 	return slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.group == q.group && s.first <= max(first, wanted) && first < s.end }) || !a.w.model.exists(q.group)
+}
+
+// explains reports whether injected corruption explains the code of a poll that another node has read.
+func (a *segmentAtlas) explains(group vsr.GroupID, code galgo.Code) bool {
+	return code == galgo.CodeCannotReadMessage && slices.ContainsFunc(a.w.membersOf(group), func(n *node) bool { return a.mayBeCorrupt(n) || n.faulted })
 }

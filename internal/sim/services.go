@@ -29,6 +29,7 @@ type services struct {
 	backend     *checkedBackend
 	router      *router.Router // Nil on a single node, as is the monitor.
 	monitor     *connectivity.Monitor
+	remote      remoteReads
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
 	broker      *broker.Broker
@@ -46,7 +47,8 @@ func (n *node) startServices(members *groups.Members) {
 	var isolated func() bool
 	if w.plan.replicas > 1 {
 		n.startMonitor()
-		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64})
+		n.startRemoteReads()
+		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64, Remote: n.remote.service})
 		b, isolated = n.router, n.monitor.Isolated
 		n.reportHandOvers(members.NewScanner())
 	}

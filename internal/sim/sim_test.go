@@ -145,6 +145,13 @@ func TestShuffledMembers(t *testing.T) {
 	}
 }
 
+// TestSpreadPartitions plays clusters in which most nodes lack most partitions.
+func TestSpreadPartitions(t *testing.T) {
+	for seed := range uint64(8) {
+		run(t, Options{Seed: seed, Steps: 20000, Spread: true})
+	}
+}
+
 func TestOptionsThatAreRefused(t *testing.T) {
 	if _, err := Run(Options{Seed: 1, Faults: []string{"gremlins"}}); err == nil || !strings.Contains(err.Error(), "gremlins") {
 		t.Errorf("unknown fault: %v", err)

@@ -150,6 +150,9 @@ func (f *fetchCheck) hasEnough() (enough, known bool) {
 	w, count := f.a.w, uint64(0)
 	for i, p := range f.partitions {
 		g, from := w.model.group(vsr.GroupID(p.Group)), f.Targets[i].Strategy
+		if !f.n.engine.Locator.Serves(p.Group) {
+			return false, false
+		}
 		stats, ok := f.n.engine.Stats(p.Group)
 		op := f.n.commitMin(g.id)
 		if !ok || stats.Behind || stats.CatchingUp || !stats.Primary.Known || from.Kind != galgo.PollFromOffset || g.generationAt(op) != p.PurgeGeneration {

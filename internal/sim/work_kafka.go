@@ -137,6 +137,7 @@ func (p *producer) flush() {
 		}
 		if len(p.pending) == len(sent) || oneIn(p.rng, 4) { // Sometimes move without a reason, like a client with stale metadata that sends to a former primary.
 			p.move()
+			p.aimAt(p.group)
 		}
 		p.later()
 	})

@@ -37,12 +37,12 @@ func (c *client) pollOf(g *metadata.Partition) {
 	}
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.process = n.process
+		served := n.beginRead(q.group)
 		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Below: q.below, Plan: q.plan,
 		}, func(r backend.PollReply) {
-			q.op = n.commitMin(q.group)
 			if r.Code == galgo.CodeOK {
-				w.checks.reads(n, q.group, q.op)
+				q.op, q.remote = served()
 			}
 			done(r)
 		})
@@ -51,7 +51,7 @@ func (c *client) pollOf(g *metadata.Partition) {
 		switch {
 		case f != responded:
 			c.move()
-		case r.Code == galgo.CodeTransientNotAccepted:
+		case r.Code == galgo.CodeTransientNotAccepted, w.atlas.explains(q.group, r.Code):
 			c.move()
 		case r.Code != galgo.CodeOK:
 			w.fail("polls", "poll of group %d at node %d gets a response with %v", q.group, n.id, r.Code)
@@ -86,7 +86,8 @@ type pollCheck struct {
 	bytes    int
 	below    uint64 // see partition.PollRequest
 	plan     *partition.Plan
-	op       vsr.Op // the last op that the node had applied
+	op       vsr.Op // the last op that the replica had applied
+	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
 }
 
@@ -174,7 +175,7 @@ func (q *pollCheck) read() {
 		rest = tail
 	}
 	w.cover.PolledMessages += got
-	if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() || got == 0) {
+	if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() && !q.remote || got == 0) {
 		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, want[0], got, len(want), next, q.op)
 	}
 }
@@ -246,6 +247,7 @@ func (c *client) writeOffset(remove bool) {
 	c.begun()
 	req := partition.OffsetRequest{Group: g.Group, Kind: k.kind, Key: k.key, Offset: value, Monotone: oneIn(c.rng, 3), Client: c.id}
 	req.Generation, req.HasGeneration = m.generation(), true
+	c.aimAt(group)
 	try(c, "offset", func(e *engine.Engine, done func(partition.OffsetReply)) {
 		if remove {
 			e.Write(backend.DeleteOffset, req, done)
@@ -297,10 +299,12 @@ func (c *client) readOffset() {
 	k := consumerKey{galgo.ConsumerSingle, uint32(c.rng.IntN(3))}
 	c.begun()
 	try(c, "read offset", func(e *engine.Engine, done func(partition.OffsetReply)) {
+		served := n.beginRead(group)
 		e.Offset(g.Group, k.kind, k.key, func(r partition.OffsetReply) {
 			if r.Code == galgo.CodeOK {
 				c.w.cover.OffsetReads++
-				c.compareOffset(n, group, k, r)
+				op, _ := served()
+				c.compareOffset(n, group, op, k, r)
 			}
 			done(r)
 		})
@@ -312,9 +316,8 @@ func (c *client) readOffset() {
 	})
 }
 
-func (c *client) compareOffset(n *node, group vsr.GroupID, k consumerKey, r partition.OffsetReply) {
-	m, op := c.w.model.group(group), n.commitMin(group)
-	c.w.checks.reads(n, group, op)
+func (c *client) compareOffset(n *node, group vsr.GroupID, op vsr.Op, k consumerKey, r partition.OffsetReply) {
+	m := c.w.model.group(group)
 	_, next := m.at(op)
 	want := m.offsetAt(k, op)
 	if r.Found != want.set || r.Found && r.Stored != want.value || r.Current != next-min(next, 1) {
@@ -332,7 +335,8 @@ func (q *pollCheck) readNow(group uint64) {
 	ask := func() {
 		busy = true
 		q.n.engine.Poll(backend.PollRequest{Group: group, Strategy: q.strategy, Count: q.count, Plan: q.plan}, func(r backend.PollReply) {
-			q.op, code, busy = q.n.commitMin(q.group), r.Code, false
+			q.op, q.remote = q.n.readOp(q.group)
+			code, busy = r.Code, false
 		})
 	}
 	ask()

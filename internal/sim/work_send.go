@@ -176,6 +176,7 @@ func (s *sendRecord) attempt() {
 	if s.attempts > 1 {
 		s.client.w.cover.SendsRepeated++
 	}
+	s.client.aimAt(s.group)
 	try(s.client, "send", func(e *engine.Engine, done func(partition.SendReply)) {
 		e.Send(partition.SendRequest{
 			Group: uint64(s.group), Batch: s.batch(), Client: s.client.id, Request: s.number, Idempotent: s.number > 0,

@@ -5,6 +5,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // session is a client's view of its entry in the client table.
@@ -35,6 +36,7 @@ func (c *client) tryBootstrap() {
 		e.Metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: body}, done)
 	}, func(metadata.Response, attemptResult) {
 		c.move()
+		c.aimAt(vsr.MetadataGroup)
 		c.w.after(c.backoff(), c.tryBootstrap)
 	})
 }
@@ -120,6 +122,7 @@ func (c *client) moveIfRefused(code galgo.Code) {
 		return
 	}
 	c.move()
+	c.aimAt(vsr.MetadataGroup)
 }
 
 func (c *client) registered(r metadata.Response) {

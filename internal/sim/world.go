@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strings"
+
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
 )
 
 // Durations in µs of virtual time.
@@ -45,6 +48,7 @@ type world struct {
 	transfers    *transferCheck
 	backups      *backups // nil unless the run makes backups
 	history      history
+	memberships  map[vsr.GroupID]membership.List // see membershipOf
 
 	cover       Coverage
 	trace       trace

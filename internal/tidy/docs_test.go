@@ -250,6 +250,8 @@ var documented = []struct {
 	{formats, "backup.holdRequest", layout("backup.holdRequest")},
 	{formats, "backup.holdResponse", layout("backup.holdResponse")},
 	{formats, "backup.sumRequest", layout("backup.sumRequest")},
+	{formats, "remote.appendRead", layout("remote.appendRead")},
+	{formats, "remote.appendResult", layout("remote.appendResult")},
 	{protocol, "messages", values(protocol, "messages", "vsr.Message")},
 	{protocol, "quorums", quorums},
 }

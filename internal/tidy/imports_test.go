@@ -97,7 +97,7 @@ var table = map[string]row{
 		why: "it makes a backend of the two state machines, for tests"},
 	"internal/auth": {internal: own("."), external: []string{xcrypt},
 		why: "it hashes and checks passwords, without sessions or sockets"},
-	"internal/backend": {internal: own(". membership metadata/... partition vsr"),
+	"internal/backend": {internal: own(". compression membership metadata/... partition vsr"),
 		why: "it is the contract between broker and engine, so it knows neither"},
 
 	// Backups.
@@ -109,6 +109,8 @@ var table = map[string]row{
 	// Replication.
 	"internal/cluster/router": {internal: own(". backend batch clock cluster/peer membership metadata/... partition vsr"),
 		why: "it wraps one backend as another, and forwards to peers"},
+	"internal/cluster/remote": {internal: own(". backend batch clock cluster/peer compression membership metadata/... partition vsr"),
+		why: "it carries reads between the engines of two nodes"},
 	"internal/cluster/connectivity": {internal: own("clock cluster/peer membership vsr"),
 		why: "the failure detector exchanges probes, and knows no group"},
 	"internal/cluster/balancer": {internal: own("cluster/connectivity engine membership replica"),

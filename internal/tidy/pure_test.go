@@ -165,7 +165,7 @@ func clocks(tree *tree, dirs []string) []string {
 // time and concurrency from package clock.
 var clocked = []string{
 	"internal/broker", "internal/broker/audit", "internal/broker/authn", "internal/broker/await", "internal/broker/fetch",
-	"internal/broker/groups", "internal/broker/limits", "internal/cluster/router", "internal/cluster/connectivity", "internal/cluster/balancer",
+	"internal/broker/groups", "internal/broker/limits", "internal/cluster/router", "internal/cluster/remote", "internal/cluster/connectivity", "internal/cluster/balancer",
 }
 
 func TestBrokerAndRouterUseTheirClock(t *testing.T) {

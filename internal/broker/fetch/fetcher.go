@@ -83,6 +83,20 @@ func (f *Fetcher) Reserve(ctx context.Context, least, expected int64) (charge, c
 	})
 }
 
+// Stats returns the statistics of a partition, as backend.Backend does. If they are an outdated copy from another node, it
+// first waits for a new one.
+func (f *Fetcher) Stats(ctx context.Context, group uint64) (_ partition.Snapshot, ok bool) {
+	stats, ok := f.backend.Stats(group)
+	if stats.Remote && stats.Behind && f.awaitStats(ctx, group) {
+		return f.backend.Stats(group)
+	}
+	return stats, ok
+}
+
+func (f *Fetcher) awaitStats(ctx context.Context, group uint64) bool {
+	return await.True(ctx, f.waiter, func(done func(bool)) { f.backend.AwaitStats(group, done) })
+}
+
 // MeanSize returns the average size of the messages of a partition.
 func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }
 
@@ -139,6 +153,7 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 // batch is corrupt, in which case the backend repairs it first. After CodeOK the caller must call endPoll.
 func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolve Resolver, decompression partition.Decompression, into *Messages) (code galgo.Code, err error) {
 	decompression.Pool = f.service.cfg.Decompression
+	request.PassThrough = decompression.PassThrough
 	abandoned := *request
 	endAbandoned := func(late backend.PollReply) {
 		if late.Code == galgo.CodeOK {

@@ -32,7 +32,7 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 	f.locate(ctx)
 	for counted := false; ; counted = true {
 		last := !clock.Now().Before(deadline)
-		if enough := f.measure(); enough || last {
+		if enough := f.measure(ctx); enough || last {
 			if f.WaitOnly {
 				for i := range f.sections {
 					f.sections[i].Ready = f.cursors[i].ready
@@ -95,7 +95,7 @@ func (f *fetching) locate(ctx context.Context) {
 }
 
 // measure marks the targets that may have messages, and reports whether it is time to read.
-func (f *fetching) measure() (enough bool) {
+func (f *fetching) measure(ctx context.Context) (enough bool) {
 	var count, bytes uint64
 	f.lacking = uint64(f.bytes)
 	for i := range f.cursors {
@@ -105,7 +105,11 @@ func (f *fetching) measure() (enough bool) {
 			continue
 		}
 		var stats partition.Snapshot
-		stats, from.present = f.c.cfg.Backend.Stats(from.partition.Group)
+		if enough { // No wait for another node may delay the read.
+			stats, from.present = f.c.cfg.Backend.Stats(from.partition.Group)
+		} else {
+			stats, from.present = f.c.fetcher.Stats(ctx, from.partition.Group)
+		}
 		n := stats.EndOffset - min(stats.EndOffset, max(from.from, stats.FirstOffset))
 		size := n * uint64(fetch.MeanSize(&stats))
 		// A replica that cannot serve reads must not look like an idle one.

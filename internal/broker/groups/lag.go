@@ -122,7 +122,7 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 
 func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadata.Partition, g *metadata.ConsumerGroup) PartitionLag {
 	key := partitionKey{p.Group, g.ID}
-	stats, _ := c.cfg.Backend.Stats(p.Group) // Read first, so that the cached lag is at least as new as stats.Applied.
+	stats, _ := c.fetcher.Stats(ctx, p.Group) // Read first, so that the cached lag is at least as new as stats.Applied.
 	m.mu.Lock()
 	was, cached := m.cache[key]
 	m.mu.Unlock()

@@ -206,6 +206,9 @@ func (q *queue) nextAttempt() func() {
 	if reason == outcomeRefusedHere {
 		return func() { q.findLeader(true) }
 	}
+	if reason != outcomeBusy && q.router.partitions != nil {
+		q.router.partitions.Missed(q.key.group, q.to)
+	}
 	least, most := pauseMin, refusedPauseMax
 	switch reason {
 	case outcomeBusy:
@@ -236,7 +239,7 @@ func (q *queue) pauseThen(next func()) {
 	q.router.clock.AfterFunc(q.jittered(q.lookupBackoff), next)
 }
 
-// findLeader looks up the primary of the group in this node's state.
+// findLeader looks up the primary of the group.
 func (q *queue) findLeader(refusedHere bool) {
 	q.router.Leader(q.key.group, func(leader membership.NodeID, known bool) { q.leaderIs(leader, known, refusedHere) })
 }

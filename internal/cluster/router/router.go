@@ -72,6 +72,14 @@ type Connectivity interface {
 	Responsive(replica membership.NodeID) bool
 }
 
+// Remote is what the router needs for the partitions that this node lacks. Local.Leader asks other nodes for their
+// primaries, and remembers the response. See remote.Reader.
+type Remote interface {
+	Lacks(group uint64) bool
+	// Missed reports that a node was not reached, or was not the primary.
+	Missed(group uint64, node membership.NodeID)
+}
+
 // Router is the broker's backend on a cluster node. It executes each write locally or forwards it
 // to the primary.
 type Router struct {
@@ -81,6 +89,7 @@ type Router struct {
 	connectivity Connectivity
 	clock        clock.Clock
 	random       func() uint64
+	partitions   Remote
 	stopped      atomic.Bool
 	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
@@ -90,18 +99,19 @@ type Router struct {
 	remote   remoteOrder
 }
 
-// Options connect a router to its environment. All are required.
+// Options connect a router to its environment.
 type Options struct {
 	Self         membership.NodeID // The id of this node.
 	Peers        Peers
 	Connectivity Connectivity
 	Clock        clock.Clock
 	Random       func() uint64 // Must be safe for concurrent use.
+	Remote       Remote        // May be nil if this node has every partition.
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
-	return &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, process: o.Random()}
+	return &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
 }
 
 // Stop ends all retries. From now on, a request that no node accepts fails at once.

@@ -54,6 +54,10 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 // refuse responds that the request was not executed. On the primary the response says that it is
 // busy, so that the sender backs off. Otherwise the sender looks up the primary again.
 func (r *Router) refuse(group uint64, respond func([]byte)) {
+	if r.partitions != nil && r.partitions.Lacks(group) { // Leader would ask other nodes.
+		respond(nil)
+		return
+	}
 	r.Leader(group, func(leader membership.NodeID, known bool) {
 		if known && leader == r.self {
 			respond([]byte{reasonBusy})

@@ -40,15 +40,18 @@ func (d *Shard) Truncate(id vsr.GroupID, generation uint64, bound partition.Boun
 		return
 	}
 	g.spec.Deleted = g.spec.Deleted.Max(bound)
-	d.await(g, func() bool {
-		if g.machine.Generation() != generation {
-			return g.machine.Generation() > generation
-		}
-		// A group of one never lags. Messages that it lacks were lost in a power failure and will
-		// not arrive.
-		lags := !g.spec.Members.Single() && g.machine.Before(bound)
-		return !lags && g.machine.Bounded(bound, g.sync) == 0
-	}, done)
+	d.await(g, func() bool { return g.hasDeleted(generation, bound) }, done)
+}
+
+// hasDeleted reports whether the replica has applied a purge, and a truncation after it.
+func (g *dataGroup) hasDeleted(generation uint64, bound partition.Bound) bool {
+	if g.machine.Generation() != generation {
+		return g.machine.Generation() > generation
+	}
+	// A group of one never lags. Messages that it lacks were lost in a power failure and will
+	// not arrive.
+	lags := !g.spec.Members.Single() && g.machine.Before(bound)
+	return !lags && g.machine.Bounded(bound, g.sync) == 0
 }
 
 // truncate queues the latest truncation from the metadata if this node is the primary and there are

@@ -50,6 +50,8 @@ func (e *CorruptionError) nextStep() string {
 		return "no file was changed: restore the shard's checkpoint and write-ahead log, or move the file away if it does not belong to this group"
 	case errors.Is(e.Kind, errUndecodable):
 		return "all replicas store the same bytes, so report this as a bug; consumers can seek past the batch"
+	case errors.Is(e.Kind, errReceived):
+		return "poll again; if it recurs, check the memory of this node and of the nodes that have the partition"
 	case errors.Is(e.Kind, cipher.ErrKeyUnknown):
 		return "add that key to system.encryption.older_keys"
 	case errors.Is(e.Kind, cipher.ErrKeyMissing):

@@ -21,6 +21,8 @@ type Plan struct {
 	spans  []span      // on disk, in order
 	memory []tailBatch // whole records that follow those of the spans, without a gap
 
+	received *Received // replaces spans and memory if another node has read the messages
+
 	lenient bool
 	salvage bool // corruption is expected; see salvageSpan
 	suspect Position
@@ -151,7 +153,9 @@ func (p *Plan) takeSpans(st *Store) bool {
 }
 
 // Empty reports whether there is nothing to read.
-func (p *Plan) Empty() bool { return len(p.spans) == 0 && len(p.memory) == 0 }
+func (p *Plan) Empty() bool {
+	return len(p.spans) == 0 && len(p.memory) == 0 && (p.received == nil || p.received.Count == 0)
+}
 
 // Selected returns the number of messages that a Query with Last has selected, once the plan has been read. The reply
 // has fewer if they exceed its size.

@@ -48,6 +48,9 @@ func (p *Plan) Read(r *Reply) error {
 }
 
 func (p *Plan) read(r *Reply) (err error) {
+	if p.received != nil {
+		return p.readReceived(r)
+	}
 	if p.search.wanted > 0 {
 		err = p.searchBack()
 	}

@@ -151,7 +151,7 @@ func (r *salvageReader) plausible(h *recordHead) bool {
 // position of the batch that caused it, unless the plan is stale or lenient, or no repair can help.
 func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 	final := func(err error) bool {
-		return err == nil || p.lenient || errors.Is(err, ErrStale) || errors.Is(err, errUndecodable)
+		return err == nil || p.lenient || p.received != nil || errors.Is(err, ErrStale) || errors.Is(err, errUndecodable)
 	}
 	err := p.Read(r)
 	if !final(err) { // Read uses large windows and may rebuild an index, so it can fail on bytes that the poll does not need

@@ -1,0 +1,196 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/clock"
+	"galgo/internal/membership"
+	"galgo/internal/partition"
+)
+
+// The limits of a server are for each other node, so that no node can use up what the others need.
+const (
+	// pollersMax limits the polls that are being read.
+	pollersMax = 16
+	// pollsQueuedMax limits the polls that wait for a poller. A reader's window allows no more.
+	pollsQueuedMax = windowBytes / pollBytesMin
+	// plansMax limits how often a poll is planned again, because its files were removed or a batch had to be repaired.
+	plansMax = 8
+	// arrivalWait is how long a read of the kind ReadArrival waits.
+	arrivalWait = time.Second
+)
+
+// Server serves the reads of other nodes from the local replicas. It never passes one on.
+type Server struct {
+	local Local
+	clock clock.Clock
+
+	mu    sync.Mutex
+	nodes [membership.NodesMax]servedNode
+}
+
+// servedNode is the work in progress for one other node.
+type servedNode struct {
+	polls   []queuedPoll
+	pollers int
+	watches int
+}
+
+type queuedPoll struct {
+	backend.Read
+	respond func([]byte)
+}
+
+// HandleCall serves a request with Subject.
+func (s *Server) HandleCall(from membership.NodeID, body []byte, respond func([]byte)) {
+	reads, err := decodeRequest(body)
+	switch {
+	case err != nil || from >= membership.NodesMax:
+		respond(nil)
+	case reads[0].What == backend.ReadMessages:
+		s.queuePoll(&s.nodes[from], queuedPoll{reads[0], respond})
+	case reads[0].What == backend.ReadArrival:
+		s.watch(&s.nodes[from], reads[0], respond)
+	default:
+		s.serveAll(reads, respond)
+	}
+}
+
+func (s *Server) serveAll(reads []backend.Read, respond func([]byte)) {
+	results := make([]backend.ReadResult, len(reads))
+	var served atomic.Int32
+	for i := range reads {
+		s.local.Serve(reads[i], func(r backend.ReadResult) {
+			results[i] = r
+			if int(served.Add(1)) < len(reads) {
+				return
+			}
+			b := make([]byte, 0, len(reads)*resultSize)
+			for i := range results {
+				b = appendResult(b, reads[i].What, &results[i], nil)
+			}
+			respond(b)
+		})
+	}
+}
+
+// watch responds once messages arrive, the replica is removed, or arrivalWait has passed.
+func (s *Server) watch(n *servedNode, read backend.Read, respond func([]byte)) {
+	s.local.Serve(read, func(r backend.ReadResult) {
+		if r.Outcome != backend.ReadServed || r.Stats.Applied != read.Value {
+			respond(appendResult(nil, read.What, &r, nil))
+			return
+		}
+		if !s.countWatch(n, 1) {
+			respond(nil)
+			return
+		}
+		var woken atomic.Bool
+		wake := func() {
+			if woken.CompareAndSwap(false, true) {
+				s.countWatch(n, -1)
+				s.serveAll([]backend.Read{read}, respond)
+			}
+		}
+		var timer atomic.Pointer[clock.Timer]
+		stop := s.local.WatchReplica(read.Group, r.Stats.Arrived+1, func() {
+			if t := timer.Load(); t != nil {
+				(*t).Stop()
+			}
+			wake()
+		})
+		timer.Store(new(s.clock.AfterFunc(arrivalWait, func() { stop(); wake() })))
+	})
+}
+
+func (s *Server) countWatch(n *servedNode, change int) (ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n.watches+change > watchesMax {
+		return false
+	}
+	n.watches += change
+	return true
+}
+
+// queuePoll queues a poll before it is planned, because a plan keeps its batches in memory.
+func (s *Server) queuePoll(n *servedNode, p queuedPoll) {
+	s.mu.Lock()
+	full, start := len(n.polls) >= pollsQueuedMax, n.pollers < pollersMax
+	if !full {
+		n.polls = append(n.polls, p)
+	}
+	if start {
+		n.pollers++
+	}
+	s.mu.Unlock()
+	if start {
+		s.clock.Go(func() { s.runPolls(n) })
+	}
+	if full {
+		p.respond(nil)
+	}
+}
+
+func (s *Server) runPolls(n *servedNode) {
+	buffers := pollBuffers.Get().(*pollBuffer)
+	for p, ok := s.nextPoll(n); ok; p, ok = s.nextPoll(n) {
+		p.respond(s.poll(p.Read, buffers))
+		buffers.plan.Reset()
+		clear(buffers.reply.Chunks)
+	}
+	pollBuffers.Put(buffers)
+}
+
+func (s *Server) nextPoll(n *servedNode) (p queuedPoll, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(n.polls) == 0 {
+		n.pollers--
+		return p, false
+	}
+	p, n.polls[0] = n.polls[0], queuedPoll{}
+	n.polls = n.polls[1:]
+	return p, true
+}
+
+type pollBuffer struct {
+	plan  partition.Plan
+	reply partition.Reply
+}
+
+var pollBuffers = sync.Pool{New: func() any { return new(pollBuffer) }}
+
+// poll plans and reads a poll, and returns the response. After an I/O error that is a refusal, so another member is tried.
+func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
+	plan, reply := &into.plan, &into.reply
+	read.Plan = plan
+	for range plansMax {
+		r, _ := clock.Await(context.Background(), s.clock, time.Time{}, func(done func(backend.ReadResult)) { s.local.Serve(read, done) })
+		if r.Outcome != backend.ReadServed || r.Code != galgo.CodeOK {
+			return appendResult(nil, read.What, &r, nil)
+		}
+		plan.Decompression.PassThrough = read.PassThrough
+		var err error
+		read.Suspect, err = plan.ReadOrSuspect(reply)
+		_, corrupt := errors.AsType[*partition.CorruptionError](err)
+		switch {
+		case err == nil:
+			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
+			return appendResult(make([]byte, 0, resultSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
+		case read.Suspect != nil, errors.Is(err, partition.ErrStale):
+		case corrupt:
+			r.Code = galgo.CodeCannotReadMessage
+			return appendResult(nil, read.What, &r, nil)
+		default:
+			return nil
+		}
+	}
+	return nil
+}

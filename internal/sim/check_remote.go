@@ -1,0 +1,123 @@
+package sim
+
+import (
+	"galgo/internal/backend"
+	"galgo/internal/cluster/remote"
+	"galgo/internal/engine"
+	"galgo/internal/vsr"
+)
+
+// remoteReads is what the checks know of the reads that the clients of one process make.
+type remoteReads struct {
+	service *remote.Service // Nil on a single node.
+	// shown is the highest op of each group that the process has returned to a client, by a read or a routed write.
+	shown map[vsr.GroupID]vsr.Op
+	// current is set while the result of a read from another node is passed to its client.
+	current *backend.ReadResult
+}
+
+// startRemoteReads connects the engine of a node to the replicas of the others.
+func (n *node) startRemoteReads() {
+	n.remote.service = remote.New(remote.Options{Self: n.id, Local: checkedLocator{&n.engine.Locator, n}, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks})
+	n.remote.shown = map[vsr.GroupID]vsr.Op{}
+	n.engine.Locator.Connect(checkedRemote{n.remote.service, n})
+}
+
+// checkedLocator checks the reads that a node serves for another as it checks those of its own clients.
+type checkedLocator struct {
+	*engine.Locator
+	n *node
+}
+
+// Serve implements remote.Local.
+func (l checkedLocator) Serve(r backend.Read, done func(backend.ReadResult)) {
+	l.Locator.Serve(r, func(result backend.ReadResult) {
+		if group := vsr.GroupID(r.Group); result.Outcome == backend.ReadServed {
+			l.n.w.checks.reads(l.n, group, l.n.commitMin(group))
+			if result.Stats.Applied != uint64(l.n.commitMin(group)) || l.n.machine(group).Stats().Learner.Load() {
+				l.n.w.fail("remote", "%v serves a read of group %d as of op %d, but is a learner or has applied op %d", l.n, group, result.Stats.Applied, l.n.commitMin(group))
+			}
+		}
+		done(result)
+	})
+}
+
+// checkedRemote checks that a read from another node includes the purges and truncations in the metadata of this one.
+type checkedRemote struct {
+	backend.Remote
+	n *node
+}
+
+// Read implements backend.Remote.
+func (c checkedRemote) Read(r backend.Read, done func(backend.ReadResult)) {
+	n, w := c.n, c.n.w
+	p, exists := n.engine.View().PartitionOf(r.Group)
+	c.Remote.Read(r, func(result backend.ReadResult) {
+		if g, s := w.model.group(vsr.GroupID(r.Group)), &result.Stats; exists && result.Outcome == backend.ReadServed {
+			w.cover.RemoteReads++
+			if s.Generation < p.PurgeGeneration || s.Generation == p.PurgeGeneration && s.FirstOffset < p.DeletedBelow && !g.wentBack(p.DeletedBelow) {
+				w.fail("remote", "%v reads %+v from group %d, although its metadata had purge %d and deleted segments below %d", n, *s, g.id, p.PurgeGeneration, p.DeletedBelow)
+			}
+		}
+		outer := n.remote.current
+		n.remote.current = &result
+		done(result)
+		n.remote.current = outer
+	})
+}
+
+// readOp returns the op as of which the read that is ending was served, and whether another node has served it.
+func (n *node) readOp(group vsr.GroupID) (op vsr.Op, remote bool) {
+	if r := n.remote.current; r != nil {
+		return vsr.Op(r.Stats.Applied), true
+	}
+	return n.commitMin(group), false
+}
+
+// beginRead is called when a client's read of a partition begins. The returned function checks a read that has
+// succeeded, and returns the same as readOp. Wherever it is served, it must include what the process had shown before.
+func (n *node) beginRead(group vsr.GroupID) func() (op vsr.Op, remote bool) {
+	shown := n.remote.shown[group]
+	return func() (vsr.Op, bool) {
+		op, remote := n.readOp(group)
+		if !remote {
+			n.w.checks.reads(n, group, op)
+		}
+		if op < shown {
+			n.w.fail("reads", "%v returns a read from op %d of group %d, but had returned op %d before it began", n, op, group, shown)
+		}
+		n.show(group, op)
+		return op, remote
+	}
+}
+
+func (n *node) show(group vsr.GroupID, op vsr.Op) {
+	if n.remote.shown != nil {
+		n.remote.shown[group] = max(n.remote.shown[group], op)
+	}
+}
+
+// beginLearners keeps marking replicas as learners for a while, without changing their groups. The reads of their nodes
+// then move to other replicas and back, and all other nodes have an outdated list of members.
+func (w *world) beginLearners() {
+	rng := stream(w.seed, partLearners)
+	var next func()
+	next = func() {
+		if w.faultsEnded {
+			return
+		}
+		w.after(between(rng, 1, 100*millisecond), next)
+		group := vsr.GroupID(1 + rng.Uint64N(w.model.metadata.View().GroupsIssued()+1))
+		n := pick(rng, w.membersOf(group)...)
+		if n.engine == nil || n.machine(group) == nil {
+			return
+		}
+		learner := &n.machine(group).Stats().Learner
+		learner.Store(true)
+		w.cover.Learners++
+		w.after(between(rng, 1, 500*millisecond), func() { learner.Store(false) })
+	}
+	if w.plan.isSpread() && oneIn(rng, 2) {
+		next()
+	}
+}
