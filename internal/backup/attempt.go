@@ -164,9 +164,10 @@ func (a *attempt) uploadAhead(ctx context.Context) error {
 func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial bool) (s *snapshot, retry bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer a.cutter.unpin()
-	a.watchDisk(ctx, cancel)
-	if s, err = a.cutter.cut(ctx, max(a.Random(), 1), timeout, partial); err != nil {
+	token := max(a.Random(), 1)
+	defer a.cutter.unmark(token)
+	a.watchDisk(ctx, token, cancel)
+	if s, err = a.cutter.cut(ctx, token, timeout, partial); err != nil {
 		return nil, ctx.Err() == nil, cmp.Or(context.Cause(ctx), err)
 	}
 	if err = cmp.Or(a.upload(ctx, s, newPlan(s, a.base)), context.Cause(ctx)); err != nil {
@@ -179,7 +180,7 @@ func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial 
 }
 
 // watchDisk gives up a cut whose pinned files might fill the disk, as they would while the store is slow.
-func (a *attempt) watchDisk(ctx context.Context, cancel context.CancelCauseFunc) {
+func (a *attempt) watchDisk(ctx context.Context, token uint64, cancel context.CancelCauseFunc) {
 	if a.FreeDisk == nil {
 		return
 	}
@@ -188,7 +189,7 @@ func (a *attempt) watchDisk(ctx context.Context, cancel context.CancelCauseFunc)
 		for clock.Sleep(ctx, a.Clock, diskInterval) {
 			if free := a.FreeDisk(); free < before/2 {
 				cancel(fmt.Errorf("the free disk space fell from %d to %d bytes while the backup kept files from retention; check the speed of the store, and store.rate", before, free))
-				a.cutter.unpin()
+				a.cutter.unmark(token)
 			}
 		}
 	})
@@ -200,7 +201,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	a.total.Store(a.done.Load() + p.bytes)
 	uploads, ctx := clock.NewGroup(ctx, a.Clock, uploadsMax)
 	packer := &packer{
-		series: a.series, stored: a.base.stored, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, a.Cluster, a.Clock),
+		series: a.series, stored: a.base.stored, size: a.PackSize, name: a.newObject, limiter: clock.NewLimiter(a.Clock, a.Rate), comparer: newComparer(ctx, s, a.Cluster, a.Clock),
 		progress: func(n uint64) { a.done.Add(n) }, uploads: uploads, packs: make(map[archive.Object]archive.Pack),
 	}
 	isCut, end := !s.time.IsZero(), a.Clock.Now().Add(saveInterval)
@@ -220,7 +221,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 		}
 	}
 	for _, b := range packer.comparer.finish(ctx) {
-		a.cutter.replicas.Contest(b.group, b.from, b.until)
+		a.cutter.contest(s, b.blockRange)
 		b.segment.segment.Extents = nil
 		s.lack(b.group, fmt.Errorf("another replica of %s has other messages from offset %d on, and they are being compared", s.describe(b.group), b.from.Offset))
 	}

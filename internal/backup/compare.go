@@ -36,12 +36,13 @@ type summedBlock struct {
 	segment *segmentPlan
 }
 
-// comparer has each uploaded block hashed by one other node, while the upload goes on. A wrong batch with valid checksums
+// comparer has each uploaded block hashed by one other member of its group, while the upload goes on. A wrong batch with valid checksums
 // would otherwise stay in all later backups, even after the scrub has repaired its replica.
 //
 // A node that lacks a block or does not respond contradicts nothing, because a cluster that has lost a node needs its
 // backups most.
 type comparer struct {
+	snapshot *snapshot
 	cluster  Cluster
 	clock    clock.Clock
 	requests *clock.Group
@@ -49,22 +50,31 @@ type comparer struct {
 
 	blocks []summedBlock // not sent yet
 	bytes  uint64
+	others membership.NodeSet // the nodes that can hash them
 
 	mu        sync.Mutex
 	silent    map[membership.NodeID]bool
 	different []summedBlock
 }
 
-func newComparer(ctx context.Context, cluster Cluster, c clock.Clock) *comparer {
+func newComparer(ctx context.Context, s *snapshot, cluster Cluster, c clock.Clock) *comparer {
 	requests, _ := clock.NewGroup(ctx, c, sumRequestsMax)
-	return &comparer{cluster: cluster, clock: c, requests: requests, silent: make(map[membership.NodeID]bool)}
+	return &comparer{snapshot: s, cluster: cluster, clock: c, requests: requests, silent: make(map[membership.NodeID]bool)}
 }
 
 // add takes the block that starts at a byte position of a segment.
 func (c *comparer) add(ctx context.Context, s *segmentPlan, pos uint64, block []byte) {
-	if c.cluster.Replicas < 2 {
+	others := c.cluster.membersOf(c.snapshot.view, s.group).Set() &^ membership.SetOf(c.cluster.Self)
+	if source, ok := c.snapshot.sources[s.group]; ok {
+		others &^= membership.SetOf(source)
+	}
+	if others == 0 {
 		return
 	}
+	if others != c.others && len(c.blocks) > 0 {
+		c.flush(ctx)
+	}
+	c.others = others
 	from := s.state.Segments[s.i].Start(s.state.Generation)
 	from.Pos, from.Offset = pos, batch.Batch(block).BaseOffset()
 	c.blocks = append(c.blocks, summedBlock{blockRange{s.group, from, pos + uint64(len(block))}, xxh3.Hash(block), s})
@@ -90,7 +100,7 @@ func (c *comparer) choose() (to membership.NodeID, ok bool) {
 	defer c.mu.Unlock()
 	for range c.cluster.Replicas {
 		to, c.next = c.next, (c.next+1)%membership.NodeID(c.cluster.Replicas)
-		if to != c.cluster.Self && !c.silent[to] && c.cluster.Responsive(to) {
+		if c.others.Has(to) && !c.silent[to] && c.cluster.Responsive(to) {
 			return to, true
 		}
 	}
@@ -134,9 +144,7 @@ func (h *Holder) sums(ranges sumRequest) (response []byte) {
 		groups[i] = r.group
 	}
 	groups = slices.Compact(groups)
-	states, ok := clock.Await(context.Background(), h.clock, h.clock.Now().Add(replicaTimeout), func(done func([]*partition.Export)) {
-		h.replicas.Current(groups, done)
-	})
+	states, _, ok := h.states(context.Background(), 0, groups)
 	for i := 0; ok && i < len(ranges); i++ {
 		response = le.AppendUint64(response, ranges[i].sumIn(states[slices.Index(groups, ranges[i].group)]))
 	}
@@ -145,15 +153,8 @@ func (h *Holder) sums(ranges sumRequest) (response []byte) {
 
 // sumIn returns the hash of the range in a state, or 0 if it cannot be read there. state may be nil.
 func (r blockRange) sumIn(state *partition.Export) uint64 {
-	if state == nil {
-		return 0
-	}
-	i := sort.Search(len(state.Segments), func(i int) bool { return state.Segments[i].Base >= r.from.Base })
-	if i == len(state.Segments) || !state.Segments[i].Start(state.Generation).SameSegment(r.from) || state.Segments[i].Size < r.until {
-		return 0
-	}
 	hash := xxh3.New()
-	err := state.Read(i, r.from.Pos, r.from.Offset, r.until, func(b batch.Batch) error {
+	err := r.readIn(state, func(b batch.Batch) error {
 		_, err := hash.Write(b)
 		return err
 	})
@@ -161,4 +162,16 @@ func (r blockRange) sumIn(state *partition.Export) uint64 {
 		return 0
 	}
 	return hash.Sum64()
+}
+
+// readIn visits the batches of the range in a state, which may be nil.
+func (r blockRange) readIn(state *partition.Export, visit func(batch.Batch) error) error {
+	if state == nil {
+		return partition.ErrStale
+	}
+	i := sort.Search(len(state.Segments), func(i int) bool { return state.Segments[i].Base >= r.from.Base })
+	if i == len(state.Segments) || !state.Segments[i].Start(state.Generation).SameSegment(r.from) || state.Segments[i].Size < r.until {
+		return partition.ErrStale
+	}
+	return state.Read(i, r.from.Pos, r.from.Offset, r.until, visit)
 }

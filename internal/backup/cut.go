@@ -33,12 +33,13 @@ const (
 var errReplicasSlow = errors.New("the event loops of this node did not respond")
 
 // snapshot is the metadata, and the states of its partitions. Unless it is a cut, they are of different moments. A state
-// is nil if this node does not have it.
+// is nil if it cannot be had.
 type snapshot struct {
-	time   time.Time // of the instant; zero unless it is a cut
-	view   *metadata.View
-	groups []uint64 // ascending
-	states []*partition.Export
+	time    time.Time // of the instant; zero unless it is a cut
+	view    *metadata.View
+	groups  []uint64 // ascending
+	states  []*partition.Export
+	sources map[uint64]membership.NodeID // of the states that are on other nodes
 
 	lacking map[uint64]bool // the groups that cannot be backed up in full
 	reason  error           // for the first of them
@@ -50,7 +51,7 @@ func (s *snapshot) lack(group uint64, reason error) {
 }
 
 func newSnapshot(view *metadata.View) *snapshot {
-	s := &snapshot{view: view, lacking: make(map[uint64]bool)}
+	s := &snapshot{view: view, sources: make(map[uint64]membership.NodeID), lacking: make(map[uint64]bool)}
 	for p := range view.AllPartitions() {
 		s.groups = append(s.groups, p.Group)
 	}
@@ -69,6 +70,13 @@ func (s *snapshot) describe(group uint64) string {
 	return fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
 }
 
+func (s *snapshot) describeSource(group uint64) string {
+	if node, ok := s.sources[group]; ok {
+		return fmt.Sprintf("node %d", node)
+	}
+	return "this node"
+}
+
 // Cluster is how a node reaches the others. It is zero for a single node.
 type Cluster struct {
 	Self     membership.NodeID
@@ -77,6 +85,13 @@ type Cluster struct {
 	Call func(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
 	// Responsive reports whether a node responds. Producers would otherwise wait for a silent one during every hold.
 	Responsive func(replica membership.NodeID) bool
+	Locator    Locator // nil if every node has every partition
+}
+
+// Locator says where the partitions are. See engine.Locator.
+type Locator interface {
+	MembersOf(view *metadata.View, group uint64) membership.List
+	IsRemote(group uint64) bool
 }
 
 // cutter takes snapshots of the cluster.
@@ -85,14 +100,16 @@ type cutter struct {
 	cluster Cluster
 }
 
-// current returns the states that the local replicas have now.
+// current returns the states that the replicas have now.
 func (c cutter) current(ctx context.Context, view *metadata.View) (*snapshot, error) {
 	s := newSnapshot(view)
+	c.chooseSources(s)
 	for groups := range slices.Chunk(s.groups, groupsAtOnce) {
-		states, ok := clock.Await(ctx, c.clock, c.deadline(), func(done func([]*partition.Export)) { c.replicas.Current(groups, done) })
+		states, pending, ok := c.states(ctx, 0, groups)
 		if !ok {
 			return nil, errReplicasSlow
 		}
+		c.addRemote(ctx, s, 0, groups, states, pending)
 		s.states = append(s.states, states...)
 	}
 	return s, nil
@@ -101,21 +118,23 @@ func (c cutter) current(ctx context.Context, view *metadata.View) (*snapshot, er
 func (c cutter) deadline() time.Time { return c.clock.Now().Add(replicaTimeout) }
 
 // cut returns the state of all groups at one instant. With partial it leaves out the partitions that it cannot have. The
-// caller must call unpin, even after an error.
+// caller must call unmark and end ctx, even after an error.
 func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, partial bool) (*snapshot, error) {
 	// The other half of the timeout is for the release. A silent node that leads nothing then delays only one cut.
-	holds := c.requestAll(ctx, holdRequest{token, timeout}, c.clock.Now().Add(timeout/2))
+	holds := c.requestAll(ctx, holdRequest{token, timeout}, nil, c.clock.Now().Add(timeout/2))
 	instant, heads := c.clock.Now(), latestHeads(holds)
+	marks, sources := c.assignMarks(heads, holds)
 	// The marks are queued before anything that the release lets the primaries propose.
-	c.replicas.Mark(heads, func() {})
-	releases := c.requestAll(ctx, holdRequest{token: token}, c.deadline())
+	c.mark(token, marks[c.cluster.Self])
+	c.keepMarks(ctx, token, marks)
+	releases := c.requestAll(ctx, holdRequest{token: token}, marks, c.deadline())
 	for i, hold := range holds {
 		if len(hold.heads) > 0 && !releases[i].held {
 			return nil, fmt.Errorf("the nodes did not all respond within %v", timeout)
 		}
 	}
-	confirmed := confirmedGroups(heads, releases)
-	if !confirmed[vsr.MetadataGroup] {
+	votes := confirmations(heads, releases)
+	if !isMajority(votes[vsr.MetadataGroup], c.cluster.membersOf(nil, uint64(vsr.MetadataGroup))) {
 		return nil, errors.New("the metadata has no primary that a majority confirms")
 	}
 	view, err := c.markedMetadata(ctx)
@@ -123,9 +142,9 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 		return nil, err
 	}
 	s := newSnapshot(view)
-	s.time = instant
+	s.time, s.sources = instant, sources
 	for _, group := range s.groups {
-		if !confirmed[vsr.GroupID(group)] {
+		if !isMajority(votes[vsr.GroupID(group)], c.cluster.membersOf(view, group)) {
 			s.lack(group, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group)))
 		}
 	}
@@ -133,7 +152,7 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 		if !partial && s.reason != nil {
 			break
 		}
-		if err := c.addMarked(ctx, s, groups); err != nil {
+		if err := c.addMarked(ctx, s, token, groups); err != nil {
 			return nil, err
 		}
 	}
@@ -143,11 +162,28 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 	return s, nil
 }
 
-// unpin lets the replicas remove the files of the last cut.
-func (c cutter) unpin() { c.replicas.Mark(nil, func() {}) }
+// assignMarks returns the heads at which each node keeps its states, and the groups for which that is another node. This
+// node keeps those that it has, and each other one is kept by the node that has reported its head.
+func (c cutter) assignMarks(heads []replica.Head, holds []holdResponse) (marks [][]replica.Head, sources map[uint64]membership.NodeID) {
+	marks, sources = make([][]replica.Head, len(holds)), make(map[uint64]membership.NodeID)
+	for i, hold := range holds {
+		for _, h := range hold.heads {
+			node := membership.NodeID(i)
+			if at, _ := findHead(heads, h.Group); heads[at] == h && node != c.cluster.Self && c.cluster.isRemote(uint64(h.Group)) {
+				marks[node], sources[uint64(h.Group)] = append(marks[node], h), node
+			}
+		}
+	}
+	marks[c.cluster.Self] = slices.DeleteFunc(slices.Clone(heads), func(h replica.Head) bool {
+		_, remote := sources[uint64(h.Group)]
+		return remote
+	})
+	return marks, sources
+}
 
 // requestAll sends a request to every node that responds, and returns the responses by replica. A missing one is zero.
-func (c cutter) requestAll(ctx context.Context, req holdRequest, deadline time.Time) []holdResponse {
+// A release makes another node set its marks first, if it has any.
+func (c cutter) requestAll(ctx context.Context, req holdRequest, marks [][]replica.Head, deadline time.Time) []holdResponse {
 	var mu sync.Mutex
 	responses := make([]holdResponse, max(c.cluster.Replicas, 1))
 	left := len(responses)
@@ -168,7 +204,11 @@ func (c cutter) requestAll(ctx context.Context, req holdRequest, deadline time.T
 			case !c.cluster.Responsive(to):
 				respond(holdResponse{})
 			default:
-				cancels = append(cancels, c.cluster.Call(to, peer.Control, Subject, req.encode(), nil, func(b []byte, _ error) {
+				request := req.encode()
+				if marks != nil && len(marks[to]) > 0 {
+					request = markRequest{req.token, marks[to]}.encode()
+				}
+				cancels = append(cancels, c.cluster.Call(to, peer.Control, Subject, request, nil, func(b []byte, _ error) {
 					r, _ := decodeHoldResponse(b)
 					respond(r)
 				}))
@@ -192,20 +232,27 @@ func latestHeads(holds []holdResponse) (heads []replica.Head) {
 	return slices.CompactFunc(heads, func(a, b replica.Head) bool { return a.Group == b.Group })
 }
 
-// confirmedGroups returns the groups for which a majority had entered no view above that of the head. A later view needs
-// a majority too, so none can have committed anything before the instant.
-func confirmedGroups(heads []replica.Head, releases []holdResponse) map[vsr.GroupID]bool {
-	votes, confirmed := make([]int, len(heads)), make(map[vsr.GroupID]bool, len(heads))
-	for _, release := range releases {
+func findHead(heads []replica.Head, group vsr.GroupID) (int, bool) {
+	return slices.BinarySearchFunc(heads, group, func(h replica.Head, g vsr.GroupID) int { return cmp.Compare(h.Group, g) })
+}
+
+// confirmations returns for each group the nodes that had entered no view above that of its head. A later view needs a
+// majority, so if these are one, none can have committed anything before the instant.
+func confirmations(heads []replica.Head, releases []holdResponse) map[vsr.GroupID]membership.NodeSet {
+	votes := make(map[vsr.GroupID]membership.NodeSet, len(heads))
+	for node, release := range releases {
 		for _, v := range release.views {
-			i, ok := slices.BinarySearchFunc(heads, v.Group, func(h replica.Head, g vsr.GroupID) int { return cmp.Compare(h.Group, g) })
+			i, ok := findHead(heads, v.Group)
 			if ok && v.View <= heads[i].View {
-				votes[i]++
-				confirmed[v.Group] = votes[i] > len(releases)/2
+				votes[v.Group] |= membership.SetOf(membership.NodeID(node))
 			}
 		}
 	}
-	return confirmed
+	return votes
+}
+
+func isMajority(nodes membership.NodeSet, members membership.List) bool {
+	return (nodes & members.Set()).Len() > members.Len()/2
 }
 
 func (c cutter) markedMetadata(ctx context.Context) (*metadata.View, error) {
@@ -228,30 +275,25 @@ func (c cutter) markedMetadata(ctx context.Context) (*metadata.View, error) {
 
 // addMarked appends the states of groups to a cut. It waits for replicas that are behind their marks, unless the cut
 // lacks a partition anyway and the time for those has passed.
-func (c cutter) addMarked(ctx context.Context, s *snapshot, groups []uint64) error {
-	type result struct {
-		states  []*partition.Export
-		pending []bool
-	}
+func (c cutter) addMarked(ctx context.Context, s *snapshot, token uint64, groups []uint64) error {
 	deadline := c.deadline()
 	if s.reason != nil {
 		deadline = s.time.Add(replicaTimeout)
 	}
 	for {
-		r, ok := clock.Await(ctx, c.clock, c.deadline(), func(done func(result)) {
-			c.replicas.Marked(groups, func(states []*partition.Export, pending []bool) { done(result{states, pending}) })
-		})
+		states, pending, ok := c.states(ctx, token, groups)
 		if !ok {
 			return errReplicasSlow
 		}
-		if slices.Contains(r.pending, true) && c.pause(ctx, deadline) {
+		c.addRemote(ctx, s, token, groups, states, pending)
+		if slices.Contains(pending, true) && c.pause(ctx, deadline) {
 			continue
 		}
-		for i, state := range r.states {
+		for i, state := range states {
 			if s.lacking[groups[i]] {
 				state = nil
 			} else if state == nil {
-				s.lack(groups[i], fmt.Errorf("the replica of %s on this node is behind, or is being repaired", s.describe(groups[i])))
+				s.lack(groups[i], fmt.Errorf("the replica of %s on %s is behind, or is being repaired", s.describe(groups[i]), s.describeSource(groups[i])))
 			}
 			s.states = append(s.states, state)
 		}

@@ -1,7 +1,8 @@
 // Package backup copies the state of a running cluster, at one instant, to an object store. Package archive has the
 // format. Package restore brings a backup back. All three run unchanged in the simulator.
 //
-// The metadata primary makes the backups, from its own replicas. An attempt
+// The metadata primary makes the backups, from its own replicas. It reads a partition that it lacks from another node:
+// for a cut, from the one that has reported the head. An attempt
 //
 //  1. gets a number from the metadata log, and checks that the store has the cluster's series and no other writer;
 //  2. uploads the batches that the previous index lacks, or has in a pack that turns out corrupt, until little is left;
@@ -40,6 +41,8 @@
 //   - B7: Nothing is written to a series that lacks its marker, or has an owner that the log does not know.
 //   - B8: A partition that is not complete as of the instant is marked as partial. The newest backup that has none never
 //     expires.
+//   - B9: A node gives a kept state only to the cut that has marked it. The node that uploads verifies each batch that it
+//     receives, and has it hashed by a third.
 //
 // No rule depends on a clock.
 package backup

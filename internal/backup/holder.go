@@ -38,7 +38,7 @@ const Subject uint8 = 35
 const holdMax = 2 * time.Second
 
 // Holder holds back the proposals of this node while any node takes a cut, and hashes the batches that another node
-// uploads. Every node has one, even without a store.
+// uploads. It also gives that node the partitions which it lacks. Every node has one, even without a store.
 type Holder struct {
 	replicas Replicas
 	clock    clock.Clock
@@ -46,6 +46,11 @@ type Holder struct {
 	mu    sync.Mutex
 	token uint64 // of the cut for which the node holds; 0 if it does not
 	timer clock.Timer
+
+	marking sync.Mutex // It may be taken while mu is held.
+	// marked is the token of the cut whose marks the replicas have, or 0. lease ends those of another node's cut.
+	marked uint64
+	lease  clock.Timer
 }
 
 // NewHolder returns the holder of a node.
@@ -59,6 +64,15 @@ func (h *Holder) HandleCall(body []byte, respond func([]byte)) {
 		h.serve(req, func(r holdResponse) { respond(r.encode()) })
 	} else if ranges, err := decodeSumRequest(body); err == nil {
 		h.clock.Go(func() { respond(h.sums(ranges)) })
+	} else if req, err := decodeMarkRequest(body); err == nil {
+		h.serveMark(req, respond)
+	} else if req, err := decodeStateRequest(body); err == nil {
+		h.clock.Go(func() { respond(h.serveStates(req)) })
+	} else if req, err := decodeReadRequest(body); err == nil {
+		h.clock.Go(func() { respond(h.serveRead(req)) })
+	} else if req, err := decodeContestRequest(body); err == nil {
+		h.replicas.Contest(req.group, req.from, req.until)
+		respond(nil)
 	} else {
 		respond(nil)
 	}
@@ -90,4 +104,53 @@ func (h *Holder) release(token uint64) (held bool) {
 	h.timer.Stop()
 	h.replicas.Release()
 	return true
+}
+
+func (h *Holder) serveMark(req markRequest, respond func([]byte)) {
+	if len(req.heads) == 0 {
+		h.unmark(req.token)
+		respond(nil)
+		return
+	}
+	h.mu.Lock()
+	if h.token == req.token { // A late request must not end the marks of a later cut.
+		h.marking.Lock()
+		h.markLocked(req.token, req.heads)
+		h.lease = h.clock.AfterFunc(markLease, func() { h.unmark(req.token) })
+		h.marking.Unlock()
+	}
+	h.mu.Unlock()
+	h.serve(holdRequest{token: req.token}, func(r holdResponse) { respond(r.encode()) })
+}
+
+// mark makes the replicas keep their states for a cut of this node, in place of those of any other cut.
+func (h *Holder) mark(token uint64, heads []replica.Head) {
+	h.marking.Lock()
+	defer h.marking.Unlock()
+	h.markLocked(token, heads)
+}
+
+func (h *Holder) markLocked(token uint64, heads []replica.Head) {
+	if h.lease != nil {
+		h.lease.Stop()
+	}
+	h.marked, h.lease = token, nil
+	h.replicas.Mark(heads, func() {})
+}
+
+// unmark lets the replicas remove the files of a cut.
+func (h *Holder) unmark(token uint64) {
+	h.marking.Lock()
+	defer h.marking.Unlock()
+	if h.marked == token {
+		h.markLocked(0, nil)
+	}
+}
+
+func (h *Holder) renew(token uint64) {
+	h.marking.Lock()
+	defer h.marking.Unlock()
+	if h.marked == token && h.lease != nil {
+		h.lease.Reset(markLease)
+	}
 }

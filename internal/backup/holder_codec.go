@@ -19,6 +19,10 @@ var (
 const (
 	kindHold = 1 + iota
 	kindSum
+	kindMark
+	kindState
+	kindRead
+	kindContest
 )
 
 // holdRequest begins or ends a hold.
@@ -68,11 +72,7 @@ func (r holdResponse) encode() []byte {
 	if r.held {
 		b[0] = 1
 	}
-	b = le.AppendUint32(b, uint32(len(r.heads)))
-	for _, h := range r.heads {
-		b = le.AppendUint64(le.AppendUint32(le.AppendUint64(b, uint64(h.Group)), uint32(h.View)), uint64(h.Op))
-		b = append(b, h.Identity[:]...)
-	}
+	b = appendHeads(le.AppendUint32(b, uint32(len(r.heads))), r.heads)
 	for _, v := range r.views {
 		b = le.AppendUint32(le.AppendUint64(b, uint64(v.Group)), uint32(v.View))
 	}
@@ -87,16 +87,29 @@ func decodeHoldResponse(b []byte) (r holdResponse, err error) {
 	if size > uint64(len(rest)) || (uint64(len(rest))-size)%viewSize != 0 {
 		return r, errMalformed
 	}
-	r.held = b[0] == 1
-	for h := rest[:size]; len(h) > 0; h = h[headSize:] {
-		r.heads = append(r.heads, replica.Head{
-			Group: vsr.GroupID(le.Uint64(h)), View: vsr.View(le.Uint32(h[8:])), Op: vsr.Op(le.Uint64(h[12:])), Identity: vsr.Identity(h[20:headSize]),
-		})
-	}
+	r.held, r.heads = b[0] == 1, decodeHeads(rest[:size])
 	for v := rest[size:]; len(v) > 0; v = v[viewSize:] {
 		r.views = append(r.views, replica.GroupView{Group: vsr.GroupID(le.Uint64(v)), View: vsr.View(le.Uint32(v[8:]))})
 	}
 	return r, nil
+}
+
+func appendHeads(b []byte, heads []replica.Head) []byte {
+	for _, h := range heads {
+		b = le.AppendUint64(le.AppendUint32(le.AppendUint64(b, uint64(h.Group)), uint32(h.View)), uint64(h.Op))
+		b = append(b, h.Identity[:]...)
+	}
+	return b
+}
+
+// decodeHeads takes a multiple of headSize.
+func decodeHeads(b []byte) (heads []replica.Head) {
+	for ; len(b) > 0; b = b[headSize:] {
+		heads = append(heads, replica.Head{
+			Group: vsr.GroupID(le.Uint64(b)), View: vsr.View(le.Uint32(b[8:])), Op: vsr.Op(le.Uint64(b[12:])), Identity: vsr.Identity(b[20:headSize]),
+		})
+	}
+	return heads
 }
 
 // sumRequest asks for the hashes of at most sumRangesMax blocks. The response has an XXH3-64 for each, or 0 if the node
@@ -110,9 +123,7 @@ type sumRequest []blockRange
 func (r sumRequest) encode() []byte {
 	b := append(make([]byte, 0, 1+len(r)*rangeSize), kindSum)
 	for _, e := range r {
-		for _, n := range [...]uint64{e.group, e.from.Generation, e.from.Base, e.from.Edition, e.from.Pos, e.from.Offset, e.until} {
-			b = le.AppendUint64(b, n)
-		}
+		b = e.append(b)
 	}
 	return b
 }
@@ -122,8 +133,17 @@ func decodeSumRequest(b []byte) (r sumRequest, err error) {
 		return nil, errMalformed
 	}
 	for b = b[1:]; len(b) > 0; b = b[rangeSize:] {
-		n := func(i int) uint64 { return le.Uint64(b[8*i:]) }
-		r = append(r, blockRange{n(0), partition.Position{Generation: n(1), Base: n(2), Edition: n(3), Pos: n(4), Offset: n(5)}, n(6)})
+		r = append(r, decodeRange(b))
 	}
 	return r, nil
+}
+
+func (r blockRange) append(b []byte) []byte {
+	return appendAll(b, r.group, r.from.Generation, r.from.Base, r.from.Edition, r.from.Pos, r.from.Offset, r.until)
+}
+
+// decodeRange takes at least rangeSize bytes.
+func decodeRange(b []byte) blockRange {
+	n := func(i int) uint64 { return le.Uint64(b[8*i:]) }
+	return blockRange{n(0), partition.Position{Generation: n(1), Base: n(2), Edition: n(3), Pos: n(4), Offset: n(5)}, n(6)}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -24,21 +25,35 @@ func TestAMajorityMustConfirmTheViewOfAHead(t *testing.T) {
 				releases[i].views = []replica.GroupView{{Group: 1, View: view}}
 			}
 		}
-		if got := confirmedGroups(heads, releases)[1]; got != c.want {
+		if got := isMajority(confirmations(heads, releases)[1], membership.All(len(releases))); got != c.want {
 			t.Errorf("views %v confirm view 5: %t, want %t", c.views, got, c.want)
 		}
 	}
+}
+
+var someState = remoteState{
+	statePresent,
+	partition.Manifest{Generation: 1, Next: 3, Time: 4, Segments: []partition.SegmentInfo{{Base: 5, Last: 6, Size: 7, Edition: 8, Removed: 9, Sealed: true}}},
+	2, []partition.ConsumerOffset{{Kind: 2, Key: 10, Offset: 11}},
 }
 
 func TestGoldenMessages(t *testing.T) {
 	const zeros = "00000000000000"
 	response := holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}
 	sums := sumRequest{{1, partition.Position{Generation: 2, Base: 3, Edition: 4, Pos: 5, Offset: 6}, 7}}
+	block := hex.EncodeToString(sums.encode()[1:])
 	for want, got := range map[string][]byte{
 		"23":                             {Subject},
 		"01" + "07" + zeros + "fa000000": holdRequest{7, 250 * time.Millisecond}.encode(),
 		"01" + "01000000" + "01" + zeros + "02000000" + "03" + zeros + "04" + zeros + "00" + zeros + "05" + zeros + "06000000": response.encode(),
 		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "05" + zeros + "06" + zeros + "07" + zeros:          sums.encode(),
+
+		"03" + "07" + zeros + "01" + zeros + "02000000" + "03" + zeros + "04" + zeros + "00" + zeros: markRequest{7, response.heads}.encode(),
+		"04" + "07" + zeros + "01" + zeros: stateRequest{7, []uint64{1}}.encode(),
+		"05" + "08" + zeros + block:        readRequest{8, sums[0]}.encode(),
+		"06" + block:                       contestRequest(sums[0]).encode(),
+		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "01000000" + "01000000" +
+			"05" + zeros + "06" + zeros + "07" + zeros + "08" + zeros + "09" + zeros + "01" + "02" + "0a000000" + "0b" + zeros: someState.append(nil),
 	} {
 		if hex.EncodeToString(got) != want {
 			t.Errorf("got %x, want %s", got, want)
@@ -69,6 +84,38 @@ func FuzzDecodeSumRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := decodeSumRequest(b); err == nil && !bytes.Equal(r.encode(), b) {
 			t.Fatalf("%x encodes as %x", b, r.encode())
+		}
+	})
+}
+
+func FuzzDecodeRemoteRequests(f *testing.F) {
+	f.Add(markRequest{7, []replica.Head{{Group: 1}}}.encode())
+	f.Add(stateRequest{7, []uint64{1}}.encode())
+	f.Add(readRequest{token: 7}.encode())
+	f.Add(contestRequest{group: 1}.encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		check := func(r interface{ encode() []byte }, err error) {
+			if err == nil && !bytes.Equal(r.encode(), b) {
+				t.Fatalf("%x encodes as %x", b, r.encode())
+			}
+		}
+		check(decodeMarkRequest(b))
+		check(decodeStateRequest(b))
+		check(decodeReadRequest(b))
+		check(decodeContestRequest(b))
+	})
+}
+
+func FuzzDecodeStates(f *testing.F) {
+	f.Add(someState.append([]byte{stateMissing, statePending}))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		states, err := decodeStates(b)
+		var again []byte
+		for i := range states {
+			again = states[i].append(again)
+		}
+		if err == nil && !bytes.Equal(again, b) {
+			t.Fatalf("%x encodes as %x", b, again)
 		}
 	})
 }

@@ -243,7 +243,7 @@ func (e *Engine) Host() backend.Stats { return e.host() }
 
 // Stats implements backend.Backend.
 func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		return e.Locator.reader().Stats(group), true
 	}
 	s, ok := e.stats.Load(group)
@@ -260,7 +260,7 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 
 // AwaitStats implements backend.Backend.
 func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		e.Locator.reader().AwaitStats(group, done)
 		return
 	}
@@ -362,7 +362,7 @@ func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 }
 
 func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
-	if e.Locator.isRemote(req.Group) {
+	if e.Locator.IsRemote(req.Group) {
 		e.Locator.poll(req, done)
 		return
 	}
@@ -381,7 +381,7 @@ func partitionPoll(req backend.PollRequest) partition.PollRequest {
 
 // Watch implements backend.Backend.
 func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		return e.Locator.reader().Watch(group, arrived, wake)
 	}
 	return e.Locator.WatchReplica(group, arrived-min(arrived, e.Locator.arrivedElsewhere(group)), wake)
@@ -389,7 +389,7 @@ func (e *Engine) Watch(group, arrived uint64, wake func()) (stop func()) {
 
 // Offset implements backend.Backend.
 func (e *Engine) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		e.Locator.offset(group, kind, key, done)
 		return
 	}

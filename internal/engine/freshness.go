@@ -14,7 +14,7 @@ func (e *Engine) Leader(group uint64, done func(node membership.NodeID, known bo
 		done(e.MetadataLeader())
 		return
 	}
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		e.Locator.reader().Leader(group, done)
 		return
 	}

@@ -56,8 +56,8 @@ func (l *Locator) Serves(group uint64) bool {
 // mayLack reports whether a node may be without a replica of a partition. If not, it reads from no other node.
 func (l *Locator) mayLack() bool { return l.membershipOf != nil && !l.all.Single() }
 
-// isRemote reports whether the reads of a partition go to another node.
-func (l *Locator) isRemote(group uint64) bool {
+// IsRemote reports whether the reads of a partition go to another node.
+func (l *Locator) IsRemote(group uint64) bool {
 	return l.mayLack() && !l.Serves(group) && l.exists(group) && l.remote.Load() != nil
 }
 

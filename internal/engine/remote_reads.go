@@ -54,7 +54,7 @@ func (l *Locator) consumers(group uint64, done func([]partition.Consumer, bool))
 
 // oldest is data.Shard.Oldest at a replica that serves the partition.
 func (l *Locator) oldest(group uint64, segments int, done func(generation uint64, b partition.Bound, ok bool)) {
-	if !l.isRemote(group) {
+	if !l.IsRemote(group) {
 		l.engine.onData(group, func(d *data.Shard) { done(d.Oldest(vsr.GroupID(group), segments)) }, func() { done(0, partition.Bound{}, false) })
 		return
 	}
@@ -80,7 +80,7 @@ func (l *Locator) afterDeletions(r backend.Read, done func()) func() {
 	}
 	return func() {
 		l.whenConnected(func() {
-			if l.isRemote(r.Group) {
+			if l.IsRemote(r.Group) {
 				l.reader().AwaitDeletions(r, done)
 			} else {
 				done()

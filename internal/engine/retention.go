@@ -170,7 +170,7 @@ func addCompaction(r *partition.Retention, configs schema.TopicConfigs, segmentS
 
 // Consumers implements backend.Backend.
 func (e *Engine) Consumers(group uint64, done func(consumers []partition.Consumer, ok bool)) {
-	if e.Locator.isRemote(group) {
+	if e.Locator.IsRemote(group) {
 		e.Locator.consumers(group, done)
 		return
 	}

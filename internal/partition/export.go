@@ -13,6 +13,18 @@ type Export struct {
 	Offsets []ConsumerOffset
 }
 
+type (
+	// Manifest lists the segments of an Export.
+	Manifest = segment.Manifest
+	// SegmentInfo describes one of them.
+	SegmentInfo = segment.Info
+)
+
+// NewRemoteExport returns the export of a replica on another node.
+func NewRemoteExport(m Manifest, first uint64, offsets []ConsumerOffset, read segment.ReadFunc) *Export {
+	return &Export{Export: segment.NewRemoteExport(m, read), First: first, Offsets: offsets}
+}
+
 // ConsumerOffset is the offset of the last message that a consumer has processed.
 type ConsumerOffset struct {
 	Kind   galgo.ConsumerKind

@@ -26,9 +26,6 @@ func (p *plan) drawBackups(o Options) {
 		p.faults[faultBackup] = oneIn(rng, 4)
 		p.faults[faultRestore] = p.faults[faultBackup] && oneIn(rng, 2)
 	}
-	if p.isSpread() { // A backup takes all partitions from the replicas of one node.
-		p.faults[faultBackup], p.faults[faultRestore] = false, false
-	}
 	if p.faults[faultBackup] = p.faults[faultBackup] || p.faults[faultRestore]; p.faults[faultBackup] {
 		p.work.raiseAt = min(p.work.raiseAt, p.steps/16)
 	}
@@ -87,7 +84,7 @@ func (b *backups) start(n *node) {
 	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.holder, timers
 	o.Log = slog.New(traceHandler{slog.DiscardHandler, n})
 	if n.monitor != nil {
-		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.monitor.Responsive}
+		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.monitor.Responsive, Locator: &n.engine.Locator}
 	}
 	n.tasks.Go(func() { backup.NewScheduler(o).Run(b.ctx) })
 	if b.restores != nil {

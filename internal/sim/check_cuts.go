@@ -113,6 +113,9 @@ func (r *checkedReplicas) Marked(groups []uint64, done func([]*partition.Export,
 				r.n.w.fail("cut", "%v gives a backup its state of group %d, which is in question", r.n, group)
 			default:
 				r.pinned = append(r.pinned, pinnedState{group, state})
+				if leader, _ := r.n.engine.MetadataLeader(); leader != r.n.id && r.n.w.plan.isSpread() {
+					r.n.w.cover.RemoteCuts++
+				}
 			}
 		}
 		r.n.w.backups.faults.withhold(groups, states, pending)

@@ -1,9 +1,14 @@
 package sim
 
 import (
+	"context"
+
+	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker"
 	"galgo/internal/cluster/remote"
 	"galgo/internal/engine"
+	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
 
@@ -66,6 +71,46 @@ func (c checkedRemote) Read(r backend.Read, done func(backend.ReadResult)) {
 	})
 }
 
+// Stats implements backend.Backend. It checks that a partition on other nodes does not look empty, and that a copy of its
+// statistics is unknown or true. A current one includes what this node has shown.
+func (b *checkedBackend) Stats(group uint64) (partition.Snapshot, bool) {
+	n, g := b.n, b.n.w.model.group(vsr.GroupID(group))
+	s, ok := b.Backend.Stats(group)
+	if n.process != b.process {
+		return s, ok
+	}
+	_, exists := b.View().PartitionOf(group)
+	switch _, end := g.at(vsr.Op(s.Applied)); {
+	case !ok && exists && !n.isMember(g.id):
+		n.w.fail("remote", "%v takes group %d for empty, because it has no replica", n, group)
+	case !s.Remote || s.Unknown:
+	case s.EndOffset != end || s.Segments == 0:
+		n.w.fail("remote", "%v has the statistics %+v of group %d, which ends at %d as of that op", n, s, group, end)
+	case !s.Behind && vsr.Op(s.Applied) < n.remote.shown[g.id]:
+		n.w.fail("remote", "%v takes its statistics from op %d of group %d for current, but has returned op %d", n, s.Applied, group, n.remote.shown[g.id])
+	}
+	return s, ok
+}
+
+// describe requests the sizes and the stored offsets of a topic. checkedBackend checks what the broker gets for that.
+func (c *client) describe() {
+	p := c.anyGroup()
+	if p == nil {
+		return
+	}
+	c.begun()
+	request(c, "describe", func(ctx context.Context, conn *broker.Conn) bool {
+		q := conn.QueryNode(ctx, &broker.Session{Actor: c.actor})
+		defer q.Done()
+		stream, topic := galgo.NumericID(p.Stream), galgo.NumericID(p.Topic)
+		q.RequireComplete()
+		details, _ := q.Topic(stream, topic)
+		c.w.cover.PartitionsDescribed += len(details.Partitions)
+		_, code := q.StoredOffsets(stream, topic)
+		return code == galgo.CodeOK
+	}, func(bool, attemptResult) { c.done() })
+}
+
 // readOp returns the op as of which the read that is ending was served, and whether another node has served it.
 func (n *node) readOp(group vsr.GroupID) (op vsr.Op, remote bool) {
 	if r := n.remote.current; r != nil {
@@ -117,7 +162,7 @@ func (w *world) beginLearners() {
 		w.cover.Learners++
 		w.after(between(rng, 1, 500*millisecond), func() { learner.Store(false) })
 	}
-	if w.plan.isSpread() && oneIn(rng, 2) {
+	if w.plan.isSpread() && w.plan.hasFaults() && oneIn(rng, 2) {
 		next()
 	}
 }

@@ -196,6 +196,9 @@ func (c *client) do(kind work) {
 		c.writeOffset(kind == workDelete)
 	case workOffset:
 		c.readOffset()
+		if c.w.plan.isSpread() {
+			c.describe()
+		}
 	case workMemberPoll:
 		c.pollAsMember()
 	case workCoordinate:

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -22,15 +23,19 @@ type spreadPlan struct {
 	keepers membership.NodeSet
 }
 
-// drawSpread may replace the size of the cluster.
-func (p *plan) drawSpread(o Options) {
-	if !o.Spread {
-		return
+// spreadName in Options.Faults spreads the partitions. It is no fault: "all" leaves it out, and it replaces no drawn fault.
+const spreadName = "spread"
+
+// drawSpread spreads the partitions in one seed of eight, and then replaces the size of the cluster. It returns the
+// options without spreadName.
+func (p *plan) drawSpread(o Options) Options {
+	rng, named := stream(o.Seed, partSpread), slices.Contains(o.Faults, spreadName)
+	drawn := oneIn(rng, 8) && o.Replicas == 0 && len(o.Faults) == 0
+	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == spreadName })
+	if !drawn && !named || o.Replicas == 1 || o.Replicas == 2 {
+		return o
 	}
-	rng := stream(o.Seed, partSpread)
-	if nodes := pick(rng, 4, 4, 5, 5, 6, 7, 8, 9); o.Replicas == 0 {
-		p.replicas = nodes
-	}
+	p.replicas = cmp.Or(o.Replicas, pick(rng, 4, 4, 4, 5, 5, 5, 6, 7, 8, 9))
 	p.shuffle, p.spread.sizes = rng.Uint64()|1, []int{3, 3}
 	p.steps = p.steps * p.replicas / 3 // More nodes need more steps for the same work.
 	if p.replicas > 5 {
@@ -39,6 +44,7 @@ func (p *plan) drawSpread(o Options) {
 	if oneIn(rng, 2) {
 		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.NodeSet(1+rng.IntN(3))
 	}
+	return o
 }
 
 // isSpread reports whether nodes may lack partitions.

@@ -120,7 +120,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return names
+	return append(names, spreadName)
 }
 
 // draw derives the plan from a seed. It also draws the values that options override, so that an
@@ -160,7 +160,7 @@ func draw(o Options) (plan, error) {
 	if members := stream(o.Seed, partMembers); oneIn(members, 4) || o.Shuffle {
 		p.shuffle = members.Uint64() | 1
 	}
-	p.drawSpread(o)
+	o = p.drawSpread(o)
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes
 	}

@@ -14,7 +14,6 @@ type Options struct {
 	Steps    int      // until all faults end; 0: chosen by the seed
 	Faults   []string // see FaultNames; empty: chosen by the seed
 	Shuffle  bool     // each group orders its members differently; false: chosen by the seed
-	Spread   bool     // each partition is on 1, 3 or 5 of 4 to 9 nodes
 	Trace    io.Writer
 }
 

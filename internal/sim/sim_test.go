@@ -145,10 +145,10 @@ func TestShuffledMembers(t *testing.T) {
 	}
 }
 
-// TestSpreadPartitions plays clusters in which most nodes lack most partitions.
+// TestSpreadPartitions plays clusters whose nodes lack partitions, without faults and with backups. Few seeds draw those.
 func TestSpreadPartitions(t *testing.T) {
-	for seed := range uint64(8) {
-		run(t, Options{Seed: seed, Steps: 20000, Spread: true})
+	for seed, f := range []string{"none", "none", "backup", "restore"} {
+		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})
 	}
 }
 

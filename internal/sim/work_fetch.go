@@ -110,7 +110,7 @@ func (f *fetchCheck) run() bool {
 		f.n.after(between(a.rng, 1, w.plan.work.think), f.cancel)
 	}
 	f.deadline, f.BeforeRead = w.now+micros(f.Wait), f.beforeRead
-	if enough, known := f.hasEnough(); known && f.Wait > 0 {
+	if enough, known := f.hasEnough(true); known && f.Wait > 0 {
 		f.waited = !enough
 		f.watch(0)
 	}
@@ -131,7 +131,7 @@ func (f *fetchCheck) run() bool {
 }
 
 func (f *fetchCheck) beforeRead() bool {
-	if enough, known := f.hasEnough(); !f.read && known && f.a.w.now < f.deadline {
+	if enough, known := f.hasEnough(false); !f.read && known && f.a.w.now < f.deadline {
 		f.early = !enough && f.Bytes == 1<<30
 		if enough && f.waited {
 			f.a.w.cover.FetchesWoken++
@@ -145,16 +145,21 @@ func (f *fetchCheck) beforeRead() bool {
 }
 
 // hasEnough reports whether the node has applied the messages that the fetch waits for. That is known only for targets
-// with an offset, in replicas that serve the incarnation which the client means.
-func (f *fetchCheck) hasEnough() (enough, known bool) {
+// with an offset, in replicas that serve the incarnation which the client means. With remote, the primary stands in for a
+// replica that the node lacks, as long as no fault delays its news.
+func (f *fetchCheck) hasEnough(remote bool) (enough, known bool) {
 	w, count := f.a.w, uint64(0)
 	for i, p := range f.partitions {
 		g, from := w.model.group(vsr.GroupID(p.Group)), f.Targets[i].Strategy
-		if !f.n.engine.Locator.Serves(p.Group) {
+		at := f.n
+		if !at.engine.Locator.Serves(p.Group) && remote && w.plan.isSpread() && !w.plan.hasFaults() && !w.faultsEnded {
+			at = w.primaryOf(g.id)
+		}
+		if at == nil || !at.engine.Locator.Serves(p.Group) {
 			return false, false
 		}
-		stats, ok := f.n.engine.Stats(p.Group)
-		op := f.n.commitMin(g.id)
+		stats, ok := at.engine.Stats(p.Group)
+		op := at.commitMin(g.id)
 		if !ok || stats.Behind || stats.CatchingUp || !stats.Primary.Known || from.Kind != galgo.PollFromOffset || g.generationAt(op) != p.PurgeGeneration {
 			return false, false
 		}
@@ -171,7 +176,7 @@ func (f *fetchCheck) watch(due int) {
 		if f.read {
 			return
 		}
-		switch enough, known := f.hasEnough(); {
+		switch enough, known := f.hasEnough(true); {
 		case !(enough && known) && f.Cancel.Err() == nil:
 			f.watch(0)
 		case due < wakeChecks:

@@ -65,7 +65,7 @@ type importRun struct {
 }
 
 // Run imports the tasks whose primary is this node, also those that it comes to lead. It returns nil once all tasks are
-// imported on the local replicas. Any other result is the cause of ctx's end, or an error that waiting does not cure.
+// imported, on the local replica or, without one, on another node. Any other result is the cause of ctx's end, or an error that waiting does not cure.
 func (im *Importer) Run(ctx context.Context, tasks []Task) error {
 	defer im.delay.Store(nil)
 	run := importRun{im, newBudget(im.Clock, im.readAhead()), newBudget(im.Clock, proposedBytesMax)}
@@ -170,7 +170,7 @@ func (im *Importer) Delay() error {
 	return nil
 }
 
-// Progress reads the local replicas. imported counts the finished tasks.
+// Progress reads the statistics of the partitions. imported counts the finished tasks.
 func (im *Importer) Progress(tasks []Task) (doneBytes, totalBytes uint64, imported int) {
 	for i := range tasks {
 		size := tasks[i].bytes()

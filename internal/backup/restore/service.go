@@ -64,7 +64,7 @@ func NewService(o Options) *Service {
 // Run does this node's share of every restore until ctx ends.
 func (s *Service) Run(ctx context.Context) { (&worker{Service: s}).run(ctx) }
 
-// Progress is how far the import has come on the replicas of this node.
+// Progress is how far the import has come, as this node sees it.
 type Progress struct {
 	DoneBytes, TotalBytes uint64
 	Imported, Partitions  int

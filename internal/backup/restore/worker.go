@@ -170,7 +170,7 @@ func (w *worker) create(ctx context.Context) error {
 	return nil
 }
 
-// importAll imports the partitions that this node leads, and opens the topics once its replicas have all.
+// importAll imports the partitions that this node leads, and opens the topics once it sees all imported.
 func (w *worker) importAll(ctx context.Context, view *metadata.View) error {
 	tasks, err := w.plan.tasks(view)
 	if err != nil {

@@ -31,7 +31,7 @@ type partitionCopy struct {
 	source membership.NodeID
 	at     time.Time
 	proven backend.Progress
-	known  bool // no read for the statistics has failed since
+	known  bool // it has not since failed to be renewed
 
 	primary   partition.Primary
 	primaryAt time.Time
@@ -176,7 +176,7 @@ func (r *Reader) refresh(group uint64) {
 	}
 	r.mu.Unlock()
 	if due {
-		r.readStats(backend.ReadStats, group, 0, func(bool) {
+		r.readStats(statsOf(group), forRefresh, func(bool) {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			c.refreshing = false
@@ -184,18 +184,21 @@ func (r *Reader) refresh(group uint64) {
 	}
 }
 
-// readStats renews a copy, or marks it as unknown.
-func (r *Reader) readStats(what backend.ReadKind, group, value uint64, done func(ok bool)) {
-	began := r.o.Clock.Now()
-	r.Read(backend.Read{What: what, PollRequest: backend.PollRequest{Group: group}, Value: value}, func(result backend.ReadResult) {
+func statsOf(group uint64) backend.Read {
+	return backend.Read{What: backend.ReadStats, PollRequest: backend.PollRequest{Group: group}}
+}
+
+// readStats renews a copy. If that fails, an old copy becomes unknown.
+func (r *Reader) readStats(what backend.Read, p purpose, done func(ok bool)) {
+	r.start(&read{Read: what, purpose: p, done: func(result backend.ReadResult) {
 		ok := result.Outcome == backend.ReadServed
 		r.mu.Lock()
-		if c := r.copies[group]; c != nil && !ok && !c.at.After(began) {
+		if c := r.copies[what.Group]; c != nil && !ok && r.o.Clock.Now().Sub(c.at) >= copyAge {
 			c.known = false
 		}
 		r.mu.Unlock()
 		done(ok)
-	})
+	}})
 }
 
 // AwaitStats implements backend.Remote. Callers go through the partitions of a topic, so it refreshes the others too, with
@@ -205,7 +208,7 @@ func (r *Reader) AwaitStats(group uint64, done func(ok bool)) {
 		done(true)
 		return
 	}
-	r.readStats(backend.ReadStats, group, 0, done)
+	r.readStats(statsOf(group), forClient, done)
 	view := r.o.Local.View()
 	p, ok := view.PartitionOf(group)
 	if !ok {
@@ -235,7 +238,7 @@ func (r *Reader) Leader(group uint64, done func(node membership.NodeID, known bo
 		done(primary.Node, true)
 		return
 	}
-	r.start(&read{Read: backend.Read{What: backend.ReadStats, PollRequest: backend.PollRequest{Group: group}}, purpose: forLeader, done: func(result backend.ReadResult) {
+	r.start(&read{Read: statsOf(group), purpose: forLeader, done: func(result backend.ReadResult) {
 		done(result.Stats.Primary.Node, result.Stats.Primary.Known)
 	}})
 }
@@ -281,20 +284,20 @@ func (r *Reader) Watch(group, arrived uint64, wake func()) (stop func()) {
 func (r *Reader) keepWatching(c *partitionCopy) {
 	r.mu.Lock()
 	c.watching = len(c.watches) > 0
-	watching, waits, applied := c.watching, c.known && r.watching < watchesMax, c.stats.Applied
-	what, pause := backend.ReadStats, refreshInterval
-	if !c.known {
-		pause = 0
-	}
-	if watching && waits {
-		r.watching++
-		what, pause = backend.ReadArrival, 0
-	}
-	r.mu.Unlock()
-	if !watching {
+	if !c.watching {
+		r.mu.Unlock()
 		return
 	}
-	r.readStats(what, c.group, applied, func(ok bool) {
+	what, pause := statsOf(c.group), time.Duration(0)
+	waits := c.known && r.watching < watchesMax
+	if waits {
+		r.watching++
+		what.What, what.Value = backend.ReadArrival, c.stats.Applied
+	} else if c.known {
+		pause = refreshInterval
+	}
+	r.mu.Unlock()
+	r.readStats(what, forClient, func(ok bool) {
 		if waits {
 			r.mu.Lock()
 			r.watching--

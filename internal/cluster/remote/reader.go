@@ -37,6 +37,7 @@ type purpose uint8
 
 const (
 	forClient   purpose = iota // when it is served, after retryTimeout, or when no member responds
+	forRefresh                 // when it is served, or all members have been asked
 	forLeader                  // when a member names the primary, or all have been asked
 	forDeletion                // when it is served
 )

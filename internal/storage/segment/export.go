@@ -17,7 +17,14 @@ type Export struct {
 	cfg    *Config
 	spans  []span      // one for each of Segments
 	pinned atomic.Bool // No file of the store is removed or reused.
+	remote ReadFunc    // replaces the fields above for the snapshot of another node
 }
+
+// ReadFunc is the method Export.Read.
+type ReadFunc func(i int, from, offset, until uint64, visit func(batch.Batch) error) error
+
+// NewRemoteExport returns the snapshot of a store on another node.
+func NewRemoteExport(m Manifest, read ReadFunc) *Export { return &Export{Manifest: m, remote: read} }
 
 // NewExport returns a snapshot of a store, without any I/O. Its reads fail with ErrStale once their segment has been
 // dropped, unless it is pinned: the store then removes no file until Unpin or Close. A store has one pin at most.
@@ -50,6 +57,9 @@ func (x *Export) Unpin() {
 // which must not keep it. offset is that of the batch at from. The error is that of visit, ErrStale, a *CorruptionError
 // or an I/O error.
 func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
+	if x.remote != nil {
+		return x.remote(i, from, offset, until, visit)
+	}
 	s := &x.spans[i]
 	w := &walker{
 		seg: s.seg, file: bytes.NewReader(nil), partition: uint64(x.cfg.Partition), encryptor: x.cfg.encryptor(s.seg.generation),

@@ -1,0 +1,196 @@
+package backup
+
+import (
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+)
+
+// markRequest is a release that first makes the node keep the states of partitions at the heads that it has reported. Its
+// response is a holdResponse. Without heads it ends the marks of the cut instead, and the response is empty.
+//
+//	size  field
+//	   1  kind   3
+//	   8  token  of the cut; not 0
+//	      heads  to the end; each: group u64, view u32, op u64, identity 16 bytes
+type markRequest struct {
+	token uint64
+	heads []replica.Head
+}
+
+func (r markRequest) encode() []byte {
+	return appendHeads(le.AppendUint64([]byte{kindMark}, r.token), r.heads)
+}
+
+func decodeMarkRequest(b []byte) (markRequest, error) {
+	if len(b) < 9 || (len(b)-9)%headSize != 0 || b[0] != kindMark || le.Uint64(b[1:]) == 0 {
+		return markRequest{}, errMalformed
+	}
+	return markRequest{le.Uint64(b[1:]), decodeHeads(b[9:])}, nil
+}
+
+// stateRequest asks for the states of at most groupsAtOnce partitions, and renews the marks of its cut. The response has
+// a remoteState for each, or for as many as fit.
+//
+//	size  field
+//	   1  kind    4
+//	   8  token   of the cut; 0 for the current states
+//	      groups  to the end; u64 each
+type stateRequest struct {
+	token  uint64
+	groups []uint64
+}
+
+func (r stateRequest) encode() []byte {
+	b := le.AppendUint64([]byte{kindState}, r.token)
+	for _, group := range r.groups {
+		b = le.AppendUint64(b, group)
+	}
+	return b
+}
+
+func decodeStateRequest(b []byte) (r stateRequest, _ error) {
+	if len(b) < 9 || len(b)%8 != 1 || len(b) > 9+8*groupsAtOnce || b[0] != kindState {
+		return r, errMalformed
+	}
+	for r.token, b = le.Uint64(b[1:]), b[9:]; len(b) > 0; b = b[8:] {
+		r.groups = append(r.groups, le.Uint64(b))
+	}
+	return r, nil
+}
+
+const (
+	stateMissing = iota
+	statePending
+	statePresent
+)
+
+// remoteState is what a backup needs of a partition.Export, without the batches.
+//
+//	size  field
+//	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows
+//	  32  counters  purge generation, first offset, next offset, time of the last batch: u64 each
+//	   4  segments  count
+//	   4  offsets   count
+//	      segments  each: base, last offset, bytes, edition, removed messages: u64 each; sealed u8
+//	      offsets   each: consumer kind u8, key u32, offset u64
+type remoteState struct {
+	status   uint8
+	manifest partition.Manifest
+	first    uint64
+	offsets  []partition.ConsumerOffset
+}
+
+const (
+	stateSize   = 40
+	segmentSize = 41
+	offsetSize  = 13
+)
+
+func appendAll(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = le.AppendUint64(b, n)
+	}
+	return b
+}
+
+func (s *remoteState) append(b []byte) []byte {
+	b = append(b, s.status)
+	if s.status != statePresent {
+		return b
+	}
+	m := &s.manifest
+	b = appendAll(b, m.Generation, s.first, m.Next, m.Time)
+	b = le.AppendUint32(le.AppendUint32(b, uint32(len(m.Segments))), uint32(len(s.offsets)))
+	for _, e := range m.Segments {
+		b = append(appendAll(b, e.Base, e.Last, e.Size, e.Edition, e.Removed), 0)
+		if e.Sealed {
+			b[len(b)-1] = 1
+		}
+	}
+	for _, o := range s.offsets {
+		b = le.AppendUint64(le.AppendUint32(append(b, byte(o.Kind)), o.Key), o.Offset)
+	}
+	return b
+}
+
+func decodeStates(b []byte) (all []remoteState, _ error) {
+	for len(b) > 0 {
+		s := remoteState{status: b[0]}
+		b = b[1:]
+		ok := s.status < statePresent
+		if s.status == statePresent {
+			b, ok = s.cut(b)
+		}
+		if !ok || len(all) == groupsAtOnce {
+			return nil, errMalformed
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// cut decodes what follows the status, and returns the rest.
+func (s *remoteState) cut(b []byte) (rest []byte, ok bool) {
+	if len(b) < stateSize {
+		return nil, false
+	}
+	n := func(i int) uint64 { return le.Uint64(b[8*i:]) }
+	s.manifest, s.first = partition.Manifest{Generation: n(0), Next: n(2), Time: n(3)}, n(1)
+	segments, offsets := uint64(le.Uint32(b[32:])), uint64(le.Uint32(b[36:]))
+	b = b[stateSize:]
+	if segments*segmentSize+offsets*offsetSize > uint64(len(b)) {
+		return nil, false
+	}
+	for range segments {
+		if b[segmentSize-1] > 1 {
+			return nil, false
+		}
+		s.manifest.Segments = append(s.manifest.Segments, partition.SegmentInfo{Base: n(0), Last: n(1), Size: n(2), Edition: n(3), Removed: n(4), Sealed: b[segmentSize-1] == 1})
+		b = b[segmentSize:]
+	}
+	for range offsets {
+		s.offsets = append(s.offsets, partition.ConsumerOffset{Kind: galgo.ConsumerKind(b[0]), Key: le.Uint32(b[1:]), Offset: le.Uint64(b[5:])})
+		b = b[offsetSize:]
+	}
+	return b, true
+}
+
+// readRequest asks for the batches of a range. The response has them as they are stored, but not encrypted. It ends
+// early after 4 MiB, or before a batch that the node cannot read.
+//
+//	size  field
+//	   1  kind   5
+//	   8  token  of the cut; 0 for the current state
+//	  56  range  as in a request for hashes
+type readRequest struct {
+	token uint64
+	blockRange
+}
+
+func (r readRequest) encode() []byte {
+	return r.blockRange.append(le.AppendUint64([]byte{kindRead}, r.token))
+}
+
+func decodeReadRequest(b []byte) (readRequest, error) {
+	if len(b) != 9+rangeSize || b[0] != kindRead {
+		return readRequest{}, errMalformed
+	}
+	return readRequest{le.Uint64(b[1:]), decodeRange(b[9:])}, nil
+}
+
+// contestRequest says that another replica has other batches in a range than this node has sent. The response is empty.
+//
+//	size  field
+//	   1  kind   6
+//	  56  range  as in a request for hashes
+type contestRequest blockRange
+
+func (r contestRequest) encode() []byte { return blockRange(r).append([]byte{kindContest}) }
+
+func decodeContestRequest(b []byte) (contestRequest, error) {
+	if len(b) != 1+rangeSize || b[0] != kindContest {
+		return contestRequest{}, errMalformed
+	}
+	return contestRequest(decodeRange(b[1:])), nil
+}
