@@ -95,6 +95,7 @@ func start(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) 
 	e, err := Open(d, Options{
 		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
 		Keys:    worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
+		ChooseNodes: worldChooseNodes,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)

@@ -39,7 +39,7 @@ func TestAReplacedAttemptChangesNothing(t *testing.T) {
 
 func TestBackupsSurviveASnapshot(t *testing.T) {
 	m := New()
-	m.Apply(Input{Op: 1, Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level3, ClusterID{1}}.Encode()})
+	m.Apply(Input{Op: 1, Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level3, ID: ClusterID{1}}.Encode()})
 	for i, o := range []BackupOp{
 		{Step: BackupRequest}, {Step: BackupBegin, Number: 1, Token: 2, Series: 3}, {Step: BackupClaim, Number: 1},
 		{Step: BackupProgress, Number: 1, Done: 4, Total: 5}, {Step: BackupSave, Number: 1, Index: 6},

@@ -66,10 +66,18 @@ func (v *View) admitBundle(parts schema.Bundle) ([]byte, error) {
 
 func (m *Machine) runBundle(c call, parts loggedBundle) (all result) {
 	all.payload = make([]byte, 0, 64*len(parts)) // enough for responses about streams with short names
-	for _, p := range parts {
+	placed := c.placement
+	for i, p := range parts {
+		c.placement = placed[min(i, len(placed)):]
 		res := rejected(p.Code)
 		if p.Code == galgo.CodeOK {
 			res = m.runBounded(p.Operation, m.handler(&Input{Op: c.op, Operation: p.Operation, Body: p.Body}), c)
+		}
+		if res.unplaced { // The primary chooses again when the client sends the rest.
+			if i == 0 {
+				return res
+			}
+			break
 		}
 		all.payload = schema.Part{Operation: p.Operation, Code: res.code, Body: res.payload}.Append(all.payload)
 		all.changes = append(all.changes, res.changes...)

@@ -15,7 +15,8 @@ func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
 
 func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 	made := m.createTopic(c, req)
-	return result{code: made.code, changes: made.changes}
+	made.payload, made.partitions = nil, 0
+	return made
 }
 
 // TopicAlteration is the body of schema.OperationAlterTopic. It is a compare-and-set: it replaces

@@ -66,6 +66,9 @@ func (s *state) decodeState(b []byte) error {
 	if version == stateVersionSections {
 		s.decodeSections(r)
 	}
+	if s.level >= schema.Level4 && !s.assignments.used() {
+		r.fail(ErrCorrupt, "a snapshot of level %d has no nodes", s.level)
+	}
 	if version == stateVersionCreatedOps || version == stateVersionSections && r.off < len(r.b) {
 		s.decodeCreatedOps(r)
 	}

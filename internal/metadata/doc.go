@@ -1,6 +1,6 @@
 // Package metadata is the replicated state machine of the metadata group. It holds the streams,
-// topics, partitions, consumer groups, users, access tokens and client sessions, as a pure function
-// of the group's log.
+// topics, partitions, consumer groups, users, access tokens, client sessions, nodes and the members of
+// consensus groups, as a pure function of the group's log.
 //
 // # Contract with the host
 //
@@ -19,9 +19,9 @@
 //
 // # Structure
 //
-// The state consists of five tables, each of which maintains its own indexes: users and tokens,
-// client sessions, the catalog of streams, topics and partitions, consumer groups, and coordinated
-// groups. Rules that span several tables belong to the state, and each operation has a handler on
+// The state consists of tables, each of which maintains its own indexes: users and tokens, client
+// sessions, the catalog of streams, topics and partitions, consumer groups, coordinated groups, nodes,
+// and assignments. Rules that span several tables belong to the state, and each operation has a handler on
 // [Machine]. Stored values (*Stream, *Topic, ...) are immutable: an update replaces the value.
 //
 // Replicas of different releases must compute the same state, so the effect of an operation never

@@ -24,13 +24,20 @@ func (id ClusterID) String() string {
 //	  0     1   version       1
 //	  1     1   level         3 or more
 //	  2    16   cluster_id    random, not zero; only the first raise sets it
+//	 18     4   founders      from level 4: count, 1..32; each as appendNodeInfo says, with the node ids 0 and up
 type RaiseLevel struct {
 	Level schema.Level
 	ID    ClusterID
+	// Founders are all nodes of the cluster, in the order of their ids.
+	Founders []NodeInfo
 }
 
 func (o RaiseLevel) Encode() []byte {
-	return append([]byte{internalVersion, uint8(o.Level)}, o.ID[:]...)
+	b := append([]byte{internalVersion, uint8(o.Level)}, o.ID[:]...)
+	if o.Level < schema.Level4 {
+		return b
+	}
+	return appendList(b, o.Founders, appendNodeInfo)
 }
 
 // DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a feature level that
@@ -39,13 +46,16 @@ func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
 	r := reader{part: "raise level body", b: body}
 	r.version(internalVersion)
 	o := r.level()
+	if o.Level >= schema.Level4 {
+		o.Founders = r.founders()
+	}
 	return o, r.end()
 }
 
 func (r *reader) level() RaiseLevel {
-	o := RaiseLevel{schema.Level(r.u8()), r.array16()}
+	o := RaiseLevel{Level: schema.Level(r.u8()), ID: r.array16()}
 	switch {
-	case o.Level > schema.LevelMax:
+	case o.Level > schema.LevelKnown:
 		r.fail(ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelMax)
 	case o.Level < schema.Level3 || o.ID == ClusterID{}:
 		r.fail(ErrCorrupt, "feature level %d with cluster id %x: the level is too low or the id is zero", o.Level, o.ID[:])
@@ -68,7 +78,11 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.removeDanglingPermissions()
 		s.upgradeCoordinatedGroups()
 	}
-	return Output{Body: schema.AppendResultOK(nil)}
+	out := Output{Body: schema.AppendResultOK(nil)}
+	if s.level >= schema.Level4 && !s.assignments.used() {
+		out.Changes = nodeEditor{s}.found(o.Founders)
+	}
+	return out
 }
 
 // Level returns the cluster's feature level. It is Level2 until the first raise, because releases

@@ -10,9 +10,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// raise brings the machine to the highest level.
+// raise brings the machine to level 3.
 func (r *rig) raise() *rig {
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.LevelMax, ClusterID{7}}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level3, ID: ClusterID{7}}.Encode()})
 	return r
 }
 
@@ -36,7 +36,7 @@ func TestRaiseLevel(t *testing.T) {
 		t.Fatalf("before the raise: level %d, id %q, version %d", v.Level(), v.ClusterID(), v.EncodeState()[0])
 	}
 	r.raise()
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level3, ClusterID{8}}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level3, ID: ClusterID{8}}.Encode()})
 	r.reopen()
 	if v := r.m.View(); v.Level() != schema.Level3 || v.ClusterID().String() != "BwAAAAAAAAAAAAAAAAAAAA" || v.EncodeState()[0] != stateVersionLevel {
 		t.Errorf("after two raises: level %d, id %q, version %d", v.Level(), v.ClusterID(), v.EncodeState()[0])
@@ -57,7 +57,7 @@ func TestRaiseLevelBody(t *testing.T) {
 	const id = "0102030405060708090a0b0c0d0e0f10"
 	for body, want := range map[string]error{
 		"0103" + id:                            nil,
-		"0104" + id:                            ErrVersion,
+		"0105" + id:                            ErrVersion,
 		"0203" + id:                            ErrVersion,
 		"0102" + id:                            ErrCorrupt,
 		"010300000000000000000000000000000000": ErrCorrupt,
@@ -73,14 +73,15 @@ func TestRaiseLevelBody(t *testing.T) {
 func TestSnapshotOfALaterLevelIsRefused(t *testing.T) {
 	v := newRig(t).raise().m.View()
 	state := v.EncodeState()
-	state[1] = uint8(schema.LevelMax + 1)
+	state[1] = uint8(schema.LevelKnown + 1)
 	if _, err := Decode(state, v.EncodeClients()); !errors.Is(err, ErrVersion) {
 		t.Error(err)
 	}
 }
 
 func FuzzRaiseLevel(f *testing.F) {
-	f.Add(RaiseLevel{schema.Level3, ClusterID{1}}.Encode())
+	f.Add(RaiseLevel{Level: schema.Level3, ID: ClusterID{1}}.Encode())
+	f.Add(RaiseLevel{schema.Level4, ClusterID{1}, testNodes(3)}.Encode())
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if o, err := DecodeRaiseLevel(body); err == nil && !bytes.Equal(o.Encode(), body) {
 			t.Errorf("%x encodes as %x", body, o.Encode())

@@ -38,6 +38,8 @@ type Input struct {
 	User uint32
 	// Body is the encoded request that Admit returned. Apply keeps no reference to it.
 	Body []byte
+
+	placement placement // Apply takes it from the beginning of Body
 }
 
 // Output is the result of an operation.
@@ -61,6 +63,9 @@ type Output struct {
 	Ended []galgo.ClientID
 	// Changes are the side effects that the node must perform, in order.
 	Changes []Change
+	// Unplaced means that the operation did not run, because it lacks valid nodes for its new partitions; see View.Place.
+	// Body has a retriable code, and the request may be proposed again under the same number.
+	Unplaced bool
 }
 
 // ChangeKind is the type of a side effect outside the state machine.
@@ -85,6 +90,11 @@ const (
 	ConsumerGroupRemoved
 	// SettingsChanged: the replicated settings changed; read them from the view.
 	SettingsChanged
+	// NodesChanged: a node was admitted, changed or removed; read the nodes from the view.
+	NodesChanged
+	// AssignmentChanged: a reassignment was requested, cancelled or recorded; read it from the view. Partition, Group,
+	// Revision, which are all 0 for the metadata. GroupCreated and GroupRemoved imply a change of the assignment.
+	AssignmentChanged
 )
 
 // Change is a side effect that the node must perform for an operation. It must be idempotent,
@@ -110,6 +120,10 @@ func (m *Machine) Apply(in Input) Output {
 	}
 	m.s.applied, m.s.timestamp = in.Op, in.Timestamp
 	m.view = nil
+	in.placement = decoded(&in, func(body []byte) (p placement, err error) {
+		p, in.Body, err = splitPlacement(in.Operation, body)
+		return p, err
+	})
 	switch in.Operation {
 	case schema.OperationBootstrap:
 		return m.onBootstrap(&in)
@@ -127,6 +141,10 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onBackup(&in)
 	case schema.OperationRestore:
 		return m.onRestore(&in)
+	case schema.OperationNode:
+		return m.onNode(&in)
+	case schema.OperationReassign:
+		return m.onReassign(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
 	case schema.OperationRegister:
@@ -164,6 +182,8 @@ type result struct {
 	// outdated means that the broker prepared the request from a stale state. The request did not
 	// run and is not entered in the client table, and the client gets a retriable code.
 	outdated bool
+	// unplaced means that the request is outdated because of its placement.
+	unplaced bool
 	// ended are the clients whose sessions the request ended.
 	ended []galgo.ClientID
 }
@@ -207,9 +227,9 @@ func (m *Machine) onRequest(in *Input) Output {
 	default:
 		return Output{Verdict: verdict}
 	}
-	res := m.runBounded(in.Operation, run, call{op: in.Op, timestamp: in.Timestamp, user: verdict.User, client: in.Client})
+	res := m.runBounded(in.Operation, run, call{op: in.Op, timestamp: in.Timestamp, user: verdict.User, client: in.Client, placement: in.placement})
 	if res.outdated {
-		return Output{Verdict: verdict, Body: res.body()}
+		return Output{Verdict: verdict, Body: res.body(), Unplaced: res.unplaced}
 	}
 	reply := Reply{
 		Request: in.Request, RequestSum: in.RequestSum, Op: in.Op, Timestamp: in.Timestamp,
@@ -229,6 +249,7 @@ type call struct {
 	timestamp uint64
 	user      uint32
 	client    galgo.ClientID
+	placement placement
 }
 
 // handler returns the function that runs an operation. It panics if this release does not know the

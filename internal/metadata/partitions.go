@@ -24,10 +24,13 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(galgo.CodeTooManyPartitions)
 	case count > PartitionsMax-old.Partitions:
 		return rejected(galgo.CodePartitionIDSpaceExhausted)
+	case !c.placement.of(0).fits(s, int(count)):
+		return unplaced()
 	}
 	t := *old
 	s.revision++
 	changes := s.catalog.addPartitions(&t, req.Count, c.timestamp, s.revision)
+	s.assignments.addPlaced(changes, c.placement.of(0))
 	t.resize(old.Partitions, s.level)
 	s.catalog.putTopic(&t)
 	s.groups.reassign(&t, s.level)
@@ -54,6 +57,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 	}
 	t := *old
 	changes := s.catalog.dropPartitions(&t, req.Count, s.level)
+	s.assignments.dropRemoved(changes)
 	t.resize(old.Partitions, s.level)
 	s.catalog.putTopic(&t)
 	s.revision++

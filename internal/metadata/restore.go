@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"errors"
 	"iter"
 	"slices"
 
@@ -185,20 +186,24 @@ func (v *View) topicsAt(keys cow[topicKey, struct{}]) iter.Seq[*Topic] {
 // only its code, because a text could never change. It takes time in proportion to the size of the state.
 func (v *View) TryRestore(ops ...RestoreOp) error {
 	m, err := Decode(v.EncodeState(), v.EncodeClients()) // Only the goroutine of the machine may copy its tables.
+	if err != nil {
+		return err
+	}
+	m.s.assignments = newAssignmentTable() // The ops have no placement before the primary proposes them.
 	for i := 0; err == nil && i < len(ops); i++ {
 		m.s.applied++
-		_, err = restorer{&m.s}.applyRestore(&ops[i])
+		_, err = restorer{&m.s}.applyRestore(&ops[i], nil)
 	}
 	return err
 }
 
 func (m *Machine) onRestore(in *Input) Output {
 	o, before := decoded(in, DecodeRestoreOp), m.s.copied()
-	res, err := restorer{&m.s}.applyRestore(&o)
+	res, err := restorer{&m.s}.applyRestore(&o, in.placement)
 	if err != nil {
 		m.s, res = before, rejected(codeOf(err))
 	}
-	return Output{Body: res.body(), Ended: res.ended, Changes: res.changes}
+	return Output{Body: res.body(), Ended: res.ended, Changes: res.changes, Unplaced: errors.Is(err, errUnplaced)}
 }
 
 // restorer applies the steps of a restore, which span all tables.
@@ -207,14 +212,14 @@ type restorer struct{ *state }
 var errRestoreOutdated = galgo.Errorf(CodeRestoreOutdated, "the restore has changed meanwhile; galgo restore status shows it")
 
 // applyRestore may have changed the state when it returns an error.
-func (s restorer) applyRestore(o *RestoreOp) (res result, err error) {
+func (s restorer) applyRestore(o *RestoreOp, placed placement) (res result, err error) {
 	r := &s.restore.last
 	switch current := o.Number == r.Number; {
 	case o.Step == RestoreBegin:
 		return res, s.beginRestore(o)
 	case current && o.Step == RestoreAdd && r.Phase == RestoreCreating && o.Index == r.Batches:
 		r.Batches++
-		res.changes, err = s.addBatch(&o.Batch)
+		res.changes, err = s.addBatch(&o.Batch, placed)
 	case current && o.Step == RestoreImport && r.Phase == RestoreCreating && o.Index == r.Batches:
 		r.Phase = RestoreImporting
 	case current && o.Step == RestoreOpen && r.Phase == RestoreImporting:

@@ -82,12 +82,12 @@ func (b *RestoreBatch) partitions() (n int) {
 	return n
 }
 
-func (s restorer) addBatch(b *RestoreBatch) (changes []Change, err error) {
+func (s restorer) addBatch(b *RestoreBatch, placed placement) (changes []Change, err error) {
 	for i := 0; err == nil && i < len(b.Streams); i++ {
 		err = s.addRestoredStream(b.Streams[i])
 	}
 	for i := 0; err == nil && i < len(b.Topics); i++ {
-		changes, err = s.addRestoredTopic(&b.Topics[i], changes)
+		changes, err = s.addRestoredTopic(&b.Topics[i], placed.of(i), changes)
 	}
 	for i := 0; err == nil && i < len(b.Users); i++ {
 		err = s.addRestoredUser(&b.Users[i])
@@ -127,7 +127,7 @@ func (s restorer) addRestoredStream(e RestoredStream) error {
 	return nil
 }
 
-func (s restorer) addRestoredTopic(e *RestoredTopic, changes []Change) ([]Change, error) {
+func (s restorer) addRestoredTopic(e *RestoredTopic, placed topicPlacement, changes []Change) ([]Change, error) {
 	switch stream, ok := s.catalog.Stream(galgo.NamedID(e.Stream)); {
 	case e.First > 0:
 	case ok:
@@ -144,10 +144,14 @@ func (s restorer) addRestoredTopic(e *RestoredTopic, changes []Change) ([]Change
 	if t.Partitions != e.First || len(e.Epochs) > int(PartitionsMax-t.Partitions) {
 		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "%d partitions from %d on do not continue the %d of topic %q", len(e.Epochs), e.First, t.Partitions, t.Name)
 	}
+	if !placed.fits(s.state, len(e.Epochs)) {
+		return nil, errUnplaced
+	}
 	s.revision++
 	for _, t.OffsetEpoch = range e.Epochs { // A new partition gets the epoch of its topic.
 		changes = append(changes, s.catalog.addPartitions(&t, 1, s.timestamp, s.revision)...)
 	}
+	s.assignments.addPlaced(changes[len(changes)-len(e.Epochs):], placed)
 	t.OffsetEpoch = e.OffsetEpoch
 	s.catalog.putTopic(&t)
 	return changes, nil

@@ -40,7 +40,7 @@ func wholeRestore(t testing.TB, number uint64) []RestoreOp {
 func (r *rig) restore(ops ...RestoreOp) {
 	r.t.Helper()
 	for _, o := range ops {
-		in := Input{Operation: schema.OperationRestore, Body: o.Encode()}
+		in := Input{Operation: schema.OperationRestore, Body: r.placed(schema.OperationRestore, o.Encode())}
 		if code, _, _ := schema.SplitResult(r.apply(in).Body); code != galgo.CodeOK {
 			r.t.Fatalf("step %d: %v", o.Step, code)
 		}

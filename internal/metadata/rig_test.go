@@ -22,6 +22,8 @@ type rig struct {
 	op uint64
 	// sessions has the epoch and the next request number of each client.
 	sessions map[galgo.ClientID]*testSession
+	// choose places new partitions from level 4 on.
+	choose ChooseNodes
 }
 
 type testSession struct{ epoch, next uint64 }
@@ -94,7 +96,7 @@ func (r *rig) as(id galgo.ClientID, op schema.Operation, body []byte) ([]byte, O
 	}
 	out := r.apply(Input{
 		Operation: logOp, Client: id, Session: s.epoch, Request: s.next,
-		RequestSum: wire.RequestChecksum(body), Body: logBody,
+		RequestSum: wire.RequestChecksum(body), Body: r.placed(logOp, logBody),
 	})
 	if out.Verdict.Kind != VerdictNew {
 		return nil, out, fmt.Errorf("verdict %v", out.Verdict.Kind)
@@ -108,6 +110,15 @@ func (r *rig) as(id galgo.ClientID, op schema.Operation, body []byte) ([]byte, O
 		return nil, out, galgo.Errorf(code, "rejected")
 	}
 	return payload, out, nil
+}
+
+func (r *rig) placed(op schema.Operation, body []byte) []byte {
+	r.t.Helper()
+	body, ok := r.m.View().Place(op, body, r.choose)
+	if !ok {
+		r.t.Fatalf("%v is not placed", op)
+	}
+	return body
 }
 
 // root runs a request of client 1.

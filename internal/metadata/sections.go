@@ -18,6 +18,7 @@ var sections = []section{
 	{1, func(s *state) bool { return s.backups.used() }, (*state).appendBackups, (*state).decodeBackups},
 	{2, func(s *state) bool { return s.restore.last.Number > 0 }, appendRestore, decodeRestore},
 	{3, func(s *state) bool { return s.groups.unused.len() > 0 }, appendUnusedCopies, decodeUnusedCopies},
+	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
 }
 
 // encodeSections returns nothing if the state needs no section.

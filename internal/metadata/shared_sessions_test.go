@@ -20,7 +20,7 @@ func (r *rig) loginShared(client uint64, at Home) uint64 {
 
 func sharedRig(t *testing.T) *rig {
 	r := newRig(t)
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level3, ClusterID{1}}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{Level: schema.Level3, ID: ClusterID{1}}.Encode()})
 	return r
 }
 

@@ -329,6 +329,7 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v3.hex"))
 	f.Add(golden(f, "state.v5.hex"))
 	f.Add(copyRig(f).m.View().EncodeState())
+	f.Add(membershipRig(f).m.View().EncodeState())
 	f.Add(New().View().EncodeState())
 	r := coordinatedRig(f)
 	r.write(galgo.CodeOK, goldenWrite)

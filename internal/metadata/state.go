@@ -28,6 +28,9 @@ type state struct {
 
 	backups Backups
 	restore restoreTable
+
+	nodes       nodeTable
+	assignments assignmentTable
 }
 
 func newState() state {
@@ -39,6 +42,8 @@ func newState() state {
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
 		restore:     newRestoreTable(),
+		nodes:       newNodeTable(),
+		assignments: newAssignmentTable(),
 	}
 }
 
@@ -50,6 +55,8 @@ func (s *state) copied() state {
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
 	c.restore = s.restore.copied()
+	c.nodes = s.nodes.copied()
+	c.assignments = s.assignments.copied()
 	return c
 }
 

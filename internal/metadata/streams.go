@@ -111,7 +111,10 @@ func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 		s.rechargeIfEmpty(g.Name)
 	}
 	s.restore.forgetTopic(t)
-	return s.catalog.removeTopic(t, changes)
+	earlier := len(changes)
+	changes = s.catalog.removeTopic(t, changes)
+	s.assignments.dropRemoved(changes[earlier:])
+	return changes
 }
 
 func (p *Partition) change(kind ChangeKind) Change {

@@ -24,6 +24,8 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 		return rejected(galgo.CodeTooManyTopics)
 	case req.Partitions > PartitionsPerRequestMax:
 		return rejected(galgo.CodeTooManyPartitions)
+	case !c.placement.of(0).fits(s, int(req.Partitions)):
+		return unplaced()
 	}
 	t := &Topic{
 		Stream: owner.ID, ID: s.catalog.lowestFreeTopic(owner), Name: req.Name,
@@ -34,6 +36,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 	s.catalog.putStream(&stream)
 	s.revision++
 	changes := s.catalog.addPartitions(t, req.Partitions, c.timestamp, s.revision)
+	s.assignments.addPlaced(changes, c.placement.of(0))
 	s.catalog.putTopic(t)
 	return result{payload: TopicInfo(t).Append(nil), partitions: t.Partitions, changes: changes}
 }

@@ -16,6 +16,8 @@ type View struct {
 	*catalog
 	*groupTable
 	*coordinatedTable
+	*nodeTable
+	*assignmentTable
 }
 
 func newView(s *state) *View { return viewOf(s.copied()) }
@@ -24,6 +26,7 @@ func viewOf(s state) *View {
 	v := &View{s: s}
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
+	v.nodeTable, v.assignmentTable = &v.s.nodes, &v.s.assignments
 	return v
 }
 

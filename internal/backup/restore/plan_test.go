@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -35,6 +36,13 @@ func newCatalog(t *testing.T, root string) *catalog {
 func (c *catalog) apply(in metadata.Input) metadata.Output {
 	c.op++
 	in.Op, in.Timestamp = c.op, c.op
+	in.Body, _ = c.m.View().Place(in.Operation, in.Body, func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
+		nodes := slices.Collect(v.Nodes())
+		for _, t := range topics {
+			chosen = append(chosen, slices.Repeat([][]membership.NodeID{{nodes[len(nodes)-1].ID}}, t.Count)...)
+		}
+		return chosen
+	})
 	return c.m.Apply(in)
 }
 
@@ -413,6 +421,31 @@ func TestTheGroupsOfACopyStayUnusedInALaterRestore(t *testing.T) {
 			if g, _ := v.ConsumerGroup(target.topic(topic), galgo.NamedID("billing")); v.IsUnusedCopy(g) != want {
 				t.Errorf("%+v: the group of topic %s is unused: %v, want %v", req, topic, !want, want)
 			}
+		}
+	}
+}
+
+func TestRestoreBringsNoNodesOrMembers(t *testing.T) {
+	withNodes := func(names ...string) *catalog {
+		c, raise := newCatalog(t, "root"), metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
+		for i, name := range names {
+			raise.Founders = append(raise.Founders, metadata.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: metadata.DiskID{name[0]}})
+		}
+		if len(names) > 0 {
+			c.succeed(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+		}
+		return c
+	}
+	from := withNodes("a", "b", "c")
+	from.create("orders", 2)
+	for want, into := range map[string]*catalog{"0 nodes": withNodes(), "1 nodes [{0 0}] [{0 1}] [{0 2}]": withNodes("x")} {
+		into.restore(metadata.RestoreSource{}, mustPlan(t, timeline{from: from.backup()}, metadata.RestoreSource{}), true)
+		got := fmt.Sprint(len(slices.Collect(into.m.View().Nodes())), " nodes")
+		for a := range into.m.View().Assignments() {
+			got += fmt.Sprint(" ", a.Recorded)
+		}
+		if got != want || into.topic("orders").Partitions != 2 {
+			t.Errorf("restored %d partitions with %s, want 2 with %s", into.topic("orders").Partitions, got, want)
 		}
 	}
 }

@@ -221,6 +221,8 @@ func TestOperationNumbers(t *testing.T) {
 		OperationReportSessions:        102,
 		OperationBackup:                103,
 		OperationRestore:               104,
+		OperationNode:                  105,
+		OperationReassign:              106,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,

@@ -16,7 +16,11 @@ const (
 	// Level3 is the first level whose number is stored in the metadata. docs/upgrades.md lists what
 	// it changes.
 	Level3 Level = 3
+	// Level4 stores the nodes, and the members of each consensus group.
+	Level4 Level = 4
 
-	// LevelMax is the highest level that this release knows.
+	// LevelMax is the highest level that a node of this release supports.
 	LevelMax = Level3
+	// LevelKnown is the highest level that the state machine can apply. Only tests and the simulator go beyond LevelMax.
+	LevelKnown = Level4
 )

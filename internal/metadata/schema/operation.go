@@ -67,6 +67,10 @@ const (
 	OperationBackup Operation = 103
 	// OperationRestore records a step of a restore. It needs Level3.
 	OperationRestore Operation = 104
+	// OperationNode admits, changes or removes a node. It needs Level4.
+	OperationNode Operation = 105
+	// OperationReassign requests, cancels or records reassignments of consensus groups. It needs Level4.
+	OperationReassign Operation = 106
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -150,6 +154,8 @@ var operationNames = map[Operation]string{
 	OperationReportSessions:                  "report sessions",
 	OperationBackup:                          "backup",
 	OperationRestore:                         "restore",
+	OperationNode:                            "change node",
+	OperationReassign:                        "reassign",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/layout"
@@ -168,6 +169,9 @@ func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay,
 	}, func(p *vsr.Prepare) { m.apply(p) })
 	if err != nil {
 		return r, err
+	}
+	if level := m.View().Level(); !m.cfg.supports(level) {
+		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", metadata.ErrVersion, level, schema.LevelMax)
 	}
 	if known > r.Head.Op {
 		return r, fmt.Errorf("%w: %s ends at op %d, the superblock knows op %d as committed; restore the write-ahead log, or rebuild this replica from its peers", replica.ErrLogShort, layout.MetadataLog, r.Head.Op, state.CommitMax)

@@ -87,10 +87,16 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+	case schema.OperationNode:
+		_, err := metadata.DecodeNodeOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+	case schema.OperationReassign:
+		_, err := metadata.DecodeReassignOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
-		_, err := metadata.DecodeRaiseLevel(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
+		o, err := metadata.DecodeRaiseLevel(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || !m.cfg.supports(o.Level)
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Response{}, false
 	}
@@ -169,9 +175,14 @@ func (m *Shard) propose() {
 			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, galgo.CodeTooManyPartitions)))
 			continue
 		}
+		body, ok := m.machine.View().Place(call.req.Operation, call.req.Body, m.cfg.ChooseNodes)
+		if !ok {
+			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
+			continue
+		}
 		err := m.group.Propose(vsr.Request{
 			Client: call.req.Client, RequestSum: call.req.RequestSum, Session: call.req.Session, Request: call.req.Request,
-			User: call.req.User, Operation: uint8(call.req.Operation), Body: call.req.Body,
+			User: call.req.User, Operation: uint8(call.req.Operation), Body: body,
 			Timestamp: m.group.Core().NextTimestamp(m.cfg.Clock.Now()),
 		}, func(p *vsr.Prepare, out metadata.Output) {
 			reply := committedReply(p, out)
@@ -207,6 +218,9 @@ func (m *Shard) recheck(req metadata.Request) (metadata.Response, bool) {
 
 func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	op := schema.Operation(p.Operation)
+	if out.Unplaced {
+		return resultOf(op, galgo.CodeTransientNotAccepted)
+	}
 	reply := metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: uint64(p.Op), Born: out.Born, Timestamp: p.Timestamp}
 	var refusal metadata.Response
 	var refused bool
@@ -214,7 +228,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 	case schema.OperationRegister:
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
-		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore:
+		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

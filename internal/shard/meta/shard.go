@@ -54,6 +54,8 @@ type Config struct {
 	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 	// have not committed yet. It may be nil.
 	Busy func(*metadata.ConsumerGroup) []uint32
+	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelMax.
+	ChooseNodes metadata.ChooseNodes
 	// HandOvers lists the revoked partitions that may now pass to their new owners. It may be nil.
 	HandOvers func(v *metadata.View, now uint64) []metadata.Completion
 	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.
@@ -75,6 +77,10 @@ type Config struct {
 	Fail func(error)
 	// Note logs an event for the operator.
 	Note func(msg string, args ...any)
+}
+
+func (c *Config) supports(level schema.Level) bool {
+	return level <= schema.LevelMax || c.ChooseNodes != nil
 }
 
 // Shard drives the metadata group. Unless stated otherwise, its methods must run on its event loop.

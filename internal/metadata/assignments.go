@@ -1,0 +1,378 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+
+	"galgo/internal/membership"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
+)
+
+// MemberList is the members of a consensus group, ordered by replica index. It is immutable and comparable. Every
+// partition has one, so it is packed: nine bytes for each member, as in a snapshot.
+type MemberList struct{ packed string }
+
+const packedMemberSize = 1 + 8
+
+// MemberListOf returns the list of some members.
+func MemberListOf(members ...vsr.Member) MemberList {
+	b := make([]byte, 0, 5*packedMemberSize)
+	for _, m := range members {
+		b = le.AppendUint64(append(b, m.Node), m.ID)
+	}
+	return MemberList{string(b)}
+}
+
+// Len returns the number of members.
+func (l MemberList) Len() int { return len(l.packed) / packedMemberSize }
+
+// At returns the member with a replica index.
+func (l MemberList) At(i int) vsr.Member {
+	b := l.packed[i*packedMemberSize:][:packedMemberSize]
+	return vsr.Member{Node: b[0], ID: le.Uint64([]byte(b[1:]))}
+}
+
+// All yields the members in order.
+func (l MemberList) All() iter.Seq[vsr.Member] {
+	return func(yield func(vsr.Member) bool) {
+		for i := 0; i < l.Len() && yield(l.At(i)); i++ {
+		}
+	}
+}
+
+// Slice returns a copy of the members, or nil if there are none.
+func (l MemberList) Slice() []vsr.Member { return slices.Collect(l.All()) }
+
+// On returns the member on a node.
+func (l MemberList) On(node membership.NodeID) (vsr.Member, bool) {
+	for m := range l.All() {
+		if m.Node == uint8(node) {
+			return m, true
+		}
+	}
+	return vsr.Member{}, false
+}
+
+// onDisk returns the member on the current disk of a node.
+func (l MemberList) onDisk(n *Node) (vsr.Member, bool) {
+	m, ok := l.On(n.ID)
+	return m, ok && m.ID >= n.FirstMemberID
+}
+
+func (l MemberList) String() string { return fmt.Sprint(l.Slice()) }
+
+// Assignment says which members a consensus group has, and which it should have. The group itself is in Epoch or, during
+// a reassignment, in the next one.
+type Assignment struct {
+	// Group is 0 for the metadata. Incarnation is the CreatedRevision of the partition, and 0 for the metadata.
+	Group, Incarnation uint64
+	Epoch              vsr.Epoch
+	Recorded           MemberList // of Epoch
+	// Wanted is empty unless the group has a reassignment. A cancellation does not change it.
+	Wanted    MemberList
+	Cancelled bool
+}
+
+// Reassigning reports whether the group has a reassignment, even a cancelled one.
+func (a Assignment) Reassigning() bool { return a.Wanted.Len() > 0 }
+
+// Initial returns the members of epoch 0, which are not in the group's log. The list is empty once a later epoch is recorded.
+func (a Assignment) Initial() MemberList {
+	if a.Epoch > 0 {
+		return MemberList{}
+	}
+	return a.Recorded
+}
+
+// ReplicaCounts says how many groups, including the metadata, name a node in each list. A member that stays is in both.
+type ReplicaCounts struct{ Recorded, Wanted int }
+
+// recordedEpoch is an epoch of four bytes, followed by its MemberList. That halves the size of an entry in the tree.
+type recordedEpoch string
+
+func (r recordedEpoch) epoch() vsr.Epoch    { return vsr.Epoch(le.Uint32([]byte(r[:4]))) }
+func (r recordedEpoch) members() MemberList { return MemberList{string(r[4:])} }
+
+type reassignment struct {
+	wanted    MemberList
+	cancelled bool
+}
+
+// assignmentTable holds the members of all consensus groups. It is empty below schema.Level4.
+type assignmentTable struct {
+	// founders are the members of each group that is not in recorded. Those are in epoch 0, and older than the level.
+	founders MemberList
+	// lastMemberID is the highest member id that has been given out.
+	lastMemberID uint64
+	recorded     table[uint64, recordedEpoch]
+	open         table[uint64, reassignment]
+
+	counts   cow[membership.NodeID, ReplicaCounts]
+	wantedBy cow[string, uint64] // the groups whose reassignment is not cancelled, by wantedKey
+}
+
+func newAssignmentTable() assignmentTable {
+	return assignmentTable{
+		recorded: newTable[uint64, recordedEpoch](), open: newTable[uint64, reassignment](),
+		counts: newCow[membership.NodeID, ReplicaCounts](), wantedBy: newCow[string, uint64](),
+	}
+}
+
+func (at *assignmentTable) copied() assignmentTable {
+	return assignmentTable{at.founders, at.lastMemberID, at.recorded.copied(), at.open.copied(), at.counts.copied(), at.wantedBy.copied()}
+}
+
+func wantedKey(node uint8, group uint64) string {
+	return string(binary.BigEndian.AppendUint64([]byte{node}, group))
+}
+
+// used reports whether the state has assignments.
+func (at *assignmentTable) used() bool { return at.founders.Len() > 0 }
+
+// found makes the first nodes the members of all the groups that exist.
+func (at *assignmentTable) found(nodes, groups int) {
+	founders := make([]vsr.Member, nodes)
+	for i := range founders {
+		founders[i].Node = uint8(i)
+	}
+	at.founders = MemberListOf(founders...)
+	at.count(at.founders, ReplicaCounts{Recorded: groups})
+}
+
+func (at *assignmentTable) newMemberID() uint64 {
+	at.lastMemberID++
+	return at.lastMemberID
+}
+
+// IsMemberIDIssued reports whether a member id has been given out. Only then does it mean anything that no list names a
+// replica with that id, because otherwise the replica is newer than the view (G7).
+func (at *assignmentTable) IsMemberIDIssued(id uint64) bool {
+	return at.used() && id <= at.lastMemberID
+}
+
+// ReplicasOn counts the groups that name a node, even for a former disk.
+func (at *assignmentTable) ReplicasOn(node membership.NodeID) ReplicaCounts {
+	c, _ := at.counts.get(node)
+	return c
+}
+
+// CountReassignments returns the length of View.Reassignments.
+func (at *assignmentTable) CountReassignments() int { return at.open.len() }
+
+func (at *assignmentTable) count(members MemberList, add ReplicaCounts) {
+	for m := range members.All() {
+		c := at.ReplicasOn(membership.NodeID(m.Node))
+		at.counts.set(membership.NodeID(m.Node), ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted})
+	}
+}
+
+// assignmentOf returns the assignment of a group that exists.
+func (at *assignmentTable) assignmentOf(group, incarnation uint64) Assignment {
+	a := Assignment{Group: group, Incarnation: incarnation, Recorded: at.founders}
+	if r, ok := at.recorded.get(group); ok {
+		a.Epoch, a.Recorded = r.epoch(), r.members()
+	}
+	open, _ := at.open.get(group)
+	a.Wanted, a.Cancelled = open.wanted, open.cancelled
+	return a
+}
+
+// addGroup stores the members of a group that is new, or has been dropped.
+func (at *assignmentTable) addGroup(group uint64, epoch vsr.Epoch, members MemberList) {
+	at.recorded.set(group, recordedEpoch(string(le.AppendUint32(nil, uint32(epoch)))+members.packed))
+	at.count(members, ReplicaCounts{Recorded: 1})
+}
+
+// dropGroup forgets the members and the reassignment of a group.
+func (at *assignmentTable) dropGroup(group uint64) {
+	at.count(at.assignmentOf(group, 0).Recorded, ReplicaCounts{Recorded: -1})
+	at.recorded.delete(group)
+	at.setReassignment(group, reassignment{})
+}
+
+// dropRemoved forgets the groups of deleted partitions.
+func (at *assignmentTable) dropRemoved(removed []Change) {
+	for i := 0; at.used() && i < len(removed); i++ {
+		at.dropGroup(removed[i].Group)
+	}
+}
+
+// setReassignment replaces the reassignment of a group. The zero value ends it.
+func (at *assignmentTable) setReassignment(group uint64, r reassignment) {
+	old, _ := at.open.get(group)
+	at.open.delete(group)
+	at.count(old.wanted, ReplicaCounts{Wanted: -1})
+	for m := range old.wanted.All() {
+		at.wantedBy.delete(wantedKey(m.Node, group))
+	}
+	if r.wanted.Len() == 0 {
+		return
+	}
+	at.open.set(group, r)
+	at.count(r.wanted, ReplicaCounts{Wanted: 1})
+	for m := range r.wanted.All() {
+		if !r.cancelled {
+			at.wantedBy.set(wantedKey(m.Node, group), group)
+		}
+	}
+}
+
+// Assignment returns the assignment of a consensus group, and allocates nothing. It returns false if there is no such
+// group, or if the cluster is below schema.Level4.
+func (v *View) Assignment(group uint64) (Assignment, bool) { return reassigner{&v.s}.find(group) }
+
+// Assignments yields the assignments of all groups: that of the metadata, and then as AllPartitions does.
+func (v *View) Assignments() iter.Seq[Assignment] {
+	return func(yield func(Assignment) bool) {
+		if at := &v.s.assignments; at.used() && yield(at.assignmentOf(metadataGroup, 0)) {
+			v.s.catalog.partitions.all(func(_ partitionKey, p *Partition) bool { return yield(at.assignmentOf(p.Group, p.CreatedRevision)) })
+		}
+	}
+}
+
+// Reassignments yields the assignments that have wanted members, by group. It visits no others.
+func (v *View) Reassignments() iter.Seq[Assignment] {
+	return func(yield func(Assignment) bool) {
+		v.s.assignments.open.all(func(group uint64, _ reassignment) bool {
+			a, _ := v.Assignment(group)
+			return yield(a)
+		})
+	}
+}
+
+// MemberID returns the id of the replica that the current disk of a node should have of a group, or false if it should
+// have none. Every node has a replica of the metadata. A node that asks about itself must check that Node.Disk is its own.
+func (v *View) MemberID(group uint64, node membership.NodeID) (uint64, bool) {
+	n, ok := v.Node(node)
+	if !ok {
+		return 0, false
+	}
+	if group == metadataGroup {
+		return n.FirstMemberID, true
+	}
+	a, _ := v.Assignment(group)
+	for _, list := range [...]MemberList{a.Recorded, a.Wanted} {
+		if m, ok := list.onDisk(n); ok {
+			return m.ID, true
+		}
+	}
+	return 0, false
+}
+
+const metadataGroup = uint64(vsr.MetadataGroup)
+
+func (m *Machine) onReassign(in *Input) Output {
+	o, s := decoded(in, DecodeReassignOp), reassigner{&m.s}
+	switch {
+	case s.level < schema.Level4:
+		return Output{Body: schema.AppendResultError(nil, errNeedsLevel4.Code)}
+	case o.Step == ReassignRequest && s.size() > StateMax:
+		return Output{Body: schema.AppendResultError(nil, fullCode(in.Operation))}
+	}
+	out := Output{Body: schema.AppendResultOK(nil)}
+	for i := range o.Groups {
+		if e := &o.Groups[i]; s.apply(o.Step, e) {
+			out.Changes = append(out.Changes, s.changeOf(e.Group))
+		}
+	}
+	return out
+}
+
+// reassigner applies the steps of reassignments, as "Membership changes" in docs/protocol.md specifies them.
+type reassigner struct{ *state }
+
+func (s reassigner) find(group uint64) (Assignment, bool) {
+	if !s.assignments.used() {
+		return Assignment{}, false
+	}
+	if group == metadataGroup {
+		return s.assignments.assignmentOf(group, 0), true
+	}
+	p, ok := s.catalog.PartitionOf(group)
+	if !ok {
+		return Assignment{}, false
+	}
+	return s.assignments.assignmentOf(group, p.CreatedRevision), true
+}
+
+func (s reassigner) changeOf(group uint64) Change {
+	if p, ok := s.catalog.PartitionOf(group); ok {
+		return p.change(AssignmentChanged)
+	}
+	return Change{Kind: AssignmentChanged}
+}
+
+// apply reports whether the entry has changed the assignment. Every reassignment ends with a new epoch, so a delayed
+// entry cannot apply to a later one.
+func (s reassigner) apply(step ReassignStep, e *ReassignEntry) bool {
+	a, ok := s.find(e.Group)
+	switch {
+	case !ok || a.Incarnation != e.Incarnation:
+		return false
+	case step == ReassignRecord:
+		return e.Epoch == a.Epoch+1 && s.record(a, MemberListOf(e.Members...))
+	case e.Epoch != a.Epoch:
+		return false
+	case step == ReassignCancel:
+		return s.cancel(a)
+	}
+	return s.request(a, e.Nodes)
+}
+
+func (s reassigner) request(a Assignment, nodes []membership.NodeID) bool {
+	if a.Reassigning() || a.Epoch == math.MaxUint32 || !s.nodes.hasAll(nodes) {
+		return false
+	}
+	members := make([]vsr.Member, len(nodes))
+	for i, id := range nodes {
+		n, _ := s.nodes.Node(id)
+		switch m, stays := a.Recorded.onDisk(n); {
+		case stays:
+			members[i] = m
+		case a.Group == metadataGroup:
+			members[i] = vsr.Member{Node: uint8(id), ID: n.FirstMemberID}
+		default:
+			members[i] = vsr.Member{Node: uint8(id), ID: s.assignments.newMemberID()}
+		}
+	}
+	wanted := MemberListOf(members...)
+	if wanted == a.Recorded {
+		return false
+	}
+	s.assignments.setReassignment(a.Group, reassignment{wanted: wanted})
+	return true
+}
+
+// cancel keeps the wanted members, because the reconfiguration to them may have committed already.
+func (s reassigner) cancel(a Assignment) bool {
+	if !a.Reassigning() || a.Cancelled {
+		return false
+	}
+	s.assignments.setReassignment(a.Group, reassignment{a.Wanted, true})
+	return true
+}
+
+// cancelAllThatWant cancels the reassignments whose wanted members include one on a node, even one that stays, because
+// they may have no quorum without it.
+func (s reassigner) cancelAllThatWant(node membership.NodeID) (changes []Change) {
+	from, to := wantedKey(uint8(node), 0), wantedKey(uint8(node)+1, 0)
+	for _, group := range slices.Collect(s.assignments.wantedBy.values(from, to)) {
+		a, _ := s.find(group)
+		s.cancel(a)
+		changes = append(changes, s.changeOf(group))
+	}
+	return changes
+}
+
+func (s reassigner) record(a Assignment, members MemberList) bool {
+	if members != a.Wanted && !(a.Cancelled && members == a.Recorded) {
+		return false
+	}
+	s.assignments.dropGroup(a.Group)
+	s.assignments.addGroup(a.Group, a.Epoch+1, members)
+	return true
+}

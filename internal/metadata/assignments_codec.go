@@ -1,0 +1,265 @@
+package metadata
+
+import (
+	"math"
+	"slices"
+
+	"galgo/internal/membership"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
+)
+
+// ReassignGroupsMax limits the groups of a ReassignOp.
+const ReassignGroupsMax = 1000
+
+// ReassignStep is what a ReassignOp does.
+type ReassignStep uint8
+
+// The steps. The numbers are stored.
+const (
+	// ReassignRequest opens a reassignment to Nodes, unless the group has one, a node is unknown, or the members would stay the same.
+	ReassignRequest ReassignStep = 1 + iota
+	// ReassignCancel marks the reassignment as cancelled.
+	ReassignCancel
+	// ReassignRecord ends the reassignment if Members are the wanted ones or, after a cancellation, the recorded ones, in the same order.
+	ReassignRecord
+)
+
+// ReassignOp is the body of schema.OperationReassign. An entry that does not apply changes nothing, and the op still succeeds.
+//
+//	size  field
+//	   1  version        1
+//	   1  step           1 request, 2 cancel, 3 record
+//	   4  groups         count, at most 1000; each:
+//	   8    group        0: the metadata
+//	   8    incarnation
+//	   4    epoch        the recorded one; in a record, the one after it
+//	 1+n    nodes        only in a request: count, 1, 3 or 5; a node id each
+//	1+9n    members      only in a record: count, 1..32; a node id and a member id each
+type ReassignOp struct {
+	Step   ReassignStep
+	Groups []ReassignEntry
+}
+
+// ReassignEntry is the part of a ReassignOp that concerns one group.
+type ReassignEntry struct {
+	Group, Incarnation uint64 // as in Assignment
+	Epoch              vsr.Epoch
+	Nodes              []membership.NodeID
+	Members            []vsr.Member
+}
+
+// Entry returns the entry that requests a reassignment to some nodes or, without any, cancels the current one.
+func (a Assignment) Entry(nodes ...membership.NodeID) ReassignEntry {
+	return ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch, Nodes: nodes}
+}
+
+// Encode returns the body.
+func (o ReassignOp) Encode() []byte {
+	return appendList([]byte{internalVersion, uint8(o.Step)}, o.Groups, func(b []byte, e ReassignEntry) []byte {
+		b = le.AppendUint32(appendUint64s(b, e.Group, e.Incarnation), uint32(e.Epoch))
+		switch o.Step {
+		case ReassignRequest:
+			return appendNodeIDs(b, e.Nodes)
+		case ReassignRecord:
+			return MemberListOf(e.Members...).append(b)
+		}
+		return b
+	})
+}
+
+// DecodeReassignOp reads the body of schema.OperationReassign.
+func DecodeReassignOp(body []byte) (ReassignOp, error) {
+	r := reader{part: "reassign body", b: body}
+	r.version(internalVersion)
+	o := ReassignOp{Step: ReassignStep(r.u8())}
+	if o.Step < ReassignRequest || o.Step > ReassignRecord {
+		r.fail(ErrVersion, "step %d is unknown", o.Step)
+	}
+	o.Groups = readList(&r, ReassignGroupsMax, 8+8+4, func() ReassignEntry {
+		e := ReassignEntry{Group: r.u64(), Incarnation: r.u64(), Epoch: vsr.Epoch(r.u32())}
+		switch o.Step {
+		case ReassignRequest:
+			e.Nodes = r.nodeIDs()
+		case ReassignRecord:
+			e.Members = r.memberList().Slice()
+		}
+		return e
+	})
+	return o, r.end()
+}
+
+func appendNodeIDs(b []byte, nodes []membership.NodeID) []byte {
+	b = append(b, uint8(len(nodes)))
+	for _, id := range nodes {
+		b = append(b, uint8(id))
+	}
+	return b
+}
+
+// nodeIDs reads the nodes of a list of members that an epoch may have.
+func (r *reader) nodeIDs() []membership.NodeID {
+	nodes := make([]membership.NodeID, r.u8())
+	members := make([]vsr.Member, len(nodes))
+	for i := range nodes {
+		nodes[i] = r.nodeID()
+		members[i].Node = uint8(nodes[i])
+	}
+	r.checkMembers(members)
+	return nodes
+}
+
+func (r *reader) checkMembers(members []vsr.Member) {
+	if err := vsr.CheckMembers(members); err != nil {
+		r.fail(ErrCorrupt, "%v", err)
+	}
+}
+
+func (l MemberList) append(b []byte) []byte { return append(append(b, uint8(l.Len())), l.packed...) }
+
+// memberList allows as many members as there can be founders, because a cancellation keeps those for another epoch.
+func (r *reader) memberList() MemberList {
+	n := r.u8()
+	if n < 1 || n > vsr.ReplicasMax {
+		r.fail(ErrCorrupt, "%d members, want 1..%d", n, vsr.ReplicasMax)
+	}
+	var members []vsr.Member
+	for ; n > 0 && r.err == nil; n-- {
+		m := vsr.Member{Node: uint8(r.nodeID()), ID: r.u64()}
+		if slices.ContainsFunc(members, func(o vsr.Member) bool { return o.Node == m.Node }) {
+			r.fail(ErrCorrupt, "node %d has two members", m.Node)
+		}
+		members = append(members, m)
+	}
+	return MemberListOf(members...)
+}
+
+func (r recordedEpoch) size() int { return 8 + 1 + len(r) }
+func (r reassignment) size() int  { return 8 + 1 + 1 + len(r.wanted.packed) }
+
+// membershipSize is the number of bytes that the section of appendMembership adds to a snapshot without sections.
+func membershipSize(s *state) int {
+	if !s.assignments.used() {
+		return 0
+	}
+	return 2 + 4*4 + 1 + 8 + s.nodes.byID.bytes + s.nodes.removed.bytes + s.assignments.recorded.bytes + s.assignments.open.bytes
+}
+
+// appendMembership appends
+//
+//	size  field
+//	   n  nodes           see appendNodes
+//	   1  founders        count, 1..32; their node ids are 0 and up
+//	   8  last_member_id  the highest that was given out
+//	   4  recorded        count; each, ascending by group. Other groups are in epoch 0, with the founders and member id 0:
+//	   8    group         0: the metadata
+//	   4    epoch
+//	1+9n    members       count, 1..32; a node id and a member id each
+//	   4  reassignments   count; each, ascending by group:
+//	   8    group
+//	   1    cancelled     0 or 1
+//	1+9n    wanted        count, 1, 3 or 5; a node id and a member id each
+func appendMembership(s *state, b []byte) []byte {
+	at := &s.assignments
+	b = le.AppendUint64(append(s.nodes.appendNodes(b), uint8(at.founders.Len())), at.lastMemberID)
+	b = le.AppendUint32(b, uint32(at.recorded.len()))
+	at.recorded.all(func(group uint64, r recordedEpoch) bool {
+		b = r.members().append(le.AppendUint32(le.AppendUint64(b, group), uint32(r.epoch())))
+		return true
+	})
+	b = le.AppendUint32(b, uint32(at.open.len()))
+	at.open.all(func(group uint64, r reassignment) bool {
+		b = r.wanted.append(appendBool(le.AppendUint64(b, group), r.cancelled))
+		return true
+	})
+	return b
+}
+
+func decodeMembership(s *state, r *reader) {
+	s.nodes.decodeNodes(r, s.applied)
+	at, founders := &s.assignments, int(r.u8())
+	if founders < 1 || founders > vsr.ReplicasMax || s.level < schema.Level4 {
+		r.fail(ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, s.level, vsr.ReplicasMax, schema.Level4)
+	}
+	at.found(founders, 1+s.catalog.partitions.len())
+	at.lastMemberID = r.u64()
+
+	d := membershipDecoder{s, r, map[uint64]replicaKey{}}
+	for n := range s.nodes.Nodes() {
+		d.checkMembers(metadataGroup, MemberListOf(vsr.Member{Node: uint8(n.ID), ID: n.FirstMemberID}))
+	}
+	d.eachGroup(d.recorded)
+	d.eachGroup(d.reassignment)
+	for m := range at.founders.All() {
+		if at.ReplicasOn(membership.NodeID(m.Node)).Recorded > 0 && !s.nodes.byID.has(uint32(m.Node)) {
+			r.fail(ErrCorrupt, "the founder %d is a member, but no node", m.Node)
+		}
+	}
+}
+
+type replicaKey struct {
+	group uint64
+	node  uint8
+}
+
+type membershipDecoder struct {
+	s      *state
+	r      *reader
+	owners map[uint64]replicaKey // by member id
+}
+
+// eachGroup reads a list whose entries begin with a group.
+func (d membershipDecoder) eachGroup(rest func(Assignment)) {
+	var before uint64
+	for i := range d.r.count(math.MaxUint32, 8+1+1+packedMemberSize) {
+		group := d.r.u64()
+		a, ok := reassigner{d.s}.find(group)
+		if !ok || i > 0 && group <= before {
+			d.r.fail(ErrCorrupt, "group %d has members, but is missing or out of order", group)
+		}
+		if d.r.err != nil {
+			return
+		}
+		rest(a)
+		before = group
+	}
+}
+
+func (d membershipDecoder) recorded(a Assignment) {
+	epoch, members := vsr.Epoch(d.r.u32()), d.r.memberList()
+	if epoch == 0 || members != d.s.assignments.founders {
+		d.r.checkMembers(members.Slice())
+	}
+	if epoch == 0 && (a.Group == metadataGroup || slices.ContainsFunc(members.Slice(), func(m vsr.Member) bool { return m.ID == 0 })) {
+		d.r.fail(ErrCorrupt, "group %d is older than the level, but has stored members in epoch 0", a.Group)
+	}
+	d.checkMembers(a.Group, members)
+	d.s.assignments.dropGroup(a.Group)
+	d.s.assignments.addGroup(a.Group, epoch, members)
+}
+
+func (d membershipDecoder) reassignment(a Assignment) {
+	cancelled, wanted := d.r.bool(), d.r.memberList()
+	d.r.checkMembers(wanted.Slice())
+	if wanted == a.Recorded || a.Epoch == math.MaxUint32 {
+		d.r.fail(ErrCorrupt, "group %d cannot go from epoch %d to the members %v", a.Group, a.Epoch, wanted)
+	}
+	d.checkMembers(a.Group, wanted)
+	d.s.assignments.setReassignment(a.Group, reassignment{wanted, cancelled})
+}
+
+// checkMembers checks that each member is on a node, and has an id that was given to it alone.
+func (d membershipDecoder) checkMembers(group uint64, members MemberList) {
+	at := &d.s.assignments
+	for m := range members.All() {
+		key := replicaKey{group, m.Node}
+		owner, taken := d.owners[m.ID]
+		switch {
+		case !d.s.nodes.byID.has(uint32(m.Node)):
+			d.r.fail(ErrCorrupt, "group %d has a member on the unknown node %d", group, m.Node)
+		case m.ID > at.lastMemberID || m.ID == 0 && int(m.Node) >= at.founders.Len() || m.ID > 0 && taken && owner != key:
+			d.r.fail(ErrCorrupt, "the member id %d was not given to node %d in group %d", m.ID, m.Node, group)
+		}
+		d.owners[m.ID] = key
+	}
+}
