@@ -48,6 +48,9 @@ func (c *Core) NotePauses(pauses uint64) bool {
 		return false
 	}
 	c.quorumCheck = quorumCheck{pause: pauses, open: true, view: c.view}
+	if c.quorums.Replicas == 1 && c.leads() { // It is its own quorum, and gets no tick that could end the check later.
+		c.endQuorumCheck()
+	}
 	c.out.Send = emptied(c.out.Send)
 	for i := range c.peers { // these expire by ticks, and there were none during the pause
 		c.peers[i].suspectAt, c.peers[i].probedAt = 0, 0

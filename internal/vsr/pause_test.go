@@ -37,6 +37,16 @@ func TestQuorumCheckEnds(t *testing.T) {
 	}
 }
 
+// The host stops the ticks of all groups when it detects a pause, and a group of one never gets another.
+func TestAGroupOfOneServesAfterAPause(t *testing.T) {
+	c := fresh(0, 1)
+	c.StopTicks()
+	c.NotePauses(1)
+	if c.Revalidating() || !c.IsPrimary() {
+		t.Errorf("revalidating %t, primary %t", c.Revalidating(), c.IsPrimary())
+	}
+}
+
 func TestFramesFromBeforeAPauseProveNothing(t *testing.T) {
 	c := fresh(1, 3)
 	c.NotePauses(1)
