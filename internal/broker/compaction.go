@@ -28,6 +28,8 @@ type TopicCompaction struct {
 	Disabled string `json:"disabled_reason,omitempty"`
 	CompactionProgress
 	Partitions []PartitionCompaction `json:"partitions"`
+
+	unknown bool // of some partition on other nodes
 }
 
 // Compaction returns the progress of a topic that the query has found, or nil unless the topic is compacted.
@@ -46,6 +48,7 @@ func (q *Query) Compaction(t *metadata.Topic) *TopicCompaction {
 	}
 	for p := range q.view.Partitions(t) {
 		f := q.partitionStats(p)
+		c.unknown = c.unknown || f.Unknown
 		one := CompactionProgress{Uncompacted: uncompacted(&f)}
 		if f.CleanedAt > 0 {
 			one.CompactedAt = time.UnixMicro(int64(f.CleanedAt)).UTC()

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -39,26 +40,30 @@ type rateSample struct {
 // rateSamples are the two latest samples. Rates are measured from the older one, so that they never cover just a moment.
 type rateSamples struct{ older, newer atomic.Pointer[rateSample] }
 
-// totalsOf waits for no shard, so that it is cheap enough to be called for every topic.
-func (b *Broker) totalsOf(view *metadata.View, t *metadata.Topic) (sum topicTotals, size uint64) {
-	for p := range view.Partitions(t) {
-		f, ok := b.backend.Stats(p.Group)
+// totalsOf waits for no shard, so that it is cheap enough to be called for every topic. It does wait for the partitions on
+// other nodes, because their copies may be as old as the last sample.
+func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
+	for p := range q.view.Partitions(t) {
+		f, ok := q.conn.broker.backend.Stats(p.Group)
+		if f.Remote {
+			f = q.partitionStats(p)
+		}
 		sum.offsets += f.EndOffset
 		sum.arrived += f.Arrived
 		sum.purges += f.Generation
-		sum.incomplete = sum.incomplete || !ok || f.CatchingUp || f.Unknown
-		size += f.SizeBytes
+		sum.incomplete = sum.incomplete || !ok || f.CatchingUp
 	}
-	return sum, size
+	return sum
 }
 
 // SampleRates records the totals of all topics. Only one goroutine may call it.
 func (b *Broker) SampleRates() {
-	view := b.backend.View()
+	q := b.NewRequestConn(0, "").QueryNode(context.Background(), nil)
+	view := q.view
 	sample := &rateSample{b.clock.Now(), make(map[topicIdentity]topicTotals, view.Counts().Topics)}
 	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
-		sample.topics[identityOf(e.Topic)], _ = b.totalsOf(view, e.Topic)
+		sample.topics[identityOf(e.Topic)] = totalsOf(q, e.Topic)
 		return true
 	})
 	previous := b.rates.newer.Swap(sample)
@@ -75,7 +80,7 @@ func (q *Query) Rate(t *metadata.Topic) (_ Rate, ok bool) {
 	if sample == nil {
 		return Rate{}, false
 	}
-	is, _ := b.totalsOf(q.view, t)
+	is := totalsOf(q, t)
 	return rateBetween(sample.topics[identityOf(t)], is, b.clock.Now().Sub(sample.time)) // A newer topic began at zero.
 }
 
@@ -92,7 +97,10 @@ func rateBetween(was, is topicTotals, elapsed time.Duration) (_ Rate, ok bool) {
 }
 
 // RoughSize returns the bytes of a topic. Unlike Size, it may lack the latest writes, and never waits.
-func (q *Query) RoughSize(t *metadata.Topic) uint64 {
-	_, size := q.conn.broker.totalsOf(q.view, t)
+func (q *Query) RoughSize(t *metadata.Topic) (size uint64) {
+	for p := range q.view.Partitions(t) {
+		f, _ := q.conn.broker.backend.Stats(p.Group)
+		size += f.SizeBytes
+	}
 	return size
 }

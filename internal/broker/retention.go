@@ -103,7 +103,7 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 		return TopicRetention{}, code
 	}
 	r := q.Retention(t)
-	if r.Compaction = q.Compaction(t); r.Compaction != nil && !q.reserve(int(t.Partitions)*partitionCompactionSize) {
+	if r.Compaction = q.Compaction(t); r.Compaction != nil && (r.Compaction.unknown || !q.reserve(int(t.Partitions)*partitionCompactionSize)) {
 		return TopicRetention{}, galgo.CodeTransientNotAccepted
 	}
 	return r, galgo.CodeOK

@@ -247,6 +247,9 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 		return e.Locator.reader().Stats(group), true
 	}
 	s, ok := e.stats.Load(group)
+	if !ok && e.Locator.mayLack() && e.Locator.exists(group) { // The replica has just left.
+		return partition.Snapshot{Remote: true, Behind: true, Unknown: true}, true
+	}
 	if !ok {
 		return partition.Snapshot{}, false
 	}

@@ -14,7 +14,8 @@ import (
 const (
 	// windowBytes limits the batches that the polls in flight to one node may return. It is half of what a link queues.
 	windowBytes = 32 << 20
-	// A poll gets a quarter of the free window, within these bounds. So polls get shorter as more of them are in flight.
+	// A poll gets a quarter of what is free in the first half of the window, within these bounds. So polls get shorter as
+	// more of them are in flight, and the other half is left for those of the least size.
 	pollBytesMin = 32 << 10
 	pollBytesMax = 4 << 20
 	// requestsMax limits the requests with several reads that are in flight to one node. Further reads wait, and share the next.
@@ -52,7 +53,10 @@ func (r *Reader) sendPoll(to membership.NodeID, q *read) {
 	l := &r.links[to]
 	r.mu.Lock()
 	free := windowBytes - l.granted
-	granted := min(max(free/4, pollBytesMin), pollBytesMax, max(cmp.Or(q.Bytes, pollBytesMax), pollBytesMin))
+	granted := pollBytesMin
+	if q.Count > 1 { // The first message is returned whatever its size.
+		granted = max(granted, min((free-windowBytes/2)/4, cmp.Or(q.Bytes, pollBytesMax), pollBytesMax))
+	}
 	if granted <= free {
 		l.granted += granted
 	}

@@ -88,7 +88,7 @@ func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) boo
 	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: e.FullName()}
 	id := int32(0)
 	for f := range query.PartitionStats(e) {
-		if wanted(t.Topic, id) {
+		if wanted(t.Topic, id) && !f.Remote {
 			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id, Size: int64(f.SizeBytes)})
 		}
 		id++
