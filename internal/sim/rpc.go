@@ -58,7 +58,11 @@ func (r *rpc) Call(to membership.NodeID, channel peer.Channel, subject uint8, he
 			response = slices.Clone(response)
 			r.from.w.after(r.delay(), func() {
 				if r.carries(c, c.to, r.from) {
-					r.from.after(0, func() { call.finish(response, nil) })
+					r.from.after(0, func() {
+						if !r.closed { // The node may have been restarted meanwhile.
+							call.finish(response, nil)
+						}
+					})
 				}
 			})
 		})
