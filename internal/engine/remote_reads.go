@@ -43,7 +43,7 @@ func (l *Locator) offset(group uint64, kind galgo.ConsumerKind, key uint32, done
 			done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 			return
 		}
-		done(partition.OffsetReply{Found: r.Found, Stored: r.Stored, Current: r.Stats.CurrentOffset})
+		done(partition.OffsetReply{Found: r.Found, Stored: r.Stored, Current: r.Stats.CurrentOffset, Op: r.Stats.Applied})
 	})
 }
 

@@ -49,7 +49,9 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan,
 			}
 			q.op, q.remote = served()
-			q.read()
+			if !q.remote || req.PassThrough == 0 { // Otherwise the other node has left batches compressed.
+				q.read()
+			}
 		}
 		if r.Code != galgo.CodeOK && !slices.Contains(expectedPollCodes, r.Code) && !b.n.w.atlas.explains(vsr.GroupID(req.Group), r.Code) {
 			b.n.w.fail("polls", "poll of group %d at node %d fails with %v", req.Group, b.n.id, r.Code)

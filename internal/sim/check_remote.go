@@ -6,8 +6,10 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/remote"
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -17,6 +19,7 @@ type remoteReads struct {
 	service *remote.Service // Nil on a single node.
 	// shown is the highest op of each group that the process has returned to a client, by a read or a routed write.
 	shown map[vsr.GroupID]vsr.Op
+	lags  *groups.LagMeter
 	// current is set while the result of a read from another node is passed to its client.
 	current *backend.ReadResult
 }
@@ -24,7 +27,7 @@ type remoteReads struct {
 // startRemoteReads connects the engine of a node to the replicas of the others.
 func (n *node) startRemoteReads() {
 	n.remote.service = remote.New(remote.Options{Self: n.id, Local: checkedLocator{&n.engine.Locator, n}, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks})
-	n.remote.shown = map[vsr.GroupID]vsr.Op{}
+	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
 	n.engine.Locator.Connect(checkedRemote{n.remote.service, n})
 }
 
@@ -92,12 +95,13 @@ func (b *checkedBackend) Stats(group uint64) (partition.Snapshot, bool) {
 	return s, ok
 }
 
-// describe requests the sizes and the stored offsets of a topic. checkedBackend checks what the broker gets for that.
+// describe requests the sizes, the stored offsets and the lag of a topic. checkedBackend checks what the broker gets for that.
 func (c *client) describe() {
 	p := c.anyGroup()
 	if p == nil {
 		return
 	}
+	n := c.node
 	c.begun()
 	request(c, "describe", func(ctx context.Context, conn *broker.Conn) bool {
 		q := conn.QueryNode(ctx, &broker.Session{Actor: c.actor})
@@ -107,8 +111,36 @@ func (c *client) describe() {
 		details, _ := q.Topic(stream, topic)
 		c.w.cover.PartitionsDescribed += len(details.Partitions)
 		_, code := q.StoredOffsets(stream, topic)
+		n.checkLag(ctx, conn, p)
 		return code == galgo.CodeOK
 	}, func(bool, attemptResult) { c.done() })
+}
+
+// checkLag measures the lag of the consumer groups of a partition's topic. In that partition each must be unknown, or true
+// as of an op that is not older than what the node had shown.
+func (n *node) checkLag(ctx context.Context, conn *broker.Conn, p *metadata.Partition) {
+	view, m := conn.View(), n.w.model.group(vsr.GroupID(p.Group))
+	t, ok := view.TopicOf(p)
+	if _, exists := view.PartitionOf(p.Group); !ok || !exists {
+		return
+	}
+	for g := range view.ConsumerGroups(t) {
+		shown := n.remote.shown[m.id]
+		lag := n.remote.lags.Measure(ctx, conn.Consumer(), view, g).Partitions[p.ID]
+		if now, ok := conn.View().ConsumerGroupAt(g.Stream, g.Topic, g.ID); !lag.Known || !ok || now.KeepsOffsets() {
+			continue
+		}
+		stored, ended := false, false
+		for op := shown; op <= m.head(); op++ {
+			o := m.offsetAt(consumerKey{galgo.ConsumerGroup, g.ID}, op)
+			_, end := m.at(op)
+			stored, ended = stored || o.set == lag.HasStored && (!o.set || o.value == lag.Stored), ended || end == lag.End
+		}
+		n.w.cover.LagsMeasured++
+		if !stored || !ended || lag.Offset > lag.End {
+			n.w.fail("remote", "%v measures the lag %+v in group %d, which was not true at any op from %d on", n, lag, m.id, shown)
+		}
+	}
 }
 
 // readOp returns the op as of which the read that is ending was served, and whether another node has served it.

@@ -69,7 +69,7 @@ type Coverage struct {
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost   int
 	GateReads, StatesCompared, FilesCompared               int
 	RemoteReads, Learners                                  int // reads that another node has served; replicas that were marked as learners
-	PartitionsDescribed, RemoteCuts                        int // where partitions are spread; states that a node has kept for the backup of another
+	PartitionsDescribed, LagsMeasured, RemoteCuts          int // where partitions are spread; states that a node has kept for the backup of another
 	Outvoted                                               int // replicas whose state a majority contradicted
 	Linearized                                             int
 	Denied, TokensMade, TokensSwept, UsersGone             int

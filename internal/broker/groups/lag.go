@@ -100,10 +100,11 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 		return Lag{Partitions: make([]PartitionLag, t.Partitions)}
 	}
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, t.Partitions)}
+	remote := remoteOffsets{view: view}
 	for p := range view.Partitions(t) {
 		one := PartitionLag{Known: true}
 		if !g.KeepsOffsets() || !startIsUnknown(g, p, false) {
-			one = m.measurePartition(ctx, c, p, g)
+			one = m.measurePartition(ctx, c, &remote, p, g)
 		}
 		if one.Known && startIsUnknown(g, p, one.HasStored) {
 			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true})
@@ -120,9 +121,9 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 	return sum
 }
 
-func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadata.Partition, g *metadata.ConsumerGroup) PartitionLag {
+func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *remoteOffsets, p *metadata.Partition, g *metadata.ConsumerGroup) PartitionLag {
 	key := partitionKey{p.Group, g.ID}
-	stats, _ := c.fetcher.Stats(ctx, p.Group) // Read first, so that the cached lag is at least as new as stats.Applied.
+	stats, _ := c.cfg.Backend.Stats(p.Group) // Read first, so that the cached lag is at least as new as stats.Applied.
 	m.mu.Lock()
 	was, cached := m.cache[key]
 	m.mu.Unlock()
@@ -132,7 +133,14 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, p *metadat
 	if ctx.Err() != nil {
 		return PartitionLag{}
 	}
-	lag, span, code := c.position(ctx, p, g.ID)
+	var lag PartitionLag
+	var span fetch.Span
+	var code galgo.Code
+	if stats.Remote {
+		lag, span, code = remote.position(ctx, c, p, g, &stats)
+	} else {
+		lag, span, code = c.position(ctx, p, g.ID)
+	}
 	start := lagStart{lag.Offset, span.Generation, stats.CleanedAt}
 	switch {
 	case code != galgo.CodeOK, lag.Unread() == 0:
