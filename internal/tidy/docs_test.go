@@ -194,6 +194,8 @@ var documented = []struct {
 	{formats, "metadata.Bootstrap", layout("metadata.Bootstrap")},
 	{formats, "metadata.Configure", layout("metadata.Configure")},
 	{formats, "router.SurveyResponse", layout("router.SurveyResponse")},
+	{formats, "peer.introduction", layout("peer.introduction")},
+	{formats, "peer.Admission", layout("peer.Admission")},
 	{formats, "metadata.RaiseLevel", layout("metadata.RaiseLevel")},
 	{formats, "metadata.Credential", layout("metadata.Credential")},
 	{formats, "metadata.NewUser", layout("metadata.NewUser")},

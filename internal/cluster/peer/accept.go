@@ -91,8 +91,11 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	}
 	if err != nil {
 		if ctx.Err() == nil {
-			l.logRefusal(conn, &h, err)
+			l.logRefusal(conn, &h.hello, err)
 		}
+		return
+	}
+	if h.joins {
 		return
 	}
 	conn.SetDeadline(time.Time{})
@@ -101,8 +104,10 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	in.joined = h.phase == Joined
 	ended := context.AfterFunc(ctx, in.close)
 	defer ended()
+	removed := context.AfterFunc(h.term, in.close)
+	defer removed()
 	in.link.setVersion(commonVersion(h.versionMin, h.versionMax))
-	if !in.link.connected(in, h.phase) {
+	if h.term.Err() != nil || !in.link.connected(in, h.phase) {
 		return
 	}
 	err = in.read()
@@ -112,7 +117,7 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	}
 }
 
-func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, hello, error) {
+func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, dialer, error) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		detectDeadPeer(tcp)
 	}
@@ -120,7 +125,7 @@ func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, hello, e
 	if l.o.TLS != nil {
 		t := tls.Server(conn, l.o.TLS.server())
 		if err := t.HandshakeContext(ctx); err != nil {
-			return nil, hello{}, err
+			return nil, dialer{}, err
 		}
 		conn = t
 	}
@@ -140,7 +145,7 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 // reason returns the text of the sentinel error in err. The full text cannot serve as a
 // deduplication key, since it may contain bytes from an unauthenticated client.
 func reason(err error) string {
-	for _, kind := range []error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrCluster, ErrMembership, ErrReplica, ErrOutdatedBoot, ErrOutdatedDisk, ErrTooManyHandshakes} {
+	for _, kind := range append([]error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrTooManyHandshakes}, statusErrors[statusAccepted+1:]...) {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}

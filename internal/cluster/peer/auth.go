@@ -56,7 +56,8 @@ const (
 // transcript holds the handshake messages so far, and the channel binding of the TLS session.
 type transcript struct {
 	hello, challenge, verdict []byte
-	binding                   []byte // empty without TLS
+	binding                   []byte   // empty without TLS
+	introductions             [][]byte // of the dialer, then of the acceptor; none below VersionNodes
 }
 
 // proof returns the HMAC of the transcript. Each part is prefixed with its length, so that
@@ -64,7 +65,7 @@ type transcript struct {
 func (t *transcript) proof(key []byte, s side) []byte {
 	m := hmac.New(sha256.New, key)
 	m.Write([]byte{byte(s)})
-	for _, part := range [][]byte{t.hello, t.challenge, t.verdict, t.binding} {
+	for _, part := range append([][]byte{t.hello, t.challenge, t.verdict, t.binding}, t.introductions...) {
 		n := len(part)
 		m.Write([]byte{byte(n), byte(n >> 8)})
 		m.Write(part)

@@ -48,8 +48,26 @@ func newOutgoing(k *link, channel Channel) *outgoing {
 	return &outgoing{link: k, channel: channel, queue: newQueue(), retry: make(chan struct{}, 1)}
 }
 
-// run keeps the channel connected until ctx ends.
+// run keeps the channel connected whenever the link has a peer, until ctx ends.
 func (o *outgoing) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		term := o.link.currentTerm()
+		if term == nil {
+			select {
+			case <-ctx.Done():
+			case <-o.retry:
+			}
+			continue
+		}
+		both, cancel := context.WithCancel(ctx)
+		stop := context.AfterFunc(term, cancel)
+		o.keepConnected(both)
+		stop()
+		cancel()
+	}
+}
+
+func (o *outgoing) keepConnected(ctx context.Context) {
 	pause := backoffMin
 	for ctx.Err() == nil {
 		conn, process, err := o.connect(ctx)
@@ -61,7 +79,9 @@ func (o *outgoing) run(ctx context.Context) {
 				pause, o.logged = backoffMin, ""
 			}
 		}
-		o.logFailure(err)
+		if ctx.Err() == nil {
+			o.logFailure(err)
+		}
 		if !o.wait(ctx, pause) {
 			return
 		}
@@ -126,26 +146,34 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return socket.Quick(conn), nil
 }
 
+// open dials a node, and returns a connection that is ready for the handshake. The end of ctx closes it, until stop is called.
+func (l *Links) open(ctx context.Context, n Node) (_ net.Conn, stop func() bool, err error) {
+	bare, err := l.dial(ctx, n.Address)
+	if err != nil {
+		return nil, nil, err
+	}
+	bare.SetDeadline(time.Now().Add(handshakeTimeout))
+	conn := bare
+	if l.o.TLS != nil {
+		t := tls.Client(bare, l.o.TLS.client(n))
+		if err := t.HandshakeContext(ctx); err != nil {
+			bare.Close()
+			return nil, nil, err
+		}
+		conn = t
+	}
+	return conn, context.AfterFunc(ctx, func() { bare.Close() }), nil
+}
+
 // connect dials the peer and performs the handshake. It returns the peer's boot number, which
 // identifies its process.
 func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err error) {
 	l := o.link.links
-	bare, err := l.dial(ctx, o.link.node().Address)
+	conn, stop, err := l.open(ctx, o.link.node())
 	if err != nil {
 		return nil, 0, err
 	}
-	conn := bare
-	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	closed := context.AfterFunc(ctx, func() { bare.Close() })
-	defer closed()
-	if l.o.TLS != nil {
-		t := tls.Client(conn, l.o.TLS.client(o.link.node()))
-		if err := t.HandshakeContext(ctx); err != nil {
-			conn.Close()
-			return nil, 0, err
-		}
-		conn = t
-	}
+	defer stop()
 	v, err := l.dialerHandshake(conn, o.link.id, o.channel)
 	if own, phase := l.state(); v.boot > own || phase != Joined && v.boot > 0 || errors.Is(err, ErrOutdatedDisk) {
 		l.handler.NewerBootSeen(v.boot, err)

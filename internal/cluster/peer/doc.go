@@ -14,6 +14,9 @@
 // start. They reveal a replica that runs twice, and a data directory that was restored from an old
 // copy.
 //
+// Once the metadata stores the nodes, a [Table] of their disks takes the place of the configured membership, and peers
+// come and go while the links run. A node without an id asks to be admitted with [Join].
+//
 // Frames may be lost: a frame is dropped if there is no connection or its queue is full, and the
 // consensus protocol retransmits what it needs. A request ends with a response, with [ErrNotSent]
 // if it was certainly not sent, or with [ErrLost] if its outcome is unknown.

@@ -25,9 +25,15 @@ func exampleHello() hello {
 	return h
 }
 
+var (
+	exampleIntroduction = introduction{[16]byte{1}, DiskID{2}, 772, Node{"b", "h:9"}, "why"}
+	exampleAdmission    = Admission{7, Table{ClusterID: [16]byte{1}, Applied: 9, Members: []Member{{Node{"b", "h:9"}, 3, DiskID{2}, 8}}}}
+)
+
 // Nodes of two releases have to understand each other, so these bytes never change within a version.
 func TestGoldenBytes(t *testing.T) {
-	h := exampleHello()
+	h, joins := exampleHello(), exampleHello()
+	joins.joins = true
 	c := challenge{version: 1, versionMin: 1, versionMax: 3, proves: true}
 	copy(c.nonce[:], strings.Repeat("m", nonceSize))
 	call := dataEntry(recordCall, []byte{1, 0, 0, 0, 0, 0, 0, 0, 7}, []byte("question"))
@@ -40,10 +46,14 @@ func TestGoldenBytes(t *testing.T) {
 	}{
 		"hello": {h.append(nil), "47414c474f4c4e4b" + "0100" + "0200" + "01" + "01" + "02" + "01" + "636c75737465722d2d636c7573746572" + "726f737465722d2d2d2d726f73746572" +
 			"0807060504030201" + "02" + "04" + "01" + "0000000000" + "1817161514131211" + strings.Repeat("6e", 32) + "70726f64" + "62"},
-		"challenge": {c.append(nil), "47414c474f4c4e4b" + "0100" + "0100" + "0300" + "01" + "00" + strings.Repeat("6d", 32)},
-		"verdict":   {verdict{status: statusOutdatedBoot, boot: 258, own: 772}.append(nil), "04" + "00000000000000" + "0201000000000000" + "0403000000000000"},
-		"call":      {append(callBytes, body...), "11000000" + "02" + "000000" + "77801069bd9fa867" + "010000000000000007" + "7175657374696f6e"},
-		"state":     {stateBytes, "09000000" + "04" + "000000" + "8268e4ae4d3751dd" + "090000000000000002"},
+		"challenge":     {c.append(nil), "47414c474f4c4e4b" + "0100" + "0100" + "0300" + "01" + "00" + strings.Repeat("6d", 32)},
+		"verdict":       {verdict{status: statusOutdatedBoot, boot: 258, own: 772}.append(nil), "04" + "00000000000000" + "0201000000000000" + "0403000000000000"},
+		"hello to join": {joins.append(nil)[8:16], "0100" + "0200" + "01" + "01" + "02" + "03"},
+		"introduction":  {exampleIntroduction.encode(), "3100" + "01" + strings.Repeat("00", 15) + "02" + strings.Repeat("00", 15) + "0403000000000000" + "0162" + "03683a39" + "776879"},
+		"admission": {exampleAdmission.Append(nil), "0700000000000000" + "01" + strings.Repeat("00", 15) + "0900000000000000" + "01" +
+			"03" + "02" + strings.Repeat("00", 15) + "0800000000000000" + "0162" + "03683a39"},
+		"call":  {append(callBytes, body...), "11000000" + "02" + "000000" + "77801069bd9fa867" + "010000000000000007" + "7175657374696f6e"},
+		"state": {stateBytes, "09000000" + "04" + "000000" + "8268e4ae4d3751dd" + "090000000000000002"},
 	} {
 		if got := hex.EncodeToString(g.got); got != g.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, g.want)
@@ -121,6 +131,27 @@ func FuzzHello(f *testing.F) {
 		readHello(bytes.NewReader(b))
 		decodeChallenge(b)
 		decodeVerdict(b)
+	})
+}
+
+func FuzzIntroduction(f *testing.F) {
+	f.Add(exampleIntroduction.encode())
+	f.Add([]byte{255, 255})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if in, err := decodeIntroduction(b); err == nil && len(b) > 0 && !bytes.Equal(in.encode(), b) {
+			t.Errorf("%x comes back as %x", b, in.encode())
+		}
+		readIntroduction(bytes.NewReader(b))
+	})
+}
+
+func FuzzAdmission(f *testing.F) {
+	f.Add(exampleAdmission.Append(nil))
+	f.Add(exampleAdmission.Append(nil)[:40])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if a, err := DecodeAdmission(b); err == nil && !bytes.Equal(a.Append(nil), b) {
+			t.Errorf("%x comes back as %x", b, a.Append(nil))
+		}
 	})
 }
 

@@ -1,8 +1,11 @@
 package peer
 
 import (
+	"bufio"
+	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -31,7 +34,7 @@ func bindingOf(conn net.Conn) ([]byte, error) {
 func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 	h := hello{
 		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.prove(),
-		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.o.Nodes[l.o.Self].Name,
+		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.self.Name,
 	}
 	l.mu.Lock()
 	h.boot, h.last, h.phase = l.boot, l.last, l.phase
@@ -43,55 +46,102 @@ func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 // dialerHandshake performs the dialer's side of the handshake. It returns the acceptor's verdict
 // even if the connection is refused, because the verdict has the highest boot number that the
 // acceptor has seen of this node.
-func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (v verdict, err error) {
-	var t transcript
-	if t.binding, err = bindingOf(conn); err != nil {
-		return v, err
-	}
+func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (verdict, error) {
 	h := l.newHello(to, channel)
-	t.hello = h.append(nil)
-	if _, err := conn.Write(t.hello); err != nil {
-		return v, err
+	v, other, err := l.greet(conn, &h, l.introduce())
+	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) {
+		l.o.Refused(err)
 	}
-	t.challenge = make([]byte, challengeSize)
-	proof := make([]byte, macSize)
-	if err := readAll(conn, t.challenge, proof); err != nil {
-		return v, err
-	}
-	c, err := decodeChallenge(t.challenge)
 	if err != nil {
 		return v, err
 	}
-	if c.proves != h.proves {
-		return v, ErrNoProof
+	// The acceptor has compared the founders or knows this disk, but may be a former disk of its node.
+	if _, s, why := l.recognize(to, &other, l.o.JoinedAs == "", true); s != statusAccepted {
+		return v, fmt.Errorf("this node refuses the one at that address: %w", s.because(why))
 	}
-	if err := l.keys.verify(&t, sideAccepted, proof); err != nil {
-		return v, err
-	}
-	if c.version != commonVersion(c.versionMin, c.versionMax) || c.version == 0 {
-		return v, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, c.versionMin, c.versionMax)
-	}
-	if _, err := conn.Write(l.keys.sign(&t, sideDialed)); err != nil {
-		return v, err
-	}
-	v, err = l.readVerdict(conn, &t)
-	v.version = c.version
-	return v, err
+	return v, nil
 }
 
-func (l *Links) readVerdict(conn net.Conn, t *transcript) (v verdict, err error) {
-	t.verdict = make([]byte, verdictSize)
-	proof := make([]byte, macSize)
-	if err := readAll(conn, t.verdict, proof); err != nil {
-		return v, err
+// greet exchanges the messages of the dialer's side, and returns the acceptor's verdict and introduction.
+func (l *Links) greet(conn net.Conn, h *hello, own introduction) (v verdict, other introduction, err error) {
+	t := transcript{hello: h.append(nil)}
+	if t.binding, err = bindingOf(conn); err != nil {
+		return v, other, err
 	}
-	if err := l.keys.verify(t, sideVerdict, proof); err != nil {
-		return v, err
+	if _, err := conn.Write(t.hello); err != nil {
+		return v, other, err
+	}
+	r := bufio.NewReader(conn) // The acceptor sends nothing after its verdict.
+	version, err := l.readChallenge(r, h, &t)
+	if err != nil {
+		return v, other, err
+	}
+	if _, err := conn.Write(l.signed(&t, sideDialed, version, &own)); err != nil {
+		return v, other, err
+	}
+	t.verdict = make([]byte, verdictSize)
+	if err := readAll(r, t.verdict); err != nil {
+		return v, other, err
+	}
+	if other, err = l.readSigned(r, &t, sideVerdict, version); err != nil {
+		return v, other, err
 	}
 	if v, err = decodeVerdict(t.verdict); err != nil {
-		return v, err
+		return v, other, err
 	}
-	return v, v.status.err()
+	v.version = version
+	return v, other, v.status.because(other.body)
+}
+
+// readChallenge verifies the acceptor's proof, and returns the version that it has chosen.
+func (l *Links) readChallenge(r io.Reader, h *hello, t *transcript) (version uint16, err error) {
+	t.challenge = make([]byte, challengeSize)
+	proof := make([]byte, macSize)
+	if err := readAll(r, t.challenge, proof); err != nil {
+		return 0, err
+	}
+	c, err := decodeChallenge(t.challenge)
+	if err != nil {
+		return 0, err
+	}
+	if c.proves != h.proves {
+		return 0, ErrNoProof
+	}
+	if err := l.keys.verify(t, sideAccepted, proof); err != nil {
+		return 0, err
+	}
+	if c.version != commonVersion(c.versionMin, c.versionMax) || c.version < h.versionMin {
+		return 0, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, h.versionMin, h.versionMax, c.versionMin, c.versionMax)
+	}
+	return c.version, nil
+}
+
+// signed returns this node's introduction, if the version has one, followed by a proof that covers it.
+func (l *Links) signed(t *transcript, s side, version uint16, own *introduction) (b []byte) {
+	if version >= VersionNodes {
+		b = own.encode()
+		t.introductions = append(t.introductions, b)
+	}
+	return append(b, l.keys.sign(t, s)...)
+}
+
+// readSigned reads and verifies what the other node has made with signed.
+func (l *Links) readSigned(r io.Reader, t *transcript, s side, version uint16) (_ introduction, err error) {
+	var b []byte
+	if version >= VersionNodes {
+		if b, err = readIntroduction(r); err != nil {
+			return introduction{}, err
+		}
+		t.introductions = append(t.introductions, b)
+	}
+	proof := make([]byte, macSize)
+	if err := readAll(r, proof); err != nil {
+		return introduction{}, err
+	}
+	if err := l.keys.verify(t, s, proof); err != nil {
+		return introduction{}, err
+	}
+	return decodeIntroduction(b)
 }
 
 func readAll(r io.Reader, parts ...[]byte) error {
@@ -103,33 +153,48 @@ func readAll(r io.Reader, parts ...[]byte) error {
 	return nil
 }
 
+// dialer is the other end of an accepted connection.
+type dialer struct {
+	hello
+	term context.Context // See link.term. It is nil unless the dialer is accepted as a peer.
+}
+
 // acceptorHandshake performs the acceptor's side of the handshake. A client that does not prove
 // that it knows the secret learns only the supported versions.
-func (l *Links) acceptorHandshake(conn net.Conn) (h hello, err error) {
+func (l *Links) acceptorHandshake(conn net.Conn) (d dialer, err error) {
 	var t transcript
 	if t.binding, err = bindingOf(conn); err != nil {
-		return h, err
+		return d, err
 	}
-	if t.hello, err = readHello(conn); err != nil {
-		return h, err
+	r := bufio.NewReader(conn) // The dialer sends no record before it has the verdict.
+	if t.hello, err = readHello(r); err != nil {
+		return d, err
 	}
-	if h, err = decodeHello(t.hello); err != nil {
-		return h, err
+	if d.hello, err = decodeHello(t.hello); err != nil {
+		return d, err
 	}
-	if l.keys.prove() && !h.proves {
-		return h, ErrNoProof
+	if l.keys.prove() && !d.proves {
+		return d, ErrNoProof
 	}
-	if err := l.sendChallenge(conn, &h, &t); err != nil {
-		return h, err
+	if err := l.sendChallenge(conn, &d.hello, &t); err != nil {
+		return d, err
 	}
-	proof := make([]byte, macSize)
-	if err := readAll(conn, proof); err != nil {
-		return h, err
+	version := commonVersion(d.versionMin, d.versionMax)
+	other, err := l.readSigned(r, &t, sideDialed, version)
+	if err != nil {
+		return d, err
 	}
-	if err := l.keys.verify(&t, sideDialed, proof); err != nil {
-		return h, err
+	v, body := l.verdictOn(&d, &other)
+	own := l.introduce()
+	own.body = body
+	if version < VersionNodes && v.status > statusOutdatedDisk { // The dialer knows no later status.
+		v.status = statusMembership
 	}
-	return h, l.sendVerdict(conn, &h, &t)
+	t.verdict = v.append(nil)
+	if _, err := conn.Write(append(t.verdict, l.signed(&t, sideVerdict, version, &own)...)); err != nil {
+		return d, err
+	}
+	return d, v.status.because(body)
 }
 
 func readHello(r io.Reader) ([]byte, error) {
@@ -161,34 +226,27 @@ func (l *Links) sendChallenge(conn net.Conn, h *hello, t *transcript) error {
 	return nil
 }
 
-// sendVerdict tells the dialer whether the connection is accepted, and returns an error if it is
-// not.
-func (l *Links) sendVerdict(conn net.Conn, h *hello, t *transcript) error {
-	v := l.verdictOn(h)
-	t.verdict = v.append(nil)
-	if _, err := conn.Write(append(t.verdict, l.keys.sign(t, sideVerdict)...)); err != nil {
-		return err
-	}
-	return v.status.err()
-}
-
-func (l *Links) verdictOn(h *hello) verdict {
+// verdictOn decides on an authenticated dialer, and sets its term. body is that of the acceptor's introduction.
+func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) {
 	switch {
-	case h.cluster != l.o.Cluster:
-		return verdict{status: statusCluster}
-	case h.membership != l.membership:
-		return verdict{status: statusMembership}
-	case h.to != l.o.Self || h.from == l.o.Self || int(h.from) >= len(l.peers):
-		return verdict{status: statusReplica}
+	case d.cluster != l.o.Cluster:
+		return verdict{status: statusCluster}, ""
+	case d.joins:
+		v.status, body = l.verdictOnJoin(in)
+		return v, body
 	}
-	own, _ := l.state()
-	v := verdict{boot: l.peers[h.from].latestBoot(), own: own}
+	isFounder := l.o.JoinedAs == "" && d.membership == l.membership
+	if d.term, v.status, body = l.recognize(d.from, in, isFounder, d.to == l.o.Self); v.status != statusAccepted {
+		return v, body
+	}
+	v.own, _ = l.state()
+	v.boot = l.peers[d.from].latestBoot()
 	switch {
-	case h.phase != Joined || h.boot == v.boot:
-	case h.boot < v.boot:
+	case d.phase != Joined || d.boot == v.boot:
+	case d.boot < v.boot:
 		v.status = statusOutdatedBoot
-	case h.last < v.boot:
+	case d.last < v.boot:
 		v.status = statusOutdatedDisk
 	}
-	return v
+	return v, ""
 }

@@ -211,12 +211,12 @@ func TestProofs(t *testing.T) {
 		transcript
 		side
 	}{
-		"another hello":       {transcript{[]byte("hellO"), said.challenge, said.verdict, said.binding}, sideDialed},
-		"another challenge":   {transcript{said.hello, []byte("challengE"), said.verdict, said.binding}, sideDialed},
-		"another verdict":     {transcript{said.hello, said.challenge, []byte("verdicT"), said.binding}, sideDialed},
-		"another session":     {transcript{said.hello, said.challenge, said.verdict, []byte("sessioN")}, sideDialed},
-		"no session":          {transcript{said.hello, said.challenge, said.verdict, nil}, sideDialed},
-		"parts cut elsewhere": {transcript{[]byte("helloc"), []byte("hallenge"), said.verdict, said.binding}, sideDialed},
+		"another hello":       {transcript{[]byte("hellO"), said.challenge, said.verdict, said.binding, nil}, sideDialed},
+		"another challenge":   {transcript{said.hello, []byte("challengE"), said.verdict, said.binding, nil}, sideDialed},
+		"another verdict":     {transcript{said.hello, said.challenge, []byte("verdicT"), said.binding, nil}, sideDialed},
+		"another session":     {transcript{said.hello, said.challenge, said.verdict, []byte("sessioN"), nil}, sideDialed},
+		"no session":          {transcript{said.hello, said.challenge, said.verdict, nil, nil}, sideDialed},
+		"parts cut elsewhere": {transcript{[]byte("helloc"), []byte("hallenge"), said.verdict, said.binding, nil}, sideDialed},
 		"another side":        {said, sideAccepted},
 	} {
 		if err := k.verify(&other.transcript, other.side, proof); !errors.Is(err, ErrProof) {

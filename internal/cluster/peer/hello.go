@@ -20,7 +20,9 @@ const (
 	VersionBundles = 3
 	// VersionQuiesce adds the kinds of frames above hash, such as those that quiesce idle groups.
 	VersionQuiesce = 4
-	VersionMax     = VersionQuiesce
+	// VersionNodes adds the introduction to the handshake, the request to join, and the frames of learners.
+	VersionNodes = 5
+	VersionMax   = VersionNodes
 )
 
 // Phase is a node's progress in joining its cluster. Nodes exchange their phases when they start;
@@ -65,7 +67,10 @@ const (
 	verdictSize   = 24  // Without the proof.
 )
 
-const flagProves = 1 // The sender has a shared secret: it sends proofs and requires them.
+const (
+	flagProves = 1 // The sender has a shared secret: it sends proofs and requires them.
+	flagJoins  = 2 // The dialer has no node id yet, and asks to be admitted.
+)
 
 // hello is the first message of the handshake, sent by the dialer. All integers are little-endian.
 //
@@ -76,7 +81,7 @@ const flagProves = 1 // The sender has a shared secret: it sends proofs and requ
 //	 12     1  channel
 //	 13     1  from         replica
 //	 14     1  to           replica
-//	 15     1  flags        1: the sender proves that it knows the secret
+//	 15     1  flags        1: the sender proves that it knows the secret; 2: it asks to join
 //	 16    16  cluster
 //	 32    16  membership   digest of the node names by replica id
 //	 48     8  boot         the sender's boot number, see vsr.Config.Boot
@@ -91,7 +96,7 @@ type hello struct {
 	versionMin, versionMax uint16
 	channel                Channel
 	from, to               membership.NodeID
-	proves                 bool
+	proves, joins          bool
 	cluster, membership    [16]byte
 	boot, last             uint64
 	phase                  Phase
@@ -124,7 +129,7 @@ type challenge struct {
 //	  1     7  reserved     zero
 //	  8     8  boot         the highest boot number seen of the dialer; 0: none
 //	 16     8  own boot     the sender's boot number
-//	 24    32  proof        zero without a secret
+//	 24    32  proof        zero without a secret; from VersionNodes on, the introduction precedes it
 type verdict struct {
 	version   uint16 // Copied from the challenge. It is not encoded in the verdict.
 	status    status
@@ -141,6 +146,11 @@ const (
 	statusReplica
 	statusOutdatedBoot
 	statusOutdatedDisk
+	statusRemoved
+	statusNotAdmitted
+	statusUnknownDisk
+	statusDenied
+	statusLater
 	statuses
 )
 
@@ -160,10 +170,16 @@ var (
 	ErrOutdatedBoot      = errors.New("peer: the other node has seen a higher boot number of this replica; is the replica running twice?")
 	ErrTooManyHandshakes = errors.New("peer: too many pending handshakes; the oldest connection was closed")
 	ErrOutdatedDisk      = errors.New("peer: the data directory is an outdated copy: the other node has seen a boot number that it has not recorded; a restored copy may lack votes and acknowledged writes, so empty the data directory and start with --replace")
+	ErrRemoved           = errors.New("peer: the data directory is no longer part of the cluster")
+	ErrNotAdmitted       = errors.New("peer: the cluster has never admitted the data directory; attach the right one, or start with an empty one and --replace")
+	ErrUnknownDisk       = errors.New("peer: the metadata does not name the data directory; if that lasts, start the node with an empty one")
+	ErrDenied            = errors.New("peer: the cluster refuses to admit the node")
+	ErrLater             = errors.New("peer: the other node cannot admit a node now")
 )
 
 var statusErrors = [...]error{
 	statusAccepted: nil, statusCluster: ErrCluster, statusMembership: ErrMembership, statusReplica: ErrReplica, statusOutdatedBoot: ErrOutdatedBoot, statusOutdatedDisk: ErrOutdatedDisk,
+	statusRemoved: ErrRemoved, statusNotAdmitted: ErrNotAdmitted, statusUnknownDisk: ErrUnknownDisk, statusDenied: ErrDenied, statusLater: ErrLater,
 }
 
 func (s status) err() error {
@@ -173,12 +189,23 @@ func (s status) err() error {
 	return statusErrors[s]
 }
 
+// because is err with the reason that a node has given, which may be empty.
+func (s status) because(why string) error {
+	if s == statusAccepted || why == "" {
+		return s.err()
+	}
+	return fmt.Errorf("%w: %s", s.err(), why)
+}
+
 func (h *hello) append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = append(b, handshakeMagic...)
 	b = le.AppendUint16(b, h.versionMin)
 	b = le.AppendUint16(b, h.versionMax)
 	b = append(b, byte(h.channel), byte(h.from), byte(h.to), flags(h.proves))
+	if h.joins {
+		b[len(b)-1] |= flagJoins
+	}
 	b = append(b, h.cluster[:]...)
 	b = append(b, h.membership[:]...)
 	b = le.AppendUint64(b, h.boot)
@@ -216,7 +243,7 @@ func decodeHello(b []byte) (hello, error) {
 	}
 	le := binary.LittleEndian
 	h := hello{
-		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: membership.NodeID(b[13]), to: membership.NodeID(b[14]), proves: b[15]&flagProves != 0,
+		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: membership.NodeID(b[13]), to: membership.NodeID(b[14]), proves: b[15]&flagProves != 0, joins: b[15]&flagJoins != 0,
 		cluster: [16]byte(b[16:32]), membership: [16]byte(b[32:48]), boot: le.Uint64(b[48:]), phase: Phase(b[56]), last: le.Uint64(b[64:]), nonce: [nonceSize]byte(b[72:104]),
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}

@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"galgo/internal/membership"
 	"galgo/internal/vsr"
@@ -24,7 +26,14 @@ type Options struct {
 	Cluster     [16]byte
 	ClusterName string
 	Self        membership.NodeID
-	Nodes       []Node // by node id
+	Nodes       []Node // the founders, by node id
+	// JoinedAs is the name of a node that is no founder. Nodes then has its entry, and others only for their addresses.
+	JoinedAs string
+	// Admit, if set, serves the requests of Join. It may block until ctx ends. See Deny.
+	Admit func(ctx context.Context, request []byte) (Admission, error)
+	// Refused, if set, is called with ErrRemoved or ErrNotAdmitted when a peer says that about the disk of this node. It
+	// must not block.
+	Refused func(error)
 	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
@@ -35,6 +44,13 @@ type Options struct {
 
 	// lookup resolves a host name. It is nil if Dial resolves names itself.
 	lookup func(ctx context.Context, host string) ([]string, error)
+}
+
+func (o *Options) configured(name string) (Node, bool) {
+	if i := slices.IndexFunc(o.Nodes, func(n Node) bool { return n.Name == name }); i >= 0 {
+		return o.Nodes[i], true
+	}
+	return Node{}, false
 }
 
 // Handler receives messages and events from peers. Its methods are called on the goroutines of the
@@ -61,11 +77,17 @@ type Links struct {
 	membership [16]byte
 	handler    Handler
 	log        *slog.Logger
-	peers      []*link // by replica; nil for this node
+	self       Node
+	peers      [membership.NodesMax]*link // by node id; nil for this node
+	linked     atomic.Uint32              // See Peers.
 	calls      *calls
 	handshakes *pendingHandshakes
 
 	refusals refusalLog
+
+	nodes sync.Mutex // Guards these fields, and who the peer of each link is. It is taken before link.mu.
+	disk  DiskID
+	table Table
 
 	mu         sync.Mutex
 	boot, last uint64
@@ -86,18 +108,29 @@ func New(o Options, h Handler) (*Links, error) {
 	}
 	var names []string
 	for _, n := range o.Nodes {
-		if len(n.Name) > nameMax || len(o.ClusterName) > nameMax {
-			return nil, fmt.Errorf("peer: cluster.name or a node name has more than %d bytes", nameMax)
+		if max(len(n.Name), len(n.Address), len(o.ClusterName)) > nameMax {
+			return nil, fmt.Errorf("peer: cluster.name, or the name or the address of a node, has more than %d bytes", nameMax)
 		}
 		names = append(names, n.Name)
 	}
 	l := &Links{
 		o: o, keys: k, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), handshakes: newPendingHandshakes(o.Nodes),
-		peers: make([]*link, len(o.Nodes)),
 	}
-	for i := range o.Nodes {
+	for i := range l.peers {
 		if membership.NodeID(i) != o.Self {
 			l.peers[i] = newLink(l, membership.NodeID(i))
+		}
+	}
+	if o.JoinedAs != "" {
+		l.self, _ = o.configured(o.JoinedAs)
+		l.membership = [16]byte{}
+		return l, nil
+	}
+	for i, n := range o.Nodes {
+		if k := l.peers[i]; k != nil {
+			k.adopt(Member{Node: n, ID: k.id})
+		} else {
+			l.self = n
 		}
 	}
 	return l, nil
@@ -196,11 +229,18 @@ func (l *Links) Status(replica membership.NodeID) Status {
 	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.boot, Accepted: k.acceptedUs, Version: k.version}
 }
 
-// link holds all connections between this node and one peer.
+// link holds all connections between this node and the peer that has one node id.
 type link struct {
 	links *Links
 	id    membership.NodeID
 	out   [channels]*outgoing
+
+	// Links.nodes guards these fields.
+	peer   Member // Its address is the one that it has announced, or else the stored one.
+	stored string // the address in the last table
+	// term ends when the disk of the peer leaves the cluster. It is nil while no node has this id.
+	term    context.Context
+	endTerm context.CancelFunc
 
 	mu      sync.Mutex
 	in      [channels]*incoming // The newest connection of each channel.
@@ -231,8 +271,6 @@ func newLink(l *Links, id membership.NodeID) *link {
 	}
 	return k
 }
-
-func (k *link) node() Node { return k.links.o.Nodes[k.id] }
 
 func (k *link) latestBoot() uint64 {
 	k.mu.Lock()

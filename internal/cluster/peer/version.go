@@ -4,7 +4,7 @@ import "galgo/internal/vsr"
 
 // lastKinds has the highest kind of frame of each earlier version of the protocol.
 var lastKinds = [VersionMax]vsr.MessageKind{
-	VersionMin: vsr.MessageHeaders, VersionSequences: vsr.MessageHash, VersionBundles: vsr.MessageHash,
+	VersionMin: vsr.MessageHeaders, VersionSequences: vsr.MessageHash, VersionBundles: vsr.MessageHash, VersionQuiesce: vsr.MessageShardHeartbeat,
 }
 
 // knownIn reports whether a peer with this protocol version can decode the entry. A peer closes the

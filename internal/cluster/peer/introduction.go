@@ -1,0 +1,91 @@
+package peer
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+)
+
+// introductionMax limits the size field of an introduction. An Admission with all nodes fits.
+const introductionMax = 32 << 10
+
+// introduction is what each side says about itself from VersionNodes on. It precedes the proof of the dialer, and that of
+// the verdict.
+//
+//	off  size  field
+//	  0     2  size        of the rest, at most 32768
+//	  2    16  cluster id  random; zero if the sender does not know it
+//	 18    16  disk        zero if it is not formatted
+//	 34     8  admitted    the op that admitted the disk; 0: none that the sender knows of
+//	 42   1+n  name
+//	      1+n  address     at which the sender is dialed
+//	        n  body        the reason of a refusal, the request to join, or its response
+type introduction struct {
+	clusterID [16]byte
+	disk      DiskID
+	admitted  uint64
+	Node
+	body string
+}
+
+func (in *introduction) encode() []byte {
+	b := append(append([]byte{0, 0}, in.clusterID[:]...), in.disk[:]...)
+	b = append(appendNode(binary.LittleEndian.AppendUint64(b, in.admitted), in.Node), in.body...)
+	b = b[:min(len(b), 2+introductionMax)] // Only the text of a reason can be longer.
+	binary.LittleEndian.PutUint16(b, uint16(len(b)-2))
+	return b
+}
+
+func appendNode(b []byte, n Node) []byte {
+	b = append(append(b, byte(len(n.Name))), n.Name...)
+	return append(append(b, byte(len(n.Address))), n.Address...)
+}
+
+func readIntroduction(r io.Reader) ([]byte, error) {
+	b := make([]byte, 2)
+	if err := readAll(r, b); err != nil {
+		return nil, err
+	}
+	size := int(binary.LittleEndian.Uint16(b))
+	if size > introductionMax {
+		return nil, fmt.Errorf("%w: its introduction has %d bytes, want at most %d", ErrHandshake, size, introductionMax)
+	}
+	b = append(b, make([]byte, size)...)
+	return b, readAll(r, b[2:])
+}
+
+// decodeIntroduction returns the zero introduction for no bytes, which is what earlier versions send.
+func decodeIntroduction(b []byte) (introduction, error) {
+	if len(b) == 0 {
+		return introduction{}, nil
+	}
+	r := fields{rest: b}
+	size := int(binary.LittleEndian.Uint16(r.take(2)))
+	in := introduction{r.id(), r.id(), r.u64(), r.node(), ""}
+	if r.short || size != len(b)-2 || size > introductionMax {
+		return introduction{}, fmt.Errorf("%w: its introduction of %d bytes is malformed", ErrHandshake, len(b))
+	}
+	in.body = string(r.rest)
+	return in, nil
+}
+
+// fields reads consecutive fields. Beyond the end it returns zeros, and sets short.
+type fields struct {
+	rest  []byte
+	short bool
+}
+
+func (r *fields) take(n int) (b []byte) {
+	if n > len(r.rest) {
+		r.rest, r.short = nil, true
+		return make([]byte, n)
+	}
+	b, r.rest = r.rest[:n], r.rest[n:]
+	return b
+}
+
+func (r *fields) u8() uint8    { return r.take(1)[0] }
+func (r *fields) u64() uint64  { return binary.LittleEndian.Uint64(r.take(8)) }
+func (r *fields) id() [16]byte { return [16]byte(r.take(16)) }
+func (r *fields) text() string { return string(r.take(int(r.u8()))) }
+func (r *fields) node() Node   { return Node{r.text(), r.text()} }

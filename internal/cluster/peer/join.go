@@ -1,0 +1,114 @@
+package peer
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"galgo/internal/membership"
+)
+
+// admitTimeout is how long Options.Admit may take. The rest of the handshake needs some time too.
+const admitTimeout = handshakeTimeout / 2
+
+// Admission is the response to a request to join.
+//
+//	off  size  field
+//	  0     8  member id   of the disk's replica of the metadata
+//	  8    16  cluster id
+//	 24     8  applied     an op of the metadata, not below the admission
+//	 32     1  nodes       count, with the new one; each, by ascending id:
+//	        1    id        below 32
+//	       16    disk
+//	        8    admitted  op
+//	      1+n    name
+//	      1+n    address
+type Admission struct {
+	MemberID uint64
+	Table    // without Removed
+}
+
+// Append appends the encoded admission.
+func (a *Admission) Append(b []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(append(le.AppendUint64(b, a.MemberID), a.ClusterID[:]...), a.Applied)
+	b = append(b, byte(len(a.Members)))
+	for _, m := range a.Members {
+		b = appendNode(le.AppendUint64(append(append(b, byte(m.ID)), m.Disk[:]...), m.Admitted), m.Node)
+	}
+	return b
+}
+
+// DecodeAdmission reads what Append has written.
+func DecodeAdmission(b []byte) (Admission, error) {
+	r := fields{rest: b}
+	a := Admission{r.u64(), Table{ClusterID: r.id(), Applied: r.u64()}}
+	for i := range int(r.u8()) {
+		m := Member{ID: membership.NodeID(r.u8()), Disk: r.id(), Admitted: r.u64(), Node: r.node()}
+		if m.ID >= membership.NodesMax || i > 0 && m.ID <= a.Members[i-1].ID {
+			return Admission{}, fmt.Errorf("%w: its admission has the node id %d at position %d", ErrHandshake, m.ID, i)
+		}
+		a.Members = append(a.Members, m)
+	}
+	if r.short || len(r.rest) > 0 {
+		return Admission{}, fmt.Errorf("%w: its admission of %d bytes is malformed", ErrHandshake, len(b))
+	}
+	return a, nil
+}
+
+// Join asks the node at an address to admit a disk, and passes the request to its Options.Admit. It ignores Options.Self.
+// Asking again may succeed unless the error is ErrDenied.
+func Join(ctx context.Context, o Options, address string, disk DiskID, request []byte) (Admission, error) {
+	if len(o.Secret) == 0 {
+		return Admission{}, fmt.Errorf("%w: %s", ErrDenied, needsSecret)
+	}
+	l, err := New(o, nil)
+	if err != nil {
+		return Admission{}, err
+	}
+	conn, stop, err := l.open(ctx, Node{Address: address})
+	if err != nil {
+		return Admission{}, err
+	}
+	defer stop()
+	defer conn.Close()
+	h := l.newHello(0, Control)
+	h.versionMin, h.from, h.joins = VersionNodes, 0, true
+	_, other, err := l.greet(conn, &h, introduction{disk: disk, Node: l.self, body: string(request)})
+	if err != nil {
+		return Admission{}, err
+	}
+	a, err := DecodeAdmission([]byte(other.body))
+	if _, ok := a.WithDisk(disk); err == nil && !ok {
+		return Admission{}, fmt.Errorf("%w: its admission lacks the disk of this node", ErrHandshake)
+	}
+	return a, err
+}
+
+const needsSecret = "a node can join only with a shared secret; set cluster.auth.enabled and cluster.auth.shared_secret on all nodes"
+
+type denied struct{ error }
+
+// Deny marks an error of Options.Admit as final, so that the node does not ask again.
+func Deny(err error) error { return denied{err} }
+
+// verdictOnJoin returns the status and the body of the response to an authenticated request to join.
+func (l *Links) verdictOnJoin(in *introduction) (status, string) {
+	switch {
+	case !l.keys.prove():
+		return statusDenied, needsSecret
+	case l.o.Admit == nil:
+		return statusDenied, "the release of the other node admits no nodes"
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), admitTimeout)
+	defer cancel()
+	a, err := l.o.Admit(ctx, []byte(in.body))
+	switch _, final := errors.AsType[denied](err); {
+	case final:
+		return statusDenied, err.Error()
+	case err != nil:
+		return statusLater, err.Error()
+	}
+	return statusAccepted, string(a.Append(nil))
+}
