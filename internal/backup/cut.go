@@ -133,8 +133,8 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 			return nil, fmt.Errorf("the nodes did not all respond within %v", timeout)
 		}
 	}
-	votes := confirmations(heads, releases)
-	if !isMajority(votes[vsr.MetadataGroup], c.cluster.membersOf(nil, uint64(vsr.MetadataGroup))) {
+	confirmed := confirmedGroups(heads, releases)
+	if !confirmed[vsr.MetadataGroup] {
 		return nil, errors.New("the metadata has no primary that a majority confirms")
 	}
 	view, err := c.markedMetadata(ctx)
@@ -144,7 +144,7 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 	s := newSnapshot(view)
 	s.time, s.sources = instant, sources
 	for _, group := range s.groups {
-		if !isMajority(votes[vsr.GroupID(group)], c.cluster.membersOf(view, group)) {
+		if !confirmed[vsr.GroupID(group)] {
 			s.lack(group, fmt.Errorf("%s has no primary that a majority confirms", s.describe(group)))
 		}
 	}
@@ -228,7 +228,7 @@ func latestHeads(holds []holdResponse) (heads []replica.Head) {
 	for _, hold := range holds {
 		heads = append(heads, hold.heads...)
 	}
-	slices.SortFunc(heads, func(a, b replica.Head) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.View, a.View)) })
+	slices.SortFunc(heads, func(a, b replica.Head) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(b.Term, a.Term)) })
 	return slices.CompactFunc(heads, func(a, b replica.Head) bool { return a.Group == b.Group })
 }
 
@@ -236,23 +236,20 @@ func findHead(heads []replica.Head, group vsr.GroupID) (int, bool) {
 	return slices.BinarySearchFunc(heads, group, func(h replica.Head, g vsr.GroupID) int { return cmp.Compare(h.Group, g) })
 }
 
-// confirmations returns for each group the nodes that had entered no view above that of its head. A later view needs a
-// majority, so if these are one, none can have committed anything before the instant.
-func confirmations(heads []replica.Head, releases []holdResponse) map[vsr.GroupID]membership.NodeSet {
-	votes := make(map[vsr.GroupID]membership.NodeSet, len(heads))
-	for node, release := range releases {
+// confirmedGroups returns the groups for which a majority of the members of the head's epoch had entered no view above that
+// of the head. A later view or epoch needs a majority too, so none can have committed anything before the instant.
+func confirmedGroups(heads []replica.Head, releases []holdResponse) map[vsr.GroupID]bool {
+	votes, confirmed := make([]uint8, len(heads)), make(map[vsr.GroupID]bool, len(heads))
+	for _, release := range releases {
 		for _, v := range release.views {
 			i, ok := findHead(heads, v.Group)
-			if ok && v.View <= heads[i].View {
-				votes[v.Group] |= membership.SetOf(membership.NodeID(node))
+			if ok && v.Term <= heads[i].Term && v.Term.Epoch() == heads[i].Term.Epoch() {
+				votes[i]++
+				confirmed[v.Group] = votes[i] > heads[i].Members/2
 			}
 		}
 	}
-	return votes
-}
-
-func isMajority(nodes membership.NodeSet, members membership.List) bool {
-	return (nodes & members.Set()).Len() > members.Len()/2
+	return confirmed
 }
 
 func (c cutter) markedMetadata(ctx context.Context) (*metadata.View, error) {

@@ -40,8 +40,8 @@ type holdRequest struct {
 //
 //	size  field
 //	   1  held   1 if the hold has begun, or has lasted until the release
-//	   4  heads  count; each: group u64, view u32, op u64, identity 16 bytes
-//	      views  to the end; each: group u64, view u32
+//	   4  heads  count; each: group u64, view u32, epoch u32, op u64, identity 16 bytes, members u8
+//	      views  to the end; each: group u64, view u32, epoch u32
 type holdResponse struct {
 	held  bool
 	heads []replica.Head
@@ -50,8 +50,8 @@ type holdResponse struct {
 
 const (
 	holdRequestSize = 13
-	headSize        = 36
-	viewSize        = 12
+	headSize        = 41
+	viewSize        = 16
 	rangeSize       = 56
 	sumSize         = 8
 )
@@ -74,7 +74,7 @@ func (r holdResponse) encode() []byte {
 	}
 	b = appendHeads(le.AppendUint32(b, uint32(len(r.heads))), r.heads)
 	for _, v := range r.views {
-		b = le.AppendUint32(le.AppendUint64(b, uint64(v.Group)), uint32(v.View))
+		b = appendAll(b, uint64(v.Group), uint64(v.Term))
 	}
 	return b
 }
@@ -89,15 +89,15 @@ func decodeHoldResponse(b []byte) (r holdResponse, err error) {
 	}
 	r.held, r.heads = b[0] == 1, decodeHeads(rest[:size])
 	for v := rest[size:]; len(v) > 0; v = v[viewSize:] {
-		r.views = append(r.views, replica.GroupView{Group: vsr.GroupID(le.Uint64(v)), View: vsr.View(le.Uint32(v[8:]))})
+		r.views = append(r.views, replica.GroupView{Group: vsr.GroupID(le.Uint64(v)), Term: vsr.Term(le.Uint64(v[8:]))})
 	}
 	return r, nil
 }
 
 func appendHeads(b []byte, heads []replica.Head) []byte {
 	for _, h := range heads {
-		b = le.AppendUint64(le.AppendUint32(le.AppendUint64(b, uint64(h.Group)), uint32(h.View)), uint64(h.Op))
-		b = append(b, h.Identity[:]...)
+		b = appendAll(b, uint64(h.Group), uint64(h.Term), uint64(h.Op))
+		b = append(append(b, h.Identity[:]...), h.Members)
 	}
 	return b
 }
@@ -106,7 +106,7 @@ func appendHeads(b []byte, heads []replica.Head) []byte {
 func decodeHeads(b []byte) (heads []replica.Head) {
 	for ; len(b) > 0; b = b[headSize:] {
 		heads = append(heads, replica.Head{
-			Group: vsr.GroupID(le.Uint64(b)), View: vsr.View(le.Uint32(b[8:])), Op: vsr.Op(le.Uint64(b[12:])), Identity: vsr.Identity(b[20:headSize]),
+			Group: vsr.GroupID(le.Uint64(b)), Term: vsr.Term(le.Uint64(b[8:])), Op: vsr.Op(le.Uint64(b[16:])), Identity: vsr.Identity(b[24:]), Members: b[40],
 		})
 	}
 	return heads

@@ -6,27 +6,27 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
 
 func TestAMajorityMustConfirmTheViewOfAHead(t *testing.T) {
-	heads := latestHeads([]holdResponse{{heads: []replica.Head{{Group: 1, View: 4}}}, {heads: []replica.Head{{Group: 1, View: 5}}}})
-	const silent = 0
-	for _, c := range []struct {
-		views [3]vsr.View
-		want  bool
-	}{{[3]vsr.View{5, 5, 5}, true}, {[3]vsr.View{4, 5, 6}, true}, {[3]vsr.View{5, 5, silent}, true}, {[3]vsr.View{5, 6, 6}, false}, {[3]vsr.View{5, 6, silent}, false}, {[3]vsr.View{5, silent, silent}, false}} {
-		releases := make([]holdResponse, len(c.views))
-		for i, view := range c.views {
-			if view != silent {
-				releases[i].views = []replica.GroupView{{Group: 1, View: view}}
+	const silent, epoch = 0, 1 << 32
+	heads := latestHeads([]holdResponse{{heads: []replica.Head{{Group: 1, Term: 9, Members: 1}}}, {heads: []replica.Head{{Group: 1, Term: epoch + 5, Members: 3}}}})
+	for terms, want := range map[[3]vsr.Term]bool{
+		{epoch + 5, epoch + 5, epoch + 5}: true, {epoch + 4, epoch + 5, epoch + 6}: true, {epoch + 5, epoch + 5, silent}: true,
+		{epoch + 5, epoch + 6, epoch + 6}: false, {epoch + 5, epoch + 6, silent}: false, {epoch + 5, silent, silent}: false,
+		{epoch + 5, 4, 4}: false, {epoch + 5, 2 * epoch, 2 * epoch}: false,
+	} {
+		releases := make([]holdResponse, len(terms))
+		for i, term := range terms {
+			if term != silent {
+				releases[i].views = []replica.GroupView{{Group: 1, Term: term}}
 			}
 		}
-		if got := isMajority(confirmations(heads, releases)[1], membership.All(len(releases))); got != c.want {
-			t.Errorf("views %v confirm view 5: %t, want %t", c.views, got, c.want)
+		if got := confirmedGroups(heads, releases)[1]; got != want {
+			t.Errorf("the terms %x confirm view 5 of epoch 1: %t, want %t", terms, got, want)
 		}
 	}
 }
@@ -39,16 +39,16 @@ var someState = remoteState{
 
 func TestGoldenMessages(t *testing.T) {
 	const zeros = "00000000000000"
-	response := holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}
+	response := holdResponse{true, []replica.Head{{Group: 1, Term: vsr.TermOf(1, 2), Op: 3, Identity: vsr.Identity{4}, Members: 3}}, []replica.GroupView{{Group: 5, Term: vsr.TermOf(1, 6)}}}
 	sums := sumRequest{{1, partition.Position{Generation: 2, Base: 3, Edition: 4, Pos: 5, Offset: 6}, 7}}
 	block := hex.EncodeToString(sums.encode()[1:])
 	for want, got := range map[string][]byte{
 		"23":                             {Subject},
 		"01" + "07" + zeros + "fa000000": holdRequest{7, 250 * time.Millisecond}.encode(),
-		"01" + "01000000" + "01" + zeros + "02000000" + "03" + zeros + "04" + zeros + "00" + zeros + "05" + zeros + "06000000": response.encode(),
-		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "05" + zeros + "06" + zeros + "07" + zeros:          sums.encode(),
+		"01" + "01000000" + "01" + zeros + "02000000" + "01000000" + "03" + zeros + "04" + zeros + "00" + zeros + "03" + "05" + zeros + "06000000" + "01000000": response.encode(),
+		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "05" + zeros + "06" + zeros + "07" + zeros:                                           sums.encode(),
 
-		"03" + "07" + zeros + "01" + zeros + "02000000" + "03" + zeros + "04" + zeros + "00" + zeros: markRequest{7, response.heads}.encode(),
+		"03" + "07" + zeros + "01" + zeros + "02000000" + "01000000" + "03" + zeros + "04" + zeros + "00" + zeros + "03": markRequest{7, response.heads}.encode(),
 		"04" + "07" + zeros + "01" + zeros: stateRequest{7, []uint64{1}}.encode(),
 		"05" + "08" + zeros + block:        readRequest{8, sums[0]}.encode(),
 		"06" + block:                       contestRequest(sums[0]).encode(),
@@ -71,7 +71,7 @@ func FuzzDecodeHoldRequest(f *testing.F) {
 }
 
 func FuzzDecodeHoldResponse(f *testing.F) {
-	f.Add(holdResponse{true, []replica.Head{{Group: 1, View: 2, Op: 3, Identity: vsr.Identity{4}}}, []replica.GroupView{{Group: 5, View: 6}}}.encode())
+	f.Add(holdResponse{true, []replica.Head{{Group: 1, Term: vsr.TermOf(1, 2), Op: 3, Identity: vsr.Identity{4}, Members: 3}}, []replica.GroupView{{Group: 5, Term: vsr.TermOf(1, 6)}}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := decodeHoldResponse(b); err == nil && !bytes.Equal(r.encode(), b) {
 			t.Fatalf("%x encodes as %x", b, r.encode())

@@ -12,7 +12,7 @@ import (
 //	size  field
 //	   1  kind   3
 //	   8  token  of the cut; not 0
-//	      heads  to the end; each: group u64, view u32, op u64, identity 16 bytes
+//	      heads  to the end; each: group u64, view u32, epoch u32, op u64, identity 16 bytes, members u8
 type markRequest struct {
 	token uint64
 	heads []replica.Head

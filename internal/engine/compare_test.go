@@ -241,7 +241,7 @@ func TestHashesOfAnotherVersionRaiseNoAlarm(t *testing.T) {
 		if m.Kind != vsr.MessageHash {
 			return false
 		}
-		m.Offset++
+		m.Rest = &vsr.Rest{Offset: m.Offset + 1}
 		m.Identity[0] ^= 1 + m.From
 		c.nodes[m.To].engine.Deliver(membership.Frame{Message: m})
 		return true

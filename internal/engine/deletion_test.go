@@ -134,7 +134,7 @@ func TestGroupsAreMadeOnce(t *testing.T) {
 		for p := range w.engine.View().AllPartitions() {
 			changes = append(changes, metadata.Change{Kind: metadata.GroupCreated, Stream: p.Stream, Topic: p.Topic, Partition: p.ID, Group: p.Group})
 		}
-		if !w.run(func(done func()) { w.engine.applyChanges(changes, done) }) {
+		if !w.run(func(done func()) { w.engine.applyChanges(w.engine.View(), changes, done) }) {
 			t.Fatal(w.failed)
 		}
 	}

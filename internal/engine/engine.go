@@ -69,6 +69,8 @@ type Engine struct {
 	segmentSize uint64 // see Options
 
 	Locator Locator
+	disk    shard.Disk
+	fail    func(error) // see Options
 
 	supports func(schema.Level) bool // see Options
 	revoking func()                  // see Options
@@ -121,20 +123,28 @@ func (e *Engine) publish(v *metadata.View, op vsr.Op) {
 
 // applyChanges creates, removes and purges partition groups as the metadata log has decided, on the
 // event loops that own them. It calls done on the metadata loop when all have finished.
-func (e *Engine) applyChanges(changes []metadata.Change, done func()) {
+func (e *Engine) applyChanges(v *metadata.View, changes []metadata.Change, done func()) {
+	if err := e.disk.Check(v); err != nil { // The replicas stay, because the metadata may still name them.
+		e.fail(err)
+		return
+	}
 	finish := countdown(len(changes), func() { e.metaLoop.Post(done) })
 	for _, c := range changes {
 		switch c.Kind {
-		case metadata.GroupCreated:
-			spec, ok := e.spec(e.View(), c.Group)
+		case metadata.GroupCreated, metadata.GroupRemoved, metadata.AssignmentChanged:
+			if vsr.GroupID(c.Group) == vsr.MetadataGroup {
+				finish()
+				continue
+			}
+			spec, ok := e.spec(v, c.Group)
 			e.onData(c.Group, func(d *data.Shard) {
-				if ok { // otherwise the partition was deleted since, or is on other nodes
+				if ok {
 					e.createGroup(d, spec)
+				} else {
+					e.removeGroup(v, d, vsr.GroupID(c.Group))
 				}
 				finish()
 			}, func() {})
-		case metadata.GroupRemoved:
-			e.onData(c.Group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(c.Group), finish) }, func() {})
 		case metadata.GroupPurged:
 			e.members.ForgetPartition(c.Group)
 			e.onData(c.Group, func(d *data.Shard) {
@@ -164,14 +174,19 @@ func countdown(n int, done func()) func() {
 }
 
 func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
+	if s, ok := d.Status(spec.ID); ok && s.MemberID != spec.MemberID {
+		e.Locator.leaves(uint64(spec.ID))
+		e.stats.Delete(uint64(spec.ID))
+	}
 	d.Create(spec)
 	e.keepStats(d, spec.ID)
 }
 
-func (e *Engine) removeGroup(d *data.Shard, id vsr.GroupID, done func()) {
+func (e *Engine) removeGroup(v *metadata.View, d *data.Shard, id vsr.GroupID) {
 	e.Locator.leaves(uint64(id))
 	e.stats.Delete(uint64(id))
-	d.Remove(id, done)
+	_, moved := v.PartitionOf(uint64(id))
+	d.Remove(id, moved)
 }
 
 // keepStats stores a pointer to the statistics of a group, so that any goroutine can read them.
@@ -189,6 +204,10 @@ func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 // peer. It calls done on the metadata event loop when the groups match.
 func (e *Engine) reconcileGroups(done func()) {
 	view := e.View()
+	if err := e.disk.Check(view); err != nil {
+		e.fail(err)
+		return
+	}
 	e.Locator.forgetDeleted()
 	done = countdown(len(e.data), done)
 	for i, d := range e.data {
@@ -202,7 +221,7 @@ func (e *Engine) reconcileGroups(done func()) {
 			}
 			for _, id := range d.Groups() {
 				if !known[id] {
-					e.removeGroup(d, id, func() {})
+					e.removeGroup(view, d, id)
 				}
 			}
 			d.Sweep()

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -17,9 +18,7 @@ import (
 // remembers what the clients of this node have seen of each partition, wherever that came from. Any goroutine may call
 // its methods.
 type Locator struct {
-	engine       *Engine
-	all          membership.List
-	membershipOf func(vsr.GroupID) membership.List // see Options
+	engine *Engine
 
 	seen sync.Map // group id -> *seen; empty unless mayLack
 
@@ -36,12 +35,20 @@ type seen struct {
 	arrived atomic.Uint64
 }
 
-// MembersOf returns the members of a group according to a view of the metadata, which is nil for the metadata group.
-func (l *Locator) MembersOf(_ *metadata.View, group uint64) membership.List {
-	if l.membershipOf == nil {
-		return l.all
+// MembersOf returns the members of a group according to a view of the metadata. During a reassignment the wanted members
+// follow, because the group may be in either epoch.
+func (l *Locator) MembersOf(v *metadata.View, group uint64) membership.List {
+	a := l.engine.disk.Assignment(v, vsr.GroupID(group))
+	if !a.Reassigning() {
+		return a.Recorded
 	}
-	return l.membershipOf(vsr.GroupID(group))
+	members := a.Recorded.Slice()
+	for m := range a.Wanted.All() {
+		if a.Recorded.Replica(membership.NodeID(m.Node)) == membership.NoReplica {
+			members = append(members, m)
+		}
+	}
+	return membership.ListOf(members...)
 }
 
 // View is Engine.View.
@@ -54,7 +61,9 @@ func (l *Locator) Serves(group uint64) bool {
 }
 
 // mayLack reports whether a node may be without a replica of a partition. If not, it reads from no other node.
-func (l *Locator) mayLack() bool { return l.membershipOf != nil && !l.all.Single() }
+func (l *Locator) mayLack() bool {
+	return l.engine.disk.FoundersOf != nil && l.engine.disk.ReplicaCount > 1 || l.engine.disk.MemberID > 0 || l.View().Level() >= schema.Level4
+}
 
 // IsRemote reports whether the reads of a partition go to another node.
 func (l *Locator) IsRemote(group uint64) bool {
@@ -68,7 +77,8 @@ func (l *Locator) exists(group uint64) bool {
 
 // isMember reports whether the metadata gives this node a replica of a group.
 func (l *Locator) isMember(view *metadata.View, group uint64) bool {
-	return l.MembersOf(view, group).Replica(l.engine.node) != membership.NoReplica
+	_, ok := l.engine.disk.MemberOf(view, vsr.GroupID(group))
+	return ok
 }
 
 func (l *Locator) localStats(group uint64) *partition.Stats {
@@ -181,7 +191,7 @@ func (l *Locator) leaves(group uint64) {
 	}
 	if local, s := l.localStats(group), l.seenOf(group); local != nil && s != nil {
 		last := local.Snapshot()
-		raise(&s.op, last.Applied)
+		raise(&s.op, max(last.Applied, local.Expected.Load()))
 		s.arrived.Add(last.Arrived)
 	}
 }

@@ -27,7 +27,7 @@ func TestReadsStayMonotonicWhenAReplicaMoves(t *testing.T) {
 
 	e := c.nodes[2].engine
 	l, d, id := &e.Locator, e.data[e.shardOf(group)], vsr.GroupID(group)
-	l.membershipOf = func(vsr.GroupID) membership.List { return l.all }
+	e.disk.FoundersOf = func(vsr.GroupID) membership.List { return membership.All(3) }
 	l.Connect(silentRemote{})
 	read, _ := e.Stats(group)
 	expectRemote := func(when string) {
@@ -45,7 +45,7 @@ func TestReadsStayMonotonicWhenAReplicaMoves(t *testing.T) {
 
 	d.PartitionStats(id).Learner.Store(true)
 	expectRemote("with a learner")
-	e.removeGroup(d, id, func() {})
+	e.removeGroup(e.View(), d, id)
 	expectRemote("without a replica")
 	if !woken {
 		t.Error("the watch of the removed replica is not woken")

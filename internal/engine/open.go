@@ -65,8 +65,16 @@ type Options struct {
 	Config config.Config
 
 	Node  membership.NodeID
-	Nodes int // in the cluster; 0 means 1
-	// MembershipOf, if set, overrides the membership of every group, which is otherwise membership.All. A node that is
+	Nodes int // with which the cluster began; 0 means 1
+	// Disk is the id that an empty disk gets. It is drawn if it is zero.
+	Disk metadata.DiskID
+	// MemberID is metadata.Node.FirstMemberID. Unless it is 0, the node has joined a running cluster, and Nodes is ignored.
+	MemberID uint64
+	// Peers returns the other nodes that this one has a link to. If it is nil, they are the other founders.
+	Peers func() membership.NodeSet
+	// RecordTimeout is how long the end of a reassignment waits for the last of the new members.
+	RecordTimeout time.Duration
+	// MembershipOf, if set, overrides the membership of every group below schema.Level4, which is otherwise membership.All. A node that is
 	// not in the result has no replica of the group. The metadata group must have all nodes, and no result may change.
 	MembershipOf func(vsr.GroupID) membership.List
 	// Members tracks the members of consumer groups. Open requires it.
@@ -138,7 +146,6 @@ type Options struct {
 func Open(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.Name)
-	o.Nodes = max(o.Nodes, 1)
 	if err := RepairFromCopies(d, &o); err != nil {
 		return nil, err
 	}
@@ -149,21 +156,24 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e
-	e.Locator.engine, e.Locator.all, e.Locator.membershipOf = e, membership.All(o.Nodes), o.MembershipOf
+	e.Locator.engine, e.fail = e, o.Fail
 	e.members.Attach(e.View, e.poll, e.Leads)
-	vault, err := datadir.VaultOf(d, o.Keys)
+	identity, err := superblock.ReadIdentity(d)
 	if err != nil {
 		return nil, err
 	}
-	o.vault = vault
+	e.disk, o.vault = shard.Disk{Identity: identity, FoundersOf: o.MembershipOf}, o.Keys.Vault(identity.Node)
 	if err := e.openMetadata(d, cluster, o); err != nil {
 		return nil, err
 	}
-	if !e.meta.BehindGroups() {
-		err = e.sweepGroups(d, o)
+	if !e.meta.BehindGroups() { // The logs may need the space.
+		err = e.sweepGroups(d, o, false)
 	}
 	for i := 0; i < c.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
+	}
+	if err == nil && !e.meta.BehindGroups() && e.View().Level() >= schema.Level4 {
+		err = e.sweepGroups(d, o, true)
 	}
 	if err == nil {
 		err = e.meta.KeepCopies(o.repaired)
@@ -184,19 +194,31 @@ func Untouched(d disk.Disk, o Options) (bool, error) { return datadir.Unused(d, 
 func (o *Options) format() datadir.Config {
 	c := o.Config
 	format := datadir.Config{
-		Identity: superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: uint8(o.Node), ReplicaCount: uint8(max(o.Nodes, 1)), CreatedAt: o.Clock.Now()},
-		Shards:   c.System.Shards, WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
+		Identity:  superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: uint8(o.Node), ReplicaCount: o.founders(), MemberID: o.MemberID, CreatedAt: o.Clock.Now()},
+		InCluster: o.inCluster(), Shards: c.System.Shards, WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
 	}
 	binary.LittleEndian.PutUint64(format.Identity.Node[:], o.Random())
 	binary.LittleEndian.PutUint64(format.Identity.Node[8:], o.Random())
+	format.Identity.Node = cmp.Or(o.Disk, format.Identity.Node)
 	return format
 }
+
+// founders returns superblock.Identity.ReplicaCount.
+func (o *Options) founders() uint8 {
+	if o.MemberID > 0 {
+		return 0
+	}
+	return uint8(max(o.Nodes, 1))
+}
+
+// inCluster is true for a single founder that has a network, because others may join it.
+func (o *Options) inCluster() bool { return o.Network != nil || o.founders() != 1 }
 
 func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err error) {
 	c := o.Config
 	e.metaLoop = o.Loop()
 	e.meta, err = meta.Open(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Members: e.Locator.MembersOf(nil, uint64(vsr.MetadataGroup)), Pipeline: c.Metadata.PrepareQueueDepth,
+		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Owner: &e.disk, Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes,
@@ -207,6 +229,9 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		e.publish(e.meta.View(), e.meta.CommitMin())
 		primary, known := e.meta.Primary()
 		e.setLeader(primary, known, e.meta.Readable())
+		if err = e.disk.Check(e.View()); err != nil {
+			err = errors.Join(err, e.meta.Close())
+		}
 	}
 	return err
 }
@@ -231,7 +256,8 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 			return func(session uint64) bool { return sound && view.SharedSessionEnded(session) }
 		},
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Free: o.Free,
-		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
+		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
+		Cleaners:         &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -246,9 +272,15 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	return e.recovery(i, c.System.Shards)()
 }
 
-func (e *Engine) sweepGroups(d disk.Disk, o Options) error {
+// sweepGroups removes the directories of deleted partitions and, with moved, of the replicas that have moved away. Only the
+// logs show whether one of those is newer than the metadata instead.
+func (e *Engine) sweepGroups(d disk.Disk, o Options, moved bool) error {
 	view := e.View()
-	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
+	named := func(id vsr.GroupID) bool {
+		_, exists := view.PartitionOf(uint64(id))
+		_, here := e.disk.MemberOf(view, id)
+		return here || exists && !moved
+	}
 	return data.RemoveDeletedGroups(d, named, view.GroupsIssued(), o.Note)
 }
 
@@ -275,7 +307,11 @@ func (e *Engine) recovery(i, shards int) func() error {
 // after those ops are repaired. Each event loop does the I/O itself, so that all later changes and
 // requests queue behind the recovery.
 func (e *Engine) recoverLate(d disk.Disk, o Options) {
-	if err := e.sweepGroups(d, o); err != nil {
+	err := e.disk.Check(e.View())
+	if err == nil {
+		err = e.sweepGroups(d, o, true)
+	}
+	if err != nil {
 		o.Fail(err)
 		return
 	}
@@ -291,9 +327,14 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // replication returns the options that the shards pass to each vsr.Core.
 func (o *Options) replication(r *Replicas) replica.Replication {
+	founders, peers := membership.All(int(o.founders())).Set()&^membership.SetOf(o.Node), o.Peers
+	if peers == nil {
+		peers = func() membership.NodeSet { return founders }
+	}
 	return replica.Replication{
+		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) }, RecordTicks: uint64(o.RecordTimeout / Tick),
 		Liveness: r.loadLiveness, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
-		Node: o.Node, Nodes: o.Nodes, Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.Nodes > 1,
+		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),
 		CompareTicks:   uint64((o.Config.Cluster.Timing.Compare + Tick - 1) / Tick),
@@ -317,10 +358,9 @@ func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 // spec describes a partition group as the metadata knows it. It returns false if the metadata has
 // no group with that id, or gives this node no replica of it.
 func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
-	s, o, ok := shard.SpecOf(v, group)
-	ok = ok && e.Locator.isMember(v, group)
+	s, o, ok := e.disk.Spec(v, vsr.GroupID(group))
 	if ok {
-		s.Members, s.Sync, s.Doubtful = e.Locator.MembersOf(v, group), e.syncs(o), e.meta.Doubts(s.Incarnation)
+		s.Sync, s.Doubtful = e.syncs(o), e.meta.Doubts(s.Incarnation)
 		s.SegmentSize = cmp.Or(e.segmentSize, s.SegmentSize)
 	}
 	return s, ok

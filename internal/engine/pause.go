@@ -19,7 +19,7 @@ const (
 // does not count: such a loop is busy, and still learns of a new view in time. A single node needs
 // no limit, because no other node can take over.
 func (o *Options) pauseLimits() sched.PauseLimits {
-	if o.Nodes == 1 {
+	if !o.inCluster() {
 		return sched.PauseLimits{}
 	}
 	lag := min(max(time.Duration(o.Timing.Election())*Tick/3, pauseMin), pauseMax).Microseconds()

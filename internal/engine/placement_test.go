@@ -14,9 +14,10 @@ import (
 // worldChooseNodes lets the nodes that a test opens go to level 4.
 var worldChooseNodes metadata.ChooseNodes
 
-var raiseToLevel4 = metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{
-	Level: schema.Level4, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: metadata.DiskID{1}}},
-}.Encode()}
+func raiseToLevel4(e *Engine) metadata.Request {
+	raise := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: e.disk.Node}}}
+	return metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}
+}
 
 func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	var chosen [][]membership.NodeID
@@ -24,7 +25,7 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	defer func() { worldChooseNodes = nil }()
 	d := memdisk.New(memdisk.Options{})
 	g := openGrouped(t, d, 1)
-	g.metadata(raiseToLevel4)
+	g.metadata(raiseToLevel4(g.engine))
 	b := metadata.NodeInfo{Name: "b", Disk: metadata.DiskID{2}}
 	g.metadata(metadata.Request{Operation: schema.OperationNode, Body: metadata.NodeOp{Step: metadata.NodeAdmit, NodeInfo: b}.Encode()})
 
@@ -59,7 +60,7 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 
 func TestNodeRefusesALevelThatItDoesNotSupport(t *testing.T) {
 	g := openGrouped(t, memdisk.New(memdisk.Options{}), 1)
-	if r, _ := g.metadata(raiseToLevel4); r.Outcome != metadata.OutcomeStatus || g.engine.View().Level() == schema.Level4 {
+	if r, _ := g.metadata(raiseToLevel4(g.engine)); r.Outcome != metadata.OutcomeStatus || g.engine.View().Level() == schema.Level4 {
 		t.Errorf("the raise has the response %+v", r)
 	}
 }

@@ -1,11 +1,14 @@
 package engine
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/shard/data"
+	"galgo/internal/vsr"
 )
 
 // Replicas are all replicas of a node, as its failure detector and its balancer see them. Any goroutine may
@@ -59,4 +62,43 @@ func (r *Replicas) onEachShard(f func(*data.Shard)) {
 	for i, d := range r.engine.data {
 		r.engine.dataLoops[i].Post(func() { f(d) })
 	}
+}
+
+// Recordable calls done, on any goroutine, with the entries that end the reassignments whose new primary is on this node.
+func (r *Replicas) Recordable(done func([]metadata.ReassignEntry)) {
+	e := r.engine
+	loops := append([]Loop{e.metaLoop}, e.dataLoops...)
+	open := make([][]metadata.Assignment, len(loops))
+	for a := range e.View().Reassignments() {
+		loop := 0
+		if vsr.GroupID(a.Group) != vsr.MetadataGroup {
+			loop = 1 + e.shardOf(a.Group)
+		}
+		open[loop] = append(open[loop], a)
+	}
+	found := make([][]metadata.ReassignEntry, len(loops))
+	finish := countdown(len(loops), func() { done(slices.Concat(found...)) })
+	for i, l := range loops {
+		visit := func() {
+			for _, a := range open[i] {
+				if s, _ := e.Status(vsr.GroupID(a.Group)); s.Recordable != nil {
+					found[i] = append(found[i], metadata.ReassignEntry{Group: a.Group, Incarnation: s.Incarnation, Epoch: s.Recordable.Epoch, Members: s.Recordable.Members})
+				}
+			}
+			finish()
+		}
+		if len(open[i]) == 0 || !l.Post(visit) {
+			finish()
+		}
+	}
+}
+
+// Nodes returns the nodes of the cluster and the members of the metadata group, as far as this node's metadata knows them.
+func (r *Replicas) Nodes() (all, voters membership.NodeSet) {
+	v := r.engine.View()
+	voters = r.engine.disk.Assignment(v, vsr.MetadataGroup).Recorded.Set()
+	for n := range v.Nodes() {
+		all |= membership.SetOf(n.ID)
+	}
+	return all | voters, voters
 }

@@ -255,7 +255,7 @@ func TestGroupRemovedDuringATransfer(t *testing.T) {
 		}
 		ended := !b.gathering()
 		e := b.nodes[2].engine // node 2 removes the group now, the others when the metadata says so
-		e.onData(b.group, func(d *data.Shard) { e.removeGroup(d, vsr.GroupID(b.group), func() {}) }, func() {})
+		e.onData(b.group, func(d *data.Shard) { d.Remove(vsr.GroupID(b.group), false) }, func() {})
 		b.call(b.admin, schema.OperationDeleteTopic, topicBody("t"))
 		b.until("the group is gone on node 2", func() bool {
 			_, there := b.nodes[2].engine.Stats(b.group)

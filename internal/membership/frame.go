@@ -2,8 +2,7 @@ package membership
 
 import "galgo/internal/vsr"
 
-// Frame is a message on its way between two nodes. The sender and the receiver in its Message are node ids, as on the
-// wire, so the consensus core must get it through List.Message.
+// Frame is a message on its way between two nodes.
 //
 // The methods From and To hide the fields of those names. Two more fields would make a frame larger than 128 bytes,
 // and a closure that captures one would then cost a second allocation. So would methods with pointer receivers.

@@ -1,64 +1,113 @@
 package membership
 
 import (
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
+	"slices"
 
 	"galgo/internal/vsr"
 )
 
-// List is the membership of one group: its nodes, ordered by replica index. All members must have the same list. A List
-// is immutable, and cheap to copy.
-type List struct {
-	nodes string // one byte for each member
-}
+// List is the members of a group in one epoch, ordered by replica index. It is immutable and comparable. Every partition
+// has one, so it is packed: nine bytes for each member.
+type List struct{ packed string }
 
-// NoReplica is the replica index of a node that is not a member. No group accepts a message from it.
+// MemberSize is that of a packed member: its node and its id, in little-endian order.
+const MemberSize = 1 + 8
+
+// NoReplica is the replica index of a node that has no member.
 const NoReplica uint8 = math.MaxUint8
 
-// NewList returns the membership of the given nodes, in that order. It panics if a node is repeated or out of range.
+// ListOf returns the list of some members.
+func ListOf(members ...vsr.Member) List {
+	b := make([]byte, 0, 5*MemberSize)
+	for _, m := range members {
+		b = binary.LittleEndian.AppendUint64(append(b, m.Node), m.ID)
+	}
+	return List{string(b)}
+}
+
+// NewList returns the list of the given nodes, with the member id 0. It panics if a node is repeated or out of range.
 func NewList(nodes ...NodeID) List {
-	l := List{string(nodes)}
+	members := make([]vsr.Member, len(nodes))
+	for i, node := range nodes {
+		members[i].Node = uint8(node)
+	}
+	l := ListOf(members...)
 	if l.Set().Len() != len(nodes) {
 		panic(fmt.Sprintf("membership: bug: the members %d are not distinct node ids below %d", nodes, NodesMax))
 	}
 	return l
 }
 
-var ascending = func() List {
-	nodes := make([]NodeID, NodesMax)
-	for i := range nodes {
-		nodes[i] = NodeID(i)
-	}
-	return NewList(nodes...)
-}()
+var ascending = NewList(slices.Collect((^NodeSet(0)).Nodes())...)
 
-// All returns the membership of all nodes of a cluster, in the order of their ids.
-func All(nodes int) List { return List{ascending.nodes[:nodes]} }
+// All returns the list of the first nodes of a cluster, in the order of their ids.
+func All(nodes int) List { return List{ascending.packed[:nodes*MemberSize]} }
+
+// UnpackList returns the list of bytes from Append, without a copy.
+func UnpackList(packed string) List { return List{packed} }
+
+// Append appends the packed members.
+func (l List) Append(b []byte) []byte { return append(b, l.packed...) }
 
 // Len returns the number of members.
-func (l List) Len() int { return len(l.nodes) }
+func (l List) Len() int { return len(l.packed) / MemberSize }
 
-// Single reports whether the group has only one member.
-func (l List) Single() bool { return len(l.nodes) == 1 }
+// At returns the member with a replica index.
+func (l List) At(replica int) vsr.Member {
+	b := l.packed[replica*MemberSize:][:MemberSize]
+	return vsr.Member{Node: b[0], ID: binary.LittleEndian.Uint64([]byte(b[1:]))}
+}
 
-// Set returns the members as a set.
+// All yields the members in order.
+func (l List) All() iter.Seq[vsr.Member] {
+	return func(yield func(vsr.Member) bool) {
+		for i := 0; i < l.Len() && yield(l.At(i)); i++ {
+		}
+	}
+}
+
+// Slice returns a copy of the members, or nil if there are none.
+func (l List) Slice() []vsr.Member {
+	if l.Len() == 0 {
+		return nil
+	}
+	return slices.AppendSeq(make([]vsr.Member, 0, l.Len()), l.All())
+}
+
+// On returns the member on a node.
+func (l List) On(node NodeID) (vsr.Member, bool) {
+	if replica := l.Replica(node); replica != NoReplica {
+		return l.At(int(replica)), true
+	}
+	return vsr.Member{}, false
+}
+
+// Has reports whether a replica is a member.
+func (l List) Has(m vsr.Member) bool {
+	found, ok := l.On(NodeID(m.Node))
+	return ok && found == m
+}
+
+// Set returns the nodes of the members.
 func (l List) Set() (set NodeSet) {
-	for r := range len(l.nodes) {
-		set |= SetOf(NodeID(l.nodes[r]))
+	for r := range uint8(l.Len()) {
+		set |= SetOf(l.Node(r))
 	}
 	return set
 }
 
 // Node returns the node of a replica.
-func (l List) Node(replica uint8) NodeID { return NodeID(l.nodes[replica]) }
+func (l List) Node(replica uint8) NodeID { return NodeID(l.packed[int(replica)*MemberSize]) }
 
 // Replica returns the replica index of a node, or NoReplica.
 func (l List) Replica(node NodeID) uint8 {
-	for r := range len(l.nodes) {
-		if NodeID(l.nodes[r]) == node {
-			return uint8(r)
+	for r := range uint8(l.Len()) {
+		if l.Node(r) == node {
+			return r
 		}
 	}
 	return NoReplica
@@ -66,8 +115,8 @@ func (l List) Replica(node NodeID) uint8 {
 
 // Replicas returns a bit for each replica whose node is in a set.
 func (l List) Replicas(set NodeSet) (replicas uint32) {
-	for r := range len(l.nodes) {
-		if set.Has(NodeID(l.nodes[r])) {
+	for r := range uint8(l.Len()) {
+		if set.Has(l.Node(r)) {
 			replicas |= 1 << r
 		}
 	}
@@ -85,12 +134,4 @@ func (l List) Ranking(group vsr.GroupID) iter.Seq[NodeID] {
 	}
 }
 
-// Frame returns a message of the consensus core as the network carries it.
-func (l List) Frame(m *vsr.Message) Frame { return NewFrame(l.Node(m.From), l.Node(m.To), *m) }
-
-// Message returns a frame as the consensus core takes it.
-func (l List) Message(f *Frame) vsr.Message {
-	m := f.Message
-	m.From, m.To = l.Replica(f.From()), l.Replica(f.To())
-	return m
-}
+func (l List) String() string { return fmt.Sprint(l.Slice()) }

@@ -10,10 +10,11 @@ import (
 
 func TestListTranslatesBothWays(t *testing.T) {
 	l := NewList(9, 0, 4)
-	m := vsr.Message{Kind: vsr.MessageCommit, From: 0, To: 2, Op: 7}
-	f := l.Frame(&m)
-	if f.From() != 9 || f.To() != 4 || l.Message(&f) != m {
-		t.Errorf("the frame is from node %d to node %d and becomes %+v, want 9, 4 and %+v", f.From(), f.To(), l.Message(&f), m)
+	if l.Node(2) != 4 || l.Replica(4) != 2 || UnpackList(string(l.Append(nil))) != l {
+		t.Errorf("replica 2 of %v is on node %d, and node 4 has replica %d", l, l.Node(2), l.Replica(4))
+	}
+	if !l.Has(vsr.Member{Node: 4}) || l.Has(vsr.Member{Node: 4, ID: 1}) {
+		t.Error("a member is not told from its successor on the same node")
 	}
 	if got := l.Replicas(SetOf(9) | SetOf(4) | SetOf(1)); got != 0b101 {
 		t.Errorf("the nodes 1, 4 and 9 are the replicas %b, want 101", got)
@@ -27,11 +28,10 @@ func TestListTranslatesBothWays(t *testing.T) {
 }
 
 // Earlier releases use one number as node id and as replica index.
-func TestAllKeepsTheAddressesOfAMessage(t *testing.T) {
+func TestAllUsesNodeIDsAsReplicaIndexes(t *testing.T) {
 	for r := range uint8(NodesMax) {
-		m := vsr.Message{From: r, To: NodesMax - 1 - r}
-		if f := All(NodesMax).Frame(&m); f.Message != m {
-			t.Errorf("the frame has %+v, want %+v", f.Message, m)
+		if node := All(NodesMax).Node(r); node != NodeID(r) {
+			t.Errorf("replica %d is on node %d", r, node)
 		}
 	}
 }

@@ -1,8 +1,10 @@
 package membership
 
 import (
+	"fmt"
 	"iter"
 	"math/bits"
+	"slices"
 )
 
 // NodeID identifies a node of the cluster. Settings, client protocols and file formats call it the replica id.
@@ -36,3 +38,5 @@ func (s NodeSet) Nodes() iter.Seq[NodeID] {
 
 // Liveness is what a node knows about the nodes of its cluster. Each group derives its vsr.Liveness from it.
 type Liveness struct{ Responsive, Degraded NodeSet }
+
+func (s NodeSet) String() string { return fmt.Sprint(slices.Collect(s.Nodes())) }

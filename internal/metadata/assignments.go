@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -12,100 +11,37 @@ import (
 	"galgo/internal/vsr"
 )
 
-// MemberList is the members of a consensus group, ordered by replica index. It is immutable and comparable. Every
-// partition has one, so it is packed: nine bytes for each member, as in a snapshot.
-type MemberList struct{ packed string }
-
-const packedMemberSize = 1 + 8
-
-// MemberListOf returns the list of some members.
-func MemberListOf(members ...vsr.Member) MemberList {
-	b := make([]byte, 0, 5*packedMemberSize)
-	for _, m := range members {
-		b = le.AppendUint64(append(b, m.Node), m.ID)
-	}
-	return MemberList{string(b)}
-}
-
-// Len returns the number of members.
-func (l MemberList) Len() int { return len(l.packed) / packedMemberSize }
-
-// At returns the member with a replica index.
-func (l MemberList) At(i int) vsr.Member {
-	b := l.packed[i*packedMemberSize:][:packedMemberSize]
-	return vsr.Member{Node: b[0], ID: le.Uint64([]byte(b[1:]))}
-}
-
-// All yields the members in order.
-func (l MemberList) All() iter.Seq[vsr.Member] {
-	return func(yield func(vsr.Member) bool) {
-		for i := 0; i < l.Len() && yield(l.At(i)); i++ {
-		}
-	}
-}
-
-// Slice returns a copy of the members, or nil if there are none.
-func (l MemberList) Slice() []vsr.Member { return slices.Collect(l.All()) }
-
-// On returns the member on a node.
-func (l MemberList) On(node membership.NodeID) (vsr.Member, bool) {
-	for m := range l.All() {
-		if m.Node == uint8(node) {
-			return m, true
-		}
-	}
-	return vsr.Member{}, false
-}
-
-// onDisk returns the member on the current disk of a node.
-func (l MemberList) onDisk(n *Node) (vsr.Member, bool) {
+// memberOnDisk returns the member of a list that is on the current disk of a node.
+func memberOnDisk(l membership.List, n *Node) (vsr.Member, bool) {
 	m, ok := l.On(n.ID)
 	return m, ok && m.ID >= n.FirstMemberID
 }
 
-func (l MemberList) String() string { return fmt.Sprint(l.Slice()) }
-
-// Assignment says which members a consensus group has, and which it should have. The group itself is in Epoch or, during
-// a reassignment, in the next one.
+// Assignment is that of one consensus group.
 type Assignment struct {
 	// Group is 0 for the metadata. Incarnation is the CreatedRevision of the partition, and 0 for the metadata.
 	Group, Incarnation uint64
-	Epoch              vsr.Epoch
-	Recorded           MemberList // of Epoch
-	// Wanted is empty unless the group has a reassignment. A cancellation does not change it.
-	Wanted    MemberList
-	Cancelled bool
-}
-
-// Reassigning reports whether the group has a reassignment, even a cancelled one.
-func (a Assignment) Reassigning() bool { return a.Wanted.Len() > 0 }
-
-// Initial returns the members of epoch 0, which are not in the group's log. The list is empty once a later epoch is recorded.
-func (a Assignment) Initial() MemberList {
-	if a.Epoch > 0 {
-		return MemberList{}
-	}
-	return a.Recorded
+	membership.Assignment
 }
 
 // ReplicaCounts says how many groups, including the metadata, name a node in each list. A member that stays is in both.
 type ReplicaCounts struct{ Recorded, Wanted int }
 
-// recordedEpoch is an epoch of four bytes, followed by its MemberList. That halves the size of an entry in the tree.
+// recordedEpoch is an epoch of four bytes, followed by its membership.List. That halves the size of an entry in the tree.
 type recordedEpoch string
 
-func (r recordedEpoch) epoch() vsr.Epoch    { return vsr.Epoch(le.Uint32([]byte(r[:4]))) }
-func (r recordedEpoch) members() MemberList { return MemberList{string(r[4:])} }
+func (r recordedEpoch) epoch() vsr.Epoch         { return vsr.Epoch(le.Uint32([]byte(r[:4]))) }
+func (r recordedEpoch) members() membership.List { return membership.UnpackList(string(r[4:])) }
 
 type reassignment struct {
-	wanted    MemberList
+	wanted    membership.List
 	cancelled bool
 }
 
 // assignmentTable holds the members of all consensus groups. It is empty below schema.Level4.
 type assignmentTable struct {
 	// founders are the members of each group that is not in recorded. Those are in epoch 0, and older than the level.
-	founders MemberList
+	founders membership.List
 	// lastMemberID is the highest member id that has been given out.
 	lastMemberID uint64
 	recorded     table[uint64, recordedEpoch]
@@ -139,7 +75,7 @@ func (at *assignmentTable) found(nodes, groups int) {
 	for i := range founders {
 		founders[i].Node = uint8(i)
 	}
-	at.founders = MemberListOf(founders...)
+	at.founders = membership.ListOf(founders...)
 	at.count(at.founders, ReplicaCounts{Recorded: groups})
 }
 
@@ -163,7 +99,7 @@ func (at *assignmentTable) ReplicasOn(node membership.NodeID) ReplicaCounts {
 // CountReassignments returns the length of View.Reassignments.
 func (at *assignmentTable) CountReassignments() int { return at.open.len() }
 
-func (at *assignmentTable) count(members MemberList, add ReplicaCounts) {
+func (at *assignmentTable) count(members membership.List, add ReplicaCounts) {
 	for m := range members.All() {
 		c := at.ReplicasOn(membership.NodeID(m.Node))
 		at.counts.set(membership.NodeID(m.Node), ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted})
@@ -172,7 +108,7 @@ func (at *assignmentTable) count(members MemberList, add ReplicaCounts) {
 
 // assignmentOf returns the assignment of a group that exists.
 func (at *assignmentTable) assignmentOf(group, incarnation uint64) Assignment {
-	a := Assignment{Group: group, Incarnation: incarnation, Recorded: at.founders}
+	a := Assignment{group, incarnation, membership.Assignment{Recorded: at.founders}}
 	if r, ok := at.recorded.get(group); ok {
 		a.Epoch, a.Recorded = r.epoch(), r.members()
 	}
@@ -182,8 +118,8 @@ func (at *assignmentTable) assignmentOf(group, incarnation uint64) Assignment {
 }
 
 // addGroup stores the members of a group that is new, or has been dropped.
-func (at *assignmentTable) addGroup(group uint64, epoch vsr.Epoch, members MemberList) {
-	at.recorded.set(group, recordedEpoch(string(le.AppendUint32(nil, uint32(epoch)))+members.packed))
+func (at *assignmentTable) addGroup(group uint64, epoch vsr.Epoch, members membership.List) {
+	at.recorded.set(group, recordedEpoch(members.Append(le.AppendUint32(nil, uint32(epoch)))))
 	at.count(members, ReplicaCounts{Recorded: 1})
 }
 
@@ -255,8 +191,8 @@ func (v *View) MemberID(group uint64, node membership.NodeID) (uint64, bool) {
 		return n.FirstMemberID, true
 	}
 	a, _ := v.Assignment(group)
-	for _, list := range [...]MemberList{a.Recorded, a.Wanted} {
-		if m, ok := list.onDisk(n); ok {
+	for _, list := range [...]membership.List{a.Recorded, a.Wanted} {
+		if m, ok := memberOnDisk(list, n); ok {
 			return m.ID, true
 		}
 	}
@@ -314,7 +250,7 @@ func (s reassigner) apply(step ReassignStep, e *ReassignEntry) bool {
 	case !ok || a.Incarnation != e.Incarnation:
 		return false
 	case step == ReassignRecord:
-		return e.Epoch == a.Epoch+1 && s.record(a, MemberListOf(e.Members...))
+		return e.Epoch == a.Epoch+1 && s.record(a, membership.ListOf(e.Members...))
 	case e.Epoch != a.Epoch:
 		return false
 	case step == ReassignCancel:
@@ -330,7 +266,7 @@ func (s reassigner) request(a Assignment, nodes []membership.NodeID) bool {
 	members := make([]vsr.Member, len(nodes))
 	for i, id := range nodes {
 		n, _ := s.nodes.Node(id)
-		switch m, stays := a.Recorded.onDisk(n); {
+		switch m, stays := memberOnDisk(a.Recorded, n); {
 		case stays:
 			members[i] = m
 		case a.Group == metadataGroup:
@@ -339,7 +275,7 @@ func (s reassigner) request(a Assignment, nodes []membership.NodeID) bool {
 			members[i] = vsr.Member{Node: uint8(id), ID: s.assignments.newMemberID()}
 		}
 	}
-	wanted := MemberListOf(members...)
+	wanted := membership.ListOf(members...)
 	if wanted == a.Recorded {
 		return false
 	}
@@ -368,7 +304,7 @@ func (s reassigner) cancelAllThatWant(node membership.NodeID) (changes []Change)
 	return changes
 }
 
-func (s reassigner) record(a Assignment, members MemberList) bool {
+func (s reassigner) record(a Assignment, members membership.List) bool {
 	if members != a.Wanted && !(a.Cancelled && members == a.Recorded) {
 		return false
 	}

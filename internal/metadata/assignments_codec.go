@@ -62,7 +62,7 @@ func (o ReassignOp) Encode() []byte {
 		case ReassignRequest:
 			return appendNodeIDs(b, e.Nodes)
 		case ReassignRecord:
-			return MemberListOf(e.Members...).append(b)
+			return appendMembers(b, membership.ListOf(e.Members...))
 		}
 		return b
 	})
@@ -112,13 +112,15 @@ func (r *reader) nodeIDs() []membership.NodeID {
 func (r *reader) checkMembers(members []vsr.Member) {
 	if err := vsr.CheckMembers(members); err != nil {
 		r.fail(ErrCorrupt, "%v", err)
+	} else if n := len(members); n != 1 && n != 3 && n != 5 {
+		r.fail(ErrCorrupt, "%d members, want 1, 3 or 5", n)
 	}
 }
 
-func (l MemberList) append(b []byte) []byte { return append(append(b, uint8(l.Len())), l.packed...) }
+func appendMembers(b []byte, l membership.List) []byte { return l.Append(append(b, uint8(l.Len()))) }
 
 // memberList allows as many members as there can be founders, because a cancellation keeps those for another epoch.
-func (r *reader) memberList() MemberList {
+func (r *reader) memberList() membership.List {
 	n := r.u8()
 	if n < 1 || n > vsr.ReplicasMax {
 		r.fail(ErrCorrupt, "%d members, want 1..%d", n, vsr.ReplicasMax)
@@ -131,11 +133,11 @@ func (r *reader) memberList() MemberList {
 		}
 		members = append(members, m)
 	}
-	return MemberListOf(members...)
+	return membership.ListOf(members...)
 }
 
 func (r recordedEpoch) size() int { return 8 + 1 + len(r) }
-func (r reassignment) size() int  { return 8 + 1 + 1 + len(r.wanted.packed) }
+func (r reassignment) size() int  { return 8 + 1 + 1 + r.wanted.Len()*membership.MemberSize }
 
 // membershipSize is the number of bytes that the section of appendMembership adds to a snapshot without sections.
 func membershipSize(s *state) int {
@@ -164,12 +166,12 @@ func appendMembership(s *state, b []byte) []byte {
 	b = le.AppendUint64(append(s.nodes.appendNodes(b), uint8(at.founders.Len())), at.lastMemberID)
 	b = le.AppendUint32(b, uint32(at.recorded.len()))
 	at.recorded.all(func(group uint64, r recordedEpoch) bool {
-		b = r.members().append(le.AppendUint32(le.AppendUint64(b, group), uint32(r.epoch())))
+		b = appendMembers(le.AppendUint32(le.AppendUint64(b, group), uint32(r.epoch())), r.members())
 		return true
 	})
 	b = le.AppendUint32(b, uint32(at.open.len()))
 	at.open.all(func(group uint64, r reassignment) bool {
-		b = r.wanted.append(appendBool(le.AppendUint64(b, group), r.cancelled))
+		b = appendMembers(appendBool(le.AppendUint64(b, group), r.cancelled), r.wanted)
 		return true
 	})
 	return b
@@ -186,7 +188,7 @@ func decodeMembership(s *state, r *reader) {
 
 	d := membershipDecoder{s, r, map[uint64]replicaKey{}}
 	for n := range s.nodes.Nodes() {
-		d.checkMembers(metadataGroup, MemberListOf(vsr.Member{Node: uint8(n.ID), ID: n.FirstMemberID}))
+		d.checkMembers(metadataGroup, membership.ListOf(vsr.Member{Node: uint8(n.ID), ID: n.FirstMemberID}))
 	}
 	d.eachGroup(d.recorded)
 	d.eachGroup(d.reassignment)
@@ -211,7 +213,7 @@ type membershipDecoder struct {
 // eachGroup reads a list whose entries begin with a group.
 func (d membershipDecoder) eachGroup(rest func(Assignment)) {
 	var before uint64
-	for i := range d.r.count(math.MaxUint32, 8+1+1+packedMemberSize) {
+	for i := range d.r.count(math.MaxUint32, 8+1+1+membership.MemberSize) {
 		group := d.r.u64()
 		a, ok := reassigner{d.s}.find(group)
 		if !ok || i > 0 && group <= before {
@@ -249,7 +251,7 @@ func (d membershipDecoder) reassignment(a Assignment) {
 }
 
 // checkMembers checks that each member is on a node, and has an id that was given to it alone.
-func (d membershipDecoder) checkMembers(group uint64, members MemberList) {
+func (d membershipDecoder) checkMembers(group uint64, members membership.List) {
 	at := &d.s.assignments
 	for m := range members.All() {
 		key := replicaKey{group, m.Node}

@@ -42,7 +42,7 @@ func (r *rig) requestMove(group uint64, nodes ...membership.NodeID) {
 	r.reassign(ReassignRequest, r.assignment(group).Entry(nodes...))
 }
 
-func recordOf(a Assignment, members MemberList) ReassignEntry {
+func recordOf(a Assignment, members membership.List) ReassignEntry {
 	return ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()}
 }
 

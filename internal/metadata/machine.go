@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // Machine is the state machine of the metadata group. It is not safe for concurrent use; its views
@@ -125,6 +126,8 @@ func (m *Machine) Apply(in Input) Output {
 		return p, err
 	})
 	switch in.Operation {
+	case vsr.OperationReconfigure: // It concerns only the consensus group.
+		return Output{}
 	case schema.OperationBootstrap:
 		return m.onBootstrap(&in)
 	case schema.OperationConfigure:

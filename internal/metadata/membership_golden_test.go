@@ -135,11 +135,11 @@ func TestGoldenMembershipSection(t *testing.T) {
 }
 
 func TestInvalidMembershipSections(t *testing.T) {
-	one := func(node uint8, id uint64) MemberList { return MemberListOf(vsr.Member{Node: node, ID: id}) }
-	members := func(group uint64, epoch vsr.Epoch, l MemberList) func(*state) {
+	one := func(node uint8, id uint64) membership.List { return membership.ListOf(vsr.Member{Node: node, ID: id}) }
+	members := func(group uint64, epoch vsr.Epoch, l membership.List) func(*state) {
 		return func(s *state) { s.assignments.addGroup(group, epoch, l) }
 	}
-	wanted := func(group uint64, l MemberList) func(*state) {
+	wanted := func(group uint64, l membership.List) func(*state) {
 		return func(s *state) { s.assignments.setReassignment(group, reassignment{wanted: l}) }
 	}
 	node := func(change func(*Node)) func(*state) {
@@ -150,7 +150,7 @@ func TestInvalidMembershipSections(t *testing.T) {
 			s.nodes.putNode(n)
 		}
 	}
-	two := MemberListOf(vsr.Member{}, vsr.Member{Node: 1, ID: 1})
+	two := membership.ListOf(vsr.Member{}, vsr.Member{Node: 1, ID: 1})
 	for _, c := range []struct {
 		want   string
 		change func(*state)

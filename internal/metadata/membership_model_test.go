@@ -39,12 +39,12 @@ type modelAssignment struct {
 	cancelled        bool
 }
 
-func listOf(replicas []modelReplica) MemberList {
+func listOf(replicas []modelReplica) membership.List {
 	var members []vsr.Member
 	for _, r := range replicas {
 		members = append(members, r.Member)
 	}
-	return MemberListOf(members...)
+	return membership.ListOf(members...)
 }
 
 func namesNode(replicas []modelReplica, node membership.NodeID) bool {
@@ -114,7 +114,7 @@ func (m *membershipModel) node(o NodeOp) {
 }
 
 func (m *membershipModel) reassign(step ReassignStep, e ReassignEntry) {
-	g, reported := m.groups[e.Group], MemberListOf(e.Members...)
+	g, reported := m.groups[e.Group], membership.ListOf(e.Members...)
 	switch {
 	case g == nil || g.incarnation != e.Incarnation:
 	case step == ReassignRequest && e.Epoch == g.epoch && g.wanted == nil && m.knows(e.Nodes):
@@ -210,7 +210,7 @@ func (r *membershipRun) check(before, v *View, out Output) {
 	var open []Assignment
 	for _, group := range slices.Sorted(maps.Keys(r.model.groups)) {
 		g := r.model.groups[group]
-		want := Assignment{group, g.incarnation, g.epoch, listOf(g.recorded), listOf(g.wanted), g.cancelled}
+		want := Assignment{group, g.incarnation, membership.Assignment{Epoch: g.epoch, Recorded: listOf(g.recorded), Wanted: listOf(g.wanted), Cancelled: g.cancelled}}
 		if got, _ := v.Assignment(group); got != want {
 			r.t.Fatalf("op %d: got %+v, want %+v", r.op, got, want)
 		}

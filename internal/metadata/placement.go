@@ -166,6 +166,6 @@ func (at *assignmentTable) addPlaced(created []Change, t topicPlacement) {
 		for j, node := range t[i] {
 			members[j] = vsr.Member{Node: uint8(node), ID: at.newMemberID()}
 		}
-		at.addGroup(created[i].Group, 0, MemberListOf(members...))
+		at.addGroup(created[i].Group, 0, membership.ListOf(members...))
 	}
 }

@@ -395,7 +395,7 @@ func (n *Node) beginStop() {
 // the broker.
 func (c *cluster) connect(e *engine.Engine) *router.Router {
 	m := connectivity.New(connectivity.Options{
-		Self: c.self, Nodes: c.replicas, Timeout: c.node.cfg.Cluster.Timing.HeartbeatTimeout, Local: e.Replicas(), Peers: c.links, Clock: clock.System{}, Note: c.node.note,
+		Self: c.self, Nodes: e.Replicas().Nodes, Timeout: c.node.cfg.Cluster.Timing.HeartbeatTimeout, Local: e.Replicas(), Peers: c.links, Clock: clock.System{}, Note: c.node.note,
 	})
 	reads := remote.New(remote.Options{Self: c.self, Local: &e.Locator, Peers: c.links, Connectivity: m, Clock: clock.System{}})
 	e.Locator.Connect(reads)

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
 )
 
@@ -82,7 +83,7 @@ func (m *Machine) Apply(e Entry) Result {
 
 func (m *Machine) dispatch(e *Entry) Result {
 	switch e.Operation {
-	case OpNone:
+	case OpNone, membership.OperationReconfigure:
 		return Result{}
 	case OpSend:
 		return m.applySend(e)

@@ -20,6 +20,13 @@ const (
 	hashingMax = 2 // hashes of one group that may be queued or running
 )
 
+// flagReady is sent beside the verdict, and only during a reassignment. It says that the replica is sound, and knows of no
+// hole or corruption. A vote with it counts for readyTimeouts timeouts.
+const (
+	flagReady     = 1 << 8
+	readyTimeouts = 4
+)
+
 // compareEnv holds what the comparers of one event loop share.
 type compareEnv struct {
 	now      *uint64 // the host's tick counter
@@ -36,7 +43,7 @@ type compareEnv struct {
 // owner is the part of a Group that its comparer and its Transfer use. Unlike Group, it has no type parameter.
 type owner interface {
 	Core() *vsr.Core
-	Members() membership.List
+	Peers() membership.NodeSet
 	Touch()
 	removed() bool
 	// refuseWaiting fails all proposals in flight with an unknown outcome.
@@ -46,6 +53,7 @@ type owner interface {
 // hashable is the part of a StateMachine that a comparer uses.
 type hashable interface {
 	Hash(done func(vsr.Identity))
+	Intact() bool
 	ProposeNoop()
 }
 
@@ -53,13 +61,15 @@ type hashable interface {
 // round, each replica hashes its state at the same op and sends the hash to the others. The votes
 // of a round lead to a Verdict.
 //
-// A group of one keeps the zero value, which does nothing and counts as sound.
+// A group of a single node keeps the zero value, which does nothing and counts as sound.
 type comparer struct {
 	*compareEnv
 	id      vsr.GroupID
 	of      owner
 	machine hashable
-	members ownMembers
+	members *ownMembers
+
+	reassigning bool // the metadata has a reassignment of the group
 
 	rounds  []*round // oldest first
 	awaited vsr.Op   // highest op of any round
@@ -72,10 +82,7 @@ type comparer struct {
 }
 
 // start enables the comparison. The group must have its core.
-func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members ownMembers, of owner, machine hashable) {
-	if members.Single() {
-		return
-	}
+func (c *comparer) start(shared *compareEnv, id vsr.GroupID, members *ownMembers, of owner, machine hashable) {
 	c.compareEnv, c.id, c.members, c.of, c.machine = shared, id, members, of, machine
 	// A multiplicative hash of the id staggers the first rounds of thousands of groups.
 	c.next = *c.now + c.timeout + uint64(id)*0x9e3779b1%max(c.interval, 1)
@@ -144,7 +151,7 @@ func (c *comparer) startRound() {
 	if c.of.Core().Transferring() || c.sound() && (op == 0 || !c.active()) {
 		return
 	}
-	c.broadcast(vsr.MessageRequestHash, op, stateHash{})
+	c.broadcast(vsr.MessageRequestHash, op, stateHash{}, c.learners())
 	if r := c.roundAt(op); r != nil {
 		c.hashIfAt(r)
 	}
@@ -167,13 +174,18 @@ func (c *comparer) roundAt(op vsr.Op) *round {
 			return r
 		}
 	}
-	if !c.active() || op == 0 || op < c.of.Core().CommitMin() {
+	if !c.active() || op == 0 || op < c.of.Core().CommitMin() || c.members.Len() == 0 {
 		return nil
 	}
 	if len(c.rounds) == roundsKept {
 		c.rounds = slices.Delete(c.rounds, 0, 1)
 	}
 	r := &round{op: op, votes: make([]vote, c.members.Len())}
+	if c.members.self == membership.NoReplica {
+		r.own = new(vote)
+	} else {
+		r.own = &r.votes[c.members.self]
+	}
 	c.rounds, c.awaited = append(c.rounds, r), max(c.awaited, op)
 	return r
 }
@@ -194,7 +206,7 @@ func (c *comparer) hashIfAt(r *round) {
 	if r.op != c.of.Core().CommitMin() || r.hashing || c.hashes >= hashingMax {
 		return
 	}
-	r.votes[c.members.self], r.hashing = vote{}, true
+	*r.own, r.hashing = vote{}, true
 	c.hashes++
 	c.machine.Hash(func(h stateHash) {
 		r.hashing = false
@@ -202,21 +214,67 @@ func (c *comparer) hashIfAt(r *round) {
 		if !slices.Contains(c.rounds, r) { // the hashed state may have been replaced meanwhile
 			return
 		}
-		r.votes[c.members.self] = vote{h, c.verdict}
+		*r.own = c.voteOf(h, c.flags())
 		c.evaluate(r)
-		c.broadcast(vsr.MessageHash, r.op, h)
+		var learners membership.NodeSet
+		for node := range r.learners { // order-free: it fills a set
+			learners |= membership.SetOf(node)
+		}
+		c.broadcast(vsr.MessageHash, r.op, h, learners)
 	})
 }
 
-func (c *comparer) broadcast(kind vsr.MessageKind, op vsr.Op, h stateHash) {
-	for to := range c.members.others() {
-		c.send(to, kind, op, h)
+// flags returns the verdict as it is sent.
+func (c *comparer) flags() uint32 {
+	if holes, _ := c.of.Core().Holes(); c.reassigning && c.sound() && holes == 0 && c.machine.Intact() {
+		return uint32(c.verdict) | flagReady
+	}
+	return uint32(c.verdict)
+}
+
+func (c *comparer) voteOf(h stateHash, flags uint32) vote {
+	w := vote{hash: h, verdict: Verdict(flags)}
+	if flags&flagReady != 0 {
+		w.readyUntil = *c.now + readyTimeouts*c.timeout
+	}
+	return w
+}
+
+// ready returns the nodes whose replicas have recently had this one's state, and flagReady. It returns all nodes if there is
+// nothing to compare.
+func (c *comparer) ready() (nodes membership.NodeSet) {
+	if c.interval == 0 || c.of.Core().Head() == 0 {
+		return ^nodes
+	}
+	for _, r := range c.rounds {
+		nodes |= r.ready(c.members, *c.now)
+	}
+	return nodes
+}
+
+// dropRounds forgets all votes, because they are of another state or of other members.
+func (c *comparer) dropRounds() { c.rounds, c.contested, c.logged = nil, nil, 0 }
+
+// learners returns the learners that follow this replica, if it is the primary.
+func (c *comparer) learners() (nodes membership.NodeSet) {
+	if core := c.of.Core(); core.IsPrimary() {
+		for node := range core.Learners {
+			nodes |= membership.SetOf(membership.NodeID(node))
+		}
+	}
+	return nodes
+}
+
+// broadcast sends a message to the other members, and to some learners.
+func (c *comparer) broadcast(kind vsr.MessageKind, op vsr.Op, h stateHash, learners membership.NodeSet) {
+	for to := range (c.of.Peers() | learners).Nodes() {
+		c.send(uint8(to), kind, op, h)
 	}
 }
 
-func (c *comparer) send(to uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) {
+func (c *comparer) send(node uint8, kind vsr.MessageKind, op vsr.Op, h stateHash) {
 	core := c.of.Core()
-	core.Send(vsr.Message{Kind: kind, To: to, Op: op, Identity: h, Low: core.CommitMin(), Offset: HashVersion, Length: uint32(c.verdict)})
+	core.Send(vsr.Message{Kind: kind, To: node, Op: op, Identity: h, Low: core.CommitMin(), Length: c.flags(), Rest: &hashRest})
 	c.of.Touch()
 }
 
@@ -225,46 +283,69 @@ func (c *comparer) step(m *vsr.Message) bool {
 	if m.Kind != vsr.MessageRequestHash && m.Kind != vsr.MessageHash {
 		return false
 	}
-	if c.compareEnv == nil || !c.of.Core().FromPeer(m) || m.Length > uint32(allVerdictFlags) {
+	if c.compareEnv == nil || m.Length&^flagReady > uint32(allVerdictFlags) {
 		return true
 	}
 	peer := Verdict(m.Length)
 	switch {
-	case m.Offset != HashVersion:
+	case m.Offset != HashVersion || m.Epoch != c.members.epoch:
 	case m.Kind == vsr.MessageRequestHash:
 		c.onRequest(m)
 	case !m.Identity.IsZero():
-		c.onHash(m.From, m.Op, vote{m.Identity, peer})
+		c.onHash(m, c.voteOf(m.Identity, m.Length))
 	}
 	switch {
 	case peer.NeedsReplacement() && c.sound() && m.Kind == vsr.MessageRequestHash:
 		c.assistReplacement(m.From, m.Low)
-	case peer.Sound() && c.verdict.NeedsReplacement():
+	case peer.Sound() && c.verdict.NeedsReplacement() && !m.Learner:
 		c.replaceFrom(m.From, m.Low)
 	}
 	return true
 }
 
+// roundOf is roundAt for a message, whose sender takes part from now on.
+func (c *comparer) roundOf(m *vsr.Message) *round {
+	r := c.roundAt(m.Op)
+	if r != nil && m.Learner && c.members.self != membership.NoReplica {
+		if r.learners == nil {
+			r.learners = map[membership.NodeID]vote{}
+		}
+		r.learners[membership.NodeID(m.From)] = vote{}
+	}
+	return r
+}
+
 func (c *comparer) onRequest(m *vsr.Message) {
-	switch r := c.roundAt(m.Op); {
+	switch r := c.roundOf(m); {
 	case r != nil && r.op >= c.of.Core().CommitMin():
 		c.hashIfAt(r)
-	case r != nil && !r.votes[c.members.self].hash.IsZero():
-		c.send(m.From, vsr.MessageHash, r.op, r.votes[c.members.self].hash)
+	case r != nil && !r.own.hash.IsZero():
+		c.send(m.From, vsr.MessageHash, r.op, r.own.hash)
 	case c.of.Core().IsPrimary():
 		c.startRoundSoon()
 	}
 }
 
-func (c *comparer) onHash(from uint8, op vsr.Op, w vote) {
-	r := c.roundAt(op)
-	if r == nil {
+func (c *comparer) onHash(m *vsr.Message, w vote) {
+	r := c.roundOf(m)
+	from, member := c.of.Core().MemberOf(m)
+	switch {
+	case r == nil:
 		return
+	case member:
+		r.votes[from] = w
+	case r.learners != nil:
+		r.learners[membership.NodeID(m.From)] = w
 	}
-	r.votes[from] = w
-	if r.votes[c.members.self].hash.IsZero() {
+	switch {
+	case r.own.hash.IsZero():
 		c.hashIfAt(r) // the request for this round may have been lost
-		return
+	case member:
+		c.evaluate(r)
+	case c.members.self != membership.NoReplica && c.of.Core().Status() != vsr.StatusLearner:
+		c.send(m.From, vsr.MessageHash, r.op, r.own.hash)
 	}
-	c.evaluate(r)
 }
+
+// hashRest is shared by all messages of comparisons, and never written.
+var hashRest = vsr.Rest{Offset: HashVersion}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -14,14 +15,20 @@ type stateHash = vsr.Identity
 type vote struct {
 	hash    stateHash
 	verdict Verdict
+	// readyUntil is the tick at which flagReady of the vote expires, or 0 if it had none.
+	readyUntil uint64
 }
 
 // round collects the hashes of the replicas at one op.
 type round struct {
-	op      vsr.Op
-	votes   []vote    // indexed by replica
-	agreed  stateHash // hash of the first majority; it is final, because the state at an op cannot change
-	hashing bool      // this replica is computing its hash
+	op    vsr.Op
+	votes []vote // of the members, by replica index
+	own   *vote  // points into votes, unless this replica is a learner
+	// learners have taken part, and get this member's hash. Their votes do not count, so that copies cannot outvote their
+	// source (G12).
+	learners map[membership.NodeID]vote
+	agreed   stateHash // hash of the first majority; it is final, because the state at an op cannot change
+	hashing  bool      // this replica is computing its hash
 }
 
 // count returns the number of votes that meet a condition.
@@ -77,8 +84,24 @@ func (r *round) contradicts(h stateHash) bool {
 	return others > outvoted || r.isMajority(outvoted)
 }
 
+// ready returns the nodes that have this replica's state, and flagReady.
+func (r *round) ready(members *ownMembers, now uint64) (nodes membership.NodeSet) {
+	add := func(node membership.NodeID, w vote) {
+		if now < w.readyUntil && w.hash == r.own.hash {
+			nodes |= membership.SetOf(node)
+		}
+	}
+	for node, w := range r.learners { // order-free: it fills a set
+		add(node, w)
+	}
+	for i, w := range r.votes {
+		add(members.Node(uint8(i)), w)
+	}
+	return nodes
+}
+
 // describe lists the votes for the operator, who knows a replica by the id of its node.
-func (r *round) describe(members ownMembers) string {
+func (r *round) describe(members *ownMembers) string {
 	parts := make([]string, len(r.votes))
 	for i, w := range r.votes {
 		switch node := members.Node(uint8(i)); {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
@@ -65,10 +66,10 @@ func (c *comparer) tickVerdicts() {
 
 // evaluate updates the verdict from a round in which this replica has voted.
 func (c *comparer) evaluate(r *round) {
-	if r.op < c.evaluated {
+	if r.op < c.evaluated || c.members.alone() && !c.sound() && c.verdict&Trusted == 0 { // It must not be its own majority.
 		return
 	}
-	own := r.votes[c.members.self].hash
+	own := r.own.hash
 	switch right := r.majority(); {
 	case !right.IsZero():
 		c.logDissenters(r, right)
@@ -97,7 +98,7 @@ func (c *comparer) noteAgreement(r *round, own stateHash) {
 
 func (c *comparer) evaluateWithoutMajority(r *round) {
 	c.evaluated, c.contested = r.op, nil
-	own := r.votes[c.members.self].hash
+	own := r.own.hash
 	if own.IsZero() { // the round was dropped while this replica was hashing again
 		return
 	}
@@ -114,7 +115,7 @@ func (c *comparer) evaluateWithoutMajority(r *round) {
 // clears all verdict flags except those in keep.
 func (c *comparer) decide(r *round, right stateHash, keep Verdict) {
 	c.evaluated, c.contested = r.op, nil
-	if r.votes[c.members.self].hash != right {
+	if r.own.hash != right {
 		c.setVerdict(c.verdict&Unconfirmed|Outvoted, "this replica is outvoted: "+r.describe(c.members)+"; it does not serve until it has installed a checkpoint from a peer, which it does by itself")
 		return
 	}
@@ -145,7 +146,7 @@ func (c *comparer) logDissenters(r *round, right stateHash) {
 
 // markCorrupt implements Group.MarkCorrupt.
 func (c *comparer) markCorrupt(reason string) {
-	if c.compareEnv != nil && !c.ended {
+	if c.compareEnv != nil && !c.ended && !c.members.alone() {
 		c.rounds, c.contested = nil, nil
 		c.setVerdict(c.verdict&Unconfirmed|Corrupt, reason)
 	}
@@ -232,7 +233,7 @@ func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 	c.frozenUntil = *c.now + frozenTimeouts*c.timeout
 	core.Freeze(true)
 	if core.IsPrimary() {
-		_ = core.StepDown(peer) // if the peer cannot take over yet, its next message retries this
+		_ = core.StepDown(c.members.Replica(membership.NodeID(peer))) // if the peer cannot take over yet, its next message retries this
 	} else if applied > core.CommitMin() {
 		core.TakeCheckpoint(peer)
 	}
@@ -243,14 +244,14 @@ func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 // ignores hash requests.
 func (c *comparer) replaceWithoutResponse() {
 	core := c.of.Core()
-	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout {
+	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout || core.Status() == vsr.StatusLearner {
 		return
 	}
 	for peer := range uint8(c.members.Len()) {
 		_ = core.StepDown(peer) // only a primary steps down, to the first peer that can take over
 	}
 	if core.CommitMax() > core.CommitMin() {
-		core.TakeCheckpoint(core.Primary())
+		core.TakeCheckpoint(uint8(c.members.Node(core.Primary())))
 	}
 	c.of.Touch()
 }
@@ -306,6 +307,6 @@ func (c *comparer) end() {
 		return
 	}
 	c.findings.Forget(corruption.Finding{Kind: corruption.InState, Group: c.id}.Same)
-	c.ended, c.rounds, c.verdict, c.whenSaved = true, nil, 0, nil
+	c.ended, c.rounds, c.verdict, c.whenSaved = true, nil, 0, c.of.Touch
 	c.save()
 }

@@ -16,6 +16,10 @@ type StateMachine[R any] interface {
 	Apply(p *vsr.Prepare) R
 	// Hash hashes the current state. It calls done on the event loop, immediately or later.
 	Hash(done func(vsr.Identity))
+	// Membership returns that of the current state; see MembershipAfter.
+	Membership() *vsr.Membership
+	// Intact reports whether the files of the state have no known corruption.
+	Intact() bool
 	// ProposeNoop proposes an op that changes nothing, so that the log advances.
 	ProposeNoop()
 	// Checkpoint calls done with the newest checkpoint. It takes a new one unless the newest covers an op after above.
@@ -32,7 +36,7 @@ type Storage interface {
 	AppendPrepare(p *vsr.Prepare, sync bool, done func())
 	Append(rec wal.Record, sync bool, done func())
 	// Persist makes the view state durable.
-	Persist(s vsr.State, done func())
+	Persist(p Promise, done func())
 	// Rewrite overwrites the corrupt body of an op. It runs off the event loop.
 	Rewrite(p *vsr.Prepare) error
 }
@@ -41,7 +45,7 @@ type Storage interface {
 type GroupConfig struct {
 	ID          vsr.GroupID
 	Incarnation uint64
-	Members     membership.List // must include this node
+	MemberID    uint64
 
 	Log     *wal.Log // for reading
 	Storage Storage  // for writing
@@ -49,6 +53,9 @@ type GroupConfig struct {
 	Sync bool
 	// Fatal reports whether an error of Storage.Rewrite must stop the node. It may be nil.
 	Fatal func(error) bool
+
+	// Held reports whether the group must not be reconfigured now: a backup has taken its Head, or the metadata is in question.
+	Held func() bool
 
 	// Wake asks the shard to call Turn soon.
 	Wake func()
@@ -64,6 +71,7 @@ type Group[R any] struct {
 	host        *Host
 	id          vsr.GroupID
 	incarnation uint64
+	self        vsr.Member
 	members     ownMembers
 	machine     StateMachine[R]
 	log         *wal.Log
@@ -85,52 +93,51 @@ type Group[R any] struct {
 	recovered []*vsr.Prepare
 	holes     *logHoles // nil unless a recovered prepare lacks its body
 	writing   int       // records given to the log and not yet completed
-	beginning bool      // the group neither sends nor receives yet; see begin
+	beginning bool      // the group neither sends nor receives yet; see Begin
 	lags      bool      // it is counted in Replication.Lagging
 	dormant   bool      // the core gets no ticks before the first Resume, so that thousands of groups do not start at once
 	gone      bool      // the group was removed, and its core gets no more input
 
-	transfer  Transfer
-	comparer  comparer
-	quiescer  quiescer
-	reporter  viewReporter
-	retention LogRetention
+	transfer   Transfer
+	reassigner reassigner
+	comparer   comparer
+	quiescer   quiescer
+	reporter   viewReporter
+	retention  LogRetention
 }
 
 // NewGroup returns a group without a core. Until Start, only Append, Writing and Transfer may be called.
 func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R] {
-	members := ownMembers{cfg.Members, cfg.Members.Replica(h.cfg.Node)}
-	if members.self == membership.NoReplica {
-		panic(fmt.Sprintf("replica: group %d: node %d is not among the members %b; this is a bug in galgo", cfg.ID, h.cfg.Node, members.Set()))
-	}
 	g := &Group[R]{
-		host: h, id: cfg.ID, incarnation: cfg.Incarnation, members: members, machine: machine,
+		host: h, id: cfg.ID, incarnation: cfg.Incarnation, self: vsr.Member{Node: uint8(h.cfg.Node), ID: cfg.MemberID}, machine: machine,
 		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake,
 		later: cfg.ResumeLater, resumed: cfg.Resumed, coreTick: h.now,
-		reporter: viewReporter{members: members, note: h.cfg.Note, limit: &h.reports, events: &h.events},
 	}
-	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g}
+	g.reporter = viewReporter{members: &g.members, note: h.cfg.Note, limit: &h.reports, events: &h.events}
+	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g, members: &g.members}
+	g.reassigner = reassigner{host: h, of: g, comparer: &g.comparer, held: cfg.Held}
 	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
 	g.retention.host = h
 	return g
 }
 
-// Start creates the VSR core. log is the result of ReplayLog, or empty for a new group. The caller sets State, Fresh
-// and Checkpoint of from.
-func (g *Group[R]) Start(log *Replay, from vsr.Recovered) {
-	g.recovered = log.rest
-	g.reporter.startFrom(from.State)
-	g.rawCore = vsr.New(g.coreConfig(), log.recovered(from))
+// Start creates the VSR core. log is the result of ReplayLog or, for a new replica, has only its Membership. The caller
+// sets State, Fresh and Checkpoint of from. A fresh replica stays silent until the caller has called Begin.
+func (g *Group[R]) Start(log *Replay, from vsr.Recovered, a membership.Assignment) {
+	m := log.Membership.Or(g.machine.Membership())
+	g.recovered, g.members, g.beginning = log.rest, ownMembersOf(m, g.self), from.Fresh
+	g.rawCore = vsr.New(g.coreConfig(m), log.recovered(from))
+	g.reporter.startFrom(g.rawCore.View())
+	g.assign(a, 0)
 	if len(log.holes) > 0 {
 		g.holes = &logHoles{files: log.holes}
 		g.reportHoles()
 	}
-	g.comparer.start(&g.host.compareEnv, g.id, g.members, g, g.machine)
-	if from.Fresh {
-		g.begin()
+	if g.host.cfg.InCluster() {
+		g.comparer.start(&g.host.compareEnv, g.id, &g.members, g, g.machine)
 	}
 	g.quiescer.position.Head = g.rawCore.Head()
-	g.dormant = g.later != nil && !g.members.Single()
+	g.dormant = g.later != nil && !g.Alone()
 	g.resumeLater()
 }
 
@@ -180,24 +187,23 @@ func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(
 // its own disk is slower. A lagging primary must not give a final refusal that those ops could
 // invalidate.
 func (g *Group[R]) Lagging() bool {
-	return !g.members.Single() && g.Core().CommitMin() < g.Core().CommitMax()
+	return !g.Alone() && g.Core().CommitMin() < g.Core().CommitMax()
 }
 
-// begin starts a group of which this disk has no record. The primary of the first view persists its
+// Begin lets a replica of which this disk has no record take part. The primary of the first view persists its
 // view state before it sends anything.
 //
 // A primary sends a prepare before the prepare is on its own disk. Without the persisted view
 // state, it could send op 1, crash, start the group afresh, and send a different op 1 in the same
 // view. A backup need not persist its view state, because the first op in its log shows that it
-// took part.
-func (g *Group[R]) begin() {
-	if g.members.Single() || g.Core().Primary() != g.members.self {
+// took part. But a member id other than 0 must precede the ops, so that a start can tell them from
+// those of a former replica (G7).
+func (g *Group[R]) Begin() {
+	if g.self.ID == 0 && (g.Alone() || g.Core().Primary() != g.members.self) {
+		g.beginning = false
 		return
 	}
-	g.beginning = true
-	g.writing++
-	g.storage.Persist(g.Core().View(), func() {
-		g.writing--
+	g.persist(g.Core().View(), func() {
 		g.beginning = false
 		if !g.quiescer.waking { // A turn would resume it, and thousands of groups may be created at once.
 			g.Touch()
@@ -205,26 +211,33 @@ func (g *Group[R]) begin() {
 	})
 }
 
-// Valid reports whether a frame is one that a correct member could have sent. It reports any other frame to
-// Replication.Refused, and the caller must drop it.
-func (g *Group[R]) Valid(f *membership.Frame) bool {
-	m := g.members.Message(f)
-	return g.host.valid(f, g.Core().Check(&m))
+func (g *Group[R]) persist(s vsr.State, done func()) {
+	g.writing++
+	g.storage.Persist(Promise{State: s, MemberID: g.self.ID, Membership: g.rawCore.Membership()}, func() {
+		g.writing--
+		done()
+	})
 }
 
-// Step handles a valid frame from another member. It drops frames while begin waits for the disk:
+// Valid reports whether a frame is one that a correct replica could have sent. It reports any other frame to
+// Replication.Refused, and the caller must drop it.
+func (g *Group[R]) Valid(f *membership.Frame) bool {
+	return g.host.valid(f, g.Core().Check(&f.Message))
+}
+
+// Step handles a valid frame from another replica. It drops frames while Begin waits for the disk:
 // the responses could not be sent, and would pile up for as long as the disk is full.
 func (g *Group[R]) Step(f *membership.Frame) {
-	m, current := g.members.Message(f), g.host.links.heard(f)
+	m, current := &f.Message, g.host.links.heard(f)
 	g.Resume()
 	switch {
-	case g.beginning || g.comparer.step(&m):
+	case g.beginning || g.comparer.step(m):
 	case m.Kind != vsr.MessageQuiesce && m.Kind != vsr.MessageQuiesceOk:
-		g.retention.observe(&m, g.members)
-		g.Core().Step(m)
+		g.retention.observe(m)
+		g.Core().Step(*m)
 		g.Touch()
 	case current:
-		g.quiescer.step(&m)
+		g.quiescer.step(m)
 	}
 }
 
@@ -254,9 +267,12 @@ func (g *Group[R]) Tick() {
 		return
 	}
 	g.comparer.tick()
+	if !g.beginning {
+		g.reassigner.tick()
+	}
 	c := g.Core()
 	g.quiescer.review(c)
-	g.quiescer.tick(c, g.members)
+	g.quiescer.tick(c)
 	if c.Due() {
 		g.Touch()
 	}
@@ -280,7 +296,7 @@ func (g *Group[R]) SleepUntil() uint64 {
 		return math.MaxUint64
 	}
 	idle := g.rawCore.IdleTicks()
-	if idle == 0 || g.comparer.needsTicks() {
+	if idle == 0 || g.comparer.needsTicks() || g.reassigner.leads() {
 		return 0
 	}
 	return min(g.coreTick+uint64(idle)+1, g.comparer.dueAt(g.host.links.interval))
@@ -304,7 +320,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 		r := g.Core().Ready()
 		g.store(&r)
 		for i := range r.Send {
-			g.host.cfg.Network.Send(g.members.Frame(&r.Send[i]))
+			g.host.send(&r.Send[i], g.self)
 		}
 		for i := range r.Commit {
 			g.commit(&r.Commit[i])
@@ -320,6 +336,7 @@ func (g *Group[R]) Turn() []Applied[R] {
 		g.reportHoles()
 		g.quiescer.review(g.Core())
 		g.countLag()
+		g.reassigner.reconfigure() // Under load the pipeline has room only now.
 	}
 	g.abandonDelayed()
 	return g.applied
@@ -348,9 +365,7 @@ func (g *Group[R]) store(r *vsr.Ready) {
 	}
 	if r.Persist != nil {
 		s := *r.Persist
-		g.writing++
-		g.storage.Persist(s, func() {
-			g.writing--
+		g.persist(s, func() {
 			if !g.gone {
 				g.Core().StateDurable(s)
 			}
@@ -369,8 +384,8 @@ func (g *Group[R]) Append(rec wal.Record, sync bool, done func()) {
 	})
 }
 
-// Writing reports whether the log has yet to complete a record of the group.
-func (g *Group[R]) Writing() bool { return g.writing > 0 }
+// Writing reports whether a record or the verdict of the group has yet to be written.
+func (g *Group[R]) Writing() bool { return g.writing > 0 || g.gone && g.comparer.saving }
 
 // refuseAbove fails the proposals after op, which the log has dropped. Their outcome is unknown,
 // because a later view may still find them on another replica.
@@ -410,8 +425,12 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 		g.recovered = g.recovered[1:]
 	}
 	result := g.machine.Apply(p)
+	if p.Operation == vsr.OperationReconfigure {
+		g.Core().Reconfigured(g.machine.Membership())
+	}
 	g.Core().Applied(c.Op)
-	g.dirty = g.dirty || !g.members.Single() // applying frees a slot, which lets the VSR core repair more ops
+	g.followEpoch()
+	g.dirty = g.dirty || !g.Alone() // applying frees a slot, which lets the VSR core repair more ops
 	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
 	g.comparer.applied(c.Op)
 }
@@ -442,7 +461,10 @@ func (g *Group[R]) Installed(o vsr.Offer, reset bool) {
 		n++
 	}
 	g.refuseWaiters(0, n, galgo.CodeTransientNotCommitted)
-	g.transfer.installed(o)
+	g.Core().Reconfigured(g.machine.Membership())
+	g.Core().TransferDone(o, true)
+	g.followEpoch()
+	g.transfer.installed()
 }
 
 func (g *Group[R]) removed() bool { return g.gone }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"sync/atomic"
 
 	"galgo/internal/membership"
@@ -17,8 +18,13 @@ type Network interface{ Send(f membership.Frame) }
 
 // Replication holds the replication settings that all groups of a node share.
 type Replication struct {
-	Node  membership.NodeID // this node
-	Nodes int               // in the cluster; the members of a group are in its GroupConfig
+	Node membership.NodeID // this node
+	// Founders is the number of nodes with which the cluster began, or 0 if this node has joined it later.
+	Founders int
+	// Peers returns the other nodes, and IsFounder reports whether the metadata names this disk as that of a founder. A disk
+	// that has replaced one by rule 23 must not stand for its promises in a later epoch. A single node needs neither.
+	Peers     func() membership.NodeSet
+	IsFounder func() bool
 	// Boot is the boot number of this node, which increases with every start; see vsr.Config.
 	Boot    uint64
 	Network Network // nil for a single node
@@ -42,14 +48,24 @@ type Replication struct {
 	// CompareTicks is the longest interval between two state comparisons of a group. 0 disables
 	// them.
 	CompareTicks uint64
+	// RecordTicks is how long the end of a reassignment waits for the last of the new members.
+	RecordTicks uint64
 }
 
-// InCluster reports whether there are other nodes. Whether a group has other members is a question for its membership.
-func (r *Replication) InCluster() bool { return r.Nodes > 1 }
+// InCluster reports whether there are, or may be, other nodes. Whether a group has other members is a question for the group.
+func (r *Replication) InCluster() bool { return r.Network != nil }
+
+// CountNodes returns the number of nodes in the cluster.
+func (r *Replication) CountNodes() int {
+	if !r.InCluster() {
+		return 1
+	}
+	return 1 + r.Peers().Len()
+}
 
 // IsOtherNode reports whether an id is that of another node of the cluster.
 func (r *Replication) IsOtherNode(node membership.NodeID) bool {
-	return int(node) < r.Nodes && node != r.Node
+	return r.InCluster() && r.Peers().Has(node)
 }
 
 // HostConfig configures a Host.
@@ -108,6 +124,13 @@ func (h *Host) LoadVerdicts() (err error) {
 // LoadedVerdict returns the verdict that LoadVerdicts found for a group.
 func (h *Host) LoadedVerdict(id vsr.GroupID) Verdict { return h.compareEnv.found[id] }
 
+// ForgetVerdict drops the verdict that LoadVerdicts has found for a group, because that was of a former replica. It returns a
+// job that durably removes the files.
+func (h *Host) ForgetVerdict(id vsr.GroupID) func() error {
+	delete(h.compareEnv.found, id)
+	return func() error { return h.compareEnv.files.write(id, 0) }
+}
+
 // Staging returns the files in which a group collects a checkpoint from a peer.
 func (h *Host) Staging(id vsr.GroupID) Staging {
 	return NewStaging(h.cfg.Disk, h.cfg.StagingDir, id, h.cfg.Vault)
@@ -145,17 +168,28 @@ func (h *Host) IdleTicks(due uint64) int {
 	return max(ticks, 0)
 }
 
-// StepHeartbeat handles a heartbeat from a shard of another node. It belongs to no group, so it is validated like a
-// message of a group of all nodes.
+// StepHeartbeat handles a heartbeat from a shard of another node. It belongs to no group.
 func (h *Host) StepHeartbeat(f *membership.Frame) {
-	self := vsr.Config{Replica: uint8(h.cfg.Node), Replicas: h.cfg.Nodes, Boot: h.cfg.Boot}
+	self := vsr.Config{Self: vsr.Member{Node: uint8(h.cfg.Node)}, Boot: h.cfg.Boot}
 	if h.valid(f, vsr.CheckShardHeartbeat(&f.Message, &self, h.links.beat)) {
 		h.links.onHeartbeat(f)
 	}
 }
 
+// send passes a message of a replica to the network. Beyond epoch 0, a replica with the member id 0 appears as a learner
+// unless Replication.IsFounder, so it can still fetch the metadata that may prove that.
+func (h *Host) send(m *vsr.Message, self vsr.Member) {
+	m.Learner = m.Learner || m.Epoch > 0 && self.ID == 0 && !h.cfg.IsFounder()
+	if !m.Learner || !m.Kind.NeedsMember() {
+		h.cfg.Network.Send(membership.Frame{Message: *m})
+	}
+}
+
 // valid reports the result of the validation of a message to Replication.Refused, and returns whether it is valid.
 func (h *Host) valid(f *membership.Frame, err error) bool {
+	if err == nil && !h.cfg.IsOtherNode(f.From()) {
+		err = fmt.Errorf("%w: %v of group %d: its sender is no node of the cluster", vsr.ErrInvalidMessage, f.Kind, f.Group)
+	}
 	if err != nil && h.cfg.Refused != nil {
 		h.cfg.Refused(f.From(), err)
 	}

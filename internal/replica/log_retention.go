@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math"
+	"slices"
 
 	"galgo/internal/vsr"
 )
@@ -18,12 +19,13 @@ const retentionTimeouts = 10
 // kept only for a short time after the last request, and only up to a size.
 type LogRetention struct {
 	host  *Host
-	peers []peerNeed       // by replica; nil until the first request
+	peers []peerNeed       // of the nodes that have made a request
 	kept  []keptCheckpoint // durable checkpoints whose log is not released yet, oldest first
 }
 
 // peerNeed says that a peer needs the ops above op, unless the tick until has passed.
 type peerNeed struct {
+	node  uint8
 	op    vsr.Op
 	until uint64
 }
@@ -34,11 +36,15 @@ type keptCheckpoint struct {
 }
 
 // observe learns from a message what its sender needs.
-func (r *LogRetention) observe(m *vsr.Message, members ownMembers) {
+func (r *LogRetention) observe(m *vsr.Message) {
+	at := slices.IndexFunc(r.peers, func(p peerNeed) bool { return p.node == m.From })
 	var op vsr.Op
 	switch {
-	case m.Kind == vsr.MessagePrepareOk && int(m.From) < len(r.peers):
-		r.peers[m.From].op = m.Op
+	case m.Kind == vsr.MessagePrepareOk && at >= 0:
+		r.peers[at].op = m.Op
+		return
+	case m.Kind == vsr.MessageRequestCommitPoint && at >= 0:
+		r.peers[at].op = max(r.peers[at].op, m.Low)
 		return
 	case m.Kind == vsr.MessageRequestOffer:
 		op = m.Op
@@ -51,12 +57,10 @@ func (r *LogRetention) observe(m *vsr.Message, members ownMembers) {
 	default:
 		return
 	}
-	if r.peers == nil {
-		r.peers = make([]peerNeed, members.Len())
+	if at < 0 {
+		at, r.peers = len(r.peers), append(r.peers, peerNeed{})
 	}
-	if members.isPeer(m.From) {
-		r.peers[m.From] = peerNeed{op, r.host.now + retentionTimeouts*uint64(r.host.cfg.Timing.Repair())}
-	}
+	r.peers[at] = peerNeed{m.From, op, r.host.now + retentionTimeouts*uint64(r.host.cfg.Timing.Repair())}
 }
 
 // needed reports whether a peer needs an op up to and including op.

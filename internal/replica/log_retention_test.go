@@ -3,7 +3,6 @@ package replica
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
 
@@ -12,7 +11,7 @@ func TestLogRetention(t *testing.T) {
 	const limit = 100
 	for name, end := range map[string]func(r *LogRetention) (written int64){
 		"the peer moves on": func(r *LogRetention) int64 {
-			r.observe(&vsr.Message{Kind: vsr.MessagePrepareOk, From: 1, Op: 25}, ownMembers{List: membership.All(3)})
+			r.observe(&vsr.Message{Kind: vsr.MessagePrepareOk, From: 1, Op: 25})
 			return 50
 		},
 		"the peer is silent": func(r *LogRetention) int64 {
@@ -22,7 +21,7 @@ func TestLogRetention(t *testing.T) {
 		"too much is written": func(*LogRetention) int64 { return limit },
 	} {
 		r := &LogRetention{host: &Host{}}
-		r.observe(&vsr.Message{Kind: vsr.MessageRequestChunk, From: 1, Rest: &vsr.Rest{Offer: vsr.Offer{Op: 10}}}, ownMembers{List: membership.All(3)})
+		r.observe(&vsr.Message{Kind: vsr.MessageRequestChunk, From: 1, Rest: &vsr.Rest{Offer: vsr.Offer{Op: 10}}})
 		if head, ok := r.Release(vsr.Header{Op: 10}, 0, limit); !ok || head.Op != 10 {
 			t.Errorf("the log below the offer is released up to op %d", head.Op)
 		}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -18,10 +19,15 @@ import (
 //	 16     8  replaced   metadata group only: the node's previous disk may have voted in
 //	                      groups created up to this op; 0 if the disk was not replaced
 //	 24     8  revision   first metadata revision after that op; 0 until the op is applied
+//	 32     8  member id  absent, with the rest, if both it and the epoch are 0
+//	 40     n  membership of the epoch; see vsr.Membership.Append
 type Promise struct {
 	vsr.State
 	Replaced vsr.Op
 	Revision uint64
+
+	MemberID   uint64
+	Membership *vsr.Membership // DecodePromise leaves it nil in epoch 0.
 }
 
 const promiseSize = 32
@@ -44,13 +50,17 @@ func (p Promise) append(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(p.LogView))
 	b = le.AppendUint64(b, uint64(p.Doubt))
 	b = le.AppendUint64(b, uint64(p.Replaced))
-	return le.AppendUint64(b, p.Revision)
+	b = le.AppendUint64(b, p.Revision)
+	if p.MemberID == 0 && p.Epoch == 0 {
+		return b
+	}
+	return p.Membership.Append(le.AppendUint64(b, p.MemberID))
 }
 
 // DecodePromise decodes the content of a state record.
 func DecodePromise(b []byte) (Promise, error) {
-	if len(b) != promiseSize {
-		return Promise{}, fmt.Errorf("view state record has %d bytes, want %d", len(b), promiseSize)
+	if len(b) != promiseSize && len(b) < promiseSize+8 {
+		return Promise{}, fmt.Errorf("view state record has %d bytes, want %d, or at least %d", len(b), promiseSize, promiseSize+8)
 	}
 	le := binary.LittleEndian
 	p := Promise{
@@ -59,6 +69,15 @@ func DecodePromise(b []byte) (Promise, error) {
 	}
 	if p.LogView > p.View {
 		return Promise{}, fmt.Errorf("view state record has log_view %d above view %d", p.LogView, p.View)
+	}
+	if len(b) == promiseSize {
+		return p, nil
+	}
+	m, err := vsr.DecodeMembership(b[promiseSize+8:])
+	if p.MemberID, p.Membership = le.Uint64(b[promiseSize:]), m; m != nil {
+		p.Epoch = m.Epoch
+	} else if err != nil || p.MemberID == 0 {
+		return Promise{}, fmt.Errorf("view state record of member %d: %w", p.MemberID, cmp.Or(err, vsr.ErrMembership))
 	}
 	return p, nil
 }

@@ -14,9 +14,10 @@ import (
 // The quiescer does not watch the inputs of the group. After each turn it checks that the replica is still idle at the
 // same position, and otherwise revokes its declarations. The shard sends heartbeats only between turns.
 type quiescer struct {
-	links *shardLinks
-	id    vsr.GroupID
-	of    quiescerGroup
+	links   *shardLinks
+	id      vsr.GroupID
+	of      quiescerGroup
+	members *ownMembers
 
 	position      vsr.Position // at the last check
 	writtenAt     uint64       // tick at which the primary last saw a new head; 0: never
@@ -57,11 +58,11 @@ func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
 	}
 }
 
-func (q *quiescer) noteSilent(c *vsr.Core) { c.NoteSilent(q.of.Members().Replicas(q.links.silent)) }
+func (q *quiescer) noteSilent(c *vsr.Core) { c.NoteSilent(q.members.Replicas(q.links.silent)) }
 
 // tick makes an idle primary send quiesce if it has had no new op for a heartbeat interval. It repeats that at the same
 // interval for the backups that have not responded.
-func (q *quiescer) tick(c *vsr.Core, members ownMembers) {
+func (q *quiescer) tick(c *vsr.Core) {
 	if q.links.cfg.Shards == 0 || !c.IsPrimary() {
 		return
 	}
@@ -73,11 +74,11 @@ func (q *quiescer) tick(c *vsr.Core, members ownMembers) {
 	if q.position = position; !idle || q.writtenAt > 0 && now-q.writtenAt < q.links.interval {
 		return
 	}
-	for to := range members.others() {
+	for to := range q.members.others() {
 		if q.peers != nil && !q.peers[to].needsRequest(now) || !c.Acknowledged(to) {
 			continue
 		}
-		if l := q.links.linkOf(members.Node(to), q.id); l != nil {
+		if l := q.links.linkOf(q.members.Node(to), q.id); l != nil {
 			q.declare(c, vsr.MessageQuiesce, to, l)
 			q.peers[to].retryAt = now + q.links.interval
 		}
@@ -86,10 +87,10 @@ func (q *quiescer) tick(c *vsr.Core, members ownMembers) {
 
 func (q *quiescer) declare(c *vsr.Core, kind vsr.MessageKind, to uint8, l *shardLink) {
 	if q.peers == nil {
-		q.peers = make([]agreement, q.of.Members().Len())
+		q.peers = make([]agreement, q.members.Len())
 	}
 	m := q.links.message(kind, l)
-	m.To, m.Op, m.Identity = to, c.Head(), c.HeadIdentity()
+	m.To, m.Op, m.Identity = uint8(q.members.Node(to)), c.Head(), c.HeadIdentity()
 	c.Send(m)
 	q.peers[to].link, q.peers[to].sent, l.groups[q.id] = l, m.Beat, q
 	q.of.Touch()
@@ -100,20 +101,21 @@ func (q *quiescer) step(m *vsr.Message) {
 	c := q.of.Core()
 	q.review(c)
 	position, idle := c.Idle()
-	if q.links.cfg.Shards == 0 || !idle || position != (vsr.Position{View: m.View, Head: m.Op}) {
+	from, member := c.MemberOf(m)
+	if q.links.cfg.Shards == 0 || !idle || !member || position != (vsr.Position{View: m.View, Head: m.Op}) {
 		return
 	}
-	l := q.links.linkOf(q.of.Members().Node(m.From), q.id)
-	unrequested := m.Kind == vsr.MessageQuiesceOk && (q.peers == nil || q.peers[m.From].link == nil)
+	l := q.links.linkOf(membership.NodeID(m.From), q.id)
+	unrequested := m.Kind == vsr.MessageQuiesceOk && (q.peers == nil || q.peers[from].link == nil)
 	if l == nil || unrequested || !q.links.accepts(l, m) {
 		return
 	}
 	if m.Kind == vsr.MessageQuiesce {
 		q.position = position
-		q.declare(c, vsr.MessageQuiesceOk, m.From, l)
+		q.declare(c, vsr.MessageQuiesceOk, from, l)
 	}
-	q.peers[m.From].received = max(q.peers[m.From].received, m.Beat)
-	c.SetQuiesced(m.From, true)
+	q.peers[from].received = max(q.peers[from].received, m.Beat)
+	c.SetQuiesced(from, true)
 	q.noteSilent(c)
 	c.Wake()
 	q.of.Touch()
@@ -145,7 +147,7 @@ func (q *quiescer) revokeAll(c *vsr.Core) {
 // A revocation that is older than the last declaration of that replica is ignored. It is repeated until it is acknowledged,
 // and the group may have quiesced again meanwhile.
 func (q *quiescer) revoked(node membership.NodeID, beat uint64) {
-	from := q.of.Members().Replica(node)
+	from := q.members.Replica(node)
 	if a := q.peers[from]; a.received > 0 && a.received <= beat {
 		c := q.forget(from)
 		q.links.revoke(a.link, q.id, a.sent)
@@ -157,7 +159,7 @@ func (q *quiescer) revoked(node membership.NodeID, beat uint64) {
 // linkEnded handles the end of all agreements with a shard. That concerns many groups at once, so the group wakes when
 // the shard has the time. If the other shard is alive, it is waking its groups too, and a backup waits for that.
 func (q *quiescer) linkEnded(node membership.NodeID, alive bool) {
-	q.forget(q.of.Members().Replica(node))
+	q.forget(q.members.Replica(node))
 	q.awaitsPrimary = alive
 	q.of.resumeLater()
 }
@@ -235,7 +237,7 @@ func (g *Group[R]) Paused() {
 // LinkDown reports that the connection to a node broke.
 func (g *Group[R]) LinkDown(node membership.NodeID) {
 	replica := g.members.Replica(node)
-	if g.members.isPeer(replica) && g.rawCore.Primary() == replica { // the core ignores any other
+	if replica != g.members.self && g.rawCore.Primary() == replica { // the core ignores any other
 		g.quiescer.linksDown |= 1 << replica
 		g.resumeLater()
 	}

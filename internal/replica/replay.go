@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
@@ -15,8 +14,10 @@ import (
 type Replay struct {
 	Applied vsr.Header // last applied op, or the checkpoint's op
 	Head    vsr.Header // last op of the log
-	rest    []*vsr.Prepare
-	holes   map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
+	// Membership is that of the ReplayConfig. The applied ops may have begun a later epoch.
+	Membership *vsr.Membership
+	rest       []*vsr.Prepare
+	holes      map[vsr.Op]string // the ops of rest whose body is corrupt, and the file of each
 }
 
 // recovered completes the VSR core's initial state with the ops of the log.
@@ -31,10 +32,12 @@ func (r *Replay) recovered(to vsr.Recovered) vsr.Recovered {
 
 // ReplayConfig says which ops ReplayLog applies.
 type ReplayConfig struct {
-	Log     *wal.Log
-	Dir     string // of the log, for error messages
-	Group   vsr.GroupID
-	Members membership.List
+	Log   *wal.Log
+	Dir   string // of the log, for error messages
+	Group vsr.GroupID
+	Self  vsr.Member
+	// Membership is the result of RecoveredMembership.
+	Membership *vsr.Membership
 	// Checkpoint is the header of the last op that the state already contains.
 	Checkpoint vsr.Header
 	// Committed is an op that the caller knows to be committed, or 0.
@@ -49,7 +52,7 @@ type ReplayConfig struct {
 // read returns an op of the log, or only its header if the op becomes a hole.
 func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
 	p, err := cfg.Log.Read(cfg.Group, op)
-	if file := cfg.CorruptFile(err); file != "" && cfg.KeepHoles && !cfg.Members.Single() {
+	if file := cfg.CorruptFile(err); file != "" && cfg.KeepHoles && !cfg.Membership.IsOnly(cfg.Self) {
 		r.holes[op] = file
 		p.Header, err = cfg.Log.Header(cfg.Group, op)
 	}
@@ -57,25 +60,23 @@ func (r *Replay) read(cfg *ReplayConfig, op vsr.Op) (vsr.Prepare, error) {
 }
 
 // ReplayLog checks that a group's log continues its checkpoint, and applies the committed ops after
-// the checkpoint in order. A single replica is its own quorum, so its whole log is committed. With
-// several replicas, an op counts as committed only if the last prepare or the caller says so. The
-// VSR core decides about the remaining ops later.
+// the checkpoint in order; see vsr.Membership.CommittedAtLeast. The VSR core decides about the
+// remaining ops later.
 func ReplayLog(cfg ReplayConfig, apply func(*vsr.Prepare)) (Replay, error) {
 	log, dir, group, base, known := cfg.Log, cfg.Dir, cfg.Group, cfg.Checkpoint, cfg.Committed
-	r := Replay{Applied: base, Head: base, holes: map[vsr.Op]string{}}
+	r := Replay{Applied: base, Head: base, Membership: cfg.Membership, holes: map[vsr.Op]string{}}
 	last, err := checkReach(log, dir, group, base)
 	if err != nil || last == 0 {
 		return r, err
 	}
-	if cfg.Members.Single() {
-		known = last
-	} else if last > base.Op {
+	if last > base.Op && !cfg.Membership.IsOnly(cfg.Self) {
 		h, err := log.Header(group, last)
 		if err != nil {
 			return r, err
 		}
 		known = max(known, h.Commit)
 	}
+	known = cfg.Membership.CommittedAtLeast(cfg.Self, last, known, base.Op)
 	for op := base.Op + 1; op <= last; op++ {
 		p, err := r.read(&cfg, op)
 		if err != nil {

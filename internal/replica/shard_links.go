@@ -54,7 +54,7 @@ type revocation struct {
 }
 
 func newShardLinks(cfg *HostConfig, now *uint64) shardLinks {
-	return shardLinks{cfg: cfg, now: now, timeout: uint64(cfg.Timing.Election()), interval: uint64(cfg.Timing.Heartbeat()), nodes: make([]peerNode, cfg.Nodes)}
+	return shardLinks{cfg: cfg, now: now, timeout: uint64(cfg.Timing.Election()), interval: uint64(cfg.Timing.Heartbeat()), nodes: make([]peerNode, membership.NodesMax)}
 }
 
 // heard records a valid message of any kind, and reports whether it is from the current process of its node. A new

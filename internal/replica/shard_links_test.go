@@ -15,7 +15,7 @@ func (n *lastMessage) Send(f membership.Frame) { n.Message = f.Message }
 func TestTooManyRevocationsBeginAnEpoch(t *testing.T) {
 	var now uint64
 	net := &lastMessage{}
-	s := newShardLinks(&HostConfig{Replication: Replication{Nodes: 2, Boot: 1, Network: net}, Shards: 1}, &now)
+	s := newShardLinks(&HostConfig{Replication: Replication{Founders: 2, Peers: func() membership.NodeSet { return membership.SetOf(1) }, Boot: 1, Network: net}, Shards: 1}, &now)
 	s.onHeartbeat(&membership.Frame{Message: vsr.Message{From: 1, Boot: 1, Echo: 1, Beat: 1, Rest: &vsr.Rest{Link: vsr.ShardLink{Shards: 1}}}})
 	for id := range vsr.GroupID(vsr.RevocationsMax) {
 		s.revoke(s.all[0], id, 1)

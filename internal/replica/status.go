@@ -9,6 +9,8 @@ import (
 type Status struct {
 	Group        vsr.GroupID
 	Incarnation  uint64
+	MemberID     uint64
+	Members      membership.List // of the epoch in State; a learner may not know those of epoch 0
 	Status       vsr.Status
 	State        vsr.State // in memory; it may be ahead of the disk
 	Head         vsr.Op
@@ -28,6 +30,9 @@ type Status struct {
 	Saved        vsr.Op // partitions only: op of the checkpoint from which a restart would recover
 	DiskFull     bool   // writes are refused because the disk is full
 
+	// Recordable is the membership that the metadata should record to end a reassignment. Only a primary has one.
+	Recordable *vsr.Membership
+
 	Verdict           Verdict // result of the state comparison
 	UnconfirmedOffers int     // checkpoints offered without a majority's confirmation
 }
@@ -36,12 +41,13 @@ type Status struct {
 func (g *Group[R]) Status() Status {
 	c := g.Core()
 	s := Status{
-		Group: g.id, Incarnation: g.incarnation, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
+		Group: g.id, Incarnation: g.incarnation, MemberID: g.self.ID, Members: g.members.List, Status: c.Status(), State: c.View(), Head: c.Head(), HeadIdentity: c.HeadIdentity(),
 		CommitMin: c.CommitMin(), CommitMax: c.CommitMax(), Primary: c.IsPrimary(), Transferring: c.Transferring(), Nacked: c.Nacked(),
 		Retaining: g.retention.Retaining(), AwaitsResume: g.AwaitsResume(),
 		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
 	}
 	s.Holes, _ = c.Holes()
+	s.Recordable = g.reassigner.recordable()
 	s.Leader, s.Led = g.Primary()
 	return s
 }
@@ -49,8 +55,11 @@ func (g *Group[R]) Status() Status {
 // Primary returns the node of the primary, and whether this replica has heard from it recently.
 func (g *Group[R]) Primary() (membership.NodeID, bool) {
 	primary, known := g.Core().KnownPrimary()
-	return g.members.Node(primary), known
+	return g.members.nodeOr0(primary), known
 }
 
-// Readable reports whether the applied state is recent enough to serve reads, as far as the VSR core can know.
-func (g *Group[R]) Readable() bool { return !g.host.pauses.Overdue() && g.Core().Current() }
+// Readable reports whether the applied state is recent enough to serve reads, as far as the VSR core can know. Of all
+// learners only those of the metadata serve, because the others are about to become members or to be deleted.
+func (g *Group[R]) Readable() bool {
+	return !g.host.pauses.Overdue() && g.Core().Current() && (!g.IsLearner() || g.id == vsr.MetadataGroup)
+}

@@ -21,8 +21,7 @@ type Transfer struct {
 	staging  Staging
 	comparer *comparer
 
-	// offers holds the last offer to each replica, so that two transfers do not end each other. It
-	// is nil until the first offer.
+	// offers holds the last offer to each replica, so that two transfers do not end each other.
 	offers []offered
 	usedAt uint64 // tick at which one of them was last made or read
 	// requesters lists the requests that wait while an offer is being prepared, which takes a state
@@ -35,7 +34,8 @@ type Transfer struct {
 type offered struct {
 	vsr.Offer
 	parts  Parts
-	summed bool // it has its Sum
+	to     uint8 // a node
+	summed bool  // it has its Sum
 }
 
 // transferable is the part of a StateMachine that a Transfer uses.
@@ -74,7 +74,7 @@ func (c *Transfer) do(t vsr.Transfer) {
 		c.read(t)
 	case vsr.TransferBegin:
 		if c.hooks.Fetch != nil {
-			c.hooks.Fetch(c.of.Members().Node(t.To), t.Offer)
+			c.hooks.Fetch(membership.NodeID(t.To), t.Offer)
 		} else {
 			c.begin(t.Offer)
 		}
@@ -161,10 +161,8 @@ func (c *Transfer) respondToRequesters(o offered) {
 
 func (c *Transfer) respond(to uint8, o offered) {
 	if o.parts != nil {
-		if c.offers == nil {
-			c.offers = make([]offered, c.of.Members().Len())
-		}
-		c.offers[to], c.usedAt = o, c.host.now
+		o.to, c.usedAt = to, c.host.now
+		c.offers = append(slices.DeleteFunc(c.offers, func(o offered) bool { return o.to == to }), o)
 	}
 	c.of.Core().Offered(to, o.Offer)
 	c.of.Touch()
@@ -173,7 +171,7 @@ func (c *Transfer) respond(to uint8, o offered) {
 // read serves a chunk of an offer. A peer that requests a chunk of a forgotten offer gets no data
 // and requests a new one.
 func (c *Transfer) read(t vsr.Transfer) {
-	i := slices.IndexFunc(c.offers, func(o offered) bool { return o.Offer == t.Offer && o.parts != nil })
+	i := slices.IndexFunc(c.offers, func(o offered) bool { return o.Offer == t.Offer })
 	if i < 0 || !c.comparer.sound() {
 		c.of.Core().ChunkRead(t, nil)
 		c.of.Touch()
@@ -271,10 +269,9 @@ func (c *Transfer) Reject(o vsr.Offer, why error) {
 	c.Run(c.staging.Discard, func(error) { c.of.Core().TransferDone(o, false) })
 }
 
-// installed reports a completed installation to the VSR core and the comparer.
-func (c *Transfer) installed(o vsr.Offer) {
+// installed reports a completed installation to the comparer.
+func (c *Transfer) installed() {
 	c.failures = 0
-	c.of.Core().TransferDone(o, true)
 	c.comparer.installed()
 	c.of.Touch()
 }

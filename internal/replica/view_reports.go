@@ -1,6 +1,9 @@
 package replica
 
-import "galgo/internal/vsr"
+import (
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
+)
 
 const (
 	// reportsMax limits the log lines that the groups of one event loop write in reportTicks. When
@@ -39,11 +42,12 @@ func (l *reportLimit) tick(note func(string, ...any)) {
 
 // viewReporter logs and counts the view changes, log repairs and checkpoint transfers of one group.
 type viewReporter struct {
-	members ownMembers
+	members *ownMembers
 	note    func(string, ...any)
 	limit   *reportLimit
 	events  *Events // also counts the events that are not logged
 
+	epoch        vsr.Epoch
 	view         vsr.View // last reported view
 	begun        bool     // the start of that view has been reported
 	missing      bool     // at least one op is missing
@@ -52,12 +56,18 @@ type viewReporter struct {
 }
 
 // startFrom sets the view that the replica had when it stopped, which is not reported again.
-func (r *viewReporter) startFrom(s vsr.State) { r.view, r.begun = s.View, s.View == s.LogView }
+func (r *viewReporter) startFrom(s vsr.State) {
+	r.epoch, r.view, r.begun = s.Epoch, s.View, s.View == s.LogView
+}
 
 // report logs how the VSR core has changed since the last call.
 func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 	s := c.View()
-	if s.View != r.view {
+	if s.Epoch != r.epoch {
+		r.write("the members of a group have changed", "group", id, "epoch", s.Epoch, "nodes", r.members.Set(), "member", r.members.self != membership.NoReplica)
+		r.startFrom(s)
+	}
+	if s.View != r.view && c.Status() != vsr.StatusLearner {
 		r.write("view change started", "group", id, "view", r.view, "next", s.View, "its primary", r.members.Node(c.Primary()), "why", r.cause(c))
 		r.view, r.begun = s.View, false
 		r.events.ViewChanges++

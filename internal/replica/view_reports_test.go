@@ -15,15 +15,15 @@ func TestViewChangesAreLogged(t *testing.T) {
 	var told []string
 	note := func(msg string, args ...any) { told = append(told, fmt.Sprint(append([]any{msg}, args...)...)) }
 	rate := &reportLimit{}
-	n := viewReporter{members: ownMembers{membership.NewList(1, 2, 0), 1}, note: note, limit: rate, events: new(Events)}
+	n := viewReporter{members: &ownMembers{List: membership.NewList(1, 2, 0), self: 1}, note: note, limit: rate, events: new(Events)}
 	n.startFrom(vsr.State{})
-	c := vsr.New(vsr.Config{Group: 7, Replicas: 3, Replica: 1, Pipeline: 8, Boot: 1}, vsr.Recovered{Fresh: true})
+	c := vsr.New(vsr.Config{Group: 7, Self: vsr.Member{Node: 2}, Membership: vsr.FirstMembership(1, 2, 0), Pipeline: 8, Boot: 1}, vsr.Recovered{Fresh: true})
 	n.report(7, c)
 	if len(told) > 0 {
 		t.Errorf("nothing has changed: %q", told)
 	}
 	c.LinkDown(0)
-	c.Step(vsr.Message{Kind: vsr.MessageSuspect, From: 2, To: 1, Group: 7, Boot: 1})
+	c.Step(vsr.Message{Kind: vsr.MessageSuspect, From: 0, To: 2, Group: 7, Boot: 1})
 	for range 2 {
 		n.report(7, c)
 	}

@@ -12,7 +12,8 @@ import (
 type GroupSpec struct {
 	ID          vsr.GroupID
 	Incarnation uint64
-	Members     membership.List
+	MemberID    uint64 // of this node's replica
+	Assignment  membership.Assignment
 	Stream      uint32
 	Topic       uint32
 	Partition   uint32
@@ -37,7 +38,7 @@ type GroupSpec struct {
 }
 
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
-// such group. The caller sets Members, Sync and Doubtful.
+// such group. The caller sets MemberID, Assignment, Sync and Doubtful.
 func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bool) {
 	p, ok := v.PartitionOf(group)
 	if !ok {

@@ -122,13 +122,13 @@ func (b *backups) propose(op metadata.BackupOp) {
 
 // primaryOf returns the running node that leads a group in the highest view, or nil.
 func (w *world) primaryOf(group vsr.GroupID) (primary *node) {
-	highest := vsr.View(0)
+	highest := vsr.Term(0)
 	for _, n := range w.nodes {
 		if n.engine == nil || n.paused {
 			continue
 		}
-		if s, _ := n.status(group); s.Primary && s.State.View >= highest {
-			primary, highest = n, s.State.View
+		if s, _ := n.status(group); s.Primary && s.State.Term() >= highest {
+			primary, highest = n, s.State.Term()
 		}
 	}
 	return primary
@@ -201,13 +201,13 @@ func (b *backups) leavesNoGarbage() bool {
 }
 
 // metadataView returns the view of the metadata primary, or 0 if there is none.
-func (b *backups) metadataView() vsr.View {
+func (b *backups) metadataView() vsr.Term {
 	n := b.w.primaryOf(vsr.MetadataGroup)
 	if n == nil {
 		return 0
 	}
 	s, _ := n.status(vsr.MetadataGroup)
-	return s.State.View
+	return s.State.Term()
 }
 
 // forge gives the primary a wrong batch with valid checksums, and starts a new series, so that it is read.

@@ -37,7 +37,7 @@ type heartbeatSource struct {
 
 // heardBy holds the loop's tick count at the last message from each replica.
 type heardBy struct {
-	view  vsr.View // in which this replica was last seen as the primary
+	term  vsr.Term // in which this replica was last seen as the primary
 	leads bool
 	ticks [membership.NodesMax]int
 }
@@ -80,7 +80,7 @@ func (c *contacts) receives(n *node, m *membership.Frame) {
 	}
 	for _, sender := range c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] {
 		s, ok := c.w.checks.seen[n.id][sender.Group]
-		if !ok || s.State.View != sender.State.View {
+		if !ok || s.State.Term() != sender.State.Term() {
 			continue
 		}
 		c.hears(n, s.Group, m.From())
@@ -112,13 +112,13 @@ func (c *contacts) hears(n *node, group vsr.GroupID, from membership.NodeID) {
 // turned checks a group after an iteration of its event loop. It must not be readable unless a backup
 // has heard its primary, or the primary a quorum, within the election timeout.
 func (c *contacts) turned(n *node, s *replica.Status) {
-	switch members := c.w.membershipOf(s.Group); {
-	case members.Single():
-	case s.Leader != n.id:
+	switch {
+	case isAlone(s):
+	case s.Leader != n.id || s.Status == vsr.StatusLearner:
 		if s.Readable && c.w.checks.silent(n, s.Group) {
 			c.w.fail("contact", "node %d would serve reads of group %d, but has had no heartbeat from its primary for an election timeout", n.id, s.Group)
 		}
-	case s.Readable && c.inContact(n, s) < vsr.QuorumsOf(members.Len()).Replication:
+	case s.Readable && c.inContact(n, s) < vsr.QuorumsOf(s.Members.Len()).Replication:
 		c.w.fail("contact", "node %d would serve reads of group %d as its primary, but has heard no quorum for an election timeout", n.id, s.Group)
 	}
 }
@@ -127,10 +127,10 @@ func (c *contacts) turned(n *node, s *replica.Status) {
 // counts as a message from all.
 func (c *contacts) inContact(n *node, s *replica.Status) int {
 	p, h, now := &c.w.plan, c.of(n, s.Group), n.loops[n.loopOf(s.Group)].ticks
-	begins := !h.leads || h.view != s.State.View
-	h.leads, h.view = true, s.State.View
+	begins := !h.leads || h.term != s.State.Term()
+	h.leads, h.term = true, s.State.Term()
 	count := 1
-	for i := range c.w.membershipOf(s.Group).Set().Nodes() {
+	for i := range s.Members.Set().Nodes() {
 		if begins {
 			h.ticks[i] = now
 		}
@@ -148,7 +148,7 @@ func (c *contacts) ticked(n *node) {
 	_, now := n.clocks()
 	s := c.w.checks.seen[n.id][vsr.MetadataGroup]
 	switch last, ok := c.leading[key]; {
-	case c.w.plan.replicas == 1 || !s.Primary || !s.Led: // The primary of a new group first waits for its disk.
+	case isAlone(&s) || !s.Primary || !s.Led: // The primary of a new group first waits for its disk.
 		delete(c.leading, key)
 	case !ok:
 		c.leading[key] = now

@@ -56,7 +56,7 @@ func (c *cutCheck) changed(n *node, s *replica.Status) {
 		delete(r.inQuestion, s.Group)
 	}
 	for _, h := range r.held {
-		if h.Group == s.Group && h.View == s.State.View && s.Head > h.Op {
+		if h.Group == s.Group && h.Term == s.State.Term() && s.Head > h.Op {
 			c.w.fail("cut", "%v has reported op %d of group %d for a hold, and proposes op %d before the release", n, h.Op, h.Group, s.Head)
 		}
 	}

@@ -67,12 +67,16 @@ func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.Stat
 	return state, err
 }
 
-// decodeState reads the state of a group from its WAL record: view, log_view and vsr.State.Doubt,
+// decodeState reads the state of a group from its WAL record: view, log_view, vsr.State.Doubt and epoch,
 // little-endian (docs/formats.md).
 func decodeState(b []byte) (vsr.State, error) {
 	if len(b) < 16 {
 		return vsr.State{}, fmt.Errorf("a state record in the WAL is too short: %d bytes", len(b))
 	}
 	le := binary.LittleEndian
-	return vsr.State{View: vsr.View(le.Uint32(b)), LogView: vsr.View(le.Uint32(b[4:])), Doubt: vsr.Op(le.Uint64(b[8:]))}, nil
+	s := vsr.State{View: vsr.View(le.Uint32(b)), LogView: vsr.View(le.Uint32(b[4:])), Doubt: vsr.Op(le.Uint64(b[8:]))}
+	if len(b) >= 52 {
+		s.Epoch = vsr.Epoch(le.Uint32(b[48:]))
+	}
+	return s, nil
 }

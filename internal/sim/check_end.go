@@ -34,6 +34,9 @@ func (w *world) waitsFor() string {
 			return n.compacting()
 		}
 	}
+	if left := w.growth.waitsFor(); left != "" {
+		return left
+	}
 	w.memoryFaults.whenIdle()
 	if left := w.memoryFaults.waitsFor(); left != "" {
 		return left
@@ -70,9 +73,9 @@ func (w *world) agrees(n *node) string {
 		switch f, _ := first.status(s.Group); {
 		case s.CommitMin < w.model.group(s.Group).head():
 			return fmt.Sprintf("%v group %d: %s; op %d was applied", n, s.Group, statusString(s), w.model.group(s.Group).head())
-		case s.CommitMin != s.Head || s.Status != vsr.StatusNormal || s.State.LogView != s.State.View:
+		case s.CommitMin != s.Head || n.isMember(s.Group) && !follows(&s) || !n.isMember(s.Group) && !s.Readable:
 			return fmt.Sprintf("%v group %d: %s", n, s.Group, statusString(s))
-		case s.Group != f.Group || s.Head != f.Head || s.HeadIdentity != f.HeadIdentity || s.State.View != f.State.View:
+		case s.Group != f.Group || s.Head != f.Head || s.HeadIdentity != f.HeadIdentity || s.State.Term() != f.State.Term():
 			return fmt.Sprintf("%v group %d: %s; %v: %s", n, s.Group, statusString(s), first, statusString(f))
 		}
 	}
@@ -97,6 +100,7 @@ func (w *world) finish() {
 	}
 	w.checks.contacts.quiesces()
 	w.checkStagedRemoved()
+	w.checkMovedRemoved()
 	if w.plan.faults[faultRestore] {
 		w.backups.restores.check.leavesNoFiles()
 	}

@@ -24,7 +24,7 @@ type hashesHeard struct {
 }
 
 func (s *memoryFaults) receives(n *node, m *membership.Frame) {
-	if m.Kind != vsr.MessageHash {
+	if m.Kind != vsr.MessageHash || m.Learner {
 		return
 	}
 	key := groupInProcess{n.id, n.process, m.Group}
@@ -38,9 +38,9 @@ func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 
 // confirmable reports whether a replica has received enough hashes to treat its copied state as
 // confirmed.
-func (s *memoryFaults) confirmable(n *node, group vsr.GroupID) bool {
-	h, nodes := s.heard[groupInProcess{n.id, n.process, group}], s.w.membershipOf(group).Len()
-	return !h.copied || bits.OnesCount32(h.all) == nodes-1 || bits.OnesCount32(h.original) > nodes/2
+func (s *memoryFaults) confirmable(n *node, group vsr.GroupID, members membership.List) bool {
+	h, others := s.heard[groupInProcess{n.id, n.process, group}], uint32(members.Set()&^membership.SetOf(n.id))
+	return !h.copied || h.all&others == others || bits.OnesCount32(h.original&others) > members.Len()/2
 }
 
 // started checks that a state which was marked as suspect on disk (see replica.Verdict) is still
@@ -62,7 +62,7 @@ func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 	switch {
 	case is.Readable && !is.Verdict.Sound():
 		s.w.fail("spoiled", "%v serves reads of group %d from a suspect state (verdict %b)", n, is.Group, is.Verdict)
-	case was.Verdict&^is.Verdict&replica.Unconfirmed != 0 && !s.confirmable(n, is.Group):
+	case was.Verdict&^is.Verdict&replica.Unconfirmed != 0 && !s.confirmable(n, is.Group, is.Members) && !s.confirmable(n, is.Group, was.Members):
 		s.w.fail("spoiled", "%v treats its copy of group %d as confirmed, but has hashes of too few peers", n, is.Group)
 	case g == nil && news&(replica.Disputed|replica.Outvoted) != 0:
 		s.w.fail("alarm", "%v raises a false alarm (verdict %b) in group %d, in which no state was ever corrupt", n, is.Verdict, is.Group)

@@ -21,6 +21,7 @@ func (w *world) progressUnderLoad() {
 		return
 	}
 	for _, check := range []func(){
+		w.growth.ends,
 		w.replicasCatchUp,
 		w.transfers.run,
 		w.compacts,

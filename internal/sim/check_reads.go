@@ -32,16 +32,16 @@ func (k *checks) reads(n *node, group vsr.GroupID, op vsr.Op) {
 // view began. It also fails if this process serves a read before it has received any message of the
 // group, because a group that looks new to the node may have a long history.
 func (k *checks) includesEarlierViews(n *node, group vsr.GroupID, op vsr.Op) {
-	if k.w.membershipOf(group).Single() {
+	s, _ := n.status(group)
+	if isAlone(&s) {
 		return
 	}
 	if !n.hears[group] {
 		k.w.fail("reads", "node %d serves a read from op %d of group %d, but this process has received no message of the group", n.id, op, group)
 	}
-	s, _ := n.status(group)
 	for _, b := range k.w.model.group(group).viewStarts {
-		if b.view <= s.State.View && op < b.acked {
-			k.w.fail("reads", "node %d serves a read from op %d of group %d in view %d; op %d was acknowledged before view %d began", n.id, op, group, s.State.View, b.acked, b.view)
+		if b.term <= s.State.Term() && op < b.acked {
+			k.w.fail("reads", "node %d serves a read from op %d of group %d in view %d; op %d was acknowledged before term %x began", n.id, op, group, s.State.View, b.acked, b.term)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func (k *checks) includesEarlierViews(n *node, group vsr.GroupID, op vsr.Op) {
 // node's own ticks, so slow nodes and late frames cannot hide a bug.
 type silence struct {
 	since int // The loop's tick count at the last heartbeat.
-	view  vsr.View
+	term  vsr.Term
 	beat  uint64 // The newest heartbeat of that view.
 	owed  vsr.Op // The commit point in the heartbeat that ended the silence.
 }
@@ -79,10 +79,11 @@ func (k *checks) receives(n *node, m *membership.Frame) {
 	switch {
 	case !ok:
 		return
-	case m.Kind == vsr.MessageStartView && !(m.View == s.State.View && follows(&s)): // A start_view of the current view is a duplicate.
-	case m.Kind == vsr.MessageCommit && m.View == s.State.View && (q.view != m.View || m.Beat > q.beat):
+	case m.Kind == vsr.MessageCommitPoint && m.Echo == n.boots:
+	case m.Kind == vsr.MessageStartView && !(m.Term() == s.State.Term() && follows(&s)): // A start_view of the current view is a duplicate.
+	case m.Kind == vsr.MessageCommit && m.Term() == s.State.Term() && (q.term != m.Term() || m.Beat > q.beat):
 		if !s.AwaitsResume { // The shard may drop it, and an older heartbeat is then new to the replica.
-			q.view, q.beat = m.View, m.Beat
+			q.term, q.beat = m.Term(), m.Beat
 		}
 		if s.Status == vsr.StatusNormal && k.silent(n, m.Group) {
 			q.owed = max(q.owed, m.Commit)
@@ -101,6 +102,8 @@ func (n *node) endSilence(group vsr.GroupID) {
 	n.silences[group] = q
 }
 
+func isAlone(s *replica.Status) bool { return s.Members.Len() == 1 && s.Status != vsr.StatusLearner }
+
 // follows reports whether the replica is in normal status and has the log of its current view.
 func follows(s *replica.Status) bool {
 	return s.Status == vsr.StatusNormal && s.State.LogView == s.State.View && s.State.Doubt == 0
@@ -110,7 +113,7 @@ func follows(s *replica.Status) bool {
 // Once heartbeats resume, its reads must include the commit point of the first one.
 func (k *checks) afterSilence(n *node, group vsr.GroupID, op vsr.Op) {
 	s, _ := n.status(group)
-	if k.w.membershipOf(group).Single() || s.Leader == n.id {
+	if isAlone(&s) || s.Leader == n.id {
 		return
 	}
 	if k.silent(n, group) {
@@ -124,7 +127,7 @@ func (k *checks) afterSilence(n *node, group vsr.GroupID, op vsr.Op) {
 // viewStart records the highest op of a group that clients had an acknowledgement for when a view
 // began.
 type viewStart struct {
-	view  vsr.View
+	term  vsr.Term
 	acked vsr.Op
 }
 
@@ -132,8 +135,8 @@ type viewStart struct {
 // before. Delayed votes can start a view after a later view has started. Ops acknowledged in that
 // later view need not be in the earlier view's log, so only ops acknowledged before the later view
 // count.
-func (g *groupModel) begins(view vsr.View) {
-	i, known := slices.BinarySearchFunc(g.viewStarts, view, func(b viewStart, v vsr.View) int { return cmp.Compare(b.view, v) })
+func (g *groupModel) begins(term vsr.Term) {
+	i, known := slices.BinarySearchFunc(g.viewStarts, term, func(b viewStart, t vsr.Term) int { return cmp.Compare(b.term, t) })
 	if known {
 		return
 	}
@@ -141,7 +144,7 @@ func (g *groupModel) begins(view vsr.View) {
 	for _, later := range g.viewStarts[i:] {
 		acked = min(acked, later.acked)
 	}
-	g.viewStarts = slices.Insert(g.viewStarts, i, viewStart{view, acked})
+	g.viewStarts = slices.Insert(g.viewStarts, i, viewStart{term, acked})
 }
 
 // staleness returns the maximum age in µs of the state that a read is served from, or 0 if the

@@ -173,28 +173,3 @@ func (n *node) show(group vsr.GroupID, op vsr.Op) {
 		n.remote.shown[group] = max(n.remote.shown[group], op)
 	}
 }
-
-// beginLearners keeps marking replicas as learners for a while, without changing their groups. The reads of their nodes
-// then move to other replicas and back, and all other nodes have an outdated list of members.
-func (w *world) beginLearners() {
-	rng := stream(w.seed, partLearners)
-	var next func()
-	next = func() {
-		if w.faultsEnded {
-			return
-		}
-		w.after(between(rng, 1, 100*millisecond), next)
-		group := vsr.GroupID(1 + rng.Uint64N(w.model.metadata.View().GroupsIssued()+1))
-		n := pick(rng, w.membersOf(group)...)
-		if n.engine == nil || n.machine(group) == nil {
-			return
-		}
-		learner := &n.machine(group).Stats().Learner
-		learner.Store(true)
-		w.cover.Learners++
-		w.after(between(rng, 1, 500*millisecond), func() { learner.Store(false) })
-	}
-	if w.plan.isSpread() && w.plan.hasFaults() && oneIn(rng, 2) {
-		next()
-	}
-}

@@ -182,7 +182,7 @@ func (t *transferCheck) removes(node membership.NodeID, name string) {
 func (t *transferCheck) run() {
 	w := t.w
 	n, replace := pick(t.rng, w.nodes...), oneIn(t.rng, 2)
-	replace = replace && !w.plan.spread.keepers.Has(n.id)
+	replace = replace && !w.plan.spread.keepers.Has(n.id) && !w.plan.grows
 	damaged := func(n *node) bool { return n.corrupt || n.replaced || n.holed || w.atlas.mayBeCorrupt(n) }
 	if !oneIn(t.rng, 6) && w.plan.hasFaults() || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
 		return

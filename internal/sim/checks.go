@@ -25,6 +25,9 @@ type checks struct {
 	// acked is the last op of each group that the node has acknowledged, with its view.
 	acked []map[vsr.GroupID]acknowledged
 
+	// members is the member id of the last replica that the node's disk has had of each group.
+	members []map[vsr.GroupID]uint64
+
 	contacts *contacts
 	statuses []replica.Status // Scratch space for turned.
 }
@@ -36,13 +39,14 @@ func newChecks(w *world) *checks {
 		k.shown = append(k.shown, map[vsr.GroupID]vsr.State{})
 		k.durable = append(k.durable, map[vsr.GroupID]vsr.State{})
 		k.acked = append(k.acked, map[vsr.GroupID]acknowledged{})
+		k.members = append(k.members, map[vsr.GroupID]uint64{})
 	}
 	return k
 }
 
 // acknowledged is an op that a replica has acknowledged to a primary.
 type acknowledged struct {
-	view vsr.View
+	term vsr.Term
 	op   vsr.Op
 }
 
@@ -53,7 +57,8 @@ func (k *checks) anything() bool { return k.w.model.group(vsr.MetadataGroup).hea
 func (k *checks) started(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
-			if was := k.shown[n.id][s.Group]; s.State.View < was.View || s.State.LogView < was.LogView {
+			k.identifies(n, &s)
+			if was := k.shown[n.id][s.Group]; s.State.Before(was) {
 				k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d, but before the restart it sent view %d, log_view %d",
 					n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
 			}
@@ -73,8 +78,8 @@ func (k *checks) started(n *node) {
 // keeps checks that a node that restarts in the same view still has the ops that it acknowledged.
 // Within a view, a replica's log only grows.
 func (k *checks) keeps(n *node, s replica.Status) {
-	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.View == was.view && s.Head < was.op {
-		k.w.fail("held", "node %d restarts with op %d of group %d in view %d, but had acknowledged op %d in that view", n.id, s.Head, s.Group, was.view, was.op)
+	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.Term() == was.term && s.Head < was.op {
+		k.w.fail("held", "node %d restarts with op %d of group %d in view %d, but had acknowledged op %d in that view", n.id, s.Head, s.Group, s.State.View, was.op)
 	}
 }
 
@@ -82,8 +87,8 @@ func (k *checks) keeps(n *node, s replica.Status) {
 // truncation reaches the log before the record of that view, so a crash can leave the node in the old
 // view without them. That is safe, because a view drops only ops that can never be committed.
 func (k *checks) dropped(n *node, s *replica.Status) {
-	if was, ok := k.acked[n.id][s.Group]; ok && s.State.View > was.view {
-		k.acked[n.id][s.Group] = acknowledged{was.view, min(was.op, s.Head)}
+	if was, ok := k.acked[n.id][s.Group]; ok && s.State.Term() > was.term {
+		k.acked[n.id][s.Group] = acknowledged{was.term, min(was.op, s.Head)}
 	}
 }
 
@@ -110,6 +115,7 @@ func (k *checks) turned(n *node, loop int) {
 	seen := k.seen[n.id]
 	k.statuses = n.engine.AppendStatuses(k.statuses[:0], loop)
 	for _, s := range k.statuses {
+		k.identifies(n, &s)
 		was, ok := seen[s.Group]
 		seen[s.Group] = s
 		k.notStaleAfterPause(n, &s)
@@ -117,7 +123,7 @@ func (k *checks) turned(n *node, loop int) {
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
 		}
-		if !ok && !n.isMember(s.Group) {
+		if !ok && !k.w.plan.grows && !n.isMember(s.Group) {
 			k.w.fail("remote", "%v has a replica of group %d, but is no member", n, s.Group)
 		}
 		if !ok {
@@ -125,11 +131,14 @@ func (k *checks) turned(n *node, loop int) {
 			n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
 			k.keeps(n, s)
 		}
+		if s.State.Epoch > was.State.Epoch {
+			n.endSilence(s.Group)
+		}
 		k.contacts.turned(n, &s)
 		if !ok || was == s {
 			continue
 		}
-		if s.State.View < was.State.View || s.State.LogView < was.State.LogView || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.View == was.State.View {
+		if s.State.Before(was.State) || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.Term() == was.State.Term() {
 			k.w.fail("monotone", "node %d: the status of group %d moves backwards to %s from %s", n.id, s.Group, statusString(s), statusString(was))
 		}
 		k.w.memoryFaults.changed(n, &was, &s)
@@ -212,6 +221,7 @@ func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) boo
 // be on the sender's disk after a power loss at this moment.
 func (k *checks) sends(n *node, m *membership.Frame) {
 	k.contacts.sends(n, m)
+	k.sendsInEpoch(n, m)
 	if m.Kind < vsr.MessageSuspect || m.Kind > vsr.MessagePresentView {
 		return
 	}
@@ -224,12 +234,19 @@ func (k *checks) sends(n *node, m *membership.Frame) {
 	if m.Kind == vsr.MessagePrepareOk {
 		k.acknowledges(n, m)
 	}
-	if m.Kind == vsr.MessageStartView && m.View != k.w.firstView(m.Group) { // The first view begins without a start_view.
-		k.w.model.group(m.Group).begins(m.View)
+	if m.Kind == vsr.MessageStartView && m.Term() != vsr.TermOf(0, k.w.firstView(m.Group)) { // The first view begins without a start_view.
+		k.w.model.group(m.Group).begins(m.Term())
 	}
-	shown := k.shown[n.id][m.Group]
-	k.shown[n.id][m.Group] = vsr.State{View: max(shown.View, m.View), LogView: max(shown.LogView, m.LogView)}
-	if d := k.durable[n.id][m.Group]; m.View <= d.View && m.LogView <= d.LogView {
+	k.isDurable(n, m)
+}
+
+// isDurable checks that a power loss would not take the sender of a message back behind it.
+func (k *checks) isDurable(n *node, m *membership.Frame) {
+	sent := vsr.State{Epoch: m.Epoch, View: m.View, LogView: m.LogView}
+	if k.shown[n.id][m.Group].Before(sent) {
+		k.shown[n.id][m.Group] = sent
+	}
+	if !k.durable[n.id][m.Group].Before(sent) {
 		return
 	}
 	k.w.cover.GateReads++
@@ -240,14 +257,14 @@ func (k *checks) sends(n *node, m *membership.Frame) {
 		return
 	}
 	k.durable[n.id][m.Group] = d
-	if m.View > d.View || m.LogView > d.LogView {
-		k.w.fail("gate", "node %d sends %s, but a power loss now would take the node back to view %d, log_view %d", n.id, describe(m), d.View, d.LogView)
+	if d.Before(sent) {
+		k.w.fail("gate", "node %d sends %s, but a power loss now would take the node back to epoch %d, view %d, log_view %d", n.id, describe(m), d.Epoch, d.View, d.LogView)
 	}
 }
 
 func (k *checks) acknowledges(n *node, m *membership.Frame) {
-	was, is := k.acked[n.id][m.Group], acknowledged{m.View, m.Op}
-	if is.view == was.view {
+	was, is := k.acked[n.id][m.Group], acknowledged{m.Term(), m.Op}
+	if is.term == was.term {
 		is.op = max(is.op, was.op)
 	}
 	k.acked[n.id][m.Group] = is
@@ -264,6 +281,7 @@ func (k *checks) replaced(n *node) {
 	clear(k.shown[n.id])
 	clear(k.durable[n.id])
 	clear(k.acked[n.id])
+	clear(k.members[n.id])
 }
 
 // torn counts, for the coverage, the torn tails and direct writes that recovery is about to find.

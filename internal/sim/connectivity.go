@@ -16,7 +16,7 @@ import (
 func (n *node) startMonitor() {
 	w, replicas := n.w, n.engine.Replicas()
 	m := connectivity.New(connectivity.Options{
-		Self: n.id, Nodes: w.plan.replicas, Timeout: duration(w.plan.electionTimeout()), Local: releasedReplicas{replicas, n}, Peers: n.rpc, Clock: n.tasks,
+		Self: n.id, Nodes: replicas.Nodes, Timeout: duration(w.plan.electionTimeout()), Local: releasedReplicas{replicas, n}, Peers: n.rpc, Clock: n.tasks,
 		Note: func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
 	})
 	b := balancer.New(balancer.Options{Nodes: w.plan.replicas, Local: replicas, Interval: m.Interval(), Enabled: true, Periods: w.plan.balancerPeriods()})

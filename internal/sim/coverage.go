@@ -68,7 +68,9 @@ type Coverage struct {
 	AnsweredFromTable, Evictions, Fenced, Logins           int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost   int
 	GateReads, StatesCompared, FilesCompared               int
-	RemoteReads, Learners                                  int // reads that another node has served; replicas that were marked as learners
+	RemoteReads                                            int // reads that another node has served
+	Reconfigurations, Cancellations, Admissions, Removals  int
+	Successors                                             int // replicas that have followed another one of their group on the same disk
 	PartitionsDescribed, LagsMeasured, RemoteCuts          int // where partitions are spread; states that a node has kept for the backup of another
 	Outvoted                                               int // replicas whose state a majority contradicted
 	Linearized                                             int

@@ -13,7 +13,7 @@ import (
 const (
 	partMembers part = 1<<58 + iota
 	partSpread
-	partLearners
+	partGrowth
 )
 
 // spreadPlan describes a cluster in which only some nodes have each partition.
@@ -50,12 +50,23 @@ func (p *plan) drawSpread(o Options) Options {
 // isSpread reports whether nodes may lack partitions.
 func (p *plan) isSpread() bool { return p.spread.sizes != nil }
 
-// membershipOf returns the membership of a group. All checks and faults take it from here.
+// membershipOf returns the latest committed membership of a group. All checks and faults take it from here.
 //
 // In a run that shuffles, a node has different replica indexes in different groups, so code that takes one for the other fails.
 func (w *world) membershipOf(group vsr.GroupID) membership.List {
+	if epochs := w.model.epochs[group]; len(epochs) > 1 {
+		return epochs[len(epochs)-1]
+	}
+	return w.firstMembersOf(group)
+}
+
+// firstMembersOf returns the members of epoch 0.
+func (w *world) firstMembersOf(group vsr.GroupID) membership.List {
+	if epochs := w.model.epochs[group]; len(epochs) > 0 {
+		return epochs[0]
+	}
 	if w.plan.shuffle == 0 {
-		return membership.All(w.plan.replicas)
+		return membership.All(w.plan.founders)
 	}
 	list, ok := w.memberships[group]
 	if !ok {
@@ -101,7 +112,7 @@ func (n *node) isMember(group vsr.GroupID) bool { return n.w.membershipOf(group)
 
 // firstView returns the view in which a group begins.
 func (w *world) firstView(group vsr.GroupID) vsr.View {
-	return vsr.View(uint64(group) % uint64(w.membershipOf(group).Len()))
+	return vsr.View(uint64(group) % uint64(w.firstMembersOf(group).Len()))
 }
 
 // primaryIn returns the node that leads a view of a group.

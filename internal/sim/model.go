@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -21,6 +22,9 @@ type model struct {
 	w      *world
 	groups map[vsr.GroupID]*groupModel
 	order  []*groupModel // in order of their first op
+
+	// epochs has the members of each epoch of the groups that were created at level 4, or have been reconfigured.
+	epochs map[vsr.GroupID][]membership.List
 
 	metadata *metadata.Machine
 	results  []metadataResult // by op - 1
@@ -120,7 +124,7 @@ type metadataResult struct {
 }
 
 func newModel(w *world) *model {
-	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), sessions: newSessionLedger(w), endedEpochs: map[partitionNumber]uint32{}}
+	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, epochs: map[vsr.GroupID][]membership.List{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), sessions: newSessionLedger(w), endedEpochs: map[partitionNumber]uint32{}}
 }
 
 func (m *model) group(id vsr.GroupID) *groupModel {
@@ -164,6 +168,9 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 
 // learn applies an op to the model when it is first seen.
 func (m *model) learn(g *groupModel, p *vsr.Prepare) {
+	if p.Operation == vsr.OperationReconfigure {
+		m.learnReconfiguration(g, p)
+	}
 	if p.Group == vsr.MetadataGroup {
 		m.learnMetadata(p)
 		return
@@ -235,6 +242,7 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 	m.sessions.learn(p, before, m.metadata.View())
 	for _, change := range out.Changes {
 		m.checkEpochs(before, change)
+		m.learnAssignment(before, change)
 		switch change.Kind {
 		case metadata.GroupCreated:
 			m.groupMade(change.Group)

@@ -308,7 +308,7 @@ func (s *nemesis) replace() bool {
 // mayLose reports whether the disk of a node may be lost or corrupted. A cluster survives the loss
 // of one disk at a time, so no other node may still be recovering.
 func (w *world) mayLose(n *node) bool {
-	if w.plan.spread.keepers.Has(n.id) || w.plan.replicas == 2 || w.plan.replicas == 1 && !w.checks.anything() {
+	if w.plan.spread.keepers.Has(n.id) || n.admission.pending || w.plan.replicas == 2 || w.plan.replicas == 1 && !w.checks.anything() {
 		return false
 	}
 	for _, other := range w.nodes {

@@ -60,6 +60,8 @@ type node struct {
 	process int
 	boots   uint64
 
+	admission admission
+
 	keys     *cipher.Ring // nil if its disk is not encrypted
 	disk     *memdisk.Disk
 	tap      *tap
@@ -190,6 +192,9 @@ const lagging = 300 * millisecond
 // start starts a new process, which recovers from the disk.
 func (n *node) start() {
 	w := n.w
+	if n.admission.pending {
+		return
+	}
 	n.process++
 	n.boots++
 	w.atlas.mayBeCorrupt(n)
@@ -205,7 +210,7 @@ func (n *node) start() {
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	e, err := engine.Open(n.tap, engine.Options{
 		Members: members,
-		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.replicas, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh, Network: n.networkSeam(), Timing: p.timing,
+		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
@@ -213,6 +218,7 @@ func (n *node) start() {
 			return l
 		},
 		Refused: w.net.refused, Free: n.free,
+		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: w.growth.chooser(), RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
@@ -295,6 +301,7 @@ func (n *node) refused(err error) {
 	w := n.w
 	w.logf("n%d does not start: %v", n.id, err)
 	switch {
+	case w.growth.expels(n, err):
 	case n.tap.dead:
 		w.cover.DiedAtStart++
 		n.die(n.plannedEnding)
@@ -319,6 +326,9 @@ func (n *node) refused(err error) {
 // giveUp ends a process that has stopped itself with a fatal error.
 func (n *node) giveUp() {
 	n.w.logf("n%d gives up: %v", n.id, n.failing)
+	if n.w.growth.expels(n, n.failing) {
+		return
+	}
 	if !n.faulted && !n.corrupt {
 		n.w.fail("give up", "node %d stops, but its disk had no fault: %v", n.id, n.failing)
 		return
@@ -443,6 +453,9 @@ func (n *node) resume() {
 
 // missing describes what a recovering node still lacks, or returns "" if it has caught up.
 func (n *node) missing() string {
+	if n.w.growth.raising {
+		return n.w.growth.missing(n)
+	}
 	meta, _ := n.status(vsr.MetadataGroup)
 	if n.trusted == 0 && meta.State.Doubt == 0 {
 		n.trusted = max(meta.Head, 1)
@@ -476,13 +489,18 @@ func (n *node) missing() string {
 func (n *node) replace() {
 	n.w.logf("n%d gets an empty disk", n.id)
 	n.w.cover.Replacements++
+	n.emptyDisk()
+	n.replaced, n.goals = true, n.w.model.goals()
+}
+
+func (n *node) emptyDisk() {
 	n.disk = memdisk.New(memdisk.Options{})
-	n.corrupt, n.replaced, n.doubted = false, true, ""
-	n.goals, n.trusted = n.w.model.goals(), 0
+	n.corrupt, n.doubted, n.trusted = false, "", 0
 	clear(n.served)
 	clear(n.doubting)
 	n.w.checks.replaced(n)
 	n.w.atlas.replaced(n)
+	n.w.growth.emptied(n)
 }
 
 func (n *node) String() string { return fmt.Sprintf("n%d", n.id) }

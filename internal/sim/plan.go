@@ -17,7 +17,9 @@ import (
 // of the faults, with its own rates and settings (swarm testing). With all faults at once, the
 // frequent ones would hide the rare ones.
 type plan struct {
-	replicas  int
+	replicas  int // nodes
+	founders  int // the first of them; the others join later
+	grows     bool
 	clients   int
 	steps     int // events until all faults end
 	config    config.Config
@@ -120,7 +122,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName)
+	return append(names, spreadName, growName)
 }
 
 // draw derives the plan from a seed. It also draws the values that options override, so that an
@@ -160,7 +162,7 @@ func draw(o Options) (plan, error) {
 	if members := stream(o.Seed, partMembers); oneIn(members, 4) || o.Shuffle {
 		p.shuffle = members.Uint64() | 1
 	}
-	o = p.drawSpread(o)
+	o = p.drawGrowth(p.drawSpread(o))
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes
 	}
@@ -217,6 +219,7 @@ func draw(o Options) (plan, error) {
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
+	p.fitGrowth()
 	return p, nil
 }
 
@@ -318,6 +321,9 @@ func (p *plan) String() string {
 		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)
 	} else if p.shuffle != 0 && p.replicas > 1 {
 		on[len(on)-1] += "; members shuffled"
+	}
+	if p.grows {
+		on[len(on)-1] += fmt.Sprintf("; grows from %d", p.founders)
 	}
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",

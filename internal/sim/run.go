@@ -87,7 +87,7 @@ func (w *world) assemble() {
 	if w.plan.faults[faultBackup] {
 		w.backups = newBackups(w)
 	}
-	w.clientSet, w.atlas = newClientSet(w), newSegmentAtlas(w)
+	w.clientSet, w.atlas, w.growth = newClientSet(w), newSegmentAtlas(w), newGrowth(w)
 }
 
 // run starts the nodes, and plays all phases.
@@ -106,7 +106,7 @@ func (w *world) run() {
 		}
 		w.nemesis.begin()
 		w.memoryFaults.begin()
-		w.beginLearners()
+		w.growth.begin()
 		if w.backups != nil {
 			w.backups.begin()
 		}

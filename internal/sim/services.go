@@ -51,6 +51,9 @@ func (n *node) startServices(members *groups.Members) {
 		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64, Remote: n.remote.service})
 		b, isolated = n.router, n.monitor.Isolated
 		n.reportHandOvers(members.NewScanner())
+		if w.plan.grows {
+			n.recordReassignments()
+		}
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{

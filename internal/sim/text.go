@@ -7,12 +7,13 @@ import (
 
 	"galgo/internal/membership"
 	"galgo/internal/replica"
+	"galgo/internal/vsr"
 )
 
 // describe formats a consensus message as one line.
 func describe(m *membership.Frame) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%v g%d view %d log_view %d commit %d", m.Kind, m.Group, m.View, m.LogView, m.Commit)
+	fmt.Fprintf(&b, "%v g%d %sview %d log_view %d commit %d", m.Kind, m.Group, epochString(m.Epoch), m.View, m.LogView, m.Commit)
 	if m.Op > 0 {
 		fmt.Fprintf(&b, " op %d %.8v", m.Op, m.Identity)
 	}
@@ -38,5 +39,12 @@ func describe(m *membership.Frame) string {
 }
 
 func statusString(s replica.Status) string {
-	return fmt.Sprintf("%v view %d log_view %d head %d commit_min %d commit_max %d", s.Status, s.State.View, s.State.LogView, s.Head, s.CommitMin, s.CommitMax)
+	return fmt.Sprintf("%v %sview %d log_view %d head %d commit_min %d commit_max %d", s.Status, epochString(s.State.Epoch), s.State.View, s.State.LogView, s.Head, s.CommitMin, s.CommitMax)
+}
+
+func epochString(e vsr.Epoch) string {
+	if e == 0 {
+		return ""
+	}
+	return fmt.Sprintf("epoch %d ", e)
 }

@@ -295,7 +295,7 @@ func (k *checks) usable(n *node, reply metadata.Response) {
 		if change.Kind != metadata.GroupCreated || !k.w.model.exists(vsr.GroupID(change.Group)) {
 			continue
 		}
-		if _, ok := n.engine.Status(vsr.GroupID(change.Group)); !ok && n.isMember(vsr.GroupID(change.Group)) {
+		if _, ok := n.engine.Status(vsr.GroupID(change.Group)); !ok && n.isMember(vsr.GroupID(change.Group)) && !n.w.plan.grows {
 			k.w.fail("created", "node %d acknowledges op %d, which creates group %d, but does not have the group", n.id, reply.Op, change.Group)
 		}
 	}

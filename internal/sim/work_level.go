@@ -19,7 +19,7 @@ func (c *client) raiseLevelWhenDue() {
 // raiseLevel proposes the highest feature level until the cluster has it, as the primary of a real
 // cluster does. Each attempt proposes a different cluster ID, and only one may take effect.
 func (c *client) raiseLevel() {
-	if c.w.model.metadata.View().Level() == schema.LevelMax {
+	if c.w.model.metadata.View().Level() >= schema.LevelMax {
 		c.done()
 		return
 	}

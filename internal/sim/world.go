@@ -47,6 +47,7 @@ type world struct {
 	checks       *checks
 	transfers    *transferCheck
 	backups      *backups // nil unless the run makes backups
+	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf
 

@@ -246,15 +246,14 @@ func (inert) Now() uint64                               { return 0 }
 func (inert) Send(membership.Frame)                     {}
 
 func (p *directory) replication() replica.Replication {
-	r := replica.Replication{Node: membership.NodeID(p.id.Replica), Nodes: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
-	if r.InCluster() {
-		r.Boot, r.Network = p.boot.Number+1, inert{}
+	r := replica.Replication{Node: membership.NodeID(p.id.Replica), Founders: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
+	if r.Founders != 1 || p.boot.Number > 0 {
+		r.Boot, r.Network, r.Peers = p.boot.Number+1, inert{}, func() membership.NodeSet { return 0 }
 	}
 	return r
 }
 
-// members returns the membership of every group.
-func (p *directory) members() membership.List { return membership.All(int(p.id.ReplicaCount)) }
+func (p *directory) owner() *shard.Disk { return &shard.Disk{Identity: p.id} }
 
 // openMetadata recovers the metadata group as the server does at startup. It returns nil if the
 // server would refuse to start.
@@ -265,7 +264,7 @@ func (p *directory) openMetadata() *groupCopy {
 	var err error
 	p.meta, err = meta.Open(meta.Config{
 		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
-		Members: p.members(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
+		Owner: p.owner(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 	})
 	if err != nil {
 		p.meta = nil
@@ -282,7 +281,7 @@ func (p *directory) openPartitions() {
 		return
 	}
 	view := p.meta.View()
-	named := func(id vsr.GroupID) bool { _, ok := view.PartitionOf(uint64(id)); return ok }
+	named := func(id vsr.GroupID) bool { _, ok := p.owner().MemberOf(view, id); return ok }
 	if err := data.RemoveDeletedGroups(p.disk, named, view.GroupsIssued(), func(string, ...any) {}); err != nil {
 		p.giveUp("%v", err)
 		return
@@ -297,8 +296,8 @@ func (p *directory) openPartitions() {
 func (p *directory) openShard(i int, view *metadata.View) error {
 	var specs []shard.GroupSpec
 	for q := range view.AllPartitions() {
-		if s, _, ok := p.spec(vsr.GroupID(q.Group)); ok && int(q.Group%uint64(p.shards)) == i {
-			s.Members, s.Sync, s.Doubtful = p.members(), true, p.meta.Doubts(s.Incarnation)
+		if s, _, ok := p.owner().Spec(view, vsr.GroupID(q.Group)); ok && int(q.Group%uint64(p.shards)) == i {
+			s.Sync, s.Doubtful = true, p.meta.Doubts(s.Incarnation)
 			specs = append(specs, s)
 		}
 	}

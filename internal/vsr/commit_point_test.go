@@ -6,7 +6,7 @@ import "testing"
 // which was never committed.
 func TestCommitPointEndsWithItsView(t *testing.T) {
 	committed, dropped := logOf("x@3")[0], &Prepare{Header: logOf("y@2")[0]}
-	c := New(Config{Replicas: 5, Pipeline: 8, Boot: 1}, Recovered{})
+	c := New(Config{Membership: allNodes(5), Pipeline: 8, Boot: 1}, Recovered{})
 	for _, m := range []Message{
 		{Kind: MessageStartView, From: 1, View: 1, Commit: 1, Op: 1, Identity: committed.Identity, Rest: &Rest{CommitIdentity: committed.Identity}},
 		{Kind: MessageStartView, From: 2, View: 2},

@@ -24,12 +24,13 @@ const windowMax = 2 * PipelineCeiling
 // Status of a replica in its group.
 type Status uint8
 
-// The statuses of the Viewstamped Replication paper. Only a replica in StatusNormal acknowledges or
-// proposes.
+// The statuses of the Viewstamped Replication paper, and that of a replica that only copies committed
+// ops. Only a replica in StatusNormal acknowledges or proposes.
 const (
 	StatusNormal Status = iota
 	StatusViewChange
 	StatusRecovering
+	StatusLearner
 )
 
 func (s Status) String() string {
@@ -40,6 +41,8 @@ func (s Status) String() string {
 		return "view-change"
 	case StatusRecovering:
 		return "recovering"
+	case StatusLearner:
+		return "learner"
 	default:
 		return "unknown"
 	}
@@ -61,9 +64,11 @@ type Config struct {
 	Cluster     [16]byte
 	Group       GroupID
 	Incarnation uint64 // of the group: the metadata revision that created it
-	Replica     uint8
-	Replicas    int // 1..ReplicasMax
-	Pipeline    int // maximum number of ops in flight, 1..PipelineCeiling
+	Self        Member
+	// Membership is that of Recovered.State, or that of the applied state if its epoch is later. If it
+	// lacks Self, the replica is a learner.
+	Membership *Membership
+	Pipeline   int // maximum number of ops in flight, 1..PipelineCeiling
 	// Boot is the boot number. It must grow with each start of the process, even if the disk was
 	// replaced, because peers ignore messages with an older boot number. The start time in µs will
 	// do if it is above every number that the peers have seen. It must not be 0 in a group of
@@ -84,12 +89,30 @@ const DoubtAll Op = math.MaxUint64
 
 // State is the part of a replica's state that must be durable, like Raft's HardState.
 type State struct {
+	Epoch   Epoch
 	View    View
 	LogView View
 	// Doubt is the last op that this replica may have acknowledged and then lost. For the ops above
 	// its head and up to Doubt, its vote is "unknown" instead of a nack. With DoubtAll it does not
 	// vote at all. Installing the log of a view resets Doubt to 0.
 	Doubt Op
+}
+
+// Term orders the views of all epochs of a group.
+type Term uint64
+
+// TermOf returns the term of a view.
+func TermOf(e Epoch, v View) Term { return Term(e)<<32 | Term(v) }
+
+// Epoch returns the epoch that the view is in.
+func (t Term) Epoch() Epoch { return Epoch(t >> 32) }
+
+// Term returns that of View.
+func (s State) Term() Term { return TermOf(s.Epoch, s.View) }
+
+// Before reports whether s has an earlier epoch than other, or in the same epoch an earlier view or log_view.
+func (s State) Before(other State) bool {
+	return s.Term() < other.Term() || TermOf(s.Epoch, s.LogView) < TermOf(other.Epoch, other.LogView)
 }
 
 // Recovered is the state that a replica found on its disk at startup.
@@ -160,6 +183,13 @@ type Core struct {
 	status  Status
 	timing  Timing
 
+	// These follow from the membership. A learner that is no member has index 0, which only marks the
+	// ops that it holds.
+	epoch    Epoch
+	replica  uint8
+	replicas int
+	epochs   epochs
+
 	// view is the current view, and logView the latest view whose log this replica has installed.
 	// logView <= view, the durable values never exceed these, and none of them decreases.
 	view, logView View
@@ -222,11 +252,13 @@ func New(cfg Config, r Recovered) *Core {
 	cfg.check()
 	r.check(cfg.Group)
 	c := &Core{
-		cfg: cfg, quorums: QuorumsOf(cfg.Replicas), timing: cfg.Timing.complete(),
+		cfg: cfg, timing: cfg.Timing.complete(),
 		view: r.State.View, logView: r.State.LogView, doubt: r.State.Doubt, durable: r.State,
-		log: newLog(r, 1<<cfg.Replica), now: 1, commitMax: r.Commit, commitOut: r.Commit, verified: r.Commit,
+		now: 1, commitMax: r.Commit, commitOut: r.Commit, verified: r.Commit,
 		checkpoint: r.Checkpoint,
 	}
+	c.recoverMembership(&r)
+	c.log = newLog(r, c.self())
 	if n := len(r.Suffix); n > 0 {
 		// The commit point in a header refers to the log that the header chains to, which is this
 		// log.
@@ -234,11 +266,10 @@ func New(cfg Config, r Recovered) *Core {
 	}
 	c.verified = c.commitMax
 	c.openHoles(r.Holes)
-	if cfg.Replicas > 1 {
-		c.peers = make([]peer, cfg.Replicas)
-	}
 	switch {
-	case cfg.Replicas == 1:
+	case !c.epochs.named:
+		c.status = StatusLearner
+	case c.replicas == 1:
 		c.verified = r.Head
 	case r.Fresh:
 		c.verified = r.Head
@@ -257,11 +288,8 @@ func (cfg *Config) check() {
 	if cfg.Pipeline < 1 || cfg.Pipeline > PipelineCeiling {
 		panic(fmt.Sprintf("vsr: bug: pipeline of %d, want 1..%d", cfg.Pipeline, PipelineCeiling))
 	}
-	if int(cfg.Replica) >= cfg.Replicas {
-		panic(fmt.Sprintf("vsr: bug: replica %d of %d: the index is out of range", cfg.Replica, cfg.Replicas))
-	}
-	if cfg.Replicas > 1 && cfg.Boot == 0 {
-		panic(fmt.Sprintf("vsr: bug: group %d: replica %d of %d has no boot number", cfg.Group, cfg.Replica, cfg.Replicas))
+	if !cfg.Membership.IsOnly(cfg.Self) && cfg.Boot == 0 {
+		panic(fmt.Sprintf("vsr: bug: group %d: the replica on node %d has no boot number", cfg.Group, cfg.Self.Node))
 	}
 }
 
@@ -330,20 +358,24 @@ func (c *Core) assert() {
 		c.durable.View > c.view || c.durable.LogView > c.logView || c.commitOut > c.verified || c.verified > l.head ||
 		c.leads() && c.commitMax > l.head {
 		panic(fmt.Sprintf("vsr: bug: invariant violated: group %d replica %d: commit_min %d, handed out %d, held %d, head %d, commit_max %d, verified %d, view %d, log_view %d, durable %+v",
-			c.cfg.Group, c.cfg.Replica, l.base, c.commitOut, l.held, l.head, c.commitMax, c.verified, c.view, c.logView, c.durable))
+			c.cfg.Group, c.replica, l.base, c.commitOut, l.held, l.head, c.commitMax, c.verified, c.view, c.logView, c.durable))
 	}
 }
 
 // StateDurable reports that a Persist has completed. s must be the state that was written, even if
 // the core has moved on since.
 func (c *Core) StateDurable(s State) {
+	if s.Epoch < c.epoch {
+		c.persisting = false
+		return
+	}
 	if s.View > c.view || s.LogView > c.logView {
 		panic(fmt.Sprintf("vsr: bug: group %d: %v reported durable, but the replica is at view %d, log_view %d", c.cfg.Group, s, c.view, c.logView))
 	}
 	c.persisting = false
 	c.durable.View = max(c.durable.View, s.View)
 	c.durable.LogView = max(c.durable.LogView, s.LogView)
-	c.durable.Doubt = s.Doubt
+	c.durable.Epoch, c.durable.Doubt = s.Epoch, s.Doubt
 	c.announce()
 }
 
@@ -352,6 +384,8 @@ func (c *Core) StateDurable(s State) {
 // being queued, so they are never stale.
 func (c *Core) announce() {
 	switch {
+	case c.status == StatusLearner:
+		c.requestCommitPoints()
 	case c.status == StatusViewChange:
 		c.sendViewChange()
 	case c.leads():
@@ -363,7 +397,9 @@ func (c *Core) announce() {
 	c.advance()
 }
 
-func (c *Core) state() State { return State{View: c.view, LogView: c.logView, Doubt: c.doubt} }
+func (c *Core) state() State {
+	return State{Epoch: c.epoch, View: c.view, LogView: c.logView, Doubt: c.doubt}
+}
 
 // needsPersist reports whether the State in memory differs from the durable one. Commit points are
 // not persisted, because they are only lower bounds.
@@ -375,14 +411,14 @@ func (c *Core) needsPersist() bool { return c.state() != c.durable }
 // replica could vote in view 5, crash, restart in view 4, and acknowledge an op that view 5 has
 // discarded. Until the view is durable such a message is dropped, and announce sends it later.
 // Repair and transfer messages promise nothing, so they are sent at any time and carry the durable
-// view.
+// view. Nothing is sent in an epoch that is not durable (G3).
 func (c *Core) send(m *Message) {
 	if m.Rest == nil {
 		m.Rest = &emptyRest
 	}
-	m.From, m.Group, m.Incarnation, m.Boot = c.cfg.Replica, c.cfg.Group, c.cfg.Incarnation, c.cfg.Boot
-	m.View, m.LogView = c.durable.View, c.durable.LogView
-	if m.Kind.gated() && c.needsPersist() {
+	m.From, m.Group, m.Incarnation, m.Boot = c.node(), c.cfg.Group, c.cfg.Incarnation, c.cfg.Boot
+	m.Epoch, m.View, m.LogView, m.Learner = c.epoch, c.durable.View, c.durable.LogView, c.status == StatusLearner
+	if c.durable.Epoch != c.epoch || m.Kind.gated() && c.needsPersist() {
 		return
 	}
 	if c.quorumCheck.open && (m.Kind == MessageCommit || m.Kind == MessageStartView) { // they would let a backup serve reads
@@ -392,12 +428,15 @@ func (c *Core) send(m *Message) {
 		m.Commit = c.commitMax
 	}
 	c.out.Send = append(c.out.Send, *m)
+	if m.Kind.ofConsensus() {
+		c.out.Send[len(c.out.Send)-1].To = c.nodeOf(m.To)
+	}
 }
 
-// broadcast sends a message to all other replicas.
+// broadcast sends a message of the consensus to all other members.
 func (c *Core) broadcast(m *Message) {
-	for i := range c.cfg.Replicas {
-		if uint8(i) != c.cfg.Replica {
+	for i := range c.replicas {
+		if uint8(i) != c.replica {
 			m.To = uint8(i)
 			c.send(m)
 		}
@@ -407,22 +446,29 @@ func (c *Core) broadcast(m *Message) {
 // Step processes a message from another replica. A message that does not fit the current state is
 // dropped; the sender retransmits if necessary.
 func (c *Core) Step(m Message) {
-	if !c.FromPeer(&m) || m.View > viewMax {
-		return
-	}
-	if !c.acceptBoot(m.From, m.Boot) {
-		return
-	}
-	if m.View == c.view && m.Kind != MessageRequestStartView { // a replica that is probing for the view cannot acknowledge in it
-		c.peers[m.From].heardAt = c.now
-	}
 	if m.Rest == nil {
 		m.Rest = &emptyRest
 	}
-	c.Wake()
-	if c.stepQuorumCheck(&m) {
+	if m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation || m.From == c.node() || m.View > viewMax {
 		return
 	}
+	from, member := c.MemberOf(&m)
+	if !member || c.status == StatusLearner {
+		c.stepOutsider(&m)
+		return
+	}
+	if !c.acceptBoot(from, m.Boot) {
+		return
+	}
+	if m.View == c.view && m.Kind != MessageRequestStartView { // a replica that is probing for the view cannot acknowledge in it
+		c.peers[from].heardAt = c.now
+	}
+	c.Wake()
+	if !m.Kind.ofConsensus() {
+		c.stepNode(&m)
+		return
+	}
+	m.From, m.To = from, c.replica
 	switch m.Kind {
 	case MessageSuspect:
 		c.onPrimarySuspectsItself(&m)
@@ -443,30 +489,43 @@ func (c *Core) Step(m Message) {
 		c.onPresentView(&m)
 	case MessageRequestStartView:
 		c.onRequestStartView(&m)
-	case MessageRequestPrepares:
-		c.onRequestPrepares(&m)
-	case MessageRepairPrepare:
-		c.onRepairPrepare(&m)
-	case MessageRequestHeaders:
-		c.onRequestHeaders(&m)
-	case MessageHeaders:
-		c.onHeaders(&m)
-	case MessageGone:
-		c.onGone(&m)
-	case MessageRequestOffer:
-		c.onRequestOffer(&m)
-	case MessageOffer:
-		c.onOffer(&m)
-	case MessageRequestChunk:
-		c.onRequestChunk(&m)
-	case MessageChunk:
-		c.onChunk(&m)
 	}
 }
 
-func (c *Core) self() uint32 { return 1 << c.cfg.Replica }
+// stepNode processes a message that any replica may send. Its From stays a node.
+func (c *Core) stepNode(m *Message) {
+	if c.stepQuorumCheck(m) {
+		return
+	}
+	switch m.Kind {
+	case MessageRequestCommitPoint:
+		c.onRequestCommitPoint(m)
+	case MessageCommitPoint, MessageCommitted:
+		c.onCommitPoint(m)
+	case MessageRequestPrepares:
+		c.onRequestPrepares(m)
+	case MessageRepairPrepare:
+		c.onRepairPrepare(m)
+	case MessageRequestHeaders:
+		c.onRequestHeaders(m)
+	case MessageHeaders:
+		c.onHeaders(m)
+	case MessageGone:
+		c.onGone(m)
+	case MessageRequestOffer:
+		c.onRequestOffer(m)
+	case MessageOffer:
+		c.onOffer(m)
+	case MessageRequestChunk:
+		c.onRequestChunk(m)
+	case MessageChunk:
+		c.onChunk(m)
+	}
+}
 
-func (c *Core) primaryOf(v View) uint8 { return uint8(int(v) % c.cfg.Replicas) }
+func (c *Core) self() uint32 { return 1 << c.replica }
+
+func (c *Core) primaryOf(v View) uint8 { return uint8(int(v) % c.replicas) }
 
 // settled reports whether this replica has installed the log of its view, and has lost no op that
 // it acknowledged. Only a settled replica acknowledges.
@@ -475,7 +534,7 @@ func (c *Core) settled() bool {
 }
 
 // leads reports whether this replica has started its view as the primary, and is still in it.
-func (c *Core) leads() bool { return c.settled() && c.primaryOf(c.view) == c.cfg.Replica }
+func (c *Core) leads() bool { return c.settled() && c.primaryOf(c.view) == c.replica }
 
 // Primary returns the index of the current view's primary.
 func (c *Core) Primary() uint8 { return c.primaryOf(c.view) }
@@ -501,12 +560,15 @@ func (c *Core) Barrier() Op {
 }
 
 // Hears reports whether the replica was in contact with its view within the election timeout: a
-// backup with its primary, or the primary with a quorum.
+// backup or a learner with its primary, or the primary with a quorum.
 func (c *Core) Hears() bool {
 	if c.quorumCheck.open {
 		return false
 	}
-	return c.cfg.Replicas == 1 || c.heard && c.settled() && !c.election.suspecting && c.clocks.silent < c.timing.ElectionTicks
+	if c.status == StatusLearner {
+		return c.confirmedWithin(c.timing.ElectionTicks)
+	}
+	return c.replicas == 1 || c.heard && c.settled() && !c.election.suspecting && c.clocks.silent < c.timing.ElectionTicks
 }
 
 // Current reports whether clients may read this replica's applied state. The replica must be in
@@ -538,5 +600,11 @@ func (c *Core) CommitMax() Op { return c.commitMax }
 // a voter's op because a nack quorum never had it.
 func (c *Core) Nacked() int { return c.nacked }
 
-// Capacity returns how many more ops Propose accepts before the pipeline is full.
-func (c *Core) Capacity() int { return c.cfg.Pipeline - int(c.log.head-c.log.base) }
+// Capacity returns how many more ops Propose accepts before the pipeline is full. It is 0 between
+// a reconfiguration and the start of the next epoch.
+func (c *Core) Capacity() int {
+	if c.EndsEpoch() || c.awaitsMembers() || c.durable.Epoch != c.epoch {
+		return 0
+	}
+	return c.cfg.Pipeline - int(c.log.head-c.log.base)
+}

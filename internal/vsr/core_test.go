@@ -8,9 +8,11 @@ import (
 	"pgregory.net/rapid"
 )
 
+func allNodes(n int) *Membership { return FirstMembership([]uint8{0, 1, 2, 3, 4, 5, 6, 7}[:n]...) }
+
 func config(replica uint8, replicas int) Config {
 	return Config{
-		Group: 7, Incarnation: 3, Boot: 1, Replica: replica, Replicas: replicas, Pipeline: 8,
+		Group: 7, Incarnation: 3, Boot: 1, Self: Member{Node: replica}, Membership: allNodes(replicas), Pipeline: 8,
 		Timing: Timing{HeartbeatTicks: 5, RetransmitTicks: 3, ElectionTicks: 50, ViewChangeTicks: 60, RepeatTicks: 5, ProbeTicks: 10, RepairTicks: 10},
 	}
 }

@@ -17,6 +17,8 @@ const (
 	frameMagic   = 0x7273_7667 // "gvsr"
 	frameVersion = 1
 	flagUnknown  = 1
+	flagLearner  = 2
+	flagEpoch    = 4
 	refSize      = 24
 	fieldsMax    = 160
 )
@@ -29,7 +31,8 @@ const (
 //	 16     4  magic      "gvsr"
 //	 20     1  version    1
 //	 21     1  kind
-//	 22     1  flags      1: the vote is unknown for every op (do_view_change only)
+//	 22     1  flags      1: the vote is unknown for every op (do_view_change only);
+//	                      2: the sender is a learner; 4: the frame has an epoch
 //	 23     1  from
 //	 24     1  to
 //	 25     1  boots      count of boot numbers at the end of the fields
@@ -45,6 +48,7 @@ const (
 // Then the fields of the kind (see fieldsOf), in this order:
 //
 //	size  field
+//	   4  epoch      of the sender, in a frame of any kind, unless it is 0
 //	  24  op, identity
 //	  16  commit identity
 //	   8  low
@@ -84,7 +88,8 @@ var (
 type fieldSet uint32
 
 const (
-	fieldOp fieldSet = 1 << iota
+	fieldEpoch fieldSet = 1 << iota
+	fieldOp
 	fieldCommitIdentity
 	fieldLow
 	fieldDoubt
@@ -104,7 +109,7 @@ const (
 )
 
 // fieldsOfRest are the fields that Message.Rest holds.
-const fieldsOfRest = fieldCommitIdentity | fieldOffer | fieldRange | fieldLink | fieldBoots | restHeaders | restRefs | restData
+const fieldsOfRest = fieldCommitIdentity | fieldOffset | fieldOffer | fieldRange | fieldLink | fieldBoots | restHeaders | restRefs | restData
 
 var fieldsOf = [...]fieldSet{
 	MessageSuspect:          0,
@@ -135,6 +140,18 @@ var fieldsOf = [...]fieldSet{
 	MessageQuiesce:          fieldOp | fieldBeat | fieldEcho | fieldLink,
 	MessageQuiesceOk:        fieldOp | fieldBeat | fieldEcho | fieldLink,
 	MessageShardHeartbeat:   fieldBeat | fieldEcho | fieldLink | fieldDataSum | restData,
+
+	MessageRequestCommitPoint: fieldLow | fieldBeat | fieldEcho,
+	MessageCommitPoint:        fieldOp | fieldBeat | fieldEcho,
+	MessageCommitted:          fieldOp | restPrepare,
+}
+
+// fields returns those that follow the envelope.
+func (e *frameEnvelope) fields() fieldSet {
+	if e.flags&flagEpoch != 0 {
+		return fieldsOf[e.kind] | fieldEpoch
+	}
+	return fieldsOf[e.kind]
 }
 
 // AppendFrame appends the frame of m to b, except for the prepare's body or the data. It returns
@@ -171,6 +188,12 @@ func putEnvelope(b []byte, m *Message, size int) {
 	if m.Unknown {
 		b[22] = flagUnknown
 	}
+	if m.Learner {
+		b[22] |= flagLearner
+	}
+	if m.Epoch != 0 {
+		b[22] |= flagEpoch
+	}
 	if fieldsOf[m.Kind]&fieldBoots != 0 {
 		b[25] = byte(len(m.Boots))
 	}
@@ -185,6 +208,9 @@ func putEnvelope(b []byte, m *Message, size int) {
 
 func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 	le := binary.LittleEndian
+	if m.Epoch != 0 {
+		b = le.AppendUint32(b, uint32(m.Epoch))
+	}
 	if fields&fieldOp != 0 {
 		b = append(le.AppendUint64(b, uint64(m.Op)), m.Identity[:]...)
 	}
@@ -195,12 +221,14 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 		bit   fieldSet
 		value uint64
 	}{
-		{fieldLow, uint64(m.Low)}, {fieldDoubt, uint64(m.Doubt)}, {fieldBeat, m.Beat},
-		{fieldEcho, m.Echo}, {fieldOffset, m.Offset},
+		{fieldLow, uint64(m.Low)}, {fieldDoubt, uint64(m.Doubt)}, {fieldBeat, m.Beat}, {fieldEcho, m.Echo},
 	} {
 		if fields&f.bit != 0 {
 			b = le.AppendUint64(b, f.value)
 		}
+	}
+	if fields&fieldOffset != 0 {
+		b = le.AppendUint64(b, m.Offset)
 	}
 	if fields&fieldLength != 0 {
 		b = le.AppendUint32(b, m.Length)
@@ -232,7 +260,7 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 // fieldsSize returns the bytes of the fields of a kind.
 func fieldsSize(fields fieldSet, boots uint8) int {
 	n := 0
-	for i, size := range [...]int{24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, shardLinkSize, 16, 8 * int(boots)} {
+	for i, size := range [...]int{4, 24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, shardLinkSize, 16, 8 * int(boots)} {
 		if fields>>i&1 != 0 {
 			n += size
 		}
@@ -258,7 +286,7 @@ func parseEnvelope(b []byte) (frameEnvelope, error) {
 	case e.kind == MessageNone || !e.kind.known():
 		return e, fmt.Errorf("%w: %d", ErrFrameKind, b[21])
 	case b[26] != 0 || b[27] != 0 || e.from >= ReplicasMax || e.to >= ReplicasMax || e.boots > ReplicasMax || e.logView > e.view,
-		e.flags&^flagUnknown != 0, e.flags != 0 && e.kind != MessageDoViewChange, e.boots != 0 && fieldsOf[e.kind]&fieldBoots == 0:
+		e.flags&^(flagUnknown|flagLearner|flagEpoch) != 0, e.flags&flagUnknown != 0 && e.kind != MessageDoViewChange, e.boots != 0 && fieldsOf[e.kind]&fieldBoots == 0:
 		return e, fmt.Errorf("%w: %v from replica %d to replica %d, flags %d, log_view %d in view %d", ErrFrameField, e.kind, e.from, e.to, e.flags, e.logView, e.view)
 	}
 	return e, e.checkSize()
@@ -266,7 +294,7 @@ func parseEnvelope(b []byte) (frameEnvelope, error) {
 
 // checkSize checks that the size of a frame is possible for its kind.
 func (e *frameEnvelope) checkSize() error {
-	fields := fieldsOf[e.kind]
+	fields := e.fields()
 	least := uint64(fieldsSize(fields, e.boots))
 	most, unit := least, uint64(1)
 	switch {
@@ -297,7 +325,7 @@ func DecodeFrame(b []byte) (Message, error) {
 	if uint64(len(b)) != EnvelopeSize+uint64(e.size) {
 		return Message{}, fmt.Errorf("%w: %v of %d bytes, its size says %d", ErrFrameShort, e.kind, len(b), EnvelopeSize+uint64(e.size))
 	}
-	fields := fieldsOf[e.kind]
+	fields := e.fields()
 	rest := EnvelopeSize + fieldsSize(fields, e.boots)
 	covered := len(b)
 	switch {
@@ -310,13 +338,17 @@ func DecodeFrame(b []byte) (Message, error) {
 		return Message{}, fmt.Errorf("%w: %v from replica %d hashes to %v, its checksum is %v", ErrFrameChecksum, e.kind, e.from, Identity(sum), Identity(b[:16]))
 	}
 	m := Message{
-		Kind: e.kind, From: e.from, To: e.to, Unknown: e.flags&flagUnknown != 0, Group: GroupID(e.group), Incarnation: e.incarnation,
+		Kind: e.kind, From: e.from, To: e.to, Unknown: e.flags&flagUnknown != 0, Learner: e.flags&flagLearner != 0,
+		Group: GroupID(e.group), Incarnation: e.incarnation,
 		Boot: e.boot, View: View(e.view), LogView: View(e.logView), Commit: Op(e.at), Rest: &emptyRest,
 	}
 	if fields&fieldsOfRest != 0 {
 		m.Rest = &Rest{}
 	}
 	sum := m.decodeFields(b[EnvelopeSize:rest], fields, e.boots)
+	if fields&fieldEpoch != 0 && m.Epoch == 0 {
+		return Message{}, fmt.Errorf("%w: %v from replica %d spells out epoch 0", ErrFrameField, e.kind, e.from)
+	}
 	return m, m.decodeRest(b[rest:], fields, sum)
 }
 
@@ -331,6 +363,9 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 		f := b[:n]
 		b = b[n:]
 		return f
+	}
+	if f := take(fieldEpoch, 4); f != nil {
+		m.Epoch = Epoch(le.Uint32(f))
 	}
 	if f := take(fieldOp, 24); f != nil {
 		m.Op, m.Identity = Op(le.Uint64(f)), Identity(f[8:])

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"reflect"
+	"slices"
 	"testing"
 )
 
@@ -33,18 +34,21 @@ func samples() []Message {
 		{Kind: MessageGone, Op: 13, Identity: q.Identity, Low: 20},
 		{Kind: MessageRequestOffer, Op: 13, Identity: q.Identity},
 		{Kind: MessageOffer, Rest: &Rest{Offer: offer}},
-		{Kind: MessageRequestChunk, Offset: 64, Length: 1000, Rest: &Rest{Offer: offer}},
-		{Kind: MessageChunk, Offset: 64, Rest: &Rest{Offer: offer, Data: []byte("state")}},
+		{Kind: MessageRequestChunk, Length: 1000, Rest: &Rest{Offset: 64, Offer: offer}},
+		{Kind: MessageChunk, Rest: &Rest{Offset: 64, Offer: offer, Data: []byte("state")}},
 		{Kind: MessageRequestCopy, Rest: &Rest{Range: Range{Question: 1, Generation: 2, Base: 3, Pos: 4, Offset: 5}}},
 		{Kind: MessageCopy, Rest: &Rest{Range: Range{Question: 1, Pos: 4}, Data: []byte("batches")}},
 		{Kind: MessageRequestSum, Rest: &Rest{Range: Range{Question: 1, End: 6}}},
 		{Kind: MessageSum, Rest: &Rest{Range: Range{Question: 1, End: 6, Sum: [16]byte{7, 15: 8}}}},
 		{Kind: MessageRecheck, Rest: &Rest{Range: Range{Pos: 4, End: 6}}},
-		{Kind: MessageRequestHash, Op: 13, Low: 11, Offset: 1, Length: 2},
-		{Kind: MessageHash, Op: 11, Identity: Identity{6}, Low: 11, Offset: 1, Length: 8},
+		{Kind: MessageRequestHash, Op: 13, Low: 11, Length: 2, Rest: &Rest{Offset: 1}},
+		{Kind: MessageHash, Op: 11, Identity: Identity{6}, Low: 11, Length: 8, Rest: &Rest{Offset: 1}},
 		{Kind: MessageQuiesce, Op: 11, Identity: Identity{6}, Beat: 77, Echo: 9, Rest: &Rest{Link: link}},
 		{Kind: MessageQuiesceOk, Op: 11, Identity: Identity{6}, Beat: 77, Echo: 9, Rest: &Rest{Link: link}},
 		{Kind: MessageShardHeartbeat, Beat: 77, Echo: 9, Rest: &Rest{Link: link, Data: Revocation{7, 70}.Append(nil)}},
+		{Kind: MessageRequestCommitPoint, Learner: true, Low: 10, Beat: 77, Echo: 9},
+		{Kind: MessageCommitPoint, Epoch: 2, Op: 11, Identity: Identity{6}, Beat: 77, Echo: 9},
+		{Kind: MessageCommitted, Epoch: 2, Op: p.Op, Identity: p.Identity, Prepare: p},
 	}
 }
 
@@ -120,6 +124,15 @@ func TestShardHeartbeatBytes(t *testing.T) {
 	}
 }
 
+// Golden bytes of the epoch, which precedes the other fields, and of the flags that it brings.
+func TestEpochBytes(t *testing.T) {
+	m := enveloped(Message{Kind: MessageRequestCommitPoint, Epoch: 2, Learner: true, Low: 10, Beat: 77, Echo: 9})
+	b := encode(&m)
+	if got, want := hex.EncodeToString(slices.Concat(b[21:23], b[EnvelopeSize:])), "2b"+"06"+"02000000"+"0a00000000000000"+"4d00000000000000"+"0900000000000000"; got != want {
+		t.Errorf("kind, flags and fields of request_commit_point are\n%s, want\n%s", got, want)
+	}
+}
+
 func TestFrameRefusals(t *testing.T) {
 	refinalized := func(m Message, change func(b []byte)) []byte {
 		m = enveloped(m)
@@ -140,6 +153,8 @@ func TestFrameRefusals(t *testing.T) {
 		"unknown kind":       {refinalized(commit, func(b []byte) { b[21] = 200 }), ErrFrameKind},
 		"gap in the kinds":   {refinalized(commit, func(b []byte) { b[21] = 8 }), ErrFrameKind},
 		"flag of a vote":     {refinalized(commit, func(b []byte) { b[22] = 1 }), ErrFrameField},
+		"unknown flag":       {refinalized(commit, func(b []byte) { b[22] = 8 }), ErrFrameField},
+		"epoch 0":            {refinalized(Message{Kind: MessageCommit, Epoch: 1}, func(b []byte) { b[EnvelopeSize] = 0 }), ErrFrameField},
 		"from":               {refinalized(commit, func(b []byte) { b[23] = ReplicasMax }), ErrFrameField},
 		"to":                 {refinalized(commit, func(b []byte) { b[24] = ReplicasMax }), ErrFrameField},
 		"boots of no vote":   {refinalized(commit, func(b []byte) { b[25] = 1 }), ErrFrameField},
@@ -170,7 +185,7 @@ func FuzzDecodeFrame(f *testing.F) {
 		if e, err := parseEnvelope(b); err == nil && len(b) >= EnvelopeSize+int(e.size) && e.size < 1<<16 {
 			b = b[:EnvelopeSize+int(e.size)]
 			covered := len(b)
-			if fields := fieldsOf[e.kind]; fields&restPrepare != 0 {
+			if fields := e.fields(); fields&restPrepare != 0 {
 				covered = min(covered, EnvelopeSize+fieldsSize(fields, e.boots)+HeaderSize)
 			} else if fields&restData != 0 {
 				covered = EnvelopeSize + fieldsSize(fields, e.boots)

@@ -16,12 +16,12 @@ import "slices"
 // on, and installs no view. It keeps and serves the ops above the hole, which may be the last
 // intact copies. Holes are found only at startup. See "Holes in a log" in docs/protocol.md.
 type holes struct {
-	ops      []hole // ascending
-	source   uint8  // the replica that got the last request
-	ticks    int    // until the request to the next replica
-	interval int    // the current retry interval, in ticks
-	pending  int    // outstanding responses
-	covered  uint32 // bit i: replica i has freed one of the ops, because its checkpoint covers it
+	ops      []hole  // ascending
+	source   uint8   // the node that got the last request
+	ticks    int     // until the request to the next replica
+	interval int     // the current retry interval, in ticks
+	pending  int     // outstanding responses
+	covered  []uint8 // the nodes that have freed one of the ops, because their checkpoints cover it
 }
 
 type hole struct {
@@ -44,7 +44,7 @@ func (c *Core) openHoles(ops []Op) {
 		c.log.entry(op).acks = 0
 		c.log.held = min(c.log.held, op-1)
 	}
-	c.holes.source = c.cfg.Replica
+	c.holes.source = c.node()
 }
 
 // holeAt returns the index of a hole, or -1.
@@ -90,9 +90,9 @@ func (c *Core) tickHoles() {
 		return
 	}
 	h.interval = min(2*h.interval+firstRetryTick, c.timing.RepairTicks)
-	h.source = c.replicaAfter(h.source)
-	if first := h.ops[0]; h.covered&(1<<h.source) != 0 && !first.writing && first.tried >= c.cfg.Replicas-1 {
-		h.covered &^= 1 << h.source
+	h.source = c.sourceAfter(h.source)
+	if first := h.ops[0]; slices.Contains(h.covered, h.source) && !first.writing && first.tried >= len(c.sourceNodes()) {
+		h.covered = slices.DeleteFunc(h.covered, func(node uint8) bool { return node == h.source })
 		c.beginTransfer(h.source)
 		return
 	}
@@ -128,8 +128,8 @@ func (c *Core) fillHole(p *Prepare) bool {
 // that op is a hole.
 func (c *Core) holeIsGone(m *Message) bool {
 	i := c.holeAt(m.Op, m.Identity)
-	if i >= 0 && m.Low >= m.Op {
-		c.holes.covered |= 1 << m.From
+	if i >= 0 && m.Low >= m.Op && !slices.Contains(c.holes.covered, m.From) {
+		c.holes.covered = append(c.holes.covered, m.From)
 	}
 	return i >= 0
 }

@@ -22,9 +22,9 @@ func TestAbsurdMessagesEndNobody(t *testing.T) {
 			m := Message{
 				Kind: MessageKind(5 + rng.IntN(22)), From: uint8(rng.IntN(4)), Group: 7, Incarnation: 3, Boot: uint64(1 + rng.IntN(2)),
 				View: views[rng.IntN(len(views))], Op: op(), Low: op(), Doubt: op(), Beat: 9, Echo: 1,
-				Offset: uint64(op()), Length: uint32(op()), Unknown: rng.IntN(4) == 0,
+				Length: uint32(op()), Unknown: rng.IntN(4) == 0,
 				Rest: &Rest{
-					Offer: Offer{Op: op(), Size: uint64(op())}, Refs: []Ref{{Op: op()}, {Op: op()}},
+					Offset: uint64(op()), Offer: Offer{Op: op(), Size: uint64(op())}, Refs: []Ref{{Op: op()}, {Op: op()}},
 					Boots: make([]uint64, rng.IntN(5)), Data: make([]byte, rng.IntN(3)),
 				},
 			}

@@ -40,6 +40,11 @@ const (
 	MessageQuiesce        MessageKind = 40
 	MessageQuiesceOk      MessageKind = 41
 	MessageShardHeartbeat MessageKind = 42
+
+	// Only a group that can change its members uses these three kinds.
+	MessageRequestCommitPoint MessageKind = 43
+	MessageCommitPoint        MessageKind = 44
+	MessageCommitted          MessageKind = 45
 )
 
 var messageNames = [...]string{
@@ -53,6 +58,7 @@ var messageNames = [...]string{
 	MessageRequestCopy: "request_copy", MessageCopy: "copy", MessageRequestSum: "request_sum", MessageSum: "sum", MessageRecheck: "recheck",
 	MessageRequestHash: "request_hash", MessageHash: "hash",
 	MessageQuiesce: "quiesce", MessageQuiesceOk: "quiesce_ok", MessageShardHeartbeat: "shard_heartbeat",
+	MessageRequestCommitPoint: "request_commit_point", MessageCommitPoint: "commit_point", MessageCommitted: "committed",
 }
 
 func (k MessageKind) String() string {
@@ -67,6 +73,18 @@ func (k MessageKind) known() bool { return int(k) < len(messageNames) && message
 // gated reports whether a message of this kind must wait until its view is durable. The other kinds
 // are requests, and responses that the receiver verifies by hash.
 func (k MessageKind) gated() bool { return k >= MessageSuspect && k <= MessagePresentView }
+
+// Term returns that of the sender's view.
+func (m *Message) Term() Term { return TermOf(m.Epoch, m.View) }
+
+// NeedsMember reports whether only a member sends a kind.
+func (k MessageKind) NeedsMember() bool {
+	return k.ofConsensus() || k == MessageQuiesce || k == MessageQuiesceOk
+}
+
+// ofConsensus reports whether a kind passes only between the members of one epoch. Within the core,
+// its From and To are replica indexes. Everywhere else, and in all other kinds, they are nodes.
+func (k MessageKind) ofConsensus() bool { return k <= MessageRequestStartView }
 
 // Size limits of a message.
 const (
@@ -117,11 +135,18 @@ type Offer struct {
 //	request_hash        any -> all            requests the state hash at Op; other fields as in hash
 //	hash                any -> all            Identity is the state hash at Op, or zero; Offset is its
 //	                                          version, Low the last applied op, Length the sender's verdict
+//	request_commit_point  any -> any          Low is the sender's last applied op, Echo its member id, and
+//	                                          Beat its tick
+//	commit_point        any -> any            Op, Identity is committed. A current primary adds Beat and,
+//	                                          as Echo, Boot of the request
+//	committed           primary -> learner    Prepare is committed
 type Message struct {
 	Kind        MessageKind
 	From        uint8
 	To          uint8
 	Unknown     bool // the vote is "unknown" for every op
+	Learner     bool // the sender is one
+	Epoch       Epoch
 	View        View
 	LogView     View
 	Length      uint32
@@ -135,7 +160,6 @@ type Message struct {
 	Doubt       Op
 	Beat        uint64
 	Echo        uint64
-	Offset      uint64
 	Prepare     *Prepare
 	*Rest       // never nil in a message from the core or from DecodeFrame
 }
@@ -145,6 +169,7 @@ type Message struct {
 type Rest struct {
 	CommitIdentity Identity
 	Offer          Offer
+	Offset         uint64
 	Range          Range
 	Link           ShardLink
 	Headers        []Header

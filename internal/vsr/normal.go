@@ -142,7 +142,7 @@ func (c *Core) sendAck() {
 		return
 	}
 	c.acking = false
-	if !c.settled() || c.leads() || c.cfg.Replicas == 1 || c.transferring() {
+	if !c.settled() || c.leads() || c.replicas == 1 || c.transferring() {
 		return
 	}
 	id, ok := c.log.identity(c.log.held)
@@ -233,6 +233,9 @@ func (c *Core) advance() {
 		e := c.log.entry(c.commitOut + 1)
 		c.commitOut++
 		c.out.Commit = append(c.out.Commit, Committed{Op: e.header.Op, Identity: e.header.Identity, Prepare: e.prepare})
+		if c.leads() {
+			c.announceCommitted(e)
+		}
 	}
 }
 
@@ -241,7 +244,11 @@ func (c *Core) Applied(op Op) {
 	if op < c.log.base || op > c.commitOut {
 		panic(fmt.Sprintf("vsr: bug: group %d: applied op %d, but %d was before it and %d was handed out", c.cfg.Group, op, c.log.base, c.commitOut))
 	}
+	if op == c.log.head && c.EndsEpoch() && c.epochs.next == nil {
+		panic(fmt.Sprintf("vsr: bug: group %d: the reconfiguration at op %d is applied without a call of Reconfigured", c.cfg.Group, op))
+	}
 	c.log.applied(op)
+	c.enterEpoch(false)
 	c.tryInstall()
 	c.appendFetched()
 }
@@ -265,8 +272,8 @@ func (c *Core) retransmit() {
 		if e.prepare == nil {
 			continue
 		}
-		for r := range c.cfg.Replicas {
-			if e.acks&(1<<r) == 0 && uint8(r) != c.cfg.Replica && c.peers[r].installed {
+		for r := range c.replicas {
+			if e.acks&(1<<r) == 0 && uint8(r) != c.replica && c.peers[r].installed {
 				c.send(&Message{Kind: MessagePrepare, To: uint8(r), Op: e.header.Op, Identity: e.header.Identity, Prepare: e.prepare})
 			}
 		}

@@ -47,10 +47,7 @@ func (c *Core) NotePauses(pauses uint64) bool {
 	if pauses == c.quorumCheck.pause {
 		return false
 	}
-	c.quorumCheck = quorumCheck{pause: pauses, open: true, view: c.view}
-	if c.quorums.Replicas == 1 && c.leads() { // It is its own quorum, and gets no tick that could end the check later.
-		c.endQuorumCheck()
-	}
+	c.quorumCheck = quorumCheck{pause: pauses, open: !c.epochs.current.IsOnly(c.cfg.Self), view: c.view}
 	c.out.Send = emptied(c.out.Send)
 	for i := range c.peers { // these expire by ticks, and there were none during the pause
 		c.peers[i].suspectAt, c.peers[i].probedAt = 0, 0
@@ -74,19 +71,27 @@ func (c *Core) quorumCheckIdentity() (id Identity) {
 	return id
 }
 
-// tickQuorumCheck sends the requests, once this replica has the log of its view. It retries after
+// knowsView reports whether this replica has a view to check: it has the log of that view, or is a
+// learner that a primary has responded to.
+func (c *Core) knowsView() bool { return c.settled() || c.epochs.confirmedAt > 0 }
+
+// tickQuorumCheck sends the requests, once this replica knows its view. It retries after
 // quorumCheckRetry ticks, and then only at the heartbeat interval, because all groups of a node
 // check at the same time.
 func (c *Core) tickQuorumCheck() {
 	r := &c.quorumCheck
-	if !r.open || !c.settled() {
+	if !r.open || !c.knowsView() {
 		return
 	}
 	if r.view != c.view {
 		r.view, r.responders, r.ticks = c.view, 0, 0
 	}
 	if n := r.ticks; n == quorumCheckRetry || n%c.timing.HeartbeatTicks == 0 {
-		c.broadcast(&Message{Kind: MessageRequestHeaders, Op: quorumCheckOp, Low: quorumCheckOp, Identity: c.quorumCheckIdentity()})
+		for _, m := range c.epochs.current.Members {
+			if m.Node != c.node() {
+				c.send(&Message{Kind: MessageRequestHeaders, To: m.Node, Op: quorumCheckOp, Low: quorumCheckOp, Identity: c.quorumCheckIdentity()})
+			}
+		}
 	}
 	r.ticks++
 	c.endQuorumCheck()
@@ -109,9 +114,9 @@ func (c *Core) stepQuorumCheck(m *Message) bool {
 // onQuorumCheckRequest responds, unless this replica's view or commit point could be too low.
 func (c *Core) onQuorumCheckRequest(m *Message) {
 	switch {
-	case c.needsPersist():
+	case c.needsPersist() || c.status == StatusLearner:
 	case c.doubt == DoubtAll: // it has lost the record of its views
-	case c.Primary() == c.cfg.Replica && !c.leads() && m.View <= c.view: // a restarted primary has lost its commit point
+	case c.Primary() == c.replica && !c.leads() && m.View <= c.view: // a restarted primary has lost its commit point
 	default:
 		c.sendGone(m.From, m.Op, m.Identity)
 	}
@@ -119,27 +124,31 @@ func (c *Core) onQuorumCheckRequest(m *Message) {
 
 func (c *Core) onQuorumCheckResponse(m *Message) {
 	r := &c.quorumCheck
-	if !r.open || r.view != c.view || !c.settled() {
+	from, member := c.MemberOf(m)
+	if !r.open || r.view != c.view || !c.knowsView() || !member {
 		return
 	}
 	if m.Identity != c.quorumCheckIdentity() || m.View > c.view {
 		return
 	}
-	if m.From == c.Primary() {
+	if from == c.Primary() {
 		if m.LogView != c.view {
 			return
 		}
 		c.barrier = max(c.barrier, m.Commit)
 	}
-	r.responders |= 1 << m.From
+	r.responders |= 1 << from
 	c.endQuorumCheck()
 }
 
 // endQuorumCheck ends the check when the primary has responded and the replicas that have not are
 // fewer than a view-change quorum. No later view can then have started before the pause ended.
 func (c *Core) endQuorumCheck() {
-	here := c.quorumCheck.responders | c.self()
-	absent := c.cfg.Replicas - bits.OnesCount32(here)
+	here := c.quorumCheck.responders
+	if c.status != StatusLearner {
+		here |= c.self()
+	}
+	absent := c.replicas - bits.OnesCount32(here)
 	if here>>c.Primary()&1 != 0 && absent < c.quorums.ViewChange {
 		if c.leads() { // backups may have applied ops that are not durable here yet
 			c.barrier = max(c.barrier, c.commitMax)

@@ -32,7 +32,7 @@ func (c *Core) tickProbe() {
 // respond.
 func (c *Core) nobodyLeads() bool {
 	asked := 1 + bits.OnesCount32(c.probers())
-	return asked == c.cfg.Replicas || asked >= c.quorums.ViewChange && c.clocks.probes >= 2
+	return asked == c.replicas || asked >= c.quorums.ViewChange && c.clocks.probes >= 2
 }
 
 // probers returns the other replicas that have requested the view recently.
@@ -62,7 +62,7 @@ func (c *Core) requestNewerView(m *Message) {
 	c.clocks.probe = c.timing.ProbeTicks
 	q := c.viewRequest()
 	q.To = c.primaryOf(m.View)
-	if q.To != c.cfg.Replica {
+	if q.To != c.replica {
 		c.send(&q)
 	}
 }
@@ -122,10 +122,10 @@ func (c *Core) noteResponse(m *Message) {
 // includes one of those replicas.
 func (c *Core) trusts(m *Message) bool {
 	others := 0
-	for i := range c.cfg.Replicas {
+	for i := range c.replicas {
 		others += int(c.responders >> i & 1)
 	}
-	return m.Echo == c.cfg.Boot && m.View >= c.responderView && others >= min(c.quorums.ViewChange, c.cfg.Replicas-1)
+	return m.Echo == c.cfg.Boot && m.View >= c.responderView && others >= min(c.quorums.ViewChange, c.replicas-1)
 }
 
 // acceptBoot reports whether a message has the sender's highest known boot number, that is, comes
@@ -151,11 +151,11 @@ func (c *Core) acceptBoot(from uint8, boot uint64) bool {
 
 // boots returns the highest known boot number of each replica.
 func (c *Core) boots() []uint64 {
-	boots := make([]uint64, c.cfg.Replicas)
+	boots := make([]uint64, c.replicas)
 	for i := range boots {
 		boots[i] = c.peers[i].boot
 	}
-	boots[c.cfg.Replica] = c.cfg.Boot
+	boots[c.replica] = c.cfg.Boot
 	return boots
 }
 

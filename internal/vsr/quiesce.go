@@ -25,7 +25,7 @@ type Position struct {
 // view, and has nothing to write, fetch or apply. Another heartbeat or acknowledgement would then
 // repeat the last one.
 func (c *Core) Idle() (Position, bool) {
-	busy := c.needsPersist() || c.target != nil || c.transferring() || c.frozen || c.election.observed > c.view
+	busy := c.needsPersist() || c.target != nil || c.transferring() || c.frozen || c.election.observed > c.view || c.seeksCommitPoint()
 	return Position{c.view, c.log.head}, c.applied() && !busy && c.Hears()
 }
 
@@ -97,7 +97,7 @@ func (c *Core) mayStopTicks() bool {
 	for i := range c.peers {
 		p := &c.peers[i]
 		silent := c.idle.silent>>i&1 != 0 || p.heardAt < c.ticksAgo(unresponsiveTimeouts*c.timing.ElectionTicks)
-		if uint8(i) != c.cfg.Replica && !p.quiesced && !silent {
+		if uint8(i) != c.replica && !p.quiesced && !silent {
 			return false
 		}
 	}

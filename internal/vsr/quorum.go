@@ -39,16 +39,3 @@ func QuorumsOf(n int) Quorums {
 	}
 	return q
 }
-
-// CommittedAtLeast returns the op up to which a recovered log is known to be committed. The host
-// replays the log up to there before it starts the core.
-//
-// With one replica, every op in the log is committed. With more, only the ops up to a prepare's
-// commit field or a checkpoint are known to be. A view change may still discard the rest, so it
-// must not be applied yet.
-func (q Quorums) CommittedAtLeast(head, commitSeen, checkpoint Op) Op {
-	if q.Replication == 1 {
-		return max(head, checkpoint)
-	}
-	return max(min(commitSeen, head), checkpoint)
-}

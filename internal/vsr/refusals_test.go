@@ -69,7 +69,6 @@ func TestBrokenInvariantsPanic(t *testing.T) {
 	for says, f := range map[string]func(){
 		"pipeline of 0":              func() { New(with(func(c *Config) { c.Pipeline = 0 }), Recovered{}) },
 		"pipeline of 128":            func() { New(with(func(c *Config) { c.Pipeline = PipelineCeiling + 1 }), Recovered{}) },
-		"replica 3 of 3":             func() { New(with(func(c *Config) { c.Replica = 3 }), Recovered{}) },
 		"commit 5 is above the head": func() { New(config(0, 3), Recovered{Head: 4, Commit: 5}) },
 		"1 headers for ops 3..4":     func() { New(config(0, 3), Recovered{Head: 4, Commit: 2, Suffix: make([]Header, 1)}) },
 		"no boot number":             func() { New(with(func(c *Config) { c.Boot = 0 }), Recovered{}) },
@@ -103,7 +102,7 @@ func TestCommittedAtLeast(t *testing.T) {
 		{3, 9, 4, 6, 6},
 		{3, 9, 12, 2, 9},
 	} {
-		if got := QuorumsOf(c.replicas).CommittedAtLeast(c.head, c.commitSeen, c.checkpoint); got != c.want {
+		if got := allNodes(c.replicas).CommittedAtLeast(Member{}, c.head, c.commitSeen, c.checkpoint); got != c.want {
 			t.Errorf("%d replicas, head %d, commit seen %d, checkpoint %d: %d, want %d", c.replicas, c.head, c.commitSeen, c.checkpoint, got, c.want)
 		}
 	}
@@ -564,7 +563,7 @@ func TestVoteOfALongLogCannotTell(t *testing.T) {
 	for _, commit := range []Op{0, 1} {
 		headers := logOf(words)
 		head := headers[len(headers)-1]
-		c := New(Config{Group: 7, Incarnation: 3, Replica: 1, Replicas: 3, Pipeline: 8, Boot: 1}, Recovered{
+		c := New(Config{Group: 7, Incarnation: 3, Self: Member{Node: 1}, Membership: allNodes(3), Pipeline: 8, Boot: 1}, Recovered{
 			Head: head.Op, HeadIdentity: head.Identity, HeadTimestamp: head.Timestamp, Commit: commit, Suffix: headers[commit:],
 		})
 		if m := c.vote(); m.Unknown != (commit == 0) || m.Unknown && len(m.Headers) > 0 || !m.Unknown && !m.chained() {

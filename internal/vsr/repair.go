@@ -41,7 +41,7 @@ type target struct {
 	lower, items  []item
 	joined        bool // the last op in common with the local log has been found
 
-	source    uint8 // the replica that gets the requests
+	source    uint8 // the node that gets the requests
 	waiting   int   // outstanding responses from source
 	requested Op    // the highest op that they are for
 	fetching  bool  // bodies have been requested
@@ -94,15 +94,18 @@ func (c *Core) setTarget(t target) {
 	if t.install {
 		t.installOp = t.op
 	}
-	t.source = c.Primary()
-	if t.source == c.cfg.Replica {
-		t.source = c.firstSource()
+	switch primary := c.Primary(); {
+	case c.status == StatusLearner: // It begins with the sender of the commit point.
+	case primary == c.replica:
+		t.source = c.nodeOf(c.firstSource())
+	default:
+		t.source = c.nodeOf(primary)
 	}
 	c.target = &t
 	c.clocks.repair = 0
 	c.meetTarget()
 	c.appendFetched()
-	if c.target == &t && t.install {
+	if c.target == &t && (t.install || c.status == StatusLearner) {
 		c.requestMissing()
 	}
 }
@@ -113,7 +116,7 @@ func (c *Core) firstSource() uint8 {
 	best := -1
 	votes := c.election.votes
 	for i := range votes {
-		if votes[i].From == c.cfg.Replica {
+		if votes[i].From == c.replica {
 			continue
 		}
 		if best < 0 || votes[i].LogView > votes[best].LogView || votes[i].LogView == votes[best].LogView && votes[i].Op > votes[best].Op {
@@ -121,7 +124,7 @@ func (c *Core) firstSource() uint8 {
 		}
 	}
 	if best < 0 {
-		return (c.cfg.Replica + 1) % uint8(c.cfg.Replicas)
+		return (c.replica + 1) % uint8(c.replicas)
 	}
 	return votes[best].From
 }
@@ -142,8 +145,8 @@ func (c *Core) meetTarget() {
 		c.target = nil
 		return
 	case here && have == want:
-	case low == c.log.base && low <= t.commit:
-		panic(fmt.Sprintf("vsr: bug: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v", c.cfg.Group, c.cfg.Replica, low, have, c.view, want))
+	case low == c.log.base && low <= t.commit && c.status != StatusLearner: // The only member may lose an op that its learner has.
+		panic(fmt.Sprintf("vsr: bug: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v", c.cfg.Group, c.replica, low, have, c.view, want))
 	case low == c.log.base:
 		c.target = nil
 		return
@@ -153,7 +156,11 @@ func (c *Core) meetTarget() {
 	for low < min(c.log.head, t.op) && c.log.entry(low+1).header.Identity == t.at(low+1).identity {
 		low++
 	}
-	if c.log.head > low {
+	if c.status == StatusLearner {
+		if low < min(c.log.head, t.op) { // The ops above a committed one may be committed too.
+			c.truncate(low)
+		}
+	} else if c.log.head > low {
 		if !t.install {
 			c.target = nil
 			return
@@ -172,10 +179,14 @@ func (c *Core) appendFetched() {
 	for c.target != nil && c.target.joined {
 		t := c.target
 		it := t.at(c.log.head + 1)
-		if it == nil || it.prepare == nil || !c.backupHasCapacity() || c.transferring() {
+		if it == nil || it.prepare == nil || !c.backupHasCapacity() || c.transferring() || c.durable.Epoch != c.epoch {
 			break
 		}
-		if it.prepare.Op > t.installOp && !c.mayExtend() {
+		if c.status == StatusLearner {
+			if !c.mayLearn(it.prepare) {
+				break
+			}
+		} else if it.prepare.Op > t.installOp && !c.mayExtend() {
 			break
 		}
 		c.append(it.prepare)
@@ -278,17 +289,7 @@ func (c *Core) missing() (refs []Ref) {
 }
 
 // nextSource switches the repair to the next replica.
-func (t *target) nextSource(c *Core) { t.waiting, t.source = 0, c.replicaAfter(t.source) }
-
-// replicaAfter returns the next replica in round-robin order, skipping this one.
-func (c *Core) replicaAfter(r uint8) uint8 {
-	n := uint8(c.cfg.Replicas)
-	r = (r + 1) % n
-	if r == c.cfg.Replica {
-		return (r + 1) % n
-	}
-	return r
-}
+func (t *target) nextSource(c *Core) { t.waiting, t.source = 0, c.sourceAfter(t.source) }
 
 // tickRepair switches to another source if the current one does not respond in time.
 func (c *Core) tickRepair() {
@@ -363,7 +364,7 @@ func (c *Core) onGone(m *Message) {
 	}
 	t.nextSource(c)
 	t.misses++
-	if t.misses >= c.cfg.Replicas-1 {
+	if t.misses >= len(c.sourceNodes()) {
 		t.misses, t.waiting, t.requested = 0, 1, t.op
 		return
 	}

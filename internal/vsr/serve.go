@@ -1,8 +1,11 @@
 package vsr
 
-// Serving reports whether this replica may serve requests from its own state: it may propose, and
+// Serving reports whether this replica may serve requests from its own state: it may propose as
+// soon as it has Capacity, and
 // it has applied every op that an earlier primary may have acknowledged to a client.
-func (c *Core) Serving() bool { return !c.withheld && c.IsPrimary() && c.log.base >= c.barrier }
+func (c *Core) Serving() bool {
+	return !c.withheld && (c.IsPrimary() && c.log.base >= c.barrier && !c.awaitsMembers() || c.resumesLeading())
+}
 
 // Uncommitted visits the ops above the last applied one, in order. The prepare is nil for an op
 // that was already in the log at startup.

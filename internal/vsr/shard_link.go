@@ -62,7 +62,7 @@ func (m *Message) Revocations() iter.Seq[Revocation] {
 }
 
 // CheckShardHeartbeat is Core.Check for a shard_heartbeat, which belongs to no group. Of cfg it uses
-// Replica, Replicas and Boot. beat is the last number that the receiving shard has sent. Each new
+// Self.Node and Boot. beat is the last number that the receiving shard has sent. Each new
 // epoch takes a number from one of the two shards.
 func CheckShardHeartbeat(m *Message, cfg *Config, beat uint64) error {
 	possible := m.Echo != cfg.Boot || m.Link.Ack <= beat && m.Link.Epoch <= m.Beat+beat

@@ -4,7 +4,7 @@ package vsr
 func (c *Core) sendStartViews() {
 	c.clocks.heartbeat = 0
 	for i := range c.peers {
-		if uint8(i) != c.cfg.Replica {
+		if uint8(i) != c.replica {
 			c.sendStartView(uint8(i), 0)
 		}
 	}
@@ -74,6 +74,9 @@ type startViewReceipt struct {
 // the primary repeats, even if it may not adopt that view yet. During a transfer the last one does not
 // expire: an idle primary that is not the source hears nothing from this backup, and stops repeating it.
 func (c *Core) KnownPrimary() (uint8, bool) {
+	if c.status == StatusLearner {
+		return c.Primary(), c.Hears()
+	}
 	last := c.lastStartView
 	valid := c.transferring() || c.now-last.tick < uint64(c.timing.ElectionTicks)
 	if !c.settled() && last.tick > 0 && last.view >= c.view && valid {

@@ -19,7 +19,7 @@ func (c *Core) StepDown(to uint8) error {
 	switch {
 	case !c.IsPrimary():
 		return ErrNotPrimary
-	case !c.CaughtUp(to) || to == c.cfg.Replica:
+	case !c.CaughtUp(to) || to == c.replica:
 		return ErrNoSuccessor
 	}
 	next := c.nextViewOf(to, c.view)
@@ -36,10 +36,10 @@ func (c *Core) StepDown(to uint8) error {
 // recently, has installed this view, and lags by at most PipelineCeiling ops. It is true for the
 // primary itself.
 func (c *Core) CaughtUp(replica uint8) bool {
-	if !c.leads() || int(replica) >= c.cfg.Replicas {
+	if !c.leads() || int(replica) >= c.replicas {
 		return false
 	}
-	if replica == c.cfg.Replica {
+	if replica == c.replica {
 		return true
 	}
 	p := &c.peers[replica]

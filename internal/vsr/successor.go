@@ -100,18 +100,18 @@ func (c *Core) electIsDown() bool {
 
 // firstOf returns the first replica of the ranking that is in a set, or this replica if the set is empty.
 func (c *Core) firstOf(set uint32) uint8 {
-	for r := range Ranking(c.cfg.Group, c.cfg.Replicas) {
+	for r := range Ranking(c.cfg.Group, c.replicas) {
 		if set>>r&1 != 0 {
 			return r
 		}
 	}
-	return c.cfg.Replica
+	return c.replica
 }
 
 // nextOf is firstOf for a search that begins behind a replica, and wraps around.
 func (c *Core) nextOf(set uint32, after uint8) uint8 {
 	passed := false
-	for r := range Ranking(c.cfg.Group, c.cfg.Replicas) {
+	for r := range Ranking(c.cfg.Group, c.replicas) {
 		if passed && set>>r&1 != 0 {
 			return r
 		}
@@ -122,7 +122,11 @@ func (c *Core) nextOf(set uint32, after uint8) uint8 {
 
 // nextViewOf returns the first view after the given one that has this primary.
 func (c *Core) nextViewOf(primary uint8, after View) View {
-	n := View(c.cfg.Replicas)
+	return nextViewOf(primary, c.replicas, after)
+}
+
+func nextViewOf(primary uint8, replicas int, after View) View {
+	n := View(replicas)
 	return after + 1 + (View(primary)+n-(after+1)%n)%n
 }
 
@@ -138,7 +142,7 @@ func (c *Core) Successor() (uint8, bool) {
 
 // CaughtUpSet has a bit for each replica for which CaughtUp is true.
 func (c *Core) CaughtUpSet() (set uint32) {
-	for r := range uint8(c.cfg.Replicas) {
+	for r := range uint8(c.replicas) {
 		if c.CaughtUp(r) {
 			set |= 1 << r
 		}

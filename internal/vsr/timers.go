@@ -121,7 +121,7 @@ func (c *Core) noteViewRuns() {
 func (c *Core) followers() int {
 	n := 1
 	for i := range c.peers {
-		if uint8(i) != c.cfg.Replica && c.peers[i].installed {
+		if uint8(i) != c.replica && c.peers[i].installed {
 			n++
 		}
 	}
@@ -131,10 +131,11 @@ func (c *Core) followers() int {
 // Tick advances logical time by one tick.
 func (c *Core) Tick() {
 	switch {
-	case c.cfg.Replicas == 1:
-		return
 	case c.idle.left > 0:
 		c.skipTicks(1)
+		return
+	case c.replicas == 1 && c.status != StatusLearner:
+		c.tickSingle()
 		return
 	}
 	c.now++
@@ -150,7 +151,10 @@ func (c *Core) Tick() {
 		c.tickViewChange()
 	case StatusRecovering:
 		c.tickRecovering()
+	case StatusLearner:
+		c.tickLearner()
 	}
+	c.tickCommitPoint()
 	c.tickQuorumCheck()
 	c.tickSuspicion()
 	c.tickHoles()
@@ -158,6 +162,13 @@ func (c *Core) Tick() {
 	c.tickTransfer()
 	c.advance()
 	c.planIdle()
+}
+
+// tickSingle is the tick of a group's only member, which has no timers. It needs ticks only to tell which of its
+// learners still respond.
+func (c *Core) tickSingle() {
+	c.now++
+	c.spare, c.idle = Ready{}, idle{left: quiescedTicks, leads: true}
 }
 
 // tickPrimary sends heartbeats to the backups that have installed the view and start_view to the
@@ -248,7 +259,7 @@ func (c *Core) ticksAgo(ticks int) uint64 { return c.now - min(c.now, uint64(tic
 func (c *Core) hearsQuorum(since uint64) bool {
 	heard := 1
 	for i := range c.peers {
-		if uint8(i) != c.cfg.Replica && c.peers[i].heardAt >= since {
+		if uint8(i) != c.replica && c.peers[i].heardAt >= since {
 			heard++
 		}
 	}
@@ -268,7 +279,7 @@ func (c *Core) sendHeartbeats(view bool) {
 	c.clocks.announced = c.commitMax
 	for i := range c.peers {
 		switch {
-		case uint8(i) == c.cfg.Replica || c.peers[i].quiesced:
+		case uint8(i) == c.replica || c.peers[i].quiesced:
 		case c.peers[i].installed:
 			c.send(&Message{Kind: MessageCommit, To: uint8(i), Op: c.log.head, Identity: c.log.headIdentity, Beat: c.clocks.sentBeat})
 		case view:

@@ -80,7 +80,7 @@ func (c *Core) transferring() bool { return c.transfer.stage != transferIdle }
 func (c *Core) Transferring() bool { return c.transferring() }
 
 func (c *Core) beginTransfer(source uint8) {
-	if c.transferring() || c.leads() || source == c.cfg.Replica {
+	if c.transferring() || c.leads() || source == c.node() {
 		return
 	}
 	c.transfer = transfer{stage: transferRequesting, source: source}
@@ -100,7 +100,7 @@ func (c *Core) sendTransferRequest() {
 		c.send(&m)
 	case t.stage == transferFetching && t.known && !t.writing && t.stored < t.offer.Size:
 		length := min(t.offer.Size-t.stored, ChunkMax)
-		c.send(&Message{Kind: MessageRequestChunk, To: t.source, Offset: t.stored, Length: uint32(length), Rest: &Rest{Offer: t.offer}})
+		c.send(&Message{Kind: MessageRequestChunk, To: t.source, Length: uint32(length), Rest: &Rest{Offset: t.stored, Offer: t.offer}})
 	}
 }
 
@@ -193,7 +193,7 @@ func (c *Core) ChunkRead(r Transfer, data []byte) {
 	if len(data) > int(r.Length) {
 		panic(fmt.Sprintf("vsr: bug: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
 	}
-	c.send(&Message{Kind: MessageChunk, To: r.To, Offset: r.Offset, Rest: &Rest{Offer: r.Offer, Data: data}})
+	c.send(&Message{Kind: MessageChunk, To: r.To, Rest: &Rest{Offset: r.Offset, Offer: r.Offer, Data: data}})
 }
 
 // onChunk accepts only the next chunk in order.
@@ -267,6 +267,7 @@ func (c *Core) TransferDone(o Offer, ok bool) {
 	c.transfer = transfer{}
 	if ok {
 		c.installed(t)
+		c.enterEpoch(true)
 	} else if c.target != nil {
 		c.target.nextSource(c)
 	}

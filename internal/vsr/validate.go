@@ -24,12 +24,27 @@ func (c *Core) Check(m *Message) error {
 	}
 	flaw := c.flawOfEnvelope(m)
 	if flaw == "" {
-		flaw = c.flawOfKind(m)
+		flaw = c.flawOfContent(m)
 	}
 	if flaw == "" {
 		return nil
 	}
 	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", ErrInvalidMessage, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
+}
+
+// flawOfContent checks a message that only members exchange if both ends are members of this epoch. Otherwise only its
+// envelope is used.
+func (c *Core) flawOfContent(m *Message) string {
+	if !m.Kind.NeedsMember() {
+		return c.flawOfKind(m)
+	}
+	from, member := c.MemberOf(m)
+	if !member || c.status == StatusLearner {
+		return unless(!m.Learner, "its sender is a learner")
+	}
+	indexed := *m
+	indexed.From, indexed.To = from, c.replica
+	return c.flawOfKind(&indexed)
 }
 
 // unless returns flaw if the condition is false, and "" otherwise.
@@ -41,16 +56,19 @@ func unless(ok bool, flaw string) string {
 }
 
 func flawOfSender(m *Message, cfg *Config) string {
-	if int(m.From) >= cfg.Replicas || m.From == cfg.Replica || m.To != cfg.Replica {
+	if m.From == cfg.Self.Node || m.To != cfg.Self.Node {
 		return "wrong sender or receiver"
 	}
 	return unless(m.Boot > 0 && m.Boot <= countMax, "the sender's boot number is out of range")
 }
 
 func (c *Core) flawOfEnvelope(m *Message) string {
+	_, member := c.MemberOf(m)
 	switch flaw := flawOfSender(m, &c.cfg); {
 	case flaw != "":
 		return flaw
+	case !member && !m.Learner && m.Epoch == c.epoch && len(c.epochs.current.Members) > 0 && !m.Kind.AboutRange():
+		return "wrong sender or receiver"
 	case m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation:
 		return "wrong group or incarnation"
 	case m.View > viewMax || m.LogView > m.View:
@@ -99,6 +117,12 @@ func (c *Core) flawOfKind(m *Message) string {
 		return flawOfRange(m)
 	case MessageQuiesce, MessageQuiesceOk:
 		return c.flawOfQuiesce(m)
+	case MessageRequestCommitPoint:
+		return unless(m.Low <= m.Commit, "the last applied op is above the commit point")
+	case MessageCommitPoint:
+		return cmp.Or(flawOfName(m.Op, m.Identity), c.flawOfCommitted(m), c.flawOfEcho(m))
+	case MessageCommitted:
+		return cmp.Or(c.flawOfPrepare(m), c.flawOfCommitted(m))
 	case MessageShardHeartbeat:
 		return "it is addressed to a group"
 	case MessageRequestHash, MessageHash:
@@ -135,6 +159,13 @@ func (c *Core) flawOfPrimary(m *Message) string {
 		return "this view has a different prepare at that op"
 	}
 	return flawOfName(m.Op, m.Identity)
+}
+
+func (c *Core) flawOfCommitted(m *Message) string {
+	if m.Op > m.Commit {
+		return "the op is above the commit point"
+	}
+	return unless(m.Op > c.commitOut || !c.holdsAnother(m.Op, m.Identity), "a different prepare is committed at that op")
 }
 
 func (c *Core) holdsAnother(op Op, id Identity) bool {
@@ -215,7 +246,7 @@ func (c *Core) flawOfVote(m *Message) string {
 		return "this replica is not the primary of that view"
 	case m.Doubt > countMax:
 		return "a replica whose disk was replaced must not vote"
-	case len(m.Boots) != c.cfg.Replicas || m.Boots[m.From] != m.Boot || m.Boots[m.To] > c.cfg.Boot:
+	case len(m.Boots) != c.replicas || m.Boots[m.From] != m.Boot || m.Boots[m.To] > c.cfg.Boot:
 		return "the boot numbers do not match the replicas"
 	case m.Unknown:
 		return cmp.Or(flawOfName(m.Op, m.Identity), unless(m.Commit == 0 && len(m.Headers) == 0, "the vote is unknown but has a commit point or headers"))

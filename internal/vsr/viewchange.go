@@ -130,7 +130,7 @@ func (c *Core) sendViewChange() {
 // sendVote sends the vote to the primary-elect. It builds the vote each time, because a checkpoint
 // may have been installed since the last one.
 func (c *Core) sendVote() {
-	if c.Primary() != c.cfg.Replica {
+	if c.Primary() != c.replica {
 		m := c.vote()
 		m.To = c.Primary()
 		c.send(&m)
@@ -170,7 +170,7 @@ func (c *Core) joinViewChange(m *Message) bool {
 
 // tryVote votes once, when enough other replicas have joined this view change.
 func (c *Core) tryVote() {
-	others := (c.cfg.Replicas - 1) / 2
+	others := (c.replicas - 1) / 2
 	if c.status != StatusViewChange || c.election.voted || c.leavers()-1 < others {
 		return
 	}
@@ -179,9 +179,9 @@ func (c *Core) tryVote() {
 }
 
 func (c *Core) castVote() {
-	if c.Primary() == c.cfg.Replica {
+	if c.Primary() == c.replica {
 		own := c.vote()
-		own.From, own.View, own.LogView, own.Boot = c.cfg.Replica, c.view, c.logView, c.cfg.Boot
+		own.From, own.View, own.LogView, own.Boot = c.replica, c.view, c.logView, c.cfg.Boot
 		c.recordVote(&own)
 		return
 	}
@@ -212,7 +212,7 @@ func (c *Core) vote() Message {
 
 // onDoViewChange collects votes as the primary-elect.
 func (c *Core) onDoViewChange(m *Message) {
-	if !m.Unknown && !m.chained() || m.LogView > m.View || !c.joinViewChange(m) || c.Primary() != c.cfg.Replica {
+	if !m.Unknown && !m.chained() || m.LogView > m.View || !c.joinViewChange(m) || c.Primary() != c.replica {
 		return
 	}
 	c.election.leaving |= 1 << m.From

@@ -16,10 +16,10 @@ func (c *Core) Freeze(on bool) {
 	c.advance()
 }
 
-// TakeCheckpoint makes a backup fetch a checkpoint above its last applied op from another replica,
+// TakeCheckpoint makes a backup or a learner fetch a checkpoint above its last applied op from another node,
 // although its log is complete. The host calls it again if the transfer fails.
 func (c *Core) TakeCheckpoint(source uint8) {
-	if c.status == StatusNormal {
+	if c.status == StatusNormal || c.status == StatusLearner {
 		c.Wake()
 		c.beginTransfer(source)
 	}
@@ -27,11 +27,6 @@ func (c *Core) TakeCheckpoint(source uint8) {
 
 // Send sends a message between hosts, with this replica's envelope.
 func (c *Core) Send(m Message) { c.send(&m) }
-
-// FromPeer reports whether a message is from another replica of the same group and incarnation.
-func (c *Core) FromPeer(m *Message) bool {
-	return m.Group == c.cfg.Group && m.Incarnation == c.cfg.Incarnation && int(m.From) < c.cfg.Replicas && m.From != c.cfg.Replica
-}
 
 // Repair returns RepairTicks, or its default.
 func (t Timing) Repair() int { return t.complete().RepairTicks }

@@ -75,7 +75,7 @@ func (t *tally) applied(body []byte) {
 func newReplica(i int) (*replica, error) {
 	r := &replica{inbox: make(chan []vsr.Message, 4096), bodies: make(chan []byte, 1<<16)}
 	r.core = vsr.New(vsr.Config{
-		Group: group, Replica: uint8(i), Replicas: replicas, Pipeline: vsr.PipelineCeiling, Boot: 1,
+		Group: group, Self: vsr.Member{Node: uint8(i)}, Membership: vsr.FirstMembership(0, 1, 2), Pipeline: vsr.PipelineCeiling, Boot: 1,
 	}, vsr.Recovered{Fresh: true})
 	if *walDir == "" {
 		return r, nil

@@ -69,7 +69,7 @@ func identityOf(id superblock.Identity) *Identity {
 	}
 	return &Identity{
 		Key: key, Cluster: hex.EncodeToString(id.Cluster[:]), Node: hex.EncodeToString(id.Node[:]),
-		Replica: id.Replica, Replicas: id.ReplicaCount, CreatedAt: when.Timestamp(id.CreatedAt), MemberSince: id.MemberSince,
+		Replica: id.Replica, Replicas: id.ReplicaCount, CreatedAt: when.Timestamp(id.CreatedAt), MemberSince: id.MemberID,
 	}
 }
 

@@ -62,7 +62,7 @@ func topicOf(v *metadata.View, t metadata.NewPartitions) (topic *metadata.Topic,
 	return topic, counts
 }
 
-func futureMembers(a metadata.Assignment) metadata.MemberList {
+func futureMembers(a metadata.Assignment) membership.List {
 	if a.Reassigning() && !a.Cancelled {
 		return a.Wanted
 	}

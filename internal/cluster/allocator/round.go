@@ -3,6 +3,7 @@ package allocator
 import (
 	"slices"
 
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/vsr"
 )
@@ -62,9 +63,9 @@ func (r *round) addPartition(g *group) {
 }
 
 // holders returns the nodes whose current disk has one of the members.
-func (c *cluster) holders(members metadata.MemberList) []*node { return c.appendHolders(nil, members) }
+func (c *cluster) holders(members membership.List) []*node { return c.appendHolders(nil, members) }
 
-func (c *cluster) appendHolders(nodes []*node, members metadata.MemberList) []*node {
+func (c *cluster) appendHolders(nodes []*node, members membership.List) []*node {
 	for m := range members.All() {
 		if n := c.byID[m.Node]; m.ID >= n.FirstMemberID {
 			nodes = append(nodes, n)
@@ -76,7 +77,7 @@ func (c *cluster) appendHolders(nodes []*node, members metadata.MemberList) []*n
 func isUp(n *node) bool { return n.Up }
 
 // isQuorum reports whether so many members of a list can both elect a primary and commit.
-func isQuorum(count int, of metadata.MemberList) bool {
+func isQuorum(count int, of membership.List) bool {
 	q := vsr.QuorumsOf(of.Len())
 	return count >= int(max(q.Replication, q.ViewChange))
 }

@@ -159,7 +159,7 @@ func (w *world) responds(m vsr.Member) bool {
 	return w.exists(m) && w.in.Nodes[membership.NodeID(m.Node)].Up
 }
 
-func (w *world) hasQuorum(l metadata.MemberList) bool {
+func (w *world) hasQuorum(l membership.List) bool {
 	return 2*len(slices.DeleteFunc(l.Slice(), func(m vsr.Member) bool { return !w.responds(m) })) > l.Len()
 }
 

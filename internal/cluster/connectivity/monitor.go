@@ -11,6 +11,7 @@
 package connectivity
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -56,8 +57,9 @@ type Local interface {
 
 // Options connect a monitor to its environment. All are required.
 type Options struct {
-	Self    membership.NodeID
-	Nodes   int
+	Self membership.NodeID
+	// Nodes returns all nodes of the cluster, and the members of the metadata group, which make up its quorums.
+	Nodes   func() (all, voters membership.NodeSet)
 	Timeout time.Duration // the election timeout
 	Local   Local
 	Peers   Peers
@@ -78,7 +80,6 @@ type State struct {
 // Monitor probes the other nodes. It is safe for concurrent use.
 type Monitor struct {
 	o        Options
-	quorums  vsr.Quorums
 	interval time.Duration
 	timeout  int // in rounds
 
@@ -86,13 +87,15 @@ type Monitor struct {
 	responsive  atomic.Uint32
 	unreachable atomic.Uint32
 
-	mu       sync.Mutex
-	nodes    []node // This node's entry has its own report.
-	lagging  int    // consecutive rounds in which a replica of this node was far behind
-	stale    int    // consecutive rounds in which the metadata of this node was not current
-	state    State
-	cutNoted bool // The log has a line about the current cut.
-	lagNoted bool // The log has a line about the current lag.
+	mu          sync.Mutex
+	all, voters membership.NodeSet // as of the start of the round
+	quorums     vsr.Quorums
+	nodes       [membership.NodesMax]node // This node's entry has its own report.
+	lagging     int                       // consecutive rounds in which a replica of this node was far behind
+	stale       int                       // consecutive rounds in which the metadata of this node was not current
+	state       State
+	cutNoted    bool // The log has a line about the current cut.
+	lagNoted    bool // The log has a line about the current lag.
 }
 
 // node is what the monitor knows about one node.
@@ -113,10 +116,28 @@ type node struct {
 // New returns a monitor. Run starts it.
 func New(o Options) *Monitor {
 	interval := min(o.Timeout/roundsPerTimeout, intervalMax)
-	m := &Monitor{o: o, quorums: vsr.QuorumsOf(o.Nodes), interval: interval, timeout: int(o.Timeout / interval), nodes: make([]node, o.Nodes)}
+	m := &Monitor{o: o, interval: interval, timeout: int(o.Timeout / interval)}
+	m.followNodes()
 	m.nodes[o.Self].up = true
 	return m
 }
+
+// followNodes returns the nodes of the next round. One that has joined starts like all nodes at the start of this one.
+func (m *Monitor) followNodes() membership.NodeSet {
+	all, voters := m.o.Nodes()
+	all |= membership.SetOf(m.o.Self)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id := range (all &^ m.all).Nodes() {
+		m.nodes[id] = node{probes: m.nodes[id].probes}
+	}
+	m.all, m.voters = all, cmp.Or(voters, all)
+	m.quorums = vsr.QuorumsOf(m.voters.Len())
+	return all
+}
+
+// votes counts the voters in a set.
+func (m *Monitor) votes(set membership.NodeSet) int { return (set & m.voters).Len() }
 
 // Interval returns the time between two rounds.
 func (m *Monitor) Interval() time.Duration { return m.interval }
@@ -146,7 +167,7 @@ func (m *Monitor) Lagging(id membership.NodeID) bool {
 // Run probes until ctx ends, and passes the result of each round to observe.
 func (m *Monitor) Run(ctx context.Context, observe func(State)) {
 	for {
-		for r := range membership.NodeID(m.o.Nodes) {
+		for r := range m.followNodes().Nodes() {
 			m.probe(r)
 		}
 		if !clock.Sleep(ctx, m.o.Clock, m.interval) {
@@ -199,7 +220,7 @@ func (m *Monitor) record(from membership.NodeID, response []byte, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n := &m.nodes[from]
-	n.report = decodeReport(response, len(m.nodes))
+	n.report = decodeReport(response, m.all)
 	n.up = err == nil && n.report.flags&flagStarting == 0
 	if n.up {
 		n.silent, n.seen, n.monitored = 0, true, reports(n)
@@ -223,21 +244,21 @@ func (m *Monitor) endRound() State {
 	defer m.mu.Unlock()
 	m.lagging = countIf(m.o.Local.Lagging(), m.lagging)
 	m.stale = countIf(!m.o.Local.Current(), m.stale)
-	for r := range m.nodes {
-		if n := &m.nodes[r]; membership.NodeID(r) != m.o.Self {
+	for r := range m.all.Nodes() {
+		if n := &m.nodes[r]; r != m.o.Self {
 			n.silent, n.unheard, n.probedBack = n.silent+1, n.unheard+1, false
 		}
 	}
 	responsive, reached := m.where(isResponsive), membership.NodeSet(0)
-	for r := range m.nodes {
-		if responsive>>r&1 != 0 && membership.NodeID(r) != m.o.Self {
+	for r := range m.all.Nodes() {
+		if responsive>>r&1 != 0 && r != m.o.Self {
 			reached |= m.nodes[r].report.reaches
 		}
 	}
 	healthy := responsive &^ m.degraded(responsive) &^ m.where(inMinority) & m.where(reports)
 	// A node of an earlier release may reach another without reporting it.
-	informed := responsive.Len() >= m.quorums.ViewChange && responsive&^m.where(reports) == 0
-	for r := range m.nodes {
+	informed := m.votes(responsive) >= m.quorums.ViewChange && responsive&^m.where(reports) == 0
+	for r := range m.all.Nodes() {
 		n := &m.nodes[r]
 		n.unreached = countIf(informed && (responsive|reached)>>r&1 == 0, n.unreached)
 		n.missed = countIf(reached&^responsive>>r&1 != 0, n.missed)
@@ -281,7 +302,7 @@ func reports(n *node) bool { return n.report.reaches != 0 }
 
 // where returns the set of the nodes for which a condition holds.
 func (m *Monitor) where(holds func(*node) bool) (set membership.NodeSet) {
-	for r := range m.nodes {
+	for r := range m.all.Nodes() {
 		if holds(&m.nodes[r]) {
 			set |= 1 << r
 		}
@@ -324,7 +345,7 @@ func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
 	if m.lags() {
 		own.flags |= flagLagging
 	}
-	if responsive.Len() < m.quorums.ViewChange {
+	if m.votes(responsive) < m.quorums.ViewChange {
 		own.flags |= flagMinority
 	}
 	if isolated {
@@ -339,7 +360,7 @@ func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
 // degraded returns the nodes that lag or are isolated, and both ends of each cut link. A node in a minority misses nearly
 // all others, which says nothing about them.
 func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSet) {
-	for r := range m.nodes {
+	for r := range m.all.Nodes() {
 		switch n := &m.nodes[r]; {
 		case responsive>>r&1 == 0:
 		case n.report.cut != 0 && !inMinority(n):
@@ -371,11 +392,11 @@ func (m *Monitor) isAbsent(n *node) bool {
 //
 // A node whose peers may be restarting is isolated later. Its clients have nowhere to go, and do better to wait here.
 func (m *Monitor) isIsolated() bool {
-	if elsewhere := m.where(func(n *node) bool { return n.unheard > m.timeout }); elsewhere.Len() < m.quorums.Replication {
+	if elsewhere := m.where(func(n *node) bool { return n.unheard > m.timeout }); m.votes(elsewhere) < m.quorums.Replication {
 		return false
 	}
 	heardWithin := func(rounds int) int {
-		return m.where(func(n *node) bool { return n.silent <= rounds }).Len()
+		return m.votes(m.where(func(n *node) bool { return n.silent <= rounds }))
 	}
 	return heardWithin(m.timeout) < m.quorums.ViewChange && !m.o.Local.Current() || heardWithin(2*m.timeout) < m.quorums.Replication
 }

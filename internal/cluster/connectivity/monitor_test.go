@@ -8,7 +8,6 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/membership"
-	"galgo/internal/vsr"
 )
 
 // cluster runs the rounds of several monitors by hand.
@@ -58,7 +57,8 @@ func newCluster(size int) *cluster {
 	c := &cluster{cut: map[[2]membership.NodeID]bool{}}
 	for i := range membership.NodeID(size) {
 		n := &testNode{c: c, current: true}
-		n.Monitor = New(Options{Self: i, Nodes: size, Timeout: time.Second, Local: n, Peers: n, Note: func(string, ...any) {}})
+		all := membership.All(size).Set()
+		n.Monitor = New(Options{Self: i, Nodes: func() (_, _ membership.NodeSet) { return all, all }, Timeout: time.Second, Local: n, Peers: n, Note: func(string, ...any) {}})
 		c.nodes = append(c.nodes, n)
 	}
 	c.run(3, nil)
@@ -289,7 +289,7 @@ func TestReportBytes(t *testing.T) {
 	if got := hex.EncodeToString(r.append(nil)); got != "05000000020000800a" {
 		t.Errorf("encoded as %s", got)
 	}
-	if got := decodeReport(append(r.append(nil), "of a later release"...), vsr.ReplicasMax); got != r {
+	if got := decodeReport(append(r.append(nil), "of a later release"...), ^membership.NodeSet(0)); got != r {
 		t.Errorf("decoded as %+v", got)
 	}
 }
@@ -297,7 +297,7 @@ func TestReportBytes(t *testing.T) {
 func FuzzReport(f *testing.F) {
 	f.Add(report{7, 2, flagMinority}.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if again := decodeReport(b, vsr.ReplicasMax).append(nil); len(b) >= reportSize && !bytes.HasPrefix(b, again) {
+		if again := decodeReport(b, ^membership.NodeSet(0)).append(nil); len(b) >= reportSize && !bytes.HasPrefix(b, again) {
 			t.Errorf("%x comes back as %x", b, again)
 		}
 		c := newCluster(3)

@@ -35,12 +35,11 @@ func (r report) append(b []byte) []byte {
 
 // decodeReport returns the zero report for a response that is too short. It drops the bits of nodes
 // that do not exist.
-func decodeReport(b []byte, nodes int) report {
+func decodeReport(b []byte, all membership.NodeSet) report {
 	if len(b) < reportSize {
 		return report{}
 	}
-	all := uint32(1<<nodes - 1)
-	return report{membership.NodeSet(binary.LittleEndian.Uint32(b) & all), membership.NodeSet(binary.LittleEndian.Uint32(b[4:]) & all), b[8]}
+	return report{membership.NodeSet(binary.LittleEndian.Uint32(b)) & all, membership.NodeSet(binary.LittleEndian.Uint32(b[4:])) & all, b[8]}
 }
 
 // Starting returns the response to a probe for a node that has no Monitor yet.

@@ -175,7 +175,7 @@ func route(m *vsr.Message) (Channel, priority) {
 	switch {
 	case !bulky(m.Kind):
 		return Control, priorityConsensus
-	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessagePrepare || m.Kind == vsr.MessageRepairPrepare):
+	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessagePrepare || m.Kind == vsr.MessageRepairPrepare || m.Kind == vsr.MessageCommitted):
 		return Bulk, priorityMetadata
 	case m.Kind == vsr.MessagePrepare:
 		return Bulk, priorityConsensus

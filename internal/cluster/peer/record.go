@@ -116,5 +116,5 @@ func sumOf(head, body []byte) uint64 {
 
 // bulky reports whether messages of a kind have a body. Exactly those use the bulk channel.
 func bulky(k vsr.MessageKind) bool {
-	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk || k == vsr.MessageCopy
+	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk || k == vsr.MessageCopy || k == vsr.MessageCommitted
 }

@@ -66,7 +66,7 @@ func TestRemovedGroupWaitsForNothing(t *testing.T) {
 	exec := &slow{}
 	d, _ := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) { c.Executor, c.WALFileSize = exec, 64<<20 })
 	response := lag(t, d, exec)
-	d.Remove(1, func() {})
+	d.Remove(1, false)
 	drive(d, &exec.now)
 	if *response != galgo.CodeResourceNotFound || len(d.throttle.blocked) != 0 {
 		t.Errorf("answer %v, %d groups wait; want the partition gone and none", *response, len(d.throttle.blocked))

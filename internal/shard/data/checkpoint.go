@@ -120,8 +120,9 @@ func (k *checkpointer) requestIfObsolete(g *dataGroup) {
 
 // groupCheckpoint is the checkpoint of one group, as a checkpoint table stores it.
 type groupCheckpoint struct {
-	head vsr.Header // last op that it covers; op 0 means no checkpoint
-	blob []byte     // partition.Checkpoint, encoded
+	head       vsr.Header      // last op that it covers; op 0 means no checkpoint
+	blob       []byte          // partition.Checkpoint, encoded
+	membership *vsr.Membership // nil in epoch 0
 }
 
 // turn starts a checkpoint if one is due, and advances the running one.
@@ -214,7 +215,7 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 	if j == nil {
 		return false
 	}
-	head := g.head
+	head, membership := g.head, g.membership
 	g.replica.CompareSoon()
 	k.syncing++
 	k.segments.runAnchored(g, j.Run, func(err error) {
@@ -226,7 +227,7 @@ func (k *checkpointer) syncGroup(g *dataGroup) bool {
 		}
 		k.segments.countUnsynced(g, 0)
 		if k.mayInclude(g) { // a state comparison may have found a difference meanwhile
-			g.synced = groupCheckpoint{head: head, blob: j.Checkpoint().Append(nil)}
+			g.synced = groupCheckpoint{head, j.Checkpoint().Append(nil), membership}
 			g.pinned = 0
 		}
 	})
@@ -243,7 +244,7 @@ func (k *checkpointer) writeTable() {
 		if g.synced.head.Op == 0 {
 			continue
 		}
-		rows = append(rows, tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced})
+		rows = append(rows, tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, memberID: g.spec.MemberID, groupCheckpoint: g.synced})
 	}
 	var sum snapshot.Sum
 	k.exec.Go(sched.QueueCheckpoint, func() (err error) {
@@ -272,8 +273,7 @@ func (k *checkpointer) releaseCovered(number uint64, rows []tableRow) {
 	k.retaining = nil
 	for _, row := range rows {
 		g := k.groups.byID[row.id]
-		if g == nil { // it was removed, and the WAL is about to forget it
-			k.log.Release(row.id, row.head.Op)
+		if g == nil || g.spec.MemberID != row.memberID { // That replica was removed, and the WAL forgets it.
 			continue
 		}
 		k.release(g, row.head)

@@ -229,7 +229,7 @@ func TestLogOfRemovedGroupsIsFreed(t *testing.T) {
 	if files := d.log.Stats().Files; files < 7 {
 		t.Fatalf("%d files of the log: too few to show anything", files)
 	}
-	d.Remove(1, func() {})
+	d.Remove(1, false)
 	drive(d, exec)
 	done := errors.New("not called")
 	d.Checkpoint(func(err error) { done = err })
@@ -252,7 +252,7 @@ func TestUnsyncedGroupsAreBounded(t *testing.T) {
 		d.store(id, 10)
 		drive(d, exec)
 		if id%7 == 0 {
-			d.Remove(id, func() {})
+			d.Remove(id, false)
 			drive(d, exec)
 		}
 		if inUse, _ := files.Open(); inUse > 2*(most+1) {

@@ -254,7 +254,7 @@ func TestStartRemovesASpill(t *testing.T) {
 func TestWaitForAPeerIsBounded(t *testing.T) {
 	const size = 1 << 30
 	for name, c := range map[string]struct {
-		view       vsr.View
+		term       vsr.Term
 		now, bytes uint64
 		continues  bool
 	}{
@@ -264,7 +264,7 @@ func TestWaitForAPeerIsBounded(t *testing.T) {
 		"in a new view":      {2, offerTicks, 3 * size, true},
 	} {
 		var w peerWait
-		if !w.continues(1, 0, size) || w.continues(c.view, c.now, c.bytes) != c.continues {
+		if !w.continues(1, 0, size) || w.continues(c.term, c.now, c.bytes) != c.continues {
 			t.Errorf("%s: the wait continues: %t", name, !c.continues)
 		}
 	}

@@ -28,14 +28,14 @@ type cleaning struct {
 	ticks   int // since it began
 	g       *dataGroup
 	machine *partition.Machine
-	view    vsr.View
+	term    vsr.Term
 	rule    partition.Compaction
 	work    partition.Cleaning
 	marker  *compaction.Marker // nil until the segments are compared
 }
 
 func newCleaning(c *cleaner, l *cleanerLane, g *dataGroup, work partition.Cleaning, rule partition.Compaction) *cleaning {
-	return &cleaning{cleaner: c, lane: l, g: g, machine: g.machine, view: g.replica.Core().View().View, rule: rule, work: work}
+	return &cleaning{cleaner: c, lane: l, g: g, machine: g.machine, term: g.replica.Core().View().Term(), rule: rule, work: work}
 }
 
 func (p *cleaning) begin() {
@@ -63,7 +63,7 @@ func (p *cleaning) check() error {
 	return nil
 }
 
-func (p *cleaning) lostView() bool { return p.g.replica.Core().View().View != p.view }
+func (p *cleaning) lostView() bool { return p.g.replica.Core().View().Term() != p.term }
 
 func (p *cleaning) end(err error) {
 	if corrupt, ok := errors.AsType[*compaction.CorruptError](err); ok {

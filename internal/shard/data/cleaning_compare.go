@@ -17,7 +17,7 @@ import (
 // The primary alone decides what a pass removes, and a swap destroys the copies that could outvote a wrong batch with
 // valid checksums. So a majority must have all that the pass reads, and no replica may have anything else.
 func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next func()) {
-	if len(segments) == 0 || p.g.spec.Members.Single() {
+	if len(segments) == 0 || p.g.replica.Alone() {
 		next()
 		return
 	}
@@ -71,9 +71,9 @@ func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, respons
 		}
 	}
 	switch {
-	case equal <= len(responses) && p.g.cleaning.wait.continues(p.view, p.host.Now(), p.machine.Store().Bytes()):
+	case equal <= len(responses) && p.g.cleaning.wait.continues(p.term, p.host.Now(), p.machine.Store().Bytes()):
 		return errPeerBehind
-	case equal <= p.g.spec.Members.Len()/2:
+	case equal <= p.g.replica.Members().Len()/2:
 		return errNoMajority
 	}
 	return nil
@@ -84,7 +84,7 @@ func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, respons
 // Such a replica may be fetching a checkpoint. A swap would replace what it has fetched, and with frequent passes it would
 // never finish. But it may also be stuck, and must not fill the disks of the others.
 type peerWait struct {
-	view         vsr.View
+	term         vsr.Term
 	since, bytes uint64 // the tick and the size of the partition at the first pass
 	tries        int
 }
@@ -98,9 +98,9 @@ const (
 )
 
 // continues counts another pass that finds a replica behind, and reports whether it must give way.
-func (w *peerWait) continues(view vsr.View, now, bytes uint64) bool {
-	if w.tries == 0 || w.view != view {
-		*w = peerWait{view: view, since: now, bytes: bytes}
+func (w *peerWait) continues(term vsr.Term, now, bytes uint64) bool {
+	if w.tries == 0 || w.term != term {
+		*w = peerWait{term: term, since: now, bytes: bytes}
 	}
 	w.tries++
 	return now-w.since < offerTicks && bytes < 2*w.bytes+waitBytes

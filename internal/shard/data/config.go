@@ -64,6 +64,8 @@ type Config struct {
 	// MetadataSound reports whether this node's metadata is trustworthy enough to delete data
 	// because of it. Nil means that it always is.
 	MetadataSound func() bool
+	// IsMemberIDIssued is that of the metadata, for Recover. It may be nil.
+	IsMemberIDIssued func(id uint64) bool
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.
 	Limits Limits

@@ -50,7 +50,7 @@ func (g *dataGroup) hasDeleted(generation uint64, bound partition.Bound) bool {
 	}
 	// A group of one never lags. Messages that it lacks were lost in a power failure and will
 	// not arrive.
-	lags := !g.spec.Members.Single() && g.machine.Before(bound)
+	lags := !g.replica.Alone() && g.machine.Before(bound)
 	return !lags && g.machine.Bounded(bound, g.sync) == 0
 }
 

@@ -120,8 +120,8 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 	p.dw.exec.Go(sched.QueueDirectWrite+p.queue, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
 }
 
-func (p *directWriter) Persist(s vsr.State, done func()) {
-	p.Append(replica.Promise{State: s}.Record(p.g.spec.ID), true, done)
+func (p *directWriter) Persist(promise replica.Promise, done func()) {
+	p.Append(promise.Record(p.g.spec.ID), true, done)
 }
 
 func (p *directWriter) Rewrite(prepare *vsr.Prepare) error { return p.dw.bodies.rewrite(prepare) }

@@ -16,14 +16,14 @@ import (
 // openMachine opens the files of a group at startup, and resolves its direct writes that the WAL
 // does not mark as synced. Only memory-durability topics have those. The group's log is cut before
 // the first batch that a power loss has torn, and the batches before it are made durable.
-func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op) (*partition.Machine, error) {
+func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, checkpoint vsr.Op, alone bool) (*partition.Machine, error) {
 	cfg, direct := rc.bodies.configAbove(s, checkpoint), rc.log.DirectOpsAbove(s.ID, checkpoint)
 	logFrom := rc.logFrom(s.ID, checkpoint)
 	first := slices.IndexFunc(direct, func(p wal.DirectOp) bool { return !p.Synced })
 	if first < 0 {
 		first = len(direct)
 	}
-	if err := rc.checkDirectOps(s, cfg, direct[:first]); err != nil {
+	if err := rc.checkDirectOps(cfg, direct[:first], alone); err != nil {
 		return nil, err
 	}
 	doubtful := direct[first:]
@@ -34,7 +34,7 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 	// Cut the files before the WAL, because only the WAL explains the bytes that they have after
 	// the checkpoint.
 	cfg.DirectWrites = cfg.DirectWrites[:first+whole]
-	cfg.AllowMissing = rc.mayLackSegments(s, c)
+	cfg.AllowMissing = !alone || rc.mayLackSegments(s, c)
 	machine, err := partition.Open(cfg, c, logFrom)
 	if err != nil {
 		return nil, err
@@ -45,8 +45,8 @@ func (rc *recovery) openMachine(s shard.GroupSpec, c *partition.Checkpoint, chec
 // checkDirectOps fails if a synced direct write is corrupt, before any file of the group is
 // changed. If peers can supply the batches, it only ensures that the files exist, and the replay
 // turns corrupt batches into holes.
-func (rc *recovery) checkDirectOps(s shard.GroupSpec, cfg partition.Config, durable []wal.DirectOp) error {
-	if rc.cfg.RepairLogs && !s.Members.Single() {
+func (rc *recovery) checkDirectOps(cfg partition.Config, durable []wal.DirectOp, alone bool) error {
+	if rc.cfg.RepairLogs && !alone {
 		return segment.EnsureExtentFiles(cfg.Config)
 	}
 	for _, p := range durable {
@@ -97,11 +97,11 @@ func (p *directWriter) resume(checkpoint vsr.Op) {
 	}
 }
 
-// mayLackSegments reports whether a partition may start with missing segments. A group of one
+// mayLackSegments reports whether the only replica of a partition may start with missing segments. It
 // refuses to start if the partition's whole directory is missing. That points to a failed restore
 // or mount, and new messages would then conflict with the old ones.
 func (rc *recovery) mayLackSegments(s shard.GroupSpec, c *partition.Checkpoint) bool {
-	if !s.Members.Single() || c == nil {
+	if c == nil {
 		return true
 	}
 	_, err := rc.cfg.Disk.List(segment.Dir(uint64(s.ID)))

@@ -175,7 +175,7 @@ func TestRecordsWaitForTheDirectWrite(t *testing.T) {
 	p.holds = isDirectSync
 	first, _, last := p.store(1, bulk), p.store(1, 10), p.store(1, bulk)
 	p.drive()
-	p.groups.byID[1].directWriter.Persist(vsr.State{}, func() {})
+	p.groups.byID[1].directWriter.Persist(replica.Promise{}, func() {})
 	stored(t, p.Shard, &p.now, 2, 10)
 	p.wantLog("")
 	p.held.run(0)
@@ -279,7 +279,7 @@ func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 		p.holds = isDirectWrite
 		p.store(1, bulk)
 		p.drive()
-		p.Remove(1, func() {})
+		p.Remove(1, false)
 		p.release()
 		p.ticks(directSyncTicks)
 		p.wantLog("placed")

@@ -94,7 +94,8 @@ func (f *fetch) requestNext() bool {
 }
 
 func (f *fetch) request(c *chunk) {
-	f.g.replica.Send(f.source, vsr.Message{Kind: vsr.MessageRequestChunk, Offset: c.at, Length: uint32(c.size), Rest: &vsr.Rest{Offer: f.offer}})
+	f.g.replica.Core().Send(vsr.Message{Kind: vsr.MessageRequestChunk, To: uint8(f.source), Length: uint32(c.size), Rest: &vsr.Rest{Offset: c.at, Offer: f.offer}})
+	f.g.replica.Touch()
 }
 
 // tick repeats the requests that have had no response, and finally gives the source up.

@@ -29,7 +29,7 @@ func newFetchRig(t *testing.T) *fetchRig {
 	r := &fetchRig{network: &sent{}, free: 1 << 30, third: func(q vsr.Range) vsr.Range { return vsr.Range{Question: q.Question} }}
 	r.offer, r.bytes = sourceOfOne(t)
 	r.Shard, r.exec = newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Nodes: 3, Boot: 1, Network: r.network}
+		c.Replication = replica.Replication{Founders: 3, Peers: peersOf(0, 3), Boot: 1, Network: r.network}
 		c.Transfers, c.TransferWindow = shard.NewTransferMeter(c.Clock, 0), 1<<20
 		c.Free = func() (uint64, uint64, error) { return r.free, 2000, nil }
 	})
@@ -45,7 +45,7 @@ func (r *fetchRig) fetch() (kinds []vsr.MessageKind) {
 	for r.settle(); len(r.network.messages) > 0; r.settle() {
 		q := r.network.messages[0]
 		r.network.messages, kinds = r.network.messages[1:], append(kinds, q.Kind)
-		m := vsr.Message{From: q.To, Group: 1, Boot: 1, Commit: r.offer.Op, Offset: q.Offset, Rest: &vsr.Rest{Offer: r.offer}}
+		m := vsr.Message{From: q.To, Group: 1, Boot: 1, Commit: r.offer.Op, Rest: &vsr.Rest{Offset: q.Offset, Offer: r.offer}}
 		switch q.Kind {
 		case vsr.MessageRequestOffer:
 			m.Kind = vsr.MessageOffer

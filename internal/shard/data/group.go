@@ -28,6 +28,7 @@ type dataGroup struct {
 	inBacklog    bool // it is in resumer.backlog
 	held         bool // it is in Cutter.held
 	gone         bool // it was removed; the completions of running jobs check this
+	filesRemoved bool // after gone
 	pause        int  // ticks until its failed segment job is retried
 	failures     int  // consecutive failed segment jobs
 	unsynced     int  // its part of segmentWriter.unsynced
@@ -43,11 +44,12 @@ type dataGroup struct {
 	readers    replica.Readers
 	watches    map[*watch]struct{}
 
-	head   vsr.Header      // last applied op
-	synced groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
-	saved  groupCheckpoint // checkpoint in the current checkpoint table
+	head       vsr.Header      // last applied op
+	membership *vsr.Membership // at head; nil in epoch 0
+	synced     groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
+	saved      groupCheckpoint // checkpoint in the current checkpoint table
 
-	ledView vsr.View // last view in which takeOver ran
+	ledTerm vsr.Term // last view in which takeOver ran
 	purged  uint64   // generation of the last purge that was queued or found in the WAL
 	waiting []waitingCall
 	deletions
@@ -78,7 +80,7 @@ func entryOf(p *vsr.Prepare) partition.Entry {
 // removeFiles removes the directory of a deleted group. It does nothing while a job of the group is
 // running, so the completion of each job calls it again.
 func (g *dataGroup) removeFiles(e *env) {
-	if g.install.jobs > 0 {
+	if g.install.jobs > 0 || g.filesRemoved { // The directory may be that of a successor by now.
 		return
 	}
 	j := g.machine.Store().Remove()
@@ -87,6 +89,8 @@ func (g *dataGroup) removeFiles(e *env) {
 	}
 	e.exec.Go(sched.QueueSegments, j.Run, func(err error) {
 		g.machine.Store().RemoveDone(j, err)
+		g.filesRemoved = true
+		e.groups.activate(g)
 		if errors.Is(err, segment.ErrSync) {
 			e.fail(err)
 		} else if err != nil {
@@ -102,6 +106,10 @@ type stateMachine struct {
 }
 
 func (s stateMachine) Apply(p *vsr.Prepare) partition.Result { return s.d.apply(s.g, p) }
+
+func (s stateMachine) Membership() *vsr.Membership { return s.g.membership }
+
+func (s stateMachine) Intact() bool { return s.g.intact() }
 
 func (s stateMachine) Hash(done func(vsr.Identity)) { done(s.g.machine.Hash()) }
 

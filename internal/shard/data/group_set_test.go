@@ -30,7 +30,7 @@ func newTrio(t *testing.T, seed uint64) *trio {
 		w.nets[i] = &sent{}
 		w.shards[i], w.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
 			c.Replication = replica.Replication{
-				Nodes: 3, Node: membership.NodeID(i), Boot: 1, Network: w.nets[i], Rand: rand.New(rand.NewPCG(seed, uint64(i))),
+				Founders: 3, Node: membership.NodeID(i), Peers: peersOf(membership.NodeID(i), 3), Boot: 1, Network: w.nets[i], Rand: rand.New(rand.NewPCG(seed, uint64(i))),
 				Timing: vsr.Timing{HeartbeatTicks: 8, RetransmitTicks: 4, ElectionTicks: 30, ViewChangeTicks: 30, RepeatTicks: 6, ProbeTicks: 8, RepairTicks: 8, CommitTicks: 1},
 			}
 		})
@@ -76,7 +76,7 @@ func (w *trio) step() {
 	case 9:
 		if w.rng.IntN(6) == 0 {
 			for _, d := range w.shards {
-				d.Remove(id, func() {})
+				d.Remove(id, false)
 			}
 			w.create()
 		}
@@ -149,7 +149,7 @@ func TestGroupsAreLookedAtInTime(t *testing.T) {
 func sleeping(t *testing.T, groups vsr.GroupID) (*Shard, *manual) {
 	t.Helper()
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Nodes: 3, Node: 2, Boot: 1, Network: &sent{}}
+		c.Replication = replica.Replication{Founders: 3, Node: 2, Peers: peersOf(2, 3), Boot: 1, Network: &sent{}}
 	})
 	for id := range groups {
 		d.Create(clusterSpec(3*id + 3)) // led by another replica
@@ -181,7 +181,7 @@ func TestRemovedGroupIsNotWoken(t *testing.T) {
 	if g := d.groups.byID[6]; !g.sleeps || !g.replica.Writing() {
 		t.Fatalf("dozes %v, writing %v", g.sleeps, g.replica.Writing())
 	}
-	d.Remove(6, func() {})
+	d.Remove(6, false)
 	drive(d, exec)
 }
 
@@ -191,7 +191,7 @@ func TestGroupsBehindARemovedOneStayInTime(t *testing.T) {
 	d, _ := sleeping(t, 2)
 	d.NoteReported(3, 1)
 	gone := false
-	d.WhenReadable(3, func(bool) { gone = true; d.Remove(3, func() {}) })
+	d.WhenReadable(3, func(bool) { gone = true; d.Remove(3, false) })
 	for range replica.ReaderTicksMax {
 		d.groups.wake(d.groups.byID[6])
 		d.Tick()

@@ -16,7 +16,7 @@ import (
 func TestNothingIsGatheredBeforeAGroupBegins(t *testing.T) {
 	net := &sent{}
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Nodes: 3, Node: 1, Boot: 1, Network: net}
+		c.Replication = replica.Replication{Founders: 3, Node: 1, Peers: peersOf(1, 3), Boot: 1, Network: net}
 	})
 	d.Create(clusterSpec(1))
 	request := vsr.Message{Kind: vsr.MessageRequestStartView, From: 2, To: 1, Group: 1, Boot: 1, View: 1, LogView: 0}

@@ -69,7 +69,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 	}
 	exec := &manual{}
 	c := Config{
-		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Nodes: 1}, Pipeline: 32,
+		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Founders: 1}, Pipeline: 32,
 		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
@@ -85,7 +85,7 @@ func newData(t *testing.T, d *memdisk.Disk, change func(*Config)) (*Shard, *manu
 
 func dataConfig(t *testing.T, d *memdisk.Disk, exec sched.Executor) Config {
 	return Config{
-		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Nodes: 1}, Pipeline: 32,
+		Disk: d, Clock: stillClock{}, Executor: exec, Replication: replica.Replication{Founders: 1}, Pipeline: 32,
 		WALFileSize: 64 << 10, WALLimit: 1 << 40, TailBytes: 1 << 20, TailsBytes: 1 << 30, Vault: testVault,
 		Fail: func(err error) { t.Errorf("the shard gave up: %v", err) }, Note: func(string, ...any) {},
 	}
@@ -110,13 +110,13 @@ func drive(d *Shard, m *manual) {
 }
 
 func spec(id vsr.GroupID) shard.GroupSpec {
-	return shard.GroupSpec{ID: id, Members: membership.All(1), SegmentSize: 1 << 20, MessagesToSave: 1 << 20, BytesToSave: 1 << 30, Sync: true}
+	return shard.GroupSpec{ID: id, Assignment: membership.Assignment{Recorded: membership.All(1)}, SegmentSize: 1 << 20, MessagesToSave: 1 << 20, BytesToSave: 1 << 30, Sync: true}
 }
 
 // clusterSpec describes a group that is on all of three nodes.
 func clusterSpec(id vsr.GroupID) shard.GroupSpec {
 	s := spec(id)
-	s.Members = membership.All(3)
+	s.Assignment.Recorded = membership.All(3)
 	return s
 }
 
@@ -177,4 +177,9 @@ var testVault *cipher.Vault
 func encrypted(t testing.TB) {
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
+}
+
+// peersOf returns replica.Replication.Peers for a node of a cluster.
+func peersOf(node membership.NodeID, nodes int) func() membership.NodeSet {
+	return func() membership.NodeSet { return membership.All(nodes).Set() &^ membership.SetOf(node) }
 }

@@ -161,10 +161,10 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	k, patched := g.install.installation, g.machine.Store().Patched() > 0
 	g.install.active, g.install.installation = false, nil
 	machine.ContinueFrom(g.machine)
-	g.machine, g.ledView = machine, noView
+	g.machine, g.ledTerm = machine, noTerm
 	g.sweeping = true // deleter.noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
-	g.head, g.synced = k.ckpt.row.head, k.ckpt.row.groupCheckpoint
+	g.head, g.membership, g.synced = k.ckpt.row.head, k.ckpt.row.membership, k.ckpt.row.groupCheckpoint
 	g.anchored = g.spec.Sync
 	in.segments.countUnsynced(g, 0)
 	in.memory.measure(g)

@@ -14,27 +14,38 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Create creates the group of a new partition. It does nothing if the group exists, because a
-// restart applies part of the metadata log again.
+// Create makes the shard have the replica of a spec. If it has that replica, it only passes on the assignment, because a
+// restart applies part of the metadata log again. A replica with another member id is deleted first.
 func (d *Shard) Create(s shard.GroupSpec) {
-	if _, ok := d.groups.byID[s.ID]; ok || d.groups.recovering {
+	switch g := d.groups.byID[s.ID]; {
+	case d.groups.recovering, g != nil && g.spec.MemberID == s.MemberID && g.spec.Assignment == s.Assignment: // Assign would wake it.
 		return
+	case g != nil && g.spec.MemberID == s.MemberID:
+		g.spec.Assignment = s.Assignment
+		g.replica.Assign(s.Assignment, 0)
+		return
+	case g != nil:
+		d.Remove(s.ID, true)
 	}
 	machine, err := partition.New(d.cfg.machineConfig(s))
 	if err != nil {
 		panic(fmt.Sprintf("shard: the metadata has accepted an invalid partition: group %d: %v; this is a bug in galgo", s.ID, err))
 	}
 	g := d.addGroup(s, machine, groupCheckpoint{})
-	d.startCore(g, &replica.Replay{}, nil)
+	if d.successions.mayFollow(&s) {
+		d.successions.add(g, d.host.ForgetVerdict(s.ID))
+	}
+	d.startCore(g, &replica.Replay{Membership: replica.RecoveredMembership(s.Assignment, nil, nil)}, nil)
 }
 
 // addGroup adds a group to the shard. The caller must then call startCore.
 func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupCheckpoint) *dataGroup {
-	g := &dataGroup{spec: s, machine: machine, head: c.head, synced: c, saved: c, anchored: s.Sync, ledView: noView, deletions: deletions{sweeping: true}}
+	g := &dataGroup{spec: s, machine: machine, head: c.head, membership: c.membership, synced: c, saved: c, anchored: s.Sync, ledTerm: noTerm, deletions: deletions{sweeping: true}}
 	g.directWriter = directWriter{dw: d.direct, g: g}
 	g.sync = s.Sync || d.cfg.InCluster()
 	g.replica = replica.NewGroup[partition.Result](d.host, replica.GroupConfig{
-		ID: s.ID, Incarnation: s.Incarnation, Members: s.Members, Log: d.log, Storage: &g.directWriter, Sync: g.sync,
+		ID: s.ID, Incarnation: s.Incarnation, MemberID: s.MemberID, Log: d.log, Storage: &g.directWriter, Sync: g.sync,
+		Held:  func() bool { return d.Cutter.holds(g) || d.cfg.MetadataSound != nil && !d.cfg.MetadataSound() },
 		Fatal: func(err error) bool { return errors.Is(err, segment.ErrSync) },
 		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.resumer.add(g) }, Resumed: func() { d.resumer.count(g) },
 		Transfer: replica.TransferHooks{
@@ -54,35 +65,40 @@ func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.P
 	switch {
 	case promised != nil:
 		r.State = promised.State
-	case g.spec.Doubtful: // even with ops in its log, because the end of the doubt would have left a record
+	case g.spec.Doubtful && g.spec.MemberID == 0: // even with ops in its log, because the end of the doubt would have left a record
 		r.Fresh, r.State.Doubt = false, vsr.DoubtAll
 	case log.Head.Op > 0:
 		r.Fresh = false // it took part in the first view, which leaves no record on a backup
 	}
-	g.replica.Start(log, r)
+	g.replica.Start(log, r, g.spec.Assignment)
+	if r.Fresh && !d.successions.mayFollow(&g.spec) {
+		g.replica.Begin()
+	}
 	g.publishCatchingUp()
 }
 
 // firstState returns the view in which a group starts. That view's primary is the preferred one, the first of
 // vsr.Ranking.
 func firstState(s *shard.GroupSpec) vsr.State {
-	v := vsr.View(uint64(s.ID) % uint64(s.Members.Len()))
+	v := vsr.View(uint64(s.ID) % uint64(max(s.Assignment.Initial().Len(), 1)))
 	return vsr.State{View: v, LogView: v}
 }
 
-// Remove stops serving the group of a deleted partition and removes its files. Queued and proposed
-// requests fail with "not found", because a new partition of the same name is a different group.
-// done runs once the group no longer serves.
-func (d *Shard) Remove(id vsr.GroupID, done func()) {
+// Remove stops serving this node's replica of a group, if there is one, and removes its files. Unless the replica has only
+// moved, queued and proposed requests fail with "not found", because a new partition of the same name is a different group.
+func (d *Shard) Remove(id vsr.GroupID, moved bool) {
 	g := d.groups.byID[id]
 	if g == nil {
-		done()
 		return
+	}
+	queued, proposed := galgo.CodeResourceNotFound, galgo.CodeResourceNotFound
+	if moved {
+		queued, proposed = galgo.CodeTransientNotAccepted, galgo.CodeTransientNotCommitted
 	}
 	g.keepMarked()
 	d.groups.remove(g)
-	g.refuseQueue(galgo.CodeResourceNotFound)
-	g.replica.Remove(galgo.CodeResourceNotFound)
+	g.refuseQueue(queued)
+	g.replica.Remove(proposed)
 	g.runWaiting(true)
 	g.readers.RunApplied(g.reportedOp)
 	g.endWatches(true)
@@ -90,7 +106,7 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 	d.surplus.measure(&g.surplus, 0)
 	d.findings.Forget(func(f corruption.Finding) bool { return f.Group == id })
 	d.segments.countUnsynced(g, 0)
-	d.forgetInLog(g)
+	d.successions.removed(g)
 	transferred := g.catchUp != nil || g.install.leftovers || g.install.unsaved != 0
 	d.fetcher.endCatchUp(g)
 	if g.install.active {
@@ -100,14 +116,4 @@ func (d *Shard) Remove(id vsr.GroupID, done func()) {
 		g.discardStaged(d.env, d.cfg)
 	}
 	g.removeFiles(d.env)
-	done()
-}
-
-// forgetInLog drops a removed group from the WAL once its last record is written. A record written
-// after that would have no predecessor. The completion of each record activates the group, so Turn
-// calls this again.
-func (d *Shard) forgetInLog(g *dataGroup) {
-	if !g.replica.Writing() {
-		d.log.Forget(g.spec.ID)
-	}
 }

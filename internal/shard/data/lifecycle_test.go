@@ -20,11 +20,10 @@ func TestRemovedGroupsAreForgotten(t *testing.T) {
 		} else {
 			d.Turn()
 		}
-		removed := false
-		d.Remove(id, func() { removed = true })
+		d.Remove(id, false)
 		drive(d, exec)
-		if want := []galgo.Code{galgo.CodeResourceNotFound, galgo.CodeOK}[(id+1)%2]; !removed || *response != want {
-			t.Fatalf("group %d: removed %v, answer %v, want %v", id, removed, *response, want)
+		if want := []galgo.Code{galgo.CodeResourceNotFound, galgo.CodeOK}[(id+1)%2]; *response != want {
+			t.Fatalf("group %d: answer %v, want %v", id, *response, want)
 		}
 	}
 	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.groups.active) != 0 || d.log.Stats().Groups != 0 {

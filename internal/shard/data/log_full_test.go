@@ -25,7 +25,7 @@ func TestDeletionFreesSpaceForAnUnfinishedWrite(t *testing.T) {
 	if !data.writer.Full() || !slices.ContainsFunc(d.Names(), isSegment) {
 		t.Fatalf("log full: %v, files %v", data.writer.Full(), d.Names())
 	}
-	data.Remove(1, func() {})
+	data.Remove(1, false)
 	passTicks(data, exec, 3*replica.RetryTicksMax)
 	if slices.ContainsFunc(d.Names(), isSegment) {
 		t.Errorf("a segment is left: %v", d.Names())

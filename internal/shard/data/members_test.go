@@ -13,10 +13,10 @@ import (
 // On a node of a cluster, a group of one commits by itself, and still syncs.
 func TestGroupOfOneInACluster(t *testing.T) {
 	net, disk := &sent{}, memdisk.New(memdisk.Options{})
-	inCluster := replica.Replication{Nodes: 3, Node: 2, Boot: 1, Network: net}
+	inCluster := replica.Replication{Founders: 3, Node: 2, Peers: peersOf(2, 3), Boot: 1, Network: net}
 	d, exec := newData(t, disk, func(c *Config) { c.Replication = inCluster })
 	s := memorySpec(1)
-	s.Members = membership.NewList(2)
+	s.Assignment.Recorded = membership.NewList(2)
 	d.Create(s)
 	stored(t, d, exec, 1, 10)
 	for range 200 {
@@ -41,11 +41,11 @@ func TestGroupOfOneInACluster(t *testing.T) {
 func TestGroupOnSomeNodes(t *testing.T) {
 	net, refused := &sent{}, membership.NodeSet(0)
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
-		c.Replication = replica.Replication{Nodes: 12, Node: 4, Boot: 1, Network: net}
+		c.Replication = replica.Replication{Founders: 12, Node: 4, Peers: peersOf(4, 12), Boot: 1, Network: net}
 		c.Refused = func(from membership.NodeID, _ error) { refused |= membership.SetOf(from) }
 	})
 	s := spec(1)
-	s.Members = membership.NewList(11, 4, 0) // Replica 1 leads the first view of group 1.
+	s.Assignment.Recorded = membership.NewList(11, 4, 0) // Replica 1 leads the first view of group 1.
 	d.Create(s)
 	drive(d, exec)
 	d.store(1, 10)

@@ -45,7 +45,7 @@ func createdCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
 		c.shards[i], c.execs[i] = newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
 			cfg.Shards, cfg.WALFileSize = 1, 1<<20
 			cfg.Replication = replica.Replication{
-				Nodes: 3, Node: membership.NodeID(i), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare, HeartbeatLimit: 2 * idleHeartbeat,
+				Founders: 3, Node: membership.NodeID(i), Peers: peersOf(membership.NodeID(i), 3), Boot: 1, Network: c.nets[i], CompareTicks: idleCompare, HeartbeatLimit: 2 * idleHeartbeat,
 				Timing:  vsr.Timing{HeartbeatTicks: idleHeartbeat, ElectionTicks: idleElection, CommitTicks: 1},
 				Pauses:  sched.PauseLimits{Clocks: func() (int64, int64) { return c.now, c.now }, Lag: idleElection / 3, Tick: idleElection / 6},
 				Refused: func(from membership.NodeID, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
@@ -236,7 +236,7 @@ func TestPauseLimitsTheGroupsThatAreAwake(t *testing.T) {
 // However long the election timeout is, an idle event loop must not sleep for so long that it sees a pause.
 func TestIdleTicksAreFew(t *testing.T) {
 	d, _ := newData(t, memdisk.New(memdisk.Options{}), func(cfg *Config) {
-		cfg.Replication = replica.Replication{Nodes: 3, Boot: 1, Network: &sent{}, Timing: vsr.Timing{HeartbeatTicks: 6000, ElectionTicks: 60000}}
+		cfg.Replication = replica.Replication{Founders: 3, Peers: peersOf(0, 3), Boot: 1, Network: &sent{}, Timing: vsr.Timing{HeartbeatTicks: 6000, ElectionTicks: 60000}}
 	})
 	if d.Tick(); d.IdleTicks() != 12 {
 		t.Errorf("%d ticks may be deferred, want 12", d.IdleTicks())

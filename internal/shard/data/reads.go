@@ -56,6 +56,9 @@ func (g *dataGroup) publishCatchingUp() {
 	if flag, now := &g.machine.Stats().CatchingUp, g.install.active || g.catchUp != nil || c.Transferring() || c.View().Doubt == vsr.DoubtAll; flag.Load() != now {
 		flag.Store(now)
 	}
+	if flag, now := &g.machine.Stats().Learner, g.replica.IsLearner(); flag.Load() != now {
+		flag.Store(now)
+	}
 	if flag, now := &g.machine.Stats().LacksImport, g.lacksImport(); flag.Load() != now {
 		flag.Store(now)
 	}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -20,7 +21,7 @@ import (
 
 // Open recovers the groups in specs, each from its checkpoint and the WAL after it. issued is the
 // highest group id that the metadata has ever assigned. Any other group on disk with an id up to
-// issued was deleted, and is dropped from the WAL. A higher id is an error, because the metadata is
+// issued was deleted or has moved away, and is dropped from the WAL. A higher id is an error, because the metadata is
 // then older than the partitions.
 func Open(cfg Config, specs []shard.GroupSpec, issued uint64) (*Shard, error) {
 	d, err := OpenLog(cfg)
@@ -86,7 +87,7 @@ func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 		d.direct.recent, d.resumer.backlog = nil, nil
 		return err
 	}
-	d.recovery, d.groups.recovering = nil, false
+	d.recovery = nil
 	return nil
 }
 
@@ -102,7 +103,7 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 		}
 	}
 	for _, g := range recovered.Groups {
-		if err := d.recovery.forgetDeleted(dir, g.Group, known, issued); err != nil {
+		if err := errors.Join(d.recovery.checkIssued(dir, g), d.recovery.forgetDeleted(dir, g.Group, known, issued)); err != nil {
 			return err
 		}
 	}
@@ -111,13 +112,37 @@ func (d *Shard) recover(dir string, specs []shard.GroupSpec, recovered *wal.Reco
 		return err
 	}
 	slices.SortFunc(specs, func(a, b shard.GroupSpec) int { return int(int64(a.ID) - int64(b.ID)) })
+	var absent []shard.GroupSpec
 	for _, s := range specs {
-		if err := d.recoverGroup(dir, s, rows[s.ID], replica.RecoveredGroup(recovered, s.ID), staged[s.ID]); err != nil {
+		promised, err := promiseOf(dir, replica.RecoveredGroup(recovered, s.ID))
+		if err != nil {
+			return err
+		}
+		if d.successions.mayFollow(&s) && (promised == nil || promised.MemberID != s.MemberID) {
+			d.log.Forget(s.ID)
+			absent = append(absent, s)
+		} else if err := d.recoverGroup(dir, s, rows[s.ID], promised, staged[s.ID]); err != nil {
 			return err
 		}
 	}
+	d.groups.recovering = false
+	for _, s := range absent {
+		d.Create(s)
+	}
 	d.scrub.load()
 	d.cleaner.removeSpill()
+	return nil
+}
+
+// checkIssued fails for a replica that is newer than the metadata. It would be deleted, and later be created again with the
+// same member id but without its promises (G7).
+func (rc *recovery) checkIssued(dir string, g wal.RecoveredGroup) error {
+	if g.Group == pairingGroup || rc.cfg.IsMemberIDIssued == nil {
+		return nil
+	}
+	if p, err := replica.DecodePromise(g.State); err == nil && p.MemberID != 0 && !rc.cfg.IsMemberIDIssued(p.MemberID) {
+		return fmt.Errorf("%w: %s holds member %d of group %d, but the metadata has not given out that id; restore the metadata directory that belongs to this partition data", datadir.ErrMetadataLost, dir, p.MemberID, g.Group)
+	}
 	return nil
 }
 
@@ -134,7 +159,10 @@ func (rc *recovery) forgetDeleted(dir string, id vsr.GroupID, known map[vsr.Grou
 	return nil
 }
 
-func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wal.RecoveredGroup, staged bool) (err error) {
+func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promised *replica.Promise, staged bool) (err error) {
+	if row.memberID != s.MemberID { // It is of a former replica.
+		row = tableRow{}
+	}
 	installed := false
 	if staged {
 		if installed, err = d.recovery.resumeInstall(s, &row); err != nil {
@@ -147,7 +175,8 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 			return fmt.Errorf("group %d: %w", s.ID, err)
 		}
 	}
-	machine, err := d.recovery.openMachine(s, ckpt, row.head.Op)
+	self, members := vsr.Member{Node: uint8(d.cfg.Node), ID: s.MemberID}, replica.RecoveredMembership(s.Assignment, cmp.Or(promised, &replica.Promise{}).Membership, row.membership)
+	machine, err := d.recovery.openMachine(s, ckpt, row.head.Op, members.IsOnly(self))
 	if err != nil {
 		return err
 	}
@@ -159,12 +188,8 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, log wa
 		d.ckpt.request()
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
-		Log: d.log, Dir: dir, Group: s.ID, Members: g.replica.Members(), Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
+		Log: d.log, Dir: dir, Group: s.ID, Self: self, Membership: members, Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
 	}, func(p *vsr.Prepare) { d.apply(g, p) })
-	if err != nil {
-		return err
-	}
-	promised, err := promiseOf(dir, log)
 	if err != nil {
 		return err
 	}

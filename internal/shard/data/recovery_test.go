@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
@@ -161,7 +162,7 @@ func TestFormatOverNamesInDoubt(t *testing.T) {
 		if err := datadir.Format(after, cfg); err != nil {
 			t.Errorf("sync %d: %v", at, err)
 		}
-		if _, _, err := datadir.OpenSuperblock(after, [16]byte{}, 0, 1); err != nil {
+		if _, _, err := datadir.OpenSuperblock(after, [16]byte{}, &replica.Replication{Founders: 1}); err != nil {
 			t.Errorf("sync %d: %v", at, err)
 		}
 		last, _ := reopened(t, after, spec(1))

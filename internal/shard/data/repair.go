@@ -132,7 +132,7 @@ func (m *repairer) suspect(g *dataGroup, at segment.Position) *corruptRange {
 // A fetch may have removed the oldest segments to make room, and the checkpoint lists them until the
 // transfer is complete. So these count as dropped until the group has caught up; see suspectKept.
 func (m *repairer) suspectMissing(g *dataGroup) {
-	if !g.spec.Members.Single() {
+	if !g.replica.Alone() {
 		g.repair.droppedBelow = g.machine.Store().MissingBelow()
 	}
 	for _, at := range g.machine.Store().Missing() {
@@ -280,7 +280,7 @@ func (m *repairer) runRound(w *corruptRange) {
 }
 
 func (m *repairer) vote(w *corruptRange, responses []membership.Frame, all bool) {
-	h := segment.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Len()}
+	h := segment.VoteInput{From: *w.at, Replicas: w.g.replica.Members().Len(), Learner: w.g.replica.IsLearner()}
 	for i := range responses {
 		if a := &responses[i]; len(a.Data) > 0 && positionOf(a.Range).SameSegment(h.From) {
 			h.Copies = append(h.Copies, segment.Copy{Replica: uint8(a.From()), From: positionOf(a.Range), Batches: a.Data})

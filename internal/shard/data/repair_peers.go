@@ -135,8 +135,7 @@ func (s *rangeClient) onResponse(m *membership.Frame) {
 	}
 }
 
-// deliverRange handles a message about a segment range. Deliver has checked that the sender is a member, if the group
-// exists.
+// deliverRange handles a message about a segment range. Any node may send one, because it may have a learner.
 func (d *Shard) deliverRange(m membership.Frame) {
 	if !d.cfg.IsOtherNode(m.From()) {
 		return
@@ -163,6 +162,9 @@ func (d *Shard) deliverRange(m membership.Frame) {
 func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 	if m.groups.recovering || g != nil && g.install.active {
 		return // the segment may exist, and an empty response could wrongly end a dispute
+	}
+	if g != nil && g.replacesMember(m.peers.self) {
+		g = nil // The request is for the member on this node's former disk, which this copy must not vote for (G12).
 	}
 	response := membership.NewFrame(m.peers.self, req.From(), vsr.Message{
 		Kind: vsr.MessageCopy, Group: req.Group, Incarnation: req.Incarnation, Boot: m.peers.boot,
@@ -196,6 +198,12 @@ func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 			m.suspect(g, *corrupt)
 		}
 	})
+}
+
+// replacesMember reports whether the members of the group include another one on this node.
+func (g *dataGroup) replacesMember(self membership.NodeID) bool {
+	member, ok := g.replica.Members().On(self)
+	return ok && member.ID != g.spec.MemberID
 }
 
 func readCopy(x *segment.Scanner, r vsr.Range) (vsr.Rest, *segment.Position, error) {

@@ -220,18 +220,18 @@ func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool
 	return g, true
 }
 
-// noView is a view number that no group reaches.
-const noView = ^vsr.View(0)
+// noTerm is one that no group reaches.
+const noTerm = ^vsr.Term(0)
 
 // takeOver prepares the state machine for proposing, once per view in which this replica is the
 // primary. It passes in the ops of the WAL that are not applied yet, so that new offsets follow
 // theirs and their retries are recognized.
 func (g *dataGroup) takeOver() {
-	view := g.replica.Core().View().View
-	if g.ledView == view {
+	term := g.replica.Core().View().Term()
+	if g.ledTerm == term {
 		return
 	}
-	g.ledView, g.purged, g.truncated, g.offsetDeletions = view, 0, 0, 0
+	g.ledTerm, g.purged, g.truncated, g.offsetDeletions = term, 0, 0, 0
 	g.machine.ResetFrontier()
 	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Frontier().Inherit(entryOf(p)) })
 }

@@ -85,7 +85,7 @@ func TestSendsAroundAPurgeInFlight(t *testing.T) {
 	if !slices.Equal(bases, []uint64{1, 0, 1}) {
 		t.Errorf("offsets %v, want 1 before the purge, then 0 and 1", bases)
 	}
-	again, _ := reopened(t, disk.PowerLoss(nil), shard.GroupSpec{ID: 1, Members: membership.All(1), SegmentSize: 1 << 20, Sync: true, PurgeGeneration: 1})
+	again, _ := reopened(t, disk.PowerLoss(nil), shard.GroupSpec{ID: 1, Assignment: membership.Assignment{Recorded: membership.All(1)}, SegmentSize: 1 << 20, Sync: true, PurgeGeneration: 1})
 	wantMessages(t, again, 1, 2)
 }
 

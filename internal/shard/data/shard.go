@@ -32,10 +32,11 @@ type env struct {
 // one job and has no reference back to Shard.
 type Shard struct {
 	*env
-	cfg      *Config
-	pauses   *sched.PauseDetector
-	resumer  *resumer
-	recovery *recovery // nil once the groups are recovered
+	cfg         *Config
+	pauses      *sched.PauseDetector
+	resumer     *resumer
+	successions *successions
+	recovery    *recovery // nil once the groups are recovered
 
 	// Admission of requests, and the ops that a primary proposes by itself.
 	throttle  *throttle
@@ -76,6 +77,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d := &Shard{env: e, cfg: cfg, pauses: host.Pauses(), bodies: bodies}
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
+	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
@@ -121,7 +123,7 @@ func (d *Shard) Turn() {
 		for _, g := range batch {
 			g.active = false
 			if g.gone {
-				d.forgetInLog(g)
+				d.successions.turn(g)
 			} else {
 				d.turnGroup(g)
 			}
@@ -166,7 +168,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		d.cfg.Observe(p)
 	}
 	g.keepMarked()
-	g.head = p.Header
+	g.head, g.membership = p.Header, replica.MembershipAfter(g.membership, p)
 	d.ckpt.noteApplied(p)
 	entry := entryOf(p)
 	if p.Op <= g.directWriter.highest {

@@ -23,16 +23,22 @@ import (
 //	  0     8  group
 //	  8     8  incarnation
 //	 16   192  header       of the op that the checkpoint covers
-//	208     4  length       n
+//	208     4  length       n; the highest bit is set if the member id or the epoch is not 0, and the rest follows
 //	212     n  checkpoint   of the partition, see partition.Checkpoint
+//	        8  member id    of the replica; 0 in a checkpoint for a peer
+//	        2  length       m
+//	        m  membership   at that op; see vsr.Membership.Append
 const (
 	sectionTable = 4
 	rowHead      = 212
+	rowExtended  = 1 << 31
+	rowExtension = 10
 )
 
 type tableRow struct {
 	id          vsr.GroupID
 	incarnation uint64
+	memberID    uint64
 	groupCheckpoint
 }
 
@@ -44,8 +50,13 @@ func appendTable(b []byte, rows []tableRow) []byte {
 		b = le.AppendUint64(b, uint64(r.id))
 		b = le.AppendUint64(b, r.incarnation)
 		b = r.head.AppendHeader(b)
-		b = le.AppendUint32(b, uint32(len(r.blob)))
-		b = append(b, r.blob...)
+		if r.memberID == 0 && r.membership == nil {
+			b = append(le.AppendUint32(b, uint32(len(r.blob))), r.blob...)
+			continue
+		}
+		b = append(le.AppendUint32(b, uint32(len(r.blob))|rowExtended), r.blob...)
+		membership := r.membership.Append(nil)
+		b = append(le.AppendUint16(le.AppendUint64(b, r.memberID), uint16(len(membership))), membership...)
 	}
 	return b
 }
@@ -70,7 +81,7 @@ func decodeTable(b []byte) ([]tableRow, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: row %d: %w", snapshot.ErrMalformed, i, err)
 		}
-		n := le.Uint32(b[208:])
+		n, extended := le.Uint32(b[208:])&^rowExtended, le.Uint32(b[208:])&rowExtended != 0
 		switch {
 		case uint64(n) > uint64(len(b)-rowHead):
 			return nil, bad(i, "checkpoint truncated")
@@ -80,13 +91,32 @@ func decodeTable(b []byte) ([]tableRow, error) {
 			return nil, bad(i, "out of order")
 		}
 		r.head, r.blob = head, b[rowHead:rowHead+int(n)]
+		if b = b[rowHead+int(n):]; extended {
+			if b, err = r.decodeExtension(b); err != nil {
+				return nil, bad(i, err.Error())
+			}
+		}
 		rows = append(rows, r)
-		b = b[rowHead+int(n):]
 	}
 	if len(b) > 0 {
 		return nil, bad(count, "bytes after the last row")
 	}
 	return rows, nil
+}
+
+// decodeExtension decodes what follows the checkpoint in a row, and returns the rest of b.
+func (r *tableRow) decodeExtension(b []byte) (rest []byte, err error) {
+	le := binary.LittleEndian
+	if len(b) < rowExtension || int(le.Uint16(b[8:])) > len(b)-rowExtension {
+		return nil, errors.New("membership truncated")
+	}
+	end := rowExtension + int(le.Uint16(b[8:]))
+	r.memberID = le.Uint64(b)
+	r.membership, err = vsr.DecodeMembership(b[rowExtension:end])
+	if err == nil && (r.membership == nil && r.memberID == 0 || r.membership != nil && r.membership.Op > r.head.Op) {
+		err = errors.New("its membership is empty, or later than its op")
+	}
+	return b[end:], err
 }
 
 // pairing is the WAL record that names the current table.
@@ -122,7 +152,7 @@ type tableStore struct {
 }
 
 func tablesOf(cfg Config) tableStore {
-	store := snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.Nodes), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
+	store := snapshot.NewStore(datadir.WithCopies(cfg.Disk, cfg.InCluster()), layout.ShardCheckpoints(cfg.Shard), snapshot.ExtPartition, cfg.Vault)
 	return tableStore{store, cfg.Cluster, cfg.Shard}
 }
 

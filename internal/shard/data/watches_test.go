@@ -30,7 +30,7 @@ func TestWatch(t *testing.T) {
 	want("a message", 1, 0, 0)
 	stored(t, d, exec, 1, 10)
 	want("another one", 1, 1, 0)
-	d.Remove(1, func() {})
+	d.Remove(1, false)
 	want("the end of the group", 1, 1, 1)
 	drive(d, exec)
 	want("afterwards", 1, 1, 1)

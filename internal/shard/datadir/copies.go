@@ -29,8 +29,8 @@ const markerText = "Keep this file. It says that the *.copy files are up to date
 
 // WithCopies returns the disk through which to write the files that have second copies. A single
 // node keeps no copies.
-func WithCopies(d disk.Disk, nodes int) disk.Disk {
-	if nodes > 1 {
+func WithCopies(d disk.Disk, inCluster bool) disk.Disk {
+	if inCluster {
 		return disk.WithCopies(d)
 	}
 	return d
@@ -52,10 +52,10 @@ func writeMarker(d disk.Disk) error {
 
 // RepairFromCopies is the first step of startup. It replaces corrupt files by their second copies
 // and logs each repair. Files that it cannot repair are refused by the later steps. It changes
-// nothing in a directory that belongs to another node or key. It uses only Identity and Ring of
+// nothing in a directory that belongs to another node or key. It uses only Identity, InCluster and Ring of
 // cfg.
 func RepairFromCopies(d disk.Disk, cfg Config, note func(string, ...any)) ([]corruption.Finding, error) {
-	if cfg.Identity.ReplicaCount == 1 {
+	if !cfg.InCluster {
 		return nil, nil
 	}
 	if valid, err := copiesValid(d); !valid {

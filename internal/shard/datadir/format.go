@@ -18,7 +18,9 @@ import (
 
 // Config identifies the node that owns a data directory, and says how to create its logs.
 type Config struct {
-	Identity    superblock.Identity
+	Identity superblock.Identity
+	// InCluster is set also for a cluster of one node that others may join.
+	InCluster   bool
 	Shards      int
 	WALFileSize int64
 	Salt        uint64
@@ -49,15 +51,6 @@ func Format(d disk.Disk, cfg Config) error {
 		return err
 	}
 	return writeCurrentKey(d, cfg, id)
-}
-
-// VaultOf returns the vault that encrypts a formatted directory, or nil if ring is nil.
-func VaultOf(d disk.Disk, ring *cipher.Ring) (*cipher.Vault, error) {
-	if ring == nil {
-		return nil, nil
-	}
-	id, err := superblock.ReadIdentity(d)
-	return ring.Vault(id.Node), err
 }
 
 // checkOwner refuses a directory that belongs to another node or needs other keys.
@@ -94,7 +87,7 @@ func checkKey(ring *cipher.Ring, id *superblock.Identity) error {
 // to be durable.
 func writeCurrentKey(d disk.Disk, cfg Config, id superblock.Identity) error {
 	id.Key = cfg.Ring.Current()
-	err := superblock.ReplaceIdentity(d, id)
+	err := superblock.ReplaceIdentity(WithCopies(d, cfg.InCluster), id)
 	if !errors.Is(err, disk.ErrNoSpace) {
 		return err
 	}
@@ -119,7 +112,7 @@ func format(d disk.Disk, cfg Config) error {
 			return fmt.Errorf("format: %w", err)
 		}
 	}
-	if err := writeFirstSuperblock(d, cfg.Identity); err != nil {
+	if err := writeFirstSuperblock(WithCopies(d, cfg.InCluster), cfg.Identity); err != nil {
 		return fmt.Errorf("format: %w", err)
 	}
 	shards := []uint32{MetadataShard}
@@ -137,7 +130,7 @@ func format(d disk.Disk, cfg Config) error {
 		}
 	}
 	cfg.Identity.Key = cfg.Ring.Current()
-	if err := superblock.WriteIdentity(d, cfg.Identity); err != nil {
+	if err := superblock.WriteIdentity(WithCopies(d, cfg.InCluster), cfg.Identity); err != nil {
 		return fmt.Errorf("format: %w", err)
 	}
 	return nil
@@ -165,7 +158,7 @@ func LogDir(shard uint32) string {
 }
 
 func writeFirstSuperblock(d disk.Disk, id superblock.Identity) error {
-	store, err := superblock.Open(WithCopies(d, int(id.ReplicaCount)), layout.Metadata)
+	store, err := superblock.Open(d, layout.Metadata)
 	if err != nil {
 		return err
 	}
@@ -319,8 +312,8 @@ const MetadataShard = ^uint32(0)
 
 // OpenSuperblock opens the superblock and returns its state. It refuses an empty superblock,
 // because formatting writes the first record before FORMAT.
-func OpenSuperblock(d disk.Disk, cluster [16]byte, replica uint8, replicas int) (superblock.Store, superblock.State, error) {
-	store, err := superblock.Open(WithCopies(d, replicas), layout.Metadata)
+func OpenSuperblock(d disk.Disk, cluster [16]byte, r *replica.Replication) (superblock.Store, superblock.State, error) {
+	store, err := superblock.Open(WithCopies(d, r.InCluster()), layout.Metadata)
 	if err != nil {
 		return nil, superblock.State{}, err
 	}
@@ -335,5 +328,5 @@ func OpenSuperblock(d disk.Disk, cluster [16]byte, replica uint8, replicas int) 
 	if err != nil {
 		return nil, superblock.State{}, fmt.Errorf("%s: %w", layout.Metadata, err)
 	}
-	return store, state, state.CheckNode(layout.Metadata, cluster, replica, uint8(replicas))
+	return store, state, state.CheckNode(layout.Metadata, cluster, uint8(r.Node), uint8(r.Founders))
 }

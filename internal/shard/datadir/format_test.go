@@ -73,11 +73,4 @@ func TestFormatFollowsTheKey(t *testing.T) {
 	if err := format(2); err != nil {
 		t.Errorf("after the change: %v", err)
 	}
-	v, err := VaultOf(d, ciphertest.Ring(2))
-	if err != nil || v == nil {
-		t.Error(err)
-	}
-	if v, err := VaultOf(d, nil); v != nil || err != nil {
-		t.Errorf("without a ring: %v, %v", v, err)
-	}
 }

@@ -10,7 +10,7 @@ import (
 // groupChanges holds the changes to partition groups that an op requires. The node makes them once
 // it has durably recorded that the op is committed.
 type groupChanges struct {
-	op      vsr.Op
+	view    *metadata.View // at the op or later
 	changes []metadata.Change
 	done    func()
 }
@@ -26,11 +26,11 @@ func (m *Shard) respond(a replica.Applied[metadata.Output]) {
 	finished := m.held.op(a.Prepare.Op)
 	response := done
 	done = func() { finished(); response() }
-	if m.cfg.Members.Single() { // A restart takes the whole log as committed.
-		m.cfg.Changed(a.Result.Changes, done)
+	if !m.cfg.InCluster() { // A restart takes the whole log as committed.
+		m.cfg.Changed(m.View(), a.Result.Changes, done)
 		return
 	}
-	m.unannounced = append(m.unannounced, groupChanges{a.Prepare.Op, a.Result.Changes, done})
+	m.unannounced = append(m.unannounced, groupChanges{m.View(), a.Result.Changes, done})
 	m.announceChanges()
 }
 
@@ -41,10 +41,10 @@ func (m *Shard) announceChanges() {
 	if !m.group.Verdict().Sound() { // a wrong state may contain changes that no other replica makes
 		return
 	}
-	for len(m.unannounced) > 0 && uint64(m.unannounced[0].op) <= m.super.state.CommitMax {
+	for len(m.unannounced) > 0 && m.unannounced[0].view.Op() <= m.super.state.CommitMax {
 		o := m.unannounced[0]
 		m.unannounced = m.unannounced[1:]
-		m.cfg.Changed(o.changes, o.done)
+		m.cfg.Changed(o.view, o.changes, o.done)
 	}
 	if len(m.unannounced) == 0 || m.super.busy || m.super.backoff.Waiting() {
 		return // the next tick retries

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"galgo/internal/metadata"
+	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/snapshot"
@@ -23,7 +24,7 @@ const _ = uint(snapshot.SizeMax - 1<<20 - metadata.SnapshotMax)
 // A crash or a failure between the phases only leaves the log longer than necessary. Commits
 // continue meanwhile, because the view being encoded is immutable.
 type checkpointState struct {
-	head vsr.Header // header of the last applied op
+	head position // of the last applied op
 
 	// written is the last durable snapshot, if snapshots are encrypted. It must not be written
 	// again for the same op. The new file would have another checksum, and the superblock may name
@@ -46,7 +47,7 @@ type writtenSnapshot struct {
 }
 
 func (k *checkpointState) note(p *vsr.Prepare) {
-	k.head = p.Header
+	k.head = position{p.Header, replica.MembershipAfter(k.head.membership, p)}
 	size := int64(len(p.Body)) + vsr.HeaderSize
 	k.bytes, k.total = k.bytes+size, k.total+size
 }
@@ -97,7 +98,7 @@ func (m *Shard) Checkpoint(done func(error)) {
 	// Capture all three together, because commits continue during the checkpoint.
 	head, view, bytes := k.head, m.machine.View(), k.bytes
 	if k.written.op == head.Op {
-		m.pair(head, k.written.sum, bytes, done)
+		m.pair(head.Header, k.written.sum, bytes, done)
 		return
 	}
 	var sum [16]byte
@@ -112,7 +113,7 @@ func (m *Shard) Checkpoint(done func(error)) {
 		if m.cfg.Vault != nil {
 			k.written = writtenSnapshot{head.Op, sum}
 		}
-		m.pair(head, sum, bytes, done)
+		m.pair(head.Header, sum, bytes, done)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/metadata"
+	"galgo/internal/shard"
 	"galgo/internal/vsr"
 )
 
@@ -14,7 +15,7 @@ import (
 // snapshot stores.
 func hashOfMetadata(view *metadata.View) vsr.Identity {
 	var h xxh3.Hasher
-	for _, section := range snapshotSections(vsr.Header{}, view) {
+	for _, section := range snapshotSections(position{}, view) {
 		for _, b := range section.Data {
 			_, _ = h.Write(b) // it never fails
 		}
@@ -33,7 +34,7 @@ var ErrPartitionsDiverged = errors.New("the partitions of this node have diverge
 // checkPartitions checks that the partitions of this node's outvoted metadata, former, can be
 // carried over to the correct metadata, later. Otherwise a group that was removed by mistake would
 // restart empty, and forget what it had acknowledged.
-func checkPartitions(former, later *metadata.View) error {
+func checkPartitions(d *shard.Disk, former, later *metadata.View) error {
 	if former.GroupsIssued() > later.GroupsIssued() {
 		return fmt.Errorf("%w: it has created %d groups, the other nodes %d", ErrPartitionsDiverged, former.GroupsIssued(), later.GroupsIssued())
 	}
@@ -45,6 +46,10 @@ func checkPartitions(former, later *metadata.View) error {
 		if !ok || was.ID != p.ID || was.CreatedRevision != p.CreatedRevision || was.PurgeGeneration > p.PurgeGeneration ||
 			was.PurgeGeneration == p.PurgeGeneration && was.DeletedBelow > p.DeletedBelow {
 			return fmt.Errorf("%w: group %d", ErrPartitionsDiverged, p.Group)
+		}
+		had, present := d.MemberOf(former, vsr.GroupID(p.Group))
+		if id, ok := d.MemberOf(later, vsr.GroupID(p.Group)); ok && (present && had > id || former.IsMemberIDIssued(id) && (!present || had != id)) {
+			return fmt.Errorf("%w: member %d of group %d", ErrPartitionsDiverged, id, p.Group)
 		}
 	}
 	return nil

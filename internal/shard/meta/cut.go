@@ -42,7 +42,7 @@ func (c *Cutter) Mark(heads []replica.Head) {
 
 // keepMarked must be called before the state changes.
 func (c *Cutter) keepMarked() {
-	if c.mark != nil && c.view == nil && c.mark.Is(&c.m.ckpt.head) && c.m.group.Verdict().Sound() && !c.m.group.Contested() {
+	if c.mark != nil && c.view == nil && c.mark.Is(&c.m.ckpt.head.Header) && c.m.group.Verdict().Sound() && !c.m.group.Contested() {
 		c.view = c.m.machine.View()
 	}
 }

@@ -64,7 +64,7 @@ func (m *Shard) proposeDeparture() {
 	if !serves || a.proposing || a.ticks%departureTicks != 0 {
 		return
 	}
-	for node := range membership.NodeID(m.cfg.Nodes) {
+	for node := range membership.NodeID(membership.NodesMax) {
 		if d, any := m.departureOf(node); any {
 			a.proposing = true
 			m.Submit(metadata.Request{Operation: schema.OperationDepart, Body: d.Encode()}, func(metadata.Response) { a.proposing = false })
@@ -86,7 +86,7 @@ func (m *Shard) detachAbsentMembers() {
 	if m.cfg.Absent == nil {
 		return
 	}
-	for node := range membership.NodeID(m.cfg.Nodes) {
+	for node := range membership.NodeID(membership.NodesMax) {
 		if !m.cfg.Absent().Has(node) {
 			continue
 		}

@@ -17,11 +17,15 @@ func (m *Shard) startGroup(log *replica.Replay, from vsr.Recovered) error {
 		return ErrPartitionsDiverged
 	}
 	m.group = replica.NewGroup[metadata.Output](m.host, replica.GroupConfig{
-		ID: vsr.MetadataGroup, Members: m.cfg.Members, Log: m.log, Storage: storage{m.writer, m}, Sync: true,
+		ID: vsr.MetadataGroup, MemberID: m.cfg.Owner.MemberID, Log: m.log, Storage: storage{m.writer, m}, Sync: true,
+		Held: func() bool { return m.Cutter.holding },
 		Wake: func() {}, // every Turn serves the only group
 	}, stateMachine{m})
 	m.transfer, m.Cutter = m.group.Transfer(), Cutter{m: m}
-	m.group.Start(log, from)
+	m.group.Start(log, from, m.cfg.Owner.Assignment(m.View(), vsr.MetadataGroup))
+	if from.Fresh {
+		m.group.Begin()
+	}
 	m.unsound.Store(!m.group.Verdict().Sound())
 	return nil
 }
@@ -32,8 +36,8 @@ type storage struct {
 	m *Shard
 }
 
-func (s storage) Persist(state vsr.State, done func()) {
-	s.m.promises.persist(state, s.m.group.Core(), done)
+func (s storage) Persist(p replica.Promise, done func()) {
+	s.m.promises.persist(p, s.m.group.Core(), done)
 }
 func (s storage) Rewrite(p *vsr.Prepare) error { return s.m.log.Repair(p) }
 
@@ -41,6 +45,8 @@ func (s storage) Rewrite(p *vsr.Prepare) error { return s.m.log.Repair(p) }
 type stateMachine struct{ m *Shard }
 
 func (s stateMachine) Apply(p *vsr.Prepare) metadata.Output { return s.m.apply(p) }
+func (s stateMachine) Membership() *vsr.Membership          { return s.m.ckpt.head.membership }
+func (s stateMachine) Intact() bool                         { return true }
 func (s stateMachine) Install(o vsr.Offer, reset bool)      { s.m.beginInstall(o, reset) }
 
 func (s stateMachine) Checkpoint(above vsr.Op, _ bool, done func(vsr.Header, replica.Parts)) {

@@ -35,7 +35,7 @@ type installState struct {
 	reset  bool
 
 	machine *metadata.Machine
-	head    vsr.Header
+	head    position
 	sum     [16]byte
 }
 
@@ -105,11 +105,11 @@ func (m *Shard) verifyStaged() {
 		}
 		k.sum = s.Sum
 		k.machine, k.head, err = decodeSnapshot(s)
-		if err == nil && !replica.Covers(&k.head, k.offer) {
+		if err == nil && !replica.Covers(&k.head.Header, k.offer) {
 			err = fmt.Errorf("%w: it covers op %d, %v, which is not the offered op", replica.ErrStaged, k.head.Op, k.head.Identity)
 		}
 		if err == nil && outvoted {
-			err = checkPartitions(former, k.machine.View())
+			err = checkPartitions(m.cfg.Owner, former, k.machine.View())
 		}
 		return err
 	}, func(err error) {
@@ -121,7 +121,7 @@ func (m *Shard) verifyStaged() {
 			m.install = installState{}
 			m.transfer.Reject(o, err)
 		case k.reset:
-			m.writer.Append(wal.Record{Kind: wal.KindReset, Group: vsr.MetadataGroup, Header: &k.head}, true, m.nameSnapshot)
+			m.writer.Append(wal.Record{Kind: wal.KindReset, Group: vsr.MetadataGroup, Header: &k.head.Header}, true, m.nameSnapshot)
 		default:
 			m.nameSnapshot()
 		}
@@ -224,7 +224,7 @@ func (m *Shard) useSnapshot() {
 	m.machine = k.machine
 	m.feed.Restart(m.machine, k.head.Identity, k.head.Timestamp)
 	m.promises.persistReplaced(k.head.Op)
-	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost, m.ckpt.paired = k.head, k.head.Op, 0, false, k.head
+	m.ckpt.head, m.ckpt.op, m.ckpt.bytes, m.ckpt.lost, m.ckpt.paired = k.head, k.head.Op, 0, false, k.head.Header
 	m.log.Release(vsr.MetadataGroup, k.head.Op)
 	m.group.Installed(k.offer, k.reset)
 	m.cfg.Publish(m.machine.View(), k.head.Op)

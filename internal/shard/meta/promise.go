@@ -25,14 +25,15 @@ type promiseKeeper struct {
 // persist makes a view state durable. It writes the log first, which orders the state with the
 // other records, and then the superblock. Operators read the superblock, and recovery compares it
 // with the log to detect a lost end of the log.
-func (k *promiseKeeper) persist(s vsr.State, core *vsr.Core, done func()) {
+func (k *promiseKeeper) persist(p replica.Promise, core *vsr.Core, done func()) {
+	s := p.State
 	if k.promise.Doubt == vsr.DoubtAll && s.Doubt != vsr.DoubtAll {
 		// This replacement disk has caught up with a view. The previous disk cannot have voted in
 		// any group that is created after the current head.
 		k.promise.Replaced = core.Head()
 		k.updateReplaced(core.CommitMin())
 	}
-	k.promise.State = s
+	k.promise.State, k.promise.MemberID, k.promise.Membership = s, p.MemberID, p.Membership
 	k.writer.Append(k.promise.Record(vsr.MetadataGroup), true, func() {
 		k.unsaved = append(k.unsaved, unsavedPromise{s, done})
 		k.savePromise()
@@ -64,7 +65,9 @@ func (k *promiseKeeper) savePromise() {
 	}
 	u := k.unsaved[0]
 	k.unsaved = k.unsaved[1:]
-	k.super.update(func(s *superblock.State) { s.View, s.LogView = uint32(u.state.View), uint32(u.state.LogView) }, func(err error) {
+	k.super.update(func(s *superblock.State) {
+		s.Epoch, s.View, s.LogView = uint32(u.state.Epoch), uint32(u.state.View), uint32(u.state.LogView)
+	}, func(err error) {
 		if k.super.noteResult(err) {
 			u.done()
 		} else {

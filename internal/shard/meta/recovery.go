@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -25,7 +24,7 @@ func Open(cfg Config) (*Shard, error) {
 		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
 	})
 	m := &Shard{cfg: cfg, feed: feed.NewLog(cfg.Feed), host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
-	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, uint8(cfg.Node), cfg.Nodes)
+	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, &cfg.Replication)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +42,7 @@ func Open(cfg Config) (*Shard, error) {
 	return m, nil
 }
 
-func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr.Header, recovered wal.RecoveredGroup) error {
+func (m *Shard) recover(store superblock.Store, state superblock.State, base position, recovered wal.RecoveredGroup) error {
 	taken, err := m.resumeInstall(base.Op, recovered)
 	if err == nil && taken {
 		base, err = m.loadSnapshot(state)
@@ -60,11 +59,11 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 	}
 	m.promises = promiseKeeper{writer: m.writer, super: &m.super, revision: func() uint64 { return m.View().Revision() }, promise: promised}
 	m.promises.persistReplaced(base.Op)
-	replay, err := m.replay(base, state)
+	replay, err := m.replay(base, state, promised.Membership)
 	if err != nil {
 		return err
 	}
-	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.Members); err != nil {
+	if state, err = noteCommitted(store, state, replay.Applied.Op, m.cfg.InCluster()); err != nil {
 		return err
 	}
 	m.super = superblockWriter{store: store, exec: m.cfg.Executor, note: m.cfg.Note, fail: m.cfg.Fail, state: state}
@@ -81,8 +80,8 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base vsr
 // It writes the superblock even if nothing has changed. The previous process may have failed to
 // sync the directory. The newest record would then be readable but could vanish in a power loss,
 // and a later sync would not reveal that.
-func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, members membership.List) (superblock.State, error) {
-	if members.Single() {
+func noteCommitted(store superblock.Store, state superblock.State, applied vsr.Op, inCluster bool) (superblock.State, error) {
+	if !inCluster {
 		return state, nil
 	}
 	state.CommitMax = max(state.CommitMax, uint64(applied))
@@ -102,9 +101,9 @@ func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (repli
 			return p, fmt.Errorf("%s: %w", layout.MetadataLog, err)
 		}
 	}
-	if state.View > uint32(p.View) || state.LogView > uint32(p.LogView) {
-		return p, fmt.Errorf("%w: %s knows view %d and log_view %d, the superblock knows view %d and log_view %d; restore the write-ahead log, or rebuild this replica from its peers",
-			replica.ErrLogShort, layout.MetadataLog, p.View, p.LogView, state.View, state.LogView)
+	if p.Before(vsr.State{Epoch: vsr.Epoch(state.Epoch), View: vsr.View(state.View), LogView: vsr.View(state.LogView)}) {
+		return p, fmt.Errorf("%w: %s knows epoch %d, view %d and log_view %d, the superblock knows epoch %d, view %d and log_view %d; restore the write-ahead log, or rebuild this replica from its peers",
+			replica.ErrLogShort, layout.MetadataLog, p.Epoch, p.View, p.LogView, state.Epoch, state.View, state.LogView)
 	}
 	return p, nil
 }
@@ -112,30 +111,30 @@ func recoverPromise(state superblock.State, recovered wal.RecoveredGroup) (repli
 // loadSnapshot creates the state machine from the newest snapshot, if there is one, and returns the
 // header of the snapshot's op. The snapshot must be the one that the superblock names, or a newer
 // one.
-func (m *Shard) loadSnapshot(state superblock.State) (vsr.Header, error) {
+func (m *Shard) loadSnapshot(state superblock.State) (position, error) {
 	generations, err := snapshotsOf(&m.cfg).List()
 	if err != nil {
-		return vsr.Header{}, err
+		return position{}, err
 	}
 	if len(generations) == 0 {
 		m.machine = metadata.New()
-		return vsr.Header{}, state.CheckPairing(0, [16]byte{})
+		return position{}, state.CheckPairing(0, [16]byte{})
 	}
 	newest := generations[0]
 	s, err := snapshotsOf(&m.cfg).Read(newest.Number)
 	if err != nil {
-		return vsr.Header{}, err
+		return position{}, err
 	}
 	if err := s.CheckOwner(m.cfg.Cluster, uint64(vsr.MetadataGroup)); err != nil {
-		return vsr.Header{}, err
+		return position{}, err
 	}
 	if err := state.CheckPairing(s.Header.Op, s.Sum); err != nil {
-		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
+		return position{}, fmt.Errorf("%s: %w", newest.Name, err)
 	}
-	var head vsr.Header
+	var head position
 	m.machine, head, err = decodeSnapshot(s)
 	if err != nil {
-		return vsr.Header{}, fmt.Errorf("%s: %w", newest.Name, err)
+		return position{}, fmt.Errorf("%s: %w", newest.Name, err)
 	}
 	return head, nil
 }
@@ -158,13 +157,14 @@ func (m *Shard) openLog() (wal.RecoveredGroup, error) {
 }
 
 // replay applies the ops after the snapshot that are known to be committed.
-func (m *Shard) replay(base vsr.Header, state superblock.State) (replica.Replay, error) {
+func (m *Shard) replay(base position, state superblock.State, promised *vsr.Membership) (replica.Replay, error) {
 	m.ckpt.head = base
 	m.feed.Restart(m.machine, base.Identity, base.Timestamp)
 	defer m.feed.Publish()
 	known := vsr.Op(state.CommitMax)
 	r, err := replica.ReplayLog(replica.ReplayConfig{
-		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Members: m.cfg.Members, Checkpoint: base, Committed: known,
+		Log: m.log, Dir: layout.MetadataLog, Group: vsr.MetadataGroup, Checkpoint: base.Header, Committed: known,
+		Self: vsr.Member{Node: uint8(m.cfg.Node), ID: m.cfg.Owner.MemberID}, Membership: replica.RecoveredMembership(m.cfg.Owner.Assignment(m.View(), vsr.MetadataGroup), promised, base.membership),
 		KeepHoles: m.cfg.RepairLogs, CorruptFile: replica.CorruptLogFile,
 	}, func(p *vsr.Prepare) { m.apply(p) })
 	if err != nil {

@@ -40,7 +40,7 @@ func (m *Shard) refusal(req metadata.Request, r metadata.Response) metadata.Resp
 	if r.Outcome == metadata.OutcomeReply {
 		return m.held.repeat(req.Operation, r)
 	}
-	behind := m.group.Lagging() || seenOp(&req) > uint64(m.group.Core().CommitMin()) && !m.cfg.Members.Single()
+	behind := m.group.Lagging() || seenOp(&req) > uint64(m.group.Core().CommitMin()) && !m.group.Alone()
 	if behind {
 		return resultOf(req.Operation, galgo.CodeTransientNotAccepted)
 	}
@@ -104,7 +104,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	if err != nil {
 		return req, statusOf(req.Operation, codeOf(err)), true
 	}
-	body, ok := metadata.AdmitReplication(op, body, m.cfg.Nodes)
+	body, ok := metadata.AdmitReplication(op, body, m.cfg.CountNodes())
 	if !ok {
 		return req, statusOf(req.Operation, galgo.CodeInvalidReplicationFactor), true
 	}

@@ -53,7 +53,9 @@ func (m *Shard) renew(f corruption.Finding) {
 	switch k := &m.ckpt; {
 	case f.File == layout.Identity:
 		if id := m.identity; id != nil {
-			m.cfg.Executor.Go(sched.QueueCheckpoint, func() error { return superblock.ReplaceIdentity(m.cfg.Disk, *id) }, ignore)
+			m.cfg.Executor.Go(sched.QueueCheckpoint, func() error {
+				return superblock.ReplaceIdentity(datadir.WithCopies(m.cfg.Disk, m.cfg.InCluster()), *id)
+			}, ignore)
 		}
 	case f.Kind == corruption.InSuperblock:
 		for range superblock.Names(layout.Metadata) {
@@ -61,7 +63,7 @@ func (m *Shard) renew(f corruption.Finding) {
 		}
 	case k.running || m.install.active:
 	case f.Kind == corruption.InLog && m.CommitMin() == k.op:
-		k.running, k.paired = true, k.head
+		k.running, k.paired = true, k.head.Header
 		m.release(ignore)
 	case f.Kind == corruption.InLog:
 		m.Checkpoint(ignore)

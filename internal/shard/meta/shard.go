@@ -26,8 +26,8 @@ type Config struct {
 	Executor sched.Executor
 	Cluster  [16]byte
 	replica.Replication
-	Members  membership.List // of the metadata group
-	Pipeline int             // maximum number of uncommitted ops
+	Owner    *shard.Disk
+	Pipeline int // maximum number of uncommitted ops
 	// PartitionsMax limits the total number of partitions; 0 means no limit. Ops that are already
 	// in the pipeline may exceed it.
 	PartitionsMax int
@@ -49,8 +49,9 @@ type Config struct {
 	// depends on the view.
 	Publish func(*metadata.View, vsr.Op)
 	// Changed has the node create, remove or purge partition groups. The node calls done on the
-	// event loop afterwards, and only then does the client get its response.
-	Changed func(changes []metadata.Change, done func())
+	// event loop afterwards, and only then does the client get its response. A restart recovers at least v, unlike the
+	// published view.
+	Changed func(v *metadata.View, changes []metadata.Change, done func())
 	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 	// have not committed yet. It may be nil.
 	Busy func(*metadata.ConsumerGroup) []uint32
@@ -96,6 +97,7 @@ type Shard struct {
 	queue   requestQueue
 	refused refusedRequests
 	ckpt    checkpointState
+	members assignmentWatch
 	Cutter  Cutter
 
 	super            superblockWriter
@@ -132,6 +134,7 @@ func (m *Shard) Turn() {
 			m.respond(a)
 		}
 	}
+	m.members.follow(m.machine.View(), m.group, &m.cfg)
 	m.verifyStaged()
 	m.unsound.Store(!m.group.Verdict().Sound())
 	m.readers.RunApplied(m.group.Core().CommitMin())
@@ -170,6 +173,7 @@ func (m *Shard) Tick() {
 	if !m.cfg.InCluster() {
 		return
 	}
+	m.members.follow(m.machine.View(), m.group, &m.cfg)
 	m.proposeDeparture()
 	m.retries.Tick()
 	m.readers.Tick()

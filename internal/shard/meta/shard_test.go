@@ -64,7 +64,7 @@ func TestSnapshotWithTheHeadOfAnotherOp(t *testing.T) {
 		p := vsr.Prepare{Header: vsr.Header{Op: 3}}
 		p.Finalize()
 		head := p.Header
-		_, _, err := decodeSnapshot(&snapshot.Snapshot{Name: "x.snap", Header: snapshot.Header{Op: op}, Sections: snapshotSections(head, view)})
+		_, _, err := decodeSnapshot(&snapshot.Snapshot{Name: "x.snap", Header: snapshot.Header{Op: op}, Sections: snapshotSections(position{Header: head}, view)})
 		if ok != (err == nil) || err != nil && !errors.Is(err, snapshot.ErrMalformed) {
 			t.Errorf("head of op 3 in the snapshot of op %d: %v", op, err)
 		}

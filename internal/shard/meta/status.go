@@ -34,7 +34,7 @@ func (m *Shard) Status() replica.Status {
 
 // Audit opens the metadata group for offline inspection. Call it at most once.
 func (m *Shard) Audit() *shard.Audit {
-	a := m.group.Audit(m.ckpt.head, func() []byte {
+	a := m.group.Audit(m.ckpt.head.Header, func() []byte {
 		v := m.machine.View()
 		return append(v.EncodeState(), v.EncodeClients()...)
 	})

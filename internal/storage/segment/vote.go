@@ -15,7 +15,8 @@ import (
 type VoteInput struct {
 	From     Position
 	Copies   []Copy
-	Replicas int // size of the group, including replicas that did not respond
+	Replicas int  // size of the group, including replicas that did not respond
+	Learner  bool // This replica is not among them, and its copy has no vote against theirs.
 	// Batches before position Contested need a majority even if all copies agree, because a replica
 	// that is known to differ may be among those that did not respond.
 	Contested uint64
@@ -133,7 +134,7 @@ func (c *tally) votes() (votes []vote) {
 // elect returns the version of the batch that wins the vote, or nil if none does.
 func (c *tally) elect(own []byte, votes []vote) (right []byte) {
 	var all [][]byte
-	if own != nil {
+	if own != nil && (!c.Learner || len(votes) == 0) {
 		all = append(all, own)
 	}
 	for _, v := range votes {

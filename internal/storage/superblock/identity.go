@@ -51,12 +51,12 @@ var (
 //	  0     8  magic         "GALGOFMT"
 //	  8     2  version       1, of the format of the whole directory; 2 if it is encrypted
 //	 10     1  replica       from 0
-//	 11     1  replica count
+//	 11     1  replica count of the founders; 0 if this node has joined later
 //	 12     4  reserved      zero
 //	 16    16  cluster
 //	 32    16  node          random, drawn when the directory was formatted
 //	 48     8  created at    µs since the Unix epoch
-//	 56     8  member since  op from which on this replica votes; 0 = founder
+//	 56     8  member id     of its replica of the metadata; 0 = founder
 //	 64     8  key           version 2 only: id of the key of the last start
 //	  …     8  checksum      XXH3-64 over all before it
 type Identity struct {
@@ -65,7 +65,7 @@ type Identity struct {
 	Replica      uint8
 	ReplicaCount uint8
 	CreatedAt    uint64
-	MemberSince  uint64
+	MemberID     uint64
 	Key          [8]byte // zero if the directory is not encrypted
 }
 
@@ -112,7 +112,7 @@ func (id *Identity) Append(b []byte) []byte {
 	b = append(b, id.Cluster[:]...)
 	b = append(b, id.Node[:]...)
 	b = le.AppendUint64(b, id.CreatedAt)
-	b = le.AppendUint64(b, id.MemberSince)
+	b = le.AppendUint64(b, id.MemberID)
 	if id.version() == identityVersionEncrypted {
 		b = append(b, id.Key[:]...)
 	}
@@ -143,7 +143,7 @@ func DecodeIdentity(b []byte) (Identity, error) {
 	if le.Uint32(b[12:]) != 0 {
 		return Identity{}, corruptIdentity("reserved bytes %x are not zero", b[12:16])
 	}
-	id := Identity{Replica: b[10], ReplicaCount: b[11], CreatedAt: le.Uint64(b[48:]), MemberSince: le.Uint64(b[56:])}
+	id := Identity{Replica: b[10], ReplicaCount: b[11], CreatedAt: le.Uint64(b[48:]), MemberID: le.Uint64(b[56:])}
 	copy(id.Cluster[:], b[16:])
 	copy(id.Node[:], b[32:])
 	if version == identityVersionEncrypted {
@@ -177,7 +177,7 @@ func WriteIdentity(d disk.Disk, id Identity) error {
 // ReplaceIdentity replaces the identity atomically and durably. In a cluster it also writes a
 // second copy.
 func ReplaceIdentity(d disk.Disk, id Identity) error {
-	if id.ReplicaCount > 1 {
+	if id.ReplicaCount != 1 {
 		d = disk.WithCopies(d)
 	}
 	if err := disk.Replace(d, IdentityName, [][]byte{id.Append(nil)}); err != nil {

@@ -15,7 +15,7 @@ import (
 
 var testIdentity = Identity{
 	Cluster: sixteen(0x10), Node: sixteen(0x30), Replica: 1, ReplicaCount: 3,
-	CreatedAt: 0x5857565554535251, MemberSince: 0x6867666564636261,
+	CreatedAt: 0x5857565554535251, MemberID: 0x6867666564636261,
 }
 
 func TestIdentityGolden(t *testing.T) {

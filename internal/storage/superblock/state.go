@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// StateSize is the encoded length of a State in bytes.
+// StateSize is the encoded length of a State of epoch 0 in bytes.
 const StateSize = 66
 
 // stateSizeOld is the length of the older encoding without the offset frontier, which DecodeState
@@ -44,8 +44,9 @@ var (
 //	 34     8  checkpoint op   of the paired snapshot, 0 = none
 //	 42    16  checkpoint sum  of the paired snapshot, zero = none
 //	 58     8  offset frontier next offset to assign, lower bound; 0 for metadata
+//	 66     4  epoch           of view and log view; absent if it is 0
 //
-// A state of 58 bytes, without the last field, is read with a frontier of 0.
+// A state of 58 bytes, without the offset frontier, is read with a frontier of 0.
 type State struct {
 	Cluster        [16]byte
 	Replica        uint8
@@ -56,6 +57,7 @@ type State struct {
 	CheckpointOp   uint64
 	CheckpointSum  [16]byte
 	OffsetFrontier uint64
+	Epoch          uint32
 }
 
 // Append appends the encoded state to b. It panics when LogView is above View:
@@ -72,15 +74,19 @@ func (s *State) Append(b []byte) []byte {
 	b = le.AppendUint64(b, s.CommitMax)
 	b = le.AppendUint64(b, s.CheckpointOp)
 	b = append(b, s.CheckpointSum[:]...)
-	return le.AppendUint64(b, s.OffsetFrontier)
+	if b = le.AppendUint64(b, s.OffsetFrontier); s.Epoch == 0 {
+		return b
+	}
+	return le.AppendUint32(b, s.Epoch)
 }
 
-// DecodeState decodes a state of 66 or 58 bytes.
+// DecodeState decodes a state of 70, 66 or 58 bytes.
 func DecodeState(b []byte) (State, error) {
-	if len(b) != StateSize && len(b) != stateSizeOld {
+	le := binary.LittleEndian
+	hasEpoch := len(b) == StateSize+4 && le.Uint32(b[StateSize:]) > 0
+	if len(b) != StateSize && len(b) != stateSizeOld && !hasEpoch {
 		return State{}, fmt.Errorf("%w: %d bytes, want %d or %d", ErrStateLength, len(b), StateSize, stateSizeOld)
 	}
-	le := binary.LittleEndian
 	s := State{
 		Replica:      b[16],
 		ReplicaCount: b[17],
@@ -91,8 +97,11 @@ func DecodeState(b []byte) (State, error) {
 	}
 	copy(s.Cluster[:], b)
 	copy(s.CheckpointSum[:], b[42:])
-	if len(b) == StateSize {
+	if len(b) >= StateSize {
 		s.OffsetFrontier = le.Uint64(b[58:])
+	}
+	if hasEpoch {
+		s.Epoch = le.Uint32(b[StateSize:])
 	}
 	if s.LogView > s.View {
 		return State{}, fmt.Errorf("%w: %d above %d", ErrStateViews, s.LogView, s.View)

@@ -87,9 +87,9 @@ type Log struct {
 	// mu guards what readers see.
 	mu             sync.RWMutex
 	groups         map[vsr.GroupID]*group
-	pendingForgets []vsr.GroupID // deleted groups without a KindForget record so far
-	files          []*file       // in order; the last is being written
-	stats          Stats         // only Records, Writes and Syncs; Stats fills in the rest
+	pendingForgets map[vsr.GroupID]struct{} // deleted groups without a KindForget record so far
+	files          []*file                  // in order; the last is being written
+	stats          Stats                    // only Records, Writes and Syncs; Stats fills in the rest
 
 	// making is held while a spare is created. spareMu guards nextSequence and spares, the files
 	// that follow the current one, in order. Lock order: making before spareMu.
@@ -221,12 +221,17 @@ func (l *Log) Release(g vsr.GroupID, op vsr.Op) {
 
 // Forget drops a group that was deleted. That becomes durable with the next Reclaim that frees a
 // file; after a crash before then, Open finds the group again.
+//
+// A state record begins the group again, with an empty log. Once that record is durable, so is the deletion.
 func (l *Log) Forget(g vsr.GroupID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.groups[g] != nil {
 		delete(l.groups, g)
-		l.pendingForgets = append(l.pendingForgets, g)
+		if l.pendingForgets == nil {
+			l.pendingForgets = map[vsr.GroupID]struct{}{}
+		}
+		l.pendingForgets[g] = struct{}{}
 	}
 }
 

@@ -37,12 +37,12 @@ func (l *Log) Retire() error {
 	if l.oldest() >= low {
 		return nil
 	}
-	recs, forgets, err := l.carry(low)
+	recs, err := l.carry(low)
 	if err != nil {
 		return err
 	}
-	for chunk := range slices.Chunk(recs, carryBatch) {
-		if err := l.write(chunk, false); err != nil {
+	for chunk := range slices.Chunk(recs, carryBatch) { // Staging them would revive a group that was forgotten meanwhile.
+		if err := l.writeStaged(chunk, false); err != nil {
 			return err
 		}
 	}
@@ -56,7 +56,6 @@ func (l *Log) Retire() error {
 	if err := l.writeMark(true); err != nil {
 		return err
 	}
-	l.dropPendingForgets(forgets)
 	l.retiredBelow = low
 	return nil
 }
@@ -125,32 +124,30 @@ type carried struct {
 }
 
 // carry returns the records to write before the files below low are freed. They are sorted by
-// group, so that equal logs have equal bytes. The first forgets records are of KindForget.
-func (l *Log) carry(low uint64) (recs []Record, forgets int, err error) {
-	needs := l.needs(low)
-	l.mu.RLock()
-	for _, id := range l.pendingForgets {
+// group, so that equal logs have equal bytes.
+func (l *Log) carry(low uint64) (recs []Record, err error) {
+	l.mu.RLock() // A group that is forgotten from here on stays pending, so its carried records precede its KindForget.
+	for _, id := range slices.Sorted(maps.Keys(l.pendingForgets)) {
 		recs = append(recs, Record{Kind: KindForget, Group: id})
 	}
 	l.mu.RUnlock()
-	forgets = len(recs)
-	for _, n := range needs {
+	for _, n := range l.needs(low) {
 		if n.op > 0 {
 			h, err := l.floorHeader(n)
 			if err != nil {
-				return nil, 0, err
+				return nil, err
 			}
 			recs = append(recs, Record{Kind: KindFloor, Group: n.group, Header: h})
 		}
 		if n.state.file > 0 {
 			state, err := l.readState(n)
 			if err != nil {
-				return nil, 0, err
+				return nil, err
 			}
 			recs = append(recs, Record{Kind: KindState, Group: n.group, State: state})
 		}
 	}
-	return recs, forgets, nil
+	return recs, nil
 }
 
 // needs lists the records to rewrite, by group. It does no I/O, so that the index is not locked
@@ -212,11 +209,20 @@ func (l *Log) readState(n carried) ([]byte, error) {
 	return b[frameSize:], nil
 }
 
-// dropPendingForgets drops the first n groups, which now have a KindForget record.
-func (l *Log) dropPendingForgets(n int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.pendingForgets = slices.Delete(l.pendingForgets, 0, n)
+// withForgets returns the records, preceded by a KindForget for each forgotten group that they begin again.
+func (l *Log) withForgets(recs []Record) []Record {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var forgets []Record
+	for i := 0; i < len(recs) && len(l.pendingForgets) > 0; i++ {
+		if _, pending := l.pendingForgets[recs[i].Group]; pending && recs[i].Kind == KindState {
+			forgets = append(forgets, Record{Kind: KindForget, Group: recs[i].Group})
+		}
+	}
+	if forgets == nil {
+		return recs
+	}
+	return append(forgets, recs...)
 }
 
 // freeOldest recycles or removes the first file. That is durable before the next file is freed, so

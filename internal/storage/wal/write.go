@@ -56,7 +56,10 @@ func (l *Log) Write(recs []Record, sync bool) error {
 			panic(fmt.Sprintf("wal: bug: Write cannot accept a record of kind %v", k))
 		}
 	}
-	return l.write(recs, sync)
+	if err := l.finish(); err != nil { // It may complete a KindForget.
+		return err
+	}
+	return l.write(l.withForgets(recs), sync)
 }
 
 func (l *Log) write(recs []Record, sync bool) error {
@@ -67,6 +70,10 @@ func (l *Log) write(recs []Record, sync bool) error {
 		return l.syncIf(sync)
 	}
 	l.stage(recs)
+	return l.writeStaged(recs, sync)
+}
+
+func (l *Log) writeStaged(recs []Record, sync bool) error {
 	if err := l.plan(recs); err != nil {
 		l.unstage(recs)
 		return err
@@ -404,6 +411,9 @@ func (l *Log) publish(recs []Record) {
 // apply adds one record to the index. It does nothing for a group that was forgotten while
 // the batch was written.
 func (l *Log) apply(r *Record, at location) {
+	if r.Kind == KindForget {
+		delete(l.pendingForgets, r.Group)
+	}
 	g := l.groups[r.Group]
 	if g == nil {
 		return

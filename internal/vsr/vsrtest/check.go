@@ -3,6 +3,7 @@ package vsrtest
 import (
 	"fmt"
 	"math/bits"
+	"slices"
 
 	"galgo/internal/vsr"
 )
@@ -22,16 +23,21 @@ import (
 //     if nobody came to apply it;
 //   - two replicas commit in one view as its primary;
 //   - view or log_view goes back, also over a restart, or a commit point in one
-//     boot, or the head of a normal replica in one view.
+//     boot, or the head of a normal replica in one view;
+//   - an epoch has two memberships, or a replica is in one whose reconfiguration is not committed;
+//   - a replica appends an op behind a reconfiguration, or sends a message of an epoch, before its
+//     disk has that epoch;
+//   - a replica that is no member of its epoch sends a message of the consensus.
 type checks struct {
 	chosen    map[vsr.Op]vsr.Identity
 	highest   vsr.Op
-	primaries map[vsr.View]uint8
+	epochs    map[vsr.Epoch]*vsr.Membership
+	primaries map[term]uint8
 	states    map[uint8]vsr.State
-	acks      map[ackKey]uint32             // bitmap of the replicas that acknowledged the op and still have it
-	said      map[ackKey]uint32             // bitmap of the replicas that ever acknowledged it
-	reached   vsr.Op                        // the highest that a replication quorum ever acknowledged
-	acked     map[vsr.View]map[uint8]vsr.Op // the highest acknowledged op, by view and replica
+	acks      map[ackKey]uint32         // bitmap of the replicas that acknowledged the op and still have it
+	said      map[ackKey]uint32         // bitmap of the replicas that ever acknowledged it
+	reached   vsr.Op                    // the highest that a replication quorum ever acknowledged
+	acked     map[term]map[uint8]vsr.Op // the highest acknowledged op, by view and replica
 	err       error
 	kinds     map[vsr.MessageKind]int
 	installed int
@@ -39,13 +45,24 @@ type checks struct {
 
 func newChecks() checks {
 	return checks{
-		chosen: map[vsr.Op]vsr.Identity{}, primaries: map[vsr.View]uint8{}, states: map[uint8]vsr.State{},
-		kinds: map[vsr.MessageKind]int{}, acks: map[ackKey]uint32{}, said: map[ackKey]uint32{}, acked: map[vsr.View]map[uint8]vsr.Op{},
+		chosen: map[vsr.Op]vsr.Identity{}, epochs: map[vsr.Epoch]*vsr.Membership{}, primaries: map[term]uint8{}, states: map[uint8]vsr.State{},
+		kinds: map[vsr.MessageKind]int{}, acks: map[ackKey]uint32{}, said: map[ackKey]uint32{}, acked: map[term]map[uint8]vsr.Op{},
 	}
 }
 
+// term is a view of an epoch.
+type term struct {
+	epoch vsr.Epoch
+	view  vsr.View
+}
+
+func (k *checks) primaryOf(t term) vsr.Member {
+	members := k.epochs[t.epoch].Members
+	return members[int(t.view)%len(members)]
+}
+
 type ackKey struct {
-	view     vsr.View
+	term
 	op       vsr.Op
 	identity vsr.Identity
 }
@@ -53,23 +70,24 @@ type ackKey struct {
 // acknowledges counts acknowledgements when they are sent, independently of the core. An op with a
 // replication quorum of them is committed, whether or not they arrive.
 func (k *checks) acknowledges(c *Cluster, r *replica, m vsr.Message) {
-	if k.acked[m.View] == nil {
-		k.acked[m.View] = map[uint8]vsr.Op{}
+	t := term{m.Epoch, m.View}
+	if k.acked[t] == nil {
+		k.acked[t] = map[uint8]vsr.Op{}
 	}
-	primary := c.replicas[int(m.View)%len(c.replicas)]
-	for op := max(k.acked[m.View][r.id], r.disk.freed) + 1; op <= m.Op; op++ {
+	primary := c.replicas[k.primaryOf(t).Node]
+	for op := max(k.acked[t][r.id], r.disk.freed) + 1; op <= m.Op; op++ {
 		id, _ := r.disk.identity(op)
 		by := uint32(1) << r.id
-		if held, ok := primary.disk.identity(op); ok && held == id && primary.disk.state.LogView == m.View {
+		if held, ok := primary.disk.identity(op); ok && held == id && (term{primary.disk.state.Epoch, primary.disk.state.LogView}) == t {
 			by |= 1 << primary.id
 		}
-		k.counts(c, r, ackKey{m.View, op, id}, by)
+		k.counts(c, r, ackKey{t, op, id}, by)
 	}
-	k.acked[m.View][r.id] = max(k.acked[m.View][r.id], m.Op)
+	k.acked[t][r.id] = max(k.acked[t][r.id], m.Op)
 }
 
 func (k *checks) counts(c *Cluster, r *replica, key ackKey, by uint32) {
-	quorum := vsr.QuorumsOf(len(c.replicas)).Replication
+	quorum := vsr.QuorumsOf(len(k.epochs[key.epoch].Members)).Replication
 	k.acks[key] |= by
 	if bits.OnesCount32(k.acks[key]) >= quorum {
 		k.chooses(c, r, key.op, key.identity)
@@ -125,7 +143,7 @@ func (k *checks) installs(c *Cluster, r *replica, cp checkpoint) {
 
 func (k *checks) restarted(c *Cluster, r *replica, recovered vsr.Recovered) {
 	was := k.states[r.id]
-	if s := recovered.State; s.View < was.View || s.LogView < was.LogView {
+	if s := recovered.State; s.Before(was) {
 		k.failf("replica %d restarts with %s, but had %s before", r.id, stateString(s), stateString(was))
 	}
 	for op := r.disk.checkpoint.op + 1; op <= recovered.Commit; op++ {
@@ -133,18 +151,31 @@ func (k *checks) restarted(c *Cluster, r *replica, recovered vsr.Recovered) {
 	}
 }
 
-func (k *checks) replaced(r *replica) {
-	delete(k.states, r.id)
-	k.lost(r)
+func (k *checks) deleted(r *replica) { delete(k.states, r.id) }
+
+func (k *checks) appends(c *Cluster, r *replica, p *vsr.Prepare) {
+	if m := c.reconfigurations[p.Parent]; m != nil && r.disk.state.Epoch < m.Epoch {
+		k.failf("replica %d appends %s behind a reconfiguration, its disk has %s", r.id, c.of(p.Op, p.Identity), stateString(r.disk.state))
+	}
+}
+
+// enters checks the epoch of a replica.
+func (k *checks) enters(c *Cluster, r *replica, m *vsr.Membership) {
+	if c.reconfigurations[k.chosen[m.Op]] != m {
+		k.failf("replica %d is in epoch %d, but op %d is not committed as its reconfiguration", r.id, m.Epoch, m.Op)
+	}
+	if was := k.epochs[m.Epoch]; was != nil && was != m {
+		k.failf("epoch %d begins at the ops %d and %d", m.Epoch, was.Op, m.Op)
+	}
+	k.epochs[m.Epoch] = m
 }
 
 // holds counts an op that a primary has on its disk as its own acknowledgement.
 func (k *checks) holds(c *Cluster, r *replica, p *vsr.Prepare) {
 	s := r.disk.state
-	if int(s.View)%len(c.replicas) != int(r.id) || s.LogView != s.View {
-		return
+	if t := (term{s.Epoch, s.View}); k.primaryOf(t) == r.member() && s.LogView == s.View {
+		k.counts(c, r, ackKey{t, p.Op, p.Identity}, 1<<r.id)
 	}
-	k.counts(c, r, ackKey{s.View, p.Op, p.Identity}, 1<<r.id)
 }
 
 // observed is the last observed state of a replica since its start.
@@ -161,10 +192,14 @@ func (k *checks) sees(c *Cluster, r *replica) {
 		state: state, head: r.core.Head(), min: r.core.CommitMin(), max: r.core.CommitMax(),
 		normal: r.core.Status() == vsr.StatusNormal && state.View == state.LogView && state.Doubt == 0,
 	}
-	if state.View < was.state.View || state.LogView < was.state.LogView || r.seen.min < was.min || r.seen.max < was.max && state.View == was.state.View {
+	if state.Epoch > was.state.Epoch {
+		k.enters(c, r, r.core.Membership())
+	}
+	sameView := state.Epoch == was.state.Epoch && state.View == was.state.View
+	if state.Before(was.state) || r.seen.min < was.min || r.seen.max < was.max && sameView {
 		k.failf("replica %d goes back from %+v to %+v", r.id, was, r.seen)
 	}
-	if was.normal && state.View == was.state.View && r.seen.head < was.head {
+	if was.normal && sameView && r.seen.head < was.head {
 		k.failf("replica %d is normal in view %d and lowers its head from %d to %d", r.id, state.View, was.head, r.seen.head)
 	}
 }
@@ -196,7 +231,7 @@ func (r *replica) drops(op vsr.Op) bool {
 func (k *checks) leaves(c *Cluster, r *replica, m vsr.Message) {
 	k.kinds[m.Kind]++
 	s := r.disk.state
-	if m.View > s.View || m.LogView > s.LogView {
+	if m.Epoch != s.Epoch || m.View > s.View || m.LogView > s.LogView {
 		k.failf("replica %d sends %s with log_view %d, its disk has %s", r.id, c.messageString(m), m.LogView, stateString(s))
 	}
 	if m.Commit > max(k.reached, k.highest) {
@@ -204,6 +239,9 @@ func (k *checks) leaves(c *Cluster, r *replica, m vsr.Message) {
 	}
 	if op, bad := r.denies(m); bad {
 		k.failf("replica %d sends %s, its disk holds %s", r.id, c.messageString(m), c.of(op, r.disk.at(op).Identity))
+	}
+	if m.Kind <= vsr.MessageRequestStartView && (m.Learner || !slices.Contains(k.epochs[m.Epoch].Members, r.member())) {
+		k.failf("replica %d is no member, and sends %s", r.id, c.messageString(m))
 	}
 	switch m.Kind {
 	case vsr.MessagePrepareOk:
@@ -222,13 +260,16 @@ func (k *checks) leaves(c *Cluster, r *replica, m vsr.Message) {
 			k.failf("replica %d is fetching a checkpoint, but its vote is not unknown: %s", r.id, c.messageString(m))
 		}
 	case vsr.MessagePrepare, vsr.MessageCommit, vsr.MessageStartView:
-		if was, ok := k.primaries[m.View]; ok && was != r.id {
+		if was, ok := k.primaries[term{m.Epoch, m.View}]; ok && was != r.id {
 			k.failf("replicas %d and %d both lead view %d", was, r.id, m.View)
 		}
-		k.primaries[m.View] = r.id
+		k.primaries[term{m.Epoch, m.View}] = r.id
 	}
 	was := k.states[r.id]
-	k.states[r.id] = vsr.State{View: max(was.View, m.View), LogView: max(was.LogView, m.LogView)}
+	if m.Epoch > was.Epoch {
+		was = vsr.State{}
+	}
+	k.states[r.id] = vsr.State{Epoch: m.Epoch, View: max(was.View, m.View), LogView: max(was.LogView, m.LogView)}
 }
 
 func (d *disk) identity(op vsr.Op) (vsr.Identity, bool) {

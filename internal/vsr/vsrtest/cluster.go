@@ -19,8 +19,8 @@ const chunkBytes = 64
 
 // replica is a core with its host.
 type replica struct {
-	id      uint8
-	core    *vsr.Core // nil while it is down
+	id      uint8     // its node
+	core    *vsr.Core // nil while it is down or absent
 	boot    uint64
 	disk    disk
 	writes  []write // handed out and not durable yet, in order
@@ -32,7 +32,13 @@ type replica struct {
 	held    bool // its writes wait for the script
 	// noState makes each write of the state record fail.
 	noState bool
+
+	absent     bool // its node has no replica of the group
+	down       bool // its node has crashed
+	metadataOp int  // the last one that its node has applied
 }
+
+func (r *replica) member() vsr.Member { return vsr.Member{Node: r.id, ID: r.disk.id} }
 
 // job is a host's work other than writing. Ops are applied in order; reads and transfer steps
 // complete in any order.
@@ -65,15 +71,33 @@ type Cluster struct {
 	frames   bool     // messages are encoded and decoded
 	async    bool     // jobs wait for work
 	wakeful  bool     // cores never skip idle ticks
+
+	metadata         *metadata // nil if the members are fixed
+	reconfigurations map[vsr.Identity]*vsr.Membership
 }
 
 // New returns a cluster of n fresh replicas.
-func New(n int, config vsr.Config) *Cluster {
-	config.Group, config.Incarnation, config.Replicas = group, incarnation, n
-	c := &Cluster{config: config, cut: map[[2]uint8]bool{}, names: map[vsr.Identity]string{}, checks: newChecks()}
+func New(n int, config vsr.Config) *Cluster { return newCluster(n, n, nil, config) }
+
+// newCluster returns a cluster of n nodes. The first of them are the members of epoch 0, and the others have no replica.
+func newCluster(n, founders int, m *metadata, config vsr.Config) *Cluster {
+	config.Group, config.Incarnation = group, incarnation
+	c := &Cluster{
+		config: config, cut: map[[2]uint8]bool{}, names: map[vsr.Identity]string{}, checks: newChecks(),
+		metadata: m, reconfigurations: map[vsr.Identity]*vsr.Membership{},
+	}
+	first := &vsr.Membership{}
 	for i := range n {
-		c.replicas = append(c.replicas, &replica{id: uint8(i)})
-		c.start(uint8(i))
+		r := &replica{id: uint8(i), absent: i >= founders}
+		if c.replicas = append(c.replicas, r); !r.absent {
+			first.Members, r.disk.membership = append(first.Members, r.member()), first
+		}
+	}
+	if c.checks.epochs[0] = first; m != nil {
+		m.ops = []assignment{{members: first.Members}}
+	}
+	for _, r := range c.replicas {
+		c.start(r.id)
 	}
 	return c
 }
@@ -87,15 +111,33 @@ func (c *Cluster) eventf(format string, args ...any) {
 // start boots a replica from its disk. Formatting is durable from then on.
 func (c *Cluster) start(i uint8) {
 	r := c.replicas[i]
-	recovered, history := r.disk.recovered(len(c.replicas))
+	if r.down = false; r.absent {
+		return
+	}
+	recovered, history, membership := c.recover(r)
 	c.checks.restarted(c, r, recovered)
 	r.boot++
 	config := c.config
-	config.Replica, config.Boot = i, r.boot
+	config.Self, config.Membership, config.Boot = r.member(), membership, r.boot
 	r.core, r.history, r.writes, r.jobs = vsr.New(config, recovered), history, nil, nil
 	r.handed, r.seen = recovered.Commit, observed{}
 	r.disk.formatted = true
+	if c.metadata != nil {
+		c.passMetadata(r)
+	}
 	c.perform(i)
+}
+
+// recover replays the ops of a replica that are known to be committed.
+func (c *Cluster) recover(r *replica) (vsr.Recovered, []vsr.Identity, *vsr.Membership) {
+	d := &r.disk
+	seen := d.checkpoint.op
+	for _, p := range d.log {
+		seen = max(seen, p.Commit)
+	}
+	m := d.membership.Or(c.membershipAfter(d.checkpoint.history))
+	recovered, history := d.recovered(m.CommittedAtLeast(r.member(), d.head(), seen, d.checkpoint.op))
+	return recovered, history, m.Or(c.membershipAfter(history))
 }
 
 // crash stops a replica. Of the writes that were not durable, the first `kept` survive. The state
@@ -116,16 +158,21 @@ func (c *Cluster) crash(i uint8, kept int, stateKept bool) {
 			lostTruncation = lostTruncation || w.truncate != nil
 		}
 	}
-	r.core, r.writes, r.jobs, r.history = nil, nil, nil, nil
+	r.core, r.writes, r.jobs, r.history, r.down = nil, nil, nil, nil, true
 	c.eventf("%d crashes: head %d, %s", i, r.disk.head(), stateString(r.disk.state))
 }
 
-// replace gives a replica an empty disk, with DoubtAll.
+// replace gives a node an empty disk. With fixed members its replica has DoubtAll; otherwise it has none.
 func (c *Cluster) replace(i uint8) {
 	r := c.replicas[i]
-	r.core, r.writes, r.jobs, r.history = nil, nil, nil, nil
-	r.disk = disk{formatted: true, state: vsr.State{Doubt: vsr.DoubtAll}}
-	c.checks.replaced(r)
+	c.checks.deleted(r)
+	c.checks.lost(r)
+	r.core, r.writes, r.jobs, r.history, r.down = nil, nil, nil, nil, true
+	r.disk = disk{formatted: true, membership: c.checks.epochs[0], state: vsr.State{Doubt: vsr.DoubtAll}}
+	if c.metadata != nil {
+		c.metadata.admit(i)
+		r.disk, r.absent = disk{}, true
+	}
 }
 
 // corrupt makes the log of a stopped replica unreadable from an op on. The host knows that the log
@@ -161,11 +208,12 @@ func (c *Cluster) perform(i uint8) {
 		}
 		for _, p := range ready.Append {
 			c.name(p)
+			c.checks.appends(c, r, p)
 			r.writes = append(r.writes, write{append: p})
 			c.eventf("%d appends %s", i, c.of(p.Op, p.Identity))
 		}
 		if ready.Persist != nil {
-			r.writes = append(r.writes, write{persist: ready.Persist})
+			r.writes = append(r.writes, write{persist: ready.Persist, membership: r.core.Membership()})
 			c.eventf("%d persists %s", i, stateString(*ready.Persist))
 		}
 		for _, m := range ready.Send {
@@ -215,7 +263,19 @@ func (r *replica) workable() []int {
 	return ready
 }
 
-func (c *Cluster) name(p *vsr.Prepare) { c.names[p.Identity] = string(p.Body) }
+func (c *Cluster) name(p *vsr.Prepare) {
+	c.names[p.Identity] = string(p.Body)
+	if p.Operation == vsr.OperationReconfigure && c.reconfigurations[p.Identity] == nil {
+		m, err := vsr.DecodeReconfiguration(p)
+		if err != nil {
+			panic(err)
+		}
+		c.reconfigurations[p.Identity] = m
+	}
+	if m := c.reconfigurations[p.Identity]; m != nil {
+		c.names[p.Identity] = fmt.Sprintf("e%d=%s", m.Epoch, membersString(m.Members))
+	}
+}
 
 // post puts a message on the network, or loses it on a cut link.
 func (c *Cluster) post(r *replica, m vsr.Message) {
@@ -244,6 +304,9 @@ func (c *Cluster) framed(m vsr.Message) vsr.Message {
 
 func (c *Cluster) apply(r *replica, committed vsr.Committed) {
 	r.history = append(r.history, committed.Identity)
+	if m := c.reconfigurations[committed.Identity]; m != nil {
+		r.core.Reconfigured(m)
+	}
 	r.core.Applied(committed.Op)
 	c.eventf("%d applies %s", r.id, c.of(committed.Op, committed.Identity))
 }
@@ -338,6 +401,9 @@ func (c *Cluster) install(r *replica, t vsr.Transfer) {
 	r.history, r.handed = slices.Clone(cp.history), cp.op
 	c.eventf("%d installs checkpoint %d", r.id, cp.op)
 	c.checks.installs(c, r, cp)
+	if m := c.membershipAfter(cp.history); m != nil {
+		r.core.Reconfigured(m)
+	}
 	r.core.TransferDone(t.Offer, true)
 }
 
@@ -410,6 +476,9 @@ func (c *Cluster) tick(i uint8) {
 			r.core.Wake()
 		}
 		r.core.Tick()
+		if c.metadata != nil {
+			c.driveReassignment(r)
+		}
 		c.perform(i)
 	}
 }

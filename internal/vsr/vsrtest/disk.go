@@ -12,6 +12,8 @@ import (
 type disk struct {
 	formatted  bool
 	state      vsr.State
+	id         uint64          // the member id
+	membership *vsr.Membership // of state
 	checkpoint checkpoint
 	log        []*vsr.Prepare // the ops checkpoint.op+1.. in order
 	freed      vsr.Op         // ops up to here are not in the log any more
@@ -68,6 +70,8 @@ type write struct {
 	append   *vsr.Prepare
 	truncate *vsr.Op
 	persist  *vsr.State
+	// membership belongs to persist.
+	membership *vsr.Membership
 }
 
 func (w write) String() string {
@@ -117,19 +121,14 @@ func (d *disk) perform(w write) error {
 			d.log = d.log[: *w.truncate-d.freed : *w.truncate-d.freed]
 		}
 	case w.persist != nil:
-		d.state = *w.persist
+		d.state, d.membership = *w.persist, w.membership
 	}
 	return nil
 }
 
 // recovered returns the state that a host reads from disk before it starts the core, after it has
-// applied the ops that are known to be committed.
-func (d *disk) recovered(replicas int) (vsr.Recovered, []vsr.Identity) {
-	seen := d.checkpoint.op
-	for _, p := range d.log {
-		seen = max(seen, p.Commit)
-	}
-	commit := vsr.QuorumsOf(replicas).CommittedAtLeast(d.head(), seen, d.checkpoint.op)
+// applied the ops up to commit.
+func (d *disk) recovered(commit vsr.Op) (vsr.Recovered, []vsr.Identity) {
 	r := vsr.Recovered{
 		Fresh: !d.formatted, State: d.state, Head: d.head(), HeadIdentity: d.headIdentity(), HeadTimestamp: d.checkpoint.timestamp,
 		Commit: commit, Checkpoint: d.freed,

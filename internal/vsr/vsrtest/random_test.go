@@ -1,9 +1,11 @@
 package vsrtest
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -26,25 +28,9 @@ const seedsUsual = 150
 // end, and all replicas have to agree within a bounded time. check.go lists what is checked at
 // each step. It also fails if Due does not report work that a tick has caused.
 func TestRandomSchedules(t *testing.T) {
-	if *seed != 0 {
-		s := newSchedule(*seed)
-		s.cluster.quiet = false
-		if err := s.play(*steps); err != nil {
-			t.Fatalf("seed %d: %v\n%s", *seed, err, s.tail(*lines))
-		}
-		return
-	}
-	n := *seeds
-	if n == 0 {
-		n = seedsUsual
-	}
 	seen := map[vsr.MessageKind]int{}
 	ops, views, installed, rotten, stepped := 0, 0, 0, 0, 0
-	for i := *first; i < *first+n; i++ {
-		s := newSchedule(uint64(i))
-		if err := s.play(*steps); err != nil {
-			t.Fatalf("seed %d: %v\nreplay: go test ./internal/vsr/vsrtest -run TestRandomSchedules -seed %d", i, err, i)
-		}
+	n := playSeeds(t, newSchedule, func(s *schedule) {
 		for k, v := range s.cluster.checks.kinds {
 			seen[k] += v
 		}
@@ -53,7 +39,7 @@ func TestRandomSchedules(t *testing.T) {
 		installed += s.cluster.checks.installed
 		rotten += s.rotten
 		stepped += s.cluster.stepped
-	}
+	})
 	t.Logf("%d schedules: %d ops chosen, %d views, %d checkpoints installed, %d logs damaged, %d primaries gave up", n, ops, views, installed, rotten, stepped)
 	if stepped == 0 && n >= seedsUsual {
 		t.Error("no primary stepped down: the checker does not reach that part")
@@ -68,6 +54,27 @@ func TestRandomSchedules(t *testing.T) {
 	}
 }
 
+// playSeeds plays the schedules that the flags select, passes each to count, and returns their number.
+func playSeeds(t *testing.T, draw func(seed uint64) *schedule, count func(*schedule)) int {
+	if *seed != 0 {
+		s := draw(*seed)
+		s.cluster.quiet = false
+		if err := s.play(*steps); err != nil {
+			t.Fatalf("seed %d: %v\n%s", *seed, err, s.tail(*lines))
+		}
+		return 1
+	}
+	n := cmp.Or(*seeds, seedsUsual)
+	for i := *first; i < *first+n; i++ {
+		s := draw(uint64(i))
+		if err := s.play(*steps); err != nil {
+			t.Fatalf("seed %d: %v\nreplay: go test ./internal/vsr/vsrtest -run %s -seed %d", i, err, t.Name(), i)
+		}
+		count(s)
+	}
+	return n
+}
+
 // schedule is a random run. Which faults it has, and how many, is drawn too.
 type schedule struct {
 	seed    uint64
@@ -75,6 +82,7 @@ type schedule struct {
 	cluster *Cluster
 	weights [actions]int
 	total   int
+	length  int      // multiplies the number of steps
 	lost    int      // the last replica that lost a part of its disk, or -1
 	stash   []packet // held back for long
 	rotten  int
@@ -107,24 +115,35 @@ const (
 	actPower
 	actIsolate
 	actStepDown
+	actReassign
+	actCancel
+	actRecord
+	actLearnMetadata
 	actions
 )
 
 func newSchedule(seed uint64) *schedule {
 	rng := rand.New(rand.NewPCG(seed, 0x6761_6c67_6f))
 	n := []int{3, 3, 3, 5, 5, 2, 4, 6}[rng.IntN(8)]
-	c := New(n, vsr.Config{
+	return scheduleOf(seed, rng, New(n, drawConfig(rng)))
+}
+
+func drawConfig(rng *rand.Rand) vsr.Config {
+	return vsr.Config{
 		Pipeline: 1 + rng.IntN(8), Rand: rng,
 		Timing: vsr.Timing{
 			HeartbeatTicks: 5, RetransmitTicks: 4, ElectionTicks: 15 + rng.IntN(20), ViewChangeTicks: 40, RepeatTicks: 6,
 			ProbeTicks: 8, ProbeAttempts: 3, RepairTicks: 8, TransferRounds: 4,
 		},
-	})
+	}
+}
+
+func scheduleOf(seed uint64, rng *rand.Rand, c *Cluster) *schedule {
 	c.quiet, c.frames, c.async = true, seed%4 == 0, true
 	for _, r := range c.replicas {
 		r.skew = rng.Uint64N(1000)
 	}
-	s := &schedule{seed: seed, rng: rng, cluster: c, lost: -1}
+	s := &schedule{seed: seed, rng: rng, cluster: c, lost: -1, length: 1}
 	s.weights = [actions]int{
 		actDeliver: 300, actWrite: 100, actTick: 40 + rng.IntN(160), actPropose: 20 + rng.IntN(60), actDrop: s.some(40),
 		actDuplicate: s.some(20), actCrash: s.some(6), actRestart: 8, actCut: s.some(8), actHeal: 4, actCheckpoint: s.some(8),
@@ -149,6 +168,11 @@ func newSchedule(seed uint64) *schedule {
 		s.weights[actIsolate], s.weights[actSuspect], s.weights[actCut] = 4+rng.IntN(16), 2, 0
 		s.weights[actReplace] = rng.IntN(4)
 	}
+	if c.metadata != nil {
+		s.weights[actDeliver], s.weights[actWrite], s.weights[actWork] = 2*s.weights[actDeliver], 2*s.weights[actWrite], 2*s.weights[actWork]
+		s.weights[actReassign], s.weights[actCancel], s.length = 10, s.some(3), 4
+		s.weights[actRecord], s.weights[actLearnMetadata] = 5+rng.IntN(40), 20+rng.IntN(100)
+	}
 	for _, w := range s.weights {
 		s.total += w
 	}
@@ -163,9 +187,14 @@ func (s *schedule) some(limit int) int {
 	return s.rng.IntN(limit + 1)
 }
 
-func (s *schedule) play(steps int) error {
+func (s *schedule) play(steps int) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = fmt.Errorf("%v\n%s", r, debug.Stack())
+		}
+	}()
 	s.playScenario()
-	for range steps {
+	for range steps * s.length {
 		s.step(s.draw())
 		if err := s.cluster.checks.err; err != nil {
 			return err
@@ -223,7 +252,7 @@ func (s *schedule) step(a action) {
 			s.crash(r)
 		}
 	case actRestart:
-		if r.core == nil {
+		if r.down {
 			c.start(i)
 		}
 	case actCut:
@@ -263,6 +292,8 @@ func (s *schedule) step(a action) {
 				s.crash(r)
 			}
 		}
+	default:
+		s.stepMetadata(a, r)
 	}
 	s.keep()
 }
@@ -385,6 +416,9 @@ func (s *schedule) rot(r *replica) {
 // mayLose reports whether a replica may lose a part of its disk. A group survives one such loss at
 // a time: the last replica that lost something must be whole again, or is the one that loses more.
 func (s *schedule) mayLose(i uint8) bool {
+	if s.cluster.metadata != nil {
+		return s.mayLoseMember(i)
+	}
 	return len(s.cluster.replicas) >= 3 && (s.lost < 0 || s.lost == int(i) || s.cluster.replicas[s.lost].disk.state.Doubt == 0)
 }
 
@@ -407,6 +441,10 @@ func (s *schedule) heal() {
 	c := s.cluster
 	clear(c.cut)
 	c.net, s.stash = append(c.net, s.stash...), nil
+	if c.metadata != nil {
+		s.healNodes()
+		return
+	}
 	spare := vsr.QuorumsOf(len(c.replicas)).Replication - 1
 	if s.lost >= 0 && c.replicas[s.lost].disk.state.Doubt != 0 || len(c.replicas) < 3 || s.rng.IntN(2) == 0 {
 		spare = 0
@@ -436,6 +474,9 @@ func (s *schedule) converge() error {
 		for i := range c.replicas {
 			c.tick(uint8(i))
 		}
+		if c.metadata != nil {
+			s.calmMetadata()
+		}
 		s.calm()
 		if err := c.checks.err; err != nil {
 			return err
@@ -450,13 +491,16 @@ func (s *schedule) converge() error {
 			}
 			continue
 		}
-		if s.agree() {
+		if s.agree() && (c.metadata == nil || s.reassigned()) {
 			return nil
 		}
 	}
 	var b strings.Builder
 	for i := range c.replicas {
 		fmt.Fprintln(&b, c.show(uint8(i)))
+	}
+	if c.metadata != nil {
+		fmt.Fprintf(&b, "metadata: %+v\n", c.metadata.last())
 	}
 	return fmt.Errorf("%d ticks after all faults ended the replicas do not agree (%d proposed):\n%s", calmTicks, proposed, b.String())
 }

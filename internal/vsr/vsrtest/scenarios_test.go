@@ -12,7 +12,7 @@ const scenarioSteps = 4000
 // playScenario begins one schedule of eight with a series of faults that random steps almost never
 // produce. A scenario whose next event does not occur ends there, and the random steps follow.
 func (s *schedule) playScenario() {
-	if len(s.cluster.replicas) < 3 {
+	if len(s.cluster.replicas) < 3 || s.cluster.metadata != nil {
 		return
 	}
 	switch s.seed % 16 {

@@ -9,6 +9,9 @@ import (
 
 func stateString(s vsr.State) string {
 	out := fmt.Sprintf("view=%d log_view=%d", s.View, s.LogView)
+	if s.Epoch > 0 {
+		out = fmt.Sprintf("epoch=%d %s", s.Epoch, out)
+	}
 	switch {
 	case s.Doubt == vsr.DoubtAll:
 		out += " doubt=all"
@@ -16,6 +19,15 @@ func stateString(s vsr.State) string {
 		out += fmt.Sprintf(" doubt=%d", s.Doubt)
 	}
 	return out
+}
+
+// membersString lists members as node#id, or as the node alone if the id is 0.
+func membersString(members []vsr.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, strings.TrimSuffix(fmt.Sprintf("%d#%d", m.Node, m.ID), "#0"))
+	}
+	return strings.Join(names, ",")
 }
 
 // of names a prepare by its op and body.
@@ -41,11 +53,14 @@ func (c *Cluster) log(m vsr.Message) string {
 // messageString is a line of the trace for a message.
 func (c *Cluster) messageString(m vsr.Message) string {
 	head := fmt.Sprintf("%d>%d %v v=%d", m.From, m.To, m.Kind, m.View)
+	if m.Epoch > 0 {
+		head += fmt.Sprintf(" e=%d", m.Epoch)
+	}
 	op := c.of(m.Op, m.Identity)
 	switch m.Kind {
 	case vsr.MessagePrepare, vsr.MessageCommit:
 		return fmt.Sprintf("%s %s commit=%d", head, op, m.Commit)
-	case vsr.MessagePrepareOk, vsr.MessageRepairPrepare, vsr.MessageGone:
+	case vsr.MessagePrepareOk, vsr.MessageRepairPrepare, vsr.MessageGone, vsr.MessageCommitPoint, vsr.MessageCommitted:
 		return fmt.Sprintf("%s %s", head, op)
 	case vsr.MessageDoViewChange:
 		if m.Unknown {
@@ -83,6 +98,9 @@ func (c *Cluster) messageString(m vsr.Message) string {
 // show describes a replica in one line.
 func (c *Cluster) show(i uint8) string {
 	r := c.replicas[i]
+	if r.absent {
+		return fmt.Sprintf("%d has no replica", i)
+	}
 	var b strings.Builder
 	if r.core == nil {
 		fmt.Fprintf(&b, "%d down", i)
