@@ -63,6 +63,8 @@ func (o overlay) test(pkg string, flags ...string) (output []byte, failed bool, 
 	}
 	test := exec.Command(binary, append([]string{"-test.timeout=10m"}, flags...)...)
 	test.Dir = pkg
+	// A test of real processes builds the server itself, which must have the changes too.
+	test.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+o.index())
 	output, err = test.CombinedOutput()
 	if _, failed = errors.AsType[*exec.ExitError](err); failed {
 		err = nil
