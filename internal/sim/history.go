@@ -112,7 +112,7 @@ func (h *history) close(m *model) {
 	for _, o := range h.open {
 		for i := range m.results {
 			r := &m.results[i]
-			if r.client == o.client.id && r.request == o.request && r.output.Verdict.Kind == metadata.VerdictNew && isRequest(r.operation) {
+			if r.client == o.client.id && r.request == o.request && r.output.Verdict.Kind == metadata.VerdictNew && !r.output.Unplaced && isRequest(r.operation) {
 				outcomes, err := o.outcomes(&r.output)
 				if err != nil {
 					m.w.fail("acknowledged", "%v: request %d: %v", o.client, o.request, err)
