@@ -117,6 +117,8 @@ var table = map[string]row{
 		why: "it turns the history of the nodes into a placement of primaries"},
 	"internal/cluster/allocator": {internal: own("membership metadata/... vsr"),
 		why: "it turns the metadata and the nodes' reports into operations, and knows neither engine nor links"},
+	"internal/cluster/resize": {internal: own(". backend clock cluster/allocator cluster/peer engine membership metadata/... replica vsr"),
+		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/peer": {internal: own("membership socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". vsr membership storage/... replica/... backend batch config metadata/... partition shard/..."),

@@ -1,0 +1,100 @@
+package resize
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/engine"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// PeerListener is the metadata.Address.Listener at which the other nodes dial a node.
+const PeerListener = "peer"
+
+// PeerAddress returns the stored address of that listener.
+func PeerAddress(n *metadata.NodeInfo) string {
+	if i := slices.IndexFunc(n.Addresses, func(a metadata.Address) bool { return a.Listener == PeerListener }); i >= 0 {
+		return n.Addresses[i].HostPort
+	}
+	return ""
+}
+
+// TableOf returns the nodes of an engine's metadata, as the links need them.
+func TableOf(e *engine.Engine) peer.Table {
+	t := peer.Table{Applied: e.CommitOp()} // The view is read afterwards, so that it is not older.
+	v := e.View()
+	t.ClusterID = v.ClusterID()
+	for n := range v.Nodes() {
+		t.Applied = max(t.Applied, n.AdmittedOp)
+		if n.ID < membership.NodesMax {
+			t.Members = append(t.Members, peer.Member{Node: peer.Node{Name: n.Name, Address: PeerAddress(&n.NodeInfo)}, ID: n.ID, Disk: n.Disk, Admitted: n.AdmittedOp})
+		}
+	}
+	t.Removed = func(disk peer.DiskID) error {
+		removed, ok := e.View().RemovedDisk(disk)
+		if !ok {
+			return nil
+		}
+		return withoutCode(removed.Refusal())
+	}
+	return t
+}
+
+// withoutCode leaves out the text of a code, which was made for clients and would mislead an operator.
+func withoutCode(err error) error {
+	if e, ok := errors.AsType[*galgo.Error](err); ok && e.Detail != "" {
+		return errors.New(e.Detail)
+	}
+	return err
+}
+
+// JoinRequest returns the request with which a node asks to be admitted.
+func JoinRequest(self metadata.NodeInfo, replace bool) []byte {
+	self.ID = 0
+	return metadata.NodeOp{Step: metadata.NodeAdmit, Replace: replace, NodeInfo: self}.Encode()
+}
+
+var errBelowLevel = galgo.Errorf(galgo.CodeFeatureUnavailable, "nodes can join and leave only from level %d on; run galgo cluster upgrade", schema.Level4)
+
+// Admit implements peer.Options.Admit.
+func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, error) {
+	o, err := metadata.DecodeNodeOp(request)
+	if err != nil || o.Step != metadata.NodeAdmit {
+		return peer.Admission{}, peer.Deny(fmt.Errorf("the request admits no node: %v", err))
+	}
+	current, v := s.o.Engine.Current(), s.o.Engine.View()
+	former, known := v.NodeNamed(o.Name)
+	full := peer.Deny(fmt.Errorf("node %q cannot join, because the cluster has %d nodes, which is the limit; remove one first", o.Name, membership.NodesMax))
+	switch {
+	case v.Level() < schema.Level4:
+		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
+	case !current:
+		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
+	case !known && len(slices.Collect(v.Nodes())) >= membership.NodesMax:
+		return peer.Admission{}, full
+	case known && former.Disk != o.Disk && o.Replace && s.responds(former.ID):
+		return peer.Admission{}, fmt.Errorf("node %q still runs with its former data directory; stop it, or choose another name", o.Name)
+	}
+	if err := s.changeNode(ctx, o); err != nil {
+		if code, _ := galgo.CodeOf(err); code == metadata.CodeNodeConflict || code == metadata.CodeNodeOutdated {
+			return peer.Admission{}, peer.Deny(withoutCode(err))
+		}
+		return peer.Admission{}, err
+	}
+	n, ok := s.o.Engine.View().NodeWithDisk(o.Disk)
+	switch {
+	case !ok:
+		return peer.Admission{}, errors.New("it has not applied the admission yet")
+	case n.ID >= membership.NodesMax: // Another node has taken the last id meanwhile.
+		s.try(ctx, requestOf(metadata.NodeOp{Step: metadata.NodeRemove, NodeInfo: metadata.NodeInfo{Disk: o.Disk}}))
+		return peer.Admission{}, full
+	}
+	s.o.Log.Info("admitted a node to the cluster", "node", n.Name, "replica", n.ID, "replaces a disk", known && former.Disk != o.Disk)
+	return peer.Admission{MemberID: n.FirstMemberID, Table: TableOf(s.o.Engine)}, nil
+}

@@ -1,0 +1,184 @@
+package resize
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// movesListed limits backend.MoveList.Moves.
+const movesListed = 1000
+
+// codeRefused is the code of a request that the state of the cluster does not allow now.
+const codeRefused = metadata.CodeNodeInUse
+
+// Upgrade raises the cluster to schema.Level4, unless it has that level. It asks every node, because the op names their
+// disks, and because a disk that is still recovering by rule 23 could forget what its predecessor has promised.
+func (s *Service) Upgrade(ctx context.Context) error {
+	v := s.o.Engine.View()
+	if v.Level() >= schema.Level4 {
+		return nil
+	}
+	raise := metadata.RaiseLevel{Level: schema.Level4, ID: v.ClusterID()}
+	all, _ := s.o.Engine.Replicas().Nodes()
+	reports := s.collect(ctx)
+	var obstacles []string
+	for id := range all.Nodes() {
+		switch r := reports[id]; {
+		case r == nil:
+			obstacles = append(obstacles, s.o.Name(id)+": it does not respond, or runs an earlier release")
+		case r.Obstacle != "":
+			obstacles = append(obstacles, s.o.Name(id)+": "+r.Obstacle)
+		default:
+			raise.Founders = append(raise.Founders, r.Node)
+		}
+	}
+	if len(obstacles) > 0 {
+		return galgo.Errorf(codeRefused, "the cluster cannot be raised to level %d now; %s", schema.Level4, strings.Join(obstacles, "; "))
+	}
+	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	if err != nil && s.o.Engine.View().Level() < schema.Level4 {
+		return err
+	}
+	s.o.Log.Info("raised the level of the cluster: nodes can join and leave it", "from", v.Level(), "to", schema.Level4)
+	return nil
+}
+
+func named(v *metadata.View, name string) (*metadata.Node, error) {
+	n, ok := v.NodeNamed(name)
+	switch {
+	case v.Level() < schema.Level4:
+		return nil, errBelowLevel
+	case !ok:
+		return nil, galgo.Errorf(galgo.CodeResourceNotFound, "the cluster has no node %.255q; galgo node list shows the nodes", name)
+	}
+	return n, nil
+}
+
+// Remove makes a node drain. The allocator removes it once it has no replica.
+func (s *Service) Remove(ctx context.Context, r backend.NodeRemoval) error {
+	v, in, _ := s.survey(ctx)
+	n, err := named(v, r.Name)
+	switch {
+	case err != nil || n.State == metadata.NodeDraining:
+		return err
+	case r.Dead && s.responds(n.ID):
+		return galgo.Errorf(codeRefused, "node %q responds; stop it, or remove it without --dead", n.Name)
+	case !r.Dead && !s.responds(n.ID):
+		return galgo.Errorf(codeRefused, "node %q does not respond; start it, or confirm with --dead that it will not return", n.Name)
+	}
+	if err := allocator.CheckDrain(v, in, r.FewerReplicas, n.ID); err != nil {
+		hint := ""
+		if allocator.CheckDrain(v, in, true, n.ID) == nil {
+			hint = " with --fewer-replicas"
+		}
+		return galgo.Errorf(codeRefused, "node %q cannot be removed: %v%s", n.Name, err, hint)
+	}
+	return s.setState(ctx, n, metadata.NodeDraining)
+}
+
+// Keep ends the draining of a node. The replicas that have left it return only as far as the load is uneven.
+func (s *Service) Keep(ctx context.Context, name string) error {
+	n, err := named(s.o.Engine.View(), name)
+	if err != nil || n.State != metadata.NodeDraining {
+		return err
+	}
+	return s.setState(ctx, n, metadata.NodeActive)
+}
+
+// setState does not expect a joining node to stay so, because the allocator may activate it at any time.
+func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata.NodeState) error {
+	o := metadata.NodeOp{Step: metadata.NodeSetState, State: state, NodeInfo: metadata.NodeInfo{Disk: n.Disk}}
+	if n.State != metadata.NodeJoining {
+		o.From = n.State
+	}
+	return s.changeNode(ctx, o)
+}
+
+// Nodes describes the nodes. Below schema.Level4 those are the founders.
+func (s *Service) Nodes(ctx context.Context) backend.NodeList {
+	v, in, reports := s.survey(ctx)
+	waits := map[membership.NodeID]allocator.Wait{}
+	for _, w := range decide(v, in).WaitingNodes {
+		waits[w.Node] = w.For
+	}
+	list := backend.NodeList{Level: v.Level()}
+	all, voters := s.o.Engine.Replicas().Nodes()
+	for id := range all.Nodes() {
+		l := backend.ListedNode{
+			ID: int(id), Name: s.o.Name(id), State: metadata.NodeActive.String(), Voter: voters.Has(id), Replicas: int(v.Counts().Partitions), WaitsFor: string(waits[id]),
+		}
+		if r := reports[id]; r != nil {
+			l.Up, l.Zone, l.Address, l.Used, l.Capacity = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity
+		}
+		if n, ok := v.Node(id); ok {
+			l.Name, l.Zone, l.Address, l.State, l.Replicas = n.Name, n.Zone, PeerAddress(&n.NodeInfo), n.State.String(), v.ReplicasOn(id).Recorded
+			if a, _ := v.Assignment(0); a.Recorded.Set().Has(id) {
+				l.Replicas--
+			}
+		} else if v.Level() >= schema.Level4 { // It has joined since the survey.
+			continue
+		}
+		list.Nodes = append(list.Nodes, l)
+	}
+	return list
+}
+
+// Moves lists the reassignments, and the groups that wait for one.
+func (s *Service) Moves(ctx context.Context) backend.MoveList {
+	v, in, _ := s.survey(ctx)
+	d, list := decide(v, in), backend.MoveList{Moves: []backend.Move{}}
+	add := func(a metadata.Assignment, cause allocator.Cause, waitsFor allocator.Wait) {
+		if list.Total++; list.Total > movesListed {
+			return
+		}
+		m := backend.Move{Group: a.Group, From: namesOf(v, a.Recorded), To: namesOf(v, a.Wanted), Bytes: in.Group(a.Group).Bytes, WaitsFor: string(waitsFor)}
+		if cause != allocator.CauseNone {
+			m.Cause = cause.String()
+		}
+		list.Moves = append(list.Moves, m)
+	}
+	waits := map[uint64]allocator.Wait{}
+	for _, w := range d.WaitingGroups {
+		waits[w.Group] = w.For
+	}
+	for a := range v.Reassignments() {
+		switch wait, ok := waits[a.Group]; {
+		case a.Cancelled:
+			add(a, allocator.CauseNone, "its cancellation to finish")
+		case ok:
+			add(a, allocator.CauseNone, wait)
+		default:
+			add(a, allocator.CauseNone, allocator.WaitCopy)
+		}
+	}
+	for _, r := range d.Requests {
+		a, _ := v.Assignment(r.Group)
+		add(a, r.Cause, "the next round of the allocator")
+	}
+	for _, w := range d.WaitingGroups {
+		if a, _ := v.Assignment(w.Group); !a.Reassigning() {
+			add(a, w.Cause, w.For)
+		}
+	}
+	return list
+}
+
+func namesOf(v *metadata.View, members membership.List) []string {
+	names := []string{}
+	for m := range members.All() {
+		name := fmt.Sprint(m.Node)
+		if n, ok := v.Node(membership.NodeID(m.Node)); ok {
+			name = n.Name
+		}
+		names = append(names, name)
+	}
+	return names
+}

@@ -1,0 +1,249 @@
+// Package resize lets a cluster grow and shrink. Every node runs a [Service], which admits the nodes that ask it, ends the
+// reassignments whose new primary it has, and keeps its own addresses in the metadata. On the primary of the metadata it
+// also carries out what package allocator decides.
+//
+// The service keeps nothing that a failover could lose. Every step is an op that the metadata ignores if it no longer
+// applies, and one that has had no effect is derived again in the next round.
+package resize
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/clock"
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/engine"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+const (
+	// recordInterval is how often a node looks for reassignments that it can end, while there are any.
+	recordInterval = 100 * time.Millisecond
+	// The allocator runs every planInterval while the cluster changes, and else every restInterval.
+	planInterval = time.Second
+	restInterval = 10 * time.Second
+	opTimeout    = 5 * time.Second
+)
+
+// Options connect a service to its node. All are required unless they say otherwise.
+type Options struct {
+	Self metadata.NodeInfo
+	// Obstacle says why this node does not allow schema.Level4. It is empty if the node does.
+	Obstacle string
+	Engine   *engine.Engine
+	// Metadata passes an op to the primary, and responds once this node has applied it. See router.Router.
+	Metadata func(metadata.Request, func(metadata.Response))
+	// Call sends a request to another node. See peer.Links.
+	Call func(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func())
+	// Responsive reports whether the failure detector hears a node.
+	Responsive func(membership.NodeID) bool
+	// Name returns the configured name of a node, for as long as the metadata has none.
+	Name func(membership.NodeID) string
+	// Free returns the free and the total bytes of the disk. It may be nil.
+	Free   func() (free, total uint64, err error)
+	Limits allocator.Limits
+	Clock  clock.Clock
+	Log    *slog.Logger
+}
+
+// Service is the part of one node in the changes of the cluster. It is safe for concurrent use.
+type Service struct {
+	o       Options
+	started time.Time
+
+	mu       sync.Mutex
+	surveyed time.Time
+	nodes    map[membership.NodeID]allocator.NodeReport // of the last survey; replaced, and never changed
+	moved    map[uint64]time.Time                       // when the last move of a group for its load ended
+}
+
+// New returns a service. Run starts it.
+func New(o Options) *Service {
+	return &Service{o: o, started: o.Clock.Now(), moved: map[uint64]time.Time{}}
+}
+
+// Run works until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	var planned time.Time
+	unsettled := false
+	for {
+		v, pause := s.o.Engine.View(), planInterval
+		if v.CountReassignments() > 0 {
+			s.record(ctx)
+			pause = recordInterval
+		}
+		if v.Level() >= schema.Level4 && s.o.Engine.Current() {
+			s.announce(ctx, v)
+			rested := s.o.Clock.Now().Sub(planned)
+			if s.leads() && (rested >= restInterval || rested >= planInterval && (unsettled || isChanging(v))) {
+				unsettled, planned = s.plan(ctx), s.o.Clock.Now()
+			}
+		}
+		if !clock.Sleep(ctx, s.o.Clock, pause) {
+			return
+		}
+	}
+}
+
+func (s *Service) leads() bool {
+	leader, known := s.o.Engine.MetadataLeader()
+	return known && leader == s.o.Self.ID
+}
+
+func isChanging(v *metadata.View) bool {
+	for n := range v.Nodes() {
+		if n.State != metadata.NodeActive {
+			return true
+		}
+	}
+	return v.CountReassignments() > 0
+}
+
+// record ends the reassignments whose new epoch has its primary on this node.
+func (s *Service) record(ctx context.Context) {
+	entries, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(opTimeout), s.o.Engine.Replicas().Recordable)
+	for part := range slices.Chunk(entries, metadata.ReassignGroupsMax) {
+		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: metadata.ReassignOp{Step: metadata.ReassignRecord, Groups: part}.Encode()})
+	}
+}
+
+// announce stores the zone and the addresses of this node, if they have changed.
+func (s *Service) announce(ctx context.Context, v *metadata.View) {
+	self := s.o.Self
+	if n, ok := v.NodeWithDisk(self.Disk); ok && (n.Zone != self.Zone || !slices.Equal(n.Addresses, self.Addresses)) {
+		s.try(ctx, requestOf(metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}))
+	}
+}
+
+// plan runs the allocator once, and reports whether there is more to do.
+func (s *Service) plan(ctx context.Context) (unsettled bool) {
+	v, in, _ := s.survey(ctx)
+	d := decide(v, in)
+	for _, o := range d.NodeOps {
+		if n, ok := v.NodeWithDisk(o.Disk); ok && o.Step == metadata.NodeRemove {
+			s.o.Log.Info("removing a drained node from the cluster", "node", n.Name)
+		}
+	}
+	if len(d.Requests) > 0 {
+		s.o.Log.Info("moving replicas; galgo cluster moves shows them", "groups", len(d.Requests), "cause", d.Requests[0].Cause.String())
+	}
+	s.noteMoves(d.Requests, in.Now)
+	ops := d.Ops()
+	for _, op := range ops {
+		s.try(ctx, op)
+	}
+	return len(ops) > 0 || len(d.WaitingGroups) > 0 || isChanging(v)
+}
+
+// noteMoves lets only the groups rest that move because of the load. Otherwise a cluster that has just grown to three nodes
+// would give a fourth one nothing for an hour.
+func (s *Service) noteMoves(requests []allocator.Request, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range requests {
+		if r.Cause >= allocator.CauseFull {
+			s.moved[r.Group] = now
+		}
+	}
+}
+
+// decide leaves two founders their two replicas until a node joins or leaves. The allocator knows only odd numbers, and
+// would drop one of each.
+func decide(v *metadata.View, in allocator.Input) allocator.Decision {
+	a, _ := v.Assignment(0)
+	if a.Recorded.Len() == 2 && len(slices.Collect(v.Nodes())) == 2 && !isChanging(v) {
+		return allocator.Decision{}
+	}
+	return allocator.Decide(v, in)
+}
+
+// ChooseNodes is a metadata.ChooseNodes. It does not block.
+func (s *Service) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) [][]membership.NodeID {
+	s.mu.Lock()
+	last := s.nodes
+	s.mu.Unlock()
+	// The last survey may be old, or this node may not have made any.
+	nodes, active := map[membership.NodeID]allocator.NodeReport{}, 0
+	for n := range v.Nodes() {
+		if n.State == metadata.NodeActive {
+			active++
+		}
+		r := last[n.ID]
+		r.Up = s.responds(n.ID)
+		nodes[n.ID] = r
+	}
+	// A node that is still joining may never start, so it must not raise the number of replicas.
+	in := s.input(v, nodes, nil)
+	in.Replicas = func(t *metadata.Topic, _ int) int { return replicasOf(v, t, active) }
+	return in.ChooseNodes(v, topics)
+}
+
+func (s *Service) responds(id membership.NodeID) bool { return id == s.o.Self.ID || s.o.Responsive(id) }
+
+func (s *Service) input(v *metadata.View, nodes map[membership.NodeID]allocator.NodeReport, groups map[uint64]allocator.GroupReport) allocator.Input {
+	return allocator.Input{
+		Now: s.o.Clock.Now(), Nodes: nodes, Limits: s.o.Limits,
+		Group:    func(group uint64) allocator.GroupReport { return groups[group] },
+		Replicas: func(t *metadata.Topic, nodes int) int { return replicasOf(v, t, nodes) },
+	}
+}
+
+// replicasOf lets a topic that the founders gave five or more replicas keep five.
+func replicasOf(v *metadata.View, t *metadata.Topic, nodes int) int {
+	const most = 5
+	if t.Name != "" && nodes >= most { // A topic that is being created has no name here, and the id of another.
+		for p := range v.Partitions(t) {
+			if a, _ := v.Assignment(p.Group); a.Recorded.Len() >= most {
+				return most
+			}
+			break
+		}
+	}
+	return allocator.AutoReplicas(t, nodes)
+}
+
+func requestOf(o metadata.NodeOp) metadata.Request {
+	return metadata.Request{Operation: schema.OperationNode, Body: o.Encode()}
+}
+
+// try submits an op that the next round repeats if necessary.
+func (s *Service) try(ctx context.Context, req metadata.Request) {
+	if err := s.submit(ctx, req); err != nil {
+		s.o.Log.Debug("cannot change the nodes or the members of groups yet; retrying", "err", err)
+	}
+}
+
+// submit returns once this node has applied an op, or with a *galgo.Error.
+func (s *Service) submit(ctx context.Context, req metadata.Request) error {
+	r, ok := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(opTimeout), func(done func(metadata.Response)) { s.o.Metadata(req, done) })
+	code := r.Code
+	switch {
+	case !ok:
+		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the primary of the metadata has not responded; galgo node list shows whether the request has taken effect")
+	case r.Outcome == metadata.OutcomeReply:
+		code, _, _ = schema.SplitResult(r.Body)
+	}
+	if code != galgo.CodeOK {
+		return &galgo.Error{Code: code}
+	}
+	return nil
+}
+
+// changeNode submits an op, and explains its refusal.
+func (s *Service) changeNode(ctx context.Context, o metadata.NodeOp) error {
+	if err := s.o.Engine.View().CheckNodeOp(o); err != nil {
+		return err
+	}
+	err := s.submit(ctx, requestOf(o))
+	if reason := s.o.Engine.View().CheckNodeOp(o); err != nil && reason != nil {
+		return reason
+	}
+	return err
+}

@@ -1,0 +1,199 @@
+package resize
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+// Subject is that of the empty request for a node's report. Earlier releases respond with no bytes.
+const Subject uint8 = 37
+
+const (
+	surveyTimeout = 2 * time.Second
+	// historyMax is the longest gap between two surveys across which a node counts as having stayed up or down.
+	historyMax = 3 * restInterval
+	// reportedBytesMin keeps idle partitions out of the reports. They count as empty.
+	reportedBytesMin = 64 << 10
+)
+
+// report is the response to Subject, as JSON.
+type report struct {
+	Node metadata.NodeInfo `json:"node"`
+	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
+	Obstacle string `json:"obstacle,omitempty"`
+	// Ready means that the node has the metadata up to the admission of its disk.
+	Ready    bool          `json:"ready"`
+	Uptime   time.Duration `json:"uptime_ns"`
+	Capacity uint64        `json:"capacity"`
+	Used     uint64        `json:"used"`
+	Groups   []groupReport `json:"groups,omitempty"`
+}
+
+type groupReport struct {
+	Group    uint64 `json:"group"`
+	Bytes    uint64 `json:"bytes,omitempty"` // Only the primary reports them.
+	Disputed bool   `json:"disputed,omitempty"`
+}
+
+// HandleCall responds to Subject. It does not block.
+func (s *Service) HandleCall(respond func([]byte)) {
+	s.report(func(r *report) {
+		b, _ := json.Marshal(r) // A report has no value that JSON lacks.
+		respond(b)
+	})
+}
+
+// report calls done, on any goroutine, unless the node stops first.
+func (s *Service) report(done func(*report)) {
+	e := s.o.Engine
+	v, loops := e.View(), len(e.Drivers())
+	_, named := v.NodeWithDisk(s.o.Self.Disk)
+	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Ready: named || v.Level() < schema.Level4 && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
+	var mu sync.Mutex
+	left, trusted := loops, 0
+	visit := func(st replica.Status) {
+		g := groupReport{Group: uint64(st.Group), Disputed: st.Verdict&replica.Disputed != 0}
+		if st.Primary && st.Group != vsr.MetadataGroup {
+			stats, _ := e.Stats(g.Group)
+			g.Bytes = stats.SizeBytes
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if g.Disputed || g.Bytes >= reportedBytesMin {
+			r.Groups = append(r.Groups, g)
+		}
+		if st.State.Doubt == 0 {
+			trusted++
+		} else {
+			r.Ready = r.Ready && v.Level() >= schema.Level4
+		}
+	}
+	finish := func() {
+		// A partition that a replaced disk has not created yet may still begin in doubt.
+		if r.Obstacle == "" && (!r.Ready || trusted < 1+int(v.Counts().Partitions) || v.Level() < schema.Level3) {
+			r.Obstacle = "it is recovering or catching up"
+		}
+		if s.o.Free != nil {
+			if free, total, err := s.o.Free(); err == nil {
+				r.Capacity, r.Used = total, total-min(free, total)
+			}
+		}
+		done(r)
+	}
+	for loop := range loops {
+		e.VisitStatuses(loop, visit, func() {
+			mu.Lock()
+			defer mu.Unlock()
+			if left--; left == 0 {
+				s.o.Clock.Go(finish) // An event loop must not wait for the file system.
+			}
+		})
+	}
+}
+
+// collect asks all nodes for their reports. That of a node which has not responded is nil.
+func (s *Service) collect(ctx context.Context) (reports [membership.NodesMax]*report) {
+	all, _ := s.o.Engine.Replicas().Nodes()
+	var mu sync.Mutex
+	var arrived [membership.NodesMax]*report
+	var cancels []func()
+	left := all.Len()
+	clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(surveyTimeout), func(done func(struct{})) {
+		for id := range all.Nodes() {
+			take := func(r *report) {
+				mu.Lock()
+				defer mu.Unlock()
+				if arrived[id], left = r, left-1; left == 0 {
+					done(struct{}{})
+				}
+			}
+			switch {
+			case id == s.o.Self.ID:
+				s.report(take)
+			case !s.responds(id):
+				take(nil)
+			default:
+				cancels = append(cancels, s.o.Call(id, peer.Control, Subject, nil, nil, func(b []byte, _ error) { take(decodeReport(b, id)) }))
+			}
+		}
+	})
+	for _, cancel := range cancels {
+		cancel()
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	return arrived
+}
+
+func decodeReport(b []byte, from membership.NodeID) *report {
+	r := new(report)
+	if json.Unmarshal(b, r) != nil || r.Node.ID != from {
+		return nil
+	}
+	return r
+}
+
+// survey returns the metadata, and what the allocator needs besides.
+func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, [membership.NodesMax]*report) {
+	reports := s.collect(ctx)
+	v, now := s.o.Engine.View(), s.o.Clock.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.Sub(s.surveyed) > historyMax {
+		s.nodes = nil
+	}
+	nodes, groups := map[membership.NodeID]allocator.NodeReport{}, map[uint64]allocator.GroupReport{}
+	for n := range v.Nodes() {
+		if n.ID >= membership.NodesMax {
+			continue
+		}
+		r := reports[n.ID]
+		if r == nil || r.Node.Disk != n.Disk {
+			r = &report{}
+		}
+		last, known := s.nodes[n.ID]
+		nodes[n.ID] = allocator.NodeReport{Up: r.Ready, Since: since(r, last, known, now), Capacity: r.Capacity, Used: r.Used}
+		for _, g := range r.Groups {
+			groups[g.Group] = allocator.GroupReport{Bytes: max(g.Bytes, groups[g.Group].Bytes), Disputed: g.Disputed || groups[g.Group].Disputed}
+		}
+	}
+	for a := range v.Reassignments() {
+		if _, ok := s.moved[a.Group]; ok {
+			s.moved[a.Group] = now
+		}
+	}
+	maps.DeleteFunc(s.moved, func(_ uint64, at time.Time) bool { return now.Sub(at) > s.o.Limits.Rest })
+	for group, at := range s.moved {
+		g := groups[group]
+		g.Moved = at
+		groups[group] = g
+	}
+	s.nodes, s.surveyed = nodes, now
+	return v, s.input(v, nodes, groups), reports
+}
+
+// since returns when a node last went up or down. Without a history its uptime counts, so that a new primary of the
+// metadata does not wait for all nodes again.
+func since(r *report, last allocator.NodeReport, known bool, now time.Time) time.Time {
+	started := now.Add(-r.Uptime)
+	switch {
+	case known && last.Up != r.Ready, !known && !r.Ready:
+		return now
+	case !r.Ready:
+		return last.Since
+	}
+	return slices.MaxFunc([]time.Time{last.Since, started}, time.Time.Compare)
+}
