@@ -33,6 +33,7 @@ type Node struct {
 	QUIC      uint16
 	HTTP      uint16
 	WebSocket uint16
+	Broker    uint16 // the port at which the node is a broker for Kafka's clients; 0 on a single node
 	Role      NodeRole
 	Status    NodeStatus
 	// CatchingUp means that the node says that some of its replicas are far behind. It is not a NodeStatus,

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"time"
 
+	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
@@ -33,6 +34,8 @@ type Options struct {
 	Logger *slog.Logger
 	// Diagnostics serves requests for a snapshot; nil: they are refused.
 	Diagnostics Diagnostics
+	// Resizer serves the requests about the nodes; nil on a single node.
+	Resizer backend.Resizer
 	// Restorer serves the requests to restore; nil: they are refused.
 	Restorer Restorer
 	// Backups has the settings of this node's backups. The broker only reports them.

@@ -147,8 +147,9 @@ func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
 		return LevelStatus{}, galgo.CodeUnauthorized
 	}
 	cluster := q.conn.Cluster()
+	level := cluster.Levels.Current() // A command can raise it above what the cluster reaches by itself.
 	return LevelStatus{
-		Level: cluster.Levels.Current(), Known: schema.LevelMax, Allowed: cluster.Nodes[cluster.Self].Level, ClusterID: q.view.ClusterID().String(),
+		Level: level, Known: max(level, schema.LevelMax), Allowed: max(level, cluster.Nodes[cluster.Self].Level), ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 

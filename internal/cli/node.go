@@ -66,7 +66,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 		return err
 	}
 	opened := func() func() {
-		if len(c.Cluster.Nodes) > 1 {
+		if len(c.Cluster.Nodes) > 1 || len(c.Cluster.Join) > 0 {
 			// The nodes of a cluster wait for each other. Report readiness early, or a script that
 			// starts them in sequence would block on the first.
 			s.Ready("waits for the other nodes")

@@ -64,7 +64,7 @@ const adminSetting = "admin.address"
 // the first Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
 func (c Config) Listeners() []Listener {
 	at, peers := c.Listen(), ""
-	if self, ok := c.Cluster.Self(); ok && len(c.Cluster.Nodes) > 1 {
+	if self, ok := c.Cluster.Self(); ok && c.Cluster.HasLinks() {
 		peers = self.PeerBind()
 	}
 	return slices.DeleteFunc([]Listener{
@@ -103,8 +103,13 @@ func (c Config) AdvertisedNodes(bound Bound, client netip.Addr) []Member {
 	if !c.Cluster.Enabled {
 		return []Member{c.singleMember(bound)}
 	}
-	members := make([]Member, 0, len(c.Cluster.Nodes))
-	for _, n := range c.Cluster.Nodes {
+	return c.Advertise(c.Cluster.Nodes, client)
+}
+
+// Advertise returns the nodes of a cluster as a client at the address client sees them.
+func (c *Config) Advertise(nodes []Node, client netip.Addr) []Member {
+	members := make([]Member, 0, len(nodes))
+	for _, n := range nodes {
 		ports := n.Ports
 		ports.TCPReplica = 0
 		members = append(members, Member{n.ReplicaID, n.Name, n.HostFor(client), c.enabledPorts(ports)})

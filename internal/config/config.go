@@ -255,7 +255,11 @@ type Cluster struct {
 	// every partition, so it is only compared with the number of nodes.
 	ReplicationFactor string
 	Nodes             []Node
-	Timing            ClusterTiming
+	// PeerAddress and NodeName describe this node instead of Nodes. Load makes them the only entry.
+	PeerAddress, NodeName string
+	Zone                  string
+	Join                  []string // the addresses of the nodes that an empty data directory asks to admit it
+	Timing                ClusterTiming
 	// TransferRate limits the bytes per second that this node fetches to catch up; 0: no limit.
 	TransferRate ByteSize
 	Rebalance    ClusterRebalance
@@ -279,6 +283,7 @@ type ClusterTiming struct {
 // ClusterRebalance moves primaries back to their preferred nodes after failovers.
 type ClusterRebalance struct {
 	Enabled        bool
+	DiskPercentMax int           // the used part of a disk above which replicas leave it
 	MovesPerMinute int           // of one node; 0: no limit
 	Settled        time.Duration // minimum time before a primary is moved again; 0: it depends on why it has moved
 }

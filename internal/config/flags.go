@@ -20,6 +20,8 @@ const (
 	flagConfig      = "config"
 	flagFresh       = "fresh"
 	flagReplace     = "replace"
+	flagJoin        = "join"
+	flagZone        = "zone"
 	flagDefaultRoot = "with-default-root-credentials"
 	flagReplica     = "replica-id"
 	flagAnonymous   = "kafka-anonymous-user"
@@ -32,6 +34,8 @@ func ServerFlags() []Flag {
 		{Name: flagConfig, Usage: "configuration file; must exist (default " + DefaultPath + ", if there is one)"},
 		{Name: flagFresh, Short: "f", Switch: true, Usage: "remove the data directory before the start"},
 		{Name: flagReplace, Switch: true, Usage: "replace a lost disk: start with an empty data directory and recover from the other nodes"},
+		{Name: flagJoin, Usage: "host:port[,...]: join the cluster of these nodes, if the data directory is empty"},
+		{Name: flagZone, Usage: "failure domain of this node, such as a rack"},
 		{Name: flagDefaultRoot, Switch: true, Usage: "create the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
 		{Name: flagReplica, Usage: "this node's entry in cluster.nodes"},
 		{Name: flagAnonymous, Usage: "let Kafka clients without SASL act as this user, such as " + defaultRoot},
@@ -72,6 +76,8 @@ func (l *loader) applyFlag(name, text string) {
 			l.cfg.Root = Root{defaultRoot, defaultRoot}
 			l.sources.of["root.username"], l.sources.of["root.password"] = source, source
 		}
+	case flagJoin, flagZone:
+		l.setKeyText(byName["cluster."+name], text, source)
 	case flagReplica:
 		l.setKeyText(byName["replica_id"], text, source)
 	case flagAnonymous:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 )
 
@@ -26,11 +27,15 @@ func (c *Config) isExternal(local string) bool {
 	return c.externalPort() != 0 && portOf(local) == c.externalPort()
 }
 
-// externalEndpoint is KafkaEndpoint for a client of the second listener.
-func (c *Config) externalEndpoint(index int) (host string, port int) {
+// externalEndpoint is KafkaEndpoint for a client of the second listener. Only configured nodes have an address there.
+func (c *Config) externalEndpoint(name string) (host string, port int) {
 	id := 0
 	if c.Cluster.Enabled {
-		id = c.Cluster.Nodes[index].ReplicaID
+		i := slices.IndexFunc(c.Cluster.Nodes, func(n Node) bool { return n.Name == name })
+		if i < 0 {
+			return "", 0
+		}
+		id = c.Cluster.Nodes[i].ReplicaID
 	}
 	address := c.Kafka.ExternalAddresses[id]
 	return hostOf(address), portOf(address)

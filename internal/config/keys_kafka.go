@@ -52,22 +52,22 @@ func (c *Config) KafkaOptional() bool {
 	return !c.Cluster.Enabled && len(c.Kafka.ExternalAddresses) == 0 && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
 }
 
-// KafkaEndpoint returns the address to advertise to a Kafka client for the node at index in
-// [Config.AdvertisedNodes], whose host there is advertisedHost. local is the local address of the client's
+// KafkaEndpoint returns the address to advertise to a Kafka client for one of
+// [Config.AdvertisedNodes]. local is the local address of the client's
 // connection. Port 0 means that the node has no Kafka listener.
-func (c *Config) KafkaEndpoint(index int, advertisedHost, local string) (host string, port int) {
+func (c *Config) KafkaEndpoint(m Member, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress
 	switch _, _, err := net.SplitHostPort(advertised); {
 	case c.isExternal(local):
-		return c.externalEndpoint(index)
+		return c.externalEndpoint(m.Name)
 	case c.Cluster.Enabled:
-		return advertisedHost, c.Cluster.Nodes[index].Ports.Kafka
+		return m.Host, m.Ports.Kafka
 	case err == nil:
 		return hostOf(advertised), portOf(advertised)
 	case advertised != "":
 		return strings.Trim(advertised, "[]"), portOf(local)
 	case c.TCP.AdvertisedAddress != "" && unspecified(c.Kafka.Address):
-		return advertisedHost, portOf(local)
+		return m.Host, portOf(local)
 	}
 	return hostOf(local), portOf(local)
 }

@@ -17,7 +17,7 @@ func TestKafkaEndpointOfASingleNode(t *testing.T) {
 	} {
 		c := Default()
 		c.Kafka.Address, c.Kafka.AdvertisedAddress, c.TCP.AdvertisedAddress = tt.address, tt.advertised, tt.tcp
-		if host, port := c.KafkaEndpoint(0, c.AdvertisedNodes(Bound{}, netip.Addr{})[0].Host, "10.0.0.7:41000"); fmt.Sprint(host, " ", port) != tt.want {
+		if host, port := c.KafkaEndpoint(c.AdvertisedNodes(Bound{}, netip.Addr{})[0], "10.0.0.7:41000"); fmt.Sprint(host, " ", port) != tt.want {
 			t.Errorf("%+v: %s %d", tt, host, port)
 		}
 	}
@@ -44,7 +44,9 @@ func TestKafkaEndpointFollowsTheListener(t *testing.T) {
 		{withExternal("a:19092", "b:29092"), "10.0.0.7:9092", "inside 9092"},
 		{withExternal("a:19092", "b:29092"), "10.0.0.7:19092", "b 29092"},
 	} {
-		if host, port := tt.c.KafkaEndpoint(0, "inside", tt.local); fmt.Sprint(host, " ", port) != tt.want || tt.c.Listen().KafkaExternal != "0.0.0.0:19092" {
+		m := tt.c.AdvertisedNodes(Bound{}, netip.Addr{})[0]
+		m.Host = "inside"
+		if host, port := tt.c.KafkaEndpoint(m, tt.local); fmt.Sprint(host, " ", port) != tt.want || tt.c.Listen().KafkaExternal != "0.0.0.0:19092" {
 			t.Errorf("%v at %s: %s %d, want %s; it binds %s", tt.c.Kafka.ExternalAddresses, tt.local, host, port, tt.want, tt.c.Listen().KafkaExternal)
 		}
 	}

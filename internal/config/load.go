@@ -82,6 +82,7 @@ func applyLayers(in LoadInput) *loader {
 	l.applyFile(l.choosePath(in, env))
 	l.applyEnvironment(env)
 	l.applyFlags(in)
+	l.ownEntry(in.Hostname)
 	l.replicaByHostname(in.Hostname)
 	return l
 }
@@ -231,8 +232,8 @@ func (l *loader) checkReplica() {
 	switch source := l.sources.Of(name); {
 	case l.cfg.Cluster.Enabled && source.Layer == LayerDefault:
 		l.fail(ErrInvalid, name, "", "", "set this node's entry in cluster.nodes, such as --replica-id 0, or give exactly one entry the host name of this machine")
-	case l.cfg.Replace && len(l.cfg.Cluster.Nodes) < 2:
-		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to recover from; restore a backup of the data directory instead")
+	case l.cfg.Replace && len(l.cfg.Cluster.Nodes) < 2 && len(l.cfg.Cluster.Join) == 0:
+		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to recover from; name them with --join, or restore a backup of the data directory instead")
 	}
 }
 

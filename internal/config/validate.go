@@ -36,6 +36,7 @@ func (c *Config) problems() []*Problem {
 	v.schemas(&c.Schemas)
 	v.store(c)
 	v.cluster(&c.Cluster)
+	v.joining(&c.Cluster)
 	if c.Cluster.Enabled {
 		v.nodes(c)
 	}

@@ -72,8 +72,9 @@ type Engine struct {
 	disk    shard.Disk
 	fail    func(error) // see Options
 
-	supports func(schema.Level) bool // see Options
-	revoking func()                  // see Options
+	supports  func(schema.Level) bool // see Options
+	published func()                  // see Options
+	revoking  func()                  // see Options
 
 	node           membership.NodeID
 	durable        bool          // partition.durability, for topics that do not set their own
@@ -116,6 +117,9 @@ func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 func (e *Engine) publish(v *metadata.View, op vsr.Op) {
 	e.view.Store(v)
 	e.commit.Store(uint64(op))
+	if e.published != nil {
+		e.published()
+	}
 	if e.revoking != nil && v.IsRevoking() {
 		e.revoking()
 	}

@@ -124,11 +124,13 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also during WAL
 	// replay. It runs on the event loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
-	// ChooseNodes: see meta.Config. Only tests and the simulator set it.
+	// ChooseNodes: see meta.Config.
 	ChooseNodes metadata.ChooseNodes
 	// Revoking, if set, is called on an event loop after each change of the metadata while a consumer
 	// group is moving a partition to another member. It must not block.
 	Revoking func()
+	// Published, if set, is called after each change of View. It must not block.
+	Published func()
 	// Refused, if set, is called on an event loop for each invalid message from a peer.
 	Refused func(from membership.NodeID, err error)
 	// Supports, if set, reports whether the operations of a feature level may be proposed. See
@@ -152,7 +154,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
-	e := &Engine{node: o.Node, supports: o.Supports, revoking: o.Revoking, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{node: o.Node, supports: o.Supports, revoking: o.Revoking, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e

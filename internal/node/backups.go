@@ -32,7 +32,7 @@ func newBackups(n *Node) (*backups, error) {
 	}
 	var peers backup.Cluster
 	if n.cluster != nil {
-		peers = backup.Cluster{Self: n.cluster.self, Replicas: n.cluster.replicas, Call: n.cluster.links.Call, Responsive: n.cluster.monitor.Load().Responsive, Locator: &n.engine.Locator}
+		peers = backup.Cluster{Self: n.cluster.self, Replicas: membership.NodesMax, Call: n.cluster.links.Call, Responsive: n.cluster.monitor.Load().Responsive, Locator: &n.engine.Locator}
 	}
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
@@ -44,7 +44,7 @@ func newBackups(n *Node) (*backups, error) {
 			return known && leader == peers.Self
 		},
 		Responsive: func(name string) bool {
-			return n.cluster != nil && slices.ContainsFunc(c.Cluster.Nodes, func(other config.Node) bool {
+			return n.cluster != nil && slices.ContainsFunc(n.cluster.nodes(), func(other config.Node) bool {
 				return other.Name == name && peers.Responsive(membership.NodeID(other.ReplicaID))
 			})
 		},

@@ -79,7 +79,7 @@ func (n *Node) configure(ctx context.Context, settings metadata.Settings) error 
 func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings) error {
 	again := time.NewTicker(bootstrapRetry)
 	defer again.Stop()
-	for !n.engine.View().Bootstrapped() {
+	for !n.engine.View().Bootstrapped() || !n.cluster.hasMetadata() {
 		if n.leads() {
 			n.raiseLevel(ctx)
 			if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {

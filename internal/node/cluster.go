@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/remote"
+	"galgo/internal/cluster/resize"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -46,14 +46,21 @@ var (
 // cluster is this node's membership in a cluster: its connections to the other nodes, the state
 // that they have reported, and the rules for joining. docs/decisions/0018 explains the rules.
 type cluster struct {
-	node     *Node
-	disk     disk.Disk
-	self     membership.NodeID
-	replicas int
-	links    *peer.Links
-	running  sync.WaitGroup
-	invalid  invalidMessages
-	revoking chan struct{} // Wakes Node.handOver.
+	node      *Node
+	disk      disk.Disk
+	self      membership.NodeID
+	founders  int    // according to cluster.nodes; it means nothing on a node that has joined
+	memberID  uint64 // See metadata.Node.FirstMemberID. It is 0 on a founder.
+	diskID    metadata.DiskID
+	admission peer.Admission // zero on a founder
+	tls       *peer.TLS
+	links     *peer.Links
+	table     peer.Table    // The last that the links got from the metadata.
+	published chan struct{} // Wakes followNodes.
+	running   sync.WaitGroup
+	invalid   invalidMessages
+	expelled  sync.Once
+	revoking  chan struct{} // Wakes Node.handOver.
 
 	engine  atomic.Pointer[engine.Engine]
 	router  atomic.Pointer[router.Router]
@@ -61,49 +68,60 @@ type cluster struct {
 	monitor atomic.Pointer[connectivity.Monitor]
 	broker  atomic.Pointer[broker.Broker]
 	holder  atomic.Pointer[backup.Holder]
+	resize  atomic.Pointer[resize.Service]
 
 	mu       sync.Mutex
-	reported []bool        // Which peers were last logged as connected.
-	bootSeen uint64        // The highest boot number of this replica that a peer has seen.
-	boot     uint64        // The boot number of this process, which rises with each start; 0 before it has joined.
-	wake     chan struct{} // Wakes awaitOthers when the state of a peer changes.
+	refusal  error                     // Why a peer has refused the disk for good.
+	reported [membership.NodesMax]bool // Which peers were last logged as connected.
+	bootSeen uint64                    // The highest boot number of this replica that a peer has seen.
+	boot     uint64                    // The boot number of this process, which rises with each start; 0 before it has joined.
+	wake     chan struct{}             // Wakes awaitOthers when the state of a peer changes.
 
 	writing sync.Mutex // held while the file LIFE is written
 	written superblock.Boot
 }
 
-// joinCluster prepares the connections to the other nodes, if any are configured.
-func (n *Node) joinCluster(d disk.Disk) error {
-	c := &n.cfg.Cluster
-	if !c.Enabled || len(c.Nodes) < 2 {
+// joinCluster finds out which node of its cluster this one is, and prepares the connections to the others. It does nothing
+// for a single node.
+func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Options) (err error) {
+	cfg := &n.cfg.Cluster
+	if !cfg.HasLinks() {
 		return nil
 	}
-	n.cluster = &cluster{
-		node: n, disk: d, self: membership.NodeID(c.ReplicaID), replicas: len(c.Nodes), reported: make([]bool, len(c.Nodes)), wake: make(chan struct{}, 1),
-		revoking: make(chan struct{}, 1),
+	c := &cluster{
+		node: n, disk: d, self: membership.NodeID(cfg.ReplicaID), founders: len(cfg.Nodes),
+		wake: make(chan struct{}, 1), revoking: make(chan struct{}, 1), published: make(chan struct{}, 1),
 	}
-	return n.cluster.makeLinks()
+	if c.tls, err = n.certificates.forPeers(cfg.TLS); err != nil {
+		return err
+	}
+	if err := n.retryOnFullDisk(ctx, work, func() error { return c.identify(ctx, o) }); err != nil {
+		return n.inDirectory(err)
+	}
+	c.setIdentity(o)
+	links := c.linkOptions()
+	links.Self, links.Admit, links.Refused = c.self, c.admit, c.refused
+	if c.memberID > 0 {
+		links.JoinedAs = c.ownInfo().Name
+	}
+	if c.links, err = peer.New(links, c); err != nil {
+		return err
+	}
+	c.links.SetTable(c.admission.Table)
+	n.cluster = c
+	return nil
 }
 
-func (c *cluster) makeLinks() (err error) {
-	cfg := &c.node.cfg.Cluster
-	o := peer.Options{
-		Cluster: engine.ClusterID(cfg.Name), ClusterName: cfg.Name, Self: c.self, Nodes: make([]peer.Node, c.replicas), Log: c.node.log,
-	}
-	for _, n := range cfg.Nodes {
-		o.Nodes[n.ReplicaID] = peer.Node{Name: n.Name, Address: n.PeerAddress()}
-	}
-	if network := c.node.network; network != nil {
-		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return network.Dial(ctx, "tcp", address) }
-	}
-	if cfg.Auth.Enabled {
-		o.Secret, o.Previous = []byte(cfg.Auth.SharedSecret), []byte(cfg.Auth.PreviousSharedSecret)
-	}
-	if o.TLS, err = c.node.certificates.forPeers(cfg.TLS); err == nil {
-		c.links, err = peer.New(o, c)
-	}
-	return err
+// setIdentity sets the engine options that say whose data directory this is.
+func (c *cluster) setIdentity(o *engine.Options) {
+	o.Node, o.Nodes, o.MemberID, o.Disk, o.Network = c.self, c.founders, c.memberID, c.diskID, c
 }
+
+// Send implements replica.Network.
+func (c *cluster) Send(f membership.Frame) { c.links.Send(f) }
+
+// recordTimeout is how long the end of a reassignment waits for the last of the new members.
+const recordTimeout = 5 * time.Minute
 
 // setOptions sets the engine options that only a cluster node needs.
 func (c *cluster) setOptions(o *engine.Options) {
@@ -112,7 +130,8 @@ func (c *cluster) setOptions(o *engine.Options) {
 	}
 	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
-	o.Node, o.Nodes, o.Boot, o.Network, o.Timing = c.self, c.replicas, c.boot, c.links, timing(&c.node.cfg.Cluster.Timing)
+	o.Boot, o.Timing = c.boot, timing(&c.node.cfg.Cluster.Timing)
+	o.Peers, o.ChooseNodes, o.RecordTimeout, o.Published = c.links.Peers, c.chooseNodes, recordTimeout, func() { notify(c.published) }
 }
 
 // The default and the minimum of cluster.heartbeat_timeout in releases below peer.VersionQuiesce.
@@ -156,7 +175,6 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if c == nil {
 		return nil
 	}
-	o.Node, o.Nodes = c.self, c.replicas
 	var phase peer.Phase
 	var number, last uint64
 	err := c.node.retryOnFullDisk(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
@@ -204,7 +222,7 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 		return 0, 0, 0, err
 	}
 	if formatted {
-		if err := engine.Format(c.disk, o); err != nil { // checks that the disk belongs to this replica
+		if err := c.format(o); err != nil { // checks that the disk belongs to this replica
 			return 0, 0, 0, err
 		}
 	}
@@ -216,7 +234,7 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 		return 0, 0, 0, fmt.Errorf("%w: %w", ErrOutdatedDisk, peer.ErrOutdatedDisk)
 	}
 	number = max(o.Clock.Now(), l.Number+1)
-	if booted && formatted {
+	if formatted && (booted || c.founders == 1 && c.memberID == 0) { // A single node has stored no boot number.
 		return peer.Joined, number, l.Number, nil
 	}
 	untouched, err := engine.Untouched(c.disk, o)
@@ -225,10 +243,23 @@ func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last ui
 		return 0, 0, 0, err
 	case booted || !untouched && formatted:
 		return 0, 0, 0, fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
+	case c.memberID > 0: // An admitted disk waits for nobody. Peers may know the boots of a former disk with its node id.
+		return peer.Joined, number, number - 1, c.format(o)
 	case formatted:
 		return peer.Formatted, number, 0, nil
 	}
 	return peer.Empty, number, 0, nil
+}
+
+// format formats or checks the disk, and tells the links its id.
+func (c *cluster) format(o engine.Options) error {
+	if err := engine.Format(c.disk, o); err != nil {
+		return err
+	}
+	id, err := superblock.ReadIdentity(c.disk)
+	c.diskID = id.Node
+	c.links.SetDisk(id.Node)
+	return err
 }
 
 // awaitOthers waits until this node may take part in consensus. It relies only on what the other
@@ -261,7 +292,14 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 // nextPhase decides from the other nodes' reports whether this node advances to the next phase.
 func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, error) {
 	all, begun, formed := c.others()
+	c.mu.Lock()
+	refusal := c.refusal
+	c.mu.Unlock()
 	switch {
+	case refusal != nil && phase == peer.Empty && !c.node.cfg.Replace:
+		return phase, fmt.Errorf("%w: %w", ErrEmpty, refusal)
+	case refusal != nil:
+		return phase, refusal
 	case phase == peer.Formatted && c.highestBootSeen() > 0:
 		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrOutdatedDisk)
 	case phase == peer.Formatted && formed:
@@ -269,14 +307,14 @@ func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, err
 	case phase == peer.Formatted:
 	case c.node.cfg.Replace && begun != "":
 		o.Replace = true
-		return peer.Joined, engine.Format(c.disk, o)
+		return peer.Joined, c.format(o)
 	case c.node.cfg.Replace && all:
 		return phase, fmt.Errorf("%w; start without --replace", ErrNothingToReplace)
 	case c.node.cfg.Replace:
 	case begun != "":
 		return phase, fmt.Errorf("%w, as node %q says; if the disk of this replica is lost, start once with --replace, else attach its data directory", ErrEmpty, begun)
 	case all:
-		return peer.Formatted, engine.Format(c.disk, o)
+		return peer.Formatted, c.format(o)
 	}
 	return phase, nil
 }
@@ -323,15 +361,12 @@ func (c *cluster) writeBoot(l superblock.Boot) error {
 // node.
 func (c *cluster) others() (all bool, begun string, formed bool) {
 	all, formed = true, true
-	for i := range c.replicas {
-		if i == int(c.self) {
-			continue
-		}
-		s := c.links.Status(membership.NodeID(i))
+	for i := range c.links.Peers().Nodes() {
+		s := c.links.Status(i)
 		all = all && s.Connected
 		formed = formed && s.Connected && s.Accepted && s.Phase >= peer.Formatted
 		if s.Connected && s.Phase == peer.Joined {
-			begun = c.name(i)
+			begun = c.links.Name(i)
 		}
 	}
 	return all, begun, formed
@@ -339,21 +374,12 @@ func (c *cluster) others() (all bool, begun string, formed bool) {
 
 // missing names the nodes that this one waits for.
 func (c *cluster) missing() (names []string) {
-	for i := range c.replicas {
-		if s := c.links.Status(membership.NodeID(i)); i != int(c.self) && (!s.Connected || s.Phase == peer.Empty) {
-			names = append(names, c.name(i))
+	for i := range c.links.Peers().Nodes() {
+		if s := c.links.Status(i); !s.Connected || s.Phase == peer.Empty {
+			names = append(names, c.links.Name(i))
 		}
 	}
 	return names
-}
-
-func (c *cluster) name(replica int) string {
-	for _, n := range c.node.cfg.Cluster.Nodes {
-		if n.ReplicaID == replica {
-			return n.Name
-		}
-	}
-	return ""
 }
 
 // takePart persists the boot number, and then announces that this node is running. It fails if a
@@ -401,9 +427,11 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 	e.Locator.Connect(reads)
 	c.remote.Store(reads)
 	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Connectivity: m, Clock: clock.System{}, Random: rand.Uint64, Remote: reads})
+	c.updateTable() // The engine must get no frame of a disk that its metadata has removed.
 	c.engine.Store(e)
 	c.router.Store(r)
 	c.monitor.Store(m)
+	c.resize.Store(c.newResizer())
 	return r
 }
 
@@ -426,6 +454,8 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		answer(c.handleProbe(from))
 	} else if h := c.holder.Load(); subject == backup.Subject && h != nil {
 		h.HandleCall(question, answer)
+	} else if s := c.resize.Load(); subject == resize.Subject && s != nil {
+		s.HandleCall(answer)
 	} else if r := c.remote.Load(); subject == remote.Subject && r != nil {
 		r.HandleCall(from, question, answer)
 	} else if r := c.router.Load(); r != nil {
@@ -438,15 +468,15 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 // StatusChanged implements peer.Handler.
 func (c *cluster) StatusChanged(replica membership.NodeID) {
 	if s := c.links.Status(replica); c.setReported(replica, s.Connected) && s.Connected {
-		c.node.log.Info("connected to a peer", "node", c.name(int(replica)), "it is", s.Phase.String())
+		c.node.log.Info("connected to a peer", "node", c.links.Name(replica), "it is", s.Phase.String())
 	}
 	c.wakeUp()
 }
 
 // LinkDown implements peer.Handler.
 func (c *cluster) LinkDown(replica membership.NodeID) {
-	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected {
-		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.name(int(replica)))
+	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected && c.links.Peers().Has(replica) {
+		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.links.Name(replica))
 	}
 	if m := c.monitor.Load(); m != nil {
 		m.LinkDown(replica)

@@ -160,7 +160,7 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 	}
 	n := &Node{cfg: c[0], log: slog.New(slog.DiscardHandler)}
 	d := empty()
-	if err := n.joinCluster(d); err != nil {
+	if err := n.joinCluster(t.Context(), t.Context(), d, &engine.Options{Config: c[0], Clock: wallClock{}, Random: randomUint64}); err != nil {
 		t.Fatal(err)
 	}
 	o := engine.Options{Config: c[0], Nodes: 3, Clock: wallClock{}, Random: randomUint64}
@@ -192,7 +192,7 @@ func TestFormedDiskOfThePast(t *testing.T) {
 	c := members(t, 3)
 	n := &Node{cfg: c[2], log: slog.New(slog.DiscardHandler)}
 	d := empty()
-	if err := n.joinCluster(d); err != nil {
+	if err := n.joinCluster(t.Context(), t.Context(), d, &engine.Options{Config: c[2], Clock: wallClock{}, Random: randomUint64}); err != nil {
 		t.Fatal(err)
 	}
 	if err := engine.Format(d, engine.Options{Config: c[2], Node: 2, Nodes: 3, Clock: wallClock{}, Random: randomUint64}); err != nil {
@@ -346,4 +346,14 @@ func TestLifeThatIsOutlivedBeforeItBegins(t *testing.T) {
 	if l, _, err := superblock.ReadBoot(d); err != nil || l.Number != 500 {
 		t.Errorf("the disk knows %+v, %v: the next start is not above what was heard", l, err)
 	}
+}
+
+// clusterOfThree returns the cluster of the first of three founders, whose links do not run.
+func clusterOfThree(t *testing.T, n *Node) *cluster {
+	t.Helper()
+	links, err := peer.New(peer.Options{Nodes: []peer.Node{{Name: "a"}, {Name: "b"}, {Name: "c"}}}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &cluster{node: n, links: links}
 }

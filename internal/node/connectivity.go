@@ -15,7 +15,7 @@ func (c *cluster) watch(work context.Context) {
 	}
 	m, cfg := c.monitor.Load(), c.node.cfg.Cluster.Rebalance
 	m.Run(work, balancer.New(balancer.Options{
-		Nodes: c.replicas, Local: c.engine.Load().Replicas(), Interval: m.Interval(),
+		Nodes: membership.NodesMax, Local: c.engine.Load().Replicas(), Interval: m.Interval(),
 		Enabled: cfg.Enabled, MovesPerMinute: cfg.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Settled),
 	}).Step)
 }

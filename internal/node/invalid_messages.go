@@ -20,6 +20,9 @@ type invalidMessages struct {
 // logInvalid logs the sender of a message that no correct node sends. The handshake has
 // authenticated that sender.
 func (c *cluster) logInvalid(from membership.NodeID, err error) {
+	if !c.links.Peers().Has(from) { // The node has been removed since the message arrived.
+		return
+	}
 	f := &c.invalid
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -29,5 +32,5 @@ func (c *cluster) logInvalid(from membership.NodeID, err error) {
 	}
 	f.logged[from] = time.Now()
 	c.node.log.Error("dropped an invalid message from a peer; restart that node, and check its RAM if this continues",
-		"node", c.name(int(from)), "replica", from, "refused so far", f.count[from], "err", err)
+		"node", c.links.Name(from), "replica", from, "refused so far", f.count[from], "err", err)
 }

@@ -7,15 +7,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/config"
 	"galgo/internal/vsr"
 )
 
 func TestSenderOfInsaneFramesIsNamedNowAndThen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		c := &cluster{node: &Node{log: slog.New(slog.NewTextHandler(&out, nil))}}
-		c.node.cfg.Cluster.Nodes = []config.Node{{Name: "b", ReplicaID: 1}}
+		c := clusterOfThree(t, &Node{log: slog.New(slog.NewTextHandler(&out, nil))})
 		for range 11 {
 			c.logInvalid(1, vsr.ErrInvalidMessage)
 			time.Sleep(invalidLogInterval / 10)

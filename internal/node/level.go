@@ -9,6 +9,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/config"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -25,7 +26,12 @@ const (
 	levelTimeout = 5 * time.Second
 )
 
-// allowedLevel is the highest feature level to which this node lets the cluster be raised.
+// allows reports whether cluster.level_max lets the cluster have a level.
+func allows(c *config.Cluster, level schema.Level) bool {
+	return c.LevelMax == 0 || c.LevelMax >= int(level)
+}
+
+// allowedLevel is the highest feature level to which this node lets the cluster raise itself. Any higher one takes a command.
 func (n *Node) allowedLevel() schema.Level {
 	if limit := n.cfg.Cluster.LevelMax; limit != 0 && limit < int(schema.LevelMax) {
 		return schema.Level(limit)
@@ -36,7 +42,7 @@ func (n *Node) allowedLevel() schema.Level {
 // checkLevel refuses a cluster.level_max below the cluster's feature level. The operator would
 // otherwise rely on a downgrade that is no longer possible.
 func (n *Node) checkLevel() error {
-	if level := n.engine.View().Level(); level > n.allowedLevel() {
+	if level := n.engine.View().Level(); !allows(&n.cfg.Cluster, level) {
 		return fmt.Errorf("%w: it is %d and is never lowered, but the setting is %d; remove the setting. Only a backup from before the raise opens in an earlier release",
 			ErrLevelAboveMax, level, n.cfg.Cluster.LevelMax)
 	}
@@ -53,7 +59,7 @@ func (n *Node) keepRaisingLevel(ctx context.Context) {
 		if err := n.checkLevel(); err != nil {
 			n.log.Error("the other nodes have raised the feature level above cluster.level_max; remove that setting, or this node will refuse its next start", "err", err)
 			reached()
-		} else if n.engine.View().Level() == schema.LevelMax {
+		} else if n.engine.View().Level() >= schema.LevelMax {
 			reached()
 		}
 	})
@@ -93,12 +99,10 @@ func (n *Node) raiseLevel(ctx context.Context) {
 func (n *Node) levels() backend.Levels {
 	l := backend.Levels{Recorded: n.engine.View().Level(), Lowest: n.allowedLevel()}
 	if c := n.cluster; c != nil {
-		for replica := range c.replicas {
-			switch level := c.levelOf(replica); {
-			case replica == int(c.self):
-			case level == 0:
+		for replica := range c.links.Peers().Nodes() {
+			if level := c.levelOf(int(replica)); level == 0 {
 				l.Unknown = true
-			default:
+			} else {
 				l.Lowest = min(l.Lowest, level)
 			}
 		}

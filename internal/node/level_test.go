@@ -88,7 +88,7 @@ func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
 
 func TestSurveyOfTheReleaseBeforeLevels(t *testing.T) {
 	watching(t, 24*time.Hour, func(clock *settable) {
-		c := cluster{node: &Node{clock: clock.clockWatch}, replicas: 3}
+		c := clusterOfThree(t, &Node{clock: clock.clockWatch})
 		clockOnly := oddPeer(func(done func([]byte, error)) { done(binary.LittleEndian.AppendUint64(nil, fromNow(0)), nil) })
 		if level := c.survey(clock.t.Context(), clockOnly); level != schema.Level2 {
 			clock.t.Errorf("level %d", level)

@@ -12,7 +12,13 @@ import (
 // membership describes the cluster to a client with this address. self is the index of this node.
 func (n *Node) membership(bound config.Bound, client netip.Addr) (members backend.Membership) {
 	members.Name, members.ID, members.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
-	for i, m := range n.cfg.AdvertisedNodes(bound, client) {
+	var advertised []config.Member
+	if n.cluster != nil {
+		advertised = n.cfg.Advertise(n.cluster.nodes(), client)
+	} else {
+		advertised = n.cfg.AdvertisedNodes(bound, client)
+	}
+	for i, m := range advertised {
 		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
 		if n.cluster != nil {
 			if m.ReplicaID == int(n.cluster.self) {
@@ -24,7 +30,7 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 		}
 		members.Nodes = append(members.Nodes, backend.Node{
 			Name: m.Name, Replica: membership.NodeID(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
-			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Role: role, Status: status, Level: level,
+			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Broker: uint16(m.Ports.Kafka), Role: role, Status: status, Level: level,
 			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),
 		})
 	}

@@ -37,7 +37,7 @@ func (n *Node) watchPeers() {
 	}
 	n.metrics.WatchPeers(func() map[string]metrics.Peer {
 		peers := map[string]metrics.Peer{}
-		for _, other := range n.cfg.Cluster.Nodes {
+		for _, other := range n.cluster.nodes() {
 			if id := membership.NodeID(other.ReplicaID); id != n.cluster.self {
 				peers[other.Name] = metrics.Peer{Connected: n.cluster.links.Status(id).Connected, CatchingUp: n.cluster.catchingUp(id)}
 			}

@@ -174,6 +174,7 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.cluster.watch(work); return nil })
+	loops.Go(func() error { n.cluster.followNodes(work); return nil })
 	loops.Go(func() error { n.scrub(work); return nil })
 	n.broker.SampleRates()
 	loops.Go(func() error { every(work, broker.RateInterval, n.broker.SampleRates); return nil })
@@ -220,6 +221,9 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })
+	if n.cluster != nil {
+		jobs.Go(func() { n.cluster.resize.Load().Run(ctx) })
+	}
 	jobs.Go(func() { n.watchBackupDisks(ctx) })
 	err = n.serveAll(ctx, listeners)
 	stop()

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/metadata"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/kafka"
@@ -57,10 +58,6 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if err != nil {
 		return err
 	}
-	if err := n.joinCluster(d); err != nil {
-		return err
-	}
-	n.watchPeers()
 	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
 		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
@@ -74,9 +71,10 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if n.owned != nil {
 		o.Free = n.owned.Free
 	}
-	if err := n.retryOnFullDisk(ctx, work, func() error { return n.cluster.repair(&o) }); err != nil {
-		return n.inDirectory(err)
+	if err := n.joinCluster(ctx, work, d, &o); err != nil {
+		return err
 	}
+	n.watchPeers()
 	if err := n.cluster.begin(ctx, work, o); err != nil {
 		return n.inDirectory(err)
 	}
@@ -92,6 +90,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		e, err = engine.Open(d, o)
 		return err
 	})
+	if n.cluster == nil && errors.Is(err, metadata.ErrVersion) {
+		err = fmt.Errorf("%w; or, if galgo cluster upgrade has run, start it with its cluster settings", err)
+	}
 	if err != nil {
 		return n.inDirectory(err)
 	}
@@ -110,10 +111,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 
 // repair replaces corrupt files with their second copies, before begin reads FORMAT and LIFE.
 func (c *cluster) repair(o *engine.Options) error {
-	if c == nil {
-		return nil
-	}
-	o.Node, o.Nodes = c.self, c.replicas
+	c.setIdentity(o)
 	return engine.RepairFromCopies(c.disk, o)
 }
 
@@ -134,7 +132,7 @@ func (n *Node) makeBroker() error {
 	n.broker = broker.New(broker.Options{
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing,
-		Restorer: restorer{n.backups.restore}, Backups: backupSettings(&n.cfg),
+		Resizer: n.cluster.resizer(), Restorer: restorer{n.backups.restore}, Backups: backupSettings(&n.cfg),
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		Encrypted:         n.cfg.System.Encryption.Enabled,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),

@@ -6,7 +6,6 @@ import (
 
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
@@ -25,15 +24,12 @@ func (n *Node) retain(work context.Context) {
 // feature level that all of them allow; 0 if a node has not responded.
 func (c *cluster) survey(work context.Context, links router.Peers) schema.Level {
 	level := schema.LevelMax
-	for replica := range c.replicas {
-		if replica == int(c.self) {
-			continue
-		}
+	for replica := range c.links.Peers().Nodes() {
 		ctx, cancel := context.WithTimeout(work, surveyTimeout)
-		response, ok := router.Survey(ctx, links, membership.NodeID(replica))
+		response, ok := router.Survey(ctx, links, replica)
 		cancel()
 		if ok {
-			c.node.clock.recordPeer(c.name(replica), response.Clock)
+			c.node.clock.recordPeer(c.links.Name(replica), response.Clock)
 		}
 		level = min(level, response.Level)
 	}

@@ -29,7 +29,7 @@ func TestSurveyWantsAllNodes(t *testing.T) {
 		"silent":                func(func([]byte, error)) {},
 	} {
 		watching(t, 24*time.Hour, func(clock *settable) {
-			c := cluster{node: &Node{clock: clock.clockWatch}, replicas: 3}
+			c := clusterOfThree(t, &Node{clock: clock.clockWatch})
 			if c.survey(clock.t.Context(), odd) != 0 {
 				clock.t.Errorf("a node that is %s counts", name)
 			}

@@ -195,6 +195,7 @@ var documented = []struct {
 	{formats, "metadata.Configure", layout("metadata.Configure")},
 	{formats, "router.SurveyResponse", layout("router.SurveyResponse")},
 	{formats, "peer.introduction", layout("peer.introduction")},
+	{formats, "node.joinFile", layout("node.joinFile")},
 	{formats, "peer.Admission", layout("peer.Admission")},
 	{formats, "metadata.RaiseLevel", layout("metadata.RaiseLevel")},
 	{formats, "metadata.Credential", layout("metadata.Credential")},

@@ -171,7 +171,7 @@ var table = map[string]row{
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
 
 	// Programs.
-	"internal/node": {internal: own(server + "node/host payload"), external: []string{xsync, xsys}, why: "it assembles a server, so it knows every part"},
+	"internal/node": {internal: own(server + "node/host payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
 	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
 	"internal/cli": {internal: own(server + "client bookmark freeport jsonscan messageline node/... payload permission position record search sim topicname verify when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},

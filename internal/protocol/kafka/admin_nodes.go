@@ -19,7 +19,7 @@ func (s *Server) replicas() int {
 	if !s.cfg.Cluster.Enabled {
 		return 1
 	}
-	return len(s.cfg.Cluster.Nodes)
+	return s.broker.CountNodes()
 }
 
 func (r *request) mayReadServer() bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/backend"
+	"galgo/internal/config"
 	"galgo/internal/metadata"
 )
 
@@ -31,7 +32,7 @@ func (r *request) cluster() cluster {
 	membership := r.conn.Cluster()
 	c := cluster{id: cmp.Or(membership.ID.String(), membership.Name), primary: -1}
 	for i, m := range membership.Nodes {
-		host, port := r.server.cfg.KafkaEndpoint(i, m.Address, r.link.socket.LocalAddr().String())
+		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}}, r.link.socket.LocalAddr().String())
 		n := node{int32(m.Replica), host, int32(port)}
 		c.replicas = append(c.replicas, n.id)
 		if i == membership.Self {

@@ -139,7 +139,7 @@ func getGroup(r *request) error {
 		out := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
 		slices.Sort(out.Partitions)
 		if replica, address, ok := q.LocateMember(&m); ok {
-			out.Node, out.Address = nodes[r.nodeIndex(replica)].Name, address
+			out.Node, out.Address = nodes[nodeIndex(nodes, replica)].Name, address
 		}
 		g.Members = append(g.Members, out)
 	}

@@ -56,10 +56,9 @@ type node struct {
 
 var statusNames = [...]string{backend.NodeHealthy: "healthy", backend.NodeStarting: "starting", backend.NodeStopping: "stopping", backend.NodeUnreachable: "unreachable"}
 
-// nodeIndex returns the index of a replica in cluster.nodes.
-func (r *request) nodeIndex(replica membership.NodeID) int {
-	c := &r.Server.Config.Cluster
-	return max(0, slices.IndexFunc(c.Nodes, func(n config.Node) bool { return c.Enabled && n.ReplicaID == int(replica) }))
+// nodeIndex returns the index of a replica among the nodes.
+func nodeIndex(nodes []backend.Node, replica membership.NodeID) int {
+	return max(0, slices.IndexFunc(nodes, func(n backend.Node) bool { return n.Replica == replica }))
 }
 
 func (r *request) cluster() (cluster, error) {
@@ -82,7 +81,7 @@ func (r *request) cluster() (cluster, error) {
 			c.Leaderless++
 			c.leaderless.addTopicOf(q, g.Group)
 		default:
-			c.Nodes[r.nodeIndex(g.Leader)].Leads++
+			c.Nodes[nodeIndex(membership.Nodes, g.Leader)].Leads++
 			if g.Transferring || !g.Readable {
 				c.Behind++
 				c.behind.addTopicOf(q, g.Group)

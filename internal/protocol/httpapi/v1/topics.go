@@ -127,7 +127,7 @@ func getTopic(r *request) error {
 			Partition: len(t.Partitions), First: f.FirstOffset, End: f.EndOffset, Messages: f.Messages, Size: f.SizeBytes, Segments: f.Segments,
 		}
 		if f.Primary.Known {
-			p.Leader = nodes[r.nodeIndex(f.Primary.Node)].Name
+			p.Leader = nodes[nodeIndex(nodes, f.Primary.Node)].Name
 		}
 		t.Partitions = append(t.Partitions, p)
 	}

@@ -1,0 +1,71 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"net"
+	"strconv"
+)
+
+const (
+	peerAddressSetting = "cluster.peer_address"
+	joinSetting        = "cluster.join"
+)
+
+// HasLinks reports whether the node listens for other nodes. A cluster of one does so only with a secret, which a node
+// that wants to join must know.
+func (c Cluster) HasLinks() bool { return c.Enabled && (len(c.Nodes) > 1 || c.Auth.Enabled) }
+
+func checkPeerAddress(text string) error {
+	if _, _, err := net.SplitHostPort(text); err != nil || checkAdvertised(text) != nil {
+		return errors.New("want host:port that the other nodes can dial, such as 10.0.0.4:9090")
+	}
+	return nil
+}
+
+// ownEntry makes cluster.peer_address stand for a cluster.nodes with only this node, which has the ports of its listeners.
+func (l *loader) ownEntry(hostname string) {
+	c := &l.cfg
+	if checkPeerAddress(c.Cluster.PeerAddress) != nil || len(c.Cluster.Nodes) > 0 {
+		return
+	}
+	port := func(t Transport) int {
+		if !t.Enabled {
+			return 0
+		}
+		return portOf(t.Address)
+	}
+	n := Node{
+		Name: cmp.Or(c.Cluster.NodeName, hostname), IP: hostOf(c.Cluster.PeerAddress), AdvertisedAddress: cmp.Or(hostOf(c.TCP.AdvertisedAddress), c.TCP.AdvertisedAddress),
+		Ports: Ports{
+			TCP: port(c.TCP.Transport), QUIC: port(c.QUIC.Transport), HTTP: port(c.HTTP.Transport), WebSocket: port(c.WebSocket.Transport),
+			Kafka: port(c.Kafka.Transport), TCPReplica: portOf(c.Cluster.PeerAddress),
+		},
+	}
+	c.Cluster.Enabled, c.Cluster.Auth.Enabled, c.Cluster.Nodes = true, true, []Node{n}
+	for _, key := range []string{"cluster.enabled", "cluster.auth.enabled", "replica_id", nodesKey} {
+		l.sources.of[key] = l.sources.Of(peerAddressSetting)
+	}
+}
+
+// joining checks the settings with which a node joins a cluster.
+func (v *validation) joining(c *Cluster) {
+	if len(c.Zone) > clusterNameMax {
+		v.add("cluster.zone", c.Zone, "want at most "+strconv.Itoa(clusterNameMax)+" bytes")
+	}
+	if self, ok := c.Self(); ok && c.PeerAddress != "" && c.PeerAddress != self.PeerAddress() {
+		v.add(peerAddressSetting, c.PeerAddress, "want either this or cluster.nodes, which says "+self.PeerAddress())
+	}
+	for _, address := range c.Join {
+		if err := checkPeerAddress(address); err != nil {
+			v.add(joinSetting, address, "want host:port at which a node of the cluster listens for other nodes, such as 10.0.0.1:9090")
+		}
+	}
+	switch {
+	case len(c.Join) == 0:
+	case !c.Enabled:
+		v.add(joinSetting, valueText(&c.Join), "want cluster.peer_address too, at which the other nodes dial this one, and cluster.auth.shared_secret")
+	case !c.Auth.Enabled:
+		v.add(joinSetting, valueText(&c.Join), "want cluster.auth.enabled too, because a cluster admits only nodes that know its secret")
+	}
+}

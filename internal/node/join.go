@@ -1,0 +1,159 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/resize"
+	"galgo/internal/engine"
+	"galgo/internal/membership"
+	"galgo/internal/storage/superblock"
+)
+
+// ErrJoinUnfinished means that a data directory has begun to join a cluster, and was started without the means to go on.
+var ErrJoinUnfinished = errors.New("node: the data directory has asked to join a cluster, and has not been admitted yet")
+
+// joinRetry is the pause between two rounds of requests to join.
+const joinRetry = 500 * time.Millisecond
+
+// identify finds out whether this node is a founder. If it is not, and its disk is empty, it has the disk admitted.
+func (c *cluster) identify(ctx context.Context, o *engine.Options) error {
+	// The repair needs to know the owner, and FORMAT may be the file that it repairs.
+	file, fileErr := readJoinFile(c.disk)
+	id, err := superblock.ReadIdentity(c.disk)
+	switch {
+	case file.admitted() && (err != nil || id.Node == file.disk):
+		c.become(file)
+	case err == nil && id.MemberID > 0:
+		c.node.log.Warn("the file "+joinFileName+" is missing or corrupt; the node finds its peers in the metadata", "err", fileErr)
+		c.self, c.memberID, c.diskID = membership.NodeID(id.Replica), id.MemberID, id.Node
+	case err == nil && len(c.node.cfg.Cluster.Join) > 0:
+		c.node.log.Warn("cluster.join has no effect, because the data directory belongs to a founder; a node joins only with an empty one")
+	}
+	if err := c.repair(o); err != nil {
+		return err
+	}
+	if _, err := superblock.ReadIdentity(c.disk); !errors.Is(err, superblock.ErrIdentityAbsent) {
+		return err
+	}
+	if fileErr != nil || file.admitted() {
+		return fileErr
+	}
+	return c.seekAdmission(ctx, file, o)
+}
+
+// seekAdmission handles a disk that is not formatted. It returns nil also if the disk is to take the way of a founder.
+func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Options) error {
+	cfg := &c.node.cfg
+	addresses, replacesFounder := cfg.Cluster.Join, len(cfg.Cluster.Join) == 0 && cfg.Replace && cfg.Cluster.Auth.Enabled
+	for _, n := range cfg.Cluster.Nodes {
+		if replacesFounder && n.ReplicaID != cfg.Cluster.ReplicaID {
+			addresses = append(addresses, n.PeerAddress())
+		}
+	}
+	switch untouched, err := engine.Untouched(c.disk, *o); {
+	case err != nil || !untouched: // Formatting refuses it, and says why.
+		return err
+	case len(addresses) == 0 && file.disk != peer.DiskID{}:
+		return fmt.Errorf("%w; start with --join or --replace again, or empty it", ErrJoinUnfinished)
+	case len(addresses) == 0:
+		return nil
+	}
+	if file.disk == (peer.DiskID{}) {
+		rand.Read(file.disk[:])
+	}
+	// A retry must name the same disk, because the first request may have been committed.
+	if err := file.write(c.disk); err != nil {
+		return err
+	}
+	var err error
+	file.Admission, err = c.askToJoin(ctx, addresses, file.disk)
+	switch {
+	case replacesFounder && errors.Is(err, peer.ErrDenied):
+		c.node.log.Info("the cluster admits no new disk, so this one takes the place of the lost one", "reason", err)
+		return removeJoinFile(c.disk)
+	case err != nil:
+		return err
+	}
+	if err := file.write(c.disk); err != nil {
+		return err
+	}
+	c.become(file)
+	c.node.log.Info("the cluster has admitted this node", "replica", c.self)
+	return nil
+}
+
+func (c *cluster) become(file joinFile) {
+	self, _ := file.WithDisk(file.disk)
+	c.self, c.memberID, c.diskID, c.admission = self.ID, file.MemberID, file.disk, file.Admission
+}
+
+// askToJoin asks the nodes in turn, until one admits the disk, or one denies that and no other says to ask later.
+func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.DiskID) (peer.Admission, error) {
+	o, self := c.linkOptions(), c.ownInfo()
+	self.Disk, o.JoinedAs = disk, self.Name
+	request := resize.JoinRequest(self, c.node.cfg.Replace)
+	c.node.health.waitsFor(fmt.Sprintf("the other nodes: %v; this one asks to be admitted", addresses))
+	defer c.node.health.waitsFor("")
+	var logged time.Time
+	for {
+		var denial, all error
+		for _, address := range addresses {
+			a, err := peer.Join(ctx, o, address, disk, request)
+			switch {
+			case err == nil:
+				return a, nil
+			case errors.Is(err, peer.ErrVersion):
+				denial = fmt.Errorf("%w: %s runs an earlier release", peer.ErrDenied, address)
+			case errors.Is(err, peer.ErrDenied):
+				denial = fmt.Errorf("%s: %w", address, err)
+			}
+			all = errors.Join(all, fmt.Errorf("%s: %w", address, err))
+		}
+		if denial != nil && !errors.Is(all, peer.ErrLater) {
+			return peer.Admission{}, denial
+		}
+		if time.Since(logged) >= 10*time.Second {
+			logged = time.Now()
+			c.node.log.Warn("waiting for the other nodes to admit this one", "err", all)
+		}
+		if !clock.Sleep(ctx, clock.System{}, joinRetry) {
+			return peer.Admission{}, context.Cause(ctx)
+		}
+	}
+}
+
+// admit implements peer.Options.Admit.
+func (c *cluster) admit(ctx context.Context, request []byte) (peer.Admission, error) {
+	if s := c.resize.Load(); s != nil && c.hasMetadata() {
+		return s.Admit(ctx, request)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.boot == 0 && c.memberID == 0 {
+		return peer.Admission{}, peer.Deny(errors.New("the other node has not formed a cluster yet"))
+	}
+	return peer.Admission{}, errors.New("it is starting")
+}
+
+// refused implements peer.Options.Refused.
+func (c *cluster) refused(err error) {
+	c.mu.Lock()
+	running := c.boot != 0
+	c.refusal = err
+	c.mu.Unlock()
+	if running {
+		c.expelled.Do(func() { c.node.fail(err) })
+	}
+	c.wakeUp()
+}
+
+// hasMetadata is false while a node that has joined still applies the ops from before its admission. The engine must be open.
+func (c *cluster) hasMetadata() bool {
+	return c.memberID == 0 || c.engine.Load().View().IsMemberIDIssued(c.memberID)
+}

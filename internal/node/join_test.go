@@ -1,0 +1,156 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/backend"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/resize"
+	"galgo/internal/config"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// strangers returns the configurations of nodes that list only themselves. All but the first join that one.
+func strangers(t *testing.T, size int) []config.Config {
+	t.Helper()
+	all := members(t, size)
+	first := all[0].Cluster.Nodes[0].PeerAddress()
+	for i := range all {
+		c := &all[i].Cluster
+		self := c.Nodes[i]
+		self.ReplicaID = 0
+		c.Nodes, c.ReplicaID, c.Auth = []config.Node{self}, 0, config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)}
+		if i > 0 {
+			c.Join = []string{first}
+		}
+	}
+	return all
+}
+
+func eventuallyNil(t *testing.T, try func() error) {
+	t.Helper()
+	for start := time.Now(); ; time.Sleep(5 * time.Millisecond) {
+		err := try()
+		if err == nil {
+			return
+		}
+		if time.Since(start) > time.Minute {
+			t.Fatal(err)
+		}
+	}
+}
+
+// upgraded starts a cluster of one at level 4.
+func upgraded(t *testing.T, c config.Config) *cluster {
+	t.Helper()
+	p := begin(t, c, empty())
+	p.serves(t)
+	eventuallyNil(t, func() error { return p.node.cluster.resize.Load().Upgrade(t.Context()) })
+	return p.node.cluster
+}
+
+func wantRefusal(t *testing.T, err error, text string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(err), text) {
+		t.Errorf("got %v, want %q", err, text)
+	}
+}
+
+func TestUpgradeNeedsAllNodes(t *testing.T) {
+	c := members(t, 3)
+	for i := range c {
+		c[i].Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)}
+	}
+	c[1].Cluster.LevelMax = int(schema.Level3)
+	disks := together(t, c)
+	a, b := begin(t, c[0], disks[0]), begin(t, c[1], disks[1])
+	a.serves(t)
+	b.serves(t)
+	eventuallyNil(t, func() error {
+		err := a.node.cluster.resize.Load().Upgrade(t.Context())
+		if text := fmt.Sprint(err); !strings.Contains(text, "n1: its cluster.level_max is 3; n2: it does not respond") {
+			return errors.New(text)
+		}
+		return nil
+	})
+}
+
+func TestNodeIDsRunOut(t *testing.T) {
+	c := strangers(t, 2)
+	founder, unused := upgraded(t, c[0]), c[1].Cluster.Nodes[0].PeerAddress()
+	for i := 1; i < membership.NodesMax; i++ {
+		info := metadata.NodeInfo{Name: fmt.Sprint("absent ", i), Disk: metadata.DiskID{byte(i)}, Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: unused}}}
+		if _, err := founder.admit(t.Context(), resize.JoinRequest(info, false)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := begin(t, c[1], empty()).ends(t)
+	wantRefusal(t, err, `node "n1" cannot join, because the cluster has 32 nodes`)
+
+	// Nodes that have never started must not make up the quorum of a new partition.
+	chosen := founder.chooseNodes(founder.node.engine.View(), []metadata.NewPartitions{{Count: 1}})
+	if fmt.Sprint(chosen) != "[[0]]" {
+		t.Errorf("a new partition gets the nodes %v", chosen)
+	}
+}
+
+func TestJoinedNode(t *testing.T) {
+	c := strangers(t, 3)
+	founder := upgraded(t, c[0])
+	joined := begin(t, c[1], empty())
+	joined.serves(t)
+	if nodes := joined.node.cluster.nodes(); len(nodes) != 2 || nodes[0].Ports.TCP != c[0].Cluster.Nodes[0].Ports.TCP || nodes[1].ReplicaID != 1 {
+		t.Errorf("its clients are told of %+v", nodes)
+	}
+
+	c[2].Cluster.Nodes[0].Name = "n1"
+	_, err := begin(t, c[2], empty()).ends(t)
+	wantRefusal(t, err, "use --replace if it is lost")
+	s := founder.resize.Load()
+	eventuallyNil(t, func() error {
+		if !founder.monitor.Load().Responsive(1) {
+			return errors.New("the founder does not hear the node")
+		}
+		return nil
+	})
+	_, err = s.Admit(t.Context(), resize.JoinRequest(metadata.NodeInfo{Name: "n1", Disk: metadata.DiskID{1}}, true))
+	wantRefusal(t, err, "still runs")
+	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n1", Dead: true}), "responds")
+	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n9"}), "has no node")
+
+	// It needs neither the flag nor the file again, and may move.
+	joined.stop()
+	d, _ := joined.ends(t)
+	if err := removeJoinFile(d); err != nil {
+		t.Fatal(err)
+	}
+	c[2].Cluster.Join, c[2].Cluster.Zone = nil, "moved"
+	begin(t, c[2], d).serves(t)
+	eventuallyNil(t, func() error {
+		if n, _ := founder.node.engine.View().Node(1); n.Zone != "moved" || resize.PeerAddress(&n.NodeInfo) != c[2].Cluster.Nodes[0].PeerAddress() {
+			return fmt.Errorf("the metadata has %+v", n)
+		}
+		return nil
+	})
+}
+
+// The only founder keeps draining while the other node waits to get replicas, so the removal can be undone.
+func TestKeepUndoesARemoval(t *testing.T) {
+	c := strangers(t, 2)
+	founder := upgraded(t, c[0])
+	s := founder.resize.Load()
+	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}), "no node would remain")
+	begin(t, c[1], empty()).serves(t)
+	if err := s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}); err != nil || s.Nodes(t.Context()).Nodes[0].State != "draining" {
+		t.Fatalf("%v, %+v", err, s.Nodes(t.Context()))
+	}
+	if err := s.Keep(t.Context(), "n0"); err != nil || s.Nodes(t.Context()).Nodes[0].State != "active" {
+		t.Errorf("%v, %+v", err, s.Nodes(t.Context()))
+	}
+}
