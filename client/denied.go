@@ -17,10 +17,11 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
 		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
 		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections, wire.CommandGetBackups, wire.CommandGetRestore,
+		wire.CommandListNodes, wire.CommandListMoves,
 	},
 	permission.ManageServers: {
 		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit, wire.CommandRequestBackup, wire.CommandPinBackup, wire.CommandInitStore,
-		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention,
+		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention, wire.CommandUpgradeCluster, wire.CommandRemoveNode, wire.CommandKeepNode,
 	},
 	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
 	permission.ManageUsers: {

@@ -24,7 +24,7 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
 		subs: []*command{
 			serverCommand(), configCommand(), produceCommand(), consumeCommand(),
-			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), optionsCommand(), snapshotCommand(),
+			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), optionsCommand(), snapshotCommand(),
 			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(),
 			userCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),
 			backupCommand(), restoreCommand(), storeCommand(),

@@ -94,6 +94,11 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandStartRestore:       startRestore,
 	wire.CommandCancelRestore:      cancelRestore,
 	wire.CommandResumeRetention:    resumeRetention,
+	wire.CommandListNodes:          listNodes,
+	wire.CommandListMoves:          listMoves,
+	wire.CommandUpgradeCluster:     upgradeCluster,
+	wire.CommandRemoveNode:         removeNode,
+	wire.CommandKeepNode:           keepNode,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

@@ -100,7 +100,7 @@ func resumeRetention(r *request) error {
 	return r.administer(http.StatusOK, seeRestore, func(q *broker.Query) (any, error) { return broker.RestoresOf(q).ResumeRetention(in) })
 }
 
-// administer serves a request about backups or restores. next is the advice for a refusal that has no better one.
+// administer serves a request about backups, restores or nodes. next is the advice for a refusal that has no better one.
 func (r *request) administer(status int, next string, serve func(*broker.Query) (any, error)) error {
 	run := func() ([]byte, error) {
 		q, err := r.Query()

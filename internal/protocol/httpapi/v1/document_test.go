@@ -28,7 +28,7 @@ var bodies = map[string]string{
 	"createStream": `{"name":"n"}`, "createTopic": `{"name":"n"}`, "createGroup": `{"name":"n"}`, "stepDown": `{"node":"n"}`,
 	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
 	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
-	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`,
+	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
@@ -41,7 +41,7 @@ func operations(n *apitest.Node) map[string]operation {
 		}
 	}
 	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
-	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1")
+	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1", "{node}", "n")
 	for at, methods := range d.Paths {
 		for method, o := range methods {
 			pattern := strings.ToUpper(method) + " " + at

@@ -36,6 +36,7 @@ const (
 	topicPath   = streamPath + "/topics/{topic}"
 	groupPath   = topicPath + "/groups/{group}"
 	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
+	removalPath = "/v1/nodes/{node}/removal"
 	pinPath     = "/v1/backups/{number}/pin"
 )
 
@@ -53,6 +54,11 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("GET /v1/overview", read, getOverview),
 		a.route("GET /v1/cluster", read, getCluster),
 		a.route("POST /v1/cluster/step-down", change, stepDown),
+		a.route("POST /v1/cluster/upgrade", change, upgradeCluster),
+		a.route("GET /v1/cluster/moves", read, getMoves),
+		a.route("GET /v1/nodes", read, getNodes),
+		a.route("PUT "+removalPath, change, removeNode),
+		a.route("DELETE "+removalPath, change, keepNode),
 		a.route("GET /v1/config", read, getConfig),
 		uncounted(a.route("GET /v1/changes", read, followChanges)),
 

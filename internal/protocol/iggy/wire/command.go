@@ -117,6 +117,11 @@ const (
 	CommandStartRestore    Command = 9065
 	CommandCancelRestore   Command = 9066
 	CommandResumeRetention Command = 9067 // of restored topics
+	CommandListNodes       Command = 9070
+	CommandListMoves       Command = 9071 // of replicas between nodes
+	CommandUpgradeCluster  Command = 9072 // to the level at which nodes join and leave
+	CommandRemoveNode      Command = 9073
+	CommandKeepNode        Command = 9074 // undoes a removal
 )
 
 // Plane says which component orders and serves a command.
@@ -235,6 +240,11 @@ var commandTable = []commandInfo{
 	{CommandStartRestore, "restore.start", OperationNonReplicated, PlaneLocal},
 	{CommandCancelRestore, "restore.cancel", OperationNonReplicated, PlaneLocal},
 	{CommandResumeRetention, "restore.resume_retention", OperationNonReplicated, PlaneLocal},
+	{CommandListNodes, "node.list", OperationNonReplicated, PlaneLocal},
+	{CommandListMoves, "cluster.moves", OperationNonReplicated, PlaneLocal},
+	{CommandUpgradeCluster, "cluster.upgrade", OperationNonReplicated, PlaneLocal},
+	{CommandRemoveNode, "node.remove", OperationNonReplicated, PlaneLocal},
+	{CommandKeepNode, "node.keep", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -1,0 +1,94 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"net/netip"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/metadata"
+)
+
+// CountNodes returns the number of nodes in the cluster.
+func (b *Broker) CountNodes() int { return len(b.backend.Cluster(netip.Addr{}).Nodes) }
+
+// ClusterNodes serves the requests of one session about the nodes of the cluster. Its errors are of type *galgo.Error.
+type ClusterNodes struct{ q *Query }
+
+// NodesOf returns the requests of a query's session.
+func NodesOf(q *Query) ClusterNodes { return ClusterNodes{q} }
+
+var errSingleNode = galgo.Errorf(galgo.CodeFeatureUnavailable,
+	"this is a single node; restart it with cluster.peer_address and cluster.auth.shared_secret to make it a cluster of one")
+
+// resizer also flushes earlier responses, because every request waits for the other nodes.
+func (n ClusterNodes) resizer() (backend.Resizer, error) {
+	r := n.q.conn.broker.options.Resizer
+	if r == nil {
+		return nil, errSingleNode
+	}
+	n.q.conn.link.Flush()
+	return r, nil
+}
+
+func (n ClusterNodes) reader() (backend.Resizer, error) {
+	if !n.q.allows(metadata.RuleServerInfo, 0, 0) {
+		return nil, errorOf(galgo.CodeUnauthorized)
+	}
+	return n.resizer()
+}
+
+// List describes the nodes.
+func (n ClusterNodes) List() (backend.NodeList, error) {
+	r, err := n.reader()
+	if err != nil {
+		return backend.NodeList{}, err
+	}
+	return r.Nodes(n.q.ctx), nil
+}
+
+// Moves lists the groups that change their members, or should.
+func (n ClusterNodes) Moves() (backend.MoveList, error) {
+	r, err := n.reader()
+	if err != nil {
+		return backend.MoveList{}, err
+	}
+	list, view := r.Moves(n.q.ctx), n.q.view
+	for i, m := range list.Moves {
+		if p, ok := view.PartitionOf(m.Group); ok {
+			stream, _ := view.Stream(galgo.NumericID(p.Stream))
+			topic, _ := view.TopicOf(p)
+			if e := (Entry{Stream: stream, Topic: topic}); n.q.sees(e) {
+				list.Moves[i].Topic, list.Moves[i].Partition = e.FullName(), p.ID
+			}
+		}
+	}
+	return list, nil
+}
+
+// Upgrade raises the cluster to the level at which nodes can join and leave.
+func (n ClusterNodes) Upgrade() error {
+	return n.change("upgrade cluster", nil, backend.Resizer.Upgrade)
+}
+
+// Remove begins to drain a node, which then leaves the cluster.
+func (n ClusterNodes) Remove(request backend.NodeRemoval) error {
+	about := []slog.Attr{auditedText("node", request.Name), slog.Bool("dead", request.Dead), slog.Bool("fewer_replicas", request.FewerReplicas)}
+	return n.change("remove node", about, func(r backend.Resizer, ctx context.Context) error { return r.Remove(ctx, request) })
+}
+
+// Keep ends the draining of a node.
+func (n ClusterNodes) Keep(name string) error {
+	return n.change("keep node", []slog.Attr{auditedText("node", name)}, func(r backend.Resizer, ctx context.Context) error { return r.Keep(ctx, name) })
+}
+
+func (n ClusterNodes) change(action string, about []slog.Attr, change func(backend.Resizer, context.Context) error) error {
+	return administer(n.q, action, about, func() error {
+		r, err := n.resizer()
+		if err != nil {
+			return err
+		}
+		return change(r, n.q.ctx)
+	})
+}

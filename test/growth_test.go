@@ -1,0 +1,229 @@
+//go:build linux
+
+package test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/client"
+)
+
+// With these settings a new node gets replicas after a second, however full the disk of this machine is.
+const soonReady, anyDisk = "GALGO_CLUSTER_REBALANCE_SETTLED=1s", "GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX=100"
+
+// elastic is a cluster whose nodes have no list of each other.
+type elastic struct {
+	t     *testing.T
+	nodes fleet
+	peers []string // their addresses for other nodes
+}
+
+func newElastic(t *testing.T, size int) *elastic {
+	c := &elastic{t: t}
+	for range size {
+		s := newServer(t, "GALGO_HTTP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false", "GALGO_KAFKA_ENABLED=false",
+			"GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy", soonReady, anyDisk)
+		c.nodes, c.peers = append(c.nodes, s), append(c.peers, freeAddress(t))
+	}
+	c.logOnFailure()
+	return c
+}
+
+func (c *elastic) logOnFailure() {
+	c.t.Cleanup(func() {
+		for i, s := range c.nodes {
+			if s.cmd != nil {
+				s.kill()
+			}
+			if c.t.Failed() && s.output != nil {
+				c.t.Logf("n%d:\n%s", i, s.output)
+			}
+		}
+	})
+}
+
+// link gives a node what it needs to be part of a cluster.
+func (c *elastic) link(i int) *server {
+	s := c.nodes[i]
+	s.env = append(s.env, "GALGO_CLUSTER_PEER_ADDRESS="+c.peers[i], fmt.Sprint("GALGO_CLUSTER_NODE_NAME=n", i),
+		"GALGO_CLUSTER_AUTH_SHARED_SECRET=a secret of the tests, which is long enough")
+	return s
+}
+
+// startWith starts a server with flags that its later starts lack.
+func startWith(s *server, args ...string) {
+	s.args = args
+	s.start()
+	s.args = nil
+}
+
+// command runs a command against a node, and checks its status and its output.
+func (c *elastic) command(at int, line string, status int, text string) {
+	c.t.Helper()
+	args := append([]string{"--tcp-server-address", c.nodes[at].address, "-u", "iggy", "-p", "iggy"}, strings.Fields(line)...)
+	if out, got := run(c.t, os.Environ(), args...); got != status || !strings.Contains(out, text) {
+		c.t.Fatalf("galgo %s: status %d, want %d and %q:\n%s", line, got, status, text, out)
+	}
+}
+
+// refusesToStart checks that a server ends by itself, and says why.
+func refusesToStart(s *server, text string, args ...string) {
+	s.t.Helper()
+	s.args = args
+	s.launch()
+	s.args = nil
+	endsWith(s, text)
+}
+
+func endsWith(s *server, text string) {
+	s.t.Helper()
+	select {
+	case <-s.exited:
+	case <-time.After(time.Minute):
+		s.t.Fatalf("the server goes on, and should end with %q", text)
+	}
+	if s.cmd = nil; !strings.Contains(s.output.String(), text) {
+		s.t.Fatalf("the server has ended without %q", text)
+	}
+}
+
+// settles waits until the cluster has so many active nodes, voters and replicas, each node has some, and nothing moves.
+func (c *elastic) settles(admin *client.Client, nodes, voters, replicas int) {
+	c.t.Helper()
+	var list client.NodeList
+	var moves client.MoveList
+	defer func() {
+		if c.t.Failed() {
+			c.t.Logf("%+v\n%+v", list, moves)
+		}
+	}()
+	until(c.t, fmt.Sprintf("%d nodes have %d replicas", nodes, replicas), func() bool {
+		time.Sleep(100 * time.Millisecond) // Each request makes all nodes report.
+		list, _ = admin.Admin().Nodes(context.Background())
+		var err error
+		moves, err = admin.Admin().Moves(context.Background())
+		v, r := 0, 0
+		for _, n := range list.Nodes {
+			if r += n.Replicas; n.Voter {
+				v++
+			}
+		}
+		unready := slices.ContainsFunc(list.Nodes, func(n client.ListedNode) bool { return n.State != "active" || !n.Up || n.Replicas == 0 })
+		return c.t.Failed() || err == nil && moves.Total == 0 && !unready && len(list.Nodes) == nodes && v == voters && r == replicas
+	})
+	if c.t.Failed() {
+		c.t.FailNow()
+	}
+}
+
+const elasticPartitions = 6
+
+// A single node with data grows to three nodes, to five, and back to three others, under load and with kills. Every
+// acknowledged message is there exactly once and in order, through every node.
+func TestClusterGrowsAndShrinks(t *testing.T) {
+	t.Parallel()
+	c := newElastic(t, 5)
+	f := c.nodes
+	f[0].start()
+	admin := f.dial(0)
+	createTopic(t, admin, elasticPartitions)
+	l := newLoad(t, f[0])
+	for i := range 3 {
+		producer := f.dial(0)
+		l.wg.Go(func() { l.produce(producer, i) })
+	}
+	l.awaitMore(500)
+	c.command(0, "cluster upgrade", 1, "this is a single node")
+
+	f[0].kill()
+	c.link(0).start()
+	l.awaitMore(100)
+	refusesToStart(c.link(1), "run galgo cluster upgrade", "--join", c.peers[0])
+	refusesToStart(f[1], "has not been admitted yet")
+	c.command(0, "cluster upgrade", 0, "level 4")
+	startWith(f[1], "--join", c.peers[0])
+	startWith(c.link(2), "--join", c.peers[1])
+	c.settles(admin, 3, 3, 3*elasticPartitions)
+	c.command(1, "node remove n2", 1, "--fewer-replicas")
+	l.awaitMore(100)
+
+	startWith(c.link(3), "--join", c.peers[2]+","+c.peers[0])
+	startWith(c.link(4), "--join", c.peers[0])
+	until(t, "replicas move, or are about to", func() bool {
+		moves, _ := admin.Admin().Moves(context.Background())
+		return slices.ContainsFunc(moves.Moves, func(m client.Move) bool { return m.Group > 0 })
+	})
+	f[1].kill()
+	l.awaitMore(100)
+	f[1].start()
+	c.settles(admin, 5, 5, 3*elasticPartitions)
+	c.command(4, "node list", 0, c.peers[3])
+	c.command(4, "cluster moves", 0, "")
+
+	c.command(3, "node remove n0 --wait", 0, "has left")
+	endsWith(f[0], `node "n0" was removed`)
+	refusesToStart(f[0], `node "n0" was removed`)
+	l.awaitMore(100)
+	f[2].kill()
+	until(t, "n2 is taken for down", func() bool {
+		return admin.Admin().RemoveNode(context.Background(), client.NodeRemoval{Name: "n2", Dead: true}) == nil
+	})
+	c.settles(admin, 3, 3, 3*elasticPartitions)
+	refusesToStart(f[2], `node "n2" was removed`)
+	l.awaitMore(100)
+	l.end()
+	if t.Failed() {
+		t.FailNow()
+	}
+
+	left := fleet{f[1], f[3], f[4]}
+	for _, s := range left {
+		s.kill()
+	}
+	left.start()
+	left.verify(l)
+}
+
+// At level 4 the lost disk of a founder is replaced by the admission of a new one, and the founders need not list a node
+// that joins.
+func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t, 3, soonReady, anyDisk)
+	c := &elastic{t: t, nodes: f}
+	c.logOnFailure()
+	f.start()
+	admin := f.dial(0)
+	createTopic(t, admin, elasticPartitions)
+	l := f.producers(t)
+	l.awaitMore(300)
+	c.command(0, "node keep n1", 1, "galgo cluster upgrade")
+	until(t, "the level is raised", func() bool { return admin.Admin().UpgradeCluster(context.Background()) == nil })
+
+	f[2].kill()
+	former := f[2].dir
+	f[2].dir += "-new"
+	refusesToStart(f[2], "the data directory is empty")
+	startWith(f[2], "--replace")
+	c.settles(admin, 3, 3, 3*elasticPartitions)
+
+	// The new disk must count for the quorums now.
+	f[0].kill()
+	l.awaitMore(300)
+	f[0].start()
+	f[2].kill()
+	f[2].dir, former = former, f[2].dir
+	refusesToStart(f[2], "was replaced by another one")
+	f[2].dir = former
+	f[2].start()
+	l.end()
+	if t.Failed() {
+		t.FailNow()
+	}
+	f.verify(l)
+}
