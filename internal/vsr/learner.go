@@ -136,10 +136,22 @@ func (c *Core) onCommitPoint(m *Message) {
 	case m.Prepare != nil:
 		c.extendTarget(m.Prepare)
 	}
-	if first && c.log.head == 0 && m.Op > windowMax { // A checkpoint is cheaper than a long log, and has a rate limit.
-		c.beginTransfer(m.From)
+	if first {
+		c.chooseCatchUp(m)
 	}
 	c.advance()
+}
+
+// chooseCatchUp makes a learner that begins a long repair request a checkpoint instead, in two cases. If its log is empty, a
+// checkpoint is cheaper and has a rate limit. If it lacks more than it did before its last repair, the log grows faster
+// than its source can read it, and no repair would ever end that.
+func (c *Core) chooseCatchUp(m *Message) {
+	e, lacks := &c.epochs, m.Op-min(m.Op, c.log.head)
+	if lacks > windowMax && (c.log.head == 0 || e.repaired > windowMax && lacks >= e.repaired) {
+		c.beginTransfer(m.From)
+		lacks = 0
+	}
+	e.repaired = lacks
 }
 
 // becomeLearner leaves the view for good. The log is about to get ops of later views, and a restart must not find them
