@@ -64,11 +64,11 @@ func newComparer(ctx context.Context, s *snapshot, cluster Cluster, c clock.Cloc
 
 // add takes the block that starts at a byte position of a segment.
 func (c *comparer) add(ctx context.Context, s *segmentPlan, pos uint64, block []byte) {
-	others := c.cluster.membersOf(c.snapshot.view, s.group).Set() &^ membership.SetOf(c.cluster.Self)
+	others := c.cluster.membersOf(c.snapshot.view, s.group).Set().Without(c.cluster.Self)
 	if source, ok := c.snapshot.sources[s.group]; ok {
-		others &^= membership.SetOf(source)
+		others = others.Without(source)
 	}
-	if others == 0 {
+	if others.Empty() {
 		return
 	}
 	if others != c.others && len(c.blocks) > 0 {

@@ -129,10 +129,10 @@ func (c cutter) keepMarks(ctx context.Context, token uint64, marks [][]replica.H
 	var nodes membership.NodeSet
 	for node, heads := range marks {
 		if len(heads) > 0 && membership.NodeID(node) != c.cluster.Self {
-			nodes |= membership.SetOf(membership.NodeID(node))
+			nodes = nodes.With(membership.NodeID(node))
 		}
 	}
-	if nodes == 0 {
+	if nodes.Empty() {
 		return
 	}
 	c.clock.Go(func() {

@@ -214,7 +214,7 @@ func TestMembersOfAnAbsentNodeAreDetachedEarly(t *testing.T) {
 	epoch := s.metadata(metadata.Request{Operation: schema.OperationRegister, Client: producer, Body: by.Append(nil)}).Op
 	s.lost = isolated(cut)
 	primary := s.nodes[leads]
-	primary.engine.Replicas().SetAbsent(1 << cut)
+	primary.engine.Replicas().SetAbsent(membership.SetOf(membership.NodeID(cut)))
 	s.until("the members are gone", func() bool { return slices.Equal(membersAt(primary), []byte{1}) })
 	if s.pass(absence); primary.engine.View().IsDetached(producer, epoch) {
 		t.Error("a session that is in no group was detached")

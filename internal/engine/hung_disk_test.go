@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/partition"
 )
 
@@ -21,7 +22,7 @@ func TestFormerPrimaryRespondsWhileItsDiskHangs(t *testing.T) {
 			c.numbered(old, g, 1, &reply)
 			c.round()
 			if stepsDown {
-				c.nodes[old].engine.Replicas().Evacuate(0b111 &^ (1 << old))
+				c.nodes[old].engine.Replicas().Evacuate(membership.All(3).Set().Without(membership.NodeID(old)))
 			}
 			for range clusterTiming.ElectionTicks / 2 {
 				c.round()

@@ -225,7 +225,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
 		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes,
 		Feed:    feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
-		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.loadAbsent, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err == nil {
 		e.publish(e.meta.View(), e.meta.CommitMin())
@@ -329,13 +329,13 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // replication returns the options that the shards pass to each vsr.Core.
 func (o *Options) replication(r *Replicas) replica.Replication {
-	founders, peers := membership.All(int(o.founders())).Set()&^membership.SetOf(o.Node), o.Peers
+	founders, peers := membership.All(int(o.founders())).Set().Without(o.Node), o.Peers
 	if peers == nil {
 		peers = func() membership.NodeSet { return founders }
 	}
 	return replica.Replication{
 		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) }, RecordTicks: uint64(o.RecordTimeout / Tick),
-		Liveness: r.loadLiveness, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
+		Liveness: r.liveness.Load, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

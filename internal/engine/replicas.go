@@ -15,9 +15,9 @@ import (
 // call its methods.
 type Replicas struct {
 	engine   *Engine
-	liveness atomic.Uint64 // both sets of a membership.Liveness
-	lagging  atomic.Int64  // see replica.Replication
-	absent   atomic.Uint32 // see meta.Config
+	liveness membership.Atomic[membership.Liveness]
+	lagging  atomic.Int64                          // see replica.Replication
+	absent   membership.Atomic[membership.NodeSet] // see meta.Config
 }
 
 // Replicas returns the replicas of the node.
@@ -30,19 +30,10 @@ func (r *Replicas) Current() bool { return r.engine.Current() }
 func (r *Replicas) Lagging() bool { return r.lagging.Load() > 0 }
 
 // SetLiveness tells the next elections which nodes are up.
-func (r *Replicas) SetLiveness(l membership.Liveness) {
-	r.liveness.Store(uint64(l.Degraded)<<32 | uint64(l.Responsive))
-}
+func (r *Replicas) SetLiveness(l membership.Liveness) { r.liveness.Store(l) }
 
 // SetAbsent names the nodes whose clients lose their memberships in consumer groups.
-func (r *Replicas) SetAbsent(nodes membership.NodeSet) { r.absent.Store(uint32(nodes)) }
-
-func (r *Replicas) loadAbsent() membership.NodeSet { return membership.NodeSet(r.absent.Load()) }
-
-func (r *Replicas) loadLiveness() membership.Liveness {
-	both := r.liveness.Load()
-	return membership.Liveness{Responsive: membership.NodeSet(both), Degraded: membership.NodeSet(both >> 32)}
-}
+func (r *Replicas) SetAbsent(nodes membership.NodeSet) { r.absent.Store(nodes) }
 
 // AbandonRequests responds to the requests that wait in partitions; see data.Shard.AbandonRequests.
 func (r *Replicas) AbandonRequests() { r.onEachShard((*data.Shard).AbandonRequests) }
@@ -98,7 +89,7 @@ func (r *Replicas) Nodes() (all, voters membership.NodeSet) {
 	v := r.engine.View()
 	voters = r.engine.disk.Assignment(v, vsr.MetadataGroup).Recorded.Set()
 	for n := range v.Nodes() {
-		all |= membership.SetOf(n.ID)
+		all = all.With(n.ID)
 	}
-	return all | voters, voters
+	return all.Union(voters), voters
 }

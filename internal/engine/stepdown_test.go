@@ -122,7 +122,7 @@ func TestPrimariesMoveBack(t *testing.T) {
 		t.Fatalf("%d are led elsewhere, want 2", away())
 	}
 	placement := func(settled uint64, most int) *replica.Placement {
-		return &replica.Placement{Healthy: 0b111, ViewAge: []uint64{settled, settled, settled}, Steps: 1, Take: func() bool { return most > 0 }}
+		return &replica.Placement{Healthy: membership.SetOf(0, 1, 2), ViewAge: []uint64{settled, settled, settled}, Steps: 1, Take: func() bool { return most > 0 }}
 	}
 	balance := func(settled uint64, most int) {
 		for _, w := range c.nodes {
@@ -176,7 +176,7 @@ func TestPrimaryStaysWithoutAQuorumOfVoters(t *testing.T) {
 		c.round()
 	}
 	before, _ := c.nodes[primary].engine.Status(vsr.GroupID(g))
-	c.nodes[primary].engine.Replicas().Rebalance(&replica.Placement{Healthy: 0b11111, ViewAge: make([]uint64, 5), Steps: 1, Take: func() bool { return true }})
+	c.nodes[primary].engine.Replicas().Rebalance(&replica.Placement{Healthy: membership.SetOf(0, 1, 2, 3, 4), ViewAge: make([]uint64, 5), Steps: 1, Take: func() bool { return true }})
 	c.round()
 	if after, _ := c.nodes[primary].engine.Status(vsr.GroupID(g)); !before.Primary || after.State != before.State {
 		t.Errorf("before: %+v\nafter: %+v", before, after)

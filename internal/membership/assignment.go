@@ -24,7 +24,7 @@ func (a Assignment) Initial() List {
 }
 
 // Nodes returns the nodes that should have a replica.
-func (a Assignment) Nodes() NodeSet { return a.Recorded.Set() | a.Wanted.Set() }
+func (a Assignment) Nodes() NodeSet { return a.Recorded.Set().Union(a.Wanted.Set()) }
 
 // OperationReconfigure is the operation that changes the members of a group. A state machine ignores it.
 const OperationReconfigure = vsr.OperationReconfigure

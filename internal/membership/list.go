@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
@@ -14,8 +13,8 @@ import (
 // has one, so it is packed: nine bytes for each member.
 type List struct{ packed string }
 
-// MemberSize is that of a packed member: its node and its id, in little-endian order.
-const MemberSize = 1 + 8
+// MemberSize is that of a packed member.
+const MemberSize = vsr.MemberSize
 
 // NoReplica is the replica index of a node that has no member.
 const NoReplica uint8 = math.MaxUint8
@@ -24,7 +23,7 @@ const NoReplica uint8 = math.MaxUint8
 func ListOf(members ...vsr.Member) List {
 	b := make([]byte, 0, 5*MemberSize)
 	for _, m := range members {
-		b = binary.LittleEndian.AppendUint64(append(b, m.Node), m.ID)
+		b = m.Append(b)
 	}
 	return List{string(b)}
 }
@@ -42,7 +41,7 @@ func NewList(nodes ...NodeID) List {
 	return l
 }
 
-var ascending = NewList(slices.Collect((^NodeSet(0)).Nodes())...)
+var ascending = NewList(slices.Collect(Everyone.Nodes())...)
 
 // All returns the list of the first nodes of a cluster, in the order of their ids.
 func All(nodes int) List { return List{ascending.packed[:nodes*MemberSize]} }
@@ -58,8 +57,7 @@ func (l List) Len() int { return len(l.packed) / MemberSize }
 
 // At returns the member with a replica index.
 func (l List) At(replica int) vsr.Member {
-	b := l.packed[replica*MemberSize:][:MemberSize]
-	return vsr.Member{Node: b[0], ID: binary.LittleEndian.Uint64([]byte(b[1:]))}
+	return vsr.DecodeMember([]byte(l.packed[replica*MemberSize:][:MemberSize]))
 }
 
 // All yields the members in order.
@@ -95,7 +93,7 @@ func (l List) Has(m vsr.Member) bool {
 // Set returns the nodes of the members.
 func (l List) Set() (set NodeSet) {
 	for r := range uint8(l.Len()) {
-		set |= SetOf(l.Node(r))
+		set = set.With(l.Node(r))
 	}
 	return set
 }

@@ -16,7 +16,7 @@ func TestListTranslatesBothWays(t *testing.T) {
 	if !l.Has(vsr.Member{Node: 4}) || l.Has(vsr.Member{Node: 4, ID: 1}) {
 		t.Error("a member is not told from its successor on the same node")
 	}
-	if got := l.Replicas(SetOf(9) | SetOf(4) | SetOf(1)); got != 0b101 {
+	if got := l.Replicas(SetOf(9, 4, 1)); got != 0b101 {
 		t.Errorf("the nodes 1, 4 and 9 are the replicas %b, want 101", got)
 	}
 	if got := l.Replica(1); got != NoReplica {
@@ -49,5 +49,18 @@ func TestInvalidListsPanic(t *testing.T) {
 func TestAClosureCapturesAFrameByValue(t *testing.T) {
 	if size := unsafe.Sizeof(Frame{}); size > 128 {
 		t.Errorf("a frame has %d bytes, want at most 128", size)
+	}
+}
+
+func TestSetOfEachNode(t *testing.T) {
+	for id := range 256 {
+		node, want := NodeID(id), []NodeID(nil)
+		if id < NodesMax {
+			want = append(want, node)
+		}
+		s := SetOf(node)
+		if got := slices.Collect(s.Nodes()); !slices.Equal(got, want) || s.Has(node) == s.Empty() || Everyone.Without(node).Len() != NodesMax-len(want) {
+			t.Errorf("the set of node %d is %v", id, got)
+		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Limits of the table of nodes.
 const (
 	// NodesMax is the number of node ids: 0 .. NodesMax-1.
-	NodesMax = 250
+	NodesMax = membership.NodesMax
 	// AddressesMax limits the addresses of a node.
 	AddressesMax = 16
 	// removedDisksMax is how many removed disks are remembered. An older one is refused as unknown.

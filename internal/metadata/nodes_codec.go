@@ -86,7 +86,7 @@ func (o *NodeOp) validate() error {
 // appendNodeInfo appends
 //
 //	size  field
-//	   1  id         0..249
+//	   1  id         0..127
 //	 1+n  name
 //	  16  disk       not zero
 //	 1+n  zone

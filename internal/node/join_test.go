@@ -91,7 +91,7 @@ func TestNodeIDsRunOut(t *testing.T) {
 		}
 	}
 	_, err := begin(t, c[1], empty()).ends(t)
-	wantRefusal(t, err, `node "n1" cannot join, because the cluster has 32 nodes`)
+	wantRefusal(t, err, `node "n1" cannot join, because the cluster has 128 nodes`)
 
 	// Nodes that have never started must not make up the quorum of a new partition.
 	chosen := founder.chooseNodes(founder.node.engine.View(), []metadata.NewPartitions{{Count: 1}})

@@ -80,7 +80,7 @@ func (c *cluster) nodes() []config.Node {
 		return nodes
 	}
 	for stored := range e.View().Nodes() {
-		if stored.ID == c.self || stored.ID >= membership.NodesMax {
+		if stored.ID == c.self {
 			continue
 		}
 		n := entryOf(&stored.NodeInfo)

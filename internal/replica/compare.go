@@ -218,7 +218,7 @@ func (c *comparer) hashIfAt(r *round) {
 		c.evaluate(r)
 		var learners membership.NodeSet
 		for node := range r.learners { // order-free: it fills a set
-			learners |= membership.SetOf(node)
+			learners = learners.With(node)
 		}
 		c.broadcast(vsr.MessageHash, r.op, h, learners)
 	})
@@ -244,10 +244,10 @@ func (c *comparer) voteOf(h stateHash, flags uint32) vote {
 // nothing to compare.
 func (c *comparer) ready() (nodes membership.NodeSet) {
 	if c.interval == 0 || c.of.Core().Head() == 0 {
-		return ^nodes
+		return membership.Everyone
 	}
 	for _, r := range c.rounds {
-		nodes |= r.ready(c.members, *c.now)
+		nodes = nodes.Union(r.ready(c.members, *c.now))
 	}
 	return nodes
 }
@@ -259,7 +259,7 @@ func (c *comparer) dropRounds() { c.rounds, c.contested, c.logged = nil, nil, 0 
 func (c *comparer) learners() (nodes membership.NodeSet) {
 	if core := c.of.Core(); core.IsPrimary() {
 		for node := range core.Learners {
-			nodes |= membership.SetOf(membership.NodeID(node))
+			nodes = nodes.With(membership.NodeID(node))
 		}
 	}
 	return nodes
@@ -267,7 +267,7 @@ func (c *comparer) learners() (nodes membership.NodeSet) {
 
 // broadcast sends a message to the other members, and to some learners.
 func (c *comparer) broadcast(kind vsr.MessageKind, op vsr.Op, h stateHash, learners membership.NodeSet) {
-	for to := range (c.of.Peers() | learners).Nodes() {
+	for to := range c.of.Peers().Union(learners).Nodes() {
 		c.send(uint8(to), kind, op, h)
 	}
 }

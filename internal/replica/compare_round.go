@@ -88,7 +88,7 @@ func (r *round) contradicts(h stateHash) bool {
 func (r *round) ready(members *ownMembers, now uint64) (nodes membership.NodeSet) {
 	add := func(node membership.NodeID, w vote) {
 		if now < w.readyUntil && w.hash == r.own.hash {
-			nodes |= membership.SetOf(node)
+			nodes = nodes.With(node)
 		}
 	}
 	for node, w := range r.learners { // order-free: it fills a set

@@ -128,7 +128,7 @@ func (g *Group[R]) Start(log *Replay, from vsr.Recovered, a membership.Assignmen
 	g.recovered, g.members, g.beginning = log.rest, ownMembersOf(m, g.self), from.Fresh
 	g.rawCore = vsr.New(g.coreConfig(m), log.recovered(from))
 	g.reporter.startFrom(g.rawCore.View())
-	g.assign(a, 0)
+	g.assign(a, membership.NodeSet{})
 	if len(log.holes) > 0 {
 		g.holes = &logHoles{files: log.holes}
 		g.reportHoles()

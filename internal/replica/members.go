@@ -54,7 +54,7 @@ func (g *Group[R]) Members() membership.List {
 
 // Peers returns the other nodes among Members.
 func (g *Group[R]) Peers() membership.NodeSet {
-	return g.Members().Set() &^ membership.SetOf(g.host.cfg.Node)
+	return g.Members().Set().Without(g.host.cfg.Node)
 }
 
 // Alone reports whether this replica is the only member of its epoch.
@@ -66,7 +66,7 @@ func (g *Group[R]) IsLearner() bool { return g.members.self == membership.NoRepl
 // HearsQuorum reports whether enough members for an election have sent a message of any group to this event loop within
 // the election timeout.
 func (g *Group[R]) HearsQuorum() bool {
-	return 1+(g.Peers()&^g.host.links.silent).Len() >= vsr.QuorumsOf(g.Members().Len()).ViewChange
+	return 1+g.Peers().Minus(g.host.links.silent).Len() >= vsr.QuorumsOf(g.Members().Len()).ViewChange
 }
 
 // followEpoch adapts the parts of the group to the epoch that the core may have entered.

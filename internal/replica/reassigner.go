@@ -68,7 +68,7 @@ func (r *reassigner) areReady(members membership.List, allNew bool) bool {
 			return false
 		}
 	}
-	return (ready & members.Set()).Len() >= vsr.QuorumsOf(members.Len()).ViewChange
+	return ready.Intersect(members.Set()).Len() >= vsr.QuorumsOf(members.Len()).ViewChange
 }
 
 // recordable returns the membership of the new epoch once the former members are no longer needed (G7), and otherwise nil.
@@ -102,7 +102,7 @@ func (g *Group[R]) Assign(a membership.Assignment, sources membership.NodeSet) {
 
 func (g *Group[R]) assign(a membership.Assignment, sources membership.NodeSet) {
 	var nodes []uint8
-	if sources |= a.Nodes(); sources&^g.members.Set() != 0 || a != (membership.Assignment{Recorded: g.members.List}) {
+	if sources = sources.Union(a.Nodes()); !sources.Minus(g.members.Set()).Empty() || a != (membership.Assignment{Recorded: g.members.List}) {
 		for node := range sources.Nodes() {
 			nodes = append(nodes, uint8(node))
 		}

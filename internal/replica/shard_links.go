@@ -108,12 +108,12 @@ func (s *shardLinks) link(node membership.NodeID, shard uint32) *shardLink {
 // tick ends the agreements with shards that have been silent for an election timeout, and sends heartbeats if they are
 // due.
 func (s *shardLinks) tick(due bool) {
-	s.silent = 0
+	s.silent = membership.NodeSet{}
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		n.probed = n.probed && !due
 		if *s.now-n.heardAt >= s.timeout {
-			s.silent |= 1 << i
+			s.silent = s.silent.With(membership.NodeID(i))
 		}
 	}
 	for _, l := range s.all {

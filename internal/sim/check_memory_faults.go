@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math/bits"
 
 	"galgo/internal/membership"
 	"galgo/internal/replica"
@@ -19,7 +18,7 @@ type groupInProcess struct {
 // hashesHeard records from which nodes a replica has received state hashes: bit i for node i.
 // original has only the senders whose own state is not an unconfirmed copy.
 type hashesHeard struct {
-	all, original uint32
+	all, original membership.NodeSet
 	copied        bool // The replica has installed a peer's checkpoint.
 }
 
@@ -29,9 +28,9 @@ func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 	}
 	key := groupInProcess{n.id, n.process, m.Group}
 	h := s.heard[key]
-	h.all |= 1 << m.From()
+	h.all = h.all.With(m.From())
 	if replica.Verdict(m.Length)&replica.Unconfirmed == 0 {
-		h.original |= 1 << m.From()
+		h.original = h.original.With(m.From())
 	}
 	s.heard[key] = h
 }
@@ -39,8 +38,8 @@ func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 // confirmable reports whether a replica has received enough hashes to treat its copied state as
 // confirmed.
 func (s *memoryFaults) confirmable(n *node, group vsr.GroupID, members membership.List) bool {
-	h, others := s.heard[groupInProcess{n.id, n.process, group}], uint32(members.Set()&^membership.SetOf(n.id))
-	return !h.copied || h.all&others == others || bits.OnesCount32(h.original&others) > members.Len()/2
+	h, others := s.heard[groupInProcess{n.id, n.process, group}], members.Set().Without(n.id)
+	return !h.copied || others.Minus(h.all).Empty() || h.original.Intersect(others).Len() > members.Len()/2
 }
 
 // started checks that a state which was marked as suspect on disk (see replica.Verdict) is still
@@ -82,14 +81,14 @@ func (s *memoryFaults) changed(n *node, was, is *replica.Status) {
 // to compare with.
 func (s *memoryFaults) copied(n *node, g *corruptGroup) {
 	mark := n.corruptionMark(g.id)
-	if mark == 0 || g.lost || g.holders[mark]>>n.id&1 != 0 {
+	if mark == 0 || g.lost || g.holders[mark].Has(n.id) {
 		return
 	}
 	if !g.unconfirmed {
 		s.w.fail("spoiled", "%v has copied a corrupt state of group %d, although a majority was available for a comparison", n, g.id)
 	}
-	g.holders[mark] |= 1 << n.id
-	g.lost = g.holders[mark] == uint32(s.w.membershipOf(g.id).Set())
+	g.holders[mark] = g.holders[mark].With(n.id)
+	g.lost = g.holders[mark] == s.w.membershipOf(g.id).Set()
 }
 
 // installed checks that a replica that has installed a peer's checkpoint has recorded on disk that

@@ -26,7 +26,7 @@ func (p *plan) drawFailover(o Options) {
 	if len(o.Faults) == 0 {
 		p.faults[faultFailover] = oneIn(rng, 8)
 	}
-	p.faults[faultFailover] = p.faults[faultFailover] && p.replicas >= 3 && p.spread.keepers == 0 // A group of one has no failover.
+	p.faults[faultFailover] = p.faults[faultFailover] && p.replicas >= 3 && p.spread.keepers.Empty() // A group of one has no failover.
 }
 
 // failover is the phase of faultFailover.

@@ -152,7 +152,7 @@ func (g *growth) changeNodes() {
 		}
 	}
 	keepers := g.w.plan.spread.keepers
-	if n := pick(g.rng, g.w.nodes...); g.changing == nil && !g.w.faultsEnded && oneIn(g.rng, 10) && !keepers.Has(n.id) && (len(g.w.nodes) > 3 || keepers != 0) {
+	if n := pick(g.rng, g.w.nodes...); g.changing == nil && !g.w.faultsEnded && oneIn(g.rng, 10) && !keepers.Has(n.id) && (len(g.w.nodes) > 3 || !keepers.Empty()) {
 		g.w.logf("%v is to leave", n)
 		g.changing, g.leaves = n, true
 	}
@@ -333,7 +333,7 @@ func (g *growth) ends() {
 
 // peers implements engine.Options.Peers. All nodes of a run are linked.
 func (n *node) peers() membership.NodeSet {
-	return membership.NodeSet(1<<len(n.w.nodes)-1) &^ membership.SetOf(n.id)
+	return membership.All(len(n.w.nodes)).Set().Without(n.id)
 }
 
 // recordInterval is how often a node looks for reassignments that it can end.

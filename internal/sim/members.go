@@ -42,7 +42,7 @@ func (p *plan) drawSpread(o Options) Options {
 		p.spread.sizes = append(p.spread.sizes, 5)
 	}
 	if oneIn(rng, 2) {
-		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.NodeSet(1+rng.IntN(3))
+		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.SetOfBits(uint64(1+rng.IntN(3)), 0)
 	}
 	return o
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
@@ -51,7 +52,7 @@ type memoryFaults struct {
 // corruptGroup is a group in which some replica has had a corrupt state.
 type corruptGroup struct {
 	id      vsr.GroupID
-	holders map[uint64]uint32 // by mark; bit i: node i has had it
+	holders map[uint64]membership.NodeSet // the nodes that have had each mark
 	// unconfirmed is set if a corrupt replica has offered a checkpoint while it could not reach a
 	// majority.
 	unconfirmed bool
@@ -135,9 +136,9 @@ func (s *memoryFaults) corruptState(n *node, group vsr.GroupID) bool {
 		n.machine(group).CorruptState(s.marks)
 	}
 	if s.group(group) == nil {
-		s.groups = append(s.groups, &corruptGroup{id: group, holders: map[uint64]uint32{}})
+		s.groups = append(s.groups, &corruptGroup{id: group, holders: map[uint64]membership.NodeSet{}})
 	}
-	s.group(group).holders[s.marks] = 1 << n.id
+	s.group(group).holders[s.marks] = membership.SetOf(n.id)
 	return true
 }
 

@@ -248,7 +248,7 @@ func (inert) Send(membership.Frame)                     {}
 func (p *directory) replication() replica.Replication {
 	r := replica.Replication{Node: membership.NodeID(p.id.Replica), Founders: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
 	if r.Founders != 1 || p.boot.Number > 0 {
-		r.Boot, r.Network, r.Peers = p.boot.Number+1, inert{}, func() membership.NodeSet { return 0 }
+		r.Boot, r.Network, r.Peers = p.boot.Number+1, inert{}, func() membership.NodeSet { return membership.NodeSet{} }
 	}
 	return r
 }

@@ -285,7 +285,7 @@ func parseEnvelope(b []byte) (frameEnvelope, error) {
 		return e, fmt.Errorf("%w: %d", ErrFrameVersion, b[20])
 	case e.kind == MessageNone || !e.kind.known():
 		return e, fmt.Errorf("%w: %d", ErrFrameKind, b[21])
-	case b[26] != 0 || b[27] != 0 || e.from >= ReplicasMax || e.to >= ReplicasMax || e.boots > ReplicasMax || e.logView > e.view,
+	case b[26] != 0 || b[27] != 0 || e.from >= NodesMax || e.to >= NodesMax || e.boots > ReplicasMax || e.logView > e.view,
 		e.flags&^(flagUnknown|flagLearner|flagEpoch) != 0, e.flags&flagUnknown != 0 && e.kind != MessageDoViewChange, e.boots != 0 && fieldsOf[e.kind]&fieldBoots == 0:
 		return e, fmt.Errorf("%w: %v from replica %d to replica %d, flags %d, log_view %d in view %d", ErrFrameField, e.kind, e.from, e.to, e.flags, e.logView, e.view)
 	}

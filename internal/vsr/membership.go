@@ -19,6 +19,20 @@ type Member struct {
 	ID   uint64
 }
 
+// NodesMax limits the node ids.
+const NodesMax = 128
+
+// MemberSize is that of an encoded member: its node, and its id in little-endian order.
+const MemberSize = 1 + 8
+
+// Append encodes a member.
+func (m Member) Append(b []byte) []byte {
+	return binary.LittleEndian.AppendUint64(append(b, m.Node), m.ID)
+}
+
+// DecodeMember decodes MemberSize bytes.
+func DecodeMember(b []byte) Member { return Member{b[0], binary.LittleEndian.Uint64(b[1:])} }
+
 // Membership describes an epoch. It is never changed.
 type Membership struct {
 	Epoch   Epoch
@@ -69,16 +83,13 @@ var ErrMembership = errors.New("vsr: invalid membership")
 //	  0     4  epoch
 //	  4     4  first view
 //	  8   9 n  members: node, member id
-const (
-	reconfigurationSize = 8
-	memberSize          = 9
-)
+const reconfigurationSize = 8
 
 func (m *Membership) appendReconfiguration(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint32(le.AppendUint32(b, uint32(m.Epoch)), uint32(m.View))
 	for _, member := range m.Members {
-		b = le.AppendUint64(append(b, member.Node), member.ID)
+		b = member.Append(b)
 	}
 	return b
 }
@@ -94,15 +105,15 @@ func DecodeReconfiguration(p *Prepare) (*Membership, error) {
 
 func decodeReconfiguration(op Op, b []byte) (*Membership, error) {
 	le := binary.LittleEndian
-	if len(b) < reconfigurationSize || (len(b)-reconfigurationSize)%memberSize != 0 {
+	if len(b) < reconfigurationSize || (len(b)-reconfigurationSize)%MemberSize != 0 {
 		return nil, fmt.Errorf("%w: the reconfiguration has %d bytes", ErrMembership, len(b))
 	}
 	m := &Membership{Epoch: Epoch(le.Uint32(b)), Op: op, View: View(le.Uint32(b[4:]))}
 	if m.Epoch == 0 || m.Op == 0 || m.View > viewMax {
 		return nil, fmt.Errorf("%w: op %d begins epoch %d in view %d", ErrMembership, op, m.Epoch, m.View)
 	}
-	for member := range slices.Chunk(b[reconfigurationSize:], memberSize) {
-		m.Members = append(m.Members, Member{member[0], le.Uint64(member[1:])})
+	for member := range slices.Chunk(b[reconfigurationSize:], MemberSize) {
+		m.Members = append(m.Members, DecodeMember(member))
 	}
 	if err := CheckMembers(m.Members); err != nil {
 		return nil, err
@@ -139,6 +150,9 @@ func CheckMembers(members []Member) error {
 		return fmt.Errorf("%w: %d members, want 1 to %d", ErrMembership, n, ReplicasMax)
 	}
 	for i, m := range members {
+		if m.Node >= NodesMax {
+			return fmt.Errorf("%w: node %d, want at most %d", ErrMembership, m.Node, NodesMax-1)
+		}
 		if indexOfNode(members, m.Node) != i {
 			return fmt.Errorf("%w: node %d has two members", ErrMembership, m.Node)
 		}

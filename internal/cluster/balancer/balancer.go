@@ -94,10 +94,10 @@ func New(o Options) *Balancer {
 // call it.
 func (b *Balancer) Step(s connectivity.State) {
 	for r := range b.nodes {
-		b.record(&b.nodes[r], s.Down>>r&1 != 0, s.Degraded>>r&1 != 0)
+		b.record(&b.nodes[r], s.Down.Has(membership.NodeID(r)), s.Degraded.Has(membership.NodeID(r)))
 	}
 	switch {
-	case s.Better != 0:
+	case !s.Better.Empty():
 		b.o.Local.Evacuate(s.Better)
 	case b.o.Enabled:
 		b.limit.add(b.o.Interval)
@@ -139,11 +139,11 @@ func (b *Balancer) placement(s connectivity.State) *replica.Placement {
 	p := &replica.Placement{ViewAge: make([]uint64, len(b.nodes)), Steps: max(1, int(b.o.Pass/b.o.Interval)), Take: b.limit.take}
 	for r, h := range b.nodes {
 		switch {
-		case s.Responsive>>r&1 == 0:
+		case !s.Responsive.Has(membership.NodeID(r)):
 		case h.healthyFor >= h.required:
-			p.Healthy |= 1 << r
+			p.Healthy = p.Healthy.With(membership.NodeID(r))
 		case h.healthyFor >= h.required-b.o.Healthy*2/3:
-			p.AlmostHealthy |= 1 << r
+			p.AlmostHealthy = p.AlmostHealthy.With(membership.NodeID(r))
 		}
 		age := b.o.Settled
 		if h.returned {

@@ -14,9 +14,9 @@ const interval = 250 * time.Millisecond
 
 // What node 0 of three knows about node 1.
 var (
-	healthy = connectivity.State{Liveness: membership.Liveness{Responsive: 0b111}}
-	down    = connectivity.State{Liveness: membership.Liveness{Responsive: 0b101}, Down: 0b010}
-	lagging = connectivity.State{Liveness: membership.Liveness{Responsive: 0b111, Degraded: 0b010}}
+	healthy = connectivity.State{Liveness: membership.Liveness{Responsive: membership.SetOf(0, 1, 2)}}
+	down    = connectivity.State{Liveness: membership.Liveness{Responsive: membership.SetOf(0, 2)}, Down: membership.SetOf(1)}
+	lagging = connectivity.State{Liveness: membership.Liveness{Responsive: membership.SetOf(0, 1, 2), Degraded: membership.SetOf(1)}}
 )
 
 type rig struct {
@@ -49,7 +49,7 @@ func (r *rig) run(s connectivity.State, d time.Duration) {
 
 // untilHealthy returns how long node 1 has to be healthy until it may get primaries.
 func (r *rig) untilHealthy() (d time.Duration) {
-	for r.placement.Healthy&0b010 == 0 {
+	for !r.placement.Healthy.Has(1) {
 		r.Step(healthy)
 		d += interval
 	}
@@ -103,7 +103,7 @@ func TestSettingsKeepTheirMeaning(t *testing.T) {
 
 	r = newRig(false, 0, 0)
 	r.run(healthy, time.Hour)
-	if r.Step(connectivity.State{Better: 0b100}); r.placement != nil || r.evacuated != 0b100 {
+	if r.Step(connectivity.State{Better: membership.SetOf(2)}); r.placement != nil || r.evacuated != membership.SetOf(2) {
 		t.Errorf("disabled: placement %+v, evacuated to %03b", r.placement, r.evacuated)
 	}
 }
@@ -116,7 +116,7 @@ func TestNodeIsAboutToBecomeHealthy(t *testing.T) {
 		state connectivity.State
 		d     time.Duration
 		soon  membership.NodeSet
-	}{{down, time.Minute, 0}, {lagging, time.Minute, 0}, {healthy, 5 * time.Second, 0}, {healthy, 10 * time.Second, 0b010}, {healthy, 20 * time.Second, 0}} {
+	}{{down, time.Minute, membership.NodeSet{}}, {lagging, time.Minute, membership.NodeSet{}}, {healthy, 5 * time.Second, membership.NodeSet{}}, {healthy, 10 * time.Second, membership.SetOf(1)}, {healthy, 20 * time.Second, membership.NodeSet{}}} {
 		if r.run(step.state, step.d); r.placement.AlmostHealthy != step.soon {
 			t.Errorf("after %v of %+v: %03b, want %03b", step.d, step.state, r.placement.AlmostHealthy, step.soon)
 		}

@@ -84,8 +84,8 @@ type Monitor struct {
 	timeout  int // in rounds
 
 	isolated    atomic.Bool
-	responsive  atomic.Uint32
-	unreachable atomic.Uint32
+	responsive  membership.Atomic[membership.NodeSet]
+	unreachable membership.Atomic[membership.NodeSet]
 
 	mu          sync.Mutex
 	all, voters membership.NodeSet // as of the start of the round
@@ -125,10 +125,10 @@ func New(o Options) *Monitor {
 // followNodes returns the nodes of the next round. One that has joined starts like all nodes at the start of this one.
 func (m *Monitor) followNodes() membership.NodeSet {
 	all, voters := m.o.Nodes()
-	all |= membership.SetOf(m.o.Self)
+	all = all.With(m.o.Self)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for id := range (all &^ m.all).Nodes() {
+	for id := range all.Minus(m.all).Nodes() {
 		m.nodes[id] = node{probes: m.nodes[id].probes}
 	}
 	m.all, m.voters = all, cmp.Or(voters, all)
@@ -137,7 +137,7 @@ func (m *Monitor) followNodes() membership.NodeSet {
 }
 
 // votes counts the voters in a set.
-func (m *Monitor) votes(set membership.NodeSet) int { return (set & m.voters).Len() }
+func (m *Monitor) votes(set membership.NodeSet) int { return set.Intersect(m.voters).Len() }
 
 // Interval returns the time between two rounds.
 func (m *Monitor) Interval() time.Duration { return m.interval }
@@ -148,13 +148,13 @@ func (m *Monitor) Isolated() bool { return m.isolated.Load() }
 
 // Responsive reports whether a node has responded recently.
 func (m *Monitor) Responsive(id membership.NodeID) bool {
-	return membership.NodeSet(m.responsive.Load()).Has(id)
+	return m.responsive.Load().Has(id)
 }
 
 // Unreachable reports whether no client should be sent to a node: it has not responded for an election
 // timeout, or says that it is isolated.
 func (m *Monitor) Unreachable(id membership.NodeID) bool {
-	return membership.NodeSet(m.unreachable.Load()).Has(id)
+	return m.unreachable.Load().Has(id)
 }
 
 // Lagging reports whether a node, which may be this one, says that it has been far behind for an election timeout.
@@ -249,20 +249,20 @@ func (m *Monitor) endRound() State {
 			n.silent, n.unheard, n.probedBack = n.silent+1, n.unheard+1, false
 		}
 	}
-	responsive, reached := m.where(isResponsive), membership.NodeSet(0)
+	responsive, reached := m.where(isResponsive), membership.NodeSet{}
 	for r := range m.all.Nodes() {
-		if responsive>>r&1 != 0 && r != m.o.Self {
-			reached |= m.nodes[r].report.reaches
+		if responsive.Has(r) && r != m.o.Self {
+			reached = reached.Union(m.nodes[r].report.reaches)
 		}
 	}
-	healthy := responsive &^ m.degraded(responsive) &^ m.where(inMinority) & m.where(reports)
+	healthy := responsive.Minus(m.degraded(responsive)).Minus(m.where(inMinority)).Intersect(m.where(reports))
 	// A node of an earlier release may reach another without reporting it.
-	informed := m.votes(responsive) >= m.quorums.ViewChange && responsive&^m.where(reports) == 0
+	informed := m.votes(responsive) >= m.quorums.ViewChange && responsive.Minus(m.where(reports)).Empty()
 	for r := range m.all.Nodes() {
 		n := &m.nodes[r]
-		n.unreached = countIf(informed && (responsive|reached)>>r&1 == 0, n.unreached)
-		n.missed = countIf(reached&^responsive>>r&1 != 0, n.missed)
-		n.healthier = countIf(m.lags() && healthy>>r&1 != 0, n.healthier)
+		n.unreached = countIf(informed && !responsive.Union(reached).Has(r), n.unreached)
+		n.missed = countIf(reached.Minus(responsive).Has(r), n.missed)
+		n.healthier = countIf(m.lags() && healthy.Has(r), n.healthier)
 	}
 	m.noteLag()
 	m.publish()
@@ -275,7 +275,7 @@ func (m *Monitor) lags() bool { return m.lagging >= m.timeout || m.stale >= 2*m.
 
 // noteLag logs that this node gives up its primaries, once for each time that it falls behind.
 func (m *Monitor) noteLag() {
-	if !m.lagNoted && m.where(m.isHealthier) != 0 {
+	if !m.lagNoted && !m.where(m.isHealthier).Empty() {
 		m.lagNoted = true
 		m.o.Note("this node is behind the others; it hands over any primaries that it has until it has caught up. If that lasts, check its network and its disk", "stale metadata", m.stale > 0)
 	}
@@ -298,13 +298,13 @@ func isResponsive(n *node) bool { return n.up && n.silent <= responsiveRounds }
 func inMinority(n *node) bool   { return n.report.flags&flagMinority != 0 }
 
 // reports is false for a node that does not respond, or runs a release without a monitor.
-func reports(n *node) bool { return n.report.reaches != 0 }
+func reports(n *node) bool { return !n.report.reaches.Empty() }
 
 // where returns the set of the nodes for which a condition holds.
 func (m *Monitor) where(holds func(*node) bool) (set membership.NodeSet) {
 	for r := range m.all.Nodes() {
 		if holds(&m.nodes[r]) {
-			set |= 1 << r
+			set = set.With(r)
 		}
 	}
 	return set
@@ -317,10 +317,10 @@ func (m *Monitor) publish() {
 	m.reportSelf(responsive, isolated)
 	m.state = State{
 		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive)},
-		Down:     silent | m.where(func(n *node) bool { return !n.up }), Better: m.better(responsive),
+		Down:     silent.Union(m.where(func(n *node) bool { return !n.up })), Better: m.better(responsive),
 	}
-	m.responsive.Store(uint32(responsive))
-	m.unreachable.Store(uint32(silent | m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 })))
+	m.responsive.Store(responsive)
+	m.unreachable.Store(silent.Union(m.where(func(n *node) bool { return n.report.flags&flagIsolated != 0 })))
 	m.o.Local.SetLiveness(m.state.Liveness)
 	m.o.Local.SetAbsent(m.where(m.isAbsent))
 	switch {
@@ -341,7 +341,7 @@ func (m *Monitor) publish() {
 func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
 	own, self := &m.nodes[m.o.Self].report, membership.SetOf(m.o.Self)
 	cut := m.where(func(n *node) bool { return n.missed >= m.timeout })
-	*own = report{reaches: responsive&^m.where(inMinority) | self, cut: cut}
+	*own = report{reaches: responsive.Minus(m.where(inMinority)).Union(self), cut: cut}
 	if m.lags() {
 		own.flags |= flagLagging
 	}
@@ -351,10 +351,10 @@ func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
 	if isolated {
 		own.flags |= flagIsolated
 	}
-	if own.cut != 0 && !m.cutNoted {
+	if !own.cut.Empty() && !m.cutNoted {
 		m.o.Note("this node cannot reach nodes that others can; its primaries move to a node that reaches both, if there is one. Check the network", "replicas", members(own.cut))
 	}
-	m.cutNoted = own.cut != 0
+	m.cutNoted = !own.cut.Empty()
 }
 
 // degraded returns the nodes that lag or are isolated, and both ends of each cut link. A node in a minority misses nearly
@@ -362,11 +362,11 @@ func (m *Monitor) reportSelf(responsive membership.NodeSet, isolated bool) {
 func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSet) {
 	for r := range m.all.Nodes() {
 		switch n := &m.nodes[r]; {
-		case responsive>>r&1 == 0:
-		case n.report.cut != 0 && !inMinority(n):
-			set |= 1<<r | n.report.cut
+		case !responsive.Has(r):
+		case !n.report.cut.Empty() && !inMinority(n):
+			set = set.With(r).Union(n.report.cut)
 		case n.report.flags&(flagLagging|flagIsolated) != 0:
-			set |= 1 << r
+			set = set.With(r)
 		}
 	}
 	return set
@@ -376,9 +376,9 @@ func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSe
 // this one is not, so no primary is handed back and forth.
 func (m *Monitor) better(responsive membership.NodeSet) membership.NodeSet {
 	own := m.nodes[m.o.Self].report
-	return responsive & m.where(func(n *node) bool {
-		return m.isHealthier(n) || n.report.reaches&own.cut != 0 && own.reaches&^n.report.reaches == 0
-	})
+	return responsive.Intersect(m.where(func(n *node) bool {
+		return m.isHealthier(n) || !n.report.reaches.Intersect(own.cut).Empty() && own.reaches.Minus(n.report.reaches).Empty()
+	}))
 }
 
 // isAbsent reports whether a node has been out of reach of this node's quorum for so long that it is isolated, if it runs.

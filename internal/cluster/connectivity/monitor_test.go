@@ -105,7 +105,7 @@ func TestNodeInAMinority(t *testing.T) {
 		}
 		c.run(4*roundsPerTimeout, func() {
 			for i, n := range c.nodes[1:] {
-				if n.Isolated() || n.last.Better != 0 || n.last.Degraded&^1 != 0 {
+				if n.Isolated() || !n.last.Better.Empty() || !n.last.Degraded.Without(0).Empty() {
 					t.Fatalf("cut from %v: node %d: %+v", others, i+1, n.last)
 				}
 			}
@@ -172,7 +172,7 @@ func TestProbesGoOnAfterDroppedResponses(t *testing.T) {
 	c.run(6*roundsPerTimeout, nil)
 	c.held = nil
 	c.heal()
-	if c.run(1, nil); c.nodes[0].Isolated() || c.nodes[0].last.Responsive != 0b111 {
+	if c.run(1, nil); c.nodes[0].Isolated() || c.nodes[0].last.Responsive != membership.SetOf(0, 1, 2) {
 		t.Errorf("%+v", c.nodes[0].last)
 	}
 }
@@ -181,12 +181,12 @@ func TestCutLink(t *testing.T) {
 	c := newCluster(3)
 	c.sever(0, 1)
 	c.run(2*roundsPerTimeout, nil)
-	for i, better := range []membership.NodeSet{0b100, 0b100, 0} {
+	for i, better := range []membership.NodeSet{membership.SetOf(2), membership.SetOf(2), {}} {
 		if n := c.nodes[i]; n.Isolated() || n.last.Better != better {
 			t.Errorf("node %d: %+v", i, n.last)
 		}
 	}
-	if got := c.nodes[2].last.Degraded; got != 0b011 {
+	if got := c.nodes[2].last.Degraded; got != membership.SetOf(0, 1) {
 		t.Errorf("degraded: %03b", got)
 	}
 }
@@ -197,7 +197,7 @@ func TestNodeIsAbsentOnlyOnceItIsIsolated(t *testing.T) {
 		earlier []int // nodes of an earlier release
 		want    membership.NodeSet
 	}{
-		"cut off":                            {cutFrom: []membership.NodeID{1, 2}, want: 0b001},
+		"cut off":                            {cutFrom: []membership.NodeID{1, 2}, want: membership.SetOf(0)},
 		"one link":                           {cutFrom: []membership.NodeID{1}},
 		"one link beside an earlier release": {cutFrom: []membership.NodeID{1}, earlier: []int{2}},
 		"an earlier release is cut off":      {cutFrom: []membership.NodeID{1, 2}, earlier: []int{0}},
@@ -209,14 +209,14 @@ func TestNodeIsAbsentOnlyOnceItIsIsolated(t *testing.T) {
 		c.run(1, nil)
 		c.sever(0, tt.cutFrom...)
 		c.run(2*roundsPerTimeout, func() {
-			if c.nodes[0].absent != 0 || c.nodes[1].absent != 0 && !c.nodes[0].Isolated() {
+			if !c.nodes[0].absent.Empty() || !c.nodes[1].absent.Empty() && !c.nodes[0].Isolated() {
 				t.Errorf("%s: a node is absent too early", name)
 			}
 		})
-		if c.run(2, nil); c.nodes[1].absent != tt.want || c.nodes[0].absent != 0 {
+		if c.run(2, nil); c.nodes[1].absent != tt.want || !c.nodes[0].absent.Empty() {
 			t.Errorf("%s: absent are %03b, and for the node itself %03b", name, c.nodes[1].absent, c.nodes[0].absent)
 		}
-		if c.heal(); c.nodes[1].absent != 0 {
+		if c.heal(); !c.nodes[1].absent.Empty() {
 			t.Errorf("%s: still absent", name)
 		}
 	}
@@ -225,10 +225,10 @@ func TestNodeIsAbsentOnlyOnceItIsIsolated(t *testing.T) {
 func TestLagCountsOnceItLasts(t *testing.T) {
 	c := newCluster(3)
 	c.nodes[0].lagging = true
-	if c.run(roundsPerTimeout-1, nil); c.nodes[1].last.Degraded != 0 {
+	if c.run(roundsPerTimeout-1, nil); !c.nodes[1].last.Degraded.Empty() {
 		t.Error("degraded too early")
 	}
-	if c.run(1, nil); c.nodes[1].last.Degraded != 1 {
+	if c.run(1, nil); c.nodes[1].last.Degraded != membership.SetOf(0) {
 		t.Errorf("%+v", c.nodes[1].last)
 	}
 }
@@ -242,14 +242,14 @@ func TestNodeThatStaysBehindHandsOverItsPrimaries(t *testing.T) {
 		n := c.nodes[0]
 		n.lagging, n.current = behind.lagging, behind.current
 		c.nodes[1].lagging, c.nodes[2].response = true, []byte{} // An earlier release would not report that it lags.
-		if c.run(behind.timeouts*roundsPerTimeout-2, nil); n.last.Better != 0 {
+		if c.run(behind.timeouts*roundsPerTimeout-2, nil); !n.last.Better.Empty() {
 			t.Errorf("%s is behind briefly: %+v", name, n.last)
 		}
-		if c.run(2, nil); n.last.Better != 0b11000 || c.nodes[3].last.Degraded != 0b00011 {
+		if c.run(2, nil); n.last.Better != membership.SetOf(3, 4) || c.nodes[3].last.Degraded != membership.SetOf(0, 1) {
 			t.Errorf("%s stays behind: %+v, and at another node %+v", name, n.last, c.nodes[3].last)
 		}
 		n.lagging, n.current = false, true
-		if c.run(1, nil); n.last.Better != 0 {
+		if c.run(1, nil); !n.last.Better.Empty() {
 			t.Errorf("%s has caught up: %+v", name, n.last)
 		}
 	}
@@ -266,7 +266,7 @@ func TestPrimariesStayIfAllNodesAreBehind(t *testing.T) {
 			}
 			c.run(rounds, func() {
 				for i, n := range c.nodes {
-					if n.last.Better != 0 {
+					if !n.last.Better.Empty() {
 						t.Fatalf("node %d: %+v", i, n.last)
 					}
 				}
@@ -279,31 +279,38 @@ func TestEarlierReleaseIsUpAndAStartingNodeIsNot(t *testing.T) {
 	c := newCluster(3)
 	c.nodes[1].response, c.nodes[2].response = []byte{}, Starting()
 	c.run(3*roundsPerTimeout, nil)
-	if n := c.nodes[0]; n.Isolated() || n.last != (State{Liveness: membership.Liveness{Responsive: 0b011}, Down: 0b100}) {
+	if n := c.nodes[0]; n.Isolated() || n.last != (State{Liveness: membership.Liveness{Responsive: membership.SetOf(0, 1)}, Down: membership.SetOf(2)}) {
 		t.Errorf("%+v", n.last)
 	}
 }
 
 func TestReportBytes(t *testing.T) {
-	r := report{reaches: 0x05, cut: 0x80000002, flags: flagLagging | flagIsolated}
+	r := report{reaches: membership.SetOf(0, 2), cut: membership.SetOf(1, 31), flags: flagLagging | flagIsolated}
 	if got := hex.EncodeToString(r.append(nil)); got != "05000000020000800a" {
 		t.Errorf("encoded as %s", got)
 	}
-	if got := decodeReport(append(r.append(nil), "of a later release"...), ^membership.NodeSet(0)); got != r {
+	if got := decodeReport(append(r.append(nil), "of a later release"...), membership.Everyone); got != r {
 		t.Errorf("decoded as %+v", got)
+	}
+	r.reaches, r.cut = r.reaches.With(32), r.cut.With(127)
+	if got := hex.EncodeToString(r.append(nil)); got != "05000000020000800a"+"010000000000000000000000"+"000000000000000000000080" {
+		t.Errorf("with more than 32 nodes encoded as %s", got)
+	}
+	if got := decodeReport(r.append(nil), membership.Everyone); got != r {
+		t.Errorf("with more than 32 nodes decoded as %+v", got)
 	}
 }
 
 func FuzzReport(f *testing.F) {
-	f.Add(report{7, 2, flagMinority}.append(nil))
+	f.Add(report{membership.SetOf(0, 1, 2), membership.SetOf(1), flagMinority}.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if again := decodeReport(b, ^membership.NodeSet(0)).append(nil); len(b) >= reportSize && !bytes.HasPrefix(b, again) {
+		if again := decodeReport(b, membership.Everyone).append(nil); len(b) >= reportSize && !bytes.HasPrefix(b, again) {
 			t.Errorf("%x comes back as %x", b, again)
 		}
 		c := newCluster(3)
 		c.nodes[1].response = b
 		c.run(2*roundsPerTimeout, nil)
-		if s := c.nodes[0].last; s.Responsive|s.Degraded|s.Down|s.Better > 0b111 {
+		if s := c.nodes[0].last; !s.Responsive.Union(s.Degraded).Union(s.Down).Union(s.Better).Minus(membership.SetOf(0, 1, 2)).Empty() {
 			t.Errorf("%x gives %+v", b, s)
 		}
 	})

@@ -19,7 +19,7 @@ const admitTimeout = handshakeTimeout / 2
 //	  8    16  cluster id
 //	 24     8  applied     an op of the metadata, not below the admission
 //	 32     1  nodes       count, with the new one; each, by ascending id:
-//	        1    id        below 32
+//	        1    id        below 128
 //	       16    disk
 //	        8    admitted  op
 //	      1+n    name

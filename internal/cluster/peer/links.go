@@ -9,7 +9,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"galgo/internal/membership"
 	"galgo/internal/vsr"
@@ -78,8 +77,8 @@ type Links struct {
 	handler    Handler
 	log        *slog.Logger
 	self       Node
-	peers      [membership.NodesMax]*link // by node id; nil for this node
-	linked     atomic.Uint32              // See Peers.
+	peers      [membership.NodesMax]*link            // by node id; nil for this node
+	linked     membership.Atomic[membership.NodeSet] // See Peers.
 	calls      *calls
 	handshakes *pendingHandshakes
 

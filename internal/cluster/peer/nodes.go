@@ -78,7 +78,7 @@ func (l *Links) SetTable(t Table) {
 }
 
 // Peers returns the other nodes that this one has a link to, whether or not they are connected.
-func (l *Links) Peers() membership.NodeSet { return membership.NodeSet(l.linked.Load()) }
+func (l *Links) Peers() membership.NodeSet { return l.linked.Load() }
 
 // Name returns the name of the node that has an id, or that had it last.
 func (l *Links) Name(id membership.NodeID) string {
@@ -111,7 +111,7 @@ func (k *link) adopt(m Member) {
 	k.peer = m
 	if k.term == nil {
 		k.term, k.endTerm = context.WithCancel(context.Background())
-		k.links.linked.Or(uint32(membership.SetOf(k.id)))
+		k.links.linked.Update(func(s membership.NodeSet) membership.NodeSet { return s.With(k.id) })
 	} else if !moved {
 		return
 	}
@@ -126,7 +126,7 @@ func (k *link) end() {
 	if k.term != nil {
 		k.endTerm()
 		k.term = nil
-		k.links.linked.And(^uint32(membership.SetOf(k.id)))
+		k.links.linked.Update(func(s membership.NodeSet) membership.NodeSet { return s.Without(k.id) })
 	}
 }
 

@@ -113,7 +113,7 @@ func TestPeersComeAndGo(t *testing.T) {
 
 	a.SetTable(tableOf(30, ma).without(mb))
 	a.holds(t, "the removed node is disconnected", func() bool { return !a.Status(3).Connected && !a.Status(3).Accepted })
-	if err := <-refused; !errors.Is(err, ErrRemoved) || a.Peers() != 0 {
+	if err := <-refused; !errors.Is(err, ErrRemoved) || !a.Peers().Empty() {
 		t.Errorf("the removed node is told %v, and the peers are %v", err, a.Peers())
 	}
 

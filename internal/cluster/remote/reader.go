@@ -97,10 +97,10 @@ func (r *Reader) attempt(q *read) {
 	r.mu.Unlock()
 	switch to, ok := r.choose(q, primary); {
 	case ok:
-		q.asked |= membership.SetOf(to)
+		q.asked = q.asked.With(to)
 		r.send(to, q)
 	case q.purpose == forDeletion || q.purpose == forClient && q.responded && r.o.Clock.Now().Before(q.until):
-		q.asked, q.responded, q.pause = 0, false, min(max(2*q.pause, pauseMin), pauseMax)
+		q.asked, q.responded, q.pause = membership.NodeSet{}, false, min(max(2*q.pause, pauseMin), pauseMax)
 		r.o.Clock.AfterFunc(q.pause, func() { r.attempt(q) })
 	default:
 		q.done(backend.ReadResult{})
@@ -117,7 +117,7 @@ func (r *Reader) choose(q *read, primary partition.Primary) (_ membership.NodeID
 	if r.o.Connectivity.Isolated() {
 		return 0, false
 	}
-	left := ^(q.asked | membership.SetOf(r.o.Self))
+	left := membership.Everyone.Minus(q.asked).Without(r.o.Self)
 	if primary.Known && left.Has(primary.Node) && r.o.Connectivity.Responsive(primary.Node) {
 		return primary.Node, true
 	}

@@ -9,7 +9,6 @@ import (
 	"galgo"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -32,9 +31,7 @@ func TableOf(e *engine.Engine) peer.Table {
 	t.ClusterID = v.ClusterID()
 	for n := range v.Nodes() {
 		t.Applied = max(t.Applied, n.AdmittedOp)
-		if n.ID < membership.NodesMax {
-			t.Members = append(t.Members, peer.Member{Node: peer.Node{Name: n.Name, Address: PeerAddress(&n.NodeInfo)}, ID: n.ID, Disk: n.Disk, Admitted: n.AdmittedOp})
-		}
+		t.Members = append(t.Members, peer.Member{Node: peer.Node{Name: n.Name, Address: PeerAddress(&n.NodeInfo)}, ID: n.ID, Disk: n.Disk, Admitted: n.AdmittedOp})
 	}
 	t.Removed = func(disk peer.DiskID) error {
 		removed, ok := e.View().RemovedDisk(disk)
@@ -70,14 +67,11 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	}
 	current, v := s.o.Engine.Current(), s.o.Engine.View()
 	former, known := v.NodeNamed(o.Name)
-	full := peer.Deny(fmt.Errorf("node %q cannot join, because the cluster has %d nodes, which is the limit; remove one first", o.Name, membership.NodesMax))
 	switch {
 	case v.Level() < schema.Level4:
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
 	case !current:
 		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
-	case !known && len(slices.Collect(v.Nodes())) >= membership.NodesMax:
-		return peer.Admission{}, full
 	case known && former.Disk != o.Disk && o.Replace && s.responds(former.ID):
 		return peer.Admission{}, fmt.Errorf("node %q still runs with its former data directory; stop it, or choose another name", o.Name)
 	}
@@ -88,12 +82,8 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, err
 	}
 	n, ok := s.o.Engine.View().NodeWithDisk(o.Disk)
-	switch {
-	case !ok:
+	if !ok {
 		return peer.Admission{}, errors.New("it has not applied the admission yet")
-	case n.ID >= membership.NodesMax: // Another node has taken the last id meanwhile.
-		s.try(ctx, requestOf(metadata.NodeOp{Step: metadata.NodeRemove, NodeInfo: metadata.NodeInfo{Disk: o.Disk}}))
-		return peer.Admission{}, full
 	}
 	s.o.Log.Info("admitted a node to the cluster", "node", n.Name, "replica", n.ID, "replaces a disk", known && former.Disk != o.Disk)
 	return peer.Admission{MemberID: n.FirstMemberID, Table: TableOf(s.o.Engine)}, nil

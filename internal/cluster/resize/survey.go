@@ -157,9 +157,6 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 	}
 	nodes, groups := map[membership.NodeID]allocator.NodeReport{}, map[uint64]allocator.GroupReport{}
 	for n := range v.Nodes() {
-		if n.ID >= membership.NodesMax {
-			continue
-		}
 		r := reports[n.ID]
 		if r == nil || r.Node.Disk != n.Disk {
 			r = &report{}

@@ -53,7 +53,7 @@ func (f *fetch) compareAgain(staged []*segment.Incoming) {
 
 // hasThird reports whether a replica other than the source responds.
 func (f *fetch) hasThird() bool {
-	return f.g.replica.Peers()&^membership.SetOf(f.source)&^f.fr.peers.silent != 0
+	return !f.g.replica.Peers().Without(f.source).Minus(f.fr.peers.silent).Empty()
 }
 
 // compareStaged compares the first of the segments from a position on, and then goes on with the others.
@@ -76,7 +76,7 @@ func (f *fetch) compareStaged(staged []*segment.Incoming, at segment.Position) {
 			delete(uncompared, startOf(at))
 			f.compareAgain(staged[1:])
 		default:
-			f.requestSums(r, in, 0, func(bool) {
+			f.requestSums(r, in, membership.NodeSet{}, func(bool) {
 				uncompared[startOf(at)] = next
 				f.compareAgain(staged)
 			})

@@ -183,14 +183,14 @@ func TestRateLimitHasExceptions(t *testing.T) {
 	r.cfg.Transfers.Allow(1 << 20) // the clock stands still, so this is all
 	r.fetch()
 	r.wantNothingStored(t)
-	r.peers.silent = 1 << 2
+	r.peers.silent = membership.SetOf(2)
 	for range r.cfg.Timing.Transfer() {
 		r.fetcher.tick()
 	}
 	r.fetch()
 	wantMessages(t, r.Shard, 1, 2)
 
-	r.peers.silent = 0
+	r.peers.silent = membership.NodeSet{}
 	r.fetcher.tick()
 	source, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	source.Create(spec(1))

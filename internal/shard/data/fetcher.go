@@ -216,7 +216,7 @@ func (fr *fetcher) tick() {
 // would then only prolong the outage of the clients that it is meant to spare. The limit is shared by all groups, so
 // one of the fetching ones suffices.
 func (fr *fetcher) watchQuorum() {
-	if fr.peers.silent == 0 || !slices.ContainsFunc(fr.running, (*fetch).delaysWrites) {
+	if fr.peers.silent.Empty() || !slices.ContainsFunc(fr.running, (*fetch).delaysWrites) {
 		fr.short = 0
 	} else if fr.short++; fr.short == fr.cfg.Timing.Transfer() && fr.meter.Status().Limit > 0 {
 		fr.note("catching up without the rate limit: another node does not respond, so writes wait for this one", "shard", fr.cfg.Shard)
@@ -226,7 +226,7 @@ func (fr *fetcher) watchQuorum() {
 // delaysWrites reports whether the group has no replication quorum without this replica.
 func (f *fetch) delaysWrites() bool {
 	peers, members := f.g.replica.Peers(), f.g.replica.Members().Len()
-	return peers.Len() < members && (peers&^f.fr.peers.silent).Len() < vsr.QuorumsOf(members).Replication
+	return peers.Len() < members && peers.Minus(f.fr.peers.silent).Len() < vsr.QuorumsOf(members).Replication
 }
 
 // allow reports whether n old bytes may be requested now.

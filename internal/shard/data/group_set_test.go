@@ -72,7 +72,7 @@ func (w *trio) step() {
 		to, err := d.StepDown(id)
 		w.say("%d: a step down: %d, %v", i, to, err)
 	case 8:
-		d.Rebalance(&replica.Placement{Healthy: 7, ViewAge: []uint64{20, 20, 20}, Steps: 1, Take: func() bool { return true }})
+		d.Rebalance(&replica.Placement{Healthy: membership.SetOf(0, 1, 2), ViewAge: []uint64{20, 20, 20}, Steps: 1, Take: func() bool { return true }})
 	case 9:
 		if w.rng.IntN(6) == 0 {
 			for _, d := range w.shards {

@@ -181,5 +181,5 @@ func encrypted(t testing.TB) {
 
 // peersOf returns replica.Replication.Peers for a node of a cluster.
 func peersOf(node membership.NodeID, nodes int) func() membership.NodeSet {
-	return func() membership.NodeSet { return membership.All(nodes).Set() &^ membership.SetOf(node) }
+	return func() membership.NodeSet { return membership.All(nodes).Set().Without(node) }
 }

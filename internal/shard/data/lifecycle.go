@@ -22,7 +22,7 @@ func (d *Shard) Create(s shard.GroupSpec) {
 		return
 	case g != nil && g.spec.MemberID == s.MemberID:
 		g.spec.Assignment = s.Assignment
-		g.replica.Assign(s.Assignment, 0)
+		g.replica.Assign(s.Assignment, membership.NodeSet{})
 		return
 	case g != nil:
 		d.Remove(s.ID, true)

@@ -39,10 +39,10 @@ func TestGroupOfOneInACluster(t *testing.T) {
 
 // A group sends to its members alone, and refuses the frames of the other nodes.
 func TestGroupOnSomeNodes(t *testing.T) {
-	net, refused := &sent{}, membership.NodeSet(0)
+	net, refused := &sent{}, membership.NodeSet{}
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
 		c.Replication = replica.Replication{Founders: 12, Node: 4, Peers: peersOf(4, 12), Boot: 1, Network: net}
-		c.Refused = func(from membership.NodeID, _ error) { refused |= membership.SetOf(from) }
+		c.Refused = func(from membership.NodeID, _ error) { refused = refused.With(from) }
 	})
 	s := spec(1)
 	s.Assignment.Recorded = membership.NewList(11, 4, 0) // Replica 1 leads the first view of group 1.
@@ -53,10 +53,10 @@ func TestGroupOnSomeNodes(t *testing.T) {
 	var receivers membership.NodeSet
 	for _, m := range net.messages {
 		if f := (membership.Frame{Message: m}); f.Kind == vsr.MessagePrepare && f.From() == 4 {
-			receivers |= membership.SetOf(f.To())
+			receivers = receivers.With(f.To())
 		}
 	}
-	if want := membership.SetOf(0) | membership.SetOf(11); receivers != want {
+	if want := membership.SetOf(0, 11); receivers != want {
 		t.Fatalf("the prepare went to the nodes %b, want %b", receivers, want)
 	}
 

@@ -80,7 +80,7 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 	q.ticks = s.timeout
 	q.id = s.boot<<32 | uint64(s.sent)
 	r.Question = q.id
-	q.missing = q.g.replica.Peers() &^ q.except
+	q.missing = q.g.replica.Peers().Minus(q.except)
 	for to := range q.missing.Nodes() {
 		s.sendRange(q.g, to, kind, r)
 	}
@@ -92,11 +92,11 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 // timeout.
 func (s *rangeClient) review(q *rangeRequest) {
 	switch {
-	case q.missing == 0 || q.ticks <= 0:
-		s.silent |= q.missing
+	case q.missing.Empty() || q.ticks <= 0:
+		s.silent = s.silent.Union(q.missing)
 		s.open = slices.DeleteFunc(s.open, func(o *rangeRequest) bool { return o == q })
-		q.done(q.responses, q.missing == 0)
-	case q.missing&^s.silent == 0:
+		q.done(q.responses, q.missing.Empty())
+	case q.missing.Minus(s.silent).Empty():
 		q.ticks = min(q.ticks, silentTicks)
 	case q.useful && q.hurried():
 		q.ticks = min(q.ticks, hurriedTicks)
@@ -113,7 +113,7 @@ func (s *rangeClient) heard(m *membership.Frame) {
 	restarted := m.Boot > p.boot
 	p.boot, p.responses = max(p.boot, m.Boot), m.Kind.AboutRange() || p.responses && !restarted
 	if restarted || p.responses {
-		s.silent &^= membership.SetOf(m.From())
+		s.silent = s.silent.Without(m.From())
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *rangeClient) tick() {
 func (s *rangeClient) onResponse(m *membership.Frame) {
 	for _, q := range s.open {
 		if q.id == m.Range.Question && q.wanted == m.Kind && q.g.spec.ID == m.Group && q.g.spec.Incarnation == m.Incarnation && q.missing.Has(m.From()) {
-			q.missing &^= membership.SetOf(m.From())
+			q.missing = q.missing.Without(m.From())
 			q.responses, q.useful = append(q.responses, *m), q.useful || len(m.Data) > 0 && m.Range.End == 0
 			s.review(q)
 			return

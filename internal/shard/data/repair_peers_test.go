@@ -18,7 +18,7 @@ func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 		want int
 	}{{vsr.MessageCommit, 1, whole}, {vsr.MessageCommit, 1, silentTicks}, {vsr.MessageCommit, 2, whole}, {vsr.MessageSum, 2, whole}, {vsr.MessageCommit, 2, whole}} {
 		s.heard(&membership.Frame{Message: vsr.Message{Kind: step.kind, From: 1, Boot: step.boot}})
-		s.open = []*rangeRequest{{missing: 1 << 1, ticks: whole, done: func([]membership.Frame, bool) {}}}
+		s.open = []*rangeRequest{{missing: membership.SetOf(1), ticks: whole, done: func([]membership.Frame, bool) {}}}
 		ticks := 0
 		for s.review(s.open[0]); len(s.open) > 0; s.tick() {
 			ticks++

@@ -86,10 +86,7 @@ func (m *Shard) detachAbsentMembers() {
 	if m.cfg.Absent == nil {
 		return
 	}
-	for node := range membership.NodeID(membership.NodesMax) {
-		if !m.cfg.Absent().Has(node) {
-			continue
-		}
+	for node := range m.cfg.Absent().Nodes() {
 		for _, c := range m.machine.View().MembersAt(node, detachesMax) {
 			m.Submit(metadata.Request{Operation: schema.OperationDetach, Client: c.ID, Session: c.Epoch, User: c.User}, func(metadata.Response) {})
 		}
