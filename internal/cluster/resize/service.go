@@ -7,6 +7,7 @@
 package resize
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -24,12 +25,11 @@ import (
 )
 
 const (
-	// recordInterval is how often a node looks for reassignments that it can end, while there are any.
-	recordInterval = 100 * time.Millisecond
-	// The allocator runs every planInterval while the cluster changes, and else every restInterval.
-	planInterval = time.Second
-	restInterval = 10 * time.Second
-	opTimeout    = 5 * time.Second
+	// recordsPerInterval is how often in Options.Interval a node looks for reassignments that it can end, while there are any.
+	recordsPerInterval = 10
+	// restIntervals is the number of intervals between two runs of the allocator while the cluster does not change.
+	restIntervals = 10
+	opTimeout     = 5 * time.Second
 )
 
 // Options connect a service to its node. All are required unless they say otherwise.
@@ -49,8 +49,10 @@ type Options struct {
 	// Free returns the free and the total bytes of the disk. It may be nil.
 	Free   func() (free, total uint64, err error)
 	Limits allocator.Limits
-	Clock  clock.Clock
-	Log    *slog.Logger
+	// Interval is the time between two runs of the allocator while the cluster changes. 0 means a second.
+	Interval time.Duration
+	Clock    clock.Clock
+	Log      *slog.Logger
 }
 
 // Service is the part of one node in the changes of the cluster. It is safe for concurrent use.
@@ -66,6 +68,7 @@ type Service struct {
 
 // New returns a service. Run starts it.
 func New(o Options) *Service {
+	o.Interval = cmp.Or(o.Interval, time.Second)
 	return &Service{o: o, started: o.Clock.Now(), moved: map[uint64]time.Time{}}
 }
 
@@ -74,15 +77,15 @@ func (s *Service) Run(ctx context.Context) {
 	var planned time.Time
 	unsettled := false
 	for {
-		v, pause := s.o.Engine.View(), planInterval
+		v, pause := s.o.Engine.View(), s.o.Interval
 		if v.CountReassignments() > 0 {
 			s.record(ctx)
-			pause = recordInterval
+			pause /= recordsPerInterval
 		}
 		if v.Level() >= schema.Level4 && s.o.Engine.Current() {
 			s.announce(ctx, v)
 			rested := s.o.Clock.Now().Sub(planned)
-			if s.leads() && (rested >= restInterval || rested >= planInterval && (unsettled || isChanging(v))) {
+			if s.leads() && (rested >= restIntervals*s.o.Interval || rested >= s.o.Interval && (unsettled || isChanging(v))) {
 				unsettled, planned = s.plan(ctx), s.o.Clock.Now()
 			}
 		}
@@ -179,9 +182,13 @@ func (s *Service) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions)
 		r.Up = s.responds(n.ID)
 		nodes[n.ID] = r
 	}
-	// A node that is still joining may never start, so it must not raise the number of replicas.
+	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that
+	// number while it replaces a disk or a draining node: the voters of the metadata show how large the cluster has been.
+	voters, _ := v.Assignment(0)
 	in := s.input(v, nodes, nil)
-	in.Replicas = func(t *metadata.Topic, _ int) int { return replicasOf(v, t, active) }
+	in.Replicas = func(t *metadata.Topic, staying int) int {
+		return replicasOf(v, t, max(active, min(staying, voters.Recorded.Len())))
+	}
 	return in.ChooseNodes(v, topics)
 }
 
