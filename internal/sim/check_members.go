@@ -10,7 +10,7 @@ import (
 )
 
 // learnReconfiguration checks that a group changes its members once for each reassignment, and only as that says.
-func (m *model) learnReconfiguration(g *groupModel, p *vsr.Prepare) {
+func (m *model) learnReconfiguration(n *node, g *groupModel, p *vsr.Prepare) {
 	next, err := vsr.DecodeReconfiguration(p)
 	if err != nil {
 		m.w.fail("epochs", "op %d of group %d: %v", p.Op, g.id, err)
@@ -29,6 +29,9 @@ func (m *model) learnReconfiguration(g *groupModel, p *vsr.Prepare) {
 	m.epochs[g.id] = append(m.epochs[g.id], members)
 	g.begins(vsr.TermOf(next.Epoch, next.View))
 	m.w.cover.Reconfigurations++
+	if exists {
+		m.w.growth.faults.reached(moveCommitted, a, n, p.Op)
+	}
 }
 
 // learnAssignment follows a change of the metadata that concerns nodes or members.
@@ -40,12 +43,18 @@ func (m *model) learnAssignment(before *metadata.View, c metadata.Change) {
 		m.w.growth.nodesChanged()
 	case c.Kind == metadata.GroupCreated && ok:
 		m.epochs[group] = []membership.List{a.Recorded}
+		if a.Recorded.Len() < 3 && m.w.plan.spread.keepers.Empty() {
+			m.w.fail("epochs", "group %d is created with the members %v, although the cluster has three nodes", group, a.Recorded)
+		}
 	case c.Kind == metadata.AssignmentChanged:
 		m.w.logf("the assignment of group %d is %+v", group, a)
 		if a.Epoch > was.Epoch {
 			m.w.checks.isOnQuorum(group, a)
+			m.w.growth.faults.reached(moveRecorded, a, nil, 0)
 		} else if a.Cancelled {
 			m.w.cover.Cancellations++
+		} else {
+			m.w.growth.faults.reached(moveRequested, a, nil, 0)
 		}
 	}
 }
@@ -81,6 +90,7 @@ func (k *checks) identifies(n *node, s *replica.Status) {
 		k.w.fail("epochs", "%v has member %d of group %d after member %d", n, s.MemberID, s.Group, was)
 	}
 	k.w.cover.Successors++
+	k.w.atlas.removed(n, s.Group)
 	delete(k.seen[n.id], s.Group)
 	delete(k.shown[n.id], s.Group)
 	delete(k.durable[n.id], s.Group)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"galgo/internal/membership"
 	"galgo/internal/replica"
@@ -139,6 +140,8 @@ func (s *memoryFaults) operate() {
 // toTrust returns the node with the best state of a group that cannot repair itself, or nil.
 func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	members, votes, furthest := s.w.membersOf(g.id), 0, vsr.Op(0)
+	all := len(members)
+	members = slices.DeleteFunc(members, func(n *node) bool { return n.admission.pending }) // That needs the metadata.
 	for _, n := range members {
 		if n.engine == nil || !s.w.faultsEnded {
 			return nil
@@ -153,6 +156,8 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 			return nil
 		case !ok || is.CommitMin < furthest || is.Verdict&replica.Corrupt != 0:
 			continue
+		case !s.w.membershipOf(g.id).Has(vsr.Member{Node: uint8(n.id), ID: is.MemberID}): // The member was on its former disk.
+			continue
 		case right && is.Verdict&replica.Unconfirmed == 0:
 			votes++
 		}
@@ -160,7 +165,7 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 			best = n
 		}
 	}
-	if votes > len(members)/2 {
+	if votes > all/2 {
 		return nil
 	}
 	return best

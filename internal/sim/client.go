@@ -116,7 +116,8 @@ type client struct {
 	rng       *rand.Rand
 	node      *node
 	session   session
-	changes   int // pending metadata operations: at most one
+	aim       vsr.GroupID // if not 0, the partition that its change is for
+	changes   int         // pending metadata operations: at most one
 	sending   []*sendRecord
 	open      int            // pending requests
 	guest     bool           // its user has no permissions

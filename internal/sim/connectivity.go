@@ -8,6 +8,7 @@ import (
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/remote"
+	"galgo/internal/cluster/resize"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
 )
@@ -85,6 +86,10 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 	}
 	if subject == backup.Subject {
 		n.w.backups.faults.deliver(n, request, respond)
+		return
+	}
+	if subject == resize.Subject {
+		n.resize.HandleCall(respond)
 		return
 	}
 	if subject == remote.Subject {

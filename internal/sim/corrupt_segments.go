@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
@@ -26,7 +27,7 @@ func (a *segmentAtlas) beginDecay() {
 		if a.w.faultsEnded {
 			return
 		}
-		if !a.w.nemesis.mustNotDisturb() {
+		if !a.w.nemesis.mustNotDisturb() && a.w.mayCorrupt() {
 			a.decay()
 		}
 		a.beginDecay()
@@ -162,6 +163,11 @@ func (a *segmentAtlas) forge() {
 	if !ok {
 		return
 	}
+	if w.plan.grows {
+		a.ranges = append(a.ranges, s)
+		a.moveForged(s)
+		return
+	}
 	other := w.membersOf(s.group)[0]
 	a.apart = func(m *membership.Frame) bool {
 		return m.Kind.AboutRange() && (m.From() != n.id && m.From() != other.id)
@@ -174,6 +180,31 @@ func (a *segmentAtlas) forge() {
 	if !w.runUntil(convergeTimeout, func() bool { return a.waitsFor() == "" }) {
 		w.fail("mending", "a batch that differs between replicas is not repaired: %s", a.waitsFor())
 	}
+}
+
+// moveForged replaces the members that have the right batch one after the other, and then the one with the forged batch.
+// Its copies must never outvote the others; world.readAll finds out if they do.
+func (a *segmentAtlas) moveForged(s corruptRange) {
+	w, g := a.w, a.w.growth
+	first := w.membershipOf(s.group).Set()
+	for _, leaving := range append(slices.Collect(first.Without(s.n.id).Nodes()), s.n.id) {
+		before, _ := g.view().Assignment(uint64(s.group))
+		outside := slices.Collect(membership.All(len(w.nodes)).Set().Minus(before.Recorded.Set()).Nodes())
+		if len(outside) == 0 || first.Len() == 4 {
+			break
+		}
+		entry := before.Entry(slices.Collect(before.Recorded.Set().Without(leaving).With(pick(a.rng, outside...)).Nodes())...)
+		g.reassign(metadata.ReassignRequest, []metadata.ReassignEntry{entry})
+		w.runUntil(convergeTimeout, func() bool {
+			now, _ := g.view().Assignment(uint64(s.group))
+			return now.Epoch > before.Epoch
+		})
+		w.cover.ForgedMoves++
+	}
+	if !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
+		w.fail("mending", "after the moves of a group with a forged batch: %s", w.waitsFor())
+	}
+	w.checkpointAll()
 }
 
 // forgeOn replaces a batch of a node, if the run allows that and the node has one that others have too.

@@ -26,6 +26,8 @@ type Coverage struct {
 	Frames map[string]int `json:",omitempty"`
 	// Crashes at crash points, by name of the crash point.
 	Ambushes map[string]int `json:",omitempty"`
+	// Scenarios around reassignments, by name.
+	MoveScenarios map[string]int `json:",omitempty"`
 
 	// Crashes during a disk job, by what the job was writing.
 	DiedInLog, DiedInSegment, DiedAtStart                  int
@@ -70,6 +72,7 @@ type Coverage struct {
 	GateReads, StatesCompared, FilesCompared               int
 	RemoteReads                                            int // reads that another node has served
 	Reconfigurations, Cancellations, Admissions, Removals  int
+	AllocatorOps, ReconfigurationsCorrupt, ForgedMoves     int // ops that begin or cancel moves; corrupted reconfigurations; moves of a group with a forged batch
 	Successors                                             int // replicas that have followed another one of their group on the same disk
 	PartitionsDescribed, LagsMeasured, RemoteCuts          int // where partitions are spread; states that a node has kept for the backup of another
 	Outvoted                                               int // replicas whose state a majority contradicted
@@ -200,6 +203,8 @@ func keysOf(field string) (keys []string) {
 		return append(keys, string(faultFork), string(faultStray), string(faultAstray), string(faultDecay), string(faultDoubt))
 	case "Ambushes":
 		return crashPointNames()
+	case "MoveScenarios":
+		return moveScenarioNames()
 	}
 	for k := vsr.MessageSuspect; k <= vsr.MessageHeaders; k++ {
 		if k.String() != "unknown" {

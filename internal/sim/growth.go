@@ -18,11 +18,27 @@ import (
 // growName in Options.Faults makes nodes join and leave, and groups move among them. Like spreadName, it is no fault.
 const growName = "grow"
 
-// drawGrowth lets the cluster change if the options ask for that. It returns them without growName.
+// growthPlan describes how a cluster changes.
+type growthPlan struct {
+	// allocates leaves the placement of new partitions, the repairs and the draining to the allocator. The operator's random
+	// moves then only give it work.
+	allocates bool
+	zones     int
+}
+
+func (p growthPlan) zoneOf(id membership.NodeID) string {
+	if p.zones == 0 {
+		return ""
+	}
+	return fmt.Sprint("z", int(id)%p.zones)
+}
+
+// drawGrowth lets the cluster change in one seed of six, or if the options ask for that. It returns them without growName.
 func (p *plan) drawGrowth(o Options) Options {
 	rng, named := stream(o.Seed, partGrowth), slices.Contains(o.Faults, growName)
+	drawn := oneIn(stream(o.Seed, partGrowth+2), 6) && o.Replicas == 0 && len(o.Faults) == 0 && !o.Shuffle && !p.isSpread()
 	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == growName })
-	if p.founders = p.replicas; !named {
+	if p.founders = p.replicas; !named && !drawn {
 		return o
 	}
 	p.grows, p.shuffle, p.spread = true, 0, spreadPlan{sizes: []int{3, 3, 3, 5}}
@@ -30,22 +46,26 @@ func (p *plan) drawGrowth(o Options) Options {
 		p.replicas = nodes
 	}
 	p.replicas = max(p.replicas, 3)
-	if p.founders = min(pick(rng, 1, 1, 3, 3, 3, 4, 5), p.replicas); p.founders == 1 || oneIn(rng, 2) {
+	p.founders = min(pick(rng, 1, 1, 3, 3, 3, 4, 5), p.replicas)
+	p.growth = growthPlan{allocates: oneIn(rng, 3), zones: pick(rng, 0, 0, 2, 3)}
+	switch {
+	case p.growth.allocates && p.founders == 1: // Any node may get a group of one, until three are active.
+		p.spread.keepers = membership.Everyone
+	case !p.growth.allocates && (p.founders == 1 || oneIn(rng, 3)):
 		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.SetOf(0)
 	}
 	return o
 }
 
-// fitGrowth raises the level early, and drops the faults that aim at fixed members.
+// fitGrowth raises the level early.
 func (p *plan) fitGrowth() {
-	if !p.grows {
-		return
-	}
-	p.work.raiseAt %= p.steps / 16
-	for _, f := range []fault{faultFork, faultFailover, faultRevoke, faultHoles, faultDecay, faultSpoil} {
-		p.faults[f] = false
+	if p.grows {
+		p.work.raiseAt %= p.steps / 16
 	}
 }
+
+// mayCorrupt reports whether faults may corrupt a copy of something. A move to a single member could leave only that copy.
+func (w *world) mayCorrupt() bool { return !w.plan.grows || w.plan.spread.keepers.Empty() }
 
 // admission is the state of a disk that joins a running cluster. It is zero for a founder.
 type admission struct {
@@ -60,16 +80,31 @@ type growth struct {
 	w   *world
 	rng *rand.Rand
 
-	raising bool // to level 4; a disk that is replaced from now on may not be the one that the op names
-	raised  bool // The planned steps count from there.
+	raising  bool // to level 4; a disk that is replaced from now on may not be the one that the op names
+	raised   bool // The planned steps count from there.
+	founders []metadata.DiskID
 	// changing is the node that joins or leaves. There is one at a time, because a new node gets the lowest free id, which
 	// must be its own.
 	changing *node
 	leaves   bool
+
+	steered    vsr.GroupID
+	wish       wish // for that group; nil if there is none
+	replicated int  // consecutive steps in which no group had a single member, and none was to be expected
+	settled    bool // The faults have ended, and all changes have once.
+
+	faults moveFaults
 }
+
+// wish says which nodes the next members of a group must include, and which they must not. It is dropped unless ok.
+type wish func(metadata.Assignment) (with, without membership.NodeSet, ok bool)
+
+// steer makes the operator move a group as soon and as often as it can, for as long as the wish holds.
+func (g *growth) steer(group vsr.GroupID, w wish) { g.steered, g.wish = group, w }
 
 func newGrowth(w *world) *growth {
 	g := &growth{w: w, rng: stream(w.seed, partGrowth+1)}
+	g.faults = moveFaults{w: w, rng: stream(w.seed, partGrowth+3), proposed: map[vsr.GroupID]vsr.Identity{}}
 	for _, n := range w.nodes[w.plan.founders:] {
 		g.awaitAdmission(n)
 	}
@@ -108,19 +143,62 @@ func (g *growth) step() {
 		return
 	}
 	g.changeNodes()
+	g.releaseKeepers()
 	var requests, cancels []metadata.ReassignEntry
+	var none membership.NodeSet
+	allocates, rarity := g.w.plan.growth.allocates, 6
+	if allocates {
+		rarity = 30
+	}
 	for a := range g.view().Assignments() {
 		switch random := !g.w.faultsEnded; {
 		case a.Reassigning():
 			if !a.Cancelled && random && oneIn(g.rng, 40) {
 				cancels = append(cancels, a.Entry())
 			}
-		case g.mustMove(a) || random && oneIn(g.rng, 6):
-			requests = append(requests, a.Entry(g.choose(g.rng, g.view())...))
+		case random && g.wish != nil && g.steered == vsr.GroupID(a.Group):
+			if with, without, ok := g.wish(a); ok {
+				requests = append(requests, a.Entry(g.choose(g.view(), with, without)...))
+			} else {
+				g.wish = nil
+			}
+		case !allocates && g.mustMove(a) || random && oneIn(g.rng, rarity):
+			requests = append(requests, a.Entry(g.choose(g.view(), none, none)...))
 		}
 	}
 	g.reassign(metadata.ReassignRequest, requests)
 	g.reassign(metadata.ReassignCancel, cancels)
+}
+
+// releaseKeepers lets all disks be lost once the allocator has given every group three members. That must have held for
+// a while, because the primary may have chosen the nodes of a partition that is not committed yet.
+func (g *growth) releaseKeepers() {
+	if g.w.plan.spread.keepers != membership.Everyone {
+		return
+	}
+	if g.replicated++; g.underReplicated() != "" {
+		g.replicated = 0
+	}
+	if g.replicated == 20 {
+		g.w.logf("every group has several members")
+		g.w.plan.spread.keepers = membership.NodeSet{}
+	}
+}
+
+// underReplicated describes what keeps a cluster from having three replicas of everything, or returns "".
+func (g *growth) underReplicated() string {
+	active := 0
+	for n := range g.view().Nodes() {
+		if n.State == metadata.NodeActive {
+			active++
+		}
+	}
+	for a := range g.view().Assignments() {
+		if active < 3 || a.Recorded.Len() < 3 || a.Wanted.Len() == 1 {
+			return fmt.Sprintf("%d nodes are active, and the metadata has %+v", active, a)
+		}
+	}
+	return ""
 }
 
 // raise names the disks of the founders, unless one is recovering.
@@ -157,7 +235,11 @@ func (g *growth) changeNodes() {
 		g.changing, g.leaves = n, true
 	}
 	if n := g.changing; g.leaves && !n.admission.pending {
-		if node, ok := g.view().Node(n.id); ok && g.view().ReplicasOn(n.id) == (metadata.ReplicaCounts{}) {
+		switch node, ok := g.view().Node(n.id); {
+		case !ok || node.State == metadata.NodeDraining:
+		case g.w.plan.growth.allocates:
+			g.submit(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeSetState, State: metadata.NodeDraining, NodeInfo: metadata.NodeInfo{Disk: node.Disk}}.Encode())
+		case g.view().ReplicasOn(n.id) == (metadata.ReplicaCounts{}):
 			g.submit(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeRemove, NodeInfo: metadata.NodeInfo{Disk: node.Disk}}.Encode())
 		}
 	}
@@ -168,6 +250,9 @@ func (g *growth) changeNodes() {
 func (g *growth) nodesChanged() {
 	if !g.raised {
 		g.raised = true
+		for n := range g.view().Nodes() {
+			g.founders = append(g.founders, n.Disk)
+		}
 		g.w.plan.steps += g.w.steps + g.w.plan.steps/2
 	}
 	for _, n := range g.w.nodes {
@@ -223,7 +308,11 @@ func (g *growth) isNamed(n *node) bool {
 	return known && (err != nil || node.Disk == id.Node)
 }
 
-func (g *growth) isFounder(n *node) bool { return n.admission.memberID == 0 && g.isNamed(n) }
+// isFounder reports whether the op that raised the level has named the disk of a node. It may have been removed since.
+func (g *growth) isFounder(n *node) bool {
+	id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
+	return n.admission.memberID == 0 && (err != nil || slices.Contains(g.founders, id.Node))
+}
 
 // mustMove reports whether a group has a member on a node that leaves, or on a former disk.
 func (g *growth) mustMove(a metadata.Assignment) bool {
@@ -236,35 +325,24 @@ func (g *growth) mustMove(a metadata.Assignment) bool {
 }
 
 // choose draws the nodes of a group. A single member is on a keeper.
-func (g *growth) choose(rng *rand.Rand, v *metadata.View) (nodes []membership.NodeID) {
+func (g *growth) choose(v *metadata.View, with, without membership.NodeSet) (nodes []membership.NodeID) {
 	for n := range v.Nodes() {
 		if !g.leaves || n.ID != g.changing.id {
 			nodes = append(nodes, n.ID)
 		}
 	}
-	rng.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	switch size := pick(rng, g.w.plan.spread.sizes...); {
+	g.rng.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	rank := func(n membership.NodeID) int {
+		return without.Intersect(membership.SetOf(n)).Len() - with.Intersect(membership.SetOf(n)).Len()
+	}
+	slices.SortStableFunc(nodes, func(a, b membership.NodeID) int { return rank(a) - rank(b) })
+	switch size := pick(g.rng, g.w.plan.spread.sizes...); {
 	case size == 1 || len(nodes) < 3:
 		return []membership.NodeID{0}
-	case size > len(nodes):
+	case size > len(nodes)-without.Len():
 		return nodes[:3]
 	default:
 		return nodes[:size]
-	}
-}
-
-// chooser returns engine.Options.ChooseNodes.
-func (g *growth) chooser() metadata.ChooseNodes {
-	if !g.w.plan.grows {
-		return nil
-	}
-	return func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
-		for _, t := range topics {
-			for range t.Count {
-				chosen = append(chosen, g.choose(g.rng, v))
-			}
-		}
-		return chosen
 	}
 }
 
@@ -321,6 +399,10 @@ func (g *growth) waitsFor() string {
 	if i := slices.IndexFunc(g.w.nodes, func(n *node) bool { return n.engine == nil || n.replaced }); i >= 0 {
 		return fmt.Sprintf("%v is down or has not recovered", g.w.nodes[i])
 	}
+	if left := g.underReplicated(); left != "" && g.w.plan.growth.allocates {
+		return left
+	}
+	g.settled = true
 	return ""
 }
 
@@ -334,18 +416,4 @@ func (g *growth) ends() {
 // peers implements engine.Options.Peers. All nodes of a run are linked.
 func (n *node) peers() membership.NodeSet {
 	return membership.All(len(n.w.nodes)).Set().Without(n.id)
-}
-
-// recordInterval is how often a node looks for reassignments that it can end.
-const recordInterval = 50 * millisecond
-
-func (n *node) recordReassignments() {
-	n.after(recordInterval, func() {
-		n.engine.Replicas().Recordable(func(entries []metadata.ReassignEntry) {
-			if len(entries) > 0 {
-				n.router.Metadata(metadata.Request{Operation: schema.OperationReassign, Body: metadata.ReassignOp{Step: metadata.ReassignRecord, Groups: entries}.Encode()}, func(metadata.Response) {})
-			}
-		})
-		n.recordReassignments()
-	})
 }

@@ -28,40 +28,48 @@ type opOfGroup struct {
 // supply it.
 func (a atlas) allows(n *node, key opOfGroup) bool {
 	lost := a[key] | 1<<n.id
+	if n.w.plan.grows { // The nodes with the other copies may leave the group.
+		return lost == 1<<n.id
+	}
 	return bits.OnesCount32(lost) < vsr.QuorumsOf(n.w.membershipOf(key.group).Len()).Replication ||
 		slices.ContainsFunc(n.w.nodes, func(o *node) bool { return lost&(1<<o.id) == 0 && o.applied[key.group] >= key.op })
 }
 
 // beginHoles periodically crashes one, two or all nodes, and corrupts their WALs. The nodes must
 // start and repair the corrupt ops (holes).
-func (s *nemesis) beginHoles(a atlas) {
+func (s *nemesis) beginHoles() {
 	rng := s.damageRand
 	s.w.after(between(rng, 100*millisecond, 4*second), func() {
 		if s.w.faultsEnded {
 			return
 		}
-		s.beginHoles(a)
-		if s.scenario != nil || !s.w.healthy() {
+		s.beginHoles()
+		if s.scenario != nil || !s.w.mayCorrupt() || !s.w.healthy() {
 			return
 		}
 		all := len(s.w.nodes)
 		for _, i := range rng.Perm(all)[:pick(rng, 1, 2, all, all)] {
 			n := s.w.nodes[i]
-			n.holed = true
-			if n.engine != nil {
-				n.crash(s.ending())
-				s.revive(n)
-			}
-			if n.corrupt { // The crash has corrupted the disk.
+			if !s.stopForHoles(n) {
 				return
 			}
-			n.goals = s.w.model.goals()
 			durable := n.disk.Clone().PowerLoss(nil)
 			for _, dir := range logDirs(s.w.plan.config.System.Shards) {
-				s.corruptLog(a, n, durableRecords(n, durable, dir))
+				s.corruptLog(n, durableRecords(n, durable, dir))
 			}
 		}
 	})
+}
+
+// stopForHoles crashes a node whose WALs are about to be corrupted. It returns false if the crash has corrupted the disk.
+func (s *nemesis) stopForHoles(n *node) bool {
+	n.holed = true
+	if n.engine != nil {
+		n.crash(s.ending())
+		s.revive(n)
+	}
+	n.goals = s.w.model.goals()
+	return !n.corrupt
 }
 
 // healthy reports whether no node depends on its peers for a repair.
@@ -110,8 +118,8 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 }
 
 // corruptLog corrupts up to three locations of a WAL, each by a bit flip or by zeroing a range.
-func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
-	rng := s.damageRand
+func (s *nemesis) corruptLog(n *node, records []logged) {
+	a, rng := s.holes, s.damageRand
 	for range min(len(records), rng.IntN(4)) {
 		r := records[len(records)-1-rng.IntN(min(len(records), pick(rng, 2, 8, 30, len(records))))]
 		key := opOfGroup{r.Group, r.Op}
@@ -122,7 +130,7 @@ func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
 			continue
 		}
 		e := extent{r.File, r.At.Offset + rng.Int64N(r.Head+r.Body), pick(rng, int64(1), 1, 100, 2*sector)}
-		e.size = s.repairable(a, n, records, e)
+		e.size = s.repairable(n, records, e)
 		if e.size > 0 {
 			s.corruptExtent(n, e)
 		}
@@ -131,8 +139,8 @@ func (s *nemesis) corruptLog(a atlas, n *node, records []logged) {
 
 // repairable returns how many bytes of a WAL extent may be corrupted so that a repair stays
 // possible, and records the affected ops in the atlas.
-func (s *nemesis) repairable(a atlas, n *node, records []logged, e extent) (size int64) {
-	copies := strings.TrimSuffix(e.name, ".wal") + ".heads"
+func (s *nemesis) repairable(n *node, records []logged, e extent) (size int64) {
+	a, copies := s.holes, strings.TrimSuffix(e.name, ".wal")+".heads"
 	content, heads := n.disk.Bytes(e.name), n.disk.Bytes(copies)
 	hits := func(from, to int64) bool { return max(from, e.off) < min(to, e.off+e.size) }
 	for _, r := range records {
@@ -186,19 +194,22 @@ func (k *checks) holeIsNotHeld(n *node, s replica.Status) {
 // durable, a power loss brings the corrupt ops back.
 func (n *node) holesCut(was, s *replica.Status) {
 	if s.Holes < was.Holes && s.Head < was.Head {
-		n.cuts = append(n.cuts, cut{s.Group, s.State.View})
+		n.cuts = append(n.cuts, cut{s.Group, vsr.TermOf(s.State.Epoch, s.State.View)})
 	}
 }
 
 type cut struct {
 	group vsr.GroupID
-	view  vsr.View
+	term  vsr.Term
 }
 
 // holesFilled marks a node as repaired once it has every op that was applied before its WALs were
 // corrupted.
 func (k *checks) holesFilled(n *node) {
-	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool { return k.durable[n.id][c.group].LogView >= c.view || !k.w.model.exists(c.group) })
+	n.cuts = slices.DeleteFunc(n.cuts, func(c cut) bool {
+		durable := k.durable[n.id][c.group]
+		return vsr.TermOf(durable.Epoch, durable.LogView) >= c.term || !k.w.model.exists(c.group) || !n.hasReplica(c.group)
+	})
 	if !n.holed || len(n.cuts) > 0 || n.missing() != "" || slices.ContainsFunc(k.w.statuses(n), func(s replica.Status) bool { return s.Holes > 0 }) {
 		return
 	}

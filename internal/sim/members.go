@@ -125,3 +125,9 @@ func (w *world) primaryIn(group vsr.GroupID, view vsr.View) membership.NodeID {
 func (w *world) firstPrimary(group vsr.GroupID) membership.NodeID {
 	return w.primaryIn(group, w.firstView(group))
 }
+
+// hasReplica reports whether a node is, or is to become, a member of a group, or learns the metadata.
+func (n *node) hasReplica(group vsr.GroupID) bool {
+	a, _ := n.w.model.metadata.View().Assignment(uint64(group))
+	return group == vsr.MetadataGroup || n.isMember(group) || a.Nodes().Has(n.id)
+}

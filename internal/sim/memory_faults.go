@@ -109,7 +109,13 @@ func (s *memoryFaults) injectFaults(f fault, do func(*node, vsr.GroupID) bool) {
 	if all == 1 && f == faultSpoil { // Only a comparison can find it.
 		return
 	}
-	for _, i := range s.rng.Perm(all)[:min(all, pick(s.rng, 1, 1, 1, 1, 1, 1, 2, all))] {
+	count := pick(s.rng, 1, 1, 1, 1, 1, 1, 2, all)
+	if s.w.plan.grows && f == faultSpoil { // The members with the right state may leave the group.
+		if count = 1; !s.w.mayCorrupt() || slices.ContainsFunc(s.w.nodes, func(n *node) bool { return n.engine == nil || n.corruptionMark(group) != 0 }) {
+			return
+		}
+	}
+	for _, i := range s.rng.Perm(all)[:min(all, count)] {
 		if n := members[i]; n.engine != nil && do(n, group) {
 			s.w.cover.countFault(f)
 			s.w.logf("memory of group %d changes at %v: %s", group, n, f)

@@ -159,6 +159,9 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 	default:
 		g.chosen = append(g.chosen, fingerprintOf(p))
 		before := m.metadata.View()
+		if p.Operation == vsr.OperationReconfigure {
+			m.learnReconfiguration(n, g, p)
+		}
 		m.learn(g, p)
 		if m.w.backups != nil {
 			m.w.backups.check.learn(p, before)
@@ -168,9 +171,6 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 
 // learn applies an op to the model when it is first seen.
 func (m *model) learn(g *groupModel, p *vsr.Prepare) {
-	if p.Operation == vsr.OperationReconfigure {
-		m.learnReconfiguration(g, p)
-	}
 	if p.Group == vsr.MetadataGroup {
 		m.learnMetadata(p)
 		return

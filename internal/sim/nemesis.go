@@ -24,6 +24,7 @@ type nemesis struct {
 	strayRand      *rand.Rand
 	damageRand     *rand.Rand
 	doubtRand      *rand.Rand
+	holes          atlas
 }
 
 // injector injects one class of fault. do reports whether it injected a fault.
@@ -36,7 +37,7 @@ func newNemesis(w *world) *nemesis {
 	s := &nemesis{
 		w: w, rng: stream(w.seed, partNemesis), recovery: stream(w.seed, partRecovery),
 		scenarioRand: stream(w.seed, partScenario), crashPointRand: stream(w.seed, partCrashPoint), strayRand: stream(w.seed, partStray),
-		damageRand: stream(w.seed, partDecay), doubtRand: stream(w.seed, partDoubt),
+		damageRand: stream(w.seed, partDecay), doubtRand: stream(w.seed, partDoubt), holes: atlas{},
 	}
 	all := []injector{
 		{faultCrash, func() bool { return s.crash(endKill) }},
@@ -73,9 +74,9 @@ func (s *nemesis) begin() {
 		s.next()
 	}
 	if s.w.plan.faults[faultHoles] {
-		s.beginHoles(atlas{})
+		s.beginHoles()
 	}
-	if s.w.plan.faults[faultFork] {
+	if s.w.plan.faults[faultFork] && !s.w.plan.grows { // See moveFaults.
 		s.beginScenario()
 	}
 	if s.w.plan.faults[faultDecay] {
@@ -292,8 +293,9 @@ func (s *nemesis) fill() bool {
 }
 
 // replace gives a node, up or down, an empty disk.
-func (s *nemesis) replace() bool {
-	n := s.w.nodes[s.rng.IntN(len(s.w.nodes))]
+func (s *nemesis) replace() bool { return s.replaceDisk(pick(s.rng, s.w.nodes...)) }
+
+func (s *nemesis) replaceDisk(n *node) bool {
 	if !s.w.mayLose(n) {
 		return false
 	}

@@ -78,7 +78,7 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 		w.cover.FramesCut++
 		return
 	}
-	if t.quiescence.drops(m) || t.revocations.drops(m, frame) || w.backups != nil && w.backups.faults.drops(m) || !w.faultsEnded && oneIn(t.rng, p.loss) {
+	if t.quiescence.drops(m) || t.revocations.drops(m, frame) || w.growth.faults.drops(m) || w.backups != nil && w.backups.faults.drops(m) || !w.faultsEnded && oneIn(t.rng, p.loss) {
 		w.cover.FramesLost++
 		return
 	}

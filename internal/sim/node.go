@@ -218,7 +218,7 @@ func (n *node) start() {
 			return l
 		},
 		Refused: w.net.refused, Free: n.free,
-		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: w.growth.chooser(), RecordTimeout: 4 * duration(p.electionTimeout()),
+		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooser(), RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
@@ -453,7 +453,7 @@ func (n *node) resume() {
 
 // missing describes what a recovering node still lacks, or returns "" if it has caught up.
 func (n *node) missing() string {
-	if n.w.growth.raising {
+	if n.w.growth.raising && n.replaced {
 		return n.w.growth.missing(n)
 	}
 	meta, _ := n.status(vsr.MetadataGroup)

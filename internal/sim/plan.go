@@ -32,6 +32,7 @@ type plan struct {
 	encrypted int    // number of nodes, from the first on, whose disks are encrypted
 	shuffle   uint64 // seeds the order of the members of each group; 0: by node id
 	spread    spreadPlan
+	growth    growthPlan
 
 	faults map[fault]bool
 	// every is the mean time between two faults, in µs.
@@ -324,6 +325,9 @@ func (p *plan) String() string {
 	}
 	if p.grows {
 		on[len(on)-1] += fmt.Sprintf("; grows from %d", p.founders)
+	}
+	if p.growth.allocates {
+		on[len(on)-1] += fmt.Sprintf(" with the allocator and %d zones", p.growth.zones)
 	}
 	c := &p.config
 	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",

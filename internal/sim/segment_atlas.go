@@ -97,6 +97,7 @@ func (a *segmentAtlas) survey() {
 				a.saved[n.id][s.Group] = max(a.saved[n.id][s.Group], s.Saved)
 			}
 		}
+		maps.DeleteFunc(a.saved[n.id], func(group vsr.GroupID, _ vsr.Op) bool { return !n.hasReplica(group) })
 		if slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == n }) {
 			durable := n.disk.Clone().PowerLoss(nil)
 			a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && (a.dropped(s) || s.repaired(durable)) })
@@ -141,6 +142,9 @@ func (a *segmentAtlas) spare(n *node, b storedBatch) bool {
 	sound := func(at *node) bool {
 		return a.keeps(at, b) && !slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == at && s.storedBatch == b })
 	}
+	if a.w.plan.grows && slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.storedBatch == b }) {
+		return false // The nodes with the other copies may leave the group.
+	}
 	return sound(n) && (len(a.w.nodes) == 1 || slices.ContainsFunc(a.w.nodes, func(o *node) bool { return o != n && sound(o) }))
 }
 
@@ -156,6 +160,13 @@ func (a *segmentAtlas) replaced(n *node) {
 	clear(a.saved[n.id])
 	a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n })
 	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n })
+}
+
+// removed forgets a replica that another has followed on the same disk.
+func (a *segmentAtlas) removed(n *node, group vsr.GroupID) {
+	delete(a.saved[n.id], group)
+	a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && s.group == group })
+	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n && s.group == group })
 }
 
 // noted checks a node's log messages about corruption. It depends on the attributes that
@@ -266,5 +277,7 @@ func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 
 // explains reports whether injected corruption explains the code of a poll that another node has read.
 func (a *segmentAtlas) explains(group vsr.GroupID, code galgo.Code) bool {
-	return code == galgo.CodeCannotReadMessage && slices.ContainsFunc(a.w.membersOf(group), func(n *node) bool { return a.mayBeCorrupt(n) || n.faulted })
+	return code == galgo.CodeCannotReadMessage && slices.ContainsFunc(a.w.nodes, func(n *node) bool {
+		return (a.w.plan.grows || n.isMember(group)) && (a.mayBeCorrupt(n) || n.faulted)
+	})
 }

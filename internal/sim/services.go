@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/connectivity"
+	"galgo/internal/cluster/resize"
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
@@ -30,6 +31,7 @@ type services struct {
 	router      *router.Router // Nil on a single node, as is the monitor.
 	monitor     *connectivity.Monitor
 	remote      remoteReads
+	resize      *resize.Service  // Nil unless the cluster grows.
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
 	broker      *broker.Broker
@@ -52,7 +54,7 @@ func (n *node) startServices(members *groups.Members) {
 		b, isolated = n.router, n.monitor.Isolated
 		n.reportHandOvers(members.NewScanner())
 		if w.plan.grows {
-			n.recordReassignments()
+			n.startResize()
 		}
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}

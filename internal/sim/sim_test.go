@@ -77,10 +77,6 @@ func TestSeeds(t *testing.T) {
 		t.Skip("plays many runs")
 	}
 	var sum Coverage
-	for seed := range uint64(growthSeeds) {
-		r := run(t, Options{Seed: seed, Faults: []string{growName}})
-		sum.Add(&r.Coverage)
-	}
 	for seed := range uint64(ciSeedsMax) {
 		if seed >= ciSeeds && len(missed(&sum)) == 0 {
 			break // rare events may need more seeds
@@ -155,9 +151,6 @@ func TestSpreadPartitions(t *testing.T) {
 		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})
 	}
 }
-
-// growthSeeds is the number of seeds that TestSeeds also plays with growName, which no seed draws.
-const growthSeeds = 16
 
 // TestGrowingClusters adds and removes nodes and moves groups, without other faults and with backups.
 func TestGrowingClusters(t *testing.T) {

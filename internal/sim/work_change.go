@@ -54,6 +54,12 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 	if names := c.w.history.restored; len(names) > 0 && kind != workCreate && kind != workRename && oneIn(c.rng, 6) {
 		in.stream = names[len(names)-1]
 	}
+	v := c.w.model.metadata.View()
+	if aim, ok := v.PartitionOf(uint64(c.aim)); ok {
+		s, _ := v.Stream(galgo.NumericID(aim.Stream))
+		t, _ := v.TopicOf(aim)
+		in.stream, in.topic = s.Name, t.Name
+	}
 	stream, topic := galgo.NamedID(in.stream), galgo.NamedID(in.topic)
 	whole := oneIn(c.rng, 4) // Target the stream instead of a topic.
 	switch kind {

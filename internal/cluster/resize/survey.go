@@ -24,7 +24,7 @@ const Subject uint8 = 37
 const (
 	surveyTimeout = 2 * time.Second
 	// historyMax is the longest gap between two surveys across which a node counts as having stayed up or down.
-	historyMax = 3 * restInterval
+	historyMax = 30 * time.Second
 	// reportedBytesMin keeps idle partitions out of the reports. They count as empty.
 	reportedBytesMin = 64 << 10
 )

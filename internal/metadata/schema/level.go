@@ -19,8 +19,8 @@ const (
 	// Level4 stores the nodes, and the members of each consensus group.
 	Level4 Level = 4
 
-	// LevelMax is the highest level that a node of this release supports.
+	// LevelMax is the highest level to which a cluster of this release raises itself.
 	LevelMax = Level3
-	// LevelKnown is the highest level that the state machine can apply. Only tests and the simulator go beyond LevelMax.
+	// LevelKnown is the highest level that the state machine can apply. It takes galgo cluster upgrade to go beyond LevelMax.
 	LevelKnown = Level4
 )

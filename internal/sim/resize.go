@@ -1,0 +1,64 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/cluster/resize"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/storage/superblock"
+)
+
+// startResize runs the production service that ends reassignments and carries out the decisions of the allocator. Its
+// periods are as short as the other timeouts of a run.
+func (n *node) startResize() {
+	p, limits := &n.w.plan, allocator.DefaultLimits()
+	timeout := duration(p.electionTimeout())
+	limits.Up, limits.Down, limits.Stall, limits.Rest = timeout/2, 4*timeout, 4*timeout, 4*timeout
+	id, _ := superblock.ReadIdentity(n.disk.Clone()) // The clone has no injected faults.
+	s := resize.New(resize.Options{
+		Self: metadata.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)}, Engine: n.engine, Metadata: n.submitForResize,
+		Call: n.rpc.Call, Responsive: n.monitor.Responsive, Name: func(id membership.NodeID) string { return fmt.Sprint("n", id) },
+		Limits: limits, Interval: 250 * time.Millisecond, Clock: n.tasks, Log: slog.New(slog.DiscardHandler),
+	})
+	n.resize = s
+	n.tasks.Go(func() { s.Run(context.Background()) })
+}
+
+// submitForResize drops the moves of the allocator where the operator makes them, and once the final checks need fixed members.
+func (n *node) submitForResize(req metadata.Request, done func(metadata.Response)) {
+	if req.Operation == schema.OperationReassign {
+		if o, _ := metadata.DecodeReassignOp(req.Body); o.Step != metadata.ReassignRecord {
+			if g := n.w.growth; !n.w.plan.growth.allocates || g.settled {
+				done(metadata.Response{})
+				return
+			}
+			n.w.cover.AllocatorOps++
+		}
+	}
+	n.router.Metadata(req, done)
+}
+
+// chooser returns engine.Options.ChooseNodes.
+func (n *node) chooser() metadata.ChooseNodes {
+	g := n.w.growth
+	if !n.w.plan.grows {
+		return nil
+	}
+	return func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
+		if n.w.plan.growth.allocates {
+			return n.resize.ChooseNodes(v, topics)
+		}
+		for _, t := range topics {
+			for range t.Count {
+				chosen = append(chosen, g.choose(v, membership.NodeSet{}, membership.NodeSet{}))
+			}
+		}
+		return chosen
+	}
+}
