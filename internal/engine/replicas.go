@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"galgo/internal/atomicvalue"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
@@ -15,9 +16,9 @@ import (
 // call its methods.
 type Replicas struct {
 	engine   *Engine
-	liveness membership.Atomic[membership.Liveness]
-	lagging  atomic.Int64                          // see replica.Replication
-	absent   membership.Atomic[membership.NodeSet] // see meta.Config
+	liveness atomicvalue.Of[membership.Liveness]
+	lagging  atomic.Int64                       // see replica.Replication
+	absent   atomicvalue.Of[membership.NodeSet] // see meta.Config
 }
 
 // Replicas returns the replicas of the node.

@@ -6,7 +6,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"sync/atomic"
 
 	"galgo/internal/vsr"
 )
@@ -81,35 +80,3 @@ func (s NodeSet) String() string { return fmt.Sprint(slices.Collect(s.Nodes())) 
 
 // Liveness is what a node knows about the nodes of its cluster. Each group derives its vsr.Liveness from it.
 type Liveness struct{ Responsive, Degraded NodeSet }
-
-// Atomic holds a value that goroutines share, and that seldom changes. It begins as the zero value.
-type Atomic[T NodeSet | Liveness] struct{ p atomic.Pointer[T] }
-
-// Load returns the value.
-func (a *Atomic[T]) Load() (v T) {
-	if p := a.p.Load(); p != nil {
-		return *p
-	}
-	return v
-}
-
-// Store sets the value. It allocates only if that changes.
-func (a *Atomic[T]) Store(v T) {
-	if a.Load() != v {
-		a.p.Store(new(v))
-	}
-}
-
-// Update replaces the value by a function of it, which may be called more than once.
-func (a *Atomic[T]) Update(f func(T) T) {
-	for {
-		var v T
-		old := a.p.Load()
-		if old != nil {
-			v = *old
-		}
-		if a.p.CompareAndSwap(old, new(f(v))) {
-			return
-		}
-	}
-}

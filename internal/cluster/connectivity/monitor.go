@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/atomicvalue"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/membership"
@@ -84,8 +85,8 @@ type Monitor struct {
 	timeout  int // in rounds
 
 	isolated    atomic.Bool
-	responsive  membership.Atomic[membership.NodeSet]
-	unreachable membership.Atomic[membership.NodeSet]
+	responsive  atomicvalue.Of[membership.NodeSet]
+	unreachable atomicvalue.Of[membership.NodeSet]
 
 	mu          sync.Mutex
 	all, voters membership.NodeSet // as of the start of the round

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"galgo/internal/atomicvalue"
 	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
@@ -30,8 +31,8 @@ type Options struct {
 	JoinedAs string
 	// Admit, if set, serves the requests of Join. It may block until ctx ends. See Deny.
 	Admit func(ctx context.Context, request []byte) (Admission, error)
-	// Refused, if set, is called with ErrRemoved or ErrNotAdmitted when a peer says that about the disk of this node. It
-	// must not block.
+	// Refused, if set, is called with ErrRemoved or ErrNotAdmitted when a peer says that about the disk of this node, or
+	// when an admitted node dials this one while it has no disk. It must not block.
 	Refused func(error)
 	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
 	// rotation. Without a secret, every node that connects is trusted.
@@ -77,8 +78,8 @@ type Links struct {
 	handler    Handler
 	log        *slog.Logger
 	self       Node
-	peers      [membership.NodesMax]*link            // by node id; nil for this node
-	linked     membership.Atomic[membership.NodeSet] // See Peers.
+	peers      [membership.NodesMax]*link         // by node id; nil for this node
+	linked     atomicvalue.Of[membership.NodeSet] // See Peers.
 	calls      *calls
 	handshakes *pendingHandshakes
 
