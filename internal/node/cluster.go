@@ -268,6 +268,11 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 	remind := time.NewTicker(10 * time.Second)
 	defer remind.Stop()
 	defer c.node.health.waitsFor("")
+	if c.founders == 1 && phase == peer.Empty {
+		if c.awaitFormerCluster(ctx); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
 	for {
 		c.node.health.waitsFor(fmt.Sprintf("the other nodes: %v; this one is %v", c.missing(), phase))
 		next, err := c.nextPhase(phase, o)
@@ -289,13 +294,31 @@ func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint
 	}
 }
 
+// awaitFormerCluster gives the nodes that have joined a single founder the time to dial it. Its configuration does not name
+// them, so without its volume it would otherwise found an empty cluster, and take the writes of their clients.
+func (c *cluster) awaitFormerCluster(ctx context.Context) {
+	c.node.log.Info("the data directory is empty; this node founds a cluster unless a running one dials it", "within", peer.RedialWithin)
+	c.node.health.waitsFor("the nodes of a cluster that it may have belonged to")
+	ctx, cancel := context.WithTimeout(ctx, peer.RedialWithin)
+	defer cancel()
+	for c.refusedFor() == nil && ctx.Err() == nil {
+		select {
+		case <-c.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *cluster) refusedFor() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.refusal
+}
+
 // nextPhase decides from the other nodes' reports whether this node advances to the next phase.
 func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, error) {
 	all, begun, formed := c.others()
-	c.mu.Lock()
-	refusal := c.refusal
-	c.mu.Unlock()
-	switch {
+	switch refusal := c.refusedFor(); {
 	case refusal != nil && phase == peer.Empty && !c.node.cfg.Replace:
 		return phase, fmt.Errorf("%w: %w", ErrEmpty, refusal)
 	case refusal != nil:

@@ -135,7 +135,7 @@ func (c *cluster) admit(ctx context.Context, request []byte) (peer.Admission, er
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.boot == 0 && c.memberID == 0 {
+	if c.boot == 0 && c.memberID == 0 && c.founders > 1 {
 		return peer.Admission{}, peer.Deny(errors.New("the other node has not formed a cluster yet"))
 	}
 	return peer.Admission{}, errors.New("it is starting")

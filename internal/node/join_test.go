@@ -47,12 +47,20 @@ func eventuallyNil(t *testing.T, try func() error) {
 }
 
 // upgraded starts a cluster of one at level 4.
-func upgraded(t *testing.T, c config.Config) *cluster {
+func upgraded(t *testing.T, c config.Config) *cluster { return upgradedProcess(t, c).node.cluster }
+
+func upgradedProcess(t *testing.T, c config.Config) *running {
 	t.Helper()
-	p := begin(t, c, empty())
+	single := c
+	single.Cluster.Auth.Enabled = false // An empty node with links would first wait for a former cluster.
+	p := begin(t, single, empty())
+	p.serves(t)
+	p.stop()
+	d, _ := p.ends(t)
+	p = begin(t, c, d)
 	p.serves(t)
 	eventuallyNil(t, func() error { return p.node.cluster.resize.Load().Upgrade(t.Context()) })
-	return p.node.cluster
+	return p
 }
 
 func wantRefusal(t *testing.T, err error, text string) {
@@ -152,5 +160,18 @@ func TestKeepUndoesARemoval(t *testing.T) {
 	}
 	if err := s.Keep(t.Context(), "n0"); err != nil || s.Nodes(t.Context()).Nodes[0].State != "active" {
 		t.Errorf("%v, %+v", err, s.Nodes(t.Context()))
+	}
+}
+
+// The configuration of the first node names no other. Without its volume it must not found a second cluster.
+func TestFounderWithoutItsDisk(t *testing.T) {
+	c := strangers(t, 2)
+	founder := upgradedProcess(t, c[0])
+	begin(t, c[1], empty()).serves(t)
+	founder.stop()
+	_, _ = founder.ends(t)
+	for _, c[0].Replace = range []bool{false, true} {
+		_, err := begin(t, c[0], empty()).ends(t)
+		wantRefusal(t, err, `with --join unless cluster.nodes lists the others; node "n1" of that cluster dials this address`)
 	}
 }

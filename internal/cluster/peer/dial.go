@@ -306,3 +306,6 @@ func appendRecord(b []byte, e *entry) (head, body []byte) {
 	h.put(b[start:])
 	return b, body
 }
+
+// RedialWithin is the time within which a node that runs dials each of its peers again.
+const RedialWithin = backoffMax*3/2 + 500*time.Millisecond

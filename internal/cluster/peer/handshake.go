@@ -237,6 +237,9 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	}
 	isFounder := l.o.JoinedAs == "" && d.membership == l.membership
 	if d.term, v.status, body = l.recognize(d.from, in, isFounder, d.to == l.o.Self); v.status != statusAccepted {
+		if v.status == statusUnknownDisk && in.admitted > 0 && l.introduce().disk == (DiskID{}) && l.o.Refused != nil {
+			l.o.Refused(fmt.Errorf("%w; node %q of that cluster dials this address", ErrNotAdmitted, in.Name))
+		}
 		return v, body
 	}
 	v.own, _ = l.state()

@@ -171,7 +171,7 @@ var (
 	ErrTooManyHandshakes = errors.New("peer: too many pending handshakes; the oldest connection was closed")
 	ErrOutdatedDisk      = errors.New("peer: the data directory is an outdated copy: the other node has seen a boot number that it has not recorded; a restored copy may lack votes and acknowledged writes, so empty the data directory and start with --replace")
 	ErrRemoved           = errors.New("peer: the data directory is no longer part of the cluster")
-	ErrNotAdmitted       = errors.New("peer: the cluster has never admitted the data directory; attach the right one, or start with an empty one and --replace")
+	ErrNotAdmitted       = errors.New("peer: the cluster has never admitted the data directory; attach the right one, or start with an empty one and --replace, and with --join unless cluster.nodes lists the others")
 	ErrUnknownDisk       = errors.New("peer: the metadata does not name the data directory; if that lasts, start the node with an empty one")
 	ErrDenied            = errors.New("peer: the cluster refuses to admit the node")
 	ErrLater             = errors.New("peer: the other node cannot admit a node now")

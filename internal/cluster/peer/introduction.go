@@ -6,14 +6,15 @@ import (
 	"io"
 )
 
-// introductionMax limits the size field of an introduction. An Admission with all nodes fits.
-const introductionMax = 32 << 10
+// introductionMax limits the size field of an introduction. An Admission with all nodes fits, if the name and the address
+// of a node have 450 bytes on average.
+const introductionMax = 60 << 10
 
 // introduction is what each side says about itself from VersionNodes on. It precedes the proof of the dialer, and that of
 // the verdict.
 //
 //	off  size  field
-//	  0     2  size        of the rest, at most 32768
+//	  0     2  size        of the rest, at most 61440
 //	  2    16  cluster id  random; zero if the sender does not know it
 //	 18    16  disk        zero if it is not formatted
 //	 34     8  admitted    the op that admitted the disk; 0: none that the sender knows of
