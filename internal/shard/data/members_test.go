@@ -57,7 +57,7 @@ func TestGroupOnSomeNodes(t *testing.T) {
 		}
 	}
 	if want := membership.SetOf(0, 11); receivers != want {
-		t.Fatalf("the prepare went to the nodes %b, want %b", receivers, want)
+		t.Fatalf("the prepare went to the nodes %v, want %v", receivers, want)
 	}
 
 	status, _ := d.Status(1)
@@ -71,6 +71,30 @@ func TestGroupOnSomeNodes(t *testing.T) {
 		wantMessages(t, d, 1, step.stored)
 	}
 	if refused != membership.SetOf(2) {
-		t.Errorf("frames of the nodes %b were refused, want only of node 2", refused)
+		t.Errorf("frames of the nodes %v were refused, want only of node 2", refused)
+	}
+}
+
+// A replica on a replaced disk has copied its batches. If it responded for the member on the former disk, its source would
+// have two votes (G12).
+func TestCopyDoesNotRespondForTheFormerMember(t *testing.T) {
+	net := &sent{}
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Replication = replica.Replication{Founders: 3, Node: 2, Peers: peersOf(2, 3), Boot: 1, Network: net}
+	})
+	s := spec(1)
+	s.Assignment.Recorded = membership.NewList(2)
+	d.Create(s)
+	stored(t, d, exec, 1, 10)
+	if err := checkpointed(t, d, exec); err != nil {
+		t.Fatal(err)
+	}
+	g := d.groups.byID[1]
+	for _, id := range []uint64{0, 7} {
+		g.spec.MemberID, net.messages = id, nil
+		d.repairer.serveRange(g, new(membership.NewFrame(0, 2, vsr.Message{Kind: vsr.MessageRequestCopy, Group: 1, Rest: new(vsr.Rest)})))
+		if drive(d, exec); len(net.messages) != 1 || len(net.messages[0].Data) > 0 != (id == 0) {
+			t.Errorf("the replica with member id %d responds with %+v", id, net.messages)
+		}
 	}
 }

@@ -1,0 +1,88 @@
+package vsr
+
+import (
+	"slices"
+	"testing"
+)
+
+// enters makes a replica apply a reconfiguration, of which only the commit point has reached it.
+func enters(t *testing.T, c *Core, next *Membership) {
+	t.Helper()
+	primary := fresh(0, 3)
+	if _, _, err := primary.Propose(Request{Operation: OperationReconfigure, Timestamp: 1, Body: next.appendReconfiguration(nil)}); err != nil {
+		t.Fatal(err)
+	}
+	p := primary.Ready().Append[0]
+	c.Step(Message{Kind: MessageCommitted, Group: 7, Incarnation: 3, From: 0, Epoch: 1, Op: p.Op, Identity: p.Identity, Prepare: p})
+	for range 4 {
+		r := c.Ready()
+		if r.Persist != nil {
+			c.StateDurable(*r.Persist)
+		}
+		for _, p := range r.Append {
+			c.AppendDone(p.Op, p.Identity)
+		}
+		for _, commit := range r.Commit {
+			c.Reconfigured(next)
+			c.Applied(commit.Op)
+		}
+	}
+	if c.View().Epoch != next.Epoch {
+		t.Fatalf("the replica is in %+v", c.View())
+	}
+}
+
+func secondEpoch() *Membership {
+	return &Membership{Epoch: 1, Op: 1, View: 3, Members: []Member{{0, 0}, {1, 0}, {3, 9}}}
+}
+
+// The old epoch may have had further views before its reconfiguration was committed. A log view from there would win
+// the next view change against the members that have the ops of the new epoch (G2).
+func TestEnteringLowersTheViews(t *testing.T) {
+	c := New(config(1, 3), Recovered{State: State{View: 8, LogView: 8}})
+	enters(t, c, secondEpoch())
+	if got := c.View(); got.View != 3 || got.LogView != 3 {
+		t.Errorf("the replica has entered with %+v", got)
+	}
+}
+
+// The new epoch may be far ahead of a replica that enters it late (G10).
+func TestEnteringServesNoRead(t *testing.T) {
+	heartbeat := func(c *Core) {
+		c.Step(Message{Kind: MessageCommit, Group: 7, Incarnation: 3, Boot: 1, Beat: 1, Epoch: 1, View: 3, LogView: 3, Op: c.Head(), Identity: c.HeadIdentity(), Commit: c.Head()})
+	}
+	for _, paused := range []bool{false, true} {
+		c := fresh(1, 3)
+		if paused {
+			c.NotePauses(1)
+		}
+		if enters(t, c, secondEpoch()); c.Current() {
+			t.Errorf("paused %t: it serves reads without contact in the new epoch", paused)
+		}
+		if heartbeat(c); c.Current() == paused {
+			t.Errorf("paused %t: after a heartbeat that may be old, it serves reads: %t", paused, c.Current())
+		}
+	}
+}
+
+// Many learners can read a log more slowly than it grows. Each repair is then longer than the one before.
+func TestLearnerThatFallsBehindTakesACheckpoint(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lacks      []Op
+		checkpoint bool
+	}{
+		"falls behind":  {[]Op{1000, 1200}, true},
+		"catches up":    {[]Op{1000, 600, 300}, false},
+		"short repairs": {[]Op{10, 20, 1000}, false},
+	} {
+		cfg := config(1, 1)
+		c := New(cfg, Recovered{Head: 1, Commit: 1, HeadIdentity: Identity{1}})
+		for _, lacks := range tt.lacks {
+			c.target = nil // The last repair has ended.
+			c.Step(Message{Kind: MessageCommitPoint, Group: 7, Incarnation: 3, Op: c.Head() + lacks, Identity: Identity{2}})
+		}
+		if got := slices.ContainsFunc(c.Ready().Send, func(m Message) bool { return m.Kind == MessageRequestOffer }); got != tt.checkpoint {
+			t.Errorf("%s: it requests a checkpoint: %t", name, got)
+		}
+	}
+}
