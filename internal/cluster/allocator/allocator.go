@@ -33,10 +33,11 @@ type NodeReport struct {
 
 // GroupReport is what the primary knows about a group. A time is zero if it is unknown.
 type GroupReport struct {
-	Bytes    uint64    // of one replica
-	Disputed bool      // Its replicas disagree about their state.
-	Moved    time.Time // when its last reassignment ended
-	Progress time.Time // when its current reassignment began, or last made progress
+	Bytes    uint64             // of one replica
+	Disputed bool               // Its replicas disagree about their state.
+	Moved    time.Time          // when its last reassignment ended
+	MovedTo  membership.NodeSet // the nodes that got their replicas within Limits.Rest before Moved
+	Progress time.Time          // when its current reassignment began, or last made progress
 }
 
 // Limits are the thresholds of the allocator.
@@ -45,7 +46,8 @@ type Limits struct {
 	Up, Down time.Duration
 	// Stall is how long a reassignment may make no progress before that is reported, and how long its target may be down.
 	Stall time.Duration
-	// Rest is how long after a move a group is not moved for evenness.
+	// Rest is how long after its move a replica is not moved for evenness. The other replicas of its group may move, or a
+	// cluster that doubles its nodes would stay uneven for that long.
 	Rest time.Duration
 	// Full is the used fraction of a disk above which replicas leave it.
 	Full float64

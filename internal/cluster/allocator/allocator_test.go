@@ -270,13 +270,26 @@ func TestSmallDifferencesMoveNothing(t *testing.T) {
 func TestGroupRestsBetweenMovesForEvenness(t *testing.T) {
 	w := newWorld(t, unzoned(3)...)
 	for _, group := range w.create(20, each(gib)) {
-		w.groups[group] = GroupReport{Bytes: gib, Moved: w.in.Now}
+		w.groups[group] = GroupReport{Bytes: gib, Moved: w.in.Now, MovedTo: membership.SetOf(0, 1, 2)}
 	}
 	w.setState(metadata.NodeActive, w.join(""))
 	w.pass(w.in.Limits.Rest - time.Second)
 	w.decide()
 	w.wantRequests(0)
 	w.converge()
+	w.wantEven(0.1)
+}
+
+// Half of the groups must move twice.
+func TestDoubledClusterDoesNotRest(t *testing.T) {
+	w := newWorld(t, unzoned(3)...)
+	w.create(20, each(gib))
+	w.join(unzoned(3)...)
+	for range 100 {
+		w.decide()
+		w.finish()
+		w.pass(time.Second)
+	}
 	w.wantEven(0.1)
 }
 

@@ -207,7 +207,8 @@ func (w *world) decide() Decision {
 
 func (w *world) checkRequest(a metadata.Assignment, cause Cause) {
 	report := w.groups[a.Group]
-	if report.Disputed || !w.hasQuorum(a.Recorded) || cause == CauseUneven && w.in.Now.Sub(report.Moved) < w.in.Limits.Rest {
+	resting := w.in.Now.Sub(report.Moved) < w.in.Limits.Rest && !report.MovedTo.Minus(a.Wanted.Set()).Empty()
+	if report.Disputed || !w.hasQuorum(a.Recorded) || cause == CauseUneven && resting {
 		w.t.Fatalf("%+v is disputed, has no quorum, or was just moved: %+v", a, report)
 	}
 	if slices.ContainsFunc(a.Wanted.Slice(), func(m vsr.Member) bool { return !w.responds(m) }) {
@@ -256,7 +257,7 @@ func (w *world) finish() (count int) {
 		}
 		entries = append(entries, metadata.ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()})
 		report := w.groups[a.Group]
-		report.Moved = w.in.Now
+		report.Moved, report.MovedTo = w.in.Now, members.Set().Minus(a.Recorded.Set())
 		w.groups[a.Group] = report
 	}
 	for chunk := range slices.Chunk(entries, metadata.ReassignGroupsMax) {
