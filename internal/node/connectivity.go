@@ -6,6 +6,7 @@ import (
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
 )
 
 // watch runs the failure detector and the balancer until work ends.
@@ -15,9 +16,18 @@ func (c *cluster) watch(work context.Context) {
 	}
 	m, cfg := c.monitor.Load(), c.node.cfg.Cluster.Rebalance
 	m.Run(work, balancer.New(balancer.Options{
-		Nodes: membership.NodesMax, Local: c.engine.Load().Replicas(), Interval: m.Interval(),
+		Nodes: membership.NodesMax, Local: c.engine.Load().Replicas(), Interval: m.Interval(), Self: c.self, Draining: c.draining,
 		Enabled: cfg.Enabled, MovesPerMinute: cfg.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Settled),
 	}).Step)
+}
+
+func (c *cluster) draining() (nodes membership.NodeSet) {
+	for n := range c.engine.Load().View().Nodes() {
+		if n.State == metadata.NodeDraining {
+			nodes = nodes.With(n.ID)
+		}
+	}
+	return nodes
 }
 
 func (c *cluster) handleProbe(from membership.NodeID) []byte {

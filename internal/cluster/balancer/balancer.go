@@ -2,7 +2,7 @@
 //
 // Each group ranks the nodes (vsr.Ranking), and its primary belongs on the first one that is healthy. An
 // election already chooses that node. The balancer moves the primary back once a node that ranks higher
-// has returned and stayed healthy. It also moves all primaries off a node that has a cut link, or that lags.
+// has returned and stayed healthy. It also moves all primaries off a node that has a cut link, lags or drains.
 //
 // Every node runs a balancer, which moves only the primaries of that node. They need no coordination,
 // because they share the ranking.
@@ -47,8 +47,11 @@ type Local interface {
 
 // Options configure a balancer.
 type Options struct {
-	Nodes    int
-	Local    Local
+	Nodes int
+	Local Local
+	Self  membership.NodeID
+	// Draining returns the nodes that are leaving the cluster. It may be nil.
+	Draining func() membership.NodeSet
 	Interval time.Duration // between two calls of Step
 	// Enabled lets primaries move back. They leave a node that has a cut link, or that lags, in any case.
 	Enabled        bool
@@ -96,9 +99,16 @@ func (b *Balancer) Step(s connectivity.State) {
 	for r := range b.nodes {
 		b.record(&b.nodes[r], s.Down.Has(membership.NodeID(r)), s.Degraded.Has(membership.NodeID(r)))
 	}
+	var draining membership.NodeSet
+	if b.o.Draining != nil {
+		draining = b.o.Draining()
+	}
+	s.Responsive = s.Responsive.Minus(draining)
 	switch {
 	case !s.Better.Empty():
 		b.o.Local.Evacuate(s.Better)
+	case draining.Has(b.o.Self):
+		b.o.Local.Evacuate(s.Responsive.Minus(s.Degraded))
 	case b.o.Enabled:
 		b.limit.add(b.o.Interval)
 		b.o.Local.Rebalance(b.placement(s))

@@ -133,3 +133,17 @@ func TestNodeThatLagsWheneverItLeadsWaitsLongerEachTime(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainingNodesLeadNothing(t *testing.T) {
+	r, draining := newRig(true, 0, 0), membership.SetOf(1)
+	r.o.Draining = func() membership.NodeSet { return draining }
+	r.run(healthy, time.Hour)
+	if r.placement.Healthy.Has(1) || !r.evacuated.Empty() {
+		t.Errorf("while node 1 drains, %v may get primaries, and node 0 gives its own to %v", r.placement.Healthy, r.evacuated)
+	}
+	draining = draining.With(0)
+	r.Step(healthy)
+	if r.evacuated != membership.SetOf(2) {
+		t.Errorf("while it drains, node 0 gives its primaries to %v, want node 2", r.evacuated)
+	}
+}
