@@ -89,6 +89,7 @@ const (
 	GroupNormal     GroupState = 0
 	GroupViewChange GroupState = 1
 	GroupRecovering GroupState = 2
+	GroupLearner    GroupState = 3 // the replica copies committed operations, and does not vote
 )
 
 // String returns the name of the state.

@@ -17,11 +17,12 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
 		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
 		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections, wire.CommandGetBackups, wire.CommandGetRestore,
-		wire.CommandListNodes, wire.CommandListMoves,
+		wire.CommandListNodes, wire.CommandListMoves, wire.CommandCheckStop,
 	},
 	permission.ManageServers: {
 		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit, wire.CommandRequestBackup, wire.CommandPinBackup, wire.CommandInitStore,
 		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention, wire.CommandUpgradeCluster, wire.CommandRemoveNode, wire.CommandKeepNode,
+		wire.CommandSetBalance,
 	},
 	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
 	permission.ManageUsers: {

@@ -22,6 +22,8 @@ type ListedNode struct {
 	Up            bool   `json:"up"`
 	Voter         bool   `json:"voter"`    // of the metadata
 	Replicas      int    `json:"replicas"` // of partitions
+	ReplicaBytes  uint64 `json:"replica_bytes"`
+	Primaries     int    `json:"primaries"` // of partitions
 	DiskUsedBytes uint64 `json:"disk_used_bytes"`
 	DiskBytes     uint64 `json:"disk_bytes"` // 0 if it is unknown
 	WaitsFor      string `json:"waits_for,omitempty"`
@@ -31,18 +33,58 @@ type ListedNode struct {
 type MoveList struct {
 	Total int    `json:"total"` // Moves has the first 1000.
 	Moves []Move `json:"moves"`
+	Balance
+	BytesLeft uint64 `json:"bytes_left"` // of all moves that have begun
+	Stalled   int    `json:"stalled"`
+	// UnderReplicated counts the partitions with a member that is down or not caught up.
+	UnderReplicated int `json:"under_replicated_partitions"`
+}
+
+// Balance is what the operator has decided about the moves of replicas.
+type Balance struct {
+	Paused    bool   `json:"paused"`     // No move begins.
+	RateLimit uint64 `json:"rate_limit"` // bytes per second that each node copies; 0 means no limit
+}
+
+// BalanceChange has the fields of Balance that should change.
+type BalanceChange struct {
+	Paused    *bool   `json:"paused,omitempty"`
+	RateLimit *uint64 `json:"rate_limit,omitempty"`
+}
+
+// StopCheck says whether a node can stop without the loss of a quorum.
+type StopCheck struct {
+	CanStop bool          `json:"can_stop"`
+	Total   int           `json:"total"` // Groups has the first 1000.
+	Groups  []GroupAtRisk `json:"groups"`
+	// Silent has the other nodes that do not respond, or run a release which does not report its replicas.
+	Silent []string `json:"silent_nodes"`
+}
+
+// GroupAtRisk is a consensus group that would have no quorum.
+type GroupAtRisk struct {
+	Group     uint64   `json:"group"`           // 0 is the metadata
+	Topic     string   `json:"topic,omitempty"` // its full name, if the caller may see it
+	Partition uint32   `json:"partition"`
+	Members   []string `json:"members"`
+	Remaining []string `json:"remaining"` // the other members that are up and caught up
+	Quorum    int      `json:"quorum"`
 }
 
 // Move is a change of the nodes that have a partition, or that vote on the metadata.
 type Move struct {
-	Group     uint64   `json:"group"`           // 0 is the metadata
-	Topic     string   `json:"topic,omitempty"` // its full name, if the caller may see it
-	Partition uint32   `json:"partition"`
-	From      []string `json:"from"`
-	To        []string `json:"to"`              // empty until the move has begun
-	Bytes     uint64   `json:"bytes"`           // of one replica
-	Cause     string   `json:"cause,omitempty"` // of a move that has not begun
-	WaitsFor  string   `json:"waits_for"`
+	Group       uint64   `json:"group"`           // 0 is the metadata
+	Topic       string   `json:"topic,omitempty"` // its full name, if the caller may see it
+	Partition   uint32   `json:"partition"`
+	From        []string `json:"from"`
+	To          []string `json:"to"`              // empty while the state is waiting
+	State       string   `json:"state"`           // waiting, planned, running or cancelled
+	BytesLeft   uint64   `json:"bytes_left"`      // of all new replicas
+	Stalled     bool     `json:"stalled"`         // It has made no progress for 10 minutes.
+	IdleSeconds uint64   `json:"idle_seconds"`    // since its last progress
+	Bytes       uint64   `json:"bytes"`           // of one replica
+	Cause       string   `json:"cause,omitempty"` // of a move that has not begun
+	WaitsFor    string   `json:"waits_for"`
 }
 
 // NodeRemoval names a node to remove.
@@ -54,8 +96,8 @@ type NodeRemoval struct {
 	FewerReplicas bool `json:"fewer_replicas"`
 }
 
-// Nodes lists the nodes of the cluster. It needs the permission read_servers, as does Moves. The other calls for nodes
-// need manage_servers.
+// Nodes lists the nodes of the cluster. It needs the permission read_servers, as do Moves and CheckStop. The other calls
+// for nodes need manage_servers.
 func (a Admin) Nodes(ctx context.Context) (NodeList, error) {
 	return explained[NodeList](ctx, a.c, "list the nodes", wire.CommandListNodes, struct{}{}, retryAlways)
 }
@@ -81,4 +123,14 @@ func (a Admin) RemoveNode(ctx context.Context, r NodeRemoval) error {
 func (a Admin) KeepNode(ctx context.Context, name string) error {
 	_, err := explained[struct{}](ctx, a.c, "keep the node", wire.CommandKeepNode, map[string]string{"name": name}, retryAlways)
 	return err
+}
+
+// CheckStop reports whether every consensus group would keep a quorum of members that are up and caught up without a node.
+func (a Admin) CheckStop(ctx context.Context, name string) (StopCheck, error) {
+	return explained[StopCheck](ctx, a.c, "check the node", wire.CommandCheckStop, map[string]string{"name": name}, retryAlways)
+}
+
+// SetBalance pauses, resumes or throttles the moves of replicas.
+func (a Admin) SetBalance(ctx context.Context, c BalanceChange) (Balance, error) {
+	return explained[Balance](ctx, a.c, "change the balancing", wire.CommandSetBalance, c, retryAlways)
 }

@@ -50,6 +50,20 @@ groups:
         annotations:
           summary: 'The node does not catch up with the others'
           description: 'Check its disk and its network. Stop no other node meanwhile.'
+      - alert: GalgoUnderReplicated
+        expr: galgo_under_replicated_partitions > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} partitions have a replica that is down or behind'
+          description: 'galgo node list and galgo cluster moves say what its replacement waits for. Stop no node without galgo node can-stop.'
+      - alert: GalgoMovesStalled
+        expr: galgo_moves_stalled > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} moves of replicas make no progress'
+          description: 'galgo cluster moves says what each waits for.'
       - alert: GalgoFrequentElections
         expr: sum without (shard) (increase(galgo_view_changes_total[15m])) / sum without (shard) (galgo_replicas) > 5
         for: 15m

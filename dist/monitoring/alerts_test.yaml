@@ -265,3 +265,19 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 25h
         exp_samples: [{labels: '{alertname="GalgoRetentionPaused",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_under_replicated_partitions{instance="bad"}', values: '2x60'}
+      - {series: 'galgo_under_replicated_partitions{instance="good"}', values: '2x3 0x57'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoUnderReplicated",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_moves_stalled{instance="bad"}', values: '2x60'}
+      - {series: 'galgo_moves_stalled{instance="good"}', values: '2x3 0x57'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoMovesStalled",instance="bad"}', value: 1}]

@@ -92,6 +92,7 @@ type GroupStatus struct {
 	Led                      bool              // Leader is known to be active
 	Readable                 bool              // the local state is recent enough to serve reads
 	Transferring             bool              // this node is receiving a checkpoint from another
+	Moving                   bool              // see replica.Status
 }
 
 // StepDown requests that this node give up the primary role.

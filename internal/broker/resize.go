@@ -54,17 +54,55 @@ func (n ClusterNodes) Moves() (backend.MoveList, error) {
 	if err != nil {
 		return backend.MoveList{}, err
 	}
-	list, view := r.Moves(n.q.ctx), n.q.view
+	list := r.Moves(n.q.ctx)
 	for i, m := range list.Moves {
-		if p, ok := view.PartitionOf(m.Group); ok {
-			stream, _ := view.Stream(galgo.NumericID(p.Stream))
-			topic, _ := view.TopicOf(p)
-			if e := (Entry{Stream: stream, Topic: topic}); n.q.sees(e) {
-				list.Moves[i].Topic, list.Moves[i].Partition = e.FullName(), p.ID
-			}
-		}
+		list.Moves[i].Topic, list.Moves[i].Partition = n.partitionOf(m.Group)
 	}
 	return list, nil
+}
+
+// CheckStop reports whether every group keeps its quorum without a node.
+func (n ClusterNodes) CheckStop(name string) (backend.StopCheck, error) {
+	r, err := n.reader()
+	if err != nil {
+		return backend.StopCheck{}, err
+	}
+	check, err := r.CheckStop(n.q.ctx, name)
+	for i, g := range check.Groups {
+		check.Groups[i].Topic, check.Groups[i].Partition = n.partitionOf(g.Group)
+	}
+	return check, err
+}
+
+// partitionOf returns nothing unless the session may see the topic.
+func (n ClusterNodes) partitionOf(group uint64) (topic string, partition uint32) {
+	p, ok := n.q.view.PartitionOf(group)
+	if !ok {
+		return "", 0
+	}
+	var e Entry
+	e.Stream, _ = n.q.view.Stream(galgo.NumericID(p.Stream))
+	e.Topic, _ = n.q.view.TopicOf(p)
+	if !n.q.sees(e) {
+		return "", 0
+	}
+	return e.FullName(), p.ID
+}
+
+// SetBalance pauses, resumes or throttles the moves.
+func (n ClusterNodes) SetBalance(c backend.BalanceChange) (b backend.Balance, err error) {
+	var about []slog.Attr
+	if c.Paused != nil {
+		about = append(about, slog.Bool("paused", *c.Paused))
+	}
+	if c.RateLimit != nil {
+		about = append(about, slog.Uint64("rate_limit", *c.RateLimit))
+	}
+	err = n.change("change balancing", about, func(r backend.Resizer, ctx context.Context) (err error) {
+		b, err = r.SetBalance(ctx, c)
+		return err
+	})
+	return b, err
 }
 
 // Upgrade raises the cluster to the level at which nodes can join and leave.

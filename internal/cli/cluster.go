@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"galgo/client"
+	"galgo/internal/metadata/schema"
 )
 
 // statusFilter has the flags of galgo cluster status, which select what is shown.
@@ -34,7 +35,9 @@ accepts no logins: then the command shows which addresses of --tcp-server-addres
 
 Below the table, each node reports its last complete scrub and the corruption that it has and
 has not repaired; unrepaired corruption also makes the exit status 1. A node that is catching up
-reports the bytes done and left, its rate, and the time to the end. The last lines show the
+reports the bytes done and left, its rate, and the time to the end. From level 4 on a node has
+only some groups, and is a learner in those that it copies without a vote; under-replicated
+partitions and stalled moves then also make the exit status 1. The last lines show the
 feature level of the cluster and the nodes that block an upgrade of the level.`,
 		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
@@ -83,7 +86,7 @@ type replicaStatus struct {
 	known     uint64
 }
 
-var errUnhealthy = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, or a replica is unhealthy")
+var errUnhealthy = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, a replica is unhealthy or missing, or a move is stalled")
 
 func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 	e.globals.timeout, e.globals.anyNode = min(e.globals.timeout, 2*queryTimeout), true
@@ -103,9 +106,15 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 			statuses[i].Groups = f.choose(statuses[i].Groups)
 		}
 		level := levelLines(statuses)
+		moves, err := queryMoves(ctx, c, statuses)
+		if err != nil {
+			e.say("The moves of replicas are unknown: %s", oneLine(err))
+		}
+		well = well && err == nil && moves.UnderReplicated == 0 && moves.Stalled == 0
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
 		err = errors.Join(e.print(shown, f.table(shown)), e.printCorruption(shown))
 		e.printTransfers(shown)
+		sayMoves(e, moves)
 		for _, line := range level {
 			e.say("%s", line)
 		}
@@ -118,6 +127,14 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		return e.printReachability(silent.statuses)
 	}
 	return err
+}
+
+// queryMoves asks only from level 4 on. A node may then lack a replica without showing an unhealthy one.
+func queryMoves(ctx context.Context, c *client.Client, statuses []nodeStatus) (client.MoveList, error) {
+	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && a.Level.Level >= int(schema.Level4) }) {
+		return client.MoveList{}, nil
+	}
+	return c.Admin().Moves(ctx)
 }
 
 // clusterNodes returns the name and address of each node, and the options for connecting to them.
@@ -282,6 +299,7 @@ func replicaStatusOf(s client.GroupStatus) replicaStatus {
 		g.Role = s.State.String()
 	}
 	switch {
+	case s.State == client.GroupLearner && s.Group != 0: // It is behind by design. If its group needs it, that is under-replicated.
 	case s.Flags&client.GroupTransferring != 0:
 		g.Health = healthTransferring
 	case s.Flags&client.GroupLed == 0:

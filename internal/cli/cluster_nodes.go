@@ -2,7 +2,10 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"galgo/client"
@@ -12,13 +15,13 @@ import (
 func nodeCommand() *command {
 	return &command{
 		use: "node", short: "The nodes of a cluster", connects: true,
-		long: "List and remove nodes. A node is added by starting it: galgo server --join ADDRESS.",
+		long: "List, check and remove nodes. A node is added by starting it: galgo server --join ADDRESS.",
 		subs: []*command{{
 			use: "list", aliases: []string{"l"}, short: "List the nodes, and what they wait for", args: exactly(0), connects: true,
 			run: func(ctx context.Context, e *env, _ []string) error {
 				return e.with(ctx, func(ctx context.Context, c *client.Client) error { return listNodes(ctx, e, c) })
 			},
-		}, removeNodeCommand(), {
+		}, canStopCommand(), removeNodeCommand(), {
 			use: "keep NAME", short: "Undo the removal of a node that is still draining", args: exactly(1), connects: true,
 			run: func(ctx context.Context, e *env, args []string) error {
 				return e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -38,13 +41,13 @@ func listNodes(ctx context.Context, e *env, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	t := table{{"ID", "Name", "Zone", "Peer address", "State", "Up", "Voter", "Replicas", "Disk", "Waits for"}}
+	t := table{{"ID", "Name", "Zone", "Peer address", "State", "Up", "Voter", "Replicas", "Primaries", inBytes("Size"), "Disk", "Waits for"}}
 	for _, n := range list.Nodes {
 		disk := ""
 		if n.DiskBytes > 0 {
 			disk = fmt.Sprintf("%d%% of %s", n.DiskUsedBytes*100/n.DiskBytes, sizeOf(n.DiskBytes))
 		}
-		t.add(n.ID, n.Name, n.Zone, n.PeerAddress, n.State, n.Up, n.Voter, n.Replicas, disk, n.WaitsFor)
+		t.add(n.ID, n.Name, n.Zone, n.PeerAddress, n.State, n.Up, n.Voter, n.Replicas, n.Primaries, sizeCell(n.ReplicaBytes), disk, n.WaitsFor)
 	}
 	return e.print(list, t)
 }
@@ -84,16 +87,16 @@ Needs manage_servers.`,
 	}
 }
 
-// drainProgress returns "" once the node has left.
-func drainProgress(ctx context.Context, c *client.Client, name string) (string, error) {
+// drainProgress returns "" once the nodes have left.
+func drainProgress(ctx context.Context, c *client.Client, names ...string) (string, error) {
 	list, err := c.Admin().Nodes(ctx)
 	for _, n := range list.Nodes {
 		switch {
-		case n.Name != name:
+		case !slices.Contains(names, n.Name):
 		case n.State != "draining":
-			return "", fmt.Errorf("node %q is %s again, because galgo node keep has run", name, escape.Text(n.State))
+			return "", fmt.Errorf("node %q is %s again, because galgo node keep has run", n.Name, escape.Text(n.State))
 		default:
-			return fmt.Sprintf("%s still has %s.", escape.Text(name), count(uint64(n.Replicas), "replica")), nil
+			return fmt.Sprintf("%s still has %s.", escape.Text(n.Name), count(uint64(n.Replicas), "replica")), nil
 		}
 	}
 	return "", err
@@ -118,30 +121,108 @@ The level is never lowered. Needs manage_servers.`,
 	}
 }
 
-func movesCommand() *command {
+func canStopCommand() *command {
 	return &command{
-		use: "moves", short: "List the replicas that move between nodes, and what each waits for", args: exactly(0), connects: true,
-		run: func(ctx context.Context, e *env, _ []string) error {
-			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				list, err := c.Admin().Moves(ctx)
-				if err != nil {
-					return err
-				}
-				if more := list.Total - len(list.Moves); more > 0 {
-					defer e.say("%d more are not shown.", more)
-				}
-				t := table{{"Group", "Of", "From", "To", inBytes("Size"), "Cause", "Waits for"}}
-				for _, m := range list.Moves {
-					of := ""
-					if m.Group == 0 {
-						of = "the metadata"
-					} else if m.Topic != "" {
-						of = fmt.Sprintf("%s, partition %d", m.Topic, m.Partition)
-					}
-					t.add(m.Group, of, strings.Join(m.From, ","), strings.Join(m.To, ","), sizeCell(m.Bytes), m.Cause, m.WaitsFor)
-				}
-				return e.print(list, t)
-			})
+		use: "can-stop NAME", short: "Check that no consensus group would lose its quorum without a node", args: exactly(1), connects: true,
+		long: `Check whether a node can stop now. Only members that are up and caught up count for a quorum. The
+exit status is 0 if every consensus group would keep one, and 1 with a list of those that would not.
+Nothing is reserved, so check and stop one node at a time.`,
+		example: "  until galgo node can-stop n2; do sleep 5; done && ssh n2 systemctl restart galgo",
+		run: func(ctx context.Context, e *env, args []string) error {
+			return e.with(ctx, func(ctx context.Context, c *client.Client) error { return canStop(ctx, e, c, args[0]) })
 		},
 	}
+}
+
+func canStop(ctx context.Context, e *env, c *client.Client, name string) error {
+	check, err := c.Admin().CheckStop(ctx, name)
+	if err != nil {
+		return err
+	}
+	t := table{{"Group", "Of", "Members", "Would remain", "Quorum"}}
+	for _, g := range check.Groups {
+		t.add(g.Group, groupName(g.Group, g.Topic, g.Partition), strings.Join(g.Members, ","), strings.Join(g.Remaining, ","), g.Quorum)
+	}
+	if err := e.print(check, t); err != nil {
+		return err
+	}
+	if len(check.Silent) > 0 {
+		e.say("These nodes do not respond, or run an earlier release: %s.", escape.Text(strings.Join(check.Silent, ", ")))
+	}
+	if !check.CanStop {
+		return fmt.Errorf("node %q cannot stop now, because %s would have no quorum", name, count(uint64(check.Total), "consensus group"))
+	}
+	e.say("Node %s can stop.", escape.Text(name))
+	return nil
+}
+
+// groupName is empty for a topic that the user may not see.
+func groupName(group uint64, topic string, partition uint32) string {
+	switch {
+	case group == 0:
+		return "the metadata"
+	case topic == "":
+		return ""
+	}
+	return fmt.Sprintf("%s, partition %d", topic, partition)
+}
+
+func scaleCommand() *command {
+	fewerReplicas := false
+	return &command{
+		use: "scale NODES", short: "Prepare a StatefulSet for another number of pods", args: exactly(1), connects: true,
+		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It runs
+galgo cluster upgrade, removes the nodes whose number is NODES or more, and waits until they have
+left. If one cannot be removed, all stay. It starts no node. The Helm chart runs it when the value
+nodes changes. Needs manage_servers.`,
+		flags: func(fs *flagSet) {
+			fs.BoolVar(&fewerReplicas, "fewer-replicas", false, "accept that topics get fewer replicas or zones, as they do below three nodes")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			nodes, err := strconv.Atoi(args[0])
+			if err != nil || nodes < 1 {
+				return usagef("NODES %q: want a number from 1 on", args[0])
+			}
+			var surplus []string
+			err = clusterWork{
+				start: func(ctx context.Context, c *client.Client) (err error) {
+					surplus, err = removeSurplus(ctx, c.Admin(), nodes, fewerReplicas)
+					return err
+				},
+				check: func(ctx context.Context, c *client.Client) (string, error) { return drainProgress(ctx, c, surplus...) },
+				hint:  "The nodes go on draining; galgo node list shows them.",
+			}.run(ctx, e)
+			if err == nil {
+				e.say("The cluster is ready for %s.", count(uint64(nodes), "node"))
+			}
+			return err
+		},
+	}
+}
+
+// removeSurplus begins the removal of the nodes whose names end in a number from nodes on, and returns them.
+func removeSurplus(ctx context.Context, a client.Admin, nodes int, fewerReplicas bool) (surplus []string, err error) {
+	if err := a.UpgradeCluster(ctx); err != nil {
+		return nil, err
+	}
+	list, err := a.Nodes(ctx)
+	var begun []string
+	for _, n := range list.Nodes {
+		dash := strings.LastIndex(n.Name, "-")
+		if ordinal, err := strconv.Atoi(n.Name[dash+1:]); dash < 0 || err != nil || ordinal < nodes {
+			continue
+		}
+		surplus = append(surplus, n.Name)
+		if n.State == "draining" {
+			continue
+		}
+		if err := a.RemoveNode(ctx, client.NodeRemoval{Name: n.Name, FewerReplicas: fewerReplicas}); err != nil {
+			for _, name := range begun {
+				err = errors.Join(err, a.KeepNode(ctx, name))
+			}
+			return nil, err
+		}
+		begun = append(begun, n.Name)
+	}
+	return surplus, err
 }

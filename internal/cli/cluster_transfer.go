@@ -60,6 +60,14 @@ func rateLimitText(bytes uint64) string {
 // transferRateMax is the upper bound of cluster.transfer_rate.
 const transferRateMax = 1 << 40
 
+func parseRate(name, text string) (uint64, error) {
+	rate, err := config.ParseSize(strings.TrimSuffix(text, "/s"))
+	if err != nil || rate > transferRateMax || rate > 0 && strings.Trim(text, "0123456789./s") == "" { // 50 is hardly meant as 50 B.
+		return 0, usagef("%s %q: want bytes per second with a unit, such as 50MB, up to 1 TiB, or none", name, text)
+	}
+	return uint64(rate), nil
+}
+
 func transferRateCommand() *command {
 	var node string
 	return &command{
@@ -67,16 +75,17 @@ func transferRateCommand() *command {
 		long: `Set the bytes per second at which each node copies old messages from other nodes, as after
 --replace or a long absence. 0 or "none" removes the limit. Messages that arrive meanwhile are not
 limited. The limit applies at once, and lasts until the node restarts with cluster.transfer_rate.
+From level 4 on, the limit of galgo cluster balance applies instead where that is lower.
 Requires the permission manage_servers. The exit status is 1 if a node has not taken the limit.`,
 		example: "  galgo cluster transfer-rate 50MB\n  galgo cluster transfer-rate none --node n2",
 		flags:   func(fs *flagSet) { fs.StringVar(&node, "node", "", "set it only on this node (default: all)") },
 		run: func(ctx context.Context, e *env, args []string) error {
-			rate, err := config.ParseSize(strings.TrimSuffix(args[0], "/s"))
-			if err != nil || rate > transferRateMax || rate > 0 && strings.Trim(args[0], "0123456789./s") == "" { // 50 is hardly meant as 50 B.
-				return usagef("SIZE %q: want bytes per second with a unit, such as 50MB, up to 1 TiB, or none", args[0])
+			rate, err := parseRate("SIZE", args[0])
+			if err != nil {
+				return err
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				return setTransferRate(ctx, e, c, node, uint64(rate))
+				return setTransferRate(ctx, e, c, node, rate)
 			})
 		},
 	}

@@ -284,6 +284,7 @@ type ClusterTiming struct {
 type ClusterRebalance struct {
 	Enabled        bool
 	DiskPercentMax int           // the used part of a disk above which replicas leave it
+	ReplaceAfter   time.Duration // how long a node may be down before its replicas are replaced; 0: for ever
 	MovesPerMinute int           // of one node; 0: no limit
 	Settled        time.Duration // minimum time before a primary is moved again; 0: it depends on why it has moved
 }

@@ -93,6 +93,7 @@ var others = map[string]string{
 	"cluster.join":                              "[10.0.0.1:9090]",
 	"cluster.zone":                              "b",
 	"cluster.rebalance.disk_percent_max":        "90",
+	"cluster.rebalance.replace_after":           "1h",
 	"cluster.level_max":                         "2",
 	"cluster.rebalance.enabled":                 "false",
 	"cluster.rebalance.moves_per_minute":        "3",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"net"
+	"slices"
 	"strconv"
 )
 
@@ -24,9 +25,12 @@ func checkPeerAddress(text string) error {
 }
 
 // ownEntry makes cluster.peer_address stand for a cluster.nodes with only this node, which has the ports of its listeners.
+// A node that cluster.nodes does not list joins the listed ones, so that founders and later nodes can share one file.
 func (l *loader) ownEntry(hostname string) {
 	c := &l.cfg
-	if checkPeerAddress(c.Cluster.PeerAddress) != nil || len(c.Cluster.Nodes) > 0 {
+	name, listed := cmp.Or(c.Cluster.NodeName, hostname), c.Cluster.Nodes
+	isSelf := func(n Node) bool { return sameMachine(n.Name, name) || n.PeerAddress() == c.Cluster.PeerAddress }
+	if checkPeerAddress(c.Cluster.PeerAddress) != nil || slices.ContainsFunc(listed, isSelf) {
 		return
 	}
 	port := func(t Transport) int {
@@ -36,11 +40,20 @@ func (l *loader) ownEntry(hostname string) {
 		return portOf(t.Address)
 	}
 	n := Node{
-		Name: cmp.Or(c.Cluster.NodeName, hostname), IP: hostOf(c.Cluster.PeerAddress), AdvertisedAddress: cmp.Or(hostOf(c.TCP.AdvertisedAddress), c.TCP.AdvertisedAddress),
+		Name: name, IP: hostOf(c.Cluster.PeerAddress), AdvertisedAddress: cmp.Or(hostOf(c.TCP.AdvertisedAddress), c.TCP.AdvertisedAddress),
 		Ports: Ports{
 			TCP: port(c.TCP.Transport), QUIC: port(c.QUIC.Transport), HTTP: port(c.HTTP.Transport), WebSocket: port(c.WebSocket.Transport),
 			Kafka: port(c.Kafka.Transport), TCPReplica: portOf(c.Cluster.PeerAddress),
 		},
+	}
+	for _, founder := range listed {
+		if !slices.Contains(c.Cluster.Join, founder.PeerAddress()) {
+			c.Cluster.Join = append(c.Cluster.Join, founder.PeerAddress())
+		}
+		if founder.Ports.Kafka == 0 { // kafka.enabled is true by default, and an entry without the port is what disables it.
+			n.Ports.Kafka = 0
+		}
+		c.Cluster.ReplicaID = 0
 	}
 	c.Cluster.Enabled, c.Cluster.Auth.Enabled, c.Cluster.Nodes = true, true, []Node{n}
 	for _, key := range []string{"cluster.enabled", "cluster.auth.enabled", "replica_id", nodesKey} {

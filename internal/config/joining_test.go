@@ -37,3 +37,21 @@ func TestJoiningIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestUnlistedNodeJoinsTheListedOnes(t *testing.T) {
+	load := func(name, index string) Cluster {
+		c, _ := mustLoad(t, LoadInput{Hostname: name, Set: []string{
+			"cluster.enabled=true", "cluster.auth.enabled=true", "cluster.auth.shared_secret=" + strings.Repeat("s", secretMin), "replica_id=" + index,
+			"http.enabled=false", "quic.enabled=false", "websocket.enabled=false", "cluster.peer_address=" + name + ".example:9090",
+			"cluster.nodes.0.name=a", "cluster.nodes.0.ip=a.example", "cluster.nodes.0.ports.tcp=8090", "cluster.nodes.0.ports.tcp_replica=9090",
+		}})
+		return c.Cluster
+	}
+	if founder := load("a", "0"); len(founder.Join) > 0 {
+		t.Errorf("the founder joins %q", founder.Join)
+	}
+	later := load("b", "1")
+	if self, _ := later.Self(); self.Name != "b" || self.Ports.Kafka != 0 || !slices.Equal(later.Join, []string{"a.example:9090"}) {
+		t.Errorf("the later node is %+v, and joins %q", self, later.Join)
+	}
+}

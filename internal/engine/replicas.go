@@ -94,3 +94,6 @@ func (r *Replicas) Nodes() (all, voters membership.NodeSet) {
 	}
 	return all.Union(voters), voters
 }
+
+// LimitTransfers sets the cluster's limit on the bytes per second that this node copies. 0 means none.
+func (r *Replicas) LimitTransfers(bytes uint64) { r.engine.transfers.SetClusterLimit(bytes) }

@@ -68,7 +68,7 @@ func groupStatus(v *metadata.View, s replica.Status) backend.GroupStatus {
 	g := backend.GroupStatus{
 		Group: uint64(s.Group), View: uint32(s.State.View), LogView: uint32(s.State.LogView), Head: uint64(s.Head),
 		CommitMin: uint64(s.CommitMin), CommitMax: uint64(s.CommitMax), State: uint8(s.Status), Leader: s.Leader,
-		Primary: s.Primary, Led: s.Led, Readable: s.Readable, Transferring: s.Transferring,
+		Primary: s.Primary, Led: s.Led, Readable: s.Readable, Transferring: s.Transferring, Moving: s.Moving,
 	}
 	if p, ok := v.PartitionOf(g.Group); ok {
 		g.Stream, g.Topic, g.Partition = p.Stream, p.Topic, p.ID

@@ -144,6 +144,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onBackup(&in)
 	case schema.OperationRestore:
 		return m.onRestore(&in)
+	case schema.OperationBalance:
+		return m.onBalance(&in)
 	case schema.OperationNode:
 		return m.onNode(&in)
 	case schema.OperationReassign:

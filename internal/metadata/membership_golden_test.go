@@ -98,6 +98,9 @@ func FuzzMembershipOps(f *testing.F) {
 		if o, err := DecodeReassignOp(body); err == nil {
 			check(schema.OperationReassign, o.Encode())
 		}
+		if o, err := DecodeBalanceOp(body); err == nil {
+			check(schema.OperationBalance, o.Encode())
+		}
 		if p, rest, err := splitPlacement(schema.OperationBundle, body); err == nil && len(rest) < len(body) && !bytes.Equal(p.encode(rest), body) {
 			t.Fatalf("%x encodes as %x", body, p.encode(rest))
 		}

@@ -19,6 +19,7 @@ var sections = []section{
 	{2, func(s *state) bool { return s.restore.last.Number > 0 }, appendRestore, decodeRestore},
 	{3, func(s *state) bool { return s.groups.unused.len() > 0 }, appendUnusedCopies, decodeUnusedCopies},
 	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
+	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
 }
 
 // encodeSections returns nothing if the state needs no section.

@@ -31,6 +31,7 @@ type state struct {
 
 	nodes       nodeTable
 	assignments assignmentTable
+	balance     Balance
 }
 
 func newState() state {

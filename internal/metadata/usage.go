@@ -14,6 +14,7 @@ const (
 	LimitSessions              = "sessions"
 	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
 	LimitStateBytes            = "metadata_bytes"
+	LimitNodes                 = "nodes"
 )
 
 // Limit is the usage of a resource that all clients share. For a limit on each stream, topic or
@@ -47,6 +48,7 @@ func (v *View) Limits() []Limit {
 		{LimitSessions, uint64(s.clients.alive()), uint64(s.settings.ClientsMax)},
 		{LimitStateBytes, uint64(s.size()), StateMax},
 		quota,
+		{LimitNodes, uint64(s.nodes.byID.len()), NodesMax},
 	}
 }
 

@@ -479,6 +479,8 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		h.HandleCall(question, answer)
 	} else if s := c.resize.Load(); subject == resize.Subject && s != nil {
 		s.HandleCall(answer)
+	} else if s != nil && subject == resize.SubjectList {
+		s.HandleList(question, answer)
 	} else if r := c.remote.Load(); subject == remote.Subject && r != nil {
 		r.HandleCall(from, question, answer)
 	} else if r := c.router.Load(); r != nil {

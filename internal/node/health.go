@@ -175,6 +175,8 @@ func (r *loopSet) reasonsBehind(ctx context.Context) []string {
 // whyBehind says why reads of a group may return old state; "" if they do not.
 func whyBehind(g *replica.Status) string {
 	switch {
+	case g.Moving:
+		return "" // The members serve its reads, and a move may take hours.
 	case !g.Verdict.Sound() && g.Group == vsr.MetadataGroup:
 		return "its state differs from that of other replicas"
 	case g.Holes > 0 && g.Group == vsr.MetadataGroup:

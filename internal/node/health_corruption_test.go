@@ -10,6 +10,9 @@ func TestOnlyDamagedMetadataMakesANodeUnready(t *testing.T) {
 	if why := whyBehind(&replica.Status{Group: 1, Led: true, Verdict: replica.Disputed}); why != "" {
 		t.Errorf("a partition: %s", why)
 	}
+	if why := whyBehind(&replica.Status{Group: 1, Moving: true, Transferring: true}); why != "" {
+		t.Errorf("a replica that moves here keeps the node from being ready: %s", why)
+	}
 	if why := whyBehind(&replica.Status{Group: 1, Holes: 2}); why != "" {
 		t.Errorf("a partition with holes: %s", why)
 	}

@@ -52,6 +52,9 @@ func (n *Node) watchEngine(work context.Context) {
 	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
 	n.metrics.WatchTransfers(n.engine.Transfers)
 	n.backups.addMetrics(n)
+	if n.cluster != nil {
+		n.metrics.WatchMoves(n.cluster.resize.Load().LastMoves)
+	}
 	for i, l := range n.loops {
 		name := "metadata"
 		if i > 0 {

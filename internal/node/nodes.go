@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -126,6 +127,7 @@ func (c *cluster) newResizer() *resize.Service {
 	}
 	o.Limits.Up = min(o.Limits.Up, cmp.Or(n.cfg.Cluster.Rebalance.Settled, o.Limits.Up))
 	o.Limits.Full = float64(n.cfg.Cluster.Rebalance.DiskPercentMax) / 100
+	o.Limits.Down = cmp.Or(n.cfg.Cluster.Rebalance.ReplaceAfter, math.MaxInt64)
 	if n.owned != nil {
 		o.Free = n.owned.Free
 	}

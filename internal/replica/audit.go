@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"galgo/internal/membership"
 
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -14,6 +15,8 @@ type Audit struct {
 	State       vsr.State  // the durable view state
 	Base        vsr.Header // last op that the checkpoint covers; op 0 if there is no checkpoint
 	Applied     vsr.Header // last op that the state contains
+	Self        vsr.Member
+	Members     membership.List // of the epoch in State; a learner may not know those of epoch 0
 
 	log    *wal.Log
 	rest   []*vsr.Prepare // the ops after Applied, in order
@@ -25,7 +28,7 @@ type Audit struct {
 // serializes its state. The group must not be driven afterwards.
 func (g *Group[R]) Audit(base vsr.Header, encode func() []byte) *Audit {
 	a := &Audit{
-		Group: g.id, Incarnation: g.incarnation, State: g.Core().View(), Base: base,
+		Group: g.id, Incarnation: g.incarnation, State: g.Core().View(), Base: base, Self: g.self, Members: g.members.List,
 		log: g.log, rest: g.recovered, redo: func(p *vsr.Prepare) { g.machine.Apply(p) }, encode: encode,
 	}
 	a.Applied = a.headOf(g.Core().CommitMin())

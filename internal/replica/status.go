@@ -30,6 +30,13 @@ type Status struct {
 	Saved        vsr.Op // partitions only: op of the checkpoint from which a restart would recover
 	DiskFull     bool   // writes are refused because the disk is full
 
+	// Moving means that this is a learner of a partition which moves to this node or away from it. The node lacks nothing
+	// that the group expects of it, unlike one with a replaced disk.
+	Moving bool
+	// Bytes is the size of a partition. While Fetching, BytesLeft are still missing from a peer's checkpoint.
+	Bytes, BytesLeft  uint64
+	Fetching, NoSpace bool // NoSpace: the fetch waits for free disk space
+
 	// Recordable is the membership that the metadata should record to end a reassignment. Only a primary has one.
 	Recordable *vsr.Membership
 
@@ -37,7 +44,7 @@ type Status struct {
 	UnconfirmedOffers int     // checkpoints offered without a majority's confirmation
 }
 
-// Status describes the group. The shard adds Saved and DiskFull.
+// Status describes the group. The shard adds Saved, DiskFull and what concerns bytes.
 func (g *Group[R]) Status() Status {
 	c := g.Core()
 	s := Status{
@@ -49,6 +56,9 @@ func (g *Group[R]) Status() Status {
 	s.Holes, _ = c.Holes()
 	s.Recordable = g.reassigner.recordable()
 	s.Leader, s.Led = g.Primary()
+	if a, node := &g.reassigner.assignment, g.host.cfg.Node; g.IsLearner() && g.id != vsr.MetadataGroup {
+		s.Moving = !a.Recorded.Set().Has(node) || a.Reassigning() && !a.Wanted.Set().Has(node)
+	}
 	return s
 }
 

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -24,6 +25,8 @@ type TransferMeter struct {
 	status partition.TransferStatus
 	credit float64 // bytes that may be requested now; negative after a request that exceeded it
 
+	own, shared uint64 // limits; status.Limit is the lower one
+
 	refilled, sampled, reported uint64 // times in µs
 	sampledTotal                uint64
 }
@@ -38,14 +41,28 @@ type TransferCounts struct {
 
 // NewTransferMeter returns a meter with a rate limit; see SetLimit.
 func NewTransferMeter(clock sched.Clock, limit uint64) *TransferMeter {
-	return &TransferMeter{clock: clock, status: partition.TransferStatus{Limit: limit}}
+	return &TransferMeter{clock: clock, own: limit, status: partition.TransferStatus{Limit: limit}}
 }
 
-// SetLimit sets the rate limit in bytes per second. 0 means none.
+// SetLimit sets this node's own rate limit in bytes per second. 0 means none.
 func (m *TransferMeter) SetLimit(limit uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.status.Limit, m.credit = limit, 0
+	m.setLimits(limit, m.shared)
+}
+
+// SetClusterLimit sets the limit that all nodes have. The lower of the two applies.
+func (m *TransferMeter) SetClusterLimit(limit uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if limit != m.shared {
+		m.setLimits(m.own, limit)
+	}
+}
+
+func (m *TransferMeter) setLimits(own, shared uint64) {
+	m.own, m.shared, m.credit = own, shared, 0
+	m.status.Limit = min(cmp.Or(own, shared), cmp.Or(shared, own))
 }
 
 // Allow reports whether the rate limit permits a request for n bytes now, and if so counts it.

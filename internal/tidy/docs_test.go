@@ -248,6 +248,8 @@ var documented = []struct {
 	{formats, "metadata.appendNodes", layout("metadata.appendNodes")},
 	{formats, "metadata.appendNodeInfo", layout("metadata.appendNodeInfo")},
 	{formats, "metadata.NodeOp", layout("metadata.NodeOp")},
+	{formats, "metadata.appendBalance", layout("metadata.appendBalance")},
+	{formats, "metadata.BalanceOp", layout("metadata.BalanceOp")},
 	{formats, "metadata.ReassignOp", layout("metadata.ReassignOp")},
 	{formats, "metadata.placement", layout("metadata.placement")},
 	{formats, "metadata.BackupOp", layout("metadata.BackupOp")},

@@ -2,7 +2,6 @@ package resize
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"galgo"
@@ -13,8 +12,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// movesListed limits backend.MoveList.Moves.
-const movesListed = 1000
+// groupsListed limits backend.MoveList.Moves and backend.StopCheck.Groups.
+const groupsListed = 1000
 
 // codeRefused is the code of a request that the state of the cluster does not allow now.
 const codeRefused = metadata.CodeNodeInUse
@@ -57,9 +56,13 @@ func named(v *metadata.View, name string) (*metadata.Node, error) {
 	case v.Level() < schema.Level4:
 		return nil, errBelowLevel
 	case !ok:
-		return nil, galgo.Errorf(galgo.CodeResourceNotFound, "the cluster has no node %.255q; galgo node list shows the nodes", name)
+		return nil, errNoNode(name)
 	}
 	return n, nil
+}
+
+func errNoNode(name string) error {
+	return galgo.Errorf(galgo.CodeResourceNotFound, "the cluster has no node %.255q; galgo node list shows the nodes", name)
 }
 
 // Remove makes a node drain. The allocator removes it once it has no replica.
@@ -104,6 +107,10 @@ func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata
 
 // Nodes describes the nodes. Below schema.Level4 those are the founders.
 func (s *Service) Nodes(ctx context.Context) backend.NodeList {
+	return fromPrimary(ctx, s, listOfNodes, s.surveyNodes)
+}
+
+func (s *Service) surveyNodes(ctx context.Context) backend.NodeList {
 	v, in, reports := s.survey(ctx)
 	waits := map[membership.NodeID]allocator.Wait{}
 	for _, w := range decide(v, in).WaitingNodes {
@@ -117,6 +124,7 @@ func (s *Service) Nodes(ctx context.Context) backend.NodeList {
 		}
 		if r := reports[id]; r != nil {
 			l.Up, l.Zone, l.Address, l.Used, l.Capacity = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity
+			l.ReplicaBytes, l.Primaries = r.ReplicaBytes, r.Primaries
 		}
 		if n, ok := v.Node(id); ok {
 			l.Name, l.Zone, l.Address, l.State, l.Replicas = n.Name, n.Zone, PeerAddress(&n.NodeInfo), n.State.String(), v.ReplicasOn(id).Recorded
@@ -129,56 +137,4 @@ func (s *Service) Nodes(ctx context.Context) backend.NodeList {
 		list.Nodes = append(list.Nodes, l)
 	}
 	return list
-}
-
-// Moves lists the reassignments, and the groups that wait for one.
-func (s *Service) Moves(ctx context.Context) backend.MoveList {
-	v, in, _ := s.survey(ctx)
-	d, list := decide(v, in), backend.MoveList{Moves: []backend.Move{}}
-	add := func(a metadata.Assignment, cause allocator.Cause, waitsFor allocator.Wait) {
-		if list.Total++; list.Total > movesListed {
-			return
-		}
-		m := backend.Move{Group: a.Group, From: namesOf(v, a.Recorded), To: namesOf(v, a.Wanted), Bytes: in.Group(a.Group).Bytes, WaitsFor: string(waitsFor)}
-		if cause != allocator.CauseNone {
-			m.Cause = cause.String()
-		}
-		list.Moves = append(list.Moves, m)
-	}
-	waits := map[uint64]allocator.Wait{}
-	for _, w := range d.WaitingGroups {
-		waits[w.Group] = w.For
-	}
-	for a := range v.Reassignments() {
-		switch wait, ok := waits[a.Group]; {
-		case a.Cancelled:
-			add(a, allocator.CauseNone, "its cancellation to finish")
-		case ok:
-			add(a, allocator.CauseNone, wait)
-		default:
-			add(a, allocator.CauseNone, allocator.WaitCopy)
-		}
-	}
-	for _, r := range d.Requests {
-		a, _ := v.Assignment(r.Group)
-		add(a, r.Cause, "the next round of the allocator")
-	}
-	for _, w := range d.WaitingGroups {
-		if a, _ := v.Assignment(w.Group); !a.Reassigning() {
-			add(a, w.Cause, w.For)
-		}
-	}
-	return list
-}
-
-func namesOf(v *metadata.View, members membership.List) []string {
-	names := []string{}
-	for m := range members.All() {
-		name := fmt.Sprint(m.Node)
-		if n, ok := v.Node(membership.NodeID(m.Node)); ok {
-			name = n.Name
-		}
-		names = append(names, name)
-	}
-	return names
 }

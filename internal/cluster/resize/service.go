@@ -12,9 +12,11 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
@@ -63,13 +65,21 @@ type Service struct {
 	mu       sync.Mutex
 	surveyed time.Time
 	nodes    map[membership.NodeID]allocator.NodeReport // of the last survey; replaced, and never changed
-	moved    map[uint64]time.Time                       // when the last move of a group for its load ended
+	moved    map[uint64]move                            // the recent moves of a group for its load
+	progress map[uint64]progress                        // of the reassignments
+
+	lastMoves atomic.Pointer[backend.MoveList]
+}
+
+type move struct {
+	ended time.Time
+	to    membership.NodeSet
 }
 
 // New returns a service. Run starts it.
 func New(o Options) *Service {
 	o.Interval = cmp.Or(o.Interval, time.Second)
-	return &Service{o: o, started: o.Clock.Now(), moved: map[uint64]time.Time{}}
+	return &Service{o: o, started: o.Clock.Now(), moved: map[uint64]move{}}
 }
 
 // Run works until ctx ends.
@@ -81,6 +91,10 @@ func (s *Service) Run(ctx context.Context) {
 		if v.CountReassignments() > 0 {
 			s.record(ctx)
 			pause /= recordsPerInterval
+		}
+		s.o.Engine.Replicas().LimitTransfers(balanceOf(v).RateLimit)
+		if !s.leads() {
+			s.lastMoves.Store(nil)
 		}
 		if v.Level() >= schema.Level4 && s.o.Engine.Current() {
 			s.announce(ctx, v)
@@ -127,8 +141,13 @@ func (s *Service) announce(ctx context.Context, v *metadata.View) {
 
 // plan runs the allocator once, and reports whether there is more to do.
 func (s *Service) plan(ctx context.Context) (unsettled bool) {
-	v, in, _ := s.survey(ctx)
+	v, in, reports := s.survey(ctx)
 	d := decide(v, in)
+	moves := s.listMoves(s.censusOf(v, &reports), &in, &d)
+	s.lastMoves.Store(&moves)
+	if moves.Paused {
+		d.Requests = nil
+	}
 	for _, o := range d.NodeOps {
 		if n, ok := v.NodeWithDisk(o.Disk); ok && o.Step == metadata.NodeRemove {
 			s.o.Log.Info("removing a drained node from the cluster", "node", n.Name)
@@ -137,22 +156,23 @@ func (s *Service) plan(ctx context.Context) (unsettled bool) {
 	if len(d.Requests) > 0 {
 		s.o.Log.Info("moving replicas; galgo cluster moves shows them", "groups", len(d.Requests), "cause", d.Requests[0].Cause.String())
 	}
-	s.noteMoves(d.Requests, in.Now)
+	s.noteMoves(v, d.Requests, in.Now)
 	ops := d.Ops()
 	for _, op := range ops {
 		s.try(ctx, op)
 	}
-	return len(ops) > 0 || len(d.WaitingGroups) > 0 || isChanging(v)
+	return len(ops) > 0 || moves.Total > 0 || isChanging(v)
 }
 
-// noteMoves lets only the groups rest that move because of the load. Otherwise a cluster that has just grown to three nodes
+// noteMoves lets only the replicas rest that move because of the load. Otherwise a cluster that has just grown to three nodes
 // would give a fourth one nothing for an hour.
-func (s *Service) noteMoves(requests []allocator.Request, now time.Time) {
+func (s *Service) noteMoves(v *metadata.View, requests []allocator.Request, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range requests {
 		if r.Cause >= allocator.CauseFull {
-			s.moved[r.Group] = now
+			a, _ := v.Assignment(r.Group)
+			s.moved[r.Group] = move{now, s.moved[r.Group].to.Union(membership.SetOf(r.Nodes...).Minus(a.Recorded.Set()))}
 		}
 	}
 }

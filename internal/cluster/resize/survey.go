@@ -35,17 +35,39 @@ type report struct {
 	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
 	Obstacle string `json:"obstacle,omitempty"`
 	// Ready means that the node has the metadata up to the admission of its disk.
-	Ready    bool          `json:"ready"`
-	Uptime   time.Duration `json:"uptime_ns"`
-	Capacity uint64        `json:"capacity"`
-	Used     uint64        `json:"used"`
-	Groups   []groupReport `json:"groups,omitempty"`
+	Ready        bool          `json:"ready"`
+	Uptime       time.Duration `json:"uptime_ns"`
+	Capacity     uint64        `json:"capacity"`
+	Used         uint64        `json:"used"`
+	ReplicaBytes uint64        `json:"replica_bytes"`
+	Primaries    int           `json:"primaries"` // of partitions
+	// Groups leaves out the replicas that are caught up and have nothing else to report.
+	Groups []groupReport `json:"groups,omitempty"`
 }
 
 type groupReport struct {
 	Group    uint64 `json:"group"`
-	Bytes    uint64 `json:"bytes,omitempty"` // Only the primary reports them.
+	Bytes    uint64 `json:"bytes,omitempty"`
 	Disputed bool   `json:"disputed,omitempty"`
+	// Behind means that the replica cannot be relied on to acknowledge the next op. Missing, that it does not exist yet.
+	Behind  bool      `json:"behind,omitempty"`
+	Missing bool      `json:"missing,omitempty"`
+	Learner bool      `json:"learner,omitempty"`
+	Epoch   vsr.Epoch `json:"epoch,omitempty"`
+
+	// See replica.Status.
+	Fetching  bool   `json:"fetching,omitempty"`
+	NoSpace   bool   `json:"no_space,omitempty"`
+	BytesLeft uint64 `json:"bytes_left,omitempty"`
+}
+
+func groupReportOf(st *replica.Status) groupReport {
+	learner := st.Status == vsr.StatusLearner
+	current := st.Readable && (learner || st.Status == vsr.StatusNormal) && st.State.Doubt == 0 && !st.Transferring
+	return groupReport{
+		Group: uint64(st.Group), Bytes: st.Bytes, Disputed: st.Verdict&replica.Disputed != 0, Learner: learner, Epoch: st.State.Epoch,
+		Behind: !current || !st.Verdict.Sound() || st.Holes > 0 || st.DiskFull, Fetching: st.Fetching, NoSpace: st.NoSpace, BytesLeft: st.BytesLeft,
+	}
 }
 
 // HandleCall responds to Subject. It does not block.
@@ -63,16 +85,18 @@ func (s *Service) report(done func(*report)) {
 	_, named := v.NodeWithDisk(s.o.Self.Disk)
 	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Ready: named || v.Level() < schema.Level4 && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
 	var mu sync.Mutex
-	left, trusted := loops, 0
+	left, trusted, exists := loops, 0, map[uint64]bool{}
 	visit := func(st replica.Status) {
-		g := groupReport{Group: uint64(st.Group), Disputed: st.Verdict&replica.Disputed != 0}
-		if st.Primary && st.Group != vsr.MetadataGroup {
-			stats, _ := e.Stats(g.Group)
-			g.Bytes = stats.SizeBytes
-		}
+		g := groupReportOf(&st)
+		a, _ := v.Assignment(g.Group)
 		mu.Lock()
 		defer mu.Unlock()
-		if g.Disputed || g.Bytes >= reportedBytesMin {
+		exists[g.Group] = true
+		r.ReplicaBytes += g.Bytes
+		if st.Primary && st.Group != vsr.MetadataGroup {
+			r.Primaries++
+		}
+		if g.Behind || g.Learner || a.Reassigning() || st.Primary && g.Bytes >= reportedBytesMin {
 			r.Groups = append(r.Groups, g)
 		}
 		if st.State.Doubt == 0 {
@@ -82,6 +106,11 @@ func (s *Service) report(done func(*report)) {
 		}
 	}
 	finish := func() {
+		for a := range s.assignments(v) {
+			if !exists[a.Group] && a.Nodes().Has(s.o.Self.ID) {
+				r.Groups = append(r.Groups, groupReport{Group: a.Group, Behind: true, Missing: true})
+			}
+		}
 		// A partition that a replaced disk has not created yet may still begin in doubt.
 		if r.Obstacle == "" && (!r.Ready || trusted < 1+int(v.Counts().Partitions) || v.Level() < schema.Level3) {
 			r.Obstacle = "it is recovering or catching up"
@@ -153,7 +182,7 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now.Sub(s.surveyed) > historyMax {
-		s.nodes = nil
+		s.nodes, s.progress = nil, nil
 	}
 	nodes, groups := map[membership.NodeID]allocator.NodeReport{}, map[uint64]allocator.GroupReport{}
 	for n := range v.Nodes() {
@@ -167,17 +196,23 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 			groups[g.Group] = allocator.GroupReport{Bytes: max(g.Bytes, groups[g.Group].Bytes), Disputed: g.Disputed || groups[g.Group].Disputed}
 		}
 	}
+	c, all := s.censusOf(v, &reports), map[uint64]progress{}
 	for a := range v.Reassignments() {
-		if _, ok := s.moved[a.Group]; ok {
-			s.moved[a.Group] = now
+		if m, ok := s.moved[a.Group]; ok {
+			s.moved[a.Group] = move{now, m.to}
 		}
+		g := groups[a.Group]
+		all[a.Group] = s.progress[a.Group].next(c, a, g.Bytes, now)
+		g.Progress = all[a.Group].at
+		groups[a.Group] = g
 	}
-	maps.DeleteFunc(s.moved, func(_ uint64, at time.Time) bool { return now.Sub(at) > s.o.Limits.Rest })
-	for group, at := range s.moved {
+	maps.DeleteFunc(s.moved, func(_ uint64, m move) bool { return now.Sub(m.ended) > s.o.Limits.Rest })
+	for group, m := range s.moved {
 		g := groups[group]
-		g.Moved = at
+		g.Moved, g.MovedTo = m.ended, m.to
 		groups[group] = g
 	}
+	s.progress = all
 	s.nodes, s.surveyed = nodes, now
 	return v, s.input(v, nodes, groups), reports
 }

@@ -223,6 +223,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationRestore:               104,
 		OperationNode:                  105,
 		OperationReassign:              106,
+		OperationBalance:               107,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,

@@ -71,6 +71,8 @@ const (
 	OperationNode Operation = 105
 	// OperationReassign requests, cancels or records reassignments of consensus groups. It needs Level4.
 	OperationReassign Operation = 106
+	// OperationBalance pauses, resumes or throttles the moves of replicas. It needs Level4.
+	OperationBalance Operation = 107
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -156,6 +158,7 @@ var operationNames = map[Operation]string{
 	OperationRestore:                         "restore",
 	OperationNode:                            "change node",
 	OperationReassign:                        "reassign",
+	OperationBalance:                         "balance",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",

@@ -19,6 +19,9 @@ func (s *samples) addShard(name string, f *shard.Stats) {
 	var leading, withoutPrimary, unreadable, behind, open, view, full float64
 	for i := range f.Groups {
 		g := &f.Groups[i]
+		if g.Moving { // It is behind by design, and has the metrics of the moves.
+			continue
+		}
 		leading += oneIf(g.Primary)
 		withoutPrimary += oneIf(!g.Led)
 		unreadable += oneIf(!g.Readable)

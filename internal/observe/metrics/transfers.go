@@ -15,3 +15,16 @@ func (m *Metrics) WatchTransfers(read func() backend.TransferStatus) {
 		s.add(transferLimit, float64(t.Limit))
 	}})
 }
+
+// WatchMoves adds the totals of the moves of replicas in the cluster, unless read returns nil.
+func (m *Metrics) WatchMoves(read func() *backend.MoveList) {
+	m.watch(&source{name: "moves", read: func(s *samples) {
+		if l := read(); l != nil {
+			s.add(underReplicated, float64(l.UnderReplicated))
+			s.add(moves, float64(l.Total))
+			s.add(movesStalled, float64(l.Stalled))
+			s.add(movesLeft, float64(l.BytesLeft))
+			s.add(movesPaused, oneIf(l.Paused))
+		}
+	}})
+}

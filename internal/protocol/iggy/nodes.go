@@ -22,9 +22,18 @@ func removeNode(a *reader, body []byte) galgo.Code {
 	return serveExplained(a, body, func(r backend.NodeRemoval) (any, error) { return nil, broker.NodesOf(a.Query).Remove(r) })
 }
 
+type namedNode struct {
+	Name string `json:"name"`
+}
+
 func keepNode(a *reader, body []byte) galgo.Code {
-	type request struct {
-		Name string `json:"name"`
-	}
-	return serveExplained(a, body, func(r request) (any, error) { return nil, broker.NodesOf(a.Query).Keep(r.Name) })
+	return serveExplained(a, body, func(r namedNode) (any, error) { return nil, broker.NodesOf(a.Query).Keep(r.Name) })
+}
+
+func checkStop(a *reader, body []byte) galgo.Code {
+	return serveExplained(a, body, func(r namedNode) (any, error) { return broker.NodesOf(a.Query).CheckStop(r.Name) })
+}
+
+func setBalance(a *reader, body []byte) galgo.Code {
+	return serveExplained(a, body, func(c backend.BalanceChange) (any, error) { return broker.NodesOf(a.Query).SetBalance(c) })
 }

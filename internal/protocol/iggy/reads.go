@@ -99,6 +99,8 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandUpgradeCluster:     upgradeCluster,
 	wire.CommandRemoveNode:         removeNode,
 	wire.CommandKeepNode:           keepNode,
+	wire.CommandCheckStop:          checkStop,
+	wire.CommandSetBalance:         setBalance,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

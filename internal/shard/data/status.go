@@ -68,6 +68,10 @@ func (d *Shard) status(g *dataGroup) replica.Status {
 	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
 	s.DiskFull = d.writer.DiskFull() || d.throttle.diskFull(g)
+	s.Bytes = g.machine.Store().Bytes()
+	if c := g.catchUp; c != nil && c.fetch != nil {
+		s.Fetching, s.NoSpace, s.BytesLeft = true, c.counted.NoSpace > 0, uint64(max(c.counted.Left, 0))
+	}
 	return s
 }
 

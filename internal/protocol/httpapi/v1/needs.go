@@ -4,10 +4,11 @@ import "galgo/internal/permission"
 
 // needs lists the routes by the permission that their refusals name.
 var needs = map[permission.Name][]string{
-	permission.ReadServers: {"GET /v1/overview", "GET /v1/cluster", "GET /v1/config", "GET /v1/clients", "GET /v1/backups", "GET /v1/restore", "GET /v1/nodes", "GET /v1/cluster/moves"},
+	permission.ReadServers: {"GET /v1/overview", "GET /v1/cluster", "GET /v1/config", "GET /v1/clients", "GET /v1/backups", "GET /v1/restore", "GET /v1/nodes", "GET /v1/cluster/moves", "GET " + canStopPath},
 	permission.ManageServers: {
 		"POST /v1/cluster/step-down", "GET /v1/audit", "POST /v1/backups", "PUT " + pinPath, "DELETE " + pinPath, "POST /v1/store/init",
 		"POST /v1/restore", "DELETE /v1/restore", "POST /v1/restore/resume-retention", "POST /v1/cluster/upgrade", "PUT " + removalPath, "DELETE " + removalPath,
+		"POST /v1/cluster/balance",
 	},
 	permission.ReadUsers: {"GET " + userPath},
 	permission.ManageUsers: {

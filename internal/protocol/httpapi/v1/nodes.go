@@ -43,3 +43,19 @@ func keepNode(r *request) error {
 	}
 	return r.administer(http.StatusNoContent, seeNodes, func(q *broker.Query) (any, error) { return nil, broker.NodesOf(q).Keep(name) })
 }
+
+func checkStop(r *request) error {
+	name := r.name("node")
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	return r.administer(http.StatusOK, seeNodes, func(q *broker.Query) (any, error) { return broker.NodesOf(q).CheckStop(name) })
+}
+
+func setBalance(r *request) error {
+	var in backend.BalanceChange
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	return r.administer(http.StatusOK, "GET /v1/cluster/moves shows what applies", func(q *broker.Query) (any, error) { return broker.NodesOf(q).SetBalance(in) })
+}

@@ -36,6 +36,7 @@ const (
 	topicPath   = streamPath + "/topics/{topic}"
 	groupPath   = topicPath + "/groups/{group}"
 	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
+	canStopPath = "/v1/nodes/{node}/can-stop"
 	removalPath = "/v1/nodes/{node}/removal"
 	pinPath     = "/v1/backups/{number}/pin"
 )
@@ -57,6 +58,8 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("POST /v1/cluster/upgrade", change, upgradeCluster),
 		a.route("GET /v1/cluster/moves", read, getMoves),
 		a.route("GET /v1/nodes", read, getNodes),
+		a.route("GET "+canStopPath, read, checkStop),
+		a.route("POST /v1/cluster/balance", change, setBalance),
 		a.route("PUT "+removalPath, change, removeNode),
 		a.route("DELETE "+removalPath, change, keepNode),
 		a.route("GET /v1/config", read, getConfig),

@@ -30,6 +30,7 @@ func getMe(r *request) error {
 type cluster struct {
 	Name       string                 `json:"name"`
 	Version    string                 `json:"version"`
+	Level      int                    `json:"level"`
 	Quorum     bool                   `json:"quorum"`
 	Nodes      []node                 `json:"nodes"`
 	Leaderless int                    `json:"partitions_leaderless"`
@@ -65,7 +66,7 @@ func (r *request) cluster() (cluster, error) {
 	q := r.Conn.QueryNode(r.Context(), r.Session)
 	_, groups, code := q.ConsensusGroups()
 	membership, reached := r.Conn.Cluster(), 0
-	c := cluster{Name: membership.Name, Version: r.Server.Broker.Version()}
+	c := cluster{Level: int(r.Conn.View().Level()), Name: membership.Name, Version: r.Server.Broker.Version()}
 	for i, n := range membership.Nodes {
 		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == membership.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0, n.CatchingUp, nil})
 		if n.Status != backend.NodeUnreachable {
@@ -77,6 +78,7 @@ func (r *request) cluster() (cluster, error) {
 		switch {
 		case g.Group == 0:
 			c.Quorum = g.Led && reached > len(c.Nodes)/2 // a primary takes a while to notice that it is alone
+		case g.Moving:
 		case !g.Led:
 			c.Leaderless++
 			c.leaderless.addTopicOf(q, g.Group)

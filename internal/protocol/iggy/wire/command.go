@@ -122,6 +122,8 @@ const (
 	CommandUpgradeCluster  Command = 9072 // to the level at which nodes join and leave
 	CommandRemoveNode      Command = 9073
 	CommandKeepNode        Command = 9074 // undoes a removal
+	CommandCheckStop       Command = 9075 // whether a node can stop without the loss of a quorum
+	CommandSetBalance      Command = 9076 // pauses, resumes or throttles the moves
 )
 
 // Plane says which component orders and serves a command.
@@ -245,6 +247,8 @@ var commandTable = []commandInfo{
 	{CommandUpgradeCluster, "cluster.upgrade", OperationNonReplicated, PlaneLocal},
 	{CommandRemoveNode, "node.remove", OperationNonReplicated, PlaneLocal},
 	{CommandKeepNode, "node.keep", OperationNonReplicated, PlaneLocal},
+	{CommandCheckStop, "node.can_stop", OperationNonReplicated, PlaneLocal},
+	{CommandSetBalance, "cluster.balance", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

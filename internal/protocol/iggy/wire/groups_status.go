@@ -25,10 +25,11 @@ const (
 	GroupNormal     GroupState = 0
 	GroupViewChange GroupState = 1
 	GroupRecovering GroupState = 2
+	GroupLearner    GroupState = 3 // only from level 4 on
 )
 
 func (s GroupState) String() string {
-	names := [...]string{"normal", "view-change", "recovering"}
+	names := [...]string{"normal", "view-change", "recovering", "learner"}
 	if int(s) < len(names) {
 		return names[s]
 	}
@@ -101,7 +102,7 @@ func readGroupStatus(c *codec.Reader) GroupStatus {
 		Head: c.Uint64("head"), CommitMin: c.Uint64("commit_min"), CommitMax: c.Uint64("commit_max"),
 		State: GroupState(c.Uint8("state")), Flags: GroupFlags(c.Uint8("flags")), Leader: c.Uint8("leader"),
 	}
-	if zero := c.Uint8("reserved"); g.State > GroupRecovering || g.Flags&^groupFlagsAll != 0 || zero != 0 {
+	if zero := c.Uint8("reserved"); g.State > GroupLearner || g.Flags&^groupFlagsAll != 0 || zero != 0 {
 		c.Fail("state", g.State.String()+", flags "+strconv.Itoa(int(g.Flags)))
 	}
 	return g
