@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/inspect"
@@ -15,7 +16,7 @@ func verifyCommand() *command {
 		use: "verify DIRECTORY...", short: "Verify the data directories of stopped nodes, and compare them", args: atLeast(1),
 		long: `Verify the data directories of one or more stopped nodes of a cluster. It checks the checksums
 of all files, and that offsets have no gaps, no idempotent send is stored twice, and consumer offsets
-are within the log. With several directories it also checks that all have the same committed
+are within the log. With several directories it also checks that all replicas have the same committed
 operations, the same state at the same operation, and the same messages, byte for byte. It needs as
 much memory as starting all these nodes. Log entries that no directory knows to be committed are not
 checked. Encrypted data is decrypted with the keys in --key-file, which may have those of several
@@ -23,7 +24,7 @@ nodes, or in GALGO_SYSTEM_ENCRYPTION_KEY and _OLDER_KEYS. The exit status is 1 i
 
 Nothing is changed without --repair. With it, corrupt messages, indexes, log records and small
 files are first repaired from the other directories or from second copies; where messages differ,
-the version on a majority of the cluster wins. Run it as the server's user.`,
+the version on a majority of the replicas wins. Run it as the server's user.`,
 		example: "  galgo verify /var/lib/galgo\n  galgo verify a/data b/data c/data --output json",
 		flags: func(fs *flagSet) {
 			keyFileFlag(fs, &keyFile)
@@ -49,7 +50,11 @@ the version on a majority of the cluster wins. Run it as the server's user.`,
 
 func (e *env) printReport(r *verify.Report) error {
 	for _, d := range r.Directories {
-		e.say("%s: replica %d of %d, view %d, metadata up to op %d, %s, %s in %s", d.Name, d.Replica, d.Replicas, d.View, d.Op, count(uint64(d.Groups), "partition"), count(d.Messages, "message"), sizeOf(d.Bytes))
+		owner := fmt.Sprintf("replica %d of %d", d.Replica, d.Replicas)
+		if d.Node != "" || d.Replicas == 0 {
+			owner = strings.TrimSpace(fmt.Sprint("node ", d.Replica, " ", escape.Text(d.Node)))
+		}
+		e.say("%s: %s, view %d, metadata up to op %d, %s, %s in %s", d.Name, owner, d.View, d.Op, count(uint64(d.Groups), "partition"), count(d.Messages, "message"), sizeOf(d.Bytes))
 	}
 	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", dualCell{"Bytes", "Size"}, "Verdict"}}
 	for _, g := range r.Groups {
@@ -65,6 +70,9 @@ func (e *env) printReport(r *verify.Report) error {
 	}
 	for _, m := range r.Repaired {
 		e.say("Repaired: %s", escape.Text(m.String()))
+	}
+	if r.Elsewhere > 0 {
+		e.say("Not verified: %s that only other nodes have.", count(uint64(r.Elsewhere), "partition"))
 	}
 	if r.Sound {
 		e.say("Nothing is wrong.")

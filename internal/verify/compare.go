@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -70,7 +71,7 @@ func (r *run) compareGroup(all []*groupCopy) Group {
 	switch {
 	case len(r.report.Problems) > before:
 		g.Verdict = Differs
-	case len(r.directories) == 1:
+	case len(all) == 1:
 		g.Verdict = Alone
 	}
 	return g
@@ -133,11 +134,20 @@ func (r *run) advance(m *groupCopy, all []*groupCopy, last vsr.Op) {
 	}
 }
 
-// advanceTogether applies, on all copies, the ops after last that every replica of the cluster has
-// in its log with the same identity. No copy knows that they are committed, but no later view can
-// drop them. It returns the last op applied.
-func (r *run) advanceTogether(all []*groupCopy, last vsr.Op) vsr.Op {
-	if len(all) != int(all[0].id.ReplicaCount) {
+// membersAmong returns the copies that are members of the latest epoch that any copy knows, and how many members that has.
+func membersAmong(all []*groupCopy) (copies []*groupCopy, members int) {
+	latest := slices.MaxFunc(all, func(a, b *groupCopy) int {
+		return cmp.Or(cmp.Compare(a.State.Epoch, b.State.Epoch), a.Members.Len()-b.Members.Len())
+	})
+	return slices.DeleteFunc(slices.Clone(all), func(m *groupCopy) bool { return !latest.Members.Has(m.Self) }), latest.Members.Len()
+}
+
+// advanceTogether applies the ops after last that all members of one epoch have in their logs with
+// the same identity. No copy knows that they are committed, but no later view can drop them. It
+// returns the last op applied.
+func (r *run) advanceTogether(copies []*groupCopy, last vsr.Op) vsr.Op {
+	all, members := membersAmong(copies)
+	if len(all) < max(members, 1) || slices.ContainsFunc(all, func(m *groupCopy) bool { return m.State.Epoch != all[0].State.Epoch }) {
 		return last
 	}
 	for ; ; last++ {

@@ -136,6 +136,8 @@ func (p *directory) checkBoot() {
 		p.problem("%v", err)
 	case !found && p.id.ReplicaCount > 1:
 		p.problem("%s is missing from the directory of one of %d replicas: the node has never joined the cluster, or the file is lost", superblock.BootName, p.id.ReplicaCount)
+	case !found && p.id.MemberID > 0:
+		p.problem("%s is missing from the directory of a node that has joined a cluster: the node has never run, or the file is lost", superblock.BootName)
 	case boot.Outdated:
 		p.problem("%s marks the data directory as an outdated copy, which lacks data that the replica has acknowledged; replace it with an empty directory and start the node with --replace", superblock.BootName)
 	}
@@ -265,6 +267,7 @@ func (p *directory) openMetadata() *groupCopy {
 	p.meta, err = meta.Open(meta.Config{
 		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Owner: p.owner(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
+		ChooseNodes: func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }, // It allows level 4, and is never called.
 	})
 	if err != nil {
 		p.meta = nil
@@ -349,9 +352,12 @@ func (p *directory) inspectUnopenedGroups(ctx context.Context) error {
 	return nil
 }
 
-// has reports whether the directory's metadata lists the partition group.
+// has reports whether the directory's metadata gives it a replica of the partition group.
 func (p *directory) has(group uint64) bool {
-	_, _, ok := p.spec(vsr.GroupID(group))
+	if p.meta == nil {
+		return false
+	}
+	_, ok := p.owner().MemberOf(p.meta.View(), vsr.GroupID(group))
 	return ok
 }
 

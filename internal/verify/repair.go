@@ -75,7 +75,7 @@ func (r *run) repairCopies() error {
 }
 
 func (r *run) repairLogs() error {
-	known := slices.DeleteFunc(slices.Clone(r.directories), func(p *directory) bool { return !p.identified || p.id.ReplicaCount == 1 })
+	known := slices.DeleteFunc(slices.Clone(r.directories), func(p *directory) bool { return !p.identified || p.id.ReplicaCount == 1 && p.boot.Number == 0 })
 	var all []data.Stopped
 	for _, p := range known {
 		all = append(all, data.Stopped{Disk: p.source, Vault: p.vault, Identity: p.id, Shards: p.shards})
@@ -142,13 +142,15 @@ func (r *run) repairSegment(p *directory, a *shard.Audit, at segment.Position) e
 }
 
 func (r *run) collectCopies(p *directory, a *shard.Audit, at segment.Position) segment.VoteInput {
-	h := segment.VoteInput{From: at, Replicas: int(p.id.ReplicaCount)}
-	for _, o := range r.directories {
-		theirs := o.partitions[a.Group]
-		if o == p || theirs == nil || theirs.Incarnation != a.Incarnation {
+	all := slices.DeleteFunc(r.copiesOf(a.Group), func(m *groupCopy) bool { return m.Incarnation != a.Incarnation })
+	voters, members := membersAmong(all)
+	h := segment.VoteInput{From: at, Replicas: max(members, 1), Learner: true}
+	for _, o := range voters {
+		if o.directory == p {
+			h.Learner = false
 			continue
 		}
-		if x := theirs.Machine.Store().Scan(at); x != nil {
+		if x := o.Machine.Store().Scan(at); x != nil {
 			if c, _, err := x.On(o.source).Copy(at); err == nil {
 				h.Copies = append(h.Copies, c)
 			}

@@ -9,14 +9,17 @@ type Report struct {
 	Groups      []Group     `json:"groups"`
 	Problems    []Problem   `json:"problems"`
 	Repaired    []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
+	// Elsewhere counts the partitions that were not verified, because only other nodes have them.
+	Elsewhere int `json:"partitions_elsewhere,omitempty"`
 }
 
 // Directory describes one of the verified data directories in a Report.
 type Directory struct {
 	Name     string `json:"directory"`
+	Node     string `json:"node,omitempty"` // its name, from level 4 on
 	Cluster  string `json:"cluster"`
 	Replica  uint8  `json:"replica"`
-	Replicas uint8  `json:"replica_count"`
+	Replicas uint8  `json:"replica_count"` // of the founders; 0 if the node has joined later
 	View     uint32 `json:"view"`
 	LogView  uint32 `json:"log_view"`
 	Op       uint64 `json:"metadata_op"`
@@ -30,7 +33,7 @@ type Directory struct {
 const (
 	Equal   = "equal"   // equal in all directories, at the same op
 	Behind  = "behind"  // no difference, but a directory does not reach the last op
-	Alone   = "alone"   // only one directory was given: there is nothing to compare with
+	Alone   = "alone"   // only one directory has the group: there is nothing to compare with
 	Differs = "differs" // see the problems
 )
 

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/shard"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
@@ -98,13 +100,16 @@ func (r *run) checkOneCluster() {
 		case !p.identified:
 		case first == nil:
 			first, byID[p.id.Replica] = p, p.name
-		case p.id.Cluster != first.id.Cluster || p.id.ReplicaCount != first.id.ReplicaCount:
+		case p.id.Cluster != first.id.Cluster || p.id.ReplicaCount != first.id.ReplicaCount && p.id.MemberID == 0 && first.id.MemberID == 0:
 			p.giveUp("it belongs to cluster %x with %d replicas, but %s belongs to cluster %x with %d: pass the directories of one cluster",
 				p.id.Cluster, p.id.ReplicaCount, first.name, first.id.Cluster, first.id.ReplicaCount)
 		case byID[p.id.Replica] != "":
 			p.giveUp("it belongs to replica %d, as does %s: pass one directory for each replica", p.id.Replica, byID[p.id.Replica])
 		default:
 			byID[p.id.Replica] = p.name
+			if first.id.MemberID > 0 { // Only a founder knows how many founders there were.
+				first = p
+			}
 		}
 	}
 }
@@ -136,14 +141,18 @@ func (r *run) groups() []vsr.GroupID {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// comparePartition compares the group of a partition and adds it to the report.
-func (r *run) comparePartition(id vsr.GroupID) {
-	var all []*groupCopy
+func (r *run) copiesOf(id vsr.GroupID) (all []*groupCopy) {
 	for _, p := range r.directories {
 		if a := p.partitions[id]; a != nil {
 			all = append(all, &groupCopy{p, a})
 		}
 	}
+	return all
+}
+
+// comparePartition compares the group of a partition and adds it to the report.
+func (r *run) comparePartition(id vsr.GroupID) {
+	all := r.copiesOf(id)
 	before := len(r.report.Problems)
 	g := r.compareGroup(all)
 	counted := r.compareRecords(all)
@@ -172,6 +181,7 @@ func (r *run) specOf(id vsr.GroupID) shard.GroupSpec {
 // fillReport adds the directories and their problems to the report.
 func (r *run) fillReport() {
 	own := []Problem{}
+	var newest *metadata.View
 	for _, p := range r.directories {
 		d := Directory{
 			Name: p.name, Cluster: hex.EncodeToString(p.id.Cluster[:]), Replica: p.id.Replica, Replicas: p.id.ReplicaCount,
@@ -180,10 +190,31 @@ func (r *run) fillReport() {
 		if p.audit != nil {
 			d.View, d.LogView, d.Op = uint32(p.audit.State.View), uint32(p.audit.State.LogView), uint64(p.audit.Applied.Op)
 		}
+		if p.meta != nil {
+			v := p.meta.View()
+			if n, ok := v.NodeWithDisk(p.id.Node); ok {
+				d.Node = n.Name
+			}
+			if newest == nil || v.Op() > newest.Op() {
+				newest = v
+			}
+		}
 		r.report.Directories = append(r.report.Directories, d)
 		own = append(own, p.problems...)
+	}
+	if newest != nil && newest.Level() >= schema.Level4 {
+		r.report.Elsewhere = r.countElsewhere(newest)
 	}
 	slices.SortStableFunc(r.report.Directories, func(a, b Directory) int { return cmp.Compare(a.Replica, b.Replica) })
 	r.report.Problems = append(own, r.report.Problems...)
 	r.report.Sound = len(r.report.Problems) == 0
+}
+
+func (r *run) countElsewhere(v *metadata.View) (count int) {
+	for q := range v.AllPartitions() {
+		if !slices.ContainsFunc(r.directories, func(p *directory) bool { return p.has(q.Group) }) {
+			count++
+		}
+	}
+	return count
 }
