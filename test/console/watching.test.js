@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eventually, range, startCluster, startServer } from './support/server.js';
+import { eventually, range, startCluster, startGrowing, startServer } from './support/server.js';
 import { suite } from './support/suite.js';
 
 const { node, visit } = await suite();
@@ -40,6 +40,23 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
   await tab.sees('The server does not answer');
   await Promise.all(nodes.map((one) => one.start()));
   await tab.sees(/^(?!.*does not answer)(.*healthy){3}/);
+});
+
+test('the overview shows zones, a draining node and its moves, and resumes them', async (t) => {
+  const first = await startGrowing('node-a', 'east');
+  t.after(() => first.kill());
+  await eventually(() => first.galgo('cluster', 'upgrade'));
+  await first.galgo('cluster', 'balance', 'pause');
+  await first.topic('shop', 'orders', 2);
+  const second = await startGrowing('node-b', 'west', first);
+  t.after(() => second.kill());
+  await eventually(() => second.galgo('node', 'remove', 'node-a'));
+  const tab = await visit(t, '#/', { at: second });
+  await tab.sees(/node-a leader draining \S+ east 2 2 .* node-b healthy \S+ west 0 /);
+  await tab.sees(/shop.orders, partition 1 node-a node-b planned 0 B galgo cluster balance resume · draining node/);
+  await tab.click('Resume…');
+  await tab.click('Resume');
+  await tab.sees(/node-b leader healthy \S+ west 2 .*No replica has to move/);
 });
 
 // A headless browser never hides a tab, so the page is told what a browser would tell it.

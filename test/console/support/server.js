@@ -152,4 +152,16 @@ export async function startCluster() {
   return Promise.all(nodes.map((node, i) => node.start(`replica_id = ${i}\n${cluster}`)));
 }
 
+/** Starts a node in a zone. It founds a cluster of one, unless it is given a node to join. */
+export async function startGrowing(name, zone, joined) {
+  const node = new Node(name, await takePorts());
+  return node.start(`[cluster]
+    node_name = "${name}"
+    zone = "${zone}"
+    peer_address = "127.0.0.1:${node.port + 2}"
+    join = [${joined ? `"127.0.0.1:${joined.port + 2}"` : ''}]
+    auth.shared_secret = "${'0123456789abcdef'.repeat(4)}"
+    rebalance = {settled = "1s", disk_percent_max = 100}`);
+}
+
 export const range = (length, make) => Array.from({ length }, (_, i) => make(i));

@@ -37,6 +37,22 @@
  * @property {number} partitions_led
  * @property {Load} [load]
  */
+/** @typedef {{name: string, zone?: string, state: string, replicas: number, primaries: number, waits_for?: string}} ListedNode */
+/**
+ * @typedef {object} Move
+ * @property {number} group
+ * @property {string} [topic]
+ * @property {number} partition
+ * @property {string[]} from
+ * @property {string[]} to
+ * @property {string} state
+ * @property {number} bytes_left
+ * @property {boolean} stalled
+ * @property {number} idle_seconds
+ * @property {string} [cause]
+ * @property {string} waits_for
+ */
+/** @typedef {{moves: Move[], total: number, paused: boolean, rate_limit: number, bytes_left: number, under_replicated_partitions: number}} Moves */
 /** @typedef {{node?: string, topics?: TopicName[], partition?: number, group?: string}} Subject */
 /** @typedef {Subject & {severity: string, code: string, reason: string, next: string}} Problem */
 /** @typedef {{problems: Problem[], cluster: {nodes: Node[]}, totals: Record<string, number>, started_at: string, newest_backup_at?: string}} Overview */

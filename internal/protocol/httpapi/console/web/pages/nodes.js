@@ -1,6 +1,6 @@
 // @ts-check
 // The nodes of the overview, and the figures that are sums over them.
-/** @import {Column, Counter, Load, Node, Overview, Problem, ServerRights} from '../api/types.js' */
+/** @import {Column, Counter, ListedNode, Load, Node, Overview, Problem, ServerRights} from '../api/types.js' */
 import { stepDown } from '../api/actions.js';
 import { count, label, number, perSecond, size } from '../lib/format.js';
 import { html, useEffect, useRef } from '../lib/view.js';
@@ -95,17 +95,24 @@ function NodeName({ node, chosen }) {
   return html`<${chosen ? 'mark' : 'strong'}>${label(node.name)}<//> ${node.leader && html`<span class="badge accent">leader</span>`}`;
 }
 
-/** @param {Node} node */
-function state(node) {
-  const text = node.status === 'healthy' && node.catching_up ? 'catching up' : node.status;
-  return html`<span class="dot ${{ healthy: 'good', unreachable: 'critical' }[text] ?? 'warning'}">${text}</span>`;
+/** @type {(node: Node, listed?: ListedNode) => unknown} */
+function state(node, listed) {
+  const states = [node.status === 'healthy' && node.catching_up ? 'catching up' : node.status, listed?.state ?? 'active'];
+  const text = states.filter((one) => one !== 'healthy' && one !== 'active').join(', ') || 'healthy';
+  const tone = node.status === 'unreachable' ? 'critical' : text === 'healthy' ? 'good' : 'warning';
+  return html`<span class="dot ${tone}" title=${listed?.waits_for && `It waits for ${listed.waits_for}.`}>${text}</span>`;
 }
 
 /**
- * chosen is the name of the node to which a link has led.
- * @param {{data: Overview, can: ServerRights, rateOf: RateOf, chosen?: string}} props
+ * chosen is the name of the node to which a link has led. listed has the nodes of a cluster that can grow.
+ * @param {{data: Overview, can: ServerRights, rateOf: RateOf, chosen?: string, listed?: ListedNode[]}} props
  */
-export function Nodes({ data: { cluster, problems, started_at }, can, rateOf, chosen }) {
+export function Nodes({ data: { cluster, problems, started_at }, can, rateOf, chosen, listed = [] }) {
+  const entry = (/** @type {Node} */ node) => listed.find((one) => one.name === node.name);
+  /** @type {Column<Node>[]} */
+  const placement = [];
+  if (listed.some((one) => one.zone)) placement.push(['Zone', (node) => label(entry(node)?.zone ?? '–'), 'wide']);
+  if (listed.length > 0) placement.push(['Replicas', (node) => number(entry(node)?.replicas ?? 0), 'num wide']);
   /** @type {(messages: Counter, bytes: Counter) => (node: Node) => unknown} */
   const traffic = (messages, bytes) => (node) => {
     const rate = rateOf(node, bytes);
@@ -117,9 +124,10 @@ export function Nodes({ data: { cluster, problems, started_at }, can, rateOf, ch
   /** @type {Column<Node>[]} */
   const columns = [
     ['Node', (node) => html`<${NodeName} node=${node} chosen=${node.name === chosen} />`, 'wraps short'],
-    ['State', state],
+    ['State', (node) => state(node, entry(node))],
     ['Address', (node) => `${node.address.includes(':') ? `[${node.address}]` : node.address}:${node.tcp_port}`, 'wide dim'],
-    ['Partitions led', (node) => number(node.partitions_led), 'num wide'],
+    ...placement,
+    ['Partitions led', (node) => number(entry(node)?.primaries ?? node.partitions_led), 'num wide'],
     ['Clients', (node) => (node.load ? number(node.load.clients) : '–'), 'num wide'],
     ['Incoming', traffic('messages_in', 'bytes_in'), 'num'],
     ['Outgoing', traffic('messages_out', 'bytes_out'), 'num wide'],

@@ -9,6 +9,7 @@ import { Card, Figure, Heading } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
 import { groupColumns } from './groups.js';
+import { listMoves, listNodes, MovesCard, useGrowing } from './moves.js';
 import { Figures, Nodes, useRates } from './nodes.js';
 import { SubjectLinks, toneOf, Verdict } from './problems.js';
 import { TopicList } from './topics.js';
@@ -57,12 +58,14 @@ function Health({ can, query }) {
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
+  const [listed, moves] = [useGrowing(listNodes, cluster?.level), useGrowing(listMoves, cluster?.level)];
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
     ${cluster.transfers.partitions > 0 && html`<${CatchingUp} cluster=${cluster} />`}
     <${Figures} data=${data} rateOf=${rateOf} />
-    <${Nodes} data=${data} can=${can} rateOf=${rateOf} chosen=${query.node} />
+    <${Nodes} data=${data} can=${can} rateOf=${rateOf} chosen=${query.node} listed=${listed?.nodes} />
+    ${moves && html`<${MovesCard} moves=${moves} can=${can} />`}
     <${GroupsBehind} />
     <${Card} title="Errors and warnings of the last hour"><${Table} columns=${logColumns} rows=${data.log} empty="None at this node." /><//>`;
   return html`
