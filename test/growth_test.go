@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo"
 	"galgo/client"
 )
 
@@ -66,10 +67,27 @@ func startWith(s *server, args ...string) {
 // command runs a command against a node, and checks its status and its output.
 func (c *elastic) command(at int, line string, status int, text string) {
 	c.t.Helper()
-	args := append([]string{"--tcp-server-address", c.nodes[at].address, "-u", "iggy", "-p", "iggy"}, strings.Fields(line)...)
-	if out, got := run(c.t, os.Environ(), args...); got != status || !strings.Contains(out, text) {
+	if out, got := c.run(at, line); got != status || !strings.Contains(out, text) {
 		c.t.Fatalf("galgo %s: status %d, want %d and %q:\n%s", line, got, status, text, out)
 	}
+}
+
+func (c *elastic) run(at int, line string) (output string, status int) {
+	return run(c.t, os.Environ(), append([]string{"--tcp-server-address", c.nodes[at].address, "-u", "iggy", "-p", "iggy"}, strings.Fields(line)...)...)
+}
+
+// eventually repeats a command until it succeeds with a text.
+func (c *elastic) eventually(at int, line, text string) {
+	c.t.Helper()
+	until(c.t, fmt.Sprintf("galgo %s says %q", line, text), func() bool {
+		out, status := c.run(at, line)
+		if status == 0 && strings.Contains(out, text) {
+			return true
+		}
+		c.t.Log(out)
+		time.Sleep(300 * time.Millisecond) // Each login costs a password hash.
+		return false
+	})
 }
 
 // refusesToStart checks that a server ends by itself, and says why.
@@ -124,70 +142,68 @@ func (c *elastic) settles(admin *client.Client, nodes, voters, replicas int) {
 
 const elasticPartitions = 6
 
-// A single node with data grows to three nodes, to five, and back to three others, under load and with kills. Every
-// acknowledged message is there exactly once and in order, through every node.
-func TestClusterGrowsAndShrinks(t *testing.T) {
+// "galgo demo --scenario grow" checks itself that no message is lost, and that six disks have half of the data each.
+func TestDemoGrows(t *testing.T) {
+	t.Parallel()
+	out, status := run(t, append(os.Environ(), "TMPDIR="+t.TempDir()), "demo", "--scenario", "grow", "--output", "json")
+	if status != 0 || !strings.Contains(out, `"killed_during_moves":3`) || !strings.Contains(out, `"share_of_each_of_six_disks":[0.`) {
+		t.Errorf("status %d\n%s", status, out)
+	}
+}
+
+// An operator makes a single node a cluster, steers its moves, and removes a live node and a dead one.
+func TestCommandsForNodes(t *testing.T) {
 	t.Parallel()
 	c := newElastic(t, 5)
 	f := c.nodes
 	f[0].start()
 	admin := f.dial(0)
 	createTopic(t, admin, elasticPartitions)
-	l := newLoad(t, f[0])
-	for i := range 3 {
-		producer := f.dial(0)
-		l.wg.Go(func() { l.produce(producer, i) })
+	if _, err := admin.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("before")}}); err != nil {
+		t.Fatal(err)
 	}
-	l.awaitMore(500)
 	c.command(0, "cluster upgrade", 1, "this is a single node")
 
 	f[0].kill()
 	c.link(0).start()
-	l.awaitMore(100)
 	refusesToStart(c.link(1), "run galgo cluster upgrade", "--join", c.peers[0])
 	refusesToStart(f[1], "has not been admitted yet")
 	c.command(0, "cluster upgrade", 0, "level 4")
+	c.command(0, "node can-stop n0", 1, "s.t, partition 5")
 	startWith(f[1], "--join", c.peers[0])
 	startWith(c.link(2), "--join", c.peers[1])
 	c.settles(admin, 3, 3, 3*elasticPartitions)
 	c.command(1, "node remove n2", 1, "--fewer-replicas")
-	l.awaitMore(100)
 
+	// The pause and the rate outlast the node that has stored them.
+	c.command(1, "cluster balance --rate 1B", 1, "want 1000 to")
+	c.command(1, "cluster balance pause --rate 7MB", 0, "7.0 MB/s")
+	c.eventually(1, "node can-stop n0", "can stop")
+	f[0].kill()
+	c.command(1, "node can-stop n2", 1, "the metadata")
+	c.command(1, "cluster status", 1, "Under-replicated")
+	f[0].start()
 	startWith(c.link(3), "--join", c.peers[2]+","+c.peers[0])
-	startWith(c.link(4), "--join", c.peers[0])
-	until(t, "replicas move, or are about to", func() bool {
-		moves, _ := admin.Admin().Moves(context.Background())
-		return slices.ContainsFunc(moves.Moves, func(m client.Move) bool { return m.Group > 0 })
-	})
-	f[1].kill()
-	l.awaitMore(100)
-	f[1].start()
-	c.settles(admin, 5, 5, 3*elasticPartitions)
-	c.command(4, "node list", 0, c.peers[3])
-	c.command(4, "cluster moves", 0, "")
+	c.eventually(3, "cluster balance --dry-run", "uneven load")
+	c.eventually(3, "cluster status", "No move begins")
+	if transfers, err := f[3].dial().Transfers().Status(t.Context()); err != nil || transfers.RateLimit != 7e6 {
+		t.Errorf("the new node has %+v, %v; want the rate limit", transfers, err)
+	}
+	c.command(3, "cluster moves", 0, "galgo cluster balance resume")
+	c.command(2, "cluster balance resume", 0, "")
 
 	c.command(3, "node remove n0 --wait", 0, "has left")
 	endsWith(f[0], `node "n0" was removed`)
 	refusesToStart(f[0], `node "n0" was removed`)
-	l.awaitMore(100)
 	f[2].kill()
-	until(t, "n2 is taken for down", func() bool {
-		return admin.Admin().RemoveNode(context.Background(), client.NodeRemoval{Name: "n2", Dead: true}) == nil
-	})
+	startWith(c.link(4), "--join", c.peers[1])
+	c.eventually(1, "node remove n2 --dead", "is draining")
 	c.settles(admin, 3, 3, 3*elasticPartitions)
 	refusesToStart(f[2], `node "n2" was removed`)
-	l.awaitMore(100)
-	l.end()
-	if t.Failed() {
-		t.FailNow()
+	if n := count(t, admin, loadStream, loadTopic, 0); n != 1 {
+		t.Errorf("the partition has %d messages, want 1", n)
 	}
-
-	left := fleet{f[1], f[3], f[4]}
-	for _, s := range left {
-		s.kill()
-	}
-	left.start()
-	left.verify(l)
+	fleet{f[1], f[3], f[4]}.killAndVerify(t)
 }
 
 // At level 4 the lost disk of a founder is replaced by the admission of a new one, and the founders need not list a node
@@ -203,6 +219,7 @@ func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
 	l := f.producers(t)
 	l.awaitMore(300)
 	c.command(0, "node keep n1", 1, "galgo cluster upgrade")
+	c.eventually(0, "node can-stop n1", "can stop")
 	until(t, "the level is raised", func() bool { return admin.Admin().UpgradeCluster(context.Background()) == nil })
 
 	f[2].kill()

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
@@ -32,7 +33,8 @@ type node struct {
 type cluster []*node
 
 // newCluster configures a cluster with its data below dir, on free ports. It starts nothing.
-func newCluster(dir string, size int, environ []string) (cluster, error) {
+// Unless fixed is set, the nodes have no list of each other, and all but the first join a running cluster.
+func newCluster(dir string, size int, fixed bool, environ []string) (cluster, error) {
 	env := slices.DeleteFunc(slices.Clone(environ), func(v string) bool {
 		return strings.HasPrefix(v, "GALGO_") || strings.HasPrefix(v, "IGGY_") // meant for other servers
 	})
@@ -53,14 +55,28 @@ func newCluster(dir string, size int, environ []string) (cluster, error) {
 			id: i, name: "node-" + strconv.Itoa(i), address: freeport.Loopback(ports[2*i]),
 			log: filepath.Join(dir, "node-"+strconv.Itoa(i)+".log"),
 		}
-		key := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
-		env = append(env, key+"NAME="+n.name, key+"IP=127.0.0.1", fmt.Sprintf("%sREPLICA_ID=%d", key, i),
-			fmt.Sprintf("%sPORTS_TCP=%d", key, ports[2*i]), fmt.Sprintf("%sPORTS_TCP_REPLICA=%d", key, ports[2*i+1]))
+		if key := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i); fixed {
+			env = append(env, key+"NAME="+n.name, key+"IP=127.0.0.1", fmt.Sprintf("%sREPLICA_ID=%d", key, i),
+				fmt.Sprintf("%sPORTS_TCP=%d", key, ports[2*i]), fmt.Sprintf("%sPORTS_TCP_REPLICA=%d", key, ports[2*i+1]))
+		}
 		f = append(f, n)
 	}
+	secret := rand.Text() + rand.Text()
 	for i, n := range f {
 		n.dir = filepath.Join(dir, n.name)
-		n.env = append(env[:len(env):len(env)], fmt.Sprint("GALGO_REPLICA_ID=", i), "GALGO_SYSTEM_PATH="+n.dir)
+		n.env = append(slices.Clip(env), "GALGO_SYSTEM_PATH="+n.dir)
+		if fixed {
+			n.env = append(n.env, fmt.Sprint("GALGO_REPLICA_ID=", i))
+			continue
+		}
+		// A new node gets replicas after a second, however full this machine's disk is. Small tails put the messages into
+		// the files whose sizes the demo shows.
+		n.env = append(n.env, "GALGO_TCP_ADDRESS="+n.address, "GALGO_KAFKA_ENABLED=false", "GALGO_CLUSTER_NODE_NAME="+n.name,
+			"GALGO_CLUSTER_PEER_ADDRESS="+freeport.Loopback(ports[2*i+1]), "GALGO_CLUSTER_AUTH_SHARED_SECRET="+secret,
+			"GALGO_CLUSTER_REBALANCE_SETTLED=1s", "GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX=100", "GALGO_PARTITION_TAIL_BYTES=64 KiB")
+		if i > 0 {
+			n.env = append(n.env, "GALGO_CLUSTER_JOIN="+freeport.Loopback(ports[1]))
+		}
 	}
 	return f, nil
 }

@@ -1,11 +1,14 @@
 // Package demo is the engine of galgo demo. It runs a cluster of local server processes under load,
-// kills the primary repeatedly, and checks through the client and on disk that every acknowledged
-// message survives exactly once and in order.
+// kills the primary repeatedly or grows and shrinks the cluster, and checks through the client and on
+// disk that every acknowledged message survives exactly once and in order.
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +22,8 @@ import (
 
 // Config describes a run.
 type Config struct {
+	// Grow selects the scenario that adds and removes nodes. It ignores the next three fields.
+	Grow         bool
 	Nodes        int
 	Duration     time.Duration
 	KillInterval time.Duration
@@ -35,6 +40,8 @@ type Result struct {
 	Read         int64 // messages
 	Kills        int32
 	LongestPause time.Duration // between two acknowledgements in one partition
+	// Shares has, for each of the most nodes that Config.Grow reaches, the fraction of all data on its disk.
+	Shares []float64
 }
 
 type demo struct {
@@ -43,6 +50,7 @@ type demo struct {
 	partitions []*partitionLoad
 	began      time.Time
 	kills      atomic.Int32
+	shares     []float64
 }
 
 const (
@@ -55,20 +63,26 @@ const (
 // returns. It fails if any acknowledged message is lost, duplicated or reordered.
 func Run(ctx context.Context, cfg Config) (_ Result, err error) {
 	d := &demo{cfg: cfg}
-	if d.cluster, err = newCluster(cfg.Dir, cfg.Nodes, cfg.Environ); err != nil {
+	size, running := cfg.Nodes, cfg.Nodes
+	if cfg.Grow {
+		size, running = grownNodes, 1
+	}
+	if d.cluster, err = newCluster(cfg.Dir, size, !cfg.Grow, cfg.Environ); err != nil {
 		return Result{}, err
 	}
 	defer d.cluster.kill()
 	d.began = time.Now()
-	if err := d.cluster.start(ctx); err != nil {
+	if err := d.cluster[:running].start(ctx); err != nil {
 		return Result{}, err
 	}
-	d.event("%d nodes have formed a cluster, after %v", cfg.Nodes, time.Since(d.began).Round(time.Millisecond))
+	if !cfg.Grow {
+		d.event("%d nodes have formed a cluster, after %v", cfg.Nodes, time.Since(d.began).Round(time.Millisecond))
+	}
 	if err := d.exercise(ctx); err != nil {
 		return Result{}, err
 	}
 	acked, read, pause := d.counts()
-	return Result{cfg.Nodes, acked, read, d.kills.Load(), pause}, nil
+	return Result{len(d.cluster), acked, read, d.kills.Load(), pause, d.shares}, nil
 }
 
 // event prints a line with the elapsed time.
@@ -77,12 +91,14 @@ func (d *demo) event(format string, args ...any) {
 }
 
 func (d *demo) dial(ctx context.Context, first int) (*client.Client, error) {
+	if d.cfg.Grow { // The other nodes do not run yet.
+		first = 0
+	}
 	a := d.cluster.addresses(first)
 	return client.Dial(ctx, a[0], client.WithAddresses(a[1:]...), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute))
 }
 
-// exercise runs the load and kills primaries for the duration of the demo, and then checks all
-// nodes.
+// exercise runs the load and the scenario, and then checks all nodes.
 func (d *demo) exercise(ctx context.Context) error {
 	admin, err := d.dial(ctx, 0)
 	if err != nil {
@@ -93,14 +109,17 @@ func (d *demo) exercise(ctx context.Context) error {
 	if _, err := admin.CreateStream(ctx, "demo"); err != nil {
 		return err
 	}
-	if _, err := admin.CreateTopic(ctx, stream, client.TopicSpec{Name: "events", Partitions: partitionCount}); err != nil {
+	count, padding, pace, scenario := partitionCount, "", time.Duration(0), d.killPrimaries
+	if d.cfg.Grow {
+		count, padding, pace, scenario = growPartitions, strings.Repeat(".", growPadding), growPace, d.grow
+	}
+	if _, err := admin.CreateTopic(ctx, stream, client.TopicSpec{Name: "events", Partitions: uint32(count)}); err != nil {
 		return err
 	}
-	failing, fail := context.WithCancel(ctx)
-	defer fail()
-	running, stop := context.WithTimeout(failing, d.cfg.Duration)
-	defer stop()
-	if err := d.load(running, stream, topic, func(ctx context.Context) error { return d.killPrimaries(ctx, admin) }); err != nil {
+	for i := range count {
+		d.partitions = append(d.partitions, &partitionLoad{id: uint32(i), padding: padding, pace: pace})
+	}
+	if err := d.load(ctx, stream, topic, func(ctx context.Context) error { return scenario(ctx, admin) }); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
@@ -109,16 +128,22 @@ func (d *demo) exercise(ctx context.Context) error {
 	return d.checkMessages(ctx, stream, topic)
 }
 
-// load runs a producer and a consumer for each partition, and killPrimaries at the same time. The
-// consumers end when they have read everything that the producers have sent.
-func (d *demo) load(ctx context.Context, stream, topic galgo.Identifier, killPrimaries func(context.Context) error) error {
-	all, groupCtx := errgroup.WithContext(ctx)
+// load runs a producer and a consumer for each partition until the scenario ends. The consumers end
+// when they have read everything that the producers have sent.
+func (d *demo) load(ctx context.Context, stream, topic galgo.Identifier, scenario func(context.Context) error) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	produced, done := context.WithCancel(context.WithoutCancel(ctx))
 	defer done()
-	producers := new(errgroup.Group)
-	for i := range partitionCount {
-		p := &partitionLoad{id: uint32(i)}
-		d.partitions = append(d.partitions, p)
+	var producers, others errgroup.Group
+	run := func(g *errgroup.Group, f func() error) {
+		g.Go(func() error {
+			err := f()
+			stop(err)
+			return err
+		})
+	}
+	for i, p := range d.partitions {
 		writer, err := d.dial(ctx, i)
 		if err != nil {
 			return err
@@ -129,16 +154,13 @@ func (d *demo) load(ctx context.Context, stream, topic galgo.Identifier, killPri
 			return err
 		}
 		defer reader.Close()
-		producers.Go(func() error { return p.produce(groupCtx, writer, stream, topic) })
-		all.Go(func() error { return p.consume(produced, reader, stream, topic) })
+		run(&producers, func() error { return p.produce(ctx, writer, stream, topic) })
+		run(&others, func() error { return p.consume(produced, reader, stream, topic) })
 	}
-	all.Go(func() error {
-		defer done()
-		return producers.Wait()
-	})
-	all.Go(func() error { return killPrimaries(groupCtx) })
-	all.Go(func() error { d.report(groupCtx); return nil })
-	return all.Wait()
+	run(&others, func() error { return scenario(ctx) })
+	err := producers.Wait()
+	done()
+	return cmp.Or(err, others.Wait())
 }
 
 // report prints the counts once a second.
@@ -167,6 +189,11 @@ func (d *demo) counts() (acked, read int64, pause time.Duration) {
 
 // killPrimaries kills the node that leads the metadata group and starts it again, every KillInterval.
 func (d *demo) killPrimaries(ctx context.Context, c *client.Client) error {
+	var reports sync.WaitGroup
+	defer reports.Wait()
+	ctx, stop := context.WithTimeout(ctx, d.cfg.Duration)
+	defer stop()
+	reports.Go(func() { d.report(ctx) })
 	for {
 		if !sleep(ctx, d.cfg.KillInterval) {
 			return nil
@@ -254,6 +281,9 @@ func (d *demo) verify(ctx context.Context) error {
 	}
 	if !r.Sound {
 		return fmt.Errorf("the nodes' files failed verification: %s; see galgo verify", escape.Text(r.Problems[0].String()))
+	}
+	if r.Elsewhere > 0 {
+		return fmt.Errorf("%d partitions are on none of the remaining nodes; see galgo verify", r.Elsewhere)
 	}
 	d.event("all nodes are killed, and their files are intact and equal: %d messages on %s", r.Directories[0].Messages, d.cluster[0].name)
 	return nil

@@ -12,13 +12,19 @@ import (
 
 // partitionLoad has the counts of the producer and the consumer of one partition.
 type partitionLoad struct {
-	id    uint32
-	acked atomic.Int64 // messages acknowledged
-	read  atomic.Int64 // messages read, each checked
-	pause atomic.Int64 // longest time between two acknowledgements, in ns
+	id      uint32
+	padding string        // follows the number in each message
+	pace    time.Duration // between two batches
+	acked   atomic.Int64  // messages acknowledged
+	read    atomic.Int64  // messages read, each checked
+	pause   atomic.Int64  // longest time between two acknowledgements, in ns
 }
 
 const batchSize = 10
+
+func (p *partitionLoad) payload(number int64) string {
+	return fmt.Sprintf("partition %d, message %d%s", p.id, number, p.padding)
+}
 
 // produce sends numbered messages, one batch at a time, until ctx is done. It waits for the
 // acknowledgement of the last batch.
@@ -27,17 +33,17 @@ func (p *partitionLoad) produce(ctx context.Context, c *client.Client, stream, t
 	for next := 0; ctx.Err() == nil; next += batchSize {
 		batch := make([]galgo.Message, batchSize)
 		for i := range batch {
-			batch[i].Payload = fmt.Appendf(nil, "partition %d, message %d", p.id, next+i)
+			batch[i].Payload = []byte(p.payload(int64(next + i)))
 		}
 		if _, err := c.SendMessages(context.WithoutCancel(ctx), stream, topic, galgo.ToPartition(p.id), batch); err != nil {
 			return fmt.Errorf("message %d of partition %d: %w", next, p.id, err)
 		}
-		now := time.Now()
-		if took := now.Sub(last); int64(took) > p.pause.Load() {
+		if took := time.Since(last); int64(took) > p.pause.Load() {
 			p.pause.Store(int64(took))
 		}
-		last = now
 		p.acked.Add(batchSize)
+		time.Sleep(p.pace)
+		last = time.Now()
 	}
 	return nil
 }
@@ -56,7 +62,7 @@ func (p *partitionLoad) consume(ctx context.Context, c *client.Client, stream, t
 		next += n
 		p.read.Store(next)
 		if n == 0 {
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(5*time.Millisecond + 2*p.pace)
 		}
 	}
 }
@@ -71,9 +77,9 @@ func (p *partitionLoad) poll(ctx context.Context, c *client.Client, stream, topi
 		return 0, fmt.Errorf("poll of partition %d: %w", p.id, err)
 	}
 	for m := range b.Messages() {
-		want := fmt.Sprintf("partition %d, message %d", p.id, next+n)
+		want := p.payload(next + n)
 		if m.Offset != uint64(next+n) || string(m.Payload) != want {
-			return 0, fmt.Errorf("lost, duplicated or reordered: offset %d of partition %d holds %q, where %q was sent", m.Offset, p.id, m.Payload, want)
+			return 0, fmt.Errorf("lost, duplicated or reordered: offset %d of partition %d holds %.40q, where %.40q was sent", m.Offset, p.id, m.Payload, want)
 		}
 		n++
 	}
