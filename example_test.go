@@ -50,6 +50,7 @@ func ExampleTopicOptionCatalogue() {
 	// message_expiry
 	// max_topic_size
 	// key_hash
+	// replicas
 	// compaction
 	// compaction_min_lag
 	// compaction_max_lag

@@ -20,6 +20,13 @@ const (
 	OptionReplicationFactor     = "replication_factor"
 )
 
+// OptionReplicas is the key of the topic option that says how many nodes have each partition: 1, 3, 5 or ReplicasAuto.
+// It needs feature level 3, and takes effect from level 4 on. Below that every node has every partition.
+const OptionReplicas = "replicas"
+
+// ReplicasAuto is the default of OptionReplicas: 3 in a cluster of three or more nodes, else 1.
+const ReplicasAuto = "auto"
+
 // OptionKeyHash is the key of the topic option that chooses the [KeyHash], by its name. It needs feature level 3.
 const OptionKeyHash = "key_hash"
 
@@ -109,8 +116,10 @@ func TopicOptionCatalogue() []TopicOption {
 			"bytes that gather in memory before they are written, at most 1 GiB; kept for clients"},
 		{OptionPreallocateSegments, BoolValue(false), false,
 			"reserve the space of a segment when it is opened; segment size times partitions may be 64 GiB"},
+		{OptionReplicas, StringValue(ReplicasAuto), true,
+			"nodes that have each partition from level 4 on: 1, 3, 5, or auto for 3 from three nodes on; needs level 3"},
 		{OptionReplicationFactor, Value{Kind: KindUint32}, false,
-			"copies that each partition needs at least, 1 to the number of nodes; every node has a copy anyway; needs level 3"},
+			"copies that each partition needs at least; without replicas it is rounded up to 1, 3 or 5, and raised to cluster.min_replicas; needs level 3"},
 		{OptionEnforceFsync, BoolValue(false), false,
 			"true: as durability=persisted; false: answer a send when it is in memory; without it durability holds"},
 		{OptionCompaction, BoolValue(false), true,

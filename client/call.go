@@ -57,6 +57,12 @@ type call struct {
 	hasTurn bool
 	// waits marks a call that waits at the server. It does not count towards WithMaxInFlight.
 	waits bool
+	route route
+	first [1]uint32 // the memory of a route with one partition
+	// staysAtMain keeps a call with a route on the main connection.
+	staysAtMain bool
+	// side is the connection of the current attempt, or nil for the main one. Only the caller uses it.
+	side *side
 
 	// -----
 
@@ -73,6 +79,12 @@ type call struct {
 	// abandoned means that the caller has stopped waiting. The call stays pending until its
 	// response arrives or the connection is lost.
 	abandoned bool
+}
+
+// routeTo lets a call go to the primary of a partition.
+func (k *call) routeTo(topic topicKey, partition uint32) {
+	k.first[0] = partition
+	k.route = route{topic, k.first[:]}
 }
 
 func (k *call) key() callKey { return callKey{k.header.Operation, k.number} }

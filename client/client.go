@@ -45,10 +45,12 @@ func Dial(ctx context.Context, addr string, opts ...Option) (*Client, error) {
 	}
 	// The connection outlives the context of Dial.
 	lifetime, stop := context.WithCancel(context.WithoutCancel(ctx))
-	c.stop = stop
+	c.stop, calls.routes = stop, newRoutes(lifetime, conn, calls)
 	go func() {
 		defer close(c.done)
 		c.conn.run(lifetime, l)
+		stop()
+		calls.routes.close()
 	}()
 	return c, nil
 }

@@ -129,7 +129,19 @@ func (o StepDownOutcome) String() string { return wire.StepDownOutcome(o).String
 
 // ClusterMetadata returns the nodes of the cluster and their roles.
 func (c *Client) ClusterMetadata(ctx context.Context) (ClusterMetadata, error) {
-	return query(ctx, c, "cluster metadata", wire.CommandGetClusterMetadata, nil, decodeAs(wire.DecodeClusterMetadata, clusterOf))
+	const name = "cluster metadata"
+	a, err := c.do(ctx, c.calls.newCall(name, wire.CommandGetClusterMetadata, nil))
+	if err != nil {
+		return ClusterMetadata{}, err
+	}
+	if a.header.Context == wire.ContextSpread { // The server has changed the list for the sake of Iggy's clients.
+		return query(ctx, c, name, wire.CommandGetAllNodes, nil, decodeAs(wire.DecodeAllNodes, clusterOf))
+	}
+	m, err := wire.DecodeClusterMetadata(a.payload)
+	if err != nil {
+		return ClusterMetadata{}, undecodable(name, wire.CommandGetClusterMetadata, err)
+	}
+	return clusterOf(m), nil
 }
 
 // Groups reads the consensus groups of the node that the client is connected to.

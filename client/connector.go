@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -29,7 +30,8 @@ type connector struct {
 	pending      *pendingCalls
 	newHeartbeat func() *call
 
-	writer writer
+	writer  writer
+	session atomic.Uint64 // of the latest connection
 }
 
 // writer is the sending side of the current connection. Its lock is held from taking calls off the queue until they are
@@ -90,6 +92,12 @@ func (w *writer) use(l *serverConn) {
 	w.bufs = slices.Grow(w.bufs, writeCallsMax)
 }
 
+// await waits for a write in progress.
+func (w *writer) await() {
+	w.Lock()
+	defer w.Unlock()
+}
+
 // run serves one connection after another, until ctx is done or a server permanently refuses the
 // client.
 func (c *connector) run(ctx context.Context, l *serverConn) {
@@ -130,6 +138,7 @@ func (c *connector) serve(ctx context.Context, l *serverConn) error {
 		l.conn.Close() // unblocks a writer whose server has stopped reading
 		read <- err
 	}()
+	c.session.Store(l.session)
 	c.writer.use(l)
 	err, readErr := c.write(ctx, l, read)
 	l.conn.Close()

@@ -29,6 +29,7 @@ type dispatcher struct {
 
 	pending *pendingCalls
 	submit  func(*call) error // starts the first attempt of a call
+	routes  *routes
 	frames  framePool
 	slots   chan struct{} // one token per call in flight
 	// metadataTurn holds a token while a metadata operation is in flight. The server runs one per
@@ -62,10 +63,16 @@ func (d *dispatcher) begin(ctx context.Context, k *call) error {
 	if err := d.checkSize(k); err != nil {
 		return &Error{Call: k.name, Err: err}
 	}
+	if k.route.partitions != nil && !k.staysAtMain {
+		k.side = d.routes.sideFor(k.route.topic, k.route.partitions[0])
+	}
+	if k.side == nil {
+		d.routes.catchUp(ctx, k)
+	}
 	if err := d.acquire(ctx, k); err != nil {
 		return &Error{Call: k.name, Err: err}
 	}
-	if err := d.submit(k); err != nil {
+	if err := d.start(ctx, k); err != nil {
 		d.releaseCall(k)
 		return &Error{Call: k.name, Err: err}
 	}
@@ -129,7 +136,7 @@ func (d *dispatcher) passTurn(k *call) {
 
 // releaseCall frees the frame, the slot and the turn of a call that is not pending.
 func (d *dispatcher) releaseCall(k *call) {
-	if !d.pending.writing(k) {
+	if !d.pendingOf(k).writing(k) {
 		d.frames.put(k.frame)
 	}
 	if !k.waits {
@@ -149,6 +156,16 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 		if err != nil { // the call stays pending, and keeps its slot, until its response arrives
 			d.passTurn(k)
 			return response{}, err
+		}
+		d.routes.observe(k, &a)
+		if failedAtSide(k, &a) {
+			if refused(a.err, galgo.CodeTransientNotCommitted) {
+				k.side.pending.markMaybeApplied(k)
+			}
+			if err := d.fallBack(ctx, k); err != nil {
+				return d.result(k, response{err: err})
+			}
+			continue
 		}
 		if isRefusedRead(k, a.err) {
 			if refusedSince.IsZero() {
@@ -184,7 +201,7 @@ func (d *dispatcher) await(ctx context.Context, k *call, budget <-chan time.Time
 	case <-budget:
 		err = ErrRetryBudget
 	}
-	a, ended, outcome := d.pending.abandon(k)
+	a, ended, outcome := d.pendingOf(k).abandon(k)
 	if ended {
 		return a, nil
 	}
@@ -317,7 +334,13 @@ func (d *dispatcher) newSend(key topicKey, partition uint32, messages []galgo.Me
 	if err != nil {
 		return nil, &Error{Err: err}
 	}
-	return d.newFramedCall("send messages", wire.CommandSendMessages, frame), nil
+	return d.newFramedSend(key, partition, frame), nil
+}
+
+func (d *dispatcher) newFramedSend(key topicKey, partition uint32, frame []byte) *call {
+	k := d.newFramedCall("send messages", wire.CommandSendMessages, frame)
+	k.routeTo(key, partition)
+	return k
 }
 
 // newHeartbeat returns a ping for which no caller waits.

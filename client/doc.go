@@ -46,6 +46,13 @@
 // has refused reads for 2 s, in one call or several, the client goes to the next address that accepts
 // a login. Descriptions of topics succeed at such a node, with [Topic.CatchingUp] set.
 //
+// # Routing
+//
+// In a cluster whose nodes lack partitions, a client that has used a topic for a second opens side connections to the
+// primaries of its partitions. They take no session. Sends go there, and so do the polls of single consumers without
+// auto-commit, and the fetches of a [Reader] without a group while it is behind. A call that fails there is retried on
+// the main connection, and the client still reads its own writes. See [WithoutRouting].
+//
 // # Errors
 //
 // A call that fails returns an [*Error], which says whether the call took effect, and wraps the

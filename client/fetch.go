@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -53,9 +54,9 @@ func waitOf(c *Client) time.Duration {
 	return min(fetchWait, o.responseTimeout/2, o.retryBudget/2)
 }
 
-// newFetch completes a request with its limits, and returns its call.
+// newFetch completes a request with its limits, and returns its call. The request may have a lower limit of bytes.
 func newFetch(c *Client, command wire.Command, r *wire.FetchRequest, wait time.Duration) *call {
-	bytes := uint32(max(min(fetchBytes, int(c.calls.frameMax))-fetchOverhead(len(r.Targets)), wire.DeferredBytesMin))
+	bytes := uint32(max(min(cmp.Or(int(r.Wait.MaxBytes), fetchBytes), int(c.calls.frameMax))-fetchOverhead(len(r.Targets)), wire.DeferredBytesMin))
 	µs := uint64(wait.Microseconds())
 	r.Count, r.Wait = fetchBytes, wire.Wait{For: µs, TimeLeft: µs + wire.ReplyMargin, MinCount: 1, MaxBytes: bytes}
 	for i := range r.Targets {

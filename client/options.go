@@ -54,6 +54,7 @@ type options struct {
 	inFlight        int
 	frameMax        uint32
 	name, version   string
+	noRouting       bool
 }
 
 // Option configures a Client. If two options set the same thing, the last one wins.
@@ -78,7 +79,11 @@ func WithAddresses(addrs ...string) Option {
 	return func(o *options) { o.addresses = append(o.addresses, addrs...) }
 }
 
-// WithDialer makes the client connect through dial. It replaces WithTransport and WithTLS.
+// WithoutRouting keeps all calls on one connection. Otherwise, in a cluster whose nodes lack partitions, the client also
+// connects to the addresses that the primaries advertise, with the same credentials; see the package comment.
+func WithoutRouting() Option { return func(o *options) { o.noRouting = true } }
+
+// WithDialer makes the client connect through dial. It replaces WithTransport and WithTLS, and implies WithoutRouting.
 func WithDialer(dial Dialer) Option { return func(o *options) { o.dial = dial } }
 
 // WithTransport sets the transport; the default is TCP. A server has a separate address for each

@@ -117,6 +117,8 @@ func (c *Client) PollInto(ctx context.Context, r PollRequest, b *Batch) error {
 	if r.AutoCommit {
 		k.rule = retryNever
 	}
+	k.routeTo(topicKey{r.Stream, r.Topic}, r.Partition)
+	k.staysAtMain = r.AutoCommit || r.Consumer.Kind == galgo.ConsumerGroup
 	k.reply = b.buffer
 	*b = Batch{}
 	a, err := c.do(ctx, k)

@@ -24,7 +24,8 @@ var ErrProducerClosed = errors.New("client: producer closed")
 // the server is idle, and batches grow while it is busy.
 //
 // With one batch in flight, the default, the messages of a partition are stored in the order of
-// Send. With more, a batch can overtake an earlier one that is retried (code 58).
+// Send. With more, a batch can overtake an earlier one that is retried (code 58), or that has
+// gone to another node.
 type Producer struct {
 	client *Client
 	key    topicKey

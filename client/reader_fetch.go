@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"galgo"
@@ -73,20 +75,59 @@ func (f *fetch) fetch(ctx context.Context) error {
 		if err != nil || len(r.Targets) == 0 {
 			return err
 		}
-		k := newFetch(c, wire.CommandFetch, &r, wait)
-		if f.delay == 0 && f.isBehind() {
-			k.reply = c.calls.frames.get(fetchBytes)
-		}
-		a, err := doReaderCall(ctx, c, k)
+		responses, err := f.send(ctx, &r, wait)
 		switch {
 		case refused(err, galgo.CodeDeferredPollCapacityExceeded) && wait > 0:
 			wait = 0
 		case err != nil:
 			return t.failure(err)
 		case c.calls.pending.connection() == connection: // Otherwise the positions must be checked at the new server.
-			return f.decode(a)
+			for i := 0; err == nil && i < len(responses); i++ {
+				err = f.decode(responses[i])
+			}
+			return err
 		}
 	}
+}
+
+// send runs a request. A reader that is behind, and in no group, splits it by the primaries of the partitions. One that
+// has caught up waits at the node of the main connection, because it could not wait at several.
+func (f *fetch) send(ctx context.Context, r *wire.FetchRequest, wait time.Duration) ([]response, error) {
+	t, c := f.topic, f.topic.client
+	behind, single := f.delay == 0 && f.isBehind(), r.Consumer.Kind == galgo.ConsumerSingle
+	parts := map[*side][]wire.FetchTarget{nil: r.Targets}
+	if behind && single && c.calls.routes.active.Load() {
+		clear(parts)
+		for _, target := range r.Targets {
+			s := c.calls.routes.sideFor(t.key, target.Partition)
+			parts[s] = append(parts[s], target)
+		}
+	}
+	responses, errs := make([]response, len(parts)), make([]error, len(parts))
+	var calls sync.WaitGroup
+	next := 0
+	for s, targets := range parts {
+		part, i := *r, next
+		part.Targets, next = targets, next+1
+		if s != nil || len(parts) > 1 {
+			part.Wait.MaxBytes, wait = uint32(max(fetchBytes/len(parts), fetchBytes/4)), 0
+		}
+		k := newFetch(c, wire.CommandFetch, &part, wait)
+		k.route.topic, k.staysAtMain = t.key, s == nil
+		for j := 0; single && j < len(targets); j++ {
+			k.route.partitions = append(k.route.partitions, targets[j].Partition)
+		}
+		if len(parts) > 1 {
+			calls.Go(func() { responses[i], errs[i] = doReaderCall(ctx, c, k) })
+			continue
+		}
+		if behind {
+			k.reply = c.calls.frames.get(fetchBytes)
+		}
+		responses[i], errs[i] = doReaderCall(ctx, c, k)
+	}
+	calls.Wait()
+	return responses, cmp.Or(errs...)
 }
 
 // isBehind reports whether a large response is likely.

@@ -119,7 +119,7 @@ func (p *writerPartition) take() *writerBatch {
 func (w *Writer) send(p *writerPartition, b *writerBatch) (uint64, error) {
 	frame := b.Finish()
 	p.topic.appendTarget(frame[:wire.HeaderSize], p.id, b.Count())
-	a, err := w.client.calls.do(w.ctx, w.client.calls.newFramedCall("send messages", wire.CommandSendMessages, frame))
+	a, err := w.client.calls.do(w.ctx, w.client.calls.newFramedSend(p.topic.key, p.id, frame))
 	placement, err := decodePlacement(p.topic.key, p.id, a, err)
 	return placement.BaseOffset, err
 }

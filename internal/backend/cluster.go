@@ -34,8 +34,11 @@ type Node struct {
 	HTTP      uint16
 	WebSocket uint16
 	Broker    uint16 // the port at which the node is a broker for Kafka's clients; 0 on a single node
-	Role      NodeRole
-	Status    NodeStatus
+	// BrokerExternal is the host:port that the node has announced for Kafka's clients of a second network, if any.
+	BrokerExternal string
+	Zone           string // empty below schema.Level4
+	Role           NodeRole
+	Status         NodeStatus
 	// CatchingUp means that the node says that some of its replicas are far behind. It is not a NodeStatus,
 	// because the node forwards writes and may lead other groups, so clients must still be told of it.
 	CatchingUp bool
@@ -51,18 +54,6 @@ type Membership struct {
 	Nodes  []Node
 	Self   int
 	Levels Levels
-}
-
-// Replicas returns the replica ids of the nodes that store a partition, which are all, and of those among them that this
-// node can reach and that are not catching up.
-func (r Membership) Replicas() (all, inSync []uint8) {
-	for _, n := range r.Nodes {
-		all = append(all, uint8(n.Replica))
-		if n.Status == NodeHealthy && !n.CatchingUp {
-			inSync = append(inSync, uint8(n.Replica))
-		}
-	}
-	return all, inSync
 }
 
 // Lacking returns the names of the nodes whose release keeps the cluster from supporting a feature level.

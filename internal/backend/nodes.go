@@ -8,6 +8,7 @@ import (
 
 // Resizer changes the nodes of a cluster. See resize.Service. Its refusals are of type *galgo.Error.
 type Resizer interface {
+	Mover
 	Nodes(ctx context.Context) NodeList
 	Moves(ctx context.Context) MoveList
 	// Upgrade raises the cluster to the level at which nodes can join and leave.

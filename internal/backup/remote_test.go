@@ -2,6 +2,8 @@ package backup
 
 import (
 	"context"
+	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,6 +49,24 @@ func TestMarksBelongToOneCutAndExpire(t *testing.T) {
 		}
 		time.Sleep(2 * markLease)
 		expect("after its lease", 8, stateMissing)
+	})
+}
+
+func TestMarksEndBeforeTheyFillTheDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var free atomic.Uint64
+		free.Store(1000)
+		h := NewHolder(markedNode{emptyNode{onMark: func() {}}}, clock.System{})
+		h.WatchDisk(free.Load, slog.New(slog.DiscardHandler))
+		h.HandleCall(holdRequest{7, holdMin}.encode(), func([]byte) {})
+		h.HandleCall(markRequest{7, []replica.Head{{Group: 1}}}.encode(), func([]byte) {})
+		for _, left := range []uint64{1000, 500, 499} {
+			free.Store(left)
+			time.Sleep(time.Second)
+			if kept := h.serveStates(stateRequest{7, []uint64{1}})[0] == statePresent; kept != (left >= 500) {
+				t.Errorf("with %d free bytes the state is kept: %t", left, kept)
+			}
+		}
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak. It is safe for concurrent use.
@@ -135,10 +136,10 @@ func (b *Broker) CommitOp() uint64 { return b.backend.CommitOp() }
 // AppliedOp returns the last metadata op that this node has applied.
 func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
-// PrimaryElsewhere returns the view of a partition, and whether another node is known to be its primary.
-func (b *Broker) PrimaryElsewhere(group uint64) (view uint32, elsewhere bool) {
+// PrimaryElsewhere returns the primary of a partition, and whether another node is known to be that.
+func (b *Broker) PrimaryElsewhere(group uint64) (_ partition.Primary, elsewhere bool) {
 	stats, _ := b.backend.Stats(group)
-	return stats.Primary.View, stats.Primary.Known && stats.Primary.Node != b.options.Home.Replica
+	return stats.Primary, stats.Primary.Known && stats.Primary.Node != b.options.Home.Replica
 }
 
 // Open returns the number of open connections.

@@ -19,6 +19,6 @@ func (q *Query) MetadataChanges(query feed.Query) (feed.Page, galgo.Code) {
 	if !q.reserve(page.Size) {
 		return feed.Page{}, galgo.CodeTransientNotAccepted
 	}
-	page.Defaults = feed.Defaults{Nodes: len(q.conn.Cluster().Nodes), StreamOptions: q.conn.broker.StreamOptions()}
+	page.Defaults = feed.Defaults{Replicas: q.conn.broker.ReplicaRules().Default(), StreamOptions: q.conn.broker.StreamOptions()}
 	return page, galgo.CodeOK
 }

@@ -1,12 +1,25 @@
 package broker
 
-import "galgo/internal/metadata"
+import (
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
 
 // TopicSize is the sum of this node's statistics for the partitions of a topic that it has.
 type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64
 	Uncompacted                        uint64 // has a meaning only for a compacted topic
+}
+
+// ownStats returns the statistics of this node's replica of a partition, or false if it is no member. Unlike Backend.Stats,
+// it sends no request to the nodes that have the partition, so periodic jobs may call it for all partitions.
+func (b *Broker) ownStats(view *metadata.View, p *metadata.Partition) (_ partition.Snapshot, ok bool) {
+	if !view.Stores(b.options.Home.Replica, p.Group) {
+		return partition.Snapshot{}, false
+	}
+	f, _ := b.backend.Stats(p.Group)
+	return f, !f.Remote
 }
 
 // Inventory returns the counts of the metadata and the size of each topic, by path. It checks no
@@ -17,8 +30,8 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 	l.walk(view, func(e Entry) bool {
 		size := TopicSize{Entry: e}
 		for p := range view.Partitions(e.Topic) {
-			f, _ := b.backend.Stats(p.Group)
-			if f.Remote {
+			f, ok := b.ownStats(view, p)
+			if !ok {
 				continue
 			}
 			size.Messages += f.Messages

@@ -36,6 +36,8 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Resizer serves the requests about the nodes; nil on a single node.
 	Resizer backend.Resizer
+	// MinReplicas is schema.ReplicaRules.Floor. The broker uses it only to explain refusals.
+	MinReplicas int
 	// Restorer serves the requests to restore; nil: they are refused.
 	Restorer Restorer
 	// Backups has the settings of this node's backups. The broker only reports them.

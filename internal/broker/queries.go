@@ -24,6 +24,8 @@ type Query struct {
 	charge int64
 	late   bool // waiting for the statistics of a partition has timed out
 	strict bool // see RequireComplete
+	// ownOnly makes Holds and totalsOf skip the partitions on other nodes.
+	ownOnly bool
 }
 
 // Query starts a read of the metadata. It returns CodeTransientNotAccepted if the metadata of this

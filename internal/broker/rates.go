@@ -38,12 +38,21 @@ type rateSample struct {
 }
 
 // rateSamples are the two latest samples. Rates are measured from the older one, so that they never cover just a moment.
-type rateSamples struct{ older, newer atomic.Pointer[rateSample] }
+type rateSamples struct {
+	older, newer atomic.Pointer[rateSample]
+	asked        atomic.Pointer[time.Time] // when Rate was last called
+}
+
+// rateInterest is for how long after a call of Rate the samples include the partitions on other nodes.
+const rateInterest = 5 * time.Minute
 
 // totalsOf waits for no shard, so that it is cheap enough to be called for every topic. It does wait for the partitions on
 // other nodes, because their copies may be as old as the last sample.
 func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
 	for p := range q.view.Partitions(t) {
+		if q.ownOnly && !q.view.Stores(q.conn.broker.options.Home.Replica, p.Group) {
+			return topicTotals{incomplete: true}
+		}
 		f, ok := q.conn.broker.backend.Stats(p.Group)
 		if f.Remote {
 			f = q.partitionStats(p)
@@ -59,7 +68,8 @@ func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
 // SampleRates records the totals of all topics. Only one goroutine may call it.
 func (b *Broker) SampleRates() {
 	q := b.NewRequestConn(0, "").QueryNode(context.Background(), nil)
-	view := q.view
+	view, asked := q.view, b.rates.asked.Load()
+	q.ownOnly = asked == nil || b.clock.Now().Sub(*asked) > rateInterest
 	sample := &rateSample{b.clock.Now(), make(map[topicIdentity]topicTotals, view.Counts().Topics)}
 	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
@@ -74,8 +84,10 @@ func (b *Broker) SampleRates() {
 }
 
 // Rate returns the rate of a topic. ok is false while this node is catching up in it, and for a short time after that.
+// For a topic with partitions on other nodes, it is also false for two intervals after the first call.
 func (q *Query) Rate(t *metadata.Topic) (_ Rate, ok bool) {
 	b := q.conn.broker
+	b.rates.asked.Store(new(b.clock.Now()))
 	sample := b.rates.older.Load()
 	if sample == nil {
 		return Rate{}, false

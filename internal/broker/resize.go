@@ -3,15 +3,11 @@ package broker
 import (
 	"context"
 	"log/slog"
-	"net/netip"
 
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 )
-
-// CountNodes returns the number of nodes in the cluster.
-func (b *Broker) CountNodes() int { return len(b.backend.Cluster(netip.Addr{}).Nodes) }
 
 // ClusterNodes serves the requests of one session about the nodes of the cluster. Its errors are of type *galgo.Error.
 type ClusterNodes struct{ q *Query }

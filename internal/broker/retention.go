@@ -115,6 +115,9 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
 	for p := range q.view.Partitions(t) {
+		if q.ownOnly && !q.view.Stores(q.conn.broker.options.Home.Replica, p.Group) {
+			continue
+		}
 		f, _ := backend.Stats(p.Group)
 		if f.Remote {
 			f = q.partitionStats(p)
@@ -147,9 +150,10 @@ type HeldTopic struct {
 	Holds
 }
 
-// HeldTopics lists the topics whose retention consumers hold back, the largest first. It checks no permission.
+// HeldTopics lists the topics whose retention consumers hold back on this node, the largest first. It checks no permission.
 func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
 	q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelTopic}
+	q.ownOnly = true
 	l.walk(q.view, func(e Entry) bool {
 		if h := q.Holds(e.Topic); h.Bytes > 0 {
 			all = append(all, HeldTopic{e, h})
@@ -219,8 +223,9 @@ func (b *Broker) partitionLimits() []limits.Limit {
 	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
 	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
 	unsynced := limits.Limit{Name: limitUnsyncedSegments}
-	for p := range b.backend.View().AllPartitions() {
-		f, _ := b.backend.Stats(p.Group)
+	view := b.backend.View()
+	for p := range view.AllPartitions() {
+		f, _ := b.ownStats(view, p)
 		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.Shard.Surplus)
 		unsynced.Used, unsynced.Max = max(unsynced.Used, f.Shard.Unsynced), max(unsynced.Max, f.Shard.UnsyncedMax)
 	}

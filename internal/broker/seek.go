@@ -21,11 +21,15 @@ func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) groups.Lag
 }
 
 // Lags measures the lag of every group that is not abandoned, in the order of their paths. It leaves out the topics that
-// are being restored, and checks no permission.
+// are being restored, and checks no permission. It also leaves out the topics whose first partition is on other nodes,
+// because the reads between nodes would otherwise grow with the square of their number.
 func (b *Broker) Lags(ctx context.Context, m *groups.LagMeter) iter.Seq2[Entry, groups.Lag] {
 	return func(yield func(Entry, groups.Lag) bool) {
 		q, l := b.NewRequestConn(0, "").QueryNode(ctx, nil), Listing{Of: LevelGroup}
 		l.walk(q.view, func(e Entry) bool {
+			if first, ok := q.view.Partition(e.Topic, 0); ok && !q.view.Stores(b.options.Home.Replica, first.Group) {
+				return true
+			}
 			return q.IsAbandoned(e) || q.view.IsRestoring(e.Topic) || yield(e, q.Lag(ctx, m, e))
 		})
 	}

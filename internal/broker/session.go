@@ -18,6 +18,7 @@ type Session struct {
 	conn   *Conn          // that logged in; nil unless SignIn created the session
 	fences *groups.Fences // shared with the connections that are attached to the session
 	token  *sessionToken  // nil after a login by password
+	side   bool           // see Sessions.OpenSide
 	// producer is zero unless the session is shared. Each of its connections then has a Session of its own.
 	producer  galgo.ClientID
 	releasing sync.Map // holds the groups.ID of each pending releaseRevoked
@@ -27,7 +28,7 @@ func (s *Session) isShared() bool { return !s.producer.IsZero() }
 
 // detach reports that a bound session has lost its connection. The sessionReporter does that for a shared one.
 func (s *Session) detach() {
-	if !s.isShared() {
+	if !s.isShared() && !s.side {
 		s.conn.broker.detacher.add(s.end(s.conn.endOperation()))
 	}
 }

@@ -14,10 +14,19 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Stats returns the statistics of this node.
+// Stats returns the statistics of this node, with the sizes of all partitions.
 func (q *Query) Stats() (backend.Stats, galgo.Code) {
+	s, complete, code := KnownStats(q)
+	if code == galgo.CodeOK && !complete { // The response cannot say that its sums are too low.
+		return backend.Stats{}, galgo.CodeTransientNotAccepted
+	}
+	return s, code
+}
+
+// KnownStats is Query.Stats without the partitions whose nodes do not respond. complete is false if there are any.
+func KnownStats(q *Query) (_ backend.Stats, complete bool, _ galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
-		return backend.Stats{}, galgo.CodeUnauthorized
+		return backend.Stats{}, false, galgo.CodeUnauthorized
 	}
 	counts := q.view.Counts()
 	s := q.conn.broker.backend.Host()
@@ -26,16 +35,18 @@ func (q *Query) Stats() (backend.Stats, galgo.Code) {
 	s.PartitionsCount = counts.Partitions
 	s.ConsumerGroupsCount = counts.ConsumerGroups
 	s.ClientsCount = q.conn.broker.registry.count()
+	complete = true
 	for p := range q.view.AllPartitions() {
 		f := q.partitionStats(p)
-		if f.Unknown { // The response cannot say that its sums are too low.
-			return backend.Stats{}, galgo.CodeTransientNotAccepted
+		if f.Unknown {
+			complete = false
+			continue
 		}
 		s.MessagesSize += f.SizeBytes
 		s.MessagesCount += f.Messages
 		s.SegmentsCount += uint32(f.Segments)
 	}
-	return s, galgo.CodeOK
+	return s, complete, galgo.CodeOK
 }
 
 // Cluster returns the members of the cluster, with the addresses that are advertised to this

@@ -91,8 +91,10 @@ func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 // reads the status of all consensus groups, which costs the shards time in proportion to all partitions of the node.
 const leaderLookupsMax = 1000
 
-// Leaders returns the primary of each partition of each topic, or -1 where this node knows no primary.
+// Leaders returns the primary of each partition of each topic, or -1 where this node knows no primary. It remembers those of
+// the partitions on other nodes for some seconds, and asks for the rest all at once.
 func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) {
+	view, b := c.View(), c.broker
 	partitions := 0
 	of := make(map[[2]uint32][]int32, len(topics))
 	for i, e := range topics {
@@ -100,13 +102,23 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 		of[[2]uint32{e.Stream.ID, e.Topic.ID}] = leaders[i]
 		partitions += int(e.Topic.Partitions)
 	}
-	groups, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) {
-		if partitions <= leaderLookupsMax {
-			c.lookUpLeaders(topics, done)
-		} else {
-			c.broker.backend.Groups(func(_ membership.NodeID, groups []backend.GroupStatus) { done(groups) })
+	var lookups, groups []backend.GroupStatus
+	for _, e := range topics {
+		for p := range view.Partitions(e.Topic) {
+			if partitions <= leaderLookupsMax || !view.Stores(b.options.Home.Replica, p.Group) {
+				lookups = append(lookups, backend.GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
+			}
 		}
-	}, nil)
+	}
+	if len(lookups) < partitions {
+		groups, _ = Await(ctx, c, func(done func([]backend.GroupStatus)) {
+			b.backend.Groups(func(_ membership.NodeID, groups []backend.GroupStatus) { done(groups) })
+		}, nil)
+	}
+	if len(lookups) > 0 {
+		found, _ := Await(ctx, c, func(done func([]backend.GroupStatus)) { c.lookUpLeaders(lookups, done) }, nil)
+		groups = append(groups, found...)
+	}
 	for _, g := range groups {
 		if l := of[[2]uint32{g.Stream, g.Topic}]; g.Group != 0 && g.Led && int(g.Partition) < len(l) {
 			l[g.Partition] = int32(g.Leader)
@@ -115,19 +127,8 @@ func (c *Conn) Leaders(ctx context.Context, topics []Entry) (leaders [][]int32) 
 	return leaders
 }
 
-// lookUpLeaders calls done with the ids and the leader of each partition of the topics.
-func (c *Conn) lookUpLeaders(topics []Entry, done func([]backend.GroupStatus)) {
-	view := c.broker.backend.View()
-	var groups []backend.GroupStatus
-	for _, e := range topics {
-		for p := range view.Partitions(e.Topic) {
-			groups = append(groups, backend.GroupStatus{Group: p.Group, Stream: p.Stream, Topic: p.Topic, Partition: p.ID})
-		}
-	}
-	if len(groups) == 0 {
-		done(nil)
-		return
-	}
+// lookUpLeaders fills in the leaders of one or more groups, and passes them to done.
+func (c *Conn) lookUpLeaders(groups []backend.GroupStatus, done func([]backend.GroupStatus)) {
 	var completed atomic.Int64
 	for i := range groups {
 		c.broker.backend.Leader(groups[i].Group, func(replica membership.NodeID, known bool) {

@@ -69,6 +69,8 @@ func shownOption(o galgo.Header) string {
 func explainOptions(err error, options []galgo.Header, check func(codec.Options) error) error {
 	switch code, _ := galgo.CodeOf(err); code {
 	case galgo.CodeInvalidOptionValue, galgo.CodeUnsupportedOptionKey, galgo.CodeInvalidTopicSize:
+	case galgo.CodeInvalidReplicationFactor:
+		return withHint(err, "A topic has 1, 3 or 5 replicas: at most as many as galgo node list shows active nodes, at least cluster.min_replicas, and enough for its min.insync.replicas.")
 	default:
 		return err
 	}
@@ -129,6 +131,7 @@ var optionForms = map[string]string{
 	galgo.OptionEnforceFsync:                 "true or false",
 	galgo.OptionPartitionResizePolicy:        "mutable or fixed",
 	galgo.OptionKeyHash:                      "iggy or kafka",
+	galgo.OptionReplicas:                     "1, 3, 5 or auto",
 	galgo.OptionReplicationFactor:            "a number from 1 to the number of nodes",
 	galgo.OptionCompaction:                   "true or false",
 	galgo.OptionCompactionDirtyRatio:         "a number from 0 to 1 such as 0.5, or server_default",

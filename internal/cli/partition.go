@@ -20,6 +20,7 @@ func partitionCommand() *command {
 				long: "Delete the last partitions of a topic, with their messages. COUNT is how many, not which:\nof partitions 0 to 4, 3 deletes 2, 3 and 4.",
 			}, partitionDelete),
 			{use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the partitions of a topic", args: exactly(2), connects: true, run: partitionList},
+			partitionMoveCommand(),
 		},
 	}
 }
@@ -31,12 +32,13 @@ type partitionView struct {
 	CurrentOffset uint64 `json:"current_offset"`
 	Size          uint64 `json:"size_bytes"`
 	Messages      uint64 `json:"messages"`
+	client.PartitionReplicas
 }
 
 func partitionsOf(partitions []client.Partition) []partitionView {
 	all := make([]partitionView, len(partitions))
 	for i, p := range partitions {
-		all[i] = partitionView{p.ID, when.Timestamp(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount}
+		all[i] = partitionView{p.ID, when.Timestamp(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount, client.PartitionReplicas{}}
 	}
 	return all
 }
@@ -47,11 +49,23 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
-		for _, p := range d.Partitions {
-			t.add(p.ID, dateCell(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeCell(p.Size), numberCell(p.MessagesCount))
+		views := partitionsOf(d.Partitions)
+		replicas, err := addReplicas(ctx, c, stream, topic, views)
+		if err != nil {
+			return err
 		}
-		return e.print(partitionsOf(d.Partitions), t)
+		withNodes := replicas > 0 && e.humanized() // Scripts rely on the columns.
+		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
+		if withNodes {
+			t[0] = append(t[0], "Primary", "Replicas")
+		}
+		for i, p := range d.Partitions {
+			t.add(p.ID, dateCell(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeCell(p.Size), numberCell(p.MessagesCount))
+			if withNodes {
+				t[i+1] = append(t[i+1], views[i].Primary, replicasCell(&views[i].PartitionReplicas))
+			}
+		}
+		return e.print(views, t)
 	})
 }
 

@@ -40,6 +40,7 @@ type topic struct {
 	Expiry      string            `json:"message_expiry"`
 	Messages    uint64            `json:"messages"`
 	Count       uint32            `json:"partitions_count"`
+	Replicas    int               `json:"replicas,omitempty"`
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
 	Restoring   bool              `json:"restoring,omitempty"`
@@ -166,6 +167,10 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
+		v.Replicas, err = addReplicas(ctx, c, stream, name, v.Partitions)
+		if err != nil {
+			return err
+		}
 		t := table{{"Property", "Value"}}
 		t.add("ID", d.ID)
 		t.add("Created", dateCell(d.CreatedAt))
@@ -176,6 +181,9 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		t.add(inBytes("Size"), sizeCell(d.Size))
 		t.add("Messages", numberCell(d.MessagesCount))
 		t.add("Partitions", d.PartitionsCount)
+		if e.humanized() && v.Replicas > 0 {
+			t.add("Replicas", v.Replicas)
+		}
 		for _, o := range d.Options {
 			t.add(o.Key, optionCell(o, effectRemark(&v.TopicRetention, o)))
 		}

@@ -15,9 +15,9 @@ import (
 
 // topicSettings has the flags with the options of a topic.
 type topicSettings struct {
-	retention, maxSize, keyHash, replicas string
-	compact                               bool
-	set                                   []string
+	retention, maxSize, keyHash, replicas, factor string
+	compact                                       bool
+	set                                           []string
 }
 
 func (s *topicSettings) register(fs *flagSet) {
@@ -26,11 +26,12 @@ func (s *topicSettings) register(fs *flagSet) {
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
 	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, any option that galgo options topic lists (repeat)")
-	fs.StringVar(&s.replicas, "replicas", "", "")
-	_ = fs.MarkHidden("replicas") // It cannot fail, because the flag exists.
+	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
+	fs.StringVar(&s.factor, "replication-factor", "", "")
+	_ = fs.MarkHidden("replication-factor") // It cannot fail, because the flag exists.
 	aliasFlags(fs, map[string]string{
 		"max-age": "retention", "expiry": "retention", "message-expiry": "retention",
-		"max-bytes": "max-topic-size", "max-size": "max-topic-size", "replication-factor": "replicas",
+		"max-bytes": "max-topic-size", "max-size": "max-topic-size",
 	})
 }
 
@@ -52,7 +53,8 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 	add(galgo.OptionMessageExpiry, orElse(s.retention, strings.Join(words, " ")))
 	add(galgo.OptionMaxTopicSize, s.maxSize)
 	add(galgo.OptionKeyHash, s.keyHash)
-	add(galgo.OptionReplicationFactor, s.replicas)
+	add(galgo.OptionReplicas, s.replicas)
+	add(galgo.OptionReplicationFactor, s.factor)
 	if s.compact {
 		add(galgo.OptionCompaction, "true")
 	}

@@ -92,6 +92,8 @@ type Member struct {
 	Name      string
 	Host      string // without a port
 	Ports     Ports  // 0 for a transport that is disabled, and for TCPReplica
+	// KafkaExternal is the entry of kafka.external_addresses that the node has announced for itself, if any.
+	KafkaExternal string
 }
 
 // AdvertisedNodes returns the nodes and addresses to advertise to a client at the address client. bound has
@@ -112,7 +114,7 @@ func (c *Config) Advertise(nodes []Node, client netip.Addr) []Member {
 	for _, n := range nodes {
 		ports := n.Ports
 		ports.TCPReplica = 0
-		members = append(members, Member{n.ReplicaID, n.Name, n.HostFor(client), c.enabledPorts(ports)})
+		members = append(members, Member{ReplicaID: n.ReplicaID, Name: n.Name, Host: n.HostFor(client), Ports: c.enabledPorts(ports)})
 	}
 	return members
 }

@@ -251,9 +251,9 @@ type Cluster struct {
 	Name      string // stored in the data directory; cannot change
 	ReplicaID int    // this node's entry in Nodes
 	LevelMax  int    // highest feature level; 0: no limit. It applies to a single node too
-	// ReplicationFactor is "all", or the number of copies that the operator requires. Every node has
-	// every partition, so it is only compared with the number of nodes.
+	// ReplicationFactor is "all", or the number of copies that the operator requires. See ReplicasFloor.
 	ReplicationFactor string
+	MinReplicas       string // auto, 1, 3 or 5
 	Nodes             []Node
 	// PeerAddress and NodeName describe this node instead of Nodes. Load makes them the only entry.
 	PeerAddress, NodeName string

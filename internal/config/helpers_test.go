@@ -86,6 +86,7 @@ var others = map[string]string{
 	"limits.waiting_polls_per_session":          "10",
 	"limits.poll_bytes":                         "1 MiB",
 	"cluster.default_replication_factor":        "1",
+	"cluster.min_replicas":                      "3",
 	"system.logging.audit":                      "false",
 	"cluster.transfer_rate":                     "50 MiB",
 	"cluster.peer_address":                      "10.0.0.4:9090",

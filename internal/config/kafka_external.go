@@ -14,26 +14,29 @@ import (
 
 const externalSetting = "kafka.external_addresses"
 
-// externalPort returns the port of this node's second Kafka listener, or 0.
-func (c *Config) externalPort() int {
+// OwnKafkaExternal returns this node's entry of kafka.external_addresses, or "".
+func (c *Config) OwnKafkaExternal() string {
 	if id := c.Cluster.ReplicaID; id < len(c.Kafka.ExternalAddresses) {
-		return portOf(c.Kafka.ExternalAddresses[id])
+		return c.Kafka.ExternalAddresses[id]
 	}
-	return 0
+	return ""
 }
+
+// externalPort returns the port of this node's second Kafka listener, or 0.
+func (c *Config) externalPort() int { return portOf(c.OwnKafkaExternal()) }
 
 // isExternal reports whether a connection with this local address has come to the second listener.
 func (c *Config) isExternal(local string) bool {
 	return c.externalPort() != 0 && portOf(local) == c.externalPort()
 }
 
-// externalEndpoint is KafkaEndpoint for a client of the second listener. Only configured nodes have an address there.
-func (c *Config) externalEndpoint(name string) (host string, port int) {
+// externalEndpoint is KafkaEndpoint for a client of the second listener. A configured address wins over an announced one.
+func (c *Config) externalEndpoint(m Member) (host string, port int) {
 	id := 0
 	if c.Cluster.Enabled {
-		i := slices.IndexFunc(c.Cluster.Nodes, func(n Node) bool { return n.Name == name })
+		i := slices.IndexFunc(c.Cluster.Nodes, func(n Node) bool { return n.Name == m.Name })
 		if i < 0 {
-			return "", 0
+			return hostOf(m.KafkaExternal), portOf(m.KafkaExternal)
 		}
 		id = c.Cluster.Nodes[i].ReplicaID
 	}

@@ -16,7 +16,9 @@ var clusterKeys = []key{
 	{name: "cluster.level_max", def: "0", check: checkLevelMax, at: func(c *Config) any { return &c.Cluster.LevelMax },
 		help: "highest feature level to which the cluster upgrades; 0: the highest that all nodes support. 2 keeps a downgrade possible"},
 	{name: "cluster.default_replication_factor", def: allNodes, at: func(c *Config) any { return &c.Cluster.ReplicationFactor },
-		help: "all, or the least number of nodes that must have each partition. Every node has every partition, so a number only has to be at most the number of nodes"},
+		help: "all, or the least number of nodes that must have each partition. A number must be at most the number of cluster.nodes; above 3 it counts as cluster.min_replicas = 5"},
+	{name: "cluster.min_replicas", def: autoReplicas, check: checkMinReplicas, at: func(c *Config) any { return &c.Cluster.MinReplicas },
+		help: "from level 4 on, the fewest replicas that a topic may ask for: 1, 3 or 5. A lower replication factor is raised to it. auto: a replication factor is raised to 3 from three nodes on, and only the option replicas gives a topic 1. The value on the metadata's primary counts"},
 
 	{name: "cluster.heartbeat_timeout", def: "1.5s", min: "1.5s", max: "10m", at: func(c *Config) any { return &c.Cluster.Timing.HeartbeatTimeout },
 		help: "time without a message from the primary after which a view change starts; a broken connection starts one immediately. If it is not set, it is at least 4 times commit_broadcast_interval"},

@@ -26,7 +26,7 @@ var kafkaKeys = []key{
 	{name: "kafka.advertised_address", def: "", check: optional(checkAdvertised), at: func(c *Config) any { return &c.Kafka.AdvertisedAddress },
 		help: "host or host:port that a single node advertises to Kafka clients; empty: the local address of the client's connection"},
 	{name: externalSetting, def: "[]", at: func(c *Config) any { return &c.Kafka.ExternalAddresses },
-		help: "host:port of each node, in the order of replica_id, for Kafka clients of a second network. A node also listens on the port of its entry, at the host of kafka.address, and advertises these addresses there"},
+		help: "host:port of each node, in the order of replica_id, for Kafka clients of a second network. A node also listens on the port of its entry, at the host of kafka.address, and advertises these addresses there. With cluster.peer_address, give only the address of this node"},
 	{name: "kafka.anonymous_user", def: "", at: func(c *Config) any { return &c.Kafka.AnonymousUser },
 		help: "the user that Kafka clients without SASL act as; empty: they are refused. Anyone who can reach the port gets this user's permissions"},
 	{name: "kafka.auto_create_topics", def: "true", at: func(c *Config) any { return &c.Kafka.AutoCreateTopics },
@@ -59,7 +59,7 @@ func (c *Config) KafkaEndpoint(m Member, local string) (host string, port int) {
 	advertised := c.Kafka.AdvertisedAddress
 	switch _, _, err := net.SplitHostPort(advertised); {
 	case c.isExternal(local):
-		return c.externalEndpoint(m.Name)
+		return c.externalEndpoint(m)
 	case c.Cluster.Enabled:
 		return m.Host, m.Ports.Kafka
 	case err == nil:

@@ -50,6 +50,11 @@ func (r *Replicas) Evacuate(to membership.NodeSet) {
 	r.onEachShard(func(d *data.Shard) { d.Evacuate(to) })
 }
 
+// Prefer moves the primary of a partition to its preferred node, if this node leads it and that one is caught up.
+func (r *Replicas) Prefer(group uint64) {
+	r.engine.onData(group, func(d *data.Shard) { d.Prefer(vsr.GroupID(group)) }, func() {})
+}
+
 func (r *Replicas) onEachShard(f func(*data.Shard)) {
 	for i, d := range r.engine.data {
 		r.engine.dataLoops[i].Post(func() { f(d) })

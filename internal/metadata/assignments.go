@@ -46,6 +46,7 @@ type assignmentTable struct {
 	lastMemberID uint64
 	recorded     table[uint64, recordedEpoch]
 	open         table[uint64, reassignment]
+	pinned       cow[uint64, struct{}]
 
 	counts   cow[membership.NodeID, ReplicaCounts]
 	wantedBy cow[string, uint64] // the groups whose reassignment is not cancelled, by wantedKey
@@ -53,13 +54,13 @@ type assignmentTable struct {
 
 func newAssignmentTable() assignmentTable {
 	return assignmentTable{
-		recorded: newTable[uint64, recordedEpoch](), open: newTable[uint64, reassignment](),
+		recorded: newTable[uint64, recordedEpoch](), open: newTable[uint64, reassignment](), pinned: newCow[uint64, struct{}](),
 		counts: newCow[membership.NodeID, ReplicaCounts](), wantedBy: newCow[string, uint64](),
 	}
 }
 
 func (at *assignmentTable) copied() assignmentTable {
-	return assignmentTable{at.founders, at.lastMemberID, at.recorded.copied(), at.open.copied(), at.counts.copied(), at.wantedBy.copied()}
+	return assignmentTable{at.founders, at.lastMemberID, at.recorded.copied(), at.open.copied(), at.pinned.copied(), at.counts.copied(), at.wantedBy.copied()}
 }
 
 func wantedKey(node uint8, group uint64) string {
@@ -134,6 +135,7 @@ func (at *assignmentTable) dropGroup(group uint64) {
 func (at *assignmentTable) dropRemoved(removed []Change) {
 	for i := 0; at.used() && i < len(removed); i++ {
 		at.dropGroup(removed[i].Group)
+		at.setPinned(removed[i].Group, false)
 	}
 }
 
@@ -206,7 +208,7 @@ func (m *Machine) onReassign(in *Input) Output {
 	switch {
 	case s.level < schema.Level4:
 		return Output{Body: schema.AppendResultError(nil, errNeedsLevel4.Code)}
-	case o.Step == ReassignRequest && s.size() > StateMax:
+	case o.Step.hasNodes() && s.size() > StateMax:
 		return Output{Body: schema.AppendResultError(nil, fullCode(in.Operation))}
 	}
 	out := Output{Body: schema.AppendResultOK(nil)}
@@ -255,6 +257,10 @@ func (s reassigner) apply(step ReassignStep, e *ReassignEntry) bool {
 		return false
 	case step == ReassignCancel:
 		return s.cancel(a)
+	case step == ReassignPin:
+		return s.pin(a, e)
+	case step == ReassignUnpin:
+		return s.assignments.setPinned(a.Group, false)
 	}
 	return s.request(a, e.Nodes)
 }
@@ -280,6 +286,7 @@ func (s reassigner) request(a Assignment, nodes []membership.NodeID) bool {
 		return false
 	}
 	s.assignments.setReassignment(a.Group, reassignment{wanted: wanted})
+	s.assignments.setPinned(a.Group, false)
 	return true
 }
 
@@ -289,6 +296,7 @@ func (s reassigner) cancel(a Assignment) bool {
 		return false
 	}
 	s.assignments.setReassignment(a.Group, reassignment{a.Wanted, true})
+	s.assignments.setPinned(a.Group, false)
 	return true
 }
 

@@ -23,18 +23,24 @@ const (
 	ReassignCancel
 	// ReassignRecord ends the reassignment if Members are the wanted ones or, after a cancellation, the recorded ones, in the same order.
 	ReassignRecord
+	// ReassignPin is ReassignRequest for a partition whose nodes an operator has chosen; see View.IsPinned.
+	ReassignPin
+	// ReassignUnpin leaves a partition to the allocator again.
+	ReassignUnpin
 )
+
+func (s ReassignStep) hasNodes() bool { return s == ReassignRequest || s == ReassignPin }
 
 // ReassignOp is the body of schema.OperationReassign. An entry that does not apply changes nothing, and the op still succeeds.
 //
 //	size  field
 //	   1  version        1
-//	   1  step           1 request, 2 cancel, 3 record
+//	   1  step           1 request, 2 cancel, 3 record, 4 pin, 5 unpin
 //	   4  groups         count, at most 1000; each:
 //	   8    group        0: the metadata
 //	   8    incarnation
 //	   4    epoch        the recorded one; in a record, the one after it
-//	 1+n    nodes        only in a request: count, 1, 3 or 5; a node id each
+//	 1+n    nodes        only in a request and a pin: count, 1, 3 or 5; a node id each
 //	1+9n    members      only in a record: count, 1..32; a node id and a member id each
 type ReassignOp struct {
 	Step   ReassignStep
@@ -59,7 +65,7 @@ func (o ReassignOp) Encode() []byte {
 	return appendList([]byte{internalVersion, uint8(o.Step)}, o.Groups, func(b []byte, e ReassignEntry) []byte {
 		b = le.AppendUint32(appendUint64s(b, e.Group, e.Incarnation), uint32(e.Epoch))
 		switch o.Step {
-		case ReassignRequest:
+		case ReassignRequest, ReassignPin:
 			return appendNodeIDs(b, e.Nodes)
 		case ReassignRecord:
 			return appendMembers(b, membership.ListOf(e.Members...))
@@ -73,13 +79,13 @@ func DecodeReassignOp(body []byte) (ReassignOp, error) {
 	r := reader{part: "reassign body", b: body}
 	r.version(internalVersion)
 	o := ReassignOp{Step: ReassignStep(r.u8())}
-	if o.Step < ReassignRequest || o.Step > ReassignRecord {
+	if o.Step < ReassignRequest || o.Step > ReassignUnpin {
 		r.fail(ErrVersion, "step %d is unknown", o.Step)
 	}
 	o.Groups = readList(&r, ReassignGroupsMax, 8+8+4, func() ReassignEntry {
 		e := ReassignEntry{Group: r.u64(), Incarnation: r.u64(), Epoch: vsr.Epoch(r.u32())}
 		switch o.Step {
-		case ReassignRequest:
+		case ReassignRequest, ReassignPin:
 			e.Nodes = r.nodeIDs()
 		case ReassignRecord:
 			e.Members = r.memberList().Slice()
@@ -144,7 +150,7 @@ func membershipSize(s *state) int {
 	if !s.assignments.used() {
 		return 0
 	}
-	return 2 + 4*4 + 1 + 8 + s.nodes.byID.bytes + s.nodes.removed.bytes + s.assignments.recorded.bytes + s.assignments.open.bytes
+	return 2 + 4*4 + 1 + 8 + s.nodes.byID.bytes + s.nodes.removed.bytes + s.assignments.recorded.bytes + s.assignments.open.bytes + s.assignments.pinsSize()
 }
 
 // appendMembership appends

@@ -169,6 +169,7 @@ func (e nodeEditor) found(founders []NodeInfo) []Change {
 		e.nodes.putNode(Node{NodeInfo: info, State: NodeActive, AdmittedOp: e.applied})
 	}
 	e.assignments.found(len(founders), 1+e.catalog.partitions.len())
+	e.keepReplicas(len(founders))
 	return []Change{{Kind: NodesChanged}}
 }
 

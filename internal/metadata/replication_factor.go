@@ -1,31 +1,108 @@
 package metadata
 
 import (
+	"slices"
+
 	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 )
 
-// AdmitReplication returns false if an admitted operation creates a topic that asks for more copies than the cluster has
-// nodes. Every node stores every partition, so any lower factor is met. For a bundle it rejects only those parts, and
-// returns the new body. The state does not know the nodes, so the primary checks this, and Apply does not.
-func AdmitReplication(op schema.Operation, body []byte, nodes int) (_ []byte, ok bool) {
-	if op != schema.OperationBundle {
-		return body, replicationFactor(op, body) <= nodes
+// ReplicaRules returns the rules for the replicas of topics. founders is the number of nodes below schema.Level4, where
+// the metadata does not know them, and floor is schema.ReplicaRules.Floor.
+func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
+	if v.s.level < schema.Level4 {
+		return schema.ReplicaRules{Nodes: founders}
 	}
-	parts, _ := decodeLoggedBundle(body) // Admit has encoded it.
-	for i, p := range parts {
-		if replicationFactor(p.Operation, p.Body) > nodes {
-			parts[i].Code, parts[i].Body = galgo.CodeInvalidReplicationFactor, nil
+	var active, staying int
+	for n := range v.Nodes() {
+		if n.State == NodeActive {
+			active++
+		}
+		if n.State != NodeDraining {
+			staying++
 		}
 	}
-	return parts.encode(), true
+	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that
+	// number while it replaces a disk or a draining node: the voters of the metadata show how large the cluster has been.
+	voters := v.assignmentOf(metadataGroup, 0).Recorded.Len()
+	nodes := max(active, min(staying, voters))
+	return schema.ReplicaRules{Placed: true, Floor: floor, Nodes: nodes}
 }
 
-// replicationFactor is 0 for an operation that asks for none, such as a rejected part of a bundle.
-func replicationFactor(op schema.Operation, body []byte) int {
-	if op != schema.OperationCreateTopicWithAssignments {
-		return 0
+// IsSpread reports whether any node lacks a partition.
+func (v *View) IsSpread() bool {
+	if !v.s.assignments.used() {
+		return false
 	}
-	req, _ := decodeNewTopic(body)
-	return int(req.Options.ReplicationFactor)
+	voters := v.assignmentOf(metadataGroup, 0).Recorded.Set()
+	for n := range v.Nodes() {
+		partitions := v.ReplicasOn(n.ID).Recorded
+		if voters.Has(n.ID) {
+			partitions--
+		}
+		if partitions < v.s.catalog.partitions.len() {
+			return true
+		}
+	}
+	return false
+}
+
+// Stores reports whether a node is a recorded member of a group. Below schema.Level4 every node is.
+func (v *View) Stores(node membership.NodeID, group uint64) bool {
+	return !v.s.assignments.used() || v.assignmentOf(group, 0).Recorded.Replica(node) != membership.NoReplica
+}
+
+// keepReplicas gives the topics of five or more founders five replicas, because the default would lower them to three.
+func (e nodeEditor) keepReplicas(founders int) {
+	if founders < schema.ReplicasMax {
+		return
+	}
+	var topics []Topic
+	e.catalog.topics.all(func(_ topicKey, t *Topic) bool {
+		if !t.Options.Explicit(galgo.OptionReplicas) {
+			topics = append(topics, *t)
+		}
+		return true
+	})
+	for _, t := range topics {
+		t.Options = t.Options.WithReplicas(schema.ReplicasMax)
+		e.catalog.putTopic(&t)
+	}
+}
+
+// AdmitReplication returns false if an admitted operation asks for a number of replicas that the rules refuse. For a bundle
+// it rejects only those parts. It returns the new body, in which a new topic has its number. The rules depend on a setting
+// of the primary, so Apply does not check them.
+func AdmitReplication(op schema.Operation, body []byte, rules schema.ReplicaRules) (_ []byte, ok bool) {
+	switch op {
+	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
+		req, _ := decodeNewTopic(body) // Admit has encoded all these bodies.
+		options, err := rules.Complete(req.Options)
+		req.Options = options
+		return req.encode(), err == nil
+	case schema.OperationUpdateTopic:
+		req, _ := schema.DecodeUpdateTopicRequest(body)
+		return body, rules.CheckUpdate(req.Options) == nil
+	case schema.OperationUpdateResource:
+		req, _ := schema.DecodeUpdateResourceRequest(body)
+		if slices.Contains(req.Reset, galgo.OptionReplicas) {
+			req.Options = codec.AppendField(codec.AppendField(nil, galgo.StringValue(galgo.OptionReplicas)), galgo.StringValue(galgo.ReplicasAuto))
+		}
+		return body, rules.CheckUpdate(req.Options) == nil
+	case schema.OperationBundle:
+		parts, _ := decodeLoggedBundle(body)
+		for i, p := range parts {
+			if p.Code != galgo.CodeOK {
+				continue
+			}
+			parts[i].Body, ok = AdmitReplication(p.Operation, p.Body, rules)
+			if !ok {
+				parts[i].Code, parts[i].Body = galgo.CodeInvalidReplicationFactor, nil
+			}
+		}
+		return parts.encode(), true
+	}
+	return body, true
 }

@@ -20,6 +20,7 @@ var sections = []section{
 	{3, func(s *state) bool { return s.groups.unused.len() > 0 }, appendUnusedCopies, decodeUnusedCopies},
 	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
 	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
+	{6, func(s *state) bool { return s.assignments.pinned.len() > 0 }, appendPins, decodePins},
 }
 
 // encodeSections returns nothing if the state needs no section.

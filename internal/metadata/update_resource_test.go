@@ -188,13 +188,13 @@ func TestReplicationFactor(t *testing.T) {
 	var parts schema.Bundle
 	for _, factor := range []string{"1", "3", "4"} {
 		op, body, _ := Admit(r.m.View(), schema.OperationCreateTopic, create(factor))
-		if _, ok := AdmitReplication(op, body, 3); ok != (factor != "4") {
+		if _, ok := AdmitReplication(op, body, schema.ReplicaRules{Nodes: 3}); ok != (factor != "4") {
 			t.Errorf("factor %s on three nodes is admitted: %v", factor, ok)
 		}
 		parts = append(parts, schema.Part{Operation: schema.OperationCreateTopic, Body: create(factor)})
 	}
 	op, body, _ := Admit(r.m.View(), schema.OperationBundle, parts.Append(nil))
-	body, ok := AdmitReplication(op, body, 3)
+	body, ok := AdmitReplication(op, body, schema.ReplicaRules{Nodes: 3})
 	if got, err := decodeLoggedBundle(body); !ok || err != nil || got[1].Code != galgo.CodeOK || got[2].Code != galgo.CodeInvalidReplicationFactor {
 		t.Errorf("the bundle is %v, %v, %v; want only its last part refused", got, ok, err)
 	}

@@ -481,6 +481,9 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		s.HandleCall(answer)
 	} else if s != nil && subject == resize.SubjectList {
 		s.HandleList(question, answer)
+	} else if subject == resize.SubjectElect && s != nil {
+		s.HandleElect(question)
+		answer(nil)
 	} else if r := c.remote.Load(); subject == remote.Subject && r != nil {
 		r.HandleCall(from, question, answer)
 	} else if r := c.router.Load(); r != nil {

@@ -7,11 +7,13 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
 )
 
 // membership describes the cluster to a client with this address. self is the index of this node.
 func (n *Node) membership(bound config.Bound, client netip.Addr) (members backend.Membership) {
 	members.Name, members.ID, members.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
+	view := n.engine.View()
 	var advertised []config.Member
 	if n.cluster != nil {
 		advertised = n.cfg.Advertise(n.cluster.nodes(), client)
@@ -28,7 +30,9 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
+		zone, external := announced(view, membership.NodeID(m.ReplicaID))
 		members.Nodes = append(members.Nodes, backend.Node{
+			Zone: zone, BrokerExternal: external,
 			Name: m.Name, Replica: membership.NodeID(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Broker: uint16(m.Ports.Kafka), Role: role, Status: status, Level: level,
 			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),
@@ -38,6 +42,23 @@ func (n *Node) membership(bound config.Bound, client netip.Addr) (members backen
 		members.Nodes[members.Self].HTTP = 0 // Clients would send their credentials to the program that has the port.
 	}
 	return members
+}
+
+// externalListener is the metadata.Address.Listener of a node's entry in kafka.external_addresses.
+const externalListener = "kafka external"
+
+// announced returns what a node has stored about itself in the metadata.
+func announced(view *metadata.View, id membership.NodeID) (zone, kafkaExternal string) {
+	n, ok := view.Node(id)
+	if !ok {
+		return "", ""
+	}
+	for _, a := range n.Addresses {
+		if a.Listener == externalListener {
+			kafkaExternal = a.HostPort
+		}
+	}
+	return n.Zone, kafkaExternal
 }
 
 // catchingUp reports whether a node says that it is far behind.

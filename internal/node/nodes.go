@@ -44,6 +44,9 @@ func (c *cluster) ownInfo() metadata.NodeInfo {
 			addresses = append(addresses, metadata.Address{Listener: l.name, HostPort: net.JoinHostPort(cmp.Or(n.AdvertisedAddress, n.IP), strconv.Itoa(*l.port))})
 		}
 	}
+	if external := c.node.cfg.OwnKafkaExternal(); external != "" {
+		addresses = append(addresses, metadata.Address{Listener: externalListener, HostPort: external})
+	}
 	for _, a := range n.AdvertisedAddresses {
 		addresses = append(addresses, metadata.Address{Listener: networkListener + a.ClientCIDR, HostPort: a.Address})
 	}

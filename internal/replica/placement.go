@@ -65,6 +65,14 @@ func (g *Group[R]) Evacuate(to membership.NodeSet) bool {
 	return false
 }
 
+// Prefer hands the role of primary to the first node of the group's ranking, if that can take over now.
+func (g *Group[R]) Prefer() {
+	for first := range g.members.Ranking(g.id) {
+		g.Evacuate(membership.SetOf(first))
+		return
+	}
+}
+
 // StepDown hands the role of primary to another member and returns that node. It fails with vsr.ErrNotPrimary
 // or vsr.ErrNoSuccessor.
 func (g *Group[R]) StepDown() (membership.NodeID, error) {
@@ -85,9 +93,10 @@ func (g *Group[R]) StepDownFor(to membership.NodeID) error {
 	return g.Core().StepDown(g.members.Replica(to))
 }
 
-// countLag keeps the group's part in Replication.Lagging up to date.
+// countLag keeps the group's part in Replication.Lagging up to date. A partition that is being copied to this node does
+// not count, because the node would give up all its primaries for as long as it fills.
 func (g *Group[R]) countLag() {
-	lags, count := !g.gone && g.rawCore.FarBehind(), g.host.cfg.Lagging
+	lags, count := !g.gone && g.rawCore.FarBehind() && (g.id == vsr.MetadataGroup || !g.IsLearner()), g.host.cfg.Lagging
 	switch {
 	case lags == g.lags || count == nil:
 	case lags:

@@ -247,6 +247,7 @@ var documented = []struct {
 	{formats, "metadata.appendMembership", layout("metadata.appendMembership")},
 	{formats, "metadata.appendNodes", layout("metadata.appendNodes")},
 	{formats, "metadata.appendNodeInfo", layout("metadata.appendNodeInfo")},
+	{formats, "metadata.appendPins", layout("metadata.appendPins")},
 	{formats, "metadata.NodeOp", layout("metadata.NodeOp")},
 	{formats, "metadata.appendBalance", layout("metadata.appendBalance")},
 	{formats, "metadata.BalanceOp", layout("metadata.BalanceOp")},

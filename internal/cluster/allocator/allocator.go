@@ -9,6 +9,7 @@
 //     and the copies would fill the other nodes.
 //   - A target stays below Limits.Full with everything that is on its way there, so that moves do not chase each other.
 //   - No zone has more members of a group than the zones and their nodes make necessary.
+//   - A partition that an operator has pinned is not moved for evenness.
 //   - Limits.Copies bounds the copies into and out of each node.
 //
 // Reassignments that are under way count as done, so a later call continues the work of an earlier one. The ops of a
@@ -81,8 +82,8 @@ type Input struct {
 	Limits   Limits
 }
 
-// AutoReplicas is the Input.Replicas of a topic that asks for no number.
-func AutoReplicas(_ *metadata.Topic, nodes int) int { return min(voters(nodes), 3) }
+// TopicReplicas is the Input.Replicas that follows the options of the topics.
+func TopicReplicas(t *metadata.Topic, nodes int) int { return t.Options.ReplicasIn(nodes) }
 
 // voters returns the number of members of the metadata group.
 func voters(nodes int) int { return roundSize(nodes - 1) }

@@ -381,7 +381,7 @@ func TestRandomHistories(t *testing.T) {
 				}
 			}
 			w.converge()
-			w.wantAtRest(staying, voters(staying), AutoReplicas(nil, staying))
+			w.wantAtRest(staying, voters(staying), min(voters(staying), 3))
 		})
 	}
 }
@@ -473,7 +473,7 @@ func TestCheckDrain(t *testing.T) {
 }
 
 func TestNothingToDecideBelowLevel4(t *testing.T) {
-	if d := Decide(metadata.New().View(), Input{Replicas: AutoReplicas}); len(d.Ops()) > 0 {
+	if d := Decide(metadata.New().View(), Input{Replicas: TopicReplicas}); len(d.Ops()) > 0 {
 		t.Errorf("%+v", d)
 	}
 }

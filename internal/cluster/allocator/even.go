@@ -38,7 +38,7 @@ func (r *round) even() {
 		targets := filter(r.targets(), func(n *node) bool { return r.exceeds(source, n, bytes) || r.exceeds(source, n, replicas) })
 		helps := func(g *group, target *node) bool {
 			rested := !g.MovedTo.Has(source.ID) || r.Now.Sub(g.Moved) >= r.Limits.Rest
-			return rested && target.fits(g.Bytes, r.Limits.Full-evenMargin) && r.evens(g, source, target)
+			return rested && !r.view.IsPinned(g.Group) && target.fits(g.Bytes, r.Limits.Full-evenMargin) && r.evens(g, source, target)
 		}
 		if !r.moveOne(source, next[source], targets, CauseUneven, helps) {
 			sources = filter(sources, func(n *node) bool { return n != source })

@@ -39,7 +39,7 @@ type world struct {
 func newWorld(t testing.TB, zones ...string) *world {
 	w := &world{t: t, m: metadata.New(), groups: map[uint64]GroupReport{}, foreign: map[membership.NodeID]uint64{}, capacity: 1000 * gib}
 	w.in = Input{
-		Now: time.Unix(1e9, 0), Nodes: map[membership.NodeID]NodeReport{}, Replicas: AutoReplicas, Limits: DefaultLimits(),
+		Now: time.Unix(1e9, 0), Nodes: map[membership.NodeID]NodeReport{}, Replicas: TopicReplicas, Limits: DefaultLimits(),
 		Group: func(group uint64) GroupReport { return w.groups[group] },
 	}
 	raise := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}

@@ -193,47 +193,25 @@ func (s *Service) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions)
 	last := s.nodes
 	s.mu.Unlock()
 	// The last survey may be old, or this node may not have made any.
-	nodes, active := map[membership.NodeID]allocator.NodeReport{}, 0
+	nodes := map[membership.NodeID]allocator.NodeReport{}
 	for n := range v.Nodes() {
-		if n.State == metadata.NodeActive {
-			active++
-		}
 		r := last[n.ID]
 		r.Up = s.responds(n.ID)
 		nodes[n.ID] = r
 	}
-	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that
-	// number while it replaces a disk or a draining node: the voters of the metadata show how large the cluster has been.
-	voters, _ := v.Assignment(0)
-	in := s.input(v, nodes, nil)
-	in.Replicas = func(t *metadata.Topic, staying int) int {
-		return replicasOf(v, t, max(active, min(staying, voters.Recorded.Len())))
-	}
+	in, rules := s.input(nodes, nil), v.ReplicaRules(0, 0)
+	in.Replicas = func(t *metadata.Topic, _ int) int { return rules.Of(&t.Options) }
 	return in.ChooseNodes(v, topics)
 }
 
 func (s *Service) responds(id membership.NodeID) bool { return id == s.o.Self.ID || s.o.Responsive(id) }
 
-func (s *Service) input(v *metadata.View, nodes map[membership.NodeID]allocator.NodeReport, groups map[uint64]allocator.GroupReport) allocator.Input {
+func (s *Service) input(nodes map[membership.NodeID]allocator.NodeReport, groups map[uint64]allocator.GroupReport) allocator.Input {
 	return allocator.Input{
 		Now: s.o.Clock.Now(), Nodes: nodes, Limits: s.o.Limits,
 		Group:    func(group uint64) allocator.GroupReport { return groups[group] },
-		Replicas: func(t *metadata.Topic, nodes int) int { return replicasOf(v, t, nodes) },
+		Replicas: allocator.TopicReplicas,
 	}
-}
-
-// replicasOf lets a topic that the founders gave five or more replicas keep five.
-func replicasOf(v *metadata.View, t *metadata.Topic, nodes int) int {
-	const most = 5
-	if t.Name != "" && nodes >= most { // A topic that is being created has no name here, and the id of another.
-		for p := range v.Partitions(t) {
-			if a, _ := v.Assignment(p.Group); a.Recorded.Len() >= most {
-				return most
-			}
-			break
-		}
-	}
-	return allocator.AutoReplicas(t, nodes)
 }
 
 func requestOf(o metadata.NodeOp) metadata.Request {

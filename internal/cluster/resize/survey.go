@@ -214,7 +214,7 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 	}
 	s.progress = all
 	s.nodes, s.surveyed = nodes, now
-	return v, s.input(v, nodes, groups), reports
+	return v, s.input(nodes, groups), reports
 }
 
 // since returns when a node last went up or down. Without a history its uptime counts, so that a new primary of the

@@ -125,14 +125,14 @@ type Encoder interface {
 
 // Defaults are what the options of streams and topics show beyond the metadata.
 type Defaults struct {
-	Nodes         int // the size of the cluster
+	Replicas      int // see schema.ReplicaRules.Default
 	StreamOptions codec.Options
 }
 
 func (d Defaults) encodeTopicOptions(e Encoder, t *metadata.Topic) {
 	info := metadata.TopicInfo(t)
 	info.AddDurabilityOptions()
-	info.ResolveOptions(d.Nodes)
+	info.ResolveOptions(d.Replicas)
 	e.Options("options", info.Options, info.DerivedOptions)
 }
 

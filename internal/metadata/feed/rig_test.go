@@ -142,7 +142,7 @@ type fields map[string]any
 
 func fieldsOf(encode func(Encoder, Defaults)) fields {
 	f := fields{}
-	encode(f, Defaults{Nodes: 1})
+	encode(f, Defaults{Replicas: 1})
 	return f
 }
 

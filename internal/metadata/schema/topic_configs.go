@@ -76,7 +76,7 @@ var configEffects = map[string]string{
 	"message.timestamp.before.max.ms":     "how far the time of a record may be behind the server's",
 	"message.timestamp.difference.max.ms": "stands for message.timestamp.after.max.ms and message.timestamp.before.max.ms where they are not set",
 	"message.timestamp.type":              "which time consumers get",
-	"min.insync.replicas":                 "a majority of the nodes has each batch before it is acknowledged",
+	"min.insync.replicas":                 "a majority of the replicas has each batch before it is acknowledged",
 	ConfigRetentionBytes:                  "the least that each partition keeps",
 	ConfigRetentionMs:                     "the age at which segments are deleted",
 	ConfigSegmentBytes:                    "the largest size of a segment",

@@ -24,6 +24,7 @@ type TopicOptions struct {
 	FixedPartitions              bool
 	KeyHash                      galgo.KeyHash
 	ReplicationFactor            uint32 // 0 if no client has asked for one
+	Replicas                     uint8  // 0 for auto; see ReplicasIn
 	Configs                      TopicConfigs
 
 	// sent holds the values that clients sent, in the order of optionSpecs; a zero kind means not
@@ -150,6 +151,9 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if old.FixedPartitions && o.KeyHash != old.KeyHash {
 		return TopicOptions{}, galgo.Errorf(galgo.CodePartitionResizeDisabled, "%s cannot change in a topic with fixed partitions, because keys would move", galgo.OptionKeyHash)
 	}
+	if err := o.checkInSync(&old); err != nil {
+		return TopicOptions{}, err
+	}
 	o = o.overriding(&old)
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
@@ -268,7 +272,7 @@ type optionSpec struct {
 	get func(o *TopicOptions) galgo.Value
 }
 
-const optionCount = 11
+const optionCount = 12
 
 // optionSpecs is sorted by key, which is the order in which replies list the options.
 var optionSpecs = [optionCount]optionSpec{
@@ -289,6 +293,7 @@ var optionSpecs = [optionCount]optionSpec{
 	{galgo.OptionPreallocateSegments, false,
 		func(o *TopicOptions, v galgo.Value) (bool, error) { return setBool(&o.PreallocateSegments, v) },
 		func(o *TopicOptions) galgo.Value { return galgo.BoolValue(o.PreallocateSegments) }},
+	{galgo.OptionReplicas, true, setReplicas, getReplicas},
 	{galgo.OptionReplicationFactor, false, setReplicationFactor,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.ReplicationFactor) }},
 	{galgo.OptionSegmentSize, false, setSegmentSize,

@@ -197,7 +197,7 @@ func checkResolved(t *testing.T, name string, o *TopicOptions, key string, want 
 	}
 	explicit, derivedBlock := codec.Options(o.AppendExplicit(nil)), codec.Options(o.AppendDerived(nil))
 	all, err := codec.Options(append(bytes.Clone(explicit), derivedBlock...)).Entries()
-	if err != nil || len(all) != optionCount-3 { // The options of the partitions are shown only if they are set.
+	if err != nil || len(all) != optionCount-4 { // The options of the partitions are shown only if they are set.
 		t.Errorf("%s: both blocks have %d keys, %v", name, len(all), err)
 	}
 	if !derived {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -9,12 +10,12 @@ import (
 	"galgo"
 )
 
-// Three options of Level3 concern the partitions of a topic: whether their number is fixed, how keys map to them, and how many
-// copies they need at least. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
+// Four options of Level3 concern the partitions of a topic: whether their number is fixed, how keys map to them, and how many
+// copies they have. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
 // give them, in snapshots and in cached responses.
 
 func isPartitioningOption(key string) bool {
-	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionKeyHash || key == galgo.OptionReplicationFactor
+	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionKeyHash || key == galgo.OptionReplicas || key == galgo.OptionReplicationFactor
 }
 
 func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
@@ -58,25 +59,27 @@ func setReplicationFactor(o *TopicOptions, v galgo.Value) (bool, error) {
 
 // ResolveOptions completes the options for clients that read all settings of a topic from them. It replaces the values
 // that an UpdateTopicRequest has left as they were sent by the effective ones, and fills in the options of the partitions.
-func (t *TopicInfo) ResolveOptions(nodes int) {
+// replicas is ReplicaRules.Default.
+func (t *TopicInfo) ResolveOptions(replicas int) {
 	explicit, err := t.Options.Entries()
 	derived, also := t.DerivedOptions.Entries()
 	if err != nil || also != nil {
 		return // not written by galgo: return it unchanged
 	}
-	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(nodes)}
+	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(replicas)}
 	for j, e := range explicit {
 		if i, ok := optionIndex(string(e.Key.Data)); ok && optionSpecs[i].updatable {
-			if optionSpecs[i].key == galgo.OptionKeyHash {
-				_, _ = setKeyHash(&effective, e.Value) // The request that set it was checked.
+			if isPartitioningOption(optionSpecs[i].key) {
+				_, _ = optionSpecs[i].set(&effective, e.Value) // The request that set it was checked.
 			}
 			explicit[j].Value = optionSpecs[i].get(&effective)
 		}
 	}
 	set := keysOf(explicit)
+	effective.ReplicationFactor = cmp.Or(uint32(effective.Replicas), effective.ReplicationFactor)
 	for _, spec := range optionSpecs {
-		// Iggy has no key_hash, so a topic lists it only if it is set.
-		if isPartitioningOption(spec.key) && spec.key != galgo.OptionKeyHash && !slices.Contains(set, spec.key) {
+		// Iggy has neither key_hash nor replicas, which are the updatable ones, so a topic lists them only if they are set.
+		if isPartitioningOption(spec.key) && !spec.updatable && !slices.Contains(set, spec.key) {
 			derived = append(derived, galgo.Header{Key: galgo.StringValue(spec.key), Value: spec.get(&effective)})
 		}
 	}

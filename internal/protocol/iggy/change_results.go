@@ -12,8 +12,7 @@ func layoutOf(c *conn, op uint64) wire.Layout {
 	if !c.v012 {
 		return wire.Layout{}
 	}
-	all, inSync := c.Cluster().Replicas()
-	return wire.Layout{V012: true, StreamOptions: c.server.broker.StreamOptions(), Replicas: all, InSync: inSync, MetadataOp: op}
+	return wire.Layout{V012: true, StreamOptions: c.server.broker.StreamOptions(), Replicas: c.server.broker.ReplicaRules().Default(), MetadataOp: op}
 }
 
 // translateResult converts the result of a change to the connection's protocol. The client table keeps one form of it for
@@ -47,9 +46,11 @@ func appendCreated(b []byte, c *conn, r *request, result *metadata.Response, pay
 		return layout.AppendUserDetails(b, user), err == nil
 	case schema.OperationCreateTopicWithAssignments:
 		topic, err := schema.DecodeTopicDetails(payload)
-		if m, err := schema.DecodeCreateTopicRequest(r.body); err == nil {
+		m, malformed := schema.DecodeCreateTopicRequest(r.body)
+		if malformed == nil {
 			c.server.broker.AddIncarnations(m.Stream, &topic)
 		}
+		layout.Members = c.server.broker.MembersIn(m.Stream, topic.ID)
 		return layout.AppendTopicDetails(b, topic), err == nil
 	}
 	return nil, false

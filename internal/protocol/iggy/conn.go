@@ -47,6 +47,8 @@ type request struct {
 	// counted when it completes.
 	code  galgo.Code
 	async bool
+	// replyContext is 0 or wire.ContextSpread.
+	replyContext uint64
 }
 
 func newConn(l *baseConn) *conn {
@@ -117,7 +119,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 
 // isLogin reports whether the request gives the connection a session.
 func (r *request) isLogin() bool {
-	return r.Operation == wire.OperationRegister || r.Command == wire.CommandBindSession
+	return r.Operation == wire.OperationRegister || r.Command == wire.CommandBindSession || r.Command == wire.CommandOpenSide
 }
 
 // id identifies a change or a logout to the client table. In protocol 0.12 the number alone does, and only the operation

@@ -82,6 +82,7 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 			})
 			batches = append(batches, s.Messages.Chunks...)
 			c.routes.noteServed(key, s.Partition)
+			c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, s.Partition)
 		case s.Ready:
 			table = append(table, wire.FetchSection{Partition: s.Partition, CurrentOffset: s.Current, Context: contextOf(s)})
 		}

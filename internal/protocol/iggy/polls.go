@@ -18,6 +18,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	}
 	p := c.pollOf(&m)
 	messages, code := c.Consumer().Poll(ctx, who, &p)
+	c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, m.Partition.ID)
 	if code == galgo.CodeTooManyConsumerOffsets && !c.stable {
 		code = galgo.CodeOK // the client does not know that code, and gets the messages again
 	}

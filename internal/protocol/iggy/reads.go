@@ -75,6 +75,10 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetConsumerGroups:  (*reader).groups,
 	wire.CommandSyncConsumerGroup:  (*reader).syncGroup,
 	wire.CommandGetRetention:       (*reader).retention,
+	wire.CommandGetAllNodes:        (*reader).allNodes,
+	wire.CommandGetReplicas:        (*reader).replicas,
+	wire.CommandBarrier:            (*reader).barrier,
+	wire.CommandMovePartition:      movePartition,
 	wire.CommandFindTopic:          (*reader).findTopic,
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
@@ -108,7 +112,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 var staleReads = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
-	wire.CommandListConnections: true, wire.CommandListAudit: true,
+	wire.CommandGetAllNodes: true, wire.CommandListConnections: true, wire.CommandListAudit: true,
 }
 
 // refusal returns the status for an unsupported command.
@@ -262,6 +266,9 @@ func (a *reader) topic(body []byte) galgo.Code {
 		return galgo.CodeOK
 	}
 	if code == galgo.CodeOK {
+		if a.layout.V012 {
+			a.layout.Members = a.conn.server.broker.MembersIn(m.Stream, t.ID)
+		}
 		a.body = a.layout.AppendTopicDetails(nil, t)
 	}
 	return code

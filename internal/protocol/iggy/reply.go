@@ -34,7 +34,7 @@ func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, ni
 
 func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func()) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
-	h.Op, h.Commit = r.Session, c.server.broker.CommitOp()
+	h.Op, h.Commit, h.Context = r.Session, c.server.broker.CommitOp(), r.replyContext
 	c.push(&h, body, tail, release)
 }
 

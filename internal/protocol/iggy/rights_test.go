@@ -134,6 +134,8 @@ func everyCommand(t *testing.T) []tried {
 		{command: wire.CommandKeepNode, rule: "manage-server", body: raw("{}")},
 		{command: wire.CommandCheckStop, rule: "server-info", body: raw("{}")},
 		{command: wire.CommandSetBalance, rule: "manage-server", body: raw("{}")},
+		{command: wire.CommandGetAllNodes, body: nothing},
+		{command: wire.CommandMovePartition, rule: "manage-server", body: raw("{}")},
 		{command: wire.CommandGetLevel, rule: "server-info", body: nothing},
 		{command: wire.CommandStepDown, rule: "manage-server", body: wire.StepDownRequest{Group: 7}},
 		{command: wire.CommandDescribeOptions, body: wire.DescribeOptionsRequest{Scope: galgo.ScopeTopic}},

@@ -41,6 +41,10 @@ func (c *conn012) getRoute(ctx context.Context, r *request) {
 		c.refuse(r, code)
 		return
 	}
+	if !isListed(c.conn, route.Primary.Node) {
+		membership := c.Cluster()
+		route.Primary.Node = membership.Nodes[membership.Self].Replica
+	}
 	c.respond(r, wire.Route{
 		Incarnation: route.Partition.Incarnation(), MetadataOp: route.Op, Partitions: route.Partitions, View: route.Primary.View, Primary: uint8(route.Primary.Node),
 	}.Append(nil))
@@ -49,11 +53,11 @@ func (c *conn012) getRoute(ctx context.Context, r *request) {
 // redirects reports whether to refuse a request because another node is the primary. A client would never learn of a
 // new primary otherwise. It is refused once in each view: a client that comes again is served here.
 func (c *conn012) redirects(group uint64) bool {
-	view, elsewhere := c.server.broker.PrimaryElsewhere(group)
+	primary, elsewhere := c.server.broker.PrimaryElsewhere(group)
 	if !elsewhere {
 		return false
 	}
-	rs := &c.routes
+	rs, view := &c.routes, primary.View
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if last, ok := rs.redirected[group]; ok && last == view {
@@ -63,7 +67,7 @@ func (c *conn012) redirects(group uint64) bool {
 		rs.redirected = map[uint64]uint32{}
 	}
 	rs.redirected[group] = view
-	return true
+	return isListed(c.conn, primary.Node)
 }
 
 // rotate returns the targets of a fetch, beginning after the one that was served last. A partition that always fills the

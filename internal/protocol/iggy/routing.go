@@ -13,9 +13,9 @@ import (
 // writes. It asks which node to use, signs in there under another client id, and attaches its first session to that
 // connection, which then acts as that session.
 //
-// This node always names itself, even if another node is the partition's primary. It can forward
-// the requests, and only it knows which messages its connected members have received. If the client
-// polled through another node, a rebalance could move a partition before its owner has committed.
+// For a group this node always names itself. It can forward the requests, and only it knows which messages
+// its connected members have received. If the client polled through another node, a rebalance could
+// move a partition before its owner has committed. A single consumer is sent to a node that has the partition.
 
 // attaching is the part of a connection of protocol 0.11 that serves an attached session. Only the reading goroutine uses it.
 type attaching struct {
@@ -40,7 +40,7 @@ func (c *attaching) getPollRouting(r *request) {
 	if m.Consumer.Kind == galgo.ConsumerGroup && isAssignmentStale(code) {
 		code = galgo.CodeConsumerGroupPartitionNotOwned
 	}
-	c.respondRouting(r, code)
+	c.respondRouting(r, code, m.Consumer, m.Stream, m.Topic, m.Partition)
 }
 
 // getOffsetRouting responds with the node for an offset write.
@@ -51,18 +51,22 @@ func (c *attaching) getOffsetRouting(r *request) {
 		return
 	}
 	_, code := c.offsetTarget(r, m.Consumer, m.Stream, m.Topic, m.Partition)
-	c.respondRouting(r, code)
+	c.respondRouting(r, code, m.Consumer, m.Stream, m.Topic, m.Partition)
 }
 
-func (c *attaching) respondRouting(r *request, code galgo.Code) {
+func (c *attaching) respondRouting(r *request, code galgo.Code, consumer galgo.Consumer, stream, topic galgo.Identifier, p broker.Chosen) {
 	if code != galgo.CodeOK {
 		c.refuse(r, code)
 		return
 	}
 	membership := c.Cluster()
+	node := &membership.Nodes[membership.Self]
+	if consumer.Kind != galgo.ConsumerGroup {
+		node = c.nodeFor(&membership, stream, topic, p.ID)
+	}
 	c.respond(r, wire.Routing{
 		Session: wire.SessionRef{Client: r.session.Client, Session: r.session.Epoch, Position: c.server.broker.AppliedOp()},
-		Node:    nodeOf(&membership.Nodes[membership.Self]),
+		Node:    nodeOf(node),
 	}.Append(nil))
 }
 

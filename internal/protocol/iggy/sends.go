@@ -42,6 +42,7 @@ type write struct {
 	fingerprint fingerprint // identifies a retry of this send; zero if the connection does not deduplicate it
 	charge      int64       // bytes reserved from the memory budget until the node is done
 	timer       *time.Timer
+	context     uint64 // of the reply
 
 	// Guarded by sends.mu.
 	head     wire.RequestHeader // of the request that waits for a response
@@ -100,7 +101,7 @@ func (s *sends) fits(size int64) bool {
 func (s *sends) begin(r *request, place broker.PartitionRef, m fingerprint) *write {
 	w := &write{
 		conn: s.conn, stable: s.conn.stable, begun: s.conn.Begun(), kind: r.kind(),
-		target: place, fingerprint: m, charge: r.charge, head: r.RequestHeader, waiting: true,
+		target: place, fingerprint: m, charge: r.charge, head: r.RequestHeader, waiting: true, context: r.replyContext,
 	}
 	r.charge, r.async = 0, true
 	s.mu.Lock()
@@ -254,7 +255,7 @@ func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
 		return
 	}
 	h := wire.ReplyTo(head, galgo.CodeOK)
-	h.Client, h.Op, h.Commit = c.transportID(), o.op, o.op
+	h.Client, h.Op, h.Commit, h.Context = c.transportID(), o.op, o.op, w.context
 	if c.v012 {
 		h.Client, h.Committed = head.Client, o.op != 0
 	}

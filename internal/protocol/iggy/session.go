@@ -35,8 +35,12 @@ func (c *conn) serve(ctx context.Context, r *request) error {
 
 func (c *conn) dispatch(ctx context.Context, r *request) {
 	switch {
+	case r.session != nil && r.session.IsSide() && !r.suitsSide():
+		c.refuse(r, galgo.CodeInvalidCommand)
 	case r.Operation == wire.OperationRegister:
 		c.register(ctx, r)
+	case r.Command == wire.CommandOpenSide && !c.decided:
+		c.openSide(ctx, r)
 	case r.Command == wire.CommandBindSession && (c.v012 || !c.decided):
 		c.bind(ctx, r)
 	case r.session == nil:

@@ -35,16 +35,6 @@ func StatsOf(s *backend.Stats) wire.Stats {
 	}
 }
 
-func (a *reader) cluster([]byte) galgo.Code {
-	membership := a.conn.Cluster()
-	reply := wire.ClusterMetadata{Name: membership.Name}
-	for i := range membership.Nodes {
-		reply.Nodes = append(reply.Nodes, nodeOf(&membership.Nodes[i]))
-	}
-	a.body = a.layout.AppendCluster(nil, reply)
-	return galgo.CodeOK
-}
-
 func nodeOf(n *backend.Node) wire.ClusterNode {
 	return wire.ClusterNode{
 		Name: n.Name, Address: n.Address, TCP: n.TCP, QUIC: n.QUIC, HTTP: n.HTTP, WebSocket: n.WebSocket,

@@ -55,6 +55,9 @@ func (c *conn) send(r *request) galgo.Code {
 	if code != galgo.CodeOK {
 		return missingTarget(code)
 	}
+	if idempotent && c.server.broker.HasBetterRoute(place.Group()) {
+		r.replyContext = wire.ContextSpread
+	}
 	w := c.sends.begin(r, place, seen)
 	c.Send(r.session, broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}, w.sent)
 	return galgo.CodeOK

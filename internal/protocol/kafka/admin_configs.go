@@ -70,7 +70,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 func (s *Server) defaultConfigs(o *schema.TopicOptions) map[string]string {
 	return map[string]string{
 		"max.message.bytes":   strconv.Itoa(int(s.cfg.MessageBus.MaxMessageSize)),
-		"min.insync.replicas": strconv.Itoa(s.replicas()/2 + 1),
+		"min.insync.replicas": strconv.Itoa(s.replicas(o)/2 + 1),
 		segmentBytes:          strconv.FormatUint(o.SegmentSize, 10),
 	}
 }
@@ -109,7 +109,10 @@ func (r *request) describeNode(name string) (all []describedConfig, _ apiError) 
 	add("advertised.listeners", kmsg.ConfigTypeString, s.securityProtocol()+"://"+net.JoinHostPort(self.host, fmt.Sprint(self.port)))
 	add("auto.create.topics.enable", kmsg.ConfigTypeBoolean, s.cfg.Kafka.AutoCreateTopics)
 	add("broker.id", kmsg.ConfigTypeInt, self.id)
-	add("default.replication.factor", kmsg.ConfigTypeInt, s.replicas())
+	if self.zone != "" {
+		add("broker.rack", kmsg.ConfigTypeString, self.zone)
+	}
+	add("default.replication.factor", kmsg.ConfigTypeInt, max(s.broker.ReplicaRules().Default(), s.broker.ReplicaRules().Floor))
 	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
 	add("node.id", kmsg.ConfigTypeInt, self.id)
 	add("num.partitions", kmsg.ConfigTypeInt, s.cfg.Kafka.Partitions)
@@ -160,19 +163,31 @@ func alterConfigs(r *request, q *kmsg.AlterConfigsRequest) kmsg.Response {
 func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for _, item := range q.Resources {
-		d := r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
-			for _, c := range item.Configs {
-				if d := editConfig(configs, &c); d.failed() {
-					return d
+		var d apiError
+		if !clearsThrottles(&item) {
+			d = r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
+				for _, c := range item.Configs {
+					if d := editConfig(configs, &c); d.failed() {
+						return d
+					}
 				}
-			}
-			return apiError{}
-		})
+				return apiError{}
+			})
+		}
 		response.Resources = append(response.Resources, kmsg.IncrementalAlterConfigsResponseResource{
 			ErrorCode: d.code, ErrorMessage: d.text, ResourceType: item.ResourceType, ResourceName: item.ResourceName,
 		})
 	}
 	return response
+}
+
+// clearsThrottles reports whether a request only deletes the throttles of a broker, which has none. Kafka's tool does that
+// when a reassignment has ended.
+func clearsThrottles(item *kmsg.IncrementalAlterConfigsRequestResource) bool {
+	other := func(c kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
+		return c.Op != kmsg.IncrementalAlterConfigOpDelete || !strings.HasSuffix(c.Name, ".throttled.rate") && c.Name != "replica.alter.log.dirs.io.max.bytes.per.second"
+	}
+	return item.ResourceType == kmsg.ConfigResourceTypeBroker && len(item.Configs) > 0 && !slices.ContainsFunc(item.Configs, other)
 }
 
 func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsRequestResourceConfig) apiError {

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/topicname"
 )
 
@@ -14,13 +15,8 @@ import (
 // controllers.
 const brokerEndpoints = 1
 
-// replicas returns the replication factor, which is the same for all partitions.
-func (s *Server) replicas() int {
-	if !s.cfg.Cluster.Enabled {
-		return 1
-	}
-	return s.broker.CountNodes()
-}
+// replicas returns the replication factor of a topic with these options.
+func (s *Server) replicas(o *schema.TopicOptions) int { return s.broker.ReplicaRules().Of(o) }
 
 func (r *request) mayReadServer() bool {
 	if r.conn.View().Allows(r.session.Actor, metadata.RuleServerInfo, 0, 0) {
@@ -40,7 +36,7 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	response.ClusterID, response.ControllerID = c.id, c.orSelf(c.primary)
 	response.ClusterAuthorizedOperations = r.clusterOperations(q.IncludeClusterAuthorizedOperations)
 	for _, n := range c.live {
-		response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+		response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack()})
 	}
 	return response
 }
@@ -58,8 +54,8 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	}
 	query := r.conn.QueryNode(r.ctx, r.session)
 	defer query.Done()
-	stats, _ := query.Stats() // the permission was checked above
-	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(stats.TotalDiskSpace), UsableBytes: int64(stats.FreeDiskSpace)}
+	total, free := broker.ReplicasOf(query).Disk()
+	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(total), UsableBytes: int64(free)}
 	wanted := wantedPartitions(q)
 	for _, e := range topics {
 		if t := sizesOf(query, e, wanted); len(t.Partitions) > 0 && query.May(metadata.RuleGetTopic, e) {
@@ -86,12 +82,10 @@ func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partiti
 
 func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) bool) kmsg.DescribeLogDirsResponseDirTopic {
 	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: e.FullName()}
-	id := int32(0)
-	for f := range query.PartitionStats(e) {
-		if wanted(t.Topic, id) && !f.Remote {
-			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id, Size: int64(f.SizeBytes)})
+	for id, size := range broker.ReplicasOf(query).OwnSizes(e) {
+		if wanted(t.Topic, int32(id)) {
+			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(id), Size: int64(size)})
 		}
-		id++
 	}
 	return t
 }

@@ -1,53 +1,179 @@
 package kafka
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/permission"
 )
 
-// Every node stores every partition, and each partition ranks the nodes for its primary. No client changes either, and
-// Metadata always reports both as they are.
+var (
+	noSuchPartition = newAPIError(kerr.UnknownTopicOrPartition, "the topic has no such partition")
+	noReassignment  = newAPIError(kerr.NoReassignmentInProgress, "the partition is not being moved")
+	badAssignment   = newAPIError(kerr.InvalidReplicaAssignment, "want the ids of one or more nodes, each once")
+	otherFactor     = newAPIError(kerr.InvalidReplicationFactor, "the request would change the replication factor")
+	namedAgain      = newAPIError(kerr.InvalidRequest, "the request names the partition more than once")
+	mayNotMove      = newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ManageServers))
+)
 
-// alterReassignments accepts an assignment of existing nodes, because those nodes have the partition. Programs that
-// declare a replication factor send one at every start, and stop if it fails.
+// reassignments collects the moves of one request.
+type reassignments struct {
+	*request
+	nodes     cluster
+	anyFactor bool
+	named     map[uint64]bool
+	moves     []backend.PartitionMove
+	results   []*kmsg.AlterPartitionAssignmentsResponseTopicPartition // of the moves
+}
+
+// alterReassignments moves partitions from level 4 on. Programs that declare a replication factor send an assignment at
+// every start, and stop if it fails. So one that the current replicas satisfy succeeds at every level, and moves nothing.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
-	response, c := kmsg.NewPtrAlterPartitionAssignmentsResponse(), r.cluster()
+	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = q.Version < 1 || q.AllowReplicationFactorChange
+	all := reassignments{request: r, nodes: r.cluster(), anyFactor: response.AllowReplicationFactorChange, named: map[uint64]bool{}}
 	for _, item := range q.Topics {
-		e, refusal := r.managed(item.Topic, [16]byte{})
-		t, differs := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic}, false
-		for _, requested := range item.Partitions {
-			p, d := partitionOf(r.conn.View(), e, requested.Partition, refusal)
-			if !d.failed() {
-				d = c.checkAssignment(requested.Replicas, response.AllowReplicationFactorChange)
-				differs = differs || !d.failed() && !slices.Equal(requested.Replicas, c.replicasOf(p))
-			}
-			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text})
+		response.Topics = append(response.Topics, all.addTopic(&item))
+	}
+	if len(all.moves) > 0 {
+		query := r.conn.QueryNode(r.ctx, r.session)
+		defer query.Done()
+		for i, err := range broker.ReplicasOf(query).Move(all.moves) {
+			d := r.moveError(err)
+			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
 		}
-		if differs {
-			r.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition; to move leaders off a node, run galgo cluster step-down",
-				slog.String("topic", item.Topic))
-		}
-		response.Topics = append(response.Topics, t)
 	}
 	return response
 }
 
-var (
-	noSuchPartition = newAPIError(kerr.UnknownTopicOrPartition, "the topic has no such partition")
-	noReassignment  = newAPIError(kerr.NoReassignmentInProgress, "partitions never move, so there is nothing to cancel")
-	badAssignment   = newAPIError(kerr.InvalidReplicaAssignment, "want the ids of one or more nodes, each once")
-	otherFactor     = newAPIError(kerr.InvalidReplicationFactor, "the replication factor is the number of nodes")
-)
+func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
+	e, refusal := all.managed(item.Topic, [16]byte{})
+	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
+	placed, first, ignored := all.conn.View().Level() >= schema.Level4, len(all.moves), false
+	for i, requested := range item.Partitions {
+		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
+		var nodes []membership.NodeID
+		var set backend.ReplicaSet
+		if !d.failed() {
+			set = all.nodes.replicas.Of(p.Group)
+			nodes, d = all.check(requested.Replicas, &set, placed)
+		}
+		switch {
+		case d.failed(), nodes != nil && slices.Equal(nodes, set.Future()):
+		case !placed:
+			ignored = true
+		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
+		case all.named[p.Group]:
+			d = namedAgain
+		default:
+			move := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}
+			if nodes == nil {
+				move.Step = metadata.ReassignCancel
+			}
+			all.named[p.Group], all.moves, all.results = true, append(all.moves, move), append(all.results, &t.Partitions[i])
+		}
+		t.Partitions[i] = kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text}
+	}
+	if ignored {
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition below level 4; see galgo cluster upgrade",
+			slog.String("topic", item.Topic))
+	}
+	all.raiseFactor(e, first)
+	return t
+}
+
+// check returns the nodes of an assignment, or nil for a cancellation.
+func (all *reassignments) check(ids []int32, set *backend.ReplicaSet, placed bool) (nodes []membership.NodeID, _ apiError) {
+	if ids == nil && placed {
+		return nil, apiError{}
+	}
+	for _, id := range ids {
+		if id < 0 || id >= membership.NodesMax || !all.nodes.all.Has(membership.NodeID(id)) || slices.Contains(nodes, membership.NodeID(id)) {
+			return nil, badAssignment
+		}
+		nodes = append(nodes, membership.NodeID(id))
+	}
+	switch {
+	case ids == nil:
+		return nil, noReassignment
+	case len(nodes) == 0:
+		return nil, badAssignment
+	case len(nodes) != len(set.Future()) && !all.anyFactor:
+		return nil, otherFactor
+	}
+	return nodes, apiError{}
+}
+
+// raiseFactor gives a topic as many replicas as the longest of the moves from first on names, because that is how Kafka's
+// users change the replication factor. If it cannot, those moves fail. Shorter ones never lower the factor.
+func (all *reassignments) raiseFactor(e broker.Entry, first int) {
+	longest := 0
+	for _, m := range all.moves[first:] {
+		longest = max(longest, len(m.Nodes))
+	}
+	rules := all.server.broker.ReplicaRules()
+	// Without the permission, the moves fail with a better error.
+	if longest == 0 || longest <= rules.Of(&e.Topic.Options) || !all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0) {
+		return
+	}
+	var d apiError
+	if _, err := rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(longest)); err != nil {
+		d = newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
+	} else {
+		d = all.brokerError(all.change(schema.OperationAlterTopic, e.Topic.Altered(e.Topic.Options.WithReplicas(longest|1), 0)), e.FullName())
+	}
+	if d.failed() {
+		for _, result := range all.results[first:] {
+			result.ErrorCode, result.ErrorMessage = d.code, d.text
+		}
+		all.moves, all.results = all.moves[:first], all.results[:first]
+	}
+}
+
+// detailOf returns the text of an error without that of its code, which belongs to another protocol.
+func detailOf(err error) string {
+	if e, ok := errors.AsType[*galgo.Error](err); ok && e.Detail != "" {
+		return e.Detail
+	}
+	return err.Error()
+}
+
+// moveError converts an error of broker.Replicas.
+func (r *request) moveError(err error) apiError {
+	if err == nil {
+		return apiError{}
+	}
+	r.outcome, _ = galgo.CodeOf(err)
+	switch r.outcome {
+	case galgo.CodeUnauthorized:
+		return mayNotMove
+	case galgo.CodeResourceNotFound:
+		return noReassignment
+	case galgo.CodePartitionNotFound:
+		return noSuchPartition
+	case galgo.CodeLifecycleBusy:
+		return newAPIError(kerr.ReassignmentInProgress, "%s", detailOf(err))
+	case galgo.CodeInvalidConfiguration:
+		return newAPIError(kerr.InvalidReplicaAssignment, "%s", detailOf(err))
+	case galgo.CodeTransientNotAccepted:
+		return topicError(kerr.NotLeaderForPartition.Code, "")
+	case galgo.CodeTransientNotCommitted:
+		return newAPIError(kerr.RequestTimedOut, "the outcome is unknown: list the reassignments before you retry")
+	}
+	return newAPIError(kerr.PolicyViolation, "%s", detailOf(err))
+}
 
 // partitionOf finds a partition of a topic, unless the lookup of the topic has ended with a refusal.
 func partitionOf(view *metadata.View, e broker.Entry, index int32, refusal apiError) (*metadata.Partition, apiError) {
@@ -60,82 +186,161 @@ func partitionOf(view *metadata.View, e broker.Entry, index int32, refusal apiEr
 	return nil, noSuchPartition
 }
 
-func (c *cluster) checkAssignment(replicas []int32, anyFactor bool) apiError {
-	named := 0
-	for _, id := range c.replicas {
-		if slices.Contains(replicas, id) {
-			named++
+// listReassignments lists the moves, also those of the allocator, in the topics that Metadata shows to the user. Kafka's
+// tools call it whenever they describe a topic.
+func listReassignments(r *request, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+	r.refresh()
+	response, view := kmsg.NewPtrListPartitionReassignmentsResponse(), r.conn.View()
+	if view.CountReassignments() == 0 || !r.reserve(view.CountReassignments()) {
+		return response
+	}
+	named := map[uint64]bool{}
+	for _, t := range q.Topics {
+		if e, code := r.lookUp(t.Topic, [16]byte{}); code == galgo.CodeOK {
+			for _, id := range t.Partitions {
+				if p, ok := partitionIn(view, e.Topic, id); ok {
+					named[p.Group] = true
+				}
+			}
 		}
 	}
-	switch {
-	case replicas == nil:
-		return noReassignment
-	case named == 0 || named != len(replicas):
-		return badAssignment
-	case named != len(c.replicas) && !anyFactor:
-		return otherFactor
+	replicas, index := r.conn.Cluster().ReplicaMap(view), map[*metadata.Topic]int{}
+	for a := range view.Reassignments() {
+		p, ok := view.PartitionOf(a.Group)
+		if !ok || q.Topics != nil && !named[a.Group] {
+			continue
+		}
+		e, code := broker.FindTopic(view, r.session, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+		if code != galgo.CodeOK {
+			continue
+		}
+		if _, listed := index[e.Topic]; !listed {
+			index[e.Topic], response.Topics = len(response.Topics), append(response.Topics, kmsg.ListPartitionReassignmentsResponseTopic{Topic: e.FullName()})
+		}
+		t, set := &response.Topics[index[e.Topic]], replicas.Of(a.Group)
+		t.Partitions = append(t.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{
+			Partition: int32(p.ID), Replicas: idsIn(set.Nodes, membership.Everyone), AddingReplicas: idsIn(set.Nodes, set.Adding), RemovingReplicas: idsIn(set.Nodes, set.Removing),
+		})
 	}
-	return apiError{}
-}
-
-// listReassignments returns an empty list, because partitions never move. Kafka's tools call it
-// whenever they describe a topic.
-func listReassignments(*request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
-	return kmsg.NewPtrListPartitionReassignmentsResponse()
+	return response
 }
 
 const preferredElection, uncleanElection = 0, 1
 
+const (
+	// electionTime is how long ElectLeaders waits for the new leaders. A node without the partition may name the former one
+	// for a second.
+	electionTime  = 3 * time.Second
+	electionPause = 100 * time.Millisecond
+)
+
 var (
 	electionNotNeeded = apiError{code: kerr.ElectionNotNeeded.Code}
-	notPreferredYet   = newAPIError(kerr.PreferredLeaderNotAvailable, "the leader moves back by itself once its node is healthy: see cluster.rebalance")
-	noMajority        = newAPIError(kerr.EligibleLeadersNotAvailable, "a leader needs a majority of the nodes: see galgo cluster status")
+	notPreferredYet   = newAPIError(kerr.PreferredLeaderNotAvailable, "the leader moves back by itself once its node is healthy and caught up: see cluster.rebalance")
+	noMajority        = newAPIError(kerr.EligibleLeadersNotAvailable, "a leader needs a majority of the replicas: see galgo cluster status")
 	unknownElection   = newAPIError(kerr.InvalidRequest, "want a preferred or an unclean election")
 )
 
-// electLeaders reports whether partitions have the leader that the election would give them. It starts none: the
-// nodes elect leaders, and move them back, by themselves.
+// election is one partition of an ElectLeaders request.
+type election struct {
+	result    *kmsg.ElectLeadersResponseTopicPartition
+	topic     int // its index among the topics that were found
+	group     uint64
+	preferred int32
+}
+
+func (e *election) leader(leaders [][]int32) int32 {
+	if known := leaders[e.topic]; int(e.result.Partition) < len(known) {
+		return known[e.result.Partition]
+	}
+	return -1
+}
+
+func (e *election) end(d apiError) { e.result.ErrorCode, e.result.ErrorMessage = d.code, d.text }
+
+// electLeaders moves the leaders of partitions to their first replicas, from level 4 on. Below it, it only reports whether
+// they are there. It never starts an unclean election.
 func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	r.refresh()
 	all := q.Topics == nil
 	if all {
 		q.Topics = managedPartitions(r)
 	}
-	var found []broker.Entry
-	entries, refusals := make([]broker.Entry, len(q.Topics)), make([]apiError, len(q.Topics))
-	index := map[[16]byte]int{}
-	for i, item := range q.Topics {
-		if entries[i], refusals[i] = r.managed(item.Topic, [16]byte{}); refusals[i].failed() {
-			continue
-		}
-		if _, listed := index[topicID(entries[i].Topic)]; !listed {
-			index[topicID(entries[i].Topic)], found = len(found), append(found, entries[i])
-		}
-	}
+	response := kmsg.NewPtrElectLeadersResponse()
+	elections, found := r.findElections(q, response)
 	if !r.reserve(partitionsOf(found)) {
 		return nil
 	}
-	response, c, leaders := kmsg.NewPtrElectLeadersResponse(), r.cluster(), r.conn.Leaders(r.ctx, found)
-	for i, item := range q.Topics {
-		t := kmsg.ElectLeadersResponseTopic{Topic: item.Topic}
-		for _, id := range item.Partitions {
-			p, d := partitionOf(r.conn.View(), entries[i], id, refusals[i])
-			if !d.failed() {
-				leader := int32(-1)
-				if known := leaders[index[topicID(entries[i].Topic)]]; int(id) < len(known) {
-					leader = known[id]
-				}
-				d = electionResult(q.ElectionType, leader, c.replicasOf(p)[0])
-			}
-			if !all || d != electionNotNeeded {
-				t.Partitions = append(t.Partitions, kmsg.ElectLeadersResponseTopicPartition{Partition: id, ErrorCode: d.code, ErrorMessage: d.text})
-			}
+	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
+	var due []election
+	for _, e := range elections {
+		set := c.replicas.Of(e.group)
+		if len(set.Nodes) == 0 {
+			e.end(noSuchPartition)
+			continue
 		}
-		if len(t.Partitions) > 0 {
-			response.Topics = append(response.Topics, t)
+		e.preferred = int32(set.Nodes[0])
+		d := electionResult(q.ElectionType, e.leader(leaders), e.preferred)
+		e.end(d)
+		if d == notPreferredYet && set.InSync.Has(set.Nodes[0]) && r.conn.View().Level() >= schema.Level4 {
+			due = append(due, e)
 		}
 	}
+	r.elect(due, found)
+	for i := 0; all && i < len(response.Topics); i++ {
+		t := &response.Topics[i]
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p kmsg.ElectLeadersResponseTopicPartition) bool { return p.ErrorCode == electionNotNeeded.code })
+	}
+	response.Topics = slices.DeleteFunc(response.Topics, func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 })
 	return response
+}
+
+// findElections adds the requested partitions to the response, and returns those that exist and their topics.
+func (r *request) findElections(q *kmsg.ElectLeadersRequest, response *kmsg.ElectLeadersResponse) (elections []election, found []broker.Entry) {
+	index := map[[16]byte]int{}
+	for _, item := range q.Topics {
+		entry, refusal := r.managed(item.Topic, [16]byte{})
+		t := kmsg.ElectLeadersResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.ElectLeadersResponseTopicPartition, len(item.Partitions))}
+		for i, id := range item.Partitions {
+			p, d := partitionOf(r.conn.View(), entry, id, refusal)
+			t.Partitions[i] = kmsg.ElectLeadersResponseTopicPartition{Partition: id, ErrorCode: d.code, ErrorMessage: d.text}
+			if d.failed() {
+				continue
+			}
+			if _, listed := index[topicID(entry.Topic)]; !listed {
+				index[topicID(entry.Topic)], found = len(found), append(found, entry)
+			}
+			elections = append(elections, election{result: &t.Partitions[i], topic: index[topicID(entry.Topic)], group: p.Group})
+		}
+		response.Topics = append(response.Topics, t)
+	}
+	return elections, found
+}
+
+// elect starts elections, and ends those that succeed within electionTime.
+func (r *request) elect(due []election, topics []broker.Entry) {
+	if len(due) == 0 {
+		return
+	}
+	query := r.conn.QueryNode(r.ctx, r.session)
+	defer query.Done()
+	if d := r.moveError(broker.ReplicasOf(query).Elect(mapped(due, func(e election) uint64 { return e.group }))); d.failed() {
+		for _, e := range due {
+			e.end(d)
+		}
+		return
+	}
+	for deadline := time.Now().Add(electionTime); len(due) > 0 && time.Now().Before(deadline) && r.ctx.Err() == nil; {
+		time.Sleep(electionPause)
+		leaders := r.conn.Leaders(r.ctx, topics)
+		due = slices.DeleteFunc(due, func(e election) bool {
+			if e.leader(leaders) != e.preferred {
+				return false
+			}
+			e.end(apiError{})
+			return true
+		})
+	}
 }
 
 func electionResult(kind int8, leader, preferred int32) apiError {
@@ -190,8 +395,14 @@ func describeQuorum(r *request, q *kmsg.DescribeQuorumRequest) kmsg.Response {
 			p = kmsg.DescribeQuorumResponseTopicPartition{LeaderID: int32(g.Leader), LeaderEpoch: int32(g.View), HighWatermark: int64(g.CommitMax)}
 		}
 	}
-	for _, id := range c.replicas {
-		p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LogEndOffset: -1, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1})
+	set := c.replicas.Of(0)
+	for id := range c.all.Nodes() {
+		state := kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: int32(id), LogEndOffset: -1, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1}
+		if set.Has(id) && !set.Adding.Has(id) {
+			p.CurrentVoters = append(p.CurrentVoters, state)
+		} else {
+			p.Observers = append(p.Observers, state)
+		}
 	}
 	response.Topics = []kmsg.DescribeQuorumResponseTopic{{Topic: quorumTopic, Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}
 	return response

@@ -52,7 +52,7 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 }
 
 func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
-	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas())
+	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas(&plan.options))
 	if e, code := r.lookUp(plan.name, [16]byte{}); code == galgo.CodeOK {
 		t.TopicID = topicID(e.Topic)
 	}
@@ -62,20 +62,23 @@ func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicP
 }
 
 func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d apiError) {
-	partitions, replicas := int(t.NumPartitions), int(t.ReplicationFactor)
+	partitions, replicas, rules := int(t.NumPartitions), int(t.ReplicationFactor), r.server.broker.ReplicaRules()
 	switch assigned := len(t.ReplicaAssignment); {
 	case assigned > 0 && (partitions != -1 || replicas != -1):
 		return plan, newAPIError(kerr.InvalidRequest, "give an assignment of replicas, or numbers of partitions and replicas, not both")
-	case assigned > 0: // every node has every partition
+	case assigned > 0: // The cluster chooses the nodes, and takes only their number.
 		partitions = assigned
+		if rules.Placed {
+			replicas = len(t.ReplicaAssignment[0].Replicas)
+		}
 	case partitions == -1:
 		partitions = r.server.cfg.Kafka.Partitions
 	}
 	switch {
 	case partitions < 1 || partitions > metadata.PartitionsPerRequestMax:
 		return plan, newAPIError(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
-	case replicas == 0 || replicas < -1 || replicas > max(r.server.replicas(), commonReplicationFactor):
-		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: every node has every partition, so want -1 or %d", replicas, r.server.replicas())
+	case replicas == 0 || replicas < -1 || !rules.Placed && replicas > max(rules.Nodes, commonReplicationFactor):
+		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: want -1 or %d", replicas, rules.Default())
 	}
 	configs := map[string]string{}
 	for _, c := range t.Configs {
@@ -83,12 +86,20 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 			return plan, d
 		}
 	}
-	if d := r.server.checkGuarantees(configs, new(schema.DefaultTopicOptions())); d.failed() {
+	options := initialOptions(configs)
+	if rules.Placed && replicas > 0 && (replicas == 1 || replicas > commonReplicationFactor || rules.Nodes >= commonReplicationFactor) {
+		options = options.WithReplicationFactor(replicas)
+	}
+	options, err := rules.Complete(options)
+	if err != nil {
+		return plan, newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
+	}
+	if d := r.server.checkGuarantees(configs, &options); d.failed() {
 		return plan, d
 	}
 	r.server.addDefaultRetention(configs)
 	plan = topicPlan{name: t.Topic, partitions: uint32(partitions)}
-	plan.options, d = withConfigs(initialOptions(configs), configs, plan.partitions)
+	plan.options, d = withConfigs(options, configs, plan.partitions)
 	return plan, d
 }
 
@@ -128,11 +139,11 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	return r.brokerError(code, plan.name)
 }
 
-// change returns the metadata change that creates the topic. Without configs it uses the operation
+// change returns the metadata change that creates the topic. Without configs and a factor it uses the operation
 // that earlier releases know.
 func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	stream := galgo.NamedID(path.Stream)
-	if p.options.Configs == "" {
+	if p.options.Configs == "" && p.options.ReplicationFactor == 0 {
 		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
 	}
 	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}

@@ -6,7 +6,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/config"
-	"galgo/internal/metadata"
+	"galgo/internal/membership"
 )
 
 // node is a node with the address at which this client can reach it. Its id is the replica id.
@@ -14,35 +14,40 @@ type node struct {
 	id   int32
 	host string
 	port int32
+	zone string
+}
+
+// rack returns the zone as a response has it.
+func (n node) rack() *string {
+	if n.zone == "" {
+		return nil
+	}
+	return &n.zone
 }
 
 // cluster is the membership as it is reported to this client.
 type cluster struct {
-	id       string // the cluster's name below feature level 3
-	self     node
-	live     []node  // reachable nodes with a Kafka listener
-	replicas []int32 // all nodes
-	twice    []int32 // replicas, repeated, so that each rotation of them is a slice
-	offline  []int32 // unreachable nodes
-	inSync   []int32 // reachable nodes that are not catching up
-	primary  int32   // of the metadata; -1 if none is known
+	id           string // the cluster's name below feature level 3
+	self         node
+	live         []node // reachable nodes with a Kafka listener
+	all, offline membership.NodeSet
+	primary      int32 // of the metadata; -1 if none is known
+	replicas     backend.ReplicaMap
 }
 
 func (r *request) cluster() cluster {
-	membership := r.conn.Cluster()
-	c := cluster{id: cmp.Or(membership.ID.String(), membership.Name), primary: -1}
-	for i, m := range membership.Nodes {
-		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}}, r.link.socket.LocalAddr().String())
-		n := node{int32(m.Replica), host, int32(port)}
-		c.replicas = append(c.replicas, n.id)
-		if i == membership.Self {
+	members := r.conn.Cluster()
+	c := cluster{id: cmp.Or(members.ID.String(), members.Name), primary: -1, replicas: members.ReplicaMap(r.conn.View())}
+	local := r.link.socket.LocalAddr().String()
+	for i, m := range members.Nodes {
+		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}, KafkaExternal: m.BrokerExternal}, local)
+		n := node{int32(m.Replica), host, int32(port), m.Zone}
+		c.all = c.all.With(m.Replica)
+		if i == members.Self {
 			c.self = n
 		} else if m.Status != backend.NodeHealthy {
-			c.offline = append(c.offline, n.id)
+			c.offline = c.offline.With(m.Replica)
 			continue
-		}
-		if !m.CatchingUp {
-			c.inSync = append(c.inSync, n.id)
 		}
 		if port != 0 {
 			c.live = append(c.live, n)
@@ -51,26 +56,50 @@ func (r *request) cluster() cluster {
 			c.primary = n.id
 		}
 	}
-	c.twice = slices.Repeat(c.replicas, 2)
 	return c
 }
 
-// replicasOf returns all nodes, beginning with the preferred leader of a partition. Kafka's tools compare the first
-// replica with the leader to see whether a cluster is balanced.
-func (c *cluster) replicasOf(p *metadata.Partition) []int32 {
-	n := len(c.replicas)
-	first := max(slices.Index(c.replicas, int32(backend.PreferredLeader(p.Group, n))), 0)
-	return c.twice[first : first+n]
+// idsIn returns those of the nodes that are in a set, in their order.
+func idsIn(nodes []membership.NodeID, set membership.NodeSet) []int32 {
+	ids := []int32{}
+	for _, id := range nodes {
+		if set.Has(id) {
+			ids = append(ids, int32(id))
+		}
+	}
+	return ids
 }
 
-// inSyncWith returns the in-sync replicas of a partition with this leader. The list is for operators' tools,
-// and decides nothing. A node does not say in which partitions it is catching up, so it is left out of all
-// but those that it leads: in Kafka the leader is always in sync.
-func (c *cluster) inSyncWith(leader int32) []int32 {
-	if slices.Contains(c.inSync, leader) {
-		return c.inSync
+// leaderOf returns the node to which clients should send the requests for a partition, or -1 if all its replicas are
+// offline. That is its primary if they can reach it. Otherwise it is another replica, or at last this node, because
+// every node can forward requests.
+func (c *cluster) leaderOf(set *backend.ReplicaSet, primary int32) int32 {
+	if _, live := c.node(primary); live && set.Has(membership.NodeID(primary)) {
+		return primary
 	}
-	return append([]int32{leader}, c.inSync...)
+	if set.Has(membership.NodeID(c.self.id)) {
+		return c.self.id
+	}
+	for _, candidates := range [...]membership.NodeSet{set.InSync, membership.Everyone} {
+		for _, id := range idsIn(set.Nodes, candidates) {
+			if _, live := c.node(id); live {
+				return id
+			}
+		}
+	}
+	if len(idsIn(set.Nodes, c.offline)) == len(set.Nodes) {
+		return -1
+	}
+	return c.self.id
+}
+
+// inSyncWith returns the in-sync replicas of a partition with this leader. In Kafka the leader is always in sync.
+func inSyncWith(set *backend.ReplicaSet, leader int32) []int32 {
+	ids := mapped(slices.Collect(set.InSync.Nodes()), func(id membership.NodeID) int32 { return int32(id) })
+	if leader < 0 || slices.Contains(ids, leader) || !set.Has(membership.NodeID(leader)) {
+		return ids
+	}
+	return slices.Insert(ids, 0, leader)
 }
 
 // node finds a live node.

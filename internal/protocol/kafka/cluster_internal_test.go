@@ -3,11 +3,40 @@ package kafka
 import (
 	"fmt"
 	"testing"
+	"time"
+
+	"galgo/internal/backend"
+	"galgo/internal/membership"
 )
 
-func TestLeaderIsAlwaysInSync(t *testing.T) {
-	c := cluster{inSync: []int32{0, 1}}
-	if got := fmt.Sprint(c.inSyncWith(1), c.inSyncWith(2)); got != "[0 1] [2 0 1]" {
-		t.Errorf("got %s", got)
+func TestLeaderIsANodeThatClientsCanUse(t *testing.T) {
+	type ids = []membership.NodeID
+	// Node 0 responds, 7 is catching up, 3 and 4 are down, and 5 has no Kafka listener.
+	c := cluster{live: []node{{id: 0}, {id: 2}, {id: 7}}, offline: membership.SetOf(3, 4)}
+	for _, tc := range []struct {
+		nodes   ids
+		primary int32
+		want    string // leader, in sync, offline, error
+	}{
+		{ids{7, 2, 3}, 7, "7 [7 2] [3] 0"}, {ids{7, 2, 3}, 3, "2 [2] [3] 0"}, {ids{7, 2, 3}, -1, "2 [2] [3] 0"}, {ids{7, 2, 3}, 0, "2 [2] [3] 0"},
+		{ids{2, 0, 3}, -1, "0 [0 2] [3] 0"}, {ids{5}, 5, "0 [5] [] 0"}, {ids{4}, 4, "-1 [] [4] 5"},
+	} {
+		p := c.describePartition(0, tc.primary, backend.ReplicaSet{Nodes: tc.nodes, InSync: membership.SetOf(tc.nodes...).Intersect(membership.SetOf(0, 2, 5))})
+		if got := fmt.Sprint(p.Leader, p.ISR, p.OfflineReplicas, p.ErrorCode); got != tc.want {
+			t.Errorf("%+v: got %s", tc, got)
+		}
+	}
+}
+
+func TestClientWithoutABetterWayIsServed(t *testing.T) {
+	balanced := cluster{self: node{0, "lb", 9092, ""}, live: []node{{1, "lb", 9092, ""}, {2, "lb", 9093, ""}}}
+	_, same := balanced.other(1)
+	_, different := balanced.other(2)
+	var r refusals
+	start := time.Now()
+	got := fmt.Sprint(same, different, r.isDue(1, start), r.isDue(1, start.Add(time.Second)), r.isDue(1, start.Add(refusalTime)),
+		r.isDue(2, start.Add(refusalTime)), r.isDue(1, start.Add(2*refusalMemory)))
+	if want := "false true true true false true true"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -146,11 +146,11 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 		if err != nil || configs[name] == o.Configs.Get(name) {
 			continue
 		}
-		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas()/2+1); {
+		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas(o)/2+1); {
 		case name == "max.message.bytes" && n > frame:
 			return newAPIError(kerr.InvalidConfig, "%s=%d exceeds the server's maximum request size: want at most %d, or raise message_bus.max_message_size", name, n, frame)
 		case name == "min.insync.replicas" && n > majority:
-			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d nodes have it, so want at most %d", name, n, majority, s.replicas(), majority)
+			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d replicas have it, so want at most %d", name, n, majority, s.replicas(o), majority)
 		case (name == "flush.messages" || name == "flush.ms") && n < math.MaxInt64 && !s.syncs(o):
 			return newAPIError(kerr.InvalidConfig, "%s=%d: the topic does not wait for syncs; create it with durability=persisted, or change partition.durability", name, n)
 		}
@@ -161,7 +161,7 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster
 // they always are.
 func (s *Server) syncs(o *schema.TopicOptions) bool {
-	if s.replicas() > 1 || o.Durability() == schema.DurabilityFsync {
+	if rules := s.broker.ReplicaRules(); rules.Placed || rules.Nodes > 1 || o.Durability() == schema.DurabilityFsync {
 		return true
 	}
 	return o.Durability() == schema.DurabilityDefault && s.cfg.Partition.Durability != config.DurabilityMemory

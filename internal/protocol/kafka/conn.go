@@ -42,6 +42,7 @@ type connection struct {
 	fetches   fetchSession
 	starved   *partitionName // see fetching.noteStarved
 	stalls    stalls
+	refusals  refusals
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 }

@@ -44,13 +44,15 @@ type fetched struct {
 	log      partitionLog
 	code     int16
 	has      offsets
-	from, to int // the range of its records in the buffer
+	nearer   int32 // the replica that the consumer should read instead, or -1
+	from, to int   // the range of its records in the buffer
 }
 
 // fetching is a fetch in progress. It reads all its partitions. If they yield less than MinBytes,
 // it releases the data, waits, and reads again.
 type fetching struct {
-	*request
+	redirector
+	rack    string
 	parts   []fetched
 	limit   int
 	first   int // the index of the partition that is read first
@@ -84,7 +86,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		response.ErrorCode = refusal.Code
 		return response
 	}
-	f := &fetching{request: r, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
+	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
 	r.afterwards(f.release)
 	r.encoded = f.keepFrame
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
@@ -94,7 +96,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
 	for i := range f.parts {
-		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.to > p.from || p.has != p.reported {
+		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
 			f.appendPartition(response, p)
 		}
 	}
@@ -120,13 +122,17 @@ func (f *fetching) readAll(all []*fetchPartition, last bool) {
 func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 	expected, first, messageSize := 0, 0, int64(f.awaited)
 	for i, w := range all {
-		p := fetched{fetchPartition: w}
+		p := fetched{fetchPartition: w, nearer: -1}
 		p.log, p.code = f.openLog(w.partitionName, metadata.RulePoll)
+		if p.code == 0 && f.refuses(&p.log) {
+			p.code = f.code(galgo.CodeTransientNotAccepted)
+		}
 		if p.code == 0 {
+			p.nearer = f.nearer(&p.log, f.rack)
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Stats
 			p.has = offsets{int64(stats.FirstOffset), int64(stats.EndOffset)}
-			if p.hasNewRecords() {
+			if p.nearer < 0 && p.hasNewRecords() {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
 		}
@@ -141,7 +147,8 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 	}
 	for i := range f.parts {
 		p := &f.parts[(first+i)%len(f.parts)]
-		if p.code == 0 && (last || p.hasNewRecords()) && f.lacking == 0 && f.ctx.Err() == nil {
+		f.urgent = f.urgent || p.nearer >= 0
+		if p.code == 0 && p.nearer < 0 && (last || p.hasNewRecords()) && f.lacking == 0 && f.ctx.Err() == nil {
 			p.code = f.read(p)
 		}
 		if p.code != 0 {
@@ -297,7 +304,7 @@ func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched) {
 	a := kmsg.NewFetchResponseTopicPartition()
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
-	p.reported = p.has
+	a.PreferredReadReplica, p.reported = p.nearer, p.has
 	if p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]
 	}

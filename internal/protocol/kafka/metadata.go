@@ -2,11 +2,14 @@ package kafka
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 )
 
@@ -40,7 +43,7 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
 	response.ClusterID, response.ControllerID = &c.id, c.orSelf(c.primary)
 	for _, n := range c.live {
-		response.Brokers = append(response.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port})
+		response.Brokers = append(response.Brokers, kmsg.MetadataResponseBroker{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack()})
 	}
 	for i, e := range found {
 		t := c.describe(r.conn.View(), e, leaders[i])
@@ -95,9 +98,9 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 		return t
 	}
 	for i, leader := range leaders {
-		replicas := c.replicas
+		var replicas backend.ReplicaSet // A partition that has just been deleted has none.
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {
-			replicas = c.replicasOf(p)
+			replicas = c.replicas.Of(p.Group)
 		}
 		p := c.describePartition(int32(i), leader, replicas)
 		if restoring { // With an error of the whole topic, librdkafka would not join its group, and not read its other topics.
@@ -108,9 +111,13 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 	return t
 }
 
-func (c *cluster) describePartition(index, leader int32, replicas []int32) kmsg.MetadataResponseTopicPartition {
-	p := kmsg.MetadataResponseTopicPartition{Partition: index, Leader: c.orSelf(leader), LeaderEpoch: leaderEpoch, Replicas: replicas}
-	p.ISR, p.OfflineReplicas = c.inSyncWith(p.Leader), c.offline
+func (c *cluster) describePartition(index, primary int32, set backend.ReplicaSet) kmsg.MetadataResponseTopicPartition {
+	p := kmsg.MetadataResponseTopicPartition{Partition: index, Leader: c.leaderOf(&set, primary), LeaderEpoch: leaderEpoch, Replicas: idsIn(set.Nodes, membership.Everyone)}
+	p.ISR, p.OfflineReplicas = inSyncWith(&set, p.Leader), idsIn(set.Nodes, c.offline)
+	slices.Sort(p.OfflineReplicas)
+	if p.Leader < 0 {
+		p.ErrorCode = kerr.LeaderNotAvailable.Code
+	}
 	return p
 }
 

@@ -67,7 +67,7 @@ func describeOffsetsTopic(r *request) kmsg.MetadataResponseTopic {
 	t, c := kmsg.NewMetadataResponseTopic(), r.cluster()
 	t.Topic, t.TopicID, t.IsInternal = new(metadata.OffsetsTopic), offsetsTopicID, true
 	if t.ErrorCode = checkOffsetsTopic(r, 0); t.ErrorCode == 0 {
-		t.Partitions = append(t.Partitions, c.describePartition(0, c.primary, c.replicasOf(new(metadata.Partition))))
+		t.Partitions = append(t.Partitions, c.describePartition(0, c.primary, c.replicas.Of(0)))
 	}
 	return t
 }

@@ -46,6 +46,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	response := kmsg.NewPtrProduceResponse()
 	var all []delivery
+	redirects := redirector{request: r}
 	for _, t := range q.Topics {
 		partitions := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
 		response.Topics = append(response.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: partitions})
@@ -56,7 +57,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 			if code, why := checkProduce(q); code != nil {
 				d.refuse(r, code, why)
 			} else {
-				d.start(ctx, r, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records)
+				d.start(ctx, &redirects, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records, q.Acks)
 			}
 			all = append(all, d)
 		}
@@ -93,7 +94,8 @@ func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 	return nil, ""
 }
 
-func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw []byte) {
+func (d *delivery) start(ctx context.Context, redirects *redirector, n partitionName, raw []byte, acks int16) {
+	r := redirects.request
 	p, err := records.Parse(raw)
 	session, b, checked := r.number(n, &p)
 	d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend)
@@ -104,6 +106,10 @@ func (d *delivery) start(ctx context.Context, r *request, n partitionName, raw [
 		if d.log.topic != nil && r.conn.View().IsRestoring(d.log.topic) {
 			d.response.ErrorMessage = new(restoringText)
 		}
+		return
+	}
+	if acks != 0 && redirects.refuses(&d.log) {
+		d.response.ErrorCode, d.response.ErrorMessage = r.code(galgo.CodeTransientNotAccepted), new("the partition is on other nodes")
 		return
 	}
 	if err == nil {

@@ -25,6 +25,13 @@ func (d *Shard) StepDown(id vsr.GroupID) (membership.NodeID, error) {
 	return to, err
 }
 
+// Prefer hands a group that this node leads to its preferred node; see replica.Group.Prefer.
+func (d *Shard) Prefer(id vsr.GroupID) {
+	if g := d.groups.byID[id]; g != nil && !g.gone {
+		g.replica.Prefer()
+	}
+}
+
 // Led lists the groups of which this node is the primary.
 func (d *Shard) Led() (ids []vsr.GroupID) {
 	for _, g := range d.groups.sorted {

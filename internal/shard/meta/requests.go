@@ -107,7 +107,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	if err != nil {
 		return req, statusOf(req.Operation, codeOf(err)), true
 	}
-	body, ok := metadata.AdmitReplication(op, body, m.cfg.CountNodes())
+	body, ok := metadata.AdmitReplication(op, body, view.ReplicaRules(m.cfg.CountNodes(), m.cfg.MinReplicas))
 	if !ok {
 		return req, statusOf(req.Operation, galgo.CodeInvalidReplicationFactor), true
 	}

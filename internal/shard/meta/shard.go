@@ -57,6 +57,7 @@ type Config struct {
 	Busy func(*metadata.ConsumerGroup) []uint32
 	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelMax.
 	ChooseNodes metadata.ChooseNodes
+	MinReplicas int // see schema.ReplicaRules.Floor
 	// HandOvers lists the revoked partitions that may now pass to their new owners. It may be nil.
 	HandOvers func(v *metadata.View, now uint64) []metadata.Completion
 	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.

@@ -24,12 +24,12 @@ type partitionInfo struct {
 }
 
 func (p *params) partitionsOf(t *schema.TopicDetails) []partitionInfo {
-	all, inSync := p.r.Conn.Cluster().Replicas()
-	members, inSyncMembers, op := asNumbers(all), asNumbers(inSync), p.r.Server.Broker.AppliedOp()
+	membersOf, op := p.r.Server.Broker.MembersIn(p.id("stream"), t.ID), p.r.Server.Broker.AppliedOp()
 	return each(t.Partitions, func(i schema.PartitionInfo) partitionInfo {
 		segments := max(i.SegmentsCount, 1) // as reads report it; the result of a create counts no segment yet
 		at := partitionContext{Incarnation: i.Incarnation, MetadataOp: op}
-		return partitionInfo{i.ID, i.CreatedAt, segments, i.CurrentOffset, size(i.Size), i.MessagesCount, at, members, inSyncMembers}
+		all, inSync := membersOf(i.ID)
+		return partitionInfo{i.ID, i.CreatedAt, segments, i.CurrentOffset, size(i.Size), i.MessagesCount, at, asNumbers(all), asNumbers(inSync)}
 	})
 }
 

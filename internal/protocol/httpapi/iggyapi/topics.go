@@ -29,8 +29,8 @@ type topicDetails struct {
 	Partitions []partitionInfo `json:"partitions"`
 }
 
-func topicOf(t schema.TopicInfo, nodes int) topic {
-	t.ResolveOptions(nodes)
+func topicOf(t schema.TopicInfo, replicas int) topic {
+	t.ResolveOptions(replicas)
 	return topic{
 		ID: t.ID, CreatedAt: t.CreatedAt, Name: t.Name, Size: size(t.Size), MessageExpiry: t.MessageExpiry, Compression: t.Compression.String(),
 		MaxTopicSize: t.MaxTopicSize, ReplicationFactor: 1, MessagesCount: t.MessagesCount, PartitionsCount: t.PartitionsCount,
@@ -40,8 +40,8 @@ func topicOf(t schema.TopicInfo, nodes int) topic {
 
 // topicConverter reads the membership once for a whole list.
 func (p *params) topicConverter() func(schema.TopicInfo) topic {
-	nodes := len(p.r.Conn.Cluster().Nodes)
-	return func(t schema.TopicInfo) topic { return topicOf(t, nodes) }
+	replicas := p.r.Server.Broker.ReplicaRules().Default()
+	return func(t schema.TopicInfo) topic { return topicOf(t, replicas) }
 }
 
 func (p *params) topicDetailsOf(t schema.TopicDetails) topicDetails {
@@ -89,13 +89,12 @@ func readTopicBody(p *params) (in topicBody) {
 	p.name(in.Name, galgo.CodeInvalidTopicName)
 	if nodes := len(p.r.Conn.Cluster().Nodes); in.ReplicationFactor > uint64(nodes) {
 		p.fail(refuseField("replication_factor", galgo.CodeInvalidReplicationFactor,
-			"replication_factor %d is above the number of nodes, %d", in.ReplicationFactor, nodes).Advise("leave it out: every node has every topic"))
+			"replication_factor %d is above the number of nodes, %d", in.ReplicationFactor, nodes).Advise("leave it out"))
 	}
 	return in
 }
 
-func (in *topicBody) options(p *params) codec.Options {
-	fields := map[string]galgo.Value{}
+func (in *topicBody) options(p *params, fields map[string]galgo.Value) codec.Options {
 	if in.Compression != "" {
 		fields[galgo.OptionCompressionAlgorithm] = galgo.StringValue(p.oneOf(galgo.OptionCompressionAlgorithm, in.Compression, "none", "gzip"))
 	}
@@ -113,12 +112,18 @@ func newTopic(p *params) schema.Body {
 	if in.Compression == galgo.CompressionNone.String() {
 		in.Compression = "" // the default must not show as explicitly set
 	}
+	fields, rules := map[string]galgo.Value{}, p.r.Server.Broker.ReplicaRules()
+	if rules.Placed && in.ReplicationFactor > 0 && !in.Options.has(galgo.OptionReplicationFactor) {
+		fields[galgo.OptionReplicationFactor] = galgo.Uint32Value(uint32(in.ReplicationFactor))
+	}
 	t := schema.CreateTopicRequest{
-		Stream: p.id("stream"), Name: in.Name, Options: in.options(p),
+		Stream: p.id("stream"), Name: in.Name, Options: in.options(p, fields),
 		Partitions: p.partitionsCount(required(p, "partitions_count", in.PartitionsCount), 0),
 	}
 	p.fail(schema.CheckCreateOptions(galgo.ScopeTopic, t.Options))
-	_, err := schema.ParseTopicOptions(t.Options, t.Partitions) // the primary checks this too, but its error does not name the option
+	options, err := schema.ParseTopicOptions(t.Options, t.Partitions) // the primary checks this too, but its error does not name the option
+	p.fail(err)
+	_, err = rules.Complete(options)
 	p.fail(err)
 	return t
 }
@@ -129,7 +134,7 @@ func topicUpdate(p *params) schema.Body {
 	if len(in.Options) > 0 {
 		in.Options.dropCopied(currentOptions(p, t.Stream, t.Topic))
 	}
-	t.Options = in.options(p)
+	t.Options = in.options(p, map[string]galgo.Value{})
 	p.fail(schema.CheckTopicUpdate(t.Options))
 	return t
 }
@@ -146,6 +151,6 @@ func currentOptions(p *params, stream, topic galgo.Identifier) map[string]option
 	}
 	defer p.r.ReleaseMemory()
 	t, _ := q.Topic(stream, topic)
-	t.ResolveOptions(len(p.r.Conn.Cluster().Nodes))
+	t.ResolveOptions(p.r.Server.Broker.ReplicaRules().Default())
 	return optionsOf(t.Options, t.DerivedOptions)
 }

@@ -66,10 +66,11 @@ func (r *request) cluster() (cluster, error) {
 	q := r.Conn.QueryNode(r.Context(), r.Session)
 	_, groups, code := q.ConsensusGroups()
 	membership, reached := r.Conn.Cluster(), 0
+	voters := membership.ReplicaMap(r.Conn.View()).Of(0)
 	c := cluster{Level: int(r.Conn.View().Level()), Name: membership.Name, Version: r.Server.Broker.Version()}
 	for i, n := range membership.Nodes {
 		c.Nodes = append(c.Nodes, node{n.Name, n.Address, n.TCP, n.HTTP, i == membership.Self, n.Role == backend.RoleLeader, statusNames[n.Status], 0, n.CatchingUp, nil})
-		if n.Status != backend.NodeUnreachable {
+		if n.Status != backend.NodeUnreachable && voters.Has(n.Replica) && !voters.Adding.Has(n.Replica) {
 			reached++
 		}
 	}
@@ -77,7 +78,7 @@ func (r *request) cluster() (cluster, error) {
 		c.Lag += g.CommitMax - min(g.CommitMin, g.CommitMax)
 		switch {
 		case g.Group == 0:
-			c.Quorum = g.Led && reached > len(c.Nodes)/2 // a primary takes a while to notice that it is alone
+			c.Quorum = g.Led && reached > (len(voters.Nodes)-voters.Adding.Len())/2 // a primary takes a while to notice that it is alone
 		case g.Moving:
 		case !g.Led:
 			c.Leaderless++

@@ -58,8 +58,12 @@ func createTopic(r *request) error {
 	if err == nil {
 		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())
 	}
+	var parsed schema.TopicOptions
 	if err == nil {
-		_, err = schema.ParseTopicOptions(options, in.Partitions) // the node would return only a code, without details
+		parsed, err = schema.ParseTopicOptions(options, in.Partitions) // the node would return only a code, without details
+	}
+	if err == nil {
+		_, err = r.Server.Broker.ReplicaRules().Complete(parsed)
 	}
 	if err != nil {
 		return invalidOptions(err)
@@ -100,6 +104,9 @@ func setTopicOptions(r *request) error {
 	options, err := checkUpdate(e.Topic, entries, r.Conn.View().Level())
 	if err != nil {
 		return err
+	}
+	if err := r.Server.Broker.ReplicaRules().CheckUpdate(options); err != nil {
+		return invalidOptions(err)
 	}
 	r.ReleaseMemory() // The change may wait for a failover.
 	_, err = r.Change(schema.OperationUpdateTopic, schema.UpdateTopicRequest{

@@ -21,6 +21,7 @@ type topic struct {
 	FullName       string            `json:"full_name"`
 	CreatedAt      timestamp         `json:"created_at"`
 	PartitionCount uint32            `json:"partition_count"`
+	Replicas       int               `json:"replicas,omitempty"`
 	Groups         uint32            `json:"group_count"`
 	Messages       uint64            `json:"message_count"`
 	Size           uint64            `json:"size"`
@@ -65,7 +66,7 @@ type topicPartition struct {
 	Messages  uint64 `json:"message_count"`
 	Size      uint64 `json:"size"`
 	Segments  uint64 `json:"segment_count"`
-	Leader    string `json:"leader,omitempty"`
+	broker.PartitionReplicas
 	*compactionProgress
 }
 
@@ -121,13 +122,12 @@ func getTopic(r *request) error {
 		return err
 	}
 	t.TopicRetention, t.Changeable, t.Partitions = q.Retention(e.Topic), changeableOptions(), []topicPartition{}
-	nodes := r.Conn.Cluster().Nodes
+	replicas := broker.ReplicasOf(q).Describe(e)
+	t.Replicas = replicas.Replicas
 	for f := range q.PartitionStats(e) {
 		p := topicPartition{
 			Partition: len(t.Partitions), First: f.FirstOffset, End: f.EndOffset, Messages: f.Messages, Size: f.SizeBytes, Segments: f.Segments,
-		}
-		if f.Primary.Known {
-			p.Leader = nodes[nodeIndex(nodes, f.Primary.Node)].Name
+			PartitionReplicas: replicas.Partitions[len(t.Partitions)],
 		}
 		t.Partitions = append(t.Partitions, p)
 	}

@@ -124,6 +124,11 @@ const (
 	CommandKeepNode        Command = 9074 // undoes a removal
 	CommandCheckStop       Command = 9075 // whether a node can stop without the loss of a quorum
 	CommandSetBalance      Command = 9076 // pauses, resumes or throttles the moves
+	CommandGetAllNodes     Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
+	CommandGetReplicas     Command = 9081 // of the partitions of a topic
+	CommandMovePartition   Command = 9082
+	CommandOpenSide        Command = 9083 // makes a connection a side connection of a session
+	CommandBarrier         Command = 9084
 )
 
 // Plane says which component orders and serves a command.
@@ -249,6 +254,11 @@ var commandTable = []commandInfo{
 	{CommandKeepNode, "node.keep", OperationNonReplicated, PlaneLocal},
 	{CommandCheckStop, "node.can_stop", OperationNonReplicated, PlaneLocal},
 	{CommandSetBalance, "cluster.balance", OperationNonReplicated, PlaneLocal},
+	{CommandGetAllNodes, "cluster.all_nodes", OperationNonReplicated, PlaneLocal},
+	{CommandGetReplicas, "topic.replicas", OperationNonReplicated, PlaneLocal},
+	{CommandMovePartition, "partition.move", OperationNonReplicated, PlaneLocal},
+	{CommandOpenSide, "session.open_side", OperationNonReplicated, PlaneLocal},
+	{CommandBarrier, "partition.barrier", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -44,6 +44,8 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("store offset", DecodeStoreOffsetRequest, codectest.Lenient),
 	codectest.Body("delete offset", DecodeDeleteOffsetRequest, codectest.Lenient),
 	codectest.Body("locate", DecodeLocateRequest, codectest.Lenient),
+	codectest.Body("open side", DecodeOpenSideRequest, codectest.Lenient),
+	codectest.Body("barrier", DecodeBarrierRequest, codectest.Lenient),
 }
 
 var replyCoders = []codectest.Coder{
@@ -51,6 +53,7 @@ var replyCoders = []codectest.Coder{
 	codectest.Body("register", DecodeRegisterReply, codectest.Exact),
 	bytesOnly(codectest.Body("stats", DecodeStats, codectest.Exact)), // not every float equals itself
 	codectest.Body("cluster", DecodeClusterMetadata, codectest.Exact),
+	codectest.Body("all nodes", DecodeAllNodes, codectest.Exact),
 	codectest.Body("routing", DecodeRouting, codectest.Exact),
 	codectest.Body("route", DecodeRoute, codectest.Exact),
 	codectest.Body("groups", DecodeNodeGroups, codectest.Exact),

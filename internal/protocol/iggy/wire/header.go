@@ -160,7 +160,7 @@ func RequestChecksum(body []byte) (sum [16]byte) {
 //	off  size  field
 //	  0   128  as in a request, command 8
 //	128    16  request checksum of the request
-//	144     8  context          of a login: the op that made the client's entry; else 0
+//	144     8  context          of a login: the op that made the client's entry; else 0 or ContextSpread
 //	152     8  reserved
 //	160    16  client
 //	176     8  op
@@ -198,6 +198,11 @@ const (
 	offRequestNumber = 168
 	offReplyRequest  = 200
 )
+
+// ContextSpread is the context of some replies of protocol 0.11 while nodes lack partitions. Iggy's clients ignore it. In a
+// reply to CommandGetClusterMetadata it says that CommandGetAllNodes has the true list. In one to an idempotent send, or to
+// a poll or fetch of a single consumer, it says that another node is the primary.
+const ContextSpread = 1
 
 // offReplyContext is the field of a login reply in which galgo identifies the client table entry
 // that the session continues. Iggy's servers leave it zero, and Iggy's clients ignore it.

@@ -12,9 +12,11 @@ type Layout struct {
 	V012 bool
 
 	// Only 0.12 has the following.
-	StreamOptions    codec.Options // what the server fills in for each stream
-	Replicas, InSync []uint8       // the nodes that store each partition, and those that are in sync
-	MetadataOp       uint64        // of the state that the response describes
+	StreamOptions codec.Options // what the server fills in for each stream
+	Replicas      int           // see schema.ReplicaRules.Default
+	// Members returns the nodes that store a partition, and those that are in sync. Only AppendTopicDetails needs it.
+	Members    func(partition uint32) (all, inSync []uint8)
+	MetadataOp uint64 // of the state that the response describes
 }
 
 // AppendStream appends a stream of a list. In 0.12 a second options32 follows it, with what the server has filled in.
@@ -41,7 +43,7 @@ func (l *Layout) appendTopic(b []byte, t schema.TopicInfo) []byte {
 	if !l.V012 {
 		return t.Append(b)
 	}
-	t.ResolveOptions(len(l.Replicas))
+	t.ResolveOptions(l.Replicas)
 	b = le.AppendUint32(le.AppendUint64(le.AppendUint32(b, t.ID), t.CreatedAt), t.PartitionsCount)
 	b = codec.AppendBytes8(le.AppendUint64(le.AppendUint64(b, t.Size), t.MessagesCount), t.Name)
 	return codec.AppendBytes32(codec.AppendBytes32(b, []byte(t.Options)), []byte(t.DerivedOptions))
@@ -64,8 +66,9 @@ func (l *Layout) AppendTopicDetails(b []byte, d schema.TopicDetails) []byte {
 	for _, p := range d.Partitions {
 		if b = p.Append(b); l.V012 {
 			b = PartitionContext{Incarnation: p.Incarnation, MetadataOp: l.MetadataOp}.Append(b)
-			b = append(append(b, byte(len(l.Replicas))), l.Replicas...)
-			b = append(append(b, byte(len(l.InSync))), l.InSync...)
+			all, inSync := l.Members(p.ID)
+			b = append(append(b, byte(len(all))), all...)
+			b = append(append(b, byte(len(inSync))), inSync...)
 		}
 	}
 	return b

@@ -11,7 +11,8 @@ import (
 // A client of protocol 0.12 has accepted the bytes of the stream, the partition and the cluster from a recorder.
 func TestLayoutOf012(t *testing.T) {
 	const at = 1700000000000000
-	l := Layout{V012: true, StreamOptions: schema.StreamOptions(false), Replicas: []uint8{0}, InSync: []uint8{0}, MetadataOp: 5010}
+	l := Layout{V012: true, StreamOptions: schema.StreamOptions(false), Replicas: 1, MetadataOp: 5010}
+	l.Members = func(uint32) (all, inSync []uint8) { return []uint8{0}, []uint8{0} }
 	topic := schema.TopicInfo{
 		ID: 3, CreatedAt: at, MessageExpiry: 1000, Size: 4096, MessagesCount: 12, Name: "t",
 		// An update of protocol 0.11 leaves the value as it was sent.

@@ -85,12 +85,19 @@ func (n ClusterNode) append(b []byte) []byte {
 
 // DecodeClusterMetadata reads the body; unknown roles and states are refused.
 func DecodeClusterMetadata(body []byte) (ClusterMetadata, error) {
+	return decodeCluster(body, ClusterNodesMax)
+}
+
+// DecodeAllNodes reads the response to CommandGetAllNodes, which has the same layout. A node id is one byte.
+func DecodeAllNodes(body []byte) (ClusterMetadata, error) { return decodeCluster(body, 1<<8) }
+
+func decodeCluster(body []byte, nodesMax int) (ClusterMetadata, error) {
 	c := codec.NewReader("cluster metadata", body)
 	const least = 4 + 4 + 4*2 + 2
 	m := ClusterMetadata{Name: c.String32("name")}
 	n := c.Count("nodes", least)
-	if n > ClusterNodesMax {
-		c.Fail("nodes", strconv.Itoa(n)+" nodes, limit "+strconv.Itoa(ClusterNodesMax))
+	if n > nodesMax {
+		c.Fail("nodes", strconv.Itoa(n)+" nodes, limit "+strconv.Itoa(nodesMax))
 	}
 	for i := 0; i < n && c.Err() == nil; i++ {
 		m.Nodes = append(m.Nodes, readClusterNode(&c))

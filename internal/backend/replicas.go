@@ -1,0 +1,111 @@
+package backend
+
+import (
+	"context"
+	"slices"
+
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
+)
+
+// ReplicaSet says which nodes have a consensus group.
+type ReplicaSet struct {
+	// Nodes begins with the preferred primary. During a move it has the future members, and then those that leave.
+	Nodes            []membership.NodeID
+	Adding, Removing membership.NodeSet
+	// InSync has the members that this node can reach, and that are not catching up. It is for operators, and decides
+	// nothing. A node does not say in which partitions it is catching up, so it is then left out of all.
+	InSync membership.NodeSet
+}
+
+// Has reports whether a node is among Nodes.
+func (s *ReplicaSet) Has(node membership.NodeID) bool { return slices.Contains(s.Nodes, node) }
+
+// Future returns the nodes without those that leave.
+func (s *ReplicaSet) Future() []membership.NodeID { return s.Nodes[:len(s.Nodes)-s.Removing.Len()] }
+
+// ReplicaMap finds the replicas of consensus groups, without asking another node.
+type ReplicaMap struct {
+	view     *metadata.View
+	founders int
+	keepUp   membership.NodeSet
+}
+
+// ReplicaMap combines the health of the nodes with a view of the metadata.
+func (r Membership) ReplicaMap(view *metadata.View) ReplicaMap {
+	m := ReplicaMap{view: view, founders: len(r.Nodes)}
+	for i, n := range r.Nodes {
+		if (n.Status == NodeHealthy || i == r.Self) && !n.CatchingUp {
+			m.keepUp = m.keepUp.With(n.Replica)
+		}
+	}
+	return m
+}
+
+// Of returns the replicas of a group. Those of group 0 are the voters of the metadata. A deleted partition may have none.
+func (m ReplicaMap) Of(group uint64) ReplicaSet {
+	if m.view.Level() < schema.Level4 {
+		all := membership.All(m.founders)
+		return ReplicaSet{Nodes: PreferredFirst(all, group), InSync: all.Set().Intersect(m.keepUp)}
+	}
+	a, _ := m.view.Assignment(group)
+	future := a.Recorded
+	if a.Reassigning() && !a.Cancelled {
+		future = a.Wanted
+	}
+	s := ReplicaSet{Nodes: PreferredFirst(future, group), Adding: future.Set().Minus(a.Recorded.Set()), Removing: a.Nodes().Minus(future.Set())}
+	s.Nodes = slices.AppendSeq(s.Nodes, s.Removing.Nodes())
+	for member := range a.Recorded.All() {
+		// A member with a lower id was on a disk that has been replaced.
+		if n, ok := m.view.Node(membership.NodeID(member.Node)); ok && member.ID >= n.FirstMemberID && m.keepUp.Has(n.ID) {
+			s.InSync = s.InSync.With(n.ID)
+		}
+	}
+	return s
+}
+
+// preferredIndex returns the replica index of the member that is the primary of a group while all are healthy.
+func preferredIndex(group uint64, members int) int {
+	for first := range vsr.Ranking(vsr.GroupID(group), members) {
+		return int(first)
+	}
+	return 0
+}
+
+// PreferredFirst returns the nodes of a list of members, rotated so that the preferred primary is the first. Kafka's tools
+// compare that one with the leader to see whether a cluster is balanced.
+func PreferredFirst(members membership.List, group uint64) []membership.NodeID {
+	nodes := make([]membership.NodeID, members.Len())
+	first := preferredIndex(group, len(nodes))
+	for i := range nodes {
+		nodes[i] = members.Node(uint8((first + i) % len(nodes)))
+	}
+	return nodes
+}
+
+// ByReplicaIndex is the inverse of PreferredFirst.
+func ByReplicaIndex(nodes []membership.NodeID, group uint64) []membership.NodeID {
+	at := len(nodes) - preferredIndex(group, len(nodes))
+	return slices.Concat(nodes[at:], nodes[:at])
+}
+
+// Mover carries out what an operator wants for single partitions. See resize.Service.
+type Mover interface {
+	// Move returns nil or a *galgo.Error for each move. It does not wait for the copies.
+	Move(ctx context.Context, moves []PartitionMove) []error
+	// Elect asks the primaries of partitions to hand over to their preferred nodes, as far as those are caught up. It does
+	// not wait.
+	Elect(groups []uint64)
+}
+
+// PartitionMove is an operator's wish for the nodes of one partition.
+type PartitionMove struct {
+	Group uint64
+	// Step is metadata.ReassignPin, ReassignCancel or ReassignUnpin.
+	Step metadata.ReassignStep
+	// Nodes are those of a pin, beginning with the preferred primary. If they are fewer than the topic's replicas, the
+	// current members make up the rest.
+	Nodes []membership.NodeID
+}

@@ -1,0 +1,93 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/groups"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// A client that routes has a side connection to each node whose partitions it uses. Such a connection checks the
+// credentials again, but writes nothing to the metadata: it borrows the client id of the session on the client's main
+// connection, so that a partition recognises a send that is retried on either. Its end does not end that session.
+
+// IsSide reports whether the session is that of a side connection.
+func (s *Session) IsSide() bool { return s.side }
+
+// OpenSide makes the connection a side connection of a session of the same user. The code is CodeUnauthenticated for wrong
+// credentials, and CodeStaleClient if there is no such session.
+func (s Sessions) OpenSide(ctx context.Context, by authn.Credentials, client galgo.ClientID, epoch uint64, software, version string) (*Session, galgo.Code) {
+	c := s.conn
+	if !c.Reach(ctx, epoch) { // This comes first, so that no password counts that was changed before the session began.
+		clock.Sleep(ctx, c.broker.clock, refusedBindDelay)
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	who, no := c.Auth().Authenticate(ctx, by)
+	if no.Code != galgo.CodeOK {
+		return nil, no.Code
+	}
+	view := c.View()
+	token := tokenOf(view, &who)
+	if no.Refused() || token == nil && who.Credential().Kind == metadata.CredentialToken {
+		return nil, galgo.CodeUnauthenticated
+	}
+	side := &Session{Client: client, Epoch: epoch, Actor: who.Actor, conn: c, fences: new(groups.Fences), token: token, side: true}
+	if entry, ok := view.Client(client); !ok || entry.IsShared() || who.Actor.Born >= entry.Born || !s.IsAlive(side) {
+		return nil, galgo.CodeStaleClient
+	}
+	c.bound.Store(side) // The main connection stays the owner of the client id, even on this node.
+	c.ClaimSlot(&who)
+	c.name.Store(clientName(software, version))
+	c.debug("client opened a side connection", slog.Uint64("user", uint64(who.Actor.User)), slog.String("client", client.String()))
+	return side, galgo.CodeOK
+}
+
+// HasBetterRoute reports whether a client that routes should take a partition to another node. While every node has every
+// partition, that would save too little.
+func (b *Broker) HasBetterRoute(group uint64) bool {
+	if !b.backend.View().IsSpread() {
+		return false
+	}
+	_, elsewhere := b.PrimaryElsewhere(group)
+	return elsewhere
+}
+
+// barrierTimeout keeps a partition without a quorum from holding up the client's other reads.
+const barrierTimeout = 2 * time.Second
+
+// Barrier makes the later reads of this node include what a client has sent to or read from partitions on its side
+// connections. It skips the partitions that do not respond in time. Any permission on the topic is enough.
+func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) galgo.Code {
+	q, b := r.q, r.q.conn.broker
+	e, code := FindTopic(q.view, q.by, stream, topic)
+	if code != galgo.CodeOK {
+		return code
+	}
+	var pending atomic.Int64
+	done := await.NewSignal()
+	finish := func(partition.OffsetReply) {
+		if pending.Add(-1) == 0 {
+			done.Notify()
+		}
+	}
+	pending.Add(1)
+	for _, id := range partitions {
+		if p, ok := q.view.Partition(e.Topic, id); ok {
+			pending.Add(1)
+			b.backend.Write(backend.ReadBarrier, partition.OffsetRequest{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, finish)
+		}
+	}
+	finish(partition.OffsetReply{})
+	q.conn.link.Flush()
+	b.clock.Wait(q.ctx, done, b.clock.Now().Add(barrierTimeout))
+	return galgo.CodeOK
+}

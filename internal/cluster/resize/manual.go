@@ -1,0 +1,121 @@
+package resize
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// SubjectElect is that of a request whose body has a u64 for each of up to electionsMax partitions. The receiver hands
+// those that it leads to their preferred nodes. The response is empty.
+const SubjectElect uint8 = 40
+
+const electionsMax = 1000
+
+var (
+	errMoving    = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved already; wait for that, or cancel it")
+	errNotMoving = galgo.Errorf(galgo.CodeResourceNotFound, "the partition is not being moved")
+	errDeleted   = galgo.Errorf(galgo.CodePartitionNotFound, "the partition has been deleted")
+)
+
+// Move implements backend.Mover.
+func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []error {
+	v, in, _ := s.survey(ctx)
+	if v.Level() < schema.Level4 {
+		return slices.Repeat([]error{galgo.Errorf(galgo.CodeFeatureUnavailable, "partitions move only from level %d on; run galgo cluster upgrade", schema.Level4)}, len(moves))
+	}
+	errs, entries, manual := make([]error, len(moves)), make([]metadata.ReassignEntry, len(moves)), allocator.NewManual(v, in)
+	byStep := map[metadata.ReassignStep][]int{}
+	for i, m := range moves {
+		entries[i], errs[i] = entryOf(v, manual, m)
+		if errs[i] == nil {
+			byStep[m.Step] = append(byStep[m.Step], i)
+		}
+	}
+	for _, step := range []metadata.ReassignStep{metadata.ReassignCancel, metadata.ReassignUnpin, metadata.ReassignPin} {
+		for part := range slices.Chunk(byStep[step], metadata.ReassignGroupsMax) {
+			op := metadata.ReassignOp{Step: step}
+			for _, i := range part {
+				op.Groups = append(op.Groups, entries[i])
+			}
+			err := s.submit(ctx, metadata.Request{Operation: schema.OperationReassign, Body: op.Encode()})
+			for _, i := range part {
+				errs[i] = err
+				if err == nil && step == metadata.ReassignPin && !isHeadedFor(s.o.Engine.View(), moves[i]) {
+					errs[i] = errMoving // The allocator was faster, and the entry has had no effect.
+				}
+			}
+		}
+	}
+	return errs
+}
+
+func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove) (metadata.ReassignEntry, error) {
+	a, ok := v.Assignment(m.Group)
+	switch {
+	case !ok:
+		return metadata.ReassignEntry{}, errDeleted
+	case m.Step == metadata.ReassignCancel && !a.Reassigning():
+		return metadata.ReassignEntry{}, errNotMoving
+	case m.Step != metadata.ReassignPin:
+		return a.Entry(), nil
+	case a.Reassigning() && isHeadedFor(v, m): // a repeated request, whose entry changes nothing
+		return a.Entry(backend.ByReplicaIndex(backend.PreferredFirst(a.Wanted, a.Group), a.Group)...), nil
+	case a.Reassigning():
+		return metadata.ReassignEntry{}, errMoving
+	}
+	nodes, err := manual.Check(m.Group, m.Nodes)
+	if err != nil {
+		return metadata.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
+	}
+	return a.Entry(backend.ByReplicaIndex(nodes, m.Group)...), nil
+}
+
+// isHeadedFor reports whether an operator has pinned a partition to members that begin with the nodes of a move.
+func isHeadedFor(v *metadata.View, m backend.PartitionMove) bool {
+	a, _ := v.Assignment(m.Group)
+	members := a.Recorded
+	if a.Reassigning() {
+		members = a.Wanted
+	}
+	nodes := backend.PreferredFirst(members, m.Group)
+	return v.IsPinned(m.Group) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
+}
+
+// Elect implements backend.Mover. It tells every member, because this node may not know the primary.
+func (s *Service) Elect(groups []uint64) {
+	var bodies [metadata.NodesMax][]byte
+	v := s.o.Engine.View()
+	for _, group := range groups {
+		a, _ := v.Assignment(group)
+		for node := range a.Nodes().Nodes() {
+			bodies[node] = binary.LittleEndian.AppendUint64(bodies[node], group)
+		}
+	}
+	for n := range v.Nodes() {
+		for body := range slices.Chunk(bodies[n.ID], 8*electionsMax) {
+			if n.ID == s.o.Self.ID {
+				s.HandleElect(body)
+			} else if s.responds(n.ID) {
+				s.o.Clock.AfterFunc(opTimeout, s.o.Call(n.ID, peer.Control, SubjectElect, nil, body, func([]byte, error) {}))
+			}
+		}
+	}
+}
+
+// HandleElect serves SubjectElect, and ignores a malformed body. It does not block.
+func (s *Service) HandleElect(body []byte) {
+	if len(body)%8 != 0 || len(body) > 8*electionsMax {
+		return
+	}
+	for group := range slices.Chunk(body, 8) {
+		s.o.Engine.Replicas().Prefer(binary.LittleEndian.Uint64(group))
+	}
+}

@@ -1,0 +1,66 @@
+package metadata
+
+import "math"
+
+// An operator who chooses the nodes of a partition pins it, so that the allocator does not move it back to even out the
+// load. Any other reassignment of the group, and a cancellation, ends the pin.
+
+// IsPinned reports whether an operator has chosen the members that a group has or should get.
+func (at *assignmentTable) IsPinned(group uint64) bool { return at.pinned.has(group) }
+
+// setPinned reports whether it has changed anything.
+func (at *assignmentTable) setPinned(group uint64, pinned bool) bool {
+	switch {
+	case at.IsPinned(group) == pinned:
+		return false
+	case pinned:
+		at.pinned.set(group, struct{}{})
+	default:
+		at.pinned.delete(group)
+	}
+	return true
+}
+
+// pin is request for an operator. If the group has these members already, it is only pinned.
+func (s reassigner) pin(a Assignment, e *ReassignEntry) bool {
+	if a.Group == metadataGroup || a.Reassigning() || !s.nodes.hasAll(e.Nodes) {
+		return false
+	}
+	requested := s.request(a, e.Nodes)
+	return s.assignments.setPinned(a.Group, true) || requested
+}
+
+// pinsSize is the number of bytes that the section of appendPins adds to a snapshot.
+func (at *assignmentTable) pinsSize() int {
+	if at.pinned.len() == 0 {
+		return 0
+	}
+	return 1 + 4 + 8*at.pinned.len()
+}
+
+// appendPins appends
+//
+//	size  field
+//	   4  pinned   count; each, ascending:
+//	   8    group  of a partition
+func appendPins(s *state, b []byte) []byte {
+	b = le.AppendUint32(b, uint32(s.assignments.pinned.len()))
+	s.assignments.pinned.all(func(group uint64, _ struct{}) bool {
+		b = le.AppendUint64(b, group)
+		return true
+	})
+	return b
+}
+
+func decodePins(s *state, r *reader) {
+	before := metadataGroup
+	for range r.count(math.MaxUint32, 8) {
+		group := r.u64()
+		if _, ok := (reassigner{s}).find(group); !ok || group <= before {
+			r.fail(ErrCorrupt, "the pinned group %d is missing or out of order", group)
+			return
+		}
+		s.assignments.setPinned(group, true)
+		before = group
+	}
+}

@@ -1,0 +1,59 @@
+package wire
+
+import (
+	"galgo"
+	"galgo/internal/codec"
+)
+
+// OpenSideRequest is the body of CommandOpenSide: [16 client id][u64 session], and then the body of a login. The response
+// is that of the login, without a result section.
+type OpenSideRequest struct {
+	Client  galgo.ClientID
+	Session uint64
+	Login   []byte
+}
+
+func (r OpenSideRequest) Append(b []byte) []byte {
+	return append(le.AppendUint64(append(b, r.Client[:]...), r.Session), r.Login...)
+}
+
+// DecodeOpenSideRequest returns a Login that aliases the body.
+func DecodeOpenSideRequest(body []byte) (r OpenSideRequest, _ error) {
+	c := codec.NewReader("open side connection", body)
+	copy(r.Client[:], c.Bytes("client", uint64(len(r.Client))))
+	r.Session, r.Login = c.Uint64("session"), c.Rest()
+	if c.Err() != nil {
+		return OpenSideRequest{}, c.Err()
+	}
+	return r, nil
+}
+
+// BarrierPartitionsMax limits the partitions of a BarrierRequest.
+const BarrierPartitionsMax = 255
+
+// BarrierRequest is the body of CommandBarrier: [ident stream][ident topic][u8 count][u32 partition]*count. The response
+// is empty.
+type BarrierRequest struct {
+	Stream, Topic galgo.Identifier
+	Partitions    []uint32
+}
+
+func (r BarrierRequest) Append(b []byte) []byte {
+	b = append(codec.AppendIdentifier(codec.AppendIdentifier(b, r.Stream), r.Topic), uint8(len(r.Partitions)))
+	for _, id := range r.Partitions {
+		b = le.AppendUint32(b, id)
+	}
+	return b
+}
+
+func DecodeBarrierRequest(body []byte) (BarrierRequest, error) {
+	c := codec.NewReader("barrier", body)
+	r := BarrierRequest{Stream: c.Identifier("stream"), Topic: c.Identifier("topic")}
+	for range c.Uint8("count") {
+		r.Partitions = append(r.Partitions, c.Uint32("partition"))
+	}
+	if err := c.End(); err != nil {
+		return BarrierRequest{}, err
+	}
+	return r, nil
+}
