@@ -14,6 +14,7 @@ var updateManifests = flag.Bool("update-manifests", false, "write dist/kubernete
 
 const (
 	chartDir       = "../dist/helm/galgo"
+	releasedChart  = "testdata/chart-752f789.tgz"
 	plainManifests = "../dist/kubernetes/galgo.yaml"
 	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/kubernetes.md.\n" +
 		"# Written by: go test ./test -run 'TestChart$' -update-manifests\n"
@@ -23,7 +24,7 @@ const (
 		",priorityClassName=high,imagePullSecrets[0].name=pull,podAnnotations.a=b,secretName=other,env[0].name=A,env[0].value=b"
 )
 
-var chartVariants = []string{"", " --set nodes=1,http.enabled=false", securedValues + placedValues}
+var chartVariants = []string{"", " --set nodes=1,http.enabled=false", securedValues + placedValues + ",founders=3"}
 
 func TestChart(t *testing.T) {
 	needOnPath(t, "TEST_KUBERNETES", "helm")
@@ -49,8 +50,8 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// An API server takes the manifests without an unknown field or a warning. Replacing a volume restarts no
-// pod, and the number of nodes cannot change.
+// An API server takes the manifests without an unknown field or a warning, also as an upgrade of the released chart.
+// Replacing a volume and changing the number of nodes restart no pod.
 func TestChartOnAnAPIServer(t *testing.T) {
 	t.Parallel()
 	needOnPath(t, "TEST_KUBERNETES", append([]string{"helm"}, apiServerPrograms...)...)
@@ -66,11 +67,24 @@ func TestChartOnAnAPIServer(t *testing.T) {
 
 	const upgrade = "helm -n shop upgrade orders " + chartDir + " --reuse-values --set "
 	const template = "kubectl -n shop get statefulset orders-galgo -o jsonpath={.spec.template}"
-	k.run("helm -n shop install orders " + chartDir)
+	k.run("helm -n shop install orders " + releasedChart)
+	k.refuses(upgrade+"nodes=5", "upgrade it with nodes=3")
+	k.run(upgrade + "nodes=3")
 	before := k.run(template)
 	k.run(upgrade + "replaceLostVolume=true")
 	if got := k.run("kubectl -n shop get configmap orders-galgo -o jsonpath={.data.replace-lost-volume}"); got != "true" || k.run(template) != before {
 		t.Errorf("replace-lost-volume is %q, want true and the same pod template", got)
 	}
-	k.refuses(upgrade+"nodes=5", "cannot change")
+	k.refuses(upgrade+"founders=5", "cannot change")
+	for _, step := range []struct {
+		nodes string
+		hook  bool
+	}{{"7", true}, {"3", true}, {"3", false}} {
+		k.run(upgrade + "nodes=" + step.nodes + " --no-hooks") // No controller would run the Job.
+		hook := strings.Contains(k.run("helm -n shop get hooks orders"), `"scale", "`+step.nodes+`"`)
+		join := k.run("kubectl -n shop get configmap orders-galgo -o jsonpath={.data.join}")
+		if hook != step.hook || !strings.HasPrefix(join, "orders-galgo-0.orders-galgo-nodes.shop.") || k.run(template) != before {
+			t.Errorf("%+v: hook %t, join %q; want the first pod to join, and the same pod template", step, hook, join)
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -21,7 +22,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// kubeObject has the fields of ConfigMaps, Services and StatefulSets that decide how pods run.
+// kubeObject has the fields of ConfigMaps, Services, StatefulSets and Jobs that decide how pods run.
 type kubeObject struct {
 	Kind     string
 	Metadata struct{ Name string }
@@ -95,7 +96,8 @@ type kubelet struct {
 	secrets, configMaps map[string]map[string]string
 	volumes             map[string]string // directories of Secrets and ConfigMaps
 	pods                []*pod
-	noIndexLabel        bool // as in older releases of Kubernetes
+	image               string // the program of the pods that start next; "": this release
+	noIndexLabel        bool   // as in older releases of Kubernetes
 }
 
 type pod struct {
@@ -110,7 +112,13 @@ type pod struct {
 
 func newKubelet(t *testing.T, manifests string, secrets map[string]map[string]string) *kubelet {
 	k := &kubelet{t: t, net: networkOrSkip(t, 0), secrets: secrets, configMaps: map[string]map[string]string{}, volumes: map[string]string{}}
-	services := map[string]kubeObject{}
+	k.apply(manifests)
+	return k
+}
+
+// apply stores the objects, and adds or drops pods. It starts and stops none.
+func (k *kubelet) apply(manifests string) {
+	t, services := k.t, map[string]kubeObject{}
 	for _, o := range parseKubeObjects(t, manifests) {
 		switch o.Kind {
 		case "StatefulSet":
@@ -129,13 +137,20 @@ func newKubelet(t *testing.T, manifests string, secrets map[string]map[string]st
 		t.Fatal("the second pod would wait until the first is ready")
 	}
 	for _, v := range k.spec.Volumes {
-		k.volumes[v.Name] = t.TempDir()
+		k.volumes[v.Name] = cmp.Or(k.volumes[v.Name], t.TempDir())
 	}
 	k.project()
-	for i := range set.Replicas {
+	for i := len(k.pods); i < set.Replicas; i++ {
 		k.pods = append(k.pods, &pod{index: i, name: fmt.Sprint(k.set.Metadata.Name, "-", i), claim: k.newClaim(), hosts: filepath.Join(t.TempDir(), "hosts")})
 	}
-	return k
+	k.pods = k.pods[:set.Replicas]
+}
+
+// runHook runs the Job of the manifests to its end, at the address of the first pod.
+func (k *kubelet) runHook(manifests string) (string, error) {
+	objects, p := parseKubeObjects(k.t, manifests), k.pods[0]
+	job := objects[slices.IndexFunc(objects, func(o kubeObject) bool { return o.Kind == "Job" })]
+	return p.host.output(k.containerOf(p, job.Spec.Template.Spec).command())
 }
 
 // newClaim makes what a new ext4 volume is under fsGroup.
@@ -191,26 +206,31 @@ func (k *kubelet) publish() {
 
 // start starts the containers of pods, from an image that has nothing but the program.
 func (k *kubelet) start(pods ...*pod) {
-	spec, user := k.spec.Containers[0], k.spec.SecurityContext
 	for _, p := range pods {
-		c := podContainer{
-			Root: k.t.TempDir(), Hostname: p.name, User: user.RunAsUser, Group: user.RunAsGroup, FSGroup: user.FSGroup,
-			Mounts: map[string]string{"/usr/bin/galgo": binary, "/etc/hosts": p.hosts, "/proc": "/proc"}, Args: []string{"/usr/bin/galgo"},
-		}
-		for _, m := range spec.VolumeMounts {
-			c.Mounts[m.MountPath] = cmp.Or(k.volumes[m.Name], p.claim)
-		}
-		var known []string
-		expand := func(text string) string { return strings.NewReplacer(known...).Replace(text) }
-		for _, v := range spec.Env {
-			value := cmp.Or(expand(v.Value), k.valueFrom(p, v))
-			c.Env, known = append(c.Env, v.Name+"="+value), append(known, "$("+v.Name+")", value)
-		}
-		for _, arg := range spec.Args {
-			c.Args = append(c.Args, expand(arg))
-		}
-		p.container, p.daemon = c, startDaemon(k.t, &p.host.namespace, c.command())
+		p.container = k.containerOf(p, k.spec)
+		p.daemon = startDaemon(k.t, &p.host.namespace, p.container.command())
 	}
+}
+
+func (k *kubelet) containerOf(p *pod, of podSpec) podContainer {
+	spec, user := of.Containers[0], of.SecurityContext
+	c := podContainer{
+		Root: k.t.TempDir(), Hostname: p.name, User: user.RunAsUser, Group: user.RunAsGroup, FSGroup: user.FSGroup,
+		Mounts: map[string]string{"/usr/bin/galgo": cmp.Or(k.image, binary), "/etc/hosts": p.hosts, "/proc": "/proc"}, Args: []string{"/usr/bin/galgo"},
+	}
+	for _, m := range spec.VolumeMounts {
+		c.Mounts[m.MountPath] = cmp.Or(k.volumes[m.Name], p.claim)
+	}
+	var known []string
+	expand := func(text string) string { return strings.NewReplacer(known...).Replace(text) }
+	for _, v := range spec.Env {
+		value := cmp.Or(expand(v.Value), k.valueFrom(p, v))
+		c.Env, known = append(c.Env, v.Name+"="+value), append(known, "$("+v.Name+")", value)
+	}
+	for _, arg := range spec.Args {
+		c.Args = append(c.Args, expand(arg))
+	}
+	return c
 }
 
 func (k *kubelet) valueFrom(p *pod, v podVariable) (value string) {

@@ -5,6 +5,8 @@ package test
 import (
 	"encoding/base64"
 	"os"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -100,9 +102,82 @@ func TestPodsOfTheChart(t *testing.T) {
 			k.start(p)
 			k.awaitWell()
 			k.wantMessages(p, 1)
+			if nodes == "1" { // Once it has been scaled, the only founder founds no other cluster.
+				k.scale(securedValues + ",founders=1,nodes=2")
+				k.wantMessages(k.pods[1], 1)
+				k.delete(p)
+				p.claim = k.newClaim()
+				k.create(p)
+				k.publish()
+				k.start(p)
+				until(t, "the empty volume is refused", func() bool { return p.ended() && strings.Contains(p.log(), "use --replace if it is lost") })
+				return
+			}
 			k.delete(k.pods...)
 		})
 	}
+}
+
+// An installation of the released chart is upgraded pod by pod, grows, shrinks below its founders, and gets one of them back.
+// make upgrade runs it with the released program too.
+func TestPodsAreUpgradedAndScaled(t *testing.T) {
+	t.Parallel()
+	needOnPath(t, "TEST_KUBERNETES", "helm")
+	const values = " --set-string env[0].name=GALGO_CLUSTER_REBALANCE_SETTLED,env[0].value=1s,env[1].name=GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX,env[1].value=100"
+	k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+releasedChart), podSecrets())
+	k.image = earlierRelease
+	k.create(k.pods...)
+	k.publish()
+	k.start(k.pods...)
+	k.awaitWell()
+	k.exec(k.pods[0], "stream create s", "topic create s t 4", "message send s t message-1 --partition-id 0")
+
+	k.image = ""
+	k.apply(k.render(values))
+	for _, p := range slices.Backward(k.pods) {
+		k.delete(p)
+		failOnAny(t, p.host.replug())
+		k.start(p)
+		until(t, p.name+" is ready", func() bool { return k.ready(p) })
+	}
+	k.scale(values + " --set founders=3,nodes=4")
+	if out, err := k.runHook(k.render(values + " --set founders=3,nodes=2")); err == nil || strings.Contains(k.exec(k.pods[0], "node list"), "draining") {
+		t.Fatalf("two nodes need no confirmation, or one drains: %v\n%s", err, out)
+	}
+	founder := k.pods[2]
+	k.scale(values + " --set founders=3,nodes=2,allowFewerReplicas=true")
+	k.wantMessages(k.pods[1], 1)
+	k.start(founder)
+	until(t, "the volume of a removed node is refused", func() bool { return founder.ended() && strings.Contains(founder.log(), "was removed") })
+	k.scale(values + " --set founders=3,nodes=3")
+	k.wantMessages(k.pods[2], 1)
+}
+
+func (k *kubelet) render(values string) string {
+	return newKubeTools(k.t, nil).run("helm template galgo --namespace " + podNamespace + " " + chartDir + values)
+}
+
+// scale does what Helm and the StatefulSet do when the number of nodes changes.
+func (k *kubelet) scale(values string) {
+	k.t.Helper()
+	manifests, before, spec := k.render(values), slices.Clone(k.pods), k.spec
+	until(k.t, "the hook succeeds", func() bool { // A Job is retried.
+		out, err := k.runHook(manifests)
+		k.t.Log(out)
+		return err == nil
+	})
+	k.apply(manifests)
+	if !reflect.DeepEqual(k.spec, spec) {
+		k.t.Fatal("the pods would restart")
+	}
+	kept := min(len(before), len(k.pods))
+	for _, p := range before[kept:] {
+		until(k.t, p.name+" has stopped by itself", p.ended)
+	}
+	k.create(k.pods[kept:]...)
+	k.publish()
+	k.start(k.pods[kept:]...)
+	k.awaitWell()
 }
 
 // awaitWell waits until all pods are ready, and a client reaches each by the name that it is told.

@@ -25,9 +25,11 @@ metadata:
     app.kubernetes.io/name: galgo
     app.kubernetes.io/instance: "galgo"
 data:
-  # The number cannot change after the first start.
+  # The next upgrade reads these two.
   nodes: "3"
-  # This is not in the pod template: a change there would restart healthy nodes while one is missing.
+  founders: "3"
+  # These two are not in the pod template: a change there would restart healthy nodes.
+  join: ""
   replace-lost-volume: "false"
   galgo.toml: |
     [system]
@@ -139,7 +141,6 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 35
       securityContext:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
@@ -148,6 +149,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
+      terminationGracePeriodSeconds: 35
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -169,6 +171,11 @@ spec:
         - name: galgo
           image: "galgo:latest"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           args: ["server", "--replace=$(REPLACE_LOST_VOLUME)"]
           env:
             - name: POD_NAME
@@ -188,6 +195,11 @@ spec:
               value: galgo-1.galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
             - name: GALGO_CLUSTER_NODES_2_IP
               value: galgo-2.galgo-nodes.$(POD_NAMESPACE).svc.cluster.local
+            # A pod that is not listed above joins the cluster.
+            - name: GALGO_CLUSTER_PEER_ADDRESS
+              value: $(POD_NAME).galgo-nodes.$(POD_NAMESPACE).svc.cluster.local:9090
+            - name: GALGO_CLUSTER_JOIN
+              valueFrom: {configMapKeyRef: {name: galgo, key: join, optional: true}}
             - name: GALGO_CLUSTER_AUTH_SHARED_SECRET
               valueFrom: {secretKeyRef: {name: "galgo", key: shared-secret}}
             - name: GALGO_CLUSTER_AUTH_PREVIOUS_SHARED_SECRET
@@ -223,17 +235,12 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [/usr/bin/galgo, sleep, 5s]}
-          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             limits:
               memory: 1Gi
             requests:
               cpu: 250m
               memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/galgo}
             - {name: config, mountPath: /etc/galgo, readOnly: true}

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: galgo
-description: A message-streaming server, as one, three or five nodes
+description: A message-streaming server, as one node or a cluster that grows and shrinks
 type: application
-version: 0.1.0
+version: 0.2.0
 kubeVersion: ">=1.25.0-0"

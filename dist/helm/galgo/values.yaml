@@ -1,5 +1,10 @@
-# 1, 3 or 5. It cannot change after the first start.
+# 1, 3 or 5 at the installation, and any number up to 128 in a later upgrade.
 nodes: 3
+# Lets a lower value of nodes leave topics with fewer replicas or zones, as it does below three nodes.
+allowFewerReplicas: false
+# The value of nodes at the first installation, which the chart otherwise reads from its ConfigMap. Set it to scale with
+# helm template or Argo CD, or to install again on kept volumes. Never set it for a new cluster: no pod would found one.
+founders: 0
 
 # The image is on no public registry: push it to yours.
 image:

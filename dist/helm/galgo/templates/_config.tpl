@@ -49,7 +49,7 @@ tls.self_signed = true
 {{- end }}
 
 # The host names depend on the namespace, so they are variables of the StatefulSet.
-{{- range until (int .Values.nodes) }}
+{{- range until (include "galgo.founders" . | int) }}
 [[cluster.nodes]]
 name = "{{ include "galgo.name" $ }}-{{ . }}"
 replica_id = {{ . }}

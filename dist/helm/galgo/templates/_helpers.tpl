@@ -39,13 +39,73 @@ quic: {port: 8080, protocol: UDP}
 {{- end }}
 {{- end -}}
 
+{{/* The data of the ConfigMap before this upgrade. It is empty at an installation, and for helm template. */}}
+{{- define "galgo.installed" -}}
+{{- lookup "v1" "ConfigMap" .Release.Namespace (include "galgo.name" .) | dig "data" dict | toYaml -}}
+{{- end -}}
+
+{{/* The number of pods that cluster.nodes lists. It never changes, so scaling restarts no pod. */}}
+{{- define "galgo.founders" -}}
+{{- $installed := include "galgo.installed" . | fromYaml -}}
+{{- coalesce .Values.founders $installed.founders $installed.nodes .Values.nodes -}}
+{{- end -}}
+
+{{/* Not empty if this upgrade may change the number of nodes. */}}
+{{- define "galgo.scales" -}}
+{{- $installed := include "galgo.installed" . | fromYaml -}}
+{{- if or (and .Values.founders (not $installed.join)) (and $installed (ne (int $installed.nodes) (int .Values.nodes))) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* Where a pod with an empty volume asks to be admitted. Once a cluster has been scaled, no pod may found another. */}}
+{{- define "galgo.join" -}}
+{{- if or (include "galgo.scales" .) (include "galgo.installed" . | fromYaml).join -}}
+{{- $name := include "galgo.name" . -}}
+{{- range until (int (min .Values.nodes 5)) -}}
+{{- if . }},{{ end }}{{ $name }}-{{ . }}.{{ $name }}-nodes.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:9090
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* What the pods of the nodes and of the hook have in common. */}}
+{{- define "galgo.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ dict $key $value | toYaml }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "galgo.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end -}}
+
 {{/* Refuses values with which the nodes would not start. */}}
 {{- define "galgo.check" -}}
 {{- if and .Values.replaceLostVolume (eq (int .Values.nodes) 1) -}}
 {{- fail "replaceLostVolume: a single node has no peers to restore its volume from; restore a snapshot of the volume" -}}
 {{- end -}}
-{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "galgo.name" .) | dig "data" "nodes" .Values.nodes | int -}}
-{{- if ne $installed (int .Values.nodes) -}}
-{{- fail (printf "nodes: the cluster has %d, and the number cannot change; set nodes=%d, or install another release" $installed $installed) -}}
+{{- $installed := include "galgo.installed" . | fromYaml -}}
+{{- $founders := include "galgo.founders" . | int -}}
+{{- $first := coalesce $installed.founders $installed.nodes $founders | int -}}
+{{- if ne $founders $first -}}
+{{- fail (printf "founders: the cluster began with %d nodes, and that cannot change; remove the value" $first) -}}
+{{- end -}}
+{{- if not (has $founders (list 1 3 5)) -}}
+{{- fail "nodes: a new cluster has 1, 3 or 5; install one, and then change nodes. If the cluster exists, set founders to its first number of nodes" -}}
+{{- end -}}
+{{- if and $installed (not $installed.founders) (include "galgo.scales" .) -}}
+{{- fail (printf "nodes: the installed release cannot be scaled; upgrade it with nodes=%d and without founders first" $first) -}}
 {{- end -}}
 {{- end -}}

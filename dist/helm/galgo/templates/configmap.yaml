@@ -6,9 +6,11 @@ metadata:
   labels:
     {{- include "galgo.labels" . | nindent 4 }}
 data:
-  # The number cannot change after the first start.
+  # The next upgrade reads these two.
   nodes: {{ .Values.nodes | quote }}
-  # This is not in the pod template: a change there would restart healthy nodes while one is missing.
+  founders: {{ include "galgo.founders" . | quote }}
+  # These two are not in the pod template: a change there would restart healthy nodes.
+  join: {{ include "galgo.join" . | quote }}
   replace-lost-volume: {{ .Values.replaceLostVolume | quote }}
   galgo.toml: |
     {{- include "galgo.config" . | nindent 4 | replace "\n    \n" "\n\n" }}

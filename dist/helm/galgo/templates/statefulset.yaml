@@ -26,16 +26,8 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
+      {{- include "galgo.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
-      securityContext:
-        {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
-      {{- if $value }}
-      {{- dict $key $value | toYaml | nindent 6 }}
-      {{- end }}
-      {{- end }}
       affinity:
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
@@ -56,8 +48,7 @@ spec:
             {{- end }}
       containers:
         - name: galgo
-          image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "galgo.container" . | nindent 10 }}
           args: ["server", "--replace=$(REPLACE_LOST_VOLUME)"]
           env:
             - name: POD_NAME
@@ -71,10 +62,15 @@ spec:
             # Where pods have no such label, the node finds its entry by its host name.
             - name: GALGO_REPLICA_ID
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            {{- range until (int .Values.nodes) }}
+            {{- range until (include "galgo.founders" . | int) }}
             - name: GALGO_CLUSTER_NODES_{{ . }}_IP
               value: {{ $name }}-{{ . }}.{{ $domain }}
             {{- end }}
+            # A pod that is not listed above joins the cluster.
+            - name: GALGO_CLUSTER_PEER_ADDRESS
+              value: $(POD_NAME).{{ $domain }}:9090
+            - name: GALGO_CLUSTER_JOIN
+              valueFrom: {configMapKeyRef: {name: {{ $name }}, key: join, optional: true}}
             - name: GALGO_CLUSTER_AUTH_SHARED_SECRET
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: shared-secret}}
             - name: GALGO_CLUSTER_AUTH_PREVIOUS_SHARED_SECRET
@@ -118,13 +114,8 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [/usr/bin/galgo, sleep, 5s]}
-          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/galgo}
             - {name: config, mountPath: /etc/galgo, readOnly: true}
