@@ -3,6 +3,7 @@
 FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= 8
+CHAOSMODE ?= fixed
 EARLIER ?= 752f789
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
@@ -136,8 +137,8 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 	done
 
 .PHONY: chaos
-chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them
-	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$$' -v -timeout 2h
+chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them; with CHAOSMODE=grow up to seven nodes join and leave
+	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$(if $(filter grow,$(CHAOSMODE)),WithGrowth)$$' -v -timeout 3h
 
 .PHONY: replace
 replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in REPLACEPARTITIONS (1); needs three times that space
@@ -145,11 +146,11 @@ replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in RE
 
 # This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
 .PHONY: upgrade
-upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, raising the level, and checkpoint transfers between the two
+upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, raising the level, growing, and checkpoint transfers between the two
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$' -v
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestPodsAreUpgradedAndScaled$$' -v
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

@@ -20,12 +20,13 @@ const soonReady, anyDisk = "GALGO_CLUSTER_REBALANCE_SETTLED=1s", "GALGO_CLUSTER_
 
 // elastic is a cluster whose nodes have no list of each other.
 type elastic struct {
-	t     *testing.T
+	t     testing.TB
 	nodes fleet
 	peers []string // their addresses for other nodes
+	quiet bool     // A failure does not print their logs.
 }
 
-func newElastic(t *testing.T, size int) *elastic {
+func newElastic(t testing.TB, size int) *elastic {
 	c := &elastic{t: t}
 	for range size {
 		s := newServer(t, "GALGO_HTTP_ENABLED=false", "GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false", "GALGO_KAFKA_ENABLED=false",
@@ -42,7 +43,7 @@ func (c *elastic) logOnFailure() {
 			if s.cmd != nil {
 				s.kill()
 			}
-			if c.t.Failed() && s.output != nil {
+			if c.t.Failed() && s.output != nil && !c.quiet {
 				c.t.Logf("n%d:\n%s", i, s.output)
 			}
 		}

@@ -189,7 +189,7 @@ func (s *server) environment() []string {
 }
 
 // run runs a galgo command to its end and returns what it printed and its status.
-func run(t *testing.T, env []string, args ...string) (output string, status int) {
+func run(t testing.TB, env []string, args ...string) (output string, status int) {
 	t.Helper()
 	cmd := exec.Command(binary, args...)
 	cmd.Env = env
