@@ -165,7 +165,7 @@ func (c *zoned) tellsKafkaClients() {
 	c.want("a Fetch at a node without the partition", fetch(without, ""), "6 -1 false")
 	c.want("a Fetch from the leader's rack", fetch(p.Leader, nodeZones[p.Leader]), "0 -1 true")
 	c.want("a Fetch from another rack", fetch(p.Leader, nodeZones[backup]), fmt.Sprint(0, backup, false))
-	consumer := c.kafkaClient(c.kafka[without], "iggy", kgo.Rack(nodeZones[backup]), kgo.ConsumeTopics("s.t"))
+	consumer := c.kafkaClient(c.kafka[without], "iggy", kgo.Rack(nodeZones[backup]), kgo.ConsumeTopics("s.t"), kgo.FetchMaxWait(100*time.Millisecond))
 	c.want("a consumer with a rack", string(consumer.PollFetches(c.t.Context()).Records()[0].Value), "first")
 
 	dirs, err := c.kadmin.DescribeAllLogDirs(c.t.Context(), nil)
