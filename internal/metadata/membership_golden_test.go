@@ -21,7 +21,7 @@ var (
 
 	goldenRaise     = RaiseLevel{schema.Level4, ClusterID(testDisk(1)), []NodeInfo{goldenNode}}
 	goldenNodeOp    = NodeOp{Step: NodeSetState, Replace: true, From: NodeActive, State: NodeDraining, NodeInfo: goldenNode}
-	goldenRequest   = ReassignOp{ReassignRequest, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 249, 0}}}}
+	goldenRequest   = ReassignOp{ReassignRequest, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 127, 0}}}}
 	goldenCancel    = ReassignOp{ReassignCancel, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3}}}
 	goldenRecord    = ReassignOp{ReassignRecord, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Members: []vsr.Member{{Node: 4, ID: 5}}}}}
 	goldenPlacement = placement{nil, {{4}, {0, 1, 2}}}
@@ -36,7 +36,7 @@ func TestGoldenMembershipOps(t *testing.T) {
 	checkGoldenOp(t, goldenRaise, DecodeRaiseLevel, "01"+"04"+hexOfDisk(1)+"01000000"+goldenNodeHex)
 	checkGoldenOp(t, goldenNodeOp, DecodeNodeOp, "01"+"03"+"01"+"02"+"03"+goldenNodeHex)
 	entry := "01000000" + hexOfUint64s(1, 2) + "03000000"
-	checkGoldenOp(t, goldenRequest, DecodeReassignOp, "01"+"01"+entry+"03"+"04f900")
+	checkGoldenOp(t, goldenRequest, DecodeReassignOp, "01"+"01"+entry+"03"+"047f00")
 	checkGoldenOp(t, goldenCancel, DecodeReassignOp, "01"+"02"+entry)
 	checkGoldenOp(t, goldenRecord, DecodeReassignOp, "01"+"03"+entry+"01"+"04"+hexOfUint64s(5))
 	if got, want := hex.EncodeToString(goldenPlacement.encode([]byte{0xbb})), "80"+"02000000"+"00000000"+"02000000"+"0104"+"03000102"+"bb"; got != want {

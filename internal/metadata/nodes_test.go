@@ -192,7 +192,7 @@ func TestLimitsOfNodes(t *testing.T) {
 		apply(replacement(NodesMax-1, 1000+i))
 	}
 	r.reopen()
-	r.wantAssignment(1, "0 [{0 0} {1 0} {2 0}] cancelled [{249 248}]")
+	r.wantAssignment(1, "0 [{0 0} {1 0} {2 0}] cancelled [{127 126}]")
 	_, oldest := r.m.View().RemovedDisk(testDisk(NodesMax - 1))
 	if _, second := r.m.View().RemovedDisk(testDisk(1000)); oldest || !second {
 		t.Errorf("the oldest removed disk is remembered: %t, the second: %t", oldest, second)
