@@ -258,6 +258,7 @@ type Cluster struct {
 	// PeerAddress and NodeName describe this node instead of Nodes. Load makes them the only entry.
 	PeerAddress, NodeName string
 	Zone                  string
+	AwaitRecovery         bool     // the node starts no group before galgo cluster recover has run
 	Join                  []string // the addresses of the nodes that an empty data directory asks to admit it
 	Timing                ClusterTiming
 	// TransferRate limits the bytes per second that this node fetches to catch up; 0: no limit.

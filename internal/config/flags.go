@@ -22,6 +22,7 @@ const (
 	flagReplace     = "replace"
 	flagJoin        = "join"
 	flagZone        = "zone"
+	flagRecovery    = "await-recovery"
 	flagDefaultRoot = "with-default-root-credentials"
 	flagReplica     = "replica-id"
 	flagAnonymous   = "kafka-anonymous-user"
@@ -36,6 +37,7 @@ func ServerFlags() []Flag {
 		{Name: flagReplace, Switch: true, Usage: "replace a lost disk: start with an empty data directory and recover from the other nodes"},
 		{Name: flagJoin, Usage: "host:port[,...]: join the cluster of these nodes, if the data directory is empty"},
 		{Name: flagZone, Usage: "failure domain of this node, such as a rack"},
+		{Name: flagRecovery, Switch: true, Usage: "after a lost majority: serve nothing until galgo cluster recover has run"},
 		{Name: flagDefaultRoot, Switch: true, Usage: "create the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
 		{Name: flagReplica, Usage: "this node's entry in cluster.nodes"},
 		{Name: flagAnonymous, Usage: "let Kafka clients without SASL act as this user, such as " + defaultRoot},
@@ -78,6 +80,8 @@ func (l *loader) applyFlag(name, text string) {
 		}
 	case flagJoin, flagZone:
 		l.setKeyText(byName["cluster."+name], text, source)
+	case flagRecovery:
+		l.setKeyText(byName[awaitRecoverySetting], text, source)
 	case flagReplica:
 		l.setKeyText(byName["replica_id"], text, source)
 	case flagAnonymous:

@@ -92,6 +92,7 @@ var others = map[string]string{
 	"cluster.peer_address":                      "10.0.0.4:9090",
 	"cluster.node_name":                         "n4",
 	"cluster.join":                              "[10.0.0.1:9090]",
+	"cluster.await_recovery":                    "true",
 	"cluster.zone":                              "b",
 	"cluster.rebalance.disk_percent_max":        "90",
 	"cluster.rebalance.replace_after":           "1h",

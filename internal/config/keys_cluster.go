@@ -11,6 +11,8 @@ var clusterKeys = []key{
 		help: "name of this node with cluster.peer_address; empty: the host name"},
 	{name: joinSetting, def: "[]", at: func(c *Config) any { return &c.Cluster.Join },
 		help: "peer addresses of a running cluster that this node joins if its data directory is empty"},
+	{name: awaitRecoverySetting, def: "false", at: func(c *Config) any { return &c.Cluster.AwaitRecovery },
+		help: "after a lost majority: serve nothing until galgo cluster recover has run. Remove it before the next start"},
 	{name: "cluster.zone", def: "", at: func(c *Config) any { return &c.Cluster.Zone },
 		help: "failure domain of this node, such as a rack; from level 4 on, the replicas of a partition are spread over the zones"},
 	{name: "cluster.level_max", def: "0", check: checkLevelMax, at: func(c *Config) any { return &c.Cluster.LevelMax },

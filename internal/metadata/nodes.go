@@ -64,10 +64,15 @@ type RemovedDisk struct {
 	Name     string // of its node
 	Op       uint64 // that removed it
 	Replaced bool   // Its node has stayed, with another disk.
+	Lost     bool   // A recovery has removed it.
 }
 
 // Refusal tells the operator why the disk is refused.
 func (d RemovedDisk) Refusal() error {
+	if d.Lost {
+		return galgo.Errorf(CodeNodeOutdated, "node %q was named as lost in galgo cluster recover, and the cluster has gone on without its data; "+
+			"to add it again, start it with an empty data directory and --join", d.Name)
+	}
 	if d.Replaced {
 		return galgo.Errorf(CodeNodeOutdated, "this data directory of node %q was replaced by another one at op %d; start the node with that one, "+
 			"or with an empty one and --replace", d.Name, d.Op)
@@ -206,11 +211,11 @@ func (e nodeEditor) check(o *NodeOp) error {
 
 func (e nodeEditor) checkAdmission(o *NodeOp) error {
 	owner, hasOwner := e.nodes.NodeWithDisk(o.Disk)
-	_, nameTaken := e.nodes.NodeNamed(o.Name)
+	former, nameTaken := e.nodes.NodeNamed(o.Name)
 	switch {
 	case hasOwner && owner.Name != o.Name:
 		return galgo.Errorf(CodeNodeConflict, "the data directory belongs to node %q, not to %q; use that name, or an empty directory", owner.Name, o.Name)
-	case nameTaken && !hasOwner && !o.Replace:
+	case nameTaken && !hasOwner && !o.Replace && !former.IsLost():
 		return galgo.Errorf(CodeNodeConflict, "node %q is in the cluster with another data directory; mount that one, or use --replace if it is lost", o.Name)
 	case !nameTaken && e.nodes.byID.len() >= NodesMax:
 		return galgo.Errorf(CodeNodeConflict, "node %q cannot join, because the cluster has %d nodes, which is the limit; remove one first", o.Name, NodesMax)
@@ -246,7 +251,7 @@ func (e nodeEditor) admit(info NodeInfo) []Change {
 	changes := []Change{{Kind: NodesChanged}}
 	if former, ok := e.nodes.NodeNamed(info.Name); ok {
 		n.ID = former.ID
-		if former.State == NodeDraining { // A new disk does not undo the operator's decision.
+		if former.State == NodeDraining && !former.IsLost() { // A new disk does not undo the operator's decision.
 			n.State = NodeDraining
 		}
 		e.nodes.rememberRemoved(RemovedDisk{Disk: former.Disk, Name: former.Name, Op: e.applied, Replaced: true})

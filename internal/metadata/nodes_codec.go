@@ -150,11 +150,11 @@ func (d RemovedDisk) size() int { return removedDiskSizeMin + len(d.Name) }
 //	  16    disk
 //	 1+n    name
 //	   8    op
-//	   1    replaced         0 or 1
+//	   1    reason           0 removed, 1 replaced, 2 lost
 func (nt *nodeTable) appendNodes(b []byte) []byte {
 	b = le.AppendUint32(appendList(b, slices.Collect(nt.Nodes()), appendNode), uint32(nt.removed.len()))
 	nt.removed.all(func(_ uint64, d RemovedDisk) bool {
-		b = appendBool(le.AppendUint64(appendName(append(b, d.Disk[:]...), d.Name), d.Op), d.Replaced)
+		b = append(le.AppendUint64(appendName(append(b, d.Disk[:]...), d.Name), d.Op), d.reason())
 		return true
 	})
 	return b
@@ -162,6 +162,18 @@ func (nt *nodeTable) appendNodes(b []byte) []byte {
 
 func appendNode(b []byte, n *Node) []byte {
 	return appendUint64s(append(appendNodeInfo(b, n.NodeInfo), uint8(n.State)), n.AdmittedOp, n.FirstMemberID)
+}
+
+const reasonReplaced, reasonLost = 1, 2
+
+func (d RemovedDisk) reason() uint8 {
+	switch {
+	case d.Replaced:
+		return reasonReplaced
+	case d.Lost:
+		return reasonLost
+	}
+	return 0
 }
 
 const removedDiskSizeMin = 16 + 1 + 8 + 1
@@ -184,7 +196,10 @@ func (nt *nodeTable) decodeNodes(r *reader, applied uint64) {
 	}
 	var before uint64
 	for range r.count(removedDisksMax, removedDiskSizeMin) {
-		d := RemovedDisk{r.array16(), r.name(1, NameMax), r.u64(), r.bool()}
+		d, reason := RemovedDisk{Disk: r.array16(), Name: r.name(1, NameMax), Op: r.u64()}, r.u8()
+		if d.Replaced, d.Lost = reason == reasonReplaced, reason == reasonLost; reason != d.reason() {
+			r.fail(ErrCorrupt, "the disk %x was removed for the unknown reason %d", d.Disk[:], reason)
+		}
 		if _, inUse := nt.NodeWithDisk(d.Disk); inUse || d.Op <= before || d.Op > applied {
 			r.fail(ErrCorrupt, "the disk %x, removed at op %d, is in use or out of order", d.Disk[:], d.Op)
 		}

@@ -141,13 +141,14 @@ func (c *cluster) admit(ctx context.Context, request []byte) (peer.Admission, er
 	return peer.Admission{}, errors.New("it is starting")
 }
 
-// refused implements peer.Options.Refused.
+// refused implements peer.Options.Refused. Until the engine is open, the links cannot know whether a recovery has removed
+// the node that refuses. It repeats its refusal at the next attempt.
 func (c *cluster) refused(err error) {
 	c.mu.Lock()
 	running := c.boot != 0
 	c.refusal = err
 	c.mu.Unlock()
-	if running {
+	if running && c.engine.Load() != nil {
 		c.expelled.Do(func() { c.node.fail(err) })
 	}
 	c.wakeUp()

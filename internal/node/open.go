@@ -75,6 +75,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		return err
 	}
 	n.watchPeers()
+	if err := n.cluster.awaitRecovery(ctx, work, o); err != nil {
+		return n.inDirectory(err)
+	}
 	if err := n.cluster.begin(ctx, work, o); err != nil {
 		return n.inDirectory(err)
 	}

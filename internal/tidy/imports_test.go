@@ -120,6 +120,8 @@ var table = map[string]row{
 		why: "it turns the metadata and the nodes' reports into operations, and knows neither engine nor links"},
 	"internal/cluster/resize": {internal: own(". backend clock cluster/allocator cluster/peer engine membership metadata/... replica vsr"),
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
+	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize codec engine membership metadata/... replica shard storage/... topicname vsr"), external: []string{xxh3},
+		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
 	"internal/cluster/peer": {internal: own("atomicvalue membership socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". atomicvalue vsr membership storage/... replica/... backend batch config metadata/... partition shard/..."),

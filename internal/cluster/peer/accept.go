@@ -95,10 +95,13 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 		}
 		return
 	}
+	conn.SetDeadline(time.Time{})
+	if l.serveRecovery != nil {
+		l.serveRecovery(secured)
+	}
 	if h.joins {
 		return
 	}
-	conn.SetDeadline(time.Time{})
 	l.handshakes.learn(nodeAddress{h.from, false}, conn.RemoteAddr())
 	in := newIncoming(l.peers[h.from], h.channel, h.boot, secured)
 	in.joined = h.phase == Joined

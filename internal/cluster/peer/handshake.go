@@ -49,7 +49,7 @@ func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (verdict, error) {
 	h := l.newHello(to, channel)
 	v, other, err := l.greet(conn, &h, l.introduce())
-	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) {
+	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) && !l.hasRemoved(&other) {
 		l.o.Refused(err)
 	}
 	if err != nil {
@@ -231,6 +231,9 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	switch {
 	case d.cluster != l.o.Cluster:
 		return verdict{status: statusCluster}, ""
+	case l.serveRecovery != nil:
+		v.status, body = l.verdictOnRecovery(d, in)
+		return v, body
 	case d.joins:
 		v.status, body = l.verdictOnJoin(in)
 		return v, body

@@ -72,6 +72,8 @@ type Handler interface {
 
 // Links connect a node to its peers.
 type Links struct {
+	serveRecovery func(net.Conn) // See AwaitRecovery.
+
 	o          Options
 	keys       keys
 	membership [16]byte

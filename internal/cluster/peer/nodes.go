@@ -28,6 +28,8 @@ type Table struct {
 	Members []Member
 	// Removed returns why a disk has left the cluster for good, or nil. It may be nil itself.
 	Removed func(DiskID) error
+	// Lost is Removed for a disk that the metadata may not have stored, by the name of its node. It may be nil.
+	Lost func(name string) error
 }
 
 // WithDisk finds the member that has a disk.
@@ -155,10 +157,8 @@ func (l *Links) recognize(id membership.NodeID, in *introduction, isFounder, rig
 	if t.ClusterID != in.clusterID && t.ClusterID != [16]byte{} && in.clusterID != [16]byte{} {
 		return nil, statusCluster, "it has the same name and another id"
 	}
-	if t.Removed != nil {
-		if err := t.Removed(in.disk); err != nil {
-			return nil, statusRemoved, err.Error()
-		}
+	if err := t.removal(in); err != nil {
+		return nil, statusRemoved, err.Error()
 	}
 	m, named := t.WithDisk(in.disk)
 	// A node that was away may know no other node any more, and must get the metadata from one that has joined since.

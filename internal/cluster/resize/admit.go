@@ -40,6 +40,13 @@ func TableOf(e *engine.Engine) peer.Table {
 		}
 		return withoutCode(removed.Refusal())
 	}
+	t.Lost = func(name string) error {
+		lost, ok := e.View().LostNode(name)
+		if !ok {
+			return nil
+		}
+		return withoutCode(lost.Refusal())
+	}
 	return t
 }
 

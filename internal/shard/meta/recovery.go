@@ -19,11 +19,7 @@ import (
 // it, and replays the log after it through the same code as live commits. If the files do not
 // belong together, the error names them.
 func Open(cfg Config) (*Shard, error) {
-	host := replica.NewHost(replica.HostConfig{
-		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
-		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
-	})
-	m := &Shard{cfg: cfg, feed: feed.NewLog(cfg.Feed), host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
+	m := newShard(cfg)
 	store, state, err := datadir.OpenSuperblock(cfg.Disk, cfg.Cluster, &cfg.Replication)
 	if err != nil {
 		return nil, err
@@ -40,6 +36,14 @@ func Open(cfg Config) (*Shard, error) {
 		return nil, errors.Join(err, m.log.Close())
 	}
 	return m, nil
+}
+
+func newShard(cfg Config) *Shard {
+	host := replica.NewHost(replica.HostConfig{
+		Replication: cfg.Replication, Cluster: cfg.Cluster, Pipeline: cfg.Pipeline, Disk: cfg.Disk, Vault: cfg.Vault,
+		VerdictDir: replica.MetadataVerdictDir, StagingDir: stagingDir, Executor: cfg.Executor, Note: cfg.Note, Fail: cfg.Fail,
+	})
+	return &Shard{cfg: cfg, feed: feed.NewLog(cfg.Feed), host: host, pauses: host.Pauses(), retries: host.Retries(), findings: host.Findings()}
 }
 
 func (m *Shard) recover(store superblock.Store, state superblock.State, base position, recovered wal.RecoveredGroup) error {

@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"galgo/internal/cli/escape"
+	"galgo/internal/cluster/recovery"
+	"galgo/internal/config"
+	"galgo/internal/node"
+)
+
+func recoverCommand() *command {
+	var s serverInput
+	var r recovery.Request
+	return &command{
+		use: "recover [ADDRESS...]", short: "Go on without a majority that is lost for good, which may lose messages", args: atLeast(0),
+		long: `Make a cluster run again whose metadata or partitions have lost their majority for good. First restart
+every surviving node with --await-recovery. Then run this command with the settings of one of them:
+its configuration file, environment and flags. ADDRESS is the peer address of a survivor that has
+moved, or that the others do not know yet.
+
+Each group without a quorum goes on from its best surviving copy. What was acknowledged after that
+copy's end is lost, and the lost nodes are refused for ever. The cluster is at level 4 afterwards.
+Without --yes the command only prints what it would do. It may be interrupted, and run again.`,
+		example: "  galgo cluster recover --config galgo.toml --lost n1,n2\n  galgo cluster recover --config galgo.toml --lost n1,n2 --empty shop.orders:3 --yes",
+		flags: func(fs *flagSet) {
+			s.register(fs)
+			for _, f := range config.ServerFlags() { // They are accepted, so that the flags of a server can be pasted.
+				fs.Lookup(f.Name).Hidden = f.Name != "config" && f.Name != "replica-id" && !f.Many
+			}
+			fs.StringSliceVar(&r.Lost, "lost", nil, "the names of the nodes that will never return")
+			fs.StringSliceVar(&r.Empty, "empty", nil, "TOPIC or TOPIC:PARTITION: let these partitions begin again at offset 0 if they have no copy")
+			fs.BoolVar(&r.AcceptCorruption, "accept-corruption", false, "let a log end at a corrupt op, even if later ones were committed")
+			fs.BoolVar(&r.Cancel, "cancel", false, "drop an unfinished recovery that has changed nothing yet, and let the survivors start")
+			fs.BoolVar(&r.Yes, "yes", false, "do it")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			switch {
+			case r.Cancel && !r.Yes:
+				return usagef("--cancel needs --yes")
+			case !r.Cancel && !r.AcceptCorruption && len(r.Lost)+len(r.Empty) == 0:
+				return usagef("name the nodes that will never return with --lost")
+			}
+			cfg, _, err := config.Load(s.load(e))
+			if err != nil {
+				return asUsage(err)
+			}
+			r.Addresses = args
+			report, err := node.Recover(ctx, cfg, nil, r)
+			if report.Metadata != nil || err == nil {
+				if err := printRecovery(e, &report); err != nil {
+					return err
+				}
+			}
+			if err == nil {
+				e.say("%s", recoveryEndings[report.Outcome])
+			}
+			return err
+		},
+	}
+}
+
+var recoveryEndings = map[recovery.Outcome]string{
+	recovery.Planned:    "Nothing has changed. To do this, repeat the command with --yes.",
+	recovery.Unfinished: "An earlier run has committed this recovery. To let the survivors start, repeat the command with --yes.",
+	recovery.Cancelled:  "The recovery is cancelled, and the survivors are starting as they were.",
+	recovery.Recovered: "The survivors are starting. Remove --await-recovery before their next start, and restart all consumers.\n" +
+		"Add nodes with empty data directories and --join; galgo cluster moves shows the partitions grow again.",
+}
+
+func printRecovery(e *env, r *recovery.Report) error {
+	m := r.Metadata
+	if m == nil {
+		return printIfJSON(e, r)
+	}
+	e.say("Survivors: %s. Lost for ever: %s.", escape.Text(strings.Join(r.Survivors, ", ")), escape.Text(cmp.Or(strings.Join(r.Lost, ", "), "none")))
+	if m.Action == recovery.Kept {
+		e.say("The metadata has a quorum, and loses nothing.")
+	} else {
+		e.say("The metadata goes on from op %d on %s. Unknown: later changes of topics, users and Kafka's offsets, which are lost.", m.End, escape.Text(m.Winner))
+	}
+	t := table{{"Topic", "Partition", "Action", "Winner", "Copies", "End", "Lost"}}
+	for _, g := range r.Partitions {
+		t.add(g.Topic, g.Partition, string(g.Action), g.Winner, g.Copies, g.End, lossOf(&g))
+	}
+	if err := e.print(r, t); err != nil {
+		return err
+	}
+	e.say("With a quorum, and so without a loss: %s.", count(uint64(r.Kept), "partition"))
+	return nil
+}
+
+func lossOf(g *recovery.Group) string {
+	text := fmt.Sprintf("unknown: any message from offset %d on", g.End)
+	switch {
+	case g.Action == recovery.Emptied:
+		return "all messages"
+	case g.Action == recovery.Closed:
+		return "all messages; closed until it is named with --empty, or its topic is deleted"
+	case g.Lowered > 0:
+		text = fmt.Sprintf("offsets %d to at least %d, which a consumer group had read", g.End, g.Lowered-1)
+	}
+	if g.Corrupt > 0 {
+		text += fmt.Sprintf("; %s after corruption", count(g.Corrupt, "op"))
+	}
+	if g.Disputed {
+		text += fmt.Sprintf("; its state is disputed, and needs galgo trust for group %d", g.Group)
+	}
+	return text
+}
