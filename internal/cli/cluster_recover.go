@@ -77,7 +77,10 @@ func printRecovery(e *env, r *recovery.Report) error {
 		return printIfJSON(e, r)
 	}
 	e.say("Survivors: %s. Lost for ever: %s.", escape.Text(strings.Join(r.Survivors, ", ")), escape.Text(cmp.Or(strings.Join(r.Lost, ", "), "none")))
-	if m.Action == recovery.Kept {
+	if m.Corrupt > 0 {
+		e.say("Corruption makes the last %s of the metadata unusable.", count(m.Corrupt, "op"))
+	}
+	if m.Action == recovery.Kept && m.Corrupt == 0 {
 		e.say("The metadata has a quorum, and loses nothing.")
 	} else {
 		e.say("The metadata goes on from op %d on %s. Unknown: later changes of topics, users and Kafka's offsets, which are lost.", m.End, escape.Text(m.Winner))
