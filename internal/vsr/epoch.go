@@ -17,6 +17,7 @@ type epochs struct {
 	sources  sources
 	learners []learner // those that have requested the commit point from this replica
 	request  int       // ticks until this replica requests the commit point again
+	hurry    int       // ticks for which this replica still seeks contact in a new epoch; see tickNewEpoch
 	laterAt  uint64    // tick of the last commit point from a later epoch
 	// confirmedAt is the tick at which this learner sent the last request that the primary of its epoch has responded to.
 	confirmedAt uint64
@@ -135,6 +136,7 @@ func (c *Core) enterEpoch(byCheckpoint bool) {
 	c.Wake()
 	// A learner may know of later commits. They need not be in the log of the first view, whose primary may still propose.
 	late := byCheckpoint || c.commitMax > c.log.base
+	e.hurry = c.timing.HeartbeatTicks
 	c.commitMax, e.led = c.log.base, c.leads()
 	c.setMembership(e.next)
 	c.takeFirstView()
@@ -149,6 +151,24 @@ func (c *Core) enterEpoch(byCheckpoint bool) {
 	default:
 		c.status = StatusNormal
 		c.restartElectionClock()
+	}
+}
+
+// tickNewEpoch seeks contact every other tick during the first heartbeat interval of an epoch. The replicas enter one
+// after the other, and each ignores what it is sent before. One that is a little late would otherwise wait for the next
+// heartbeat, and a node whose replica of the metadata has no contact takes no writes to any partition.
+func (c *Core) tickNewEpoch() {
+	e := &c.epochs
+	if e.hurry == 0 {
+		return
+	}
+	e.hurry--
+	switch isMetadata := c.cfg.Group == MetadataGroup; {
+	case e.hurry%2 != 0:
+	case c.leads() && (isMetadata || c.followers() < c.replicas):
+		c.SendHeartbeat()
+	case isMetadata && !e.named && !c.Hears() && c.target == nil:
+		c.requestCommitPoint(c.nodeOf(c.Primary()))
 	}
 }
 

@@ -65,6 +65,23 @@ func TestEnteringServesNoRead(t *testing.T) {
 	}
 }
 
+// A member that enters later than the primary has ignored its first messages.
+func TestNewPrimaryRepeatsItsFirstHeartbeat(t *testing.T) {
+	c, next := fresh(1, 3), secondEpoch()
+	next.View = 4
+	enters(t, c, next)
+	rounds := 0
+	for range c.timing.HeartbeatTicks {
+		c.Tick()
+		if slices.ContainsFunc(c.Ready().Send, func(m Message) bool { return m.Kind == MessageStartView }) {
+			rounds++
+		}
+	}
+	if rounds < 2 {
+		t.Errorf("it has addressed the silent members %d times in a heartbeat interval", rounds)
+	}
+}
+
 // Many learners can read a log more slowly than it grows. Each repair is then longer than the one before.
 func TestLearnerThatFallsBehindTakesACheckpoint(t *testing.T) {
 	for name, tt := range map[string]struct {

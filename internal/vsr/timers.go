@@ -155,6 +155,7 @@ func (c *Core) Tick() {
 		c.tickLearner()
 	}
 	c.tickCommitPoint()
+	c.tickNewEpoch()
 	c.tickQuorumCheck()
 	c.tickSuspicion()
 	c.tickHoles()
