@@ -158,6 +158,8 @@ func (c *growingChaos) count(what string, node int) {
 // step begins or heals a fault, or changes the nodes, and lets some time pass.
 func (c *growingChaos) step() {
 	switch i := c.rng.IntN(growingSlots); {
+	case c.lost < 0 && time.Since(c.began)-c.filledAt > diskLossInterval/3:
+		c.seekDiskLoss(max(i, 1))
 	case c.rng.IntN(2) == 0:
 		c.change(max(i, 1))
 	case len(c.active) > c.rng.IntN(3)/2:
@@ -208,22 +210,12 @@ func (c *growingChaos) change(i int) {
 		if n < 5 {
 			c.join(i)
 		}
-	case n < 4 && c.mayLoseDisk(ctx, name):
-		c.down(i)
-		c.must(os.RemoveAll(c.f[i].dir))
-		c.lost, c.f[i].args = i, []string{"--replace"}
-		if n < 2 {
-			c.count("new disks", i)
-		} else { // review removes it.
-			c.present[i] = false
-			c.count("deaths", i)
-		}
-	case n < 8:
+	case n < 6:
 		c.mayLeave[i] = true
 		if c.admin.RemoveNode(ctx, client.NodeRemoval{Name: name}) == nil {
 			c.count("drains", i)
 		}
-	case n == 8 && c.mayLeave[i]:
+	case n < 8 && c.mayLeave[i]:
 		if c.admin.KeepNode(ctx, name) == nil {
 			c.count("keeps", i)
 		}
@@ -235,11 +227,31 @@ func (c *growingChaos) change(i int) {
 	}
 }
 
+// seekDiskLoss ends the other faults, and adds nodes, until one can lose its disk. That hardly ever happens by chance.
+func (c *growingChaos) seekDiskLoss(i int) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
+	defer cancel()
+	switch {
+	case len(c.active) > 0:
+		c.mendOne(0)
+	case !c.present[i]:
+		c.join(i)
+	case c.mayLoseDisk(ctx, fmt.Sprint("n", i)):
+		c.down(i)
+		c.must(os.RemoveAll(c.f[i].dir))
+		c.lost, c.f[i].args, c.present[i] = i, []string{"--replace"}, c.rng.IntN(2) == 0
+		if c.present[i] {
+			c.count("new disks", i)
+		} else { // reviewLost removes it.
+			c.count("deaths", i)
+		}
+	default: // Paused moves may be what keeps the cluster from being healthy.
+		c.admin.SetBalance(ctx, client.BalanceChange{Paused: new(false)})
+	}
+}
+
 // mayLoseDisk reports whether the cluster promises to survive that, and keeps three nodes without this one.
 func (c *growingChaos) mayLoseDisk(ctx context.Context, name string) bool {
-	if c.lost >= 0 || len(c.active) > 0 {
-		return false
-	}
 	list, _ := c.admin.Nodes(ctx)
 	active := slices.DeleteFunc(list.Nodes, func(n client.ListedNode) bool { return !n.Up || n.State != "active" })
 	if len(active) < 4 || !slices.ContainsFunc(active, func(n client.ListedNode) bool { return n.Name == name }) {
@@ -294,7 +306,7 @@ func (c *growingChaos) reviewLost() {
 		}
 	}
 	c.say("the disk of node %d is replaced", c.lost)
-	c.f[c.lost].args, c.lost = nil, -1
+	c.f[c.lost].args, c.lost, c.filledAt = nil, -1, time.Since(c.began)
 }
 
 // awaitRest lifts the limits of the moves, and waits until the nodes that run are those of the cluster, and nothing moves.
