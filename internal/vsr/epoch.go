@@ -47,6 +47,9 @@ func (c *Core) Reconfigure(members []Member, timestamp uint64) (Op, Identity, er
 		return 0, Identity{}, err
 	}
 	primary := slices.Index(members, c.cfg.Self)
+	if primary < 0 { // A member has the reconfiguration as soon as it commits. A learner may need a repair first, and writes would wait.
+		primary = slices.IndexFunc(members, func(m Member) bool { return slices.Contains(c.epochs.current.Members, m) && c.couldTakeOver(m) })
+	}
 	if primary < 0 {
 		primary = slices.IndexFunc(members, c.couldTakeOver)
 	}

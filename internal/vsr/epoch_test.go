@@ -82,6 +82,23 @@ func TestNewPrimaryRepeatsItsFirstHeartbeat(t *testing.T) {
 	}
 }
 
+func TestMemberThatStaysLeadsTheNextEpoch(t *testing.T) {
+	c := fresh(0, 3)
+	c.Tick()
+	for from := range uint8(2) {
+		c.Step(Message{Kind: MessagePrepareOk, Group: 7, Incarnation: 3, Boot: 1, From: from + 1, Identity: c.HeadIdentity()})
+	}
+	c.Step(Message{Kind: MessageRequestCommitPoint, Group: 7, Incarnation: 3, Boot: 1, From: 3, Learner: true, Echo: 9, Beat: 1})
+	members := []Member{{3, 9}, {1, 0}, {2, 0}}
+	if _, _, err := c.Reconfigure(members, 1); err != nil {
+		t.Fatal(err)
+	}
+	want := Membership{Epoch: 1, View: nextViewOf(1, 3, 0), Members: members}
+	if got := c.Ready().Append[0].Body; !slices.Equal(got, want.appendReconfiguration(nil)) {
+		t.Errorf("the reconfiguration is %x, want %+v", got, want)
+	}
+}
+
 // Many learners can read a log more slowly than it grows. Each repair is then longer than the one before.
 func TestLearnerThatFallsBehindTakesACheckpoint(t *testing.T) {
 	for name, tt := range map[string]struct {
