@@ -115,7 +115,6 @@ func (m *manyNodeCluster) join() {
 func (m *manyNodeCluster) endAll() {
 	for _, n := range m.nodes {
 		n.host.Down()
-		n.disk.Kill()
 		n.stop()
 	}
 	for _, n := range m.nodes {
