@@ -375,7 +375,11 @@ func (c *Core) StateDurable(s State) {
 	c.persisting = false
 	c.durable.View = max(c.durable.View, s.View)
 	c.durable.LogView = max(c.durable.LogView, s.LogView)
+	entered := s.Epoch > c.durable.Epoch
 	c.durable.Epoch, c.durable.Doubt = s.Epoch, s.Doubt
+	if entered {
+		c.repeatRequests()
+	}
 	c.announce()
 }
 

@@ -120,3 +120,17 @@ func TestLearnerThatFallsBehindTakesACheckpoint(t *testing.T) {
 		}
 	}
 }
+
+// A source sends nothing while it enters an epoch. Writes would wait for the timeout of the learner's request.
+func TestLearnerRepeatsWhatItsSourceHasDropped(t *testing.T) {
+	c := New(config(1, 1), Recovered{Head: 1, Commit: 1, HeadIdentity: Identity{1}})
+	for i, step := range []struct {
+		epoch    Epoch
+		requests bool
+	}{{0, true}, {0, false}, {1, true}, {1, false}} {
+		c.Step(Message{Kind: MessageCommitPoint, Group: 7, Incarnation: 3, Epoch: step.epoch, Op: 9, Identity: Identity{2}})
+		if got := slices.ContainsFunc(c.Ready().Send, func(m Message) bool { return m.Kind == MessageRequestHeaders }); got != step.requests {
+			t.Errorf("step %d: it requests headers: %t", i, got)
+		}
+	}
+}

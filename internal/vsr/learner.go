@@ -13,8 +13,8 @@ type learner struct {
 // message counts for no quorum.
 func (c *Core) stepOutsider(m *Message) {
 	c.Wake()
-	if m.Epoch > c.epoch {
-		c.epochs.sources.noteLater(m.From, m.Epoch)
+	if m.Epoch > c.epoch && c.epochs.sources.noteLater(m.From, m.Epoch) && c.target != nil && c.target.source == m.From {
+		c.repeatRequests()
 	}
 	if !m.Kind.ofConsensus() {
 		c.stepNode(m)

@@ -267,6 +267,15 @@ func (c *Core) requestMissing() {
 	}
 }
 
+// repeatRequests does not wait for the timeout of the outstanding requests. It is called when this replica or its source
+// has made an epoch durable, because each has sent nothing meanwhile (G3).
+func (c *Core) repeatRequests() {
+	if c.target != nil && c.target.waiting > 0 {
+		c.target.waiting = 0
+		c.requestMissing()
+	}
+}
+
 // missing returns the prepares for the next request, or nil if none is due. While responses are
 // outstanding, it waits until the window has room for a full request.
 func (c *Core) missing() (refs []Ref) {

@@ -29,12 +29,15 @@ func (c *Core) NoteFirstMembers(members []Member) {
 	}
 }
 
-func (s *sources) noteLater(node uint8, epoch Epoch) {
-	if i := slices.IndexFunc(s.later, func(l laterNode) bool { return l.node == node }); i >= 0 {
-		s.later[i].epoch = max(s.later[i].epoch, epoch)
-	} else {
+// noteLater reports whether the node has not shown that epoch before.
+func (s *sources) noteLater(node uint8, epoch Epoch) (isNew bool) {
+	i := slices.IndexFunc(s.later, func(l laterNode) bool { return l.node == node })
+	if i < 0 {
 		s.later = append(s.later, laterNode{node, epoch})
+		return true
 	}
+	isNew, s.later[i].epoch = epoch > s.later[i].epoch, max(s.later[i].epoch, epoch)
+	return isNew
 }
 
 func (s *sources) forgetUpTo(epoch Epoch) {
