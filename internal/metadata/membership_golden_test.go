@@ -20,7 +20,7 @@ var (
 	goldenNodeHex = "00" + "0161" + hexOfDisk(7) + "017a" + "01000000" + "016c" + "0168"
 
 	goldenRaise     = RaiseLevel{schema.Level4, ClusterID(testDisk(1)), []NodeInfo{goldenNode}}
-	goldenNodeOp    = NodeOp{Step: NodeSetState, Replace: true, From: NodeActive, State: NodeDraining, NodeInfo: goldenNode}
+	goldenNodeOp    = NodeOp{Step: NodeSetState, Replace: true, From: NodeActive, State: NodeDraining, Staying: 5, NodeInfo: goldenNode}
 	goldenRequest   = ReassignOp{ReassignRequest, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 127, 0}}}}
 	goldenCancel    = ReassignOp{ReassignCancel, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3}}}
 	goldenRecord    = ReassignOp{ReassignRecord, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Members: []vsr.Member{{Node: 4, ID: 5}}}}}
@@ -34,7 +34,7 @@ func TestGoldenMembershipOps(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	checkGoldenOp(t, goldenRaise, DecodeRaiseLevel, "01"+"04"+hexOfDisk(1)+"01000000"+goldenNodeHex)
-	checkGoldenOp(t, goldenNodeOp, DecodeNodeOp, "01"+"03"+"01"+"02"+"03"+goldenNodeHex)
+	checkGoldenOp(t, goldenNodeOp, DecodeNodeOp, "01"+"03"+"01"+"02"+"03"+"05"+goldenNodeHex)
 	entry := "01000000" + hexOfUint64s(1, 2) + "03000000"
 	checkGoldenOp(t, goldenRequest, DecodeReassignOp, "01"+"01"+entry+"03"+"047f00")
 	checkGoldenOp(t, goldenCancel, DecodeReassignOp, "01"+"02"+entry)

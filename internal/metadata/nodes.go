@@ -95,6 +95,16 @@ func (nt *nodeTable) copied() nodeTable { return nodeTable{nt.byID.copied(), nt.
 // Nodes yields the nodes, by id.
 func (nt *nodeTable) Nodes() iter.Seq[*Node] { return nt.byID.values(0, NodesMax) }
 
+// Staying returns the number of nodes that are not draining.
+func (nt *nodeTable) Staying() (count int) {
+	for n := range nt.Nodes() {
+		if n.State != NodeDraining {
+			count++
+		}
+	}
+	return count
+}
+
 // Node finds a node by its id.
 func (nt *nodeTable) Node(id membership.NodeID) (*Node, bool) { return nt.byID.get(uint32(id)) }
 
@@ -201,6 +211,9 @@ func (e nodeEditor) check(o *NodeOp) error {
 	isRetry := o.Step == NodeSetState && n.State == o.State
 	if o.From != 0 && o.From != n.State && !isRetry {
 		return galgo.Errorf(CodeNodeOutdated, "node %q is %v, and no longer %v; repeat the request if it still applies", n.Name, n.State, o.From)
+	}
+	if !isRetry && e.nodes.Staying() < int(o.Staying) {
+		return galgo.Errorf(CodeNodeOutdated, "another node has begun to drain meanwhile; repeat the request for node %q if it still applies", n.Name)
 	}
 	if c := e.assignments.ReplicasOn(n.ID); o.Step == NodeRemove && c != (ReplicaCounts{}) {
 		return galgo.Errorf(CodeNodeInUse, "node %q is a recorded member of %d groups and a wanted member of %d; drain it, and wait until its replicas have moved",

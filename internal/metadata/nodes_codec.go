@@ -20,7 +20,7 @@ const (
 	// needs Replace unless it has this disk already.
 	NodeAdmit    NodeStep = 1 + iota
 	NodeUpdate            // Zone, Addresses
-	NodeSetState          // State, which is not NodeJoining; From
+	NodeSetState          // State, which is not NodeJoining; From, Staying
 	NodeRemove            // From
 )
 
@@ -32,26 +32,29 @@ const (
 //	   1  replace  0 or 1
 //	   1  from     the state that the node must have; 0: any
 //	   1  state    1 joining, 2 active, 3 draining; 0: none
+//	   1  staying  so many nodes must not be draining before the op
 //	   n  node     see appendNodeInfo
 type NodeOp struct {
 	Step    NodeStep
 	Replace bool
 	// From, unless it is 0, keeps a delayed op from undoing a later decision.
 	From, State NodeState
+	// Staying keeps two removals that were each checked alone from leaving too few nodes together.
+	Staying uint8
 	NodeInfo
 }
 
 // Encode returns the body.
 func (o NodeOp) Encode() []byte {
 	b := appendBool([]byte{internalVersion, uint8(o.Step)}, o.Replace)
-	return appendNodeInfo(append(b, uint8(o.From), uint8(o.State)), o.NodeInfo)
+	return appendNodeInfo(append(b, uint8(o.From), uint8(o.State), o.Staying), o.NodeInfo)
 }
 
 // DecodeNodeOp reads the body of schema.OperationNode.
 func DecodeNodeOp(body []byte) (NodeOp, error) {
 	r := reader{part: "node body", b: body}
 	r.version(internalVersion)
-	o := NodeOp{NodeStep(r.u8()), r.bool(), NodeState(r.u8()), NodeState(r.u8()), r.nodeInfo()}
+	o := NodeOp{NodeStep(r.u8()), r.bool(), NodeState(r.u8()), NodeState(r.u8()), r.u8(), r.nodeInfo()}
 	if err := o.validate(); err != nil {
 		r.fail(ErrCorrupt, "%v", err)
 	}

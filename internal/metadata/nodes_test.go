@@ -165,6 +165,7 @@ func TestRefusalsOfNodeOps(t *testing.T) {
 		{NodeOp{Step: NodeUpdate, NodeInfo: testNode(9)}, CodeNodeOutdated, "no node of this cluster"},
 		{NodeOp{Step: NodeSetState, From: NodeJoining, State: NodeActive, NodeInfo: testNode(4)}, CodeNodeOutdated, "is draining"},
 		{NodeOp{Step: NodeRemove, From: NodeDraining, NodeInfo: testNode(3)}, CodeNodeOutdated, "is joining"},
+		{NodeOp{Step: NodeSetState, State: NodeDraining, Staying: 5, NodeInfo: testNode(3)}, CodeNodeOutdated, "another node has begun to drain"},
 		{NodeOp{Step: NodeRemove, NodeInfo: testNode(12)}, CodeNodeInUse, "recorded member of 3 groups and a wanted member of 0"},
 		{NodeOp{Step: NodeRemove, NodeInfo: testNode(3)}, CodeNodeInUse, "recorded member of 0 groups and a wanted member of 1"},
 	} {

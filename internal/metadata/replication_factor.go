@@ -15,13 +15,10 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 	if v.s.level < schema.Level4 {
 		return schema.ReplicaRules{Nodes: founders}
 	}
-	var active, staying int
+	active, staying := 0, v.Staying()
 	for n := range v.Nodes() {
 		if n.State == NodeActive {
 			active++
-		}
-		if n.State != NodeDraining {
-			staying++
 		}
 	}
 	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that

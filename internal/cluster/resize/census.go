@@ -143,7 +143,7 @@ func (c *census) riskWithout(a metadata.Assignment, node membership.NodeID) (bac
 
 // CheckStop lists the groups that would have no quorum of members that are up and caught up if a node stopped.
 func (s *Service) CheckStop(ctx context.Context, name string) (backend.StopCheck, error) {
-	reports := s.collect(ctx)
+	reports := s.reports.get(ctx)
 	c := s.censusOf(s.o.Engine.View(), &reports)
 	all, _ := s.o.Engine.Replicas().Nodes()
 	ids := slices.Collect(all.Nodes())

@@ -67,6 +67,17 @@ func errNoNode(name string) error {
 
 // Remove makes a node drain. The allocator removes it once it has no replica.
 func (s *Service) Remove(ctx context.Context, r backend.NodeRemoval) error {
+	for {
+		staying := s.o.Engine.View().Staying()
+		err := s.remove(ctx, r)
+		if code, _ := galgo.CodeOf(err); code != metadata.CodeNodeOutdated || s.o.Engine.View().Staying() >= staying {
+			return err
+		}
+		// Another removal has come first, so this one is checked again.
+	}
+}
+
+func (s *Service) remove(ctx context.Context, r backend.NodeRemoval) error {
 	v, in, _ := s.survey(ctx)
 	n, err := named(v, r.Name)
 	switch {
@@ -84,7 +95,7 @@ func (s *Service) Remove(ctx context.Context, r backend.NodeRemoval) error {
 		}
 		return galgo.Errorf(codeRefused, "node %q cannot be removed: %v%s", n.Name, err, hint)
 	}
-	return s.setState(ctx, n, metadata.NodeDraining)
+	return s.setState(ctx, n, metadata.NodeDraining, v.Staying())
 }
 
 // Keep ends the draining of a node. The replicas that have left it return only as far as the load is uneven.
@@ -93,12 +104,12 @@ func (s *Service) Keep(ctx context.Context, name string) error {
 	if err != nil || n.State != metadata.NodeDraining {
 		return err
 	}
-	return s.setState(ctx, n, metadata.NodeActive)
+	return s.setState(ctx, n, metadata.NodeActive, 0)
 }
 
 // setState does not expect a joining node to stay so, because the allocator may activate it at any time.
-func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata.NodeState) error {
-	o := metadata.NodeOp{Step: metadata.NodeSetState, State: state, NodeInfo: metadata.NodeInfo{Disk: n.Disk}}
+func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata.NodeState, staying int) error {
+	o := metadata.NodeOp{Step: metadata.NodeSetState, State: state, Staying: uint8(staying), NodeInfo: metadata.NodeInfo{Disk: n.Disk}}
 	if n.State != metadata.NodeJoining {
 		o.From = n.State
 	}
@@ -107,7 +118,7 @@ func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata
 
 // Nodes describes the nodes. Below schema.Level4 those are the founders.
 func (s *Service) Nodes(ctx context.Context) backend.NodeList {
-	return fromPrimary(ctx, s, listOfNodes, s.surveyNodes)
+	return fromPrimary(ctx, s, listOfNodes, &s.nodeLists)
 }
 
 func (s *Service) surveyNodes(ctx context.Context) backend.NodeList {

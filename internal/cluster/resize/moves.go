@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -32,9 +33,9 @@ func (s *Service) HandleList(question []byte, respond func([]byte)) {
 		var b []byte // The lists have no value that JSON lacks.
 		switch which {
 		case listOfNodes:
-			b, _ = json.Marshal(s.surveyNodes(context.Background()))
+			b, _ = json.Marshal(s.nodeLists.get(context.Background()))
 		case listOfMoves:
-			b, _ = json.Marshal(s.surveyMoves(context.Background()))
+			b, _ = json.Marshal(s.moveLists.get(context.Background()))
 		}
 		respond(b)
 	})
@@ -42,19 +43,19 @@ func (s *Service) HandleList(question []byte, respond func([]byte)) {
 
 // fromPrimary prefers the list of the primary of the metadata, because only that knows for how long nodes have been down
 // and moves have made no progress.
-func fromPrimary[T any](ctx context.Context, s *Service, which string, own func(context.Context) T) T {
+func fromPrimary[T any](ctx context.Context, s *Service, which string, own *shared[T]) T {
 	leader, known := s.o.Engine.MetadataLeader()
 	if !known || leader == s.o.Self.ID || s.o.Engine.View().Level() < schema.Level4 {
-		return own(ctx)
+		return own.get(ctx)
 	}
 	var cancel func()
-	b, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(surveyTimeout+time.Second), func(done func([]byte)) {
+	b, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(2*surveyTimeout+time.Second), func(done func([]byte)) {
 		cancel = s.o.Call(leader, peer.Control, SubjectList, nil, []byte(which), func(b []byte, _ error) { done(bytes.Clone(b)) })
 	})
 	cancel()
 	var list T
 	if json.Unmarshal(b, &list) != nil {
-		return own(ctx)
+		return own.get(ctx)
 	}
 	return list
 }
@@ -159,7 +160,9 @@ func (c *census) obstacle(a metadata.Assignment, report allocator.GroupReport) s
 
 // Moves lists the reassignments, and the groups that wait for one.
 func (s *Service) Moves(ctx context.Context) backend.MoveList {
-	return fromPrimary(ctx, s, listOfMoves, s.surveyMoves)
+	list := fromPrimary(ctx, s, listOfMoves, &s.moveLists)
+	list.Moves = slices.Clone(list.Moves) // The caller adds the names that its session may see.
+	return list
 }
 
 // LastMoves returns the list of the allocator's last round, or nil unless this node runs the allocator.

@@ -69,6 +69,11 @@ type Service struct {
 	progress map[uint64]progress                        // of the reassignments
 
 	lastMoves atomic.Pointer[backend.MoveList]
+
+	// The surveys for clients.
+	nodeLists shared[backend.NodeList]
+	moveLists shared[backend.MoveList]
+	reports   shared[[membership.NodesMax]*report]
 }
 
 type move struct {
@@ -79,7 +84,11 @@ type move struct {
 // New returns a service. Run starts it.
 func New(o Options) *Service {
 	o.Interval = cmp.Or(o.Interval, time.Second)
-	return &Service{o: o, started: o.Clock.Now(), moved: map[uint64]move{}}
+	s := &Service{o: o, started: o.Clock.Now(), moved: map[uint64]move{}}
+	s.nodeLists.clock, s.nodeLists.survey = o.Clock, s.surveyNodes
+	s.moveLists.clock, s.moveLists.survey = o.Clock, s.surveyMoves
+	s.reports.clock, s.reports.survey = o.Clock, s.collect
+	return s
 }
 
 // Run works until ctx ends.
