@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"time"
 
+	"galgo"
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
 	"galgo/internal/storage/superblock"
 )
 
@@ -28,6 +30,9 @@ func (c *cluster) identify(ctx context.Context, o *engine.Options) error {
 	id, err := superblock.ReadIdentity(c.disk)
 	switch {
 	case file.admitted() && (err != nil || id.Node == file.disk):
+		if admitted, _ := file.WithDisk(file.disk); admitted.Name != c.ownInfo().Name {
+			return fmt.Errorf("the data directory belongs to node %q, and this one is named %q; set cluster.node_name, or mount the right directory", admitted.Name, c.ownInfo().Name)
+		}
 		c.become(file)
 	case err == nil && id.MemberID > 0:
 		c.node.log.Warn("the file "+joinFileName+" is missing or corrupt; the node finds its peers in the metadata", "err", fileErr)
@@ -157,4 +162,15 @@ func (c *cluster) refused(err error) {
 // hasMetadata is false while a node that has joined still applies the ops from before its admission. The engine must be open.
 func (c *cluster) hasMetadata() bool {
 	return c.memberID == 0 || c.engine.Load().View().IsMemberIDIssued(c.memberID)
+}
+
+// asRemoval returns nil unless an error says that the cluster has removed or replaced this disk.
+func asRemoval(err error) error {
+	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == metadata.CodeNodeOutdated {
+		return fmt.Errorf("%w: %s", peer.ErrRemoved, refusal.Detail) // The code is meant for clients.
+	}
+	if errors.Is(err, peer.ErrRemoved) {
+		return err
+	}
+	return nil
 }

@@ -127,7 +127,10 @@ func TestJoinedNode(t *testing.T) {
 		}
 		return nil
 	})
-	_, err = s.Admit(t.Context(), resize.JoinRequest(metadata.NodeInfo{Name: "n1", Disk: metadata.DiskID{1}}, true))
+	// A disk that kept asking would replace the node at its next restart.
+	replacing := c[2]
+	replacing.Replace = true
+	_, err = begin(t, replacing, empty()).ends(t)
 	wantRefusal(t, err, "still runs")
 	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n1", Dead: true}), "responds")
 	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n9"}), "has no node")
@@ -135,6 +138,11 @@ func TestJoinedNode(t *testing.T) {
 	// It needs neither the flag nor the file again, and may move.
 	joined.stop()
 	d, _ := joined.ends(t)
+	renamed := c[1]
+	renamed.Cluster.Nodes = []config.Node{c[1].Cluster.Nodes[0]}
+	renamed.Cluster.Nodes[0].Name = "typo"
+	d, err = begin(t, renamed, d).ends(t)
+	wantRefusal(t, err, `belongs to node "n1"`)
 	if err := removeJoinFile(d); err != nil {
 		t.Fatal(err)
 	}
@@ -173,5 +181,30 @@ func TestFounderWithoutItsDisk(t *testing.T) {
 	for _, c[0].Replace = range []bool{false, true} {
 		_, err := begin(t, c[0], empty()).ends(t)
 		wantRefusal(t, err, `with --join unless cluster.nodes lists the others; node "n1" of that cluster dials this address`)
+	}
+}
+
+func TestOnlyReplicaIsNotReplaced(t *testing.T) {
+	d := newDisaster(t, strangers(t, 2))
+	d.nodes[0] = upgradedProcess(t, d.cfg[0])
+	d.start(1)
+	s := d.nodes[0].node.cluster.resize.Load()
+	eventuallyNil(t, func() error {
+		if n := s.Nodes(t.Context()).Nodes[1]; n.State != "active" || !n.Up {
+			return fmt.Errorf("%+v", n)
+		}
+		return nil
+	})
+	d.createTopic(d.dial(0), 2)
+	d.kill(1)
+	d.cfg[1].Replace = true
+	_, err := begin(t, d.cfg[1], empty()).ends(t)
+	wantRefusal(t, err, `has the only replica of partition`)
+
+	// The node returns and is removed, which is no failure that a supervisor should answer with a restart.
+	d.start(1)
+	eventuallyNil(t, func() error { return s.Remove(t.Context(), backend.NodeRemoval{Name: "n1"}) })
+	if _, err := d.nodes[1].ends(t); !errors.Is(err, peer.ErrRemoved) || errors.Is(err, ErrFailed) {
+		t.Errorf("the removed node ends with %v", err)
 	}
 }

@@ -239,9 +239,14 @@ func (n *Node) Bound() config.Bound { return n.bound }
 
 // fail stops the node. Only the first error is returned by Run.
 func (n *Node) fail(err error) {
-	n.log.Error("stopping the node, because it cannot continue safely", "err", err)
 	reason := err.Error()
 	n.health.failure.CompareAndSwap(nil, &reason)
+	if removal := asRemoval(err); removal != nil { // A restart could not help, so this is no ErrFailed.
+		n.log.Warn("stopping the node, because it is no longer part of the cluster", "reason", removal)
+		n.fatal(removal)
+		return
+	}
+	n.log.Error("stopping the node, because it cannot continue safely", "err", err)
 	n.fatal(fmt.Errorf("%w: %w", ErrFailed, err))
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +98,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		err = fmt.Errorf("%w; or, if galgo cluster upgrade has run, start it with its cluster settings", err)
 	}
 	if err != nil {
-		return n.inDirectory(err)
+		return n.inDirectory(cmp.Or(asRemoval(err), err))
 	}
 	n.engine, n.backend = e, e
 	if n.cluster != nil {

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"galgo"
+	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
@@ -79,8 +81,10 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
 	case !current:
 		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
-	case known && former.Disk != o.Disk && o.Replace && s.responds(former.ID):
-		return peer.Admission{}, fmt.Errorf("node %q still runs with its former data directory; stop it, or choose another name", o.Name)
+	case known && former.Disk != o.Disk && o.Replace:
+		if err := s.checkReplacement(ctx, v, former); err != nil {
+			return peer.Admission{}, peer.Deny(err)
+		}
 	}
 	if err := s.changeNode(ctx, o); err != nil {
 		if code, _ := galgo.CodeOf(err); code == metadata.CodeNodeConflict || code == metadata.CodeNodeOutdated {
@@ -94,4 +98,25 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	}
 	s.o.Log.Info("admitted a node to the cluster", "node", n.Name, "replica", n.ID, "replaces a disk", known && former.Disk != o.Disk)
 	return peer.Admission{MemberID: n.FirstMemberID, Table: TableOf(s.o.Engine)}, nil
+}
+
+// noticeTime lets the failure detector notice a node that has only just stopped.
+const noticeTime = 1500 * time.Millisecond
+
+// checkReplacement refuses to give up a disk that may still be needed, because it could never return. The refusal is final:
+// a new disk that kept asking would be admitted at the next restart of a healthy node.
+func (s *Service) checkReplacement(ctx context.Context, v *metadata.View, former *metadata.Node) error {
+	if s.responds(former.ID) && (!clock.Sleep(ctx, s.o.Clock, noticeTime) || s.responds(former.ID)) {
+		return fmt.Errorf("node %q still runs with its former data directory; stop it, or choose another name", former.Name)
+	}
+	for p := range v.AllPartitions() {
+		a, _ := v.Assignment(p.Group)
+		if m, ok := a.Recorded.On(former.ID); ok && a.Recorded.Len() == 1 && m.ID >= former.FirstMemberID {
+			stream, _ := v.Stream(galgo.NumericID(p.Stream))
+			topic, _ := v.TopicOf(p)
+			return fmt.Errorf("the former data directory of node %q has the only replica of partition %d of topic %q in stream %q; mount it. "+
+				"If it is lost, join under another name, or first delete such topics or use galgo cluster recover", former.Name, p.ID, topic.Name, stream.Name)
+		}
+	}
+	return nil
 }
