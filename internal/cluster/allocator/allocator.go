@@ -116,7 +116,7 @@ const (
 	WaitQuorum     Wait = "a quorum of its members to be up"
 	WaitMember     Wait = "a member that is down or joining"
 	WaitNode       Wait = "another active node in a suitable zone"
-	WaitRoom       Wait = "disk space on another node"
+	WaitRoom       Wait = "disk space on another node, below cluster.rebalance.disk_percent_max"
 	WaitCopies     Wait = "other copies to finish"
 	WaitPartitions Wait = "the partitions to leave a draining node"
 	WaitCopy       Wait = "its reassignment to finish"

@@ -477,3 +477,14 @@ func TestNothingToDecideBelowLevel4(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 }
+
+// The replicas that other partitions lack are no reason to keep a node that has none.
+func TestEmptyNodeLeavesAFullCluster(t *testing.T) {
+	w := newWorld(t, "")
+	w.create(2, each(1<<20))
+	w.in.Limits.Full = 0
+	w.join(unzoned(3)...)
+	if err := CheckDrain(w.m.View(), w.in, false, 3); err != nil {
+		t.Error(err)
+	}
+}

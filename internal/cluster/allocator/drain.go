@@ -31,6 +31,9 @@ func CheckDrain(v *metadata.View, in Input, lower bool, nodes ...membership.Node
 			}
 			for p := range v.Partitions(t) {
 				a, _ := v.Assignment(p.Group)
+				if a.Recorded.Set().Intersect(membership.SetOf(nodes...)).Empty() { // What it lacks is not due to these nodes.
+					continue
+				}
 				kept := filter(after.holders(a.Recorded), func(n *node) bool { return slices.Contains(after.staying, n) })
 				needed += uint64(max(size-len(kept), 0)) * in.Group(p.Group).Bytes
 			}
@@ -46,7 +49,7 @@ func CheckDrain(v *metadata.View, in Input, lower bool, nodes ...membership.Node
 	case voters(left) == 1 && voters(len(before.staying)) > 1 && !lower:
 		return fmt.Errorf("%d nodes would remain, and the metadata would have a single voter; add a node, or confirm that", left)
 	case known && needed > room:
-		return fmt.Errorf("%d bytes would have to move, and the remaining disks have space for %d; add a node, or delete data", needed, room)
+		return fmt.Errorf("%d bytes would have to move, and the remaining disks have space for %d below cluster.rebalance.disk_percent_max; add a node, or delete data", needed, room)
 	}
 	return nil
 }

@@ -32,8 +32,11 @@ func (m *Manual) Check(partition uint64, ids []membership.NodeID) ([]membership.
 	holders, size := r.holders(g.Recorded), roundSize(g.size)
 	var wanted []*node
 	for _, id := range ids {
-		if int(id) >= len(r.byID) || r.byID[id] == nil || slices.Contains(wanted, r.byID[id]) {
-			return nil, fmt.Errorf("node %d is unknown or named twice", id)
+		if int(id) >= len(r.byID) || r.byID[id] == nil {
+			return nil, fmt.Errorf("node %d is unknown", id)
+		}
+		if slices.Contains(wanted, r.byID[id]) {
+			return nil, fmt.Errorf("node %q is named twice", r.byID[id].Name)
 		}
 		wanted = append(wanted, r.byID[id])
 	}
