@@ -193,7 +193,7 @@ func TestCommandsForNodes(t *testing.T) {
 	c.command(3, "cluster moves", 0, "galgo cluster balance resume")
 	c.command(2, "cluster balance resume", 0, "")
 
-	c.command(3, "node remove n0 --wait", 0, "has left")
+	c.command(0, "node remove n0 --wait --timeout 5s", 0, "has left")
 	endsWith(f[0], `node "n0" was removed`)
 	refusesToStart(f[0], `node "n0" was removed`)
 	f[2].kill()
@@ -204,6 +204,18 @@ func TestCommandsForNodes(t *testing.T) {
 	if n := count(t, admin, loadStream, loadTopic, 0); n != 1 {
 		t.Errorf("the partition has %d messages, want 1", n)
 	}
+
+	// The commands say why the size of a topic with single replicas is unknown.
+	c.command(1, "topic create s.one --replicas 1 --partitions 3", 0, "")
+	c.eventually(1, "partition list s.one", "")
+	f[4].kill()
+	until(t, "the partition and its node are named", func() bool {
+		out, _ := run(t, os.Environ(), "-a", f[1].address, "-u", "iggy", "-p", "iggy", "partition", "list", "s.one")
+		return strings.Contains(out, "on n4, has no primary") && strings.Contains(out, "These nodes are down: n4")
+	})
+	f[4].start()
+	c.command(1, "topic delete s.one --yes", 0, "")
+	c.settles(admin, 3, 3, 3*elasticPartitions)
 	fleet{f[1], f[3], f[4]}.killAndVerify(t)
 }
 

@@ -63,7 +63,7 @@ this. The command refuses if the other nodes, their zones or their disks do not 
 Needs manage_servers.`,
 		example: "  galgo node remove n4 --wait\n  galgo node remove n2 --dead",
 		flags: func(fs *flagSet) {
-			fs.BoolVar(&wait, "wait", false, "wait until the node has left; connect to another node for that")
+			fs.BoolVar(&wait, "wait", false, "wait until the node has left")
 			fs.BoolVar(&r.Dead, "dead", false, "the node does not respond, and will not return")
 			fs.BoolVar(&r.FewerReplicas, "fewer-replicas", false, "accept that topics get fewer replicas or zones, as they do below three nodes")
 		},
@@ -75,7 +75,7 @@ Needs manage_servers.`,
 			}
 			end := "Node %s is draining; galgo node list shows it until it has left."
 			if wait {
-				work.check = func(ctx context.Context, c *client.Client) (string, error) { return drainProgress(ctx, c, r.Name) }
+				work.check = (&drain{names: []string{r.Name}}).progress
 				end = "Node %s has left the cluster. Its data directory can be deleted."
 			}
 			err := work.run(ctx, e)
@@ -87,15 +87,25 @@ Needs manage_servers.`,
 	}
 }
 
-// drainProgress returns "" once the nodes have left.
-func drainProgress(ctx context.Context, c *client.Client, names ...string) (string, error) {
+// drain is the wait for nodes to leave.
+type drain struct {
+	names []string
+	empty bool // The last list has shown a node that only awaits its removal.
+}
+
+// progress returns "" once the nodes have left. If the connection ends when only that is left, it was to the node itself.
+func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) {
 	list, err := c.Admin().Nodes(ctx)
+	if d.empty && (isStalled(err) || errors.Is(err, client.ErrDisconnected)) {
+		return "", nil
+	}
 	for _, n := range list.Nodes {
 		switch {
-		case !slices.Contains(names, n.Name):
+		case !slices.Contains(d.names, n.Name):
 		case n.State != "draining":
 			return "", fmt.Errorf("node %q is %s again, because galgo node keep has run", n.Name, escape.Text(n.State))
 		default:
+			d.empty = n.Replicas == 0 && !n.Voter
 			return fmt.Sprintf("%s still has %s.", escape.Text(n.Name), count(uint64(n.Replicas), "replica")), nil
 		}
 	}
@@ -189,8 +199,10 @@ nodes changes. Needs manage_servers.`,
 					surplus, err = removeSurplus(ctx, c.Admin(), nodes, fewerReplicas)
 					return err
 				},
-				check: func(ctx context.Context, c *client.Client) (string, error) { return drainProgress(ctx, c, surplus...) },
-				hint:  "The nodes go on draining; galgo node list shows them.",
+				check: func(ctx context.Context, c *client.Client) (string, error) {
+					return (&drain{names: surplus}).progress(ctx, c)
+				},
+				hint: "The nodes go on draining; galgo node list shows them.",
 			}.run(ctx, e)
 			if err == nil {
 				e.say("The cluster is ready for %s.", count(uint64(nodes), "node"))

@@ -12,7 +12,7 @@ import (
 // errCatchingUp ends a command that would show or use counts and offsets that are too low. It occurs before the command
 // has changed anything, so the command can start again at another address. The wrapper keeps errors.Is from matching
 // other errors with the same code.
-var errCatchingUp = fmt.Errorf("%w", galgo.Errorf(galgo.CodeTransientNotAccepted, "the node is catching up, and has not copied all messages yet"))
+var errCatchingUp = fmt.Errorf("%w", galgo.Errorf(galgo.CodeTransientNotAccepted, "the node is catching up, and has not copied all messages yet; or a partition on other nodes does not respond"))
 
 // requireComplete returns err, or else errCatchingUp if the node lacks messages of any of the topics.
 func requireComplete(err error, topics ...client.Topic) error {

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/metadata/schema"
 )
 
 // A server's error is a code without a reason, and a port that speaks another protocol just closes
@@ -46,6 +47,9 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
+	if hint := downNodesHint(ctx, c); hint != "" {
+		return withHint(err, hint)
+	}
 	if m, unknown := c.ClusterMetadata(ctx); unknown == nil {
 		if away := unreachableNodes(m); len(away) > 0 && 2*len(away) >= len(m.Nodes) {
 			return withHint(err, fmt.Sprintf("The cluster has no majority: of its %d nodes, this one does not reach %s. Start them, or repair the network between them.",
@@ -65,6 +69,31 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 			escape.Text(s.Hostname), sizeOf(s.FreeDiskSpace), sizeOf(s.TotalDiskSpace)))
 	}
 	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
+}
+
+// downNodesHint explains a stall of a cluster whose metadata has a majority, while some partitions may have none.
+func downNodesHint(ctx context.Context, c *client.Client) string {
+	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout/3)
+	defer cancel()
+	list, err := c.Admin().Nodes(ctx)
+	var down []string
+	voters, votersUp := 0, 0
+	for _, n := range list.Nodes {
+		if !n.Up && n.Replicas > 0 {
+			down = append(down, escape.Text(n.Name))
+		}
+		if n.Voter {
+			voters++
+		}
+		if n.Voter && n.Up {
+			votersUp++
+		}
+	}
+	if err != nil || int(list.Level) < int(schema.Level4) || len(down) == 0 || 2*votersUp <= voters {
+		return ""
+	}
+	return fmt.Sprintf("These nodes are down: %s. A partition that has no majority without them is unavailable, and so are the sizes that include it. "+
+		"galgo partition list TOPIC names such partitions. Start the nodes; if they are lost, see galgo cluster recover --help.", strings.Join(down, ", "))
 }
 
 func unreachableNodes(m client.ClusterMetadata) (names []string) {

@@ -2,10 +2,13 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/escape"
 	"galgo/internal/when"
 )
 
@@ -45,9 +48,9 @@ func partitionsOf(partitions []client.Partition) []partitionView {
 
 func partitionList(ctx context.Context, e *env, args []string) error {
 	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		d, err := completeTopic(ctx, c, stream, topic)
-		if err != nil {
-			return err
+		d, incomplete := completeTopic(ctx, c, stream, topic)
+		if incomplete != nil && !errors.Is(incomplete, errCatchingUp) {
+			return incomplete
 		}
 		views := partitionsOf(d.Partitions)
 		replicas, err := addReplicas(ctx, c, stream, topic, views)
@@ -55,6 +58,9 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 			return err
 		}
 		withNodes := replicas > 0 && e.humanized() // Scripts rely on the columns.
+		if incomplete != nil {
+			return fmt.Errorf("%w%s", incomplete, withoutPrimary(views))
+		}
 		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
 		if withNodes {
 			t[0] = append(t[0], "Primary", "Replicas")
@@ -176,4 +182,15 @@ func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.I
 		}
 	}
 	return "", partitionRef{c, stream, topic, partition}.noPartition(d.PartitionsCount)
+}
+
+// withoutPrimary names the nodes of the partitions that have no primary, which are the reason why sizes are unknown.
+func withoutPrimary(views []partitionView) string {
+	var text strings.Builder
+	for i := range views {
+		if p := &views[i]; p.Primary == "" && len(p.Replicas) > 0 {
+			fmt.Fprintf(&text, "; partition %d, on %s, has no primary", p.ID, escape.Text(strings.Join(p.Replicas, ", ")))
+		}
+	}
+	return text.String()
 }

@@ -223,7 +223,8 @@ func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsReq
 // concurrently.
 func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) apiError) apiError {
 	if kind != kmsg.ConfigResourceTypeTopic {
-		return newAPIError(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts, such as kafka.retention for log.retention.ms")
+		return newAPIError(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts, such as kafka.retention for log.retention.ms. "+
+			"Instead of a throttle, use galgo cluster balance --rate")
 	}
 	return r.retry(func() apiError {
 		e, d := r.managed(name, [16]byte{})
