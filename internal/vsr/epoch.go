@@ -170,7 +170,7 @@ func (c *Core) tickNewEpoch() {
 	case e.hurry%2 != 0:
 	case c.leads() && (isMetadata || c.followers() < c.replicas):
 		c.SendHeartbeat()
-	case isMetadata && !e.named && !c.Hears() && c.target == nil:
+	case isMetadata && !e.named && !c.Hears() && c.target == nil && c.nodeOf(c.Primary()) != c.node(): // That would be its former disk.
 		c.requestCommitPoint(c.nodeOf(c.Primary()))
 	}
 }
