@@ -55,13 +55,13 @@ func (s *nemesis) mayUseCrashPoint(t *tap) bool {
 const overwrite = "overwrite"
 
 // crashAfterOverwrite is called after each write. If the write overwrote a batch in a segment, the
-// node may crash at its next disk call. By then the WAL must no longer refer to the old batch.
+// node crashes at its next disk call. By then the WAL must no longer refer to the old batch.
 func (s *nemesis) crashAfterOverwrite(t *tap, name string, off int64) {
 	if !isSegment(name) {
 		return
 	}
 	at := extent{name: name, off: off}
-	if t.begun[at] && s.mayUseCrashPoint(t) && oneIn(s.crashPointRand, 2) {
+	if t.begun[at] && s.mayUseCrashPoint(t) {
 		t.crash = &plannedCrash{ops: ^memdisk.Op(0), left: 1, rng: s.crashPointRand, point: overwrite}
 		s.w.nodes[t.node].plannedEnding = pick(s.crashPointRand, endKill, endPower, endPower)
 	}

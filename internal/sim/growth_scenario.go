@@ -166,7 +166,7 @@ func (f *moveFaults) restartWithUncommittedOps(m move) bool {
 // corruptReconfiguration corrupts the op on a node that has entered the epoch, and must still know whom to ask.
 func (f *moveFaults) corruptReconfiguration(m move) bool {
 	w, n := f.w, f.any(m.to)
-	if n == nil || !w.plan.faults[faultHoles] || !w.mayCorrupt() || !w.healthy() {
+	if n == nil || !w.mayCorrupt() || !w.healthy() {
 		return false
 	}
 	f.soon(200*millisecond, func() {

@@ -23,6 +23,9 @@ const ciSeeds = 100
 // ciSeedsMax is how many are played if a counter of the coverage is still zero.
 const ciSeedsMax = 250
 
+// rareFaults are those of these further seeds, in turn. They reach the scenarios that the drawn faults seldom leave time for.
+var rareFaults = [][]string{nil, {growName, "fork"}, {"fork", "ambush", "partition", "crash"}}
+
 // extraSeeds is how many more seeds are played that differ from commit to commit.
 const extraSeeds = 6
 
@@ -81,7 +84,11 @@ func TestSeeds(t *testing.T) {
 		if seed >= ciSeeds && len(missed(&sum)) == 0 {
 			break // rare events may need more seeds
 		}
-		r := run(t, Options{Seed: seed})
+		o := Options{Seed: seed}
+		if seed >= ciSeeds {
+			o.Faults = rareFaults[int(seed)%len(rareFaults)]
+		}
+		r := run(t, o)
 		sum.Add(&r.Coverage)
 	}
 	first := commitSeed()
