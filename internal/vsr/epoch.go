@@ -21,7 +21,7 @@ type epochs struct {
 	laterAt  uint64    // tick of the last commit point from a later epoch
 	// confirmedAt is the tick at which this learner sent the last request that the primary of its epoch has responded to.
 	confirmedAt uint64
-	repaired    Op // the number of ops that this learner lacked when its last repair of the log began
+	lag         lag // of this learner when it last gained on the log; see fallsBehind
 }
 
 // ErrMembersNotReady means that a new member has not caught up, or that too few of the wanted members respond.

@@ -99,20 +99,20 @@ func TestMemberThatStaysLeadsTheNextEpoch(t *testing.T) {
 	}
 }
 
-// Many learners can read a log more slowly than it grows. Each repair is then longer than the one before.
+// Many learners can read a log only as fast as it grows, or more slowly.
 func TestLearnerThatFallsBehindTakesACheckpoint(t *testing.T) {
 	for name, tt := range map[string]struct {
-		lacks      []Op
+		lacks      []Op // an election timeout apart
 		checkpoint bool
 	}{
-		"falls behind":  {[]Op{1000, 1200}, true},
-		"catches up":    {[]Op{1000, 600, 300}, false},
-		"short repairs": {[]Op{10, 20, 1000}, false},
+		"falls behind": {[]Op{1000, 1100, 1200, 1300}, true},
+		"keeps pace":   {[]Op{400, 410, 390, 400}, true},
+		"catches up":   {[]Op{1000, 900, 800, 700}, false},
+		"lacks little": {[]Op{10, 20, 200, 1000}, false},
 	} {
-		cfg := config(1, 1)
-		c := New(cfg, Recovered{Head: 1, Commit: 1, HeadIdentity: Identity{1}})
+		c := New(config(1, 1), Recovered{Head: 1, Commit: 1, HeadIdentity: Identity{1}})
 		for _, lacks := range tt.lacks {
-			c.target = nil // The last repair has ended.
+			c.now, c.commitMax = c.now+uint64(c.timing.ElectionTicks), c.Head() // Its log stands still, so only the difference counts.
 			c.Step(Message{Kind: MessageCommitPoint, Group: 7, Incarnation: 3, Op: c.Head() + lacks, Identity: Identity{2}})
 		}
 		if got := slices.ContainsFunc(c.Ready().Send, func(m Message) bool { return m.Kind == MessageRequestOffer }); got != tt.checkpoint {
@@ -132,5 +132,19 @@ func TestLearnerRepeatsWhatItsSourceHasDropped(t *testing.T) {
 		if got := slices.ContainsFunc(c.Ready().Send, func(m Message) bool { return m.Kind == MessageRequestHeaders }); got != step.requests {
 			t.Errorf("step %d: it requests headers: %t", i, got)
 		}
+	}
+}
+
+func TestLearnerKeepsOpsThatOvertakeOthers(t *testing.T) {
+	primary := fresh(0, 1)
+	for range 6 {
+		propose(t, primary, "op")
+	}
+	ops, c := primary.Ready().Append, New(config(1, 1), Recovered{})
+	for _, i := range []int{1, 4, 3, 2, 5} { // The first op is still being repaired.
+		c.Step(Message{Kind: MessageCommitted, Group: 7, Incarnation: 3, Op: ops[i].Op, Identity: ops[i].Identity, Prepare: ops[i]})
+	}
+	if c.target.op != 6 || slices.ContainsFunc(c.target.items, func(it item) bool { return it.prepare == nil }) {
+		t.Errorf("the repair has %+v", c.target)
 	}
 }

@@ -134,24 +134,57 @@ func (c *Core) onCommitPoint(m *Message) {
 		t.below, t.belowIdentity, t.items = m.Op-1, m.Prepare.Parent, []item{itemOf(&m.Prepare.Header, m.Prepare)}
 		c.setTarget(t)
 	case m.Prepare != nil:
-		c.extendTarget(m.Prepare)
+		c.followCommitted(m.Prepare)
 	}
-	if first {
-		c.chooseCatchUp(m)
+	if first && c.log.head == 0 && m.Op > windowMax || c.fallsBehind(m.Op) { // A checkpoint is cheaper than a long log, and has a rate limit.
+		c.beginTransfer(m.From)
 	}
 	c.advance()
 }
 
-// chooseCatchUp makes a learner that begins a long repair request a checkpoint instead, in two cases. If its log is empty, a
-// checkpoint is cheaper and has a rate limit. If it lacks more than it did before its last repair, the log grows faster
-// than its source can read it, and no repair would ever end that.
-func (c *Core) chooseCatchUp(m *Message) {
-	e, lacks := &c.epochs, m.Op-min(m.Op, c.log.head)
-	if lacks > windowMax && (c.log.head == 0 || e.repaired > windowMax && lacks >= e.repaired) {
-		c.beginTransfer(m.From)
-		lacks = 0
+// earlyMax limits target.early.
+const earlyMax = 32
+
+// followCommitted extends the repair by an op that the primary has passed on. One that has overtaken another waits for it.
+// Otherwise all later ones would be dropped until the repair ends, and the source would have to read them from its disk.
+func (c *Core) followCommitted(p *Prepare) {
+	t := c.target
+	if p.Op > t.op+1 {
+		if len(t.early) < earlyMax {
+			t.early = append(t.early, p)
+		}
+		return
 	}
-	e.repaired = lacks
+	for c.extendTarget(p); c.target == t; c.extendTarget(p) {
+		i := slices.IndexFunc(t.early, func(p *Prepare) bool { return p.Op <= t.op+1 })
+		if i < 0 {
+			return
+		}
+		p = t.early[i]
+		t.early = slices.Delete(t.early, i, i+1)
+	}
+}
+
+// lag is the number of ops that a learner lacked at a tick.
+type lag struct {
+	ops Op
+	at  uint64
+}
+
+// fallsBehind reports whether a learner that lacks more than a window has gained less than a quarter of one in two election
+// timeouts. The log then grows about as fast as its source can read it, and no repair would ever end.
+func (c *Core) fallsBehind(commit Op) bool {
+	was, lacks := &c.epochs.lag, commit-min(commit, c.log.head)
+	switch {
+	case c.commitMax <= c.log.head+windowMax || c.transferring():
+		*was = lag{}
+	case commit < c.commitMax: // The message is outdated, or from a replica that lags too.
+	case was.ops == 0 || lacks+windowMax/4 <= was.ops:
+		*was = lag{lacks, c.now}
+	default:
+		return was.at < c.ticksAgo(2*c.timing.ElectionTicks)
+	}
+	return false
 }
 
 // becomeLearner leaves the view for good. The log is about to get ops of later views, and a restart must not find them

@@ -39,7 +39,8 @@ type target struct {
 	below         Op
 	belowIdentity Identity
 	lower, items  []item
-	joined        bool // the last op in common with the local log has been found
+	early         []*Prepare // committed ops above op+1; see followCommitted
+	joined        bool       // the last op in common with the local log has been found
 
 	source    uint8 // the node that gets the requests
 	waiting   int   // outstanding responses from source
