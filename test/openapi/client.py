@@ -34,11 +34,11 @@ def described(value):
     return value
 
 
-def call(operation, *path, **arguments):
+def call(operation, *path, refused=False, **arguments):
     called.add(operation)
     name = re.sub("([A-Z]+)", r"_\1", operation).lower()
     answer = importlib.import_module(f"galgo_client.api.{tags[operation]}.{name}").sync_detailed(*path, client=client, **arguments)
-    assert answer.status_code < 300, (operation, answer.content)
+    assert answer.status_code // 100 == (4 if refused else 2), (operation, answer.content)
     return described(answer.parsed)
 
 
@@ -128,6 +128,13 @@ assert call("resumeRetention", body=models.ResumeRetention()).resumed == 1
 assert back_up("initStore") > number
 
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
+# This server is no cluster.
+for operation in "upgradeCluster", "getNodes", "getMoves":
+    call(operation, refused=True)
+for operation in "checkStop", "keepNode":
+    call(operation, "n", refused=True)
+call("removeNode", "n", body=models.NodeRemoval(), refused=True)
+call("setBalance", body=models.BalanceChange(paused=True), refused=True)
 for operation in "getMe", "getOverview", "getConfig", "getOpenAPI", "listStreams", "listTopics", "listGroups":
     call(operation)
 call("deleteGroup", "a/1", "t", "g")
