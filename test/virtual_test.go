@@ -3,6 +3,7 @@
 package test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -52,7 +53,7 @@ type virtual struct {
 type virtualNode struct {
 	cfg     config.Config
 	host    *memnet.Host
-	network node.Network // its host, or a wrapper of that
+	network node.Network // if set, a wrapper of host
 	name    string
 	disk    *memdisk.Disk
 	stop    context.CancelFunc
@@ -78,7 +79,6 @@ func newVirtual(t *testing.T, seed uint64, size int) *virtual {
 		n.cfg.Cluster.ReplicaID = i
 		n.cfg.TCP.Address = n.name + ":8090"
 		n.host = v.net.Host(n.name)
-		n.network = n.host
 		v.nodes = append(v.nodes, n)
 	}
 	return v
@@ -94,7 +94,7 @@ func (v *virtual) start(i int) {
 	ended, ready := make(chan error, 1), make(chan struct{})
 	n.stop, n.ended, n.ready = stop, ended, ready
 	o := node.Options{
-		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: n.network, Version: "1.0.0", Ready: func(*node.Node) { close(ready) },
+		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), Version: "1.0.0", Ready: func(*node.Node) { close(ready) },
 	}
 	go func() { ended <- node.Run(ctx, o) }()
 }
