@@ -9,6 +9,9 @@ import (
 // have to leave again.
 const evenMargin = 0.05
 
+// evenLimit has a smaller margin close to the whole disk, because nothing has to leave one whose limit is that.
+func (l Limits) evenLimit() float64 { return l.Full - min(evenMargin, 1-l.Full) }
+
 func (r *round) isFull(n *node) bool {
 	return n.Capacity > 0 && float64(n.Used) > r.Limits.Full*float64(n.Capacity)
 }
@@ -38,7 +41,7 @@ func (r *round) even() {
 		targets := filter(r.targets(), func(n *node) bool { return r.exceeds(source, n, bytes) || r.exceeds(source, n, replicas) })
 		helps := func(g *group, target *node) bool {
 			rested := !g.MovedTo.Has(source.ID) || r.Now.Sub(g.Moved) >= r.Limits.Rest
-			return rested && !r.view.IsPinned(g.Group) && target.fits(g.Bytes, r.Limits.Full-evenMargin) && r.evens(g, source, target)
+			return rested && !r.view.IsPinned(g.Group) && target.fits(g.Bytes, r.Limits.evenLimit()) && r.evens(g, source, target)
 		}
 		if !r.moveOne(source, next[source], targets, CauseUneven, helps) {
 			sources = filter(sources, func(n *node) bool { return n != source })
