@@ -14,11 +14,11 @@ type epochs struct {
 	led     bool        // This replica was the primary when it entered current.
 	named   bool        // This replica is a member of current, even if it acts as a learner.
 
-	sources  sources
-	learners []learner // those that have requested the commit point from this replica
-	request  int       // ticks until this replica requests the commit point again
-	hurry    int       // ticks for which this replica still seeks contact in a new epoch; see tickNewEpoch
-	laterAt  uint64    // tick of the last commit point from a later epoch
+	sources      sources
+	learners     []learner // those that have requested the commit point from this replica
+	request      int       // ticks until this replica requests the commit point again
+	contactTicks int       // ticks for which this replica still seeks contact in a new epoch; see tickNewEpoch
+	laterAt      uint64    // tick of the last commit point from a later epoch
 	// confirmedAt is the tick at which this learner sent the last request that the primary of its epoch has responded to.
 	confirmedAt uint64
 	lag         lag // of this learner when it last gained on the log; see fallsBehind
@@ -139,7 +139,7 @@ func (c *Core) enterEpoch(byCheckpoint bool) {
 	c.Wake()
 	// A learner may know of later commits. They need not be in the log of the first view, whose primary may still propose.
 	late := byCheckpoint || c.commitMax > c.log.base
-	e.hurry = c.timing.HeartbeatTicks
+	e.contactTicks = c.timing.HeartbeatTicks
 	c.commitMax, e.led = c.log.base, c.leads()
 	c.setMembership(e.next)
 	c.takeFirstView()
@@ -162,15 +162,15 @@ func (c *Core) enterEpoch(byCheckpoint bool) {
 // heartbeat, and a node whose replica of the metadata has no contact takes no writes to any partition.
 func (c *Core) tickNewEpoch() {
 	e := &c.epochs
-	if e.hurry == 0 {
+	if e.contactTicks == 0 {
 		return
 	}
-	e.hurry--
+	e.contactTicks--
 	switch isMetadata := c.cfg.Group == MetadataGroup; {
-	case e.hurry%2 != 0:
+	case e.contactTicks%2 != 0:
 	case c.leads() && (isMetadata || c.followers() < c.replicas):
 		c.SendHeartbeat()
-	case isMetadata && !e.named && !c.Hears() && c.target == nil && c.nodeOf(c.Primary()) != c.node(): // That would be its former disk.
+	case isMetadata && !e.named && !c.Hears() && c.target == nil:
 		c.requestCommitPoint(c.nodeOf(c.Primary()))
 	}
 }

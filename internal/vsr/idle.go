@@ -53,7 +53,7 @@ func (c *Core) planIdle() {
 	case c.idle.quiesced:
 		c.idle.left = quiescedTicks
 	case !c.settled() || c.target != nil || c.transferring():
-	case c.quorumCheck.open || c.seeksCommitPoint() || c.epochs.hurry > 0:
+	case c.quorumCheck.open || c.seeksCommitPoint() || c.epochs.contactTicks > 0:
 	case c.idle.leads:
 		c.idle.left = c.idleTicksOfPrimary()
 	case c.log.base == c.commitMax: // it stops serving reads before it suspects, and is not idle from then on

@@ -28,8 +28,11 @@ func (c *Core) stepOutsider(m *Message) {
 	}
 }
 
+// requestCommitPoint skips this replica's own node, which is that of the primary if the member on its former disk led.
 func (c *Core) requestCommitPoint(node uint8) {
-	c.send(&Message{Kind: MessageRequestCommitPoint, To: node, Low: c.log.base, Beat: c.now, Echo: c.cfg.Self.ID})
+	if node != c.node() {
+		c.send(&Message{Kind: MessageRequestCommitPoint, To: node, Low: c.log.base, Beat: c.now, Echo: c.cfg.Self.ID})
+	}
 }
 
 // seeksCommitPoint reports whether this replica requests the commit point from its sources every heartbeat interval.
