@@ -7,7 +7,6 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
-	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
 	"galgo/internal/shard/meta"
@@ -49,7 +48,7 @@ func Force(d disk.Disk, o Options, state *metadata.View, ofMetadata *replica.For
 		return err
 	}
 	err = meta.Replace(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: inert{}, Cluster: id.Cluster, Replication: o.replication(&Replicas{}), Owner: &shard.Disk{Identity: id},
+		Disk: d, Clock: o.Clock, Executor: replica.Inert{}, Cluster: id.Cluster, Replication: o.replication(&Replicas{}), Owner: &shard.Disk{Identity: id},
 		WALFileSize: int64(o.Config.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), Vault: o.Keys.Vault(id.Node), Fail: o.Fail, Note: o.Note,
 	}, ofMetadata, state)
 	if err != nil {
@@ -72,14 +71,7 @@ func Force(d disk.Disk, o Options, state *metadata.View, ofMetadata *replica.For
 
 // offline returns the options of an engine whose event loops never run. For its disk that is a crash right after the start.
 func (o Options) offline() Options {
-	o.Loop, o.Network, o.Boot = func() Loop { return inert{} }, inert{}, math.MaxInt64
+	o.Loop, o.Network, o.Boot = func() Loop { return replica.Inert{} }, replica.Inert{}, math.MaxInt64
 	o.ChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }
 	return o
 }
-
-// inert is a Loop and a replica.Network that drops everything.
-type inert struct{}
-
-func (inert) Post(func()) bool                          { return true }
-func (inert) Go(sched.Queue, func() error, func(error)) {}
-func (inert) Send(membership.Frame)                     {}

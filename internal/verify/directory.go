@@ -13,7 +13,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
-	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
 	"galgo/internal/shard/datadir"
@@ -239,18 +238,10 @@ func (p *directory) readStore(dir, ext string, visit func(*snapshot.Snapshot)) {
 	}
 }
 
-// inert is the executor, clock and network for groups that are recovered but never started. It runs
-// no job and sends no message.
-type inert struct{}
-
-func (inert) Go(sched.Queue, func() error, func(error)) {}
-func (inert) Now() uint64                               { return 0 }
-func (inert) Send(membership.Frame)                     {}
-
 func (p *directory) replication() replica.Replication {
 	r := replica.Replication{Node: membership.NodeID(p.id.Replica), Founders: int(p.id.ReplicaCount), Rand: rand.New(rand.NewPCG(0, 0))}
 	if r.Founders != 1 || p.boot.Number > 0 {
-		r.Boot, r.Network, r.Peers = p.boot.Number+1, inert{}, func() membership.NodeSet { return membership.NodeSet{} }
+		r.Boot, r.Network, r.Peers = p.boot.Number+1, replica.Inert{}, func() membership.NodeSet { return membership.NodeSet{} }
 	}
 	return r
 }
@@ -265,7 +256,7 @@ func (p *directory) openMetadata() *groupCopy {
 	}
 	var err error
 	p.meta, err = meta.Open(meta.Config{
-		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
+		Disk: p.disk, Vault: p.vault, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Owner: p.owner(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 		ChooseNodes: func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }, // It allows level 4, and is never called.
 	})
@@ -305,7 +296,7 @@ func (p *directory) openShard(i int, view *metadata.View) error {
 		}
 	}
 	data, err := data.Open(data.Config{
-		Disk: p.disk, Vault: p.vault, Clock: inert{}, Executor: inert{}, Cluster: p.id.Cluster, Shard: uint32(i), Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
+		Disk: p.disk, Vault: p.vault, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: p.id.Cluster, Shard: uint32(i), Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Files: p.files, Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
 	}, specs, view.GroupsIssued())
 	if err != nil {
