@@ -149,13 +149,14 @@ func (d *OS) Close() error {
 }
 
 // Free returns the bytes that this process may still write to the filesystem of
-// the data directory, and the size of that filesystem.
+// the data directory, and the size of that filesystem. The size leaves out the free blocks that are
+// reserved for others, so that the used fraction is the one that df shows.
 func (d *OS) Free() (free, total uint64, err error) {
 	var st unix.Statfs_t
 	if err := retry(func() error { return unix.Statfs(d.dir, &st) }); err != nil {
 		return 0, 0, d.wrap("free space", ".", err)
 	}
-	return st.Bavail * blockSize(&st), st.Blocks * blockSize(&st), nil
+	return st.Bavail * blockSize(&st), (st.Blocks - st.Bfree + st.Bavail) * blockSize(&st), nil
 }
 
 // Create implements Disk. The zeros are written, not only reserved, so that a
