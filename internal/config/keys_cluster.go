@@ -7,7 +7,7 @@ var clusterKeys = []key{
 		help: "name of the cluster; it is stored in the data directory and cannot change"},
 	{name: peerAddressSetting, def: "", check: optional(checkPeerAddress), at: func(c *Config) any { return &c.Cluster.PeerAddress },
 		help: "host:port at which other nodes dial this one, instead of cluster.nodes; implies cluster.enabled and cluster.auth.enabled. Without cluster.join, an empty node founds a cluster of one. If cluster.nodes lists only other names, it joins those nodes"},
-	{name: "cluster.node_name", def: "", check: optional(checkName), at: func(c *Config) any { return &c.Cluster.NodeName },
+	{name: "cluster.node_name", def: "", check: optional(checkNodeName), at: func(c *Config) any { return &c.Cluster.NodeName },
 		help: "name of this node with cluster.peer_address; empty: the host name"},
 	{name: joinSetting, def: "[]", at: func(c *Config) any { return &c.Cluster.Join },
 		help: "peer addresses of a running cluster that this node joins if its data directory is empty"},

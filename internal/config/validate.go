@@ -238,6 +238,14 @@ func checkName(text string) error {
 	return nil
 }
 
+// checkNodeName refuses a comma, because commands take lists of names.
+func checkNodeName(text string) error {
+	if strings.Contains(text, ",") {
+		return errors.New("want a name without a comma")
+	}
+	return checkName(text)
+}
+
 // nodes checks the entries of cluster.nodes, each alone and against each other.
 func (v *validation) nodes(c *Config) {
 	nodes := c.Cluster.Nodes
