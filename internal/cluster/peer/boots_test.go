@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,7 +194,7 @@ func TestResponsesAreLostWhenTheQueueIsFull(t *testing.T) {
 
 // Responses have a bound of their own: they do not take the queue space of frames and requests.
 func TestResponsesHaveTheirOwnLimit(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	q.reopen(true)
 	for q.put(sized(1), priorityResponse) {
 	}

@@ -45,7 +45,7 @@ type outgoing struct {
 }
 
 func newOutgoing(k *link, channel Channel) *outgoing {
-	return &outgoing{link: k, channel: channel, queue: newQueue(), retry: make(chan struct{}, 1)}
+	return &outgoing{link: k, channel: channel, queue: newQueue(&k.links.queued), retry: make(chan struct{}, 1)}
 }
 
 // run keeps the channel connected whenever the link has a peer, until ctx ends.

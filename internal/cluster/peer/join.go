@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
+	"syscall"
 
 	"galgo/internal/membership"
 )
@@ -69,7 +71,7 @@ func Join(ctx context.Context, o Options, address string, disk DiskID, request [
 	}
 	conn, stop, err := l.open(ctx, Node{Address: address})
 	if err != nil {
-		return Admission{}, err
+		return Admission{}, explainClose(err)
 	}
 	defer stop()
 	defer conn.Close()
@@ -77,13 +79,22 @@ func Join(ctx context.Context, o Options, address string, disk DiskID, request [
 	h.versionMin, h.from, h.joins = VersionNodes, 0, true
 	_, other, err := l.greet(conn, &h, introduction{disk: disk, Node: l.self, body: string(request)})
 	if err != nil {
-		return Admission{}, err
+		return Admission{}, explainClose(err)
 	}
 	a, err := DecodeAdmission([]byte(other.body))
 	if _, ok := a.WithDisk(disk); err == nil && !ok {
 		return Admission{}, fmt.Errorf("%w: its admission lacks the disk of this node", ErrHandshake)
 	}
 	return a, err
+}
+
+// explainClose adds the usual causes to the error of a connection that the other end has closed during the handshake.
+func explainClose(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+		return fmt.Errorf("it has closed the connection (%w); check that this is its address for peers, and that both nodes have the same "+
+			"cluster.tls.enabled and shared secret; its log has the reason", err)
+	}
+	return err
 }
 
 const needsSecret = "a node can join only with a shared secret; set cluster.auth.enabled and cluster.auth.shared_secret on all nodes"

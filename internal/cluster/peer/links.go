@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"galgo/internal/atomicvalue"
 	"galgo/internal/membership"
@@ -82,6 +83,7 @@ type Links struct {
 	self       Node
 	peers      [membership.NodesMax]*link         // by node id; nil for this node
 	linked     atomicvalue.Of[membership.NodeSet] // See Peers.
+	queued     atomic.Int64                       // See queue.nodeBytes.
 	calls      *calls
 	handshakes *pendingHandshakes
 

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"galgo/internal/vsr"
 )
@@ -23,6 +24,13 @@ const (
 const (
 	queueCountMax = 8192
 	queueBytesMax = 64 << 20
+)
+
+// All queues of a node share nodeBytesMax, because it may have hundreds. Beyond that each priority of a queue still takes
+// queueBytesMin, so that slow peers do not stop the traffic to the others.
+const (
+	nodeBytesMax  = 512 << 20
+	queueBytesMin = 2 << 20
 )
 
 // countMax returns the limit on the entries of a priority. The limit for responses covers all
@@ -77,16 +85,19 @@ type queue struct {
 	overtaken [priorities]int // Bytes of higher priorities that were sent since this priority's last turn.
 	open      bool
 	wake      chan struct{} // Signaled when an entry is added.
+	nodeBytes *atomic.Int64 // Bytes in all queues of the node.
 }
 
-func newQueue() *queue { return &queue{wake: make(chan struct{}, 1)} }
+func newQueue(nodeBytes *atomic.Int64) *queue {
+	return &queue{wake: make(chan struct{}, 1), nodeBytes: nodeBytes}
+}
 
 // put queues an entry. It returns false if there is no connection or the queue is full.
 func (q *queue) put(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := q.waiting[r].len()
-	if !q.open || n > 0 && (n >= countMax(r) || q.bytes[r]+e.size > queueBytesMax) {
+	n, bytes := q.waiting[r].len(), q.bytes[r]+e.size
+	if !q.open || n > 0 && (n >= countMax(r) || bytes > queueBytesMax || bytes > queueBytesMin && q.nodeBytes.Load() >= nodeBytesMax) {
 		return false
 	}
 	q.add(e, r)
@@ -107,6 +118,7 @@ func (q *queue) force(e entry, r priority) bool {
 func (q *queue) add(e entry, r priority) {
 	q.waiting[r].push(e)
 	q.bytes[r] += e.size
+	q.nodeBytes.Add(int64(e.size))
 	select {
 	case q.wake <- struct{}{}:
 	default:
@@ -158,7 +170,10 @@ func (q *queue) move(batch []entry, r priority, count int) []entry {
 		size += e.size
 		batch = append(batch, e)
 	}
-	q.bytes[r] -= size
+	if size > 0 {
+		q.bytes[r] -= size
+		q.nodeBytes.Add(-int64(size))
+	}
 	return batch
 }
 
@@ -166,5 +181,6 @@ func (q *queue) move(batch []entry, r priority, count int) []entry {
 func (q *queue) reopen(open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.nodeBytes.Add(-int64(q.bytesBefore(priorities)))
 	q.open, q.waiting, q.bytes, q.overtaken = open, [priorities]ring{}, [priorities]int{}, [priorities]int{}
 }

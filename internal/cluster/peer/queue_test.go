@@ -2,6 +2,7 @@ package peer
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"galgo/internal/vsr"
@@ -11,7 +12,7 @@ func sized(n int) entry { return entry{kind: recordCall, size: n} }
 
 // A queue without a connection takes nothing, and is empty when the next one comes.
 func TestQueueTakesNothingWithoutAConnection(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	if q.put(sized(1), priorityConsensus) {
 		t.Error("taken before there is a connection")
 	}
@@ -32,7 +33,7 @@ func TestQueueIsBounded(t *testing.T) {
 		size int
 		room int
 	}{{"by count", 1, queueCountMax}, {"by bytes", queueBytesMax / 4, 4}, {"but for one that is longer", queueBytesMax + 1, 1}} {
-		q := newQueue()
+		q := newQueue(new(atomic.Int64))
 		q.reopen(true)
 		n := 0
 		for q.put(sized(c.size), priorityConsensus) {
@@ -47,9 +48,32 @@ func TestQueueIsBounded(t *testing.T) {
 	}
 }
 
+// Slow peers cannot make a node hold a full queue for each, nor take all the room from a fast one.
+func TestQueuesShareABudget(t *testing.T) {
+	var total atomic.Int64
+	queues := make([]*queue, 100)
+	for i := range queues {
+		queues[i] = newQueue(&total)
+		queues[i].reopen(true)
+		for queues[i].put(sized(1<<20), priorityResponse) {
+		}
+	}
+	last := queues[len(queues)-1]
+	if got := last.bytes[priorityResponse]; got != queueBytesMin || total.Load() > nodeBytesMax+100*queueBytesMin {
+		t.Errorf("the last queue has %d bytes, and all have %d", got, total.Load())
+	}
+	for _, q := range queues {
+		q.take(nil)
+		q.reopen(false)
+	}
+	if total.Load() != 0 {
+		t.Errorf("empty queues count as %d bytes", total.Load())
+	}
+}
+
 // Prepares go before repair, and repair still gets its turn.
 func TestQueuePriorities(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	q.reopen(true)
 	const size = 256 << 10
 	q.put(sized(size+1), priorityRepair)
@@ -78,7 +102,7 @@ func TestQueuePriorities(t *testing.T) {
 
 // Requests go after prepares and before repair, and get their turn under load.
 func TestQueuePriorityOfRequests(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	q.reopen(true)
 	q.put(sized(3), priorityRepair)
 	for range 3 {
@@ -107,7 +131,7 @@ func TestQueuePriorityOfRequests(t *testing.T) {
 
 // A batch is bounded. An entry beyond the bound is a batch of its own.
 func TestQueueBatches(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	q.reopen(true)
 	for range batchCountMax + 1 {
 		q.put(sized(1), priorityConsensus)
@@ -142,7 +166,7 @@ func TestSizeOfFrames(t *testing.T) {
 }
 
 func TestMetadataOvertakesTheBacklogOfPartitions(t *testing.T) {
-	q := newQueue()
+	q := newQueue(new(atomic.Int64))
 	q.reopen(true)
 	put := func(group vsr.GroupID, kind vsr.MessageKind) {
 		m := vsr.Message{Group: group, Kind: kind, Prepare: &vsr.Prepare{Body: make([]byte, batchBytesMax)}}
