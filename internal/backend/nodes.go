@@ -113,6 +113,6 @@ type Move struct {
 	Stalled     bool     `json:"stalled"`
 	IdleSeconds uint64   `json:"idle_seconds"` // since its last progress
 	Bytes       uint64   `json:"bytes"`
-	Cause       string   `json:"cause,omitempty"` // of a move that has not begun
+	Cause       string   `json:"cause"`
 	WaitsFor    string   `json:"waits_for"`
 }

@@ -108,4 +108,6 @@ type PartitionMove struct {
 	// Nodes are those of a pin, beginning with the preferred primary. If they are fewer than the topic's replicas, the
 	// current members make up the rest.
 	Nodes []membership.NodeID
+	// Replicas is the number that the caller gives the topic if the move begins, or 0.
+	Replicas int
 }

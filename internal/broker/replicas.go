@@ -15,6 +15,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 )
 
 // ReplicaRules returns the rules for the replicas of topics, as far as this node knows them. The primary of the metadata
@@ -149,6 +150,17 @@ func (r Replicas) OwnSizes(e Entry) iter.Seq2[uint32, uint64] {
 	}
 }
 
+// CheckFactor refuses the replication factor in an update by one of Iggy's clients if the topic has fewer replicas. The
+// clients send one with every update, so it changes nothing. Other errors are left to the update.
+func (r Replicas) CheckFactor(stream, topic galgo.Identifier, factor int) error {
+	e, code := FindTopic(r.q.view, r.q.by, stream, topic)
+	if rules := r.q.conn.broker.ReplicaRules(); code == galgo.CodeOK && rules.Placed && factor > rules.Of(&e.Topic.Options) {
+		return galgo.Errorf(galgo.CodeInvalidReplicationFactor, "the topic has %d replicas, and an update cannot raise its replication factor to %d; set the option replicas",
+			rules.Of(&e.Topic.Options), factor)
+	}
+	return nil
+}
+
 // MoveRequest asks for other nodes for a partition, by name. All protocols but Kafka's take it as JSON.
 type MoveRequest struct {
 	Stream    galgo.Identifier `json:"stream"`
@@ -160,7 +172,7 @@ type MoveRequest struct {
 	Unpin  bool     `json:"unpin"`
 }
 
-// MoveNamed is Move for one partition of a topic on which the session has any permission.
+// MoveNamed is Move for one partition of a topic that the session manages.
 func (r Replicas) MoveNamed(request MoveRequest) error {
 	about := []slog.Attr{
 		auditedText("stream", request.Stream.String()), auditedText("topic", request.Topic.String()), slog.Uint64("partition", uint64(request.Partition)),
@@ -183,6 +195,8 @@ func (r Replicas) resolve(request *MoveRequest) (backend.PartitionMove, error) {
 	}
 	p, ok := r.q.view.Partition(e.Topic, request.Partition)
 	switch {
+	case !r.q.May(metadata.RuleManageTopic, e):
+		return move, galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.Lacking(permission.ManageTopic))
 	case !ok:
 		return move, galgo.Errorf(galgo.CodePartitionNotFound, "topic %q has %d partitions", e.FullName(), e.Topic.Partitions)
 	case request.Cancel && request.Unpin, (request.Cancel || request.Unpin) == (len(request.Nodes) > 0):
@@ -212,7 +226,7 @@ const auditedPartitionsMax = 50
 func (r Replicas) Move(moves []backend.PartitionMove) (errs []error) {
 	var list []string
 	for _, m := range moves[:min(len(moves), auditedPartitionsMax)] {
-		to := fmt.Sprint(m.Nodes[:min(len(m.Nodes), schema.ReplicasMax)])
+		to := fmt.Sprint(m.Nodes[:min(len(m.Nodes), schema.TopicReplicasMax)])
 		if m.Step == metadata.ReassignCancel {
 			to = "cancel"
 		}

@@ -87,6 +87,7 @@ func DecodeReassignOp(body []byte) (ReassignOp, error) {
 		switch o.Step {
 		case ReassignRequest, ReassignPin:
 			e.Nodes = r.nodeIDs()
+			r.checkOdd(len(e.Nodes))
 		case ReassignRecord:
 			e.Members = r.memberList().Slice()
 		}
@@ -111,15 +112,22 @@ func (r *reader) nodeIDs() []membership.NodeID {
 		nodes[i] = r.nodeID()
 		members[i].Node = uint8(nodes[i])
 	}
-	r.checkMembers(members)
+	if err := vsr.CheckMembers(members); err != nil {
+		r.fail(ErrCorrupt, "%v", err)
+	}
 	return nodes
 }
 
-func (r *reader) checkMembers(members []vsr.Member) {
-	if err := vsr.CheckMembers(members); err != nil {
-		r.fail(ErrCorrupt, "%v", err)
-	} else if n := len(members); n != 1 && n != 3 && n != 5 {
-		r.fail(ErrCorrupt, "%d members, want 1, 3 or 5", n)
+func (r *reader) checkOdd(members int) {
+	if members != 1 && members != 3 && members != 5 {
+		r.fail(ErrCorrupt, "%d members, want 1, 3 or 5", members)
+	}
+}
+
+// checkPlaced also allows the two members of schema.ReplicaRules.Pair.
+func (r *reader) checkPlaced(members int) {
+	if members != 2 {
+		r.checkOdd(members)
 	}
 }
 
@@ -236,7 +244,7 @@ func (d membershipDecoder) eachGroup(rest func(Assignment)) {
 func (d membershipDecoder) recorded(a Assignment) {
 	epoch, members := vsr.Epoch(d.r.u32()), d.r.memberList()
 	if epoch == 0 || members != d.s.assignments.founders {
-		d.r.checkMembers(members.Slice())
+		d.r.checkPlaced(members.Len())
 	}
 	if epoch == 0 && (a.Group == metadataGroup || slices.ContainsFunc(members.Slice(), func(m vsr.Member) bool { return m.ID == 0 })) {
 		d.r.fail(ErrCorrupt, "group %d is older than the level, but has stored members in epoch 0", a.Group)
@@ -248,7 +256,7 @@ func (d membershipDecoder) recorded(a Assignment) {
 
 func (d membershipDecoder) reassignment(a Assignment) {
 	cancelled, wanted := d.r.bool(), d.r.memberList()
-	d.r.checkMembers(wanted.Slice())
+	d.r.checkOdd(wanted.Len())
 	if wanted == a.Recorded || a.Epoch == math.MaxUint32 {
 		d.r.fail(ErrCorrupt, "group %d cannot go from epoch %d to the members %v", a.Group, a.Epoch, wanted)
 	}

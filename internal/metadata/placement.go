@@ -14,8 +14,8 @@ type NewPartitions struct {
 	Count   int
 }
 
-// ChooseNodes returns 1, 3 or 5 distinct nodes of the view for each new partition, in the order of the topics, or nil if
-// it cannot. The view lacks the ops that are still in the pipeline.
+// ChooseNodes returns 1, 2, 3 or 5 distinct nodes of the view for each new partition, in the order of the topics, or nil
+// if it cannot. The view lacks the ops that are still in the pipeline.
 type ChooseNodes func(v *View, topics []NewPartitions) [][]membership.NodeID
 
 // placement has the nodes that the primary has chosen for new partitions. From schema.Level4 on, it precedes the body of
@@ -25,7 +25,7 @@ type ChooseNodes func(v *View, topics []NewPartitions) [][]membership.NodeID
 //	   1  marker        128
 //	   4  topics        count: 1, or one for each part of a bundle, or for each topic of a restore's batch; each:
 //	   4    partitions  count; 0 if the primary expects none to be created; each:
-//	 1+n      nodes     count, 1, 3 or 5; a node id each, by replica index
+//	 1+n      nodes     count, 1, 2, 3 or 5; a node id each, by replica index
 //	   n  body
 type placement []topicPlacement
 
@@ -52,8 +52,14 @@ func splitPlacement(op schema.Operation, body []byte) (placement, []byte, error)
 		return nil, body, nil
 	}
 	r := reader{part: "placement", b: body, off: 1}
-	p := readList(&r, RestoreBatchMax, 4, func() topicPlacement { return readList(&r, PartitionsPerRequestMax, 2, r.nodeIDs) })
+	p := readList(&r, RestoreBatchMax, 4, func() topicPlacement { return readList(&r, PartitionsPerRequestMax, 2, r.placedNodes) })
 	return p, body[r.off:], r.err
+}
+
+func (r *reader) placedNodes() []membership.NodeID {
+	nodes := r.nodeIDs()
+	r.checkPlaced(len(nodes))
+	return nodes
 }
 
 func createsPartitions(op schema.Operation) bool {

@@ -84,6 +84,15 @@ func TestNewPartitionsGetTheChosenNodes(t *testing.T) {
 	}
 }
 
+func TestPartitionOnTwoNodesSurvivesASnapshot(t *testing.T) {
+	r := clusterRig(t)
+	r.apply(r.withNodes(r.admit(schema.OperationCreateTopic, createTopicBody(id(0), "t", 1)), []membership.NodeID{0, 1}))
+	r.m = restored(t, r.m)
+	if got := r.assignment(3).Recorded; got.Len() != 2 {
+		t.Errorf("the members are %v", got)
+	}
+}
+
 func TestBundleEndsBeforeAPartWithoutNodes(t *testing.T) {
 	r := clusterRig(t)
 	r.choose = on(3)
@@ -104,7 +113,7 @@ func TestBundleEndsBeforeAPartWithoutNodes(t *testing.T) {
 func TestInvalidChoiceIsNotProposed(t *testing.T) {
 	r := clusterRig(t)
 	in := r.admit(schema.OperationCreateTopic, createTopicBody(id(0), "t", 1))
-	for _, chosen := range [][][]membership.NodeID{nil, {{0}, {0}}, {{}}, {{0, 1}}, {{0, 1, 1}}, {{9}}} {
+	for _, chosen := range [][][]membership.NodeID{nil, {{0}, {0}}, {{}}, {{0, 1, 2, 3}}, {{0, 1, 1}}, {{9}}} {
 		if _, ok := r.m.View().Place(in.Operation, in.Body, func(*View, []NewPartitions) [][]membership.NodeID { return chosen }); ok {
 			t.Errorf("the choice %d is accepted", chosen)
 		}

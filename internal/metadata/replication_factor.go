@@ -23,9 +23,15 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 	}
 	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that
 	// number while it replaces a disk or a draining node: the voters of the metadata show how large the cluster has been.
-	voters := v.assignmentOf(metadataGroup, 0).Recorded.Len()
+	members := v.assignmentOf(metadataGroup, 0).Recorded
+	voters := members.Len()
 	nodes := max(active, min(staying, voters))
-	return schema.ReplicaRules{Placed: true, Floor: floor, Nodes: nodes}
+	pair := nodes == 2 && voters == 2
+	for id := range members.Set().Nodes() {
+		n, _ := v.Node(id)
+		pair = pair && n.State == NodeActive
+	}
+	return schema.ReplicaRules{Placed: true, Pair: pair, Floor: floor, Nodes: nodes}
 }
 
 // IsSpread reports whether any node lacks a partition.
@@ -53,7 +59,7 @@ func (v *View) Stores(node membership.NodeID, group uint64) bool {
 
 // keepReplicas gives the topics of five or more founders five replicas, because the default would lower them to three.
 func (e nodeEditor) keepReplicas(founders int) {
-	if founders < schema.ReplicasMax {
+	if founders < schema.TopicReplicasMax {
 		return
 	}
 	var topics []Topic
@@ -64,7 +70,7 @@ func (e nodeEditor) keepReplicas(founders int) {
 		return true
 	})
 	for _, t := range topics {
-		t.Options = t.Options.WithReplicas(schema.ReplicasMax)
+		t.Options = t.Options.WithReplicas(schema.TopicReplicasMax)
 		e.catalog.putTopic(&t)
 	}
 }

@@ -85,10 +85,8 @@ type Input struct {
 // TopicReplicas is the Input.Replicas that follows the options of the topics.
 func TopicReplicas(t *metadata.Topic, nodes int) int { return t.Options.ReplicasIn(nodes) }
 
-// voters returns the number of members of the metadata group.
-func voters(nodes int) int { return roundSize(nodes - 1) }
-
-func roundSize(replicas int) int { return min(max(replicas, 1)|1, 5) }
+// roundSize rounds up to a number of members that a reassignment can have.
+func roundSize(replicas int) int { return schema.ReplicasPossible(replicas + 1) }
 
 // Cause says why a group should have other members. The causes are ordered by urgency.
 type Cause uint8
@@ -101,10 +99,11 @@ const (
 	CauseZones          // Too many of its members are in one zone.
 	CauseFull           // The disk of a member is full.
 	CauseUneven         // The node of a member has more replicas or bytes than another.
+	CausePinned         // An operator has chosen its nodes.
 )
 
 func (c Cause) String() string {
-	return [...]string{"none", "lost replica", "draining node", "number of replicas", "zones", "full disk", "uneven load"}[c]
+	return [...]string{"none", "lost replica", "draining node", "number of replicas", "zones", "full disk", "uneven load", "an operator's move"}[c]
 }
 
 // Wait says what a group or a node waits for. It completes the sentence "it waits for".
@@ -137,7 +136,7 @@ type Request struct {
 	Cause Cause
 }
 
-// WaitingGroup is a group that needs other members, and gets no request now. Cause is CauseNone if it has a reassignment.
+// WaitingGroup is a group that needs other members, and gets no request now. It may have a reassignment.
 type WaitingGroup struct {
 	Group uint64
 	Cause Cause

@@ -48,7 +48,7 @@ func TestReplacedDiskGetsItsReplicasOnce(t *testing.T) {
 		w.wantNodeWait(1, WaitUp)
 		w.wantGroupWait(0, WaitMember)
 		w.converge()
-		w.wantAtRest(nodes, voters(nodes), 3)
+		w.wantAtRest(nodes, schema.ReplicasPossible(nodes), 3)
 		if after, _ := w.loads(); w.copied != sizes[1] || after != sizes {
 			t.Errorf("%d nodes: %d bytes were copied for a disk with %d", nodes, w.copied, sizes[1])
 		}
@@ -381,7 +381,7 @@ func TestRandomHistories(t *testing.T) {
 				}
 			}
 			w.converge()
-			w.wantAtRest(staying, voters(staying), min(voters(staying), 3))
+			w.wantAtRest(staying, schema.ReplicasPossible(staying), min(schema.ReplicasPossible(staying), 3))
 		})
 	}
 }

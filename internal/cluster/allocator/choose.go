@@ -2,9 +2,11 @@ package allocator
 
 import (
 	"cmp"
+	"slices"
 
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr"
 )
 
 // ChooseNodes is a metadata.ChooseNodes. It takes different zones first, then the nodes with the fewest replicas of the
@@ -14,6 +16,13 @@ import (
 // It does not call Input.Group, and visits only the partitions of these topics.
 func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (all [][]membership.NodeID) {
 	c := newCluster(v, &in)
+	if v.ReplicaRules(0, 0).Pair { // A group of two needs both members, so a node that is still joining must not be one.
+		founders, _ := v.Assignment(uint64(vsr.MetadataGroup))
+		for _, t := range topics {
+			all = append(all, slices.Repeat([][]membership.NodeID{slices.Collect(founders.Recorded.Set().Nodes())}, t.Count)...)
+		}
+		return all
+	}
 	for _, n := range c.nodes {
 		n.load = load{float64(n.Used), float64(v.ReplicasOn(n.ID).Recorded)}
 	}

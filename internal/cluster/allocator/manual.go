@@ -26,10 +26,14 @@ func NewManual(v *metadata.View, in Input) *Manual {
 }
 
 // Check returns the nodes for a partition of the view that has no reassignment. They begin with the given ones, and its
-// members make up the rest. The move counts as under way in later calls.
-func (m *Manual) Check(partition uint64, ids []membership.NodeID) ([]membership.NodeID, error) {
+// members make up the rest. They are at least replicas, which the topic is about to get. The move counts as under way in
+// later calls.
+func (m *Manual) Check(partition uint64, ids []membership.NodeID, replicas int) ([]membership.NodeID, error) {
 	r, g := m.r, m.groups[partition]
-	holders, size := r.holders(g.Recorded), roundSize(g.size)
+	if r.isPair(g) {
+		return nil, errors.New("two founders keep every partition on both nodes; add a node first")
+	}
+	holders, size := r.holders(g.Recorded), roundSize(max(g.size, replicas))
 	var wanted []*node
 	for _, id := range ids {
 		if int(id) >= len(r.byID) || r.byID[id] == nil {
@@ -41,7 +45,7 @@ func (m *Manual) Check(partition uint64, ids []membership.NodeID) ([]membership.
 		wanted = append(wanted, r.byID[id])
 	}
 	if len(wanted) == 0 || len(wanted) > size {
-		return nil, fmt.Errorf("the request names %d nodes, and the topic has %d replicas; galgo topic update --replicas changes that number", len(wanted), size)
+		return nil, fmt.Errorf("the request names %d nodes, and the topic has %d replicas; galgo topic update --set replicas=N changes that number", len(wanted), size)
 	}
 	wanted = r.extend(wanted, size, filter(holders, func(n *node) bool { return n.Up && !n.draining() }), r.byLevel)
 	wanted = r.extend(wanted, size, filter(r.staying, (*node).ready), r.byLevel)

@@ -28,7 +28,7 @@ func TestManualMovesKeepTheGuards(t *testing.T) {
 		{[]membership.NodeID{4}, "fuller"}, {[]membership.NodeID{5}, "does not respond"}, {[]membership.NodeID{6}, "draining"},
 		{[]membership.NodeID{0, 0}, "twice"}, {[]membership.NodeID{200}, "unknown"}, {[]membership.NodeID{0, 1, 2, 3}, "has 3 replicas"},
 	} {
-		if got := fmt.Sprint(NewManual(w.m.View(), w.in).Check(group, c.nodes)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(NewManual(w.m.View(), w.in).Check(group, c.nodes, 0)); !strings.Contains(got, c.want) {
 			t.Errorf("nodes %d: got %s, want %s", c.nodes, got, c.want)
 		}
 	}

@@ -30,6 +30,9 @@ func (r *round) isLost(n *node) bool {
 	return !n.Up && (n.draining() || n.downFor >= r.Limits.Down && !r.outage)
 }
 
+// isPair reports whether a group of two founders keeps both members, because there is no third node.
+func (r *round) isPair(g *group) bool { return g.Recorded.Len() == 2 && len(r.staying) == 2 }
+
 func (r *round) causeOf(g *group) Cause {
 	var buffer [5]*node
 	holders, size := r.appendHolders(buffer[:0], g.Recorded), g.Recorded.Len()
@@ -38,6 +41,7 @@ func (r *round) causeOf(g *group) Cause {
 		return CauseLost
 	case slices.ContainsFunc(holders, (*node).draining):
 		return CauseDraining
+	case r.isPair(g):
 	case size != g.size && size != roundSize(g.size):
 		return CauseCount
 	case size == roundSize(size) && slices.ContainsFunc(holders, func(n *node) bool { return inZone(holders, n.Zone) > r.zoneMax[size] }):

@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -30,7 +31,7 @@ type round struct {
 func newRound(v *metadata.View, in *Input) *round {
 	r := &round{cluster: newCluster(v, in)}
 	r.outage = r.inOutage()
-	sizes := []int{voters(len(r.staying))} // in the order of View.Assignments
+	sizes := []int{schema.ReplicasPossible(len(r.staying))} // in the order of View.Assignments
 	for s := range v.Streams() {
 		for t := range v.Topics(s) {
 			sizes = append(sizes, slices.Repeat([]int{in.Replicas(t, len(r.staying))}, int(t.Partitions))...)
@@ -139,8 +140,22 @@ func (r *round) reviewReassignments() {
 		case !g.Progress.IsZero() && r.Now.Sub(g.Progress) >= r.Limits.Stall:
 			wait = WaitStalled
 		}
-		r.WaitingGroups = append(r.WaitingGroups, WaitingGroup{Group: g.Group, For: wait})
+		r.WaitingGroups = append(r.WaitingGroups, WaitingGroup{g.Group, r.causeOfReassignment(g), wait})
 	}
+}
+
+// causeOfReassignment derives the cause from the present state, because the metadata does not store it.
+func (r *round) causeOfReassignment(g *group) Cause {
+	leavesFullDisk := func(n *node) bool { return r.isFull(n) && !g.Wanted.Set().Has(n.ID) }
+	switch cause := r.causeOf(g); {
+	case r.view.IsPinned(g.Group):
+		return CausePinned
+	case cause != CauseNone:
+		return cause
+	case slices.ContainsFunc(r.holders(g.Recorded), leavesFullDisk):
+		return CauseFull
+	}
+	return CauseUneven
 }
 
 // isHopeless reports whether a new member is dead or draining, or whether the wanted members have no quorum without the

@@ -124,7 +124,7 @@ func (s *Service) Nodes(ctx context.Context) backend.NodeList {
 func (s *Service) surveyNodes(ctx context.Context) backend.NodeList {
 	v, in, reports := s.survey(ctx)
 	waits := map[membership.NodeID]allocator.Wait{}
-	for _, w := range decide(v, in).WaitingNodes {
+	for _, w := range allocator.Decide(v, in).WaitingNodes {
 		waits[w.Node] = w.For
 	}
 	list := backend.NodeList{Level: v.Level()}

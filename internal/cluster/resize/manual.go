@@ -71,7 +71,7 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 	case a.Reassigning():
 		return metadata.ReassignEntry{}, errMoving
 	}
-	nodes, err := manual.Check(m.Group, m.Nodes)
+	nodes, err := manual.Check(m.Group, m.Nodes, m.Replicas)
 	if err != nil {
 		return metadata.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
 	}

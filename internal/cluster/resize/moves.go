@@ -43,7 +43,7 @@ func (s *Service) HandleList(question []byte, respond func([]byte)) {
 
 // fromPrimary prefers the list of the primary of the metadata, because only that knows for how long nodes have been down
 // and moves have made no progress.
-func fromPrimary[T any](ctx context.Context, s *Service, which string, own *shared[T]) T {
+func fromPrimary[T any](ctx context.Context, s *Service, which string, own *sharedSurvey[T]) T {
 	leader, known := s.o.Engine.MetadataLeader()
 	if !known || leader == s.o.Self.ID || s.o.Engine.View().Level() < schema.Level4 {
 		return own.get(ctx)
@@ -104,8 +104,8 @@ type progress struct {
 	left, least uint64 // bytes; least is the lowest left so far
 }
 
-// next takes a census into account. A learner that only keeps pace with the producers makes no progress.
-func (p progress) next(c *census, a metadata.Assignment, size uint64, now time.Time) progress {
+// next takes new reports into account. A learner that only keeps pace with the producers makes no progress.
+func (p progress) next(c *replicaStates, a metadata.Assignment, size uint64, now time.Time) progress {
 	n := progress{at: p.at, epoch: a.Epoch, entered: c.hasEntered(a)}
 	left, fetching := c.bytesLeft(a, size)
 	n.left, n.least = left, min(left, p.least)
@@ -118,7 +118,7 @@ func (p progress) next(c *census, a metadata.Assignment, size uint64, now time.T
 }
 
 // bytesLeft returns what the new members of a group still lack, and whether one of them is fetching a checkpoint.
-func (c *census) bytesLeft(a metadata.Assignment, size uint64) (left uint64, fetching bool) {
+func (c *replicaStates) bytesLeft(a metadata.Assignment, size uint64) (left uint64, fetching bool) {
 	for m := range a.Wanted.All() {
 		switch g := c.of(a.Group, m); {
 		case a.Cancelled || a.Recorded.Has(m):
@@ -132,7 +132,7 @@ func (c *census) bytesLeft(a metadata.Assignment, size uint64) (left uint64, fet
 }
 
 // obstacle says what a reassignment waits for whose members are all up.
-func (c *census) obstacle(a metadata.Assignment, report allocator.GroupReport) string {
+func (c *replicaStates) obstacle(a metadata.Assignment, report allocator.GroupReport) string {
 	switch {
 	case a.Cancelled:
 		return "its cancellation to finish"
@@ -170,15 +170,15 @@ func (s *Service) LastMoves() *backend.MoveList { return s.lastMoves.Load() }
 
 func (s *Service) surveyMoves(ctx context.Context) backend.MoveList {
 	v, in, reports := s.survey(ctx)
-	d := decide(v, in)
-	return s.listMoves(s.censusOf(v, &reports), &in, &d)
+	d := allocator.Decide(v, in)
+	return s.listMoves(s.replicaStatesOf(v, &reports), &in, &d)
 }
 
-func (s *Service) listMoves(c *census, in *allocator.Input, d *allocator.Decision) backend.MoveList {
+func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.Decision) backend.MoveList {
 	list := backend.MoveList{Balance: balanceOf(c.view)}
-	waits := map[uint64]allocator.Wait{}
+	waits := map[uint64]allocator.WaitingGroup{}
 	for _, w := range d.WaitingGroups {
-		waits[w.Group] = w.For
+		waits[w.Group] = w
 	}
 	var stalled, others []backend.Move
 	for a := range c.view.Reassignments() {
@@ -225,19 +225,19 @@ func (s *Service) listMoves(c *census, in *allocator.Input, d *allocator.Decisio
 }
 
 // running describes a reassignment. wait is what the allocator says about it.
-func (c *census) running(a metadata.Assignment, in *allocator.Input, wait allocator.Wait) backend.Move {
+func (c *replicaStates) running(a metadata.Assignment, in *allocator.Input, wait allocator.WaitingGroup) backend.Move {
 	report := in.Group(a.Group)
 	idle := in.Now.Sub(report.Progress)
 	m := backend.Move{
 		Group: a.Group, From: c.names(a.Recorded.Set()), To: c.names(a.Wanted.Set()), State: backend.MoveRunning, Bytes: report.Bytes,
-		Stalled: idle >= in.Limits.Stall, IdleSeconds: uint64(idle.Seconds()), WaitsFor: c.obstacle(a, report),
+		Stalled: idle >= in.Limits.Stall, IdleSeconds: uint64(idle.Seconds()), Cause: wait.Cause.String(), WaitsFor: c.obstacle(a, report),
 	}
 	m.BytesLeft, _ = c.bytesLeft(a, report.Bytes)
 	if a.Cancelled {
 		m.State = backend.MoveCancelled
 	}
-	if wait == allocator.WaitQuorum || wait == allocator.WaitMember {
-		m.WaitsFor = string(wait)
+	if wait.For == allocator.WaitQuorum || wait.For == allocator.WaitMember {
+		m.WaitsFor = string(wait.For)
 		if absent := a.Nodes().Minus(c.up); !absent.Empty() {
 			m.WaitsFor += ": " + strings.Join(c.names(absent), ", ")
 		}

@@ -67,13 +67,14 @@ type Service struct {
 	nodes    map[membership.NodeID]allocator.NodeReport // of the last survey; replaced, and never changed
 	moved    map[uint64]move                            // the recent moves of a group for its load
 	progress map[uint64]progress                        // of the reassignments
+	silences silences
 
 	lastMoves atomic.Pointer[backend.MoveList]
 
 	// The surveys for clients.
-	nodeLists shared[backend.NodeList]
-	moveLists shared[backend.MoveList]
-	reports   shared[[membership.NodesMax]*report]
+	nodeLists sharedSurvey[backend.NodeList]
+	moveLists sharedSurvey[backend.MoveList]
+	reports   sharedSurvey[[membership.NodesMax]*report]
 }
 
 type move struct {
@@ -105,7 +106,11 @@ func (s *Service) Run(ctx context.Context) {
 		if !s.leads() {
 			s.lastMoves.Store(nil)
 		}
-		if v.Level() >= schema.Level4 && s.o.Engine.Current() {
+		current := v.Level() >= schema.Level4 && s.o.Engine.Current()
+		s.mu.Lock()
+		s.silences.update(v.Nodes(), s.responds, current, s.o.Clock.Now())
+		s.mu.Unlock()
+		if current {
 			s.announce(ctx, v)
 			rested := s.o.Clock.Now().Sub(planned)
 			if s.leads() && (rested >= restIntervals*s.o.Interval || rested >= s.o.Interval && (unsettled || isChanging(v))) {
@@ -151,8 +156,8 @@ func (s *Service) announce(ctx context.Context, v *metadata.View) {
 // plan runs the allocator once, and reports whether there is more to do.
 func (s *Service) plan(ctx context.Context) (unsettled bool) {
 	v, in, reports := s.survey(ctx)
-	d := decide(v, in)
-	moves := s.listMoves(s.censusOf(v, &reports), &in, &d)
+	d := allocator.Decide(v, in)
+	moves := s.listMoves(s.replicaStatesOf(v, &reports), &in, &d)
 	s.lastMoves.Store(&moves)
 	if moves.Paused {
 		d.Requests = nil
@@ -184,16 +189,6 @@ func (s *Service) noteMoves(v *metadata.View, requests []allocator.Request, now 
 			s.moved[r.Group] = move{now, s.moved[r.Group].to.Union(membership.SetOf(r.Nodes...).Minus(a.Recorded.Set()))}
 		}
 	}
-}
-
-// decide leaves two founders their two replicas until a node joins or leaves. The allocator knows only odd numbers, and
-// would drop one of each.
-func decide(v *metadata.View, in allocator.Input) allocator.Decision {
-	a, _ := v.Assignment(0)
-	if a.Recorded.Len() == 2 && len(slices.Collect(v.Nodes())) == 2 && !isChanging(v) {
-		return allocator.Decision{}
-	}
-	return allocator.Decide(v, in)
 }
 
 // ChooseNodes is a metadata.ChooseNodes. It does not block.

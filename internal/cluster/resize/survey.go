@@ -191,12 +191,12 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 			r = &report{}
 		}
 		last, known := s.nodes[n.ID]
-		nodes[n.ID] = allocator.NodeReport{Up: r.Ready, Since: since(r, last, known, now), Capacity: r.Capacity, Used: r.Used}
+		nodes[n.ID] = allocator.NodeReport{Up: r.Ready, Since: since(r, last, known, s.silences.byDisk[n.Disk], now), Capacity: r.Capacity, Used: r.Used}
 		for _, g := range r.Groups {
 			groups[g.Group] = allocator.GroupReport{Bytes: max(g.Bytes, groups[g.Group].Bytes), Disputed: g.Disputed || groups[g.Group].Disputed}
 		}
 	}
-	c, all := s.censusOf(v, &reports), map[uint64]progress{}
+	c, all := s.replicaStatesOf(v, &reports), map[uint64]progress{}
 	for a := range v.Reassignments() {
 		if m, ok := s.moved[a.Group]; ok {
 			s.moved[a.Group] = move{now, m.to}
@@ -217,13 +217,15 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 	return v, s.input(nodes, groups), reports
 }
 
-// since returns when a node last went up or down. Without a history its uptime counts, so that a new primary of the
-// metadata does not wait for all nodes again.
-func since(r *report, last allocator.NodeReport, known bool, now time.Time) time.Time {
+// since returns when a node last went up or down. Without a history its uptime or its silence counts, so that a new
+// primary of the metadata does not wait for all nodes again.
+func since(r *report, last allocator.NodeReport, known bool, silence time.Duration, now time.Time) time.Time {
 	started := now.Add(-r.Uptime)
 	switch {
-	case known && last.Up != r.Ready, !known && !r.Ready:
+	case known && last.Up != r.Ready:
 		return now
+	case !known && !r.Ready:
+		return now.Add(-silence)
 	case !r.Ready:
 		return last.Since
 	}

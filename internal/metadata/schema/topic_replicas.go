@@ -12,15 +12,15 @@ import (
 
 // The numbers of replicas of a topic that asks for none, and of the largest group, if the cluster has the nodes.
 const (
-	replicasAuto = 3
-	ReplicasMax  = 5
+	replicasAuto     = 3
+	TopicReplicasMax = 5
 )
 
 func setReplicas(o *TopicOptions, v galgo.Value) (bool, error) {
 	switch n, err := counted(v); {
 	case v.Kind == galgo.KindString && strings.EqualFold(string(v.Data), galgo.ReplicasAuto):
 		o.Replicas = 0
-	case err == nil && n%2 == 1 && n <= ReplicasMax:
+	case err == nil && n%2 == 1 && n <= TopicReplicasMax:
 		o.Replicas = uint8(n)
 	default:
 		return false, errors.New("want 1, 3, 5 or auto")
@@ -51,24 +51,24 @@ func (o TopicOptions) WithReplicationFactor(n int) TopicOptions {
 	return o
 }
 
-// replicasPossible returns the largest group that so many nodes can have.
-func replicasPossible(nodes int) int { return min(max(nodes-1, 0)|1, ReplicasMax) }
+// ReplicasPossible returns the largest group that so many nodes can have.
+func ReplicasPossible(nodes int) int { return min(max(nodes-1, 0)|1, TopicReplicasMax) }
 
 // ReplicasIn returns how many replicas each partition should have in a cluster at Level4 with so many nodes. That is fewer
 // than the options ask for only if the nodes do not suffice, as after a restore into a smaller cluster.
 func (o *TopicOptions) ReplicasIn(nodes int) int {
 	wanted := cmp.Or(int(o.Replicas), replicasAuto)
 	if o.ReplicationFactor > replicasAuto && !o.Explicit(galgo.OptionReplicas) {
-		wanted = ReplicasMax
+		wanted = TopicReplicasMax
 	}
-	return min(wanted, replicasPossible(nodes))
+	return min(wanted, ReplicasPossible(nodes))
 }
 
 // checkInSync refuses to lower the replicas so far that fewer would acknowledge a batch than a Kafka client has demanded.
 func (o *TopicOptions) checkInSync(old *TopicOptions) error {
 	const config = "min.insync.replicas"
 	least, _ := strconv.Atoi(o.Configs.Get(config))
-	if n := o.ReplicasIn(ReplicasMax); n < old.ReplicasIn(ReplicasMax) && least > n/2+1 {
+	if n := o.ReplicasIn(TopicReplicasMax); n < old.ReplicasIn(TopicReplicasMax) && least > n/2+1 {
 		return galgo.Errorf(galgo.CodeInvalidReplicationFactor, "%d replicas cannot meet the Kafka config %s=%d of the topic; lower that first", n, config, least)
 	}
 	return nil
@@ -79,6 +79,8 @@ type ReplicaRules struct {
 	Nodes int // that take replicas
 	// Placed is false below Level4, where every node has every partition.
 	Placed bool
+	// Pair is set for two founders at Level4. They keep every partition on both nodes, as they did before.
+	Pair bool
 	// Floor is cluster.min_replicas, or 0 for auto. It is applied when a topic asks for a number, so a later change of the
 	// setting lowers no topic.
 	Floor int
@@ -86,7 +88,7 @@ type ReplicaRules struct {
 
 // Of returns how many replicas each partition of a topic should have.
 func (r ReplicaRules) Of(o *TopicOptions) int {
-	if !r.Placed {
+	if !r.Placed || r.Pair {
 		return r.Nodes
 	}
 	return o.ReplicasIn(r.Nodes)
@@ -100,13 +102,13 @@ func (r ReplicaRules) Default() int { return r.Of(new(TopicOptions)) }
 func (r ReplicaRules) Complete(o TopicOptions) (TopicOptions, error) {
 	factor := int(o.ReplicationFactor)
 	switch {
-	case r.Placed && factor > ReplicasMax:
-		return o, refuseReplicas("a replication factor of %d is above the %d replicas that a partition can have", factor, ReplicasMax)
-	case r.Placed && factor > replicasPossible(r.Nodes):
+	case r.Placed && factor > TopicReplicasMax:
+		return o, refuseReplicas("a replication factor of %d is above the %d replicas that a partition can have", factor, TopicReplicasMax)
+	case r.Placed && !r.Pair && factor > ReplicasPossible(r.Nodes):
 		return o, refuseReplicas("a replication factor of %d means %d replicas, and the cluster has %d active nodes", factor, factor|1, r.Nodes)
 	case factor > r.Nodes:
 		return o, refuseReplicas("a replication factor of %d is above the number of nodes, %d", factor, r.Nodes)
-	case !r.Placed || r.Floor == 0 || o.Explicit(galgo.OptionReplicas):
+	case !r.Placed || r.Pair || r.Floor == 0 || o.Explicit(galgo.OptionReplicas):
 	case r.Floor > r.Nodes:
 		return o, refuseReplicas("cluster.min_replicas is %d, and the cluster has %d active nodes", r.Floor, r.Nodes)
 	case factor > 0 || r.Floor > replicasAuto:
@@ -131,6 +133,8 @@ func (r ReplicaRules) check(o *TopicOptions) error {
 	switch {
 	case int(o.Replicas) > r.Nodes:
 		return refuseReplicas("%d replicas need as many active nodes, and the cluster has %d", o.Replicas, r.Nodes)
+	case r.Pair && o.Replicas == 1:
+		return refuseReplicas("two founders keep every partition on both nodes; a topic can have one replica once a node has joined or left")
 	case r.Placed && r.Of(o) < r.Floor:
 		return refuseReplicas("%d replicas are below cluster.min_replicas, which is %d", r.Of(o), r.Floor)
 	}

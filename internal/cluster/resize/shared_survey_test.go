@@ -13,7 +13,7 @@ import (
 func TestCallersShareSurveysThatBeginAfterThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		runs := 0
-		s := shared[time.Time]{clock: clock.System{}, survey: func(context.Context) time.Time {
+		s := sharedSurvey[time.Time]{clock: clock.System{}, survey: func(context.Context) time.Time {
 			runs++
 			defer time.Sleep(10 * time.Millisecond)
 			return time.Now()

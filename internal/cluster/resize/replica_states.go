@@ -13,8 +13,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// census is the state of all replicas, as the nodes have reported it.
-type census struct {
+// replicaStates is the state of all replicas, as the nodes have reported it.
+type replicaStates struct {
 	view *metadata.View
 	// up has the nodes that have reported from their current disk, and are not behind with the metadata. Only those know
 	// which replicas they lack.
@@ -28,8 +28,8 @@ type replicaKey struct {
 	node  membership.NodeID
 }
 
-func (s *Service) censusOf(v *metadata.View, reports *[membership.NodesMax]*report) *census {
-	c := &census{view: v, reported: map[replicaKey]groupReport{}, name: func(id membership.NodeID) string { return s.nameOf(v, id) }}
+func (s *Service) replicaStatesOf(v *metadata.View, reports *[membership.NodesMax]*report) *replicaStates {
+	c := &replicaStates{view: v, reported: map[replicaKey]groupReport{}, name: func(id membership.NodeID) string { return s.nameOf(v, id) }}
 	for i, r := range reports {
 		id := membership.NodeID(i)
 		if n, stored := v.Node(id); r == nil || stored && n.Disk != r.Node.Disk {
@@ -71,11 +71,11 @@ func (s *Service) assignments(v *metadata.View) iter.Seq[metadata.Assignment] {
 	}
 }
 
-func (c *census) of(group uint64, m vsr.Member) groupReport {
+func (c *replicaStates) of(group uint64, m vsr.Member) groupReport {
 	return c.reported[replicaKey{group, membership.NodeID(m.Node)}]
 }
 
-func (c *census) names(nodes membership.NodeSet) []string {
+func (c *replicaStates) names(nodes membership.NodeSet) []string {
 	names := []string{}
 	for id := range nodes.Nodes() {
 		names = append(names, c.name(id))
@@ -84,7 +84,7 @@ func (c *census) names(nodes membership.NodeSet) []string {
 }
 
 // hasEntered reports whether a group is in the epoch after the recorded one.
-func (c *census) hasEntered(a metadata.Assignment) bool {
+func (c *replicaStates) hasEntered(a metadata.Assignment) bool {
 	for id := range a.Nodes().Nodes() {
 		if a.Reassigning() && c.reported[replicaKey{a.Group, id}].Epoch > a.Epoch {
 			return true
@@ -94,7 +94,7 @@ func (c *census) hasEntered(a metadata.Assignment) bool {
 }
 
 // memberLists returns the members that a group has, and then those that it may have at any moment.
-func (c *census) memberLists(a metadata.Assignment) []membership.List {
+func (c *replicaStates) memberLists(a metadata.Assignment) []membership.List {
 	switch {
 	case !a.Reassigning():
 		return []membership.List{a.Recorded}
@@ -106,7 +106,7 @@ func (c *census) memberLists(a metadata.Assignment) []membership.List {
 
 // caughtUp returns the nodes of those members that are up and caught up. Until the group enters the next epoch, its new
 // members only have to be up, because it does not enter before they have caught up.
-func (c *census) caughtUp(a metadata.Assignment, members membership.List) (nodes membership.NodeSet) {
+func (c *replicaStates) caughtUp(a metadata.Assignment, members membership.List) (nodes membership.NodeSet) {
 	entered := c.hasEntered(a)
 	for m := range members.All() {
 		id, g := membership.NodeID(m.Node), c.of(a.Group, m)
@@ -120,13 +120,13 @@ func (c *census) caughtUp(a metadata.Assignment, members membership.List) (nodes
 	return nodes
 }
 
-func (c *census) isUnderReplicated(a metadata.Assignment) bool {
+func (c *replicaStates) isUnderReplicated(a metadata.Assignment) bool {
 	members := c.memberLists(a)[0]
 	return c.caughtUp(a, members).Len() < members.Len()
 }
 
 // riskWithout returns false if a group does not depend on a node.
-func (c *census) riskWithout(a metadata.Assignment, node membership.NodeID) (backend.GroupAtRisk, bool) {
+func (c *replicaStates) riskWithout(a metadata.Assignment, node membership.NodeID) (backend.GroupAtRisk, bool) {
 	if !a.Nodes().Has(node) {
 		return backend.GroupAtRisk{}, false
 	}
@@ -144,7 +144,7 @@ func (c *census) riskWithout(a metadata.Assignment, node membership.NodeID) (bac
 // CheckStop lists the groups that would have no quorum of members that are up and caught up if a node stopped.
 func (s *Service) CheckStop(ctx context.Context, name string) (backend.StopCheck, error) {
 	reports := s.reports.get(ctx)
-	c := s.censusOf(s.o.Engine.View(), &reports)
+	c := s.replicaStatesOf(s.o.Engine.View(), &reports)
 	all, _ := s.o.Engine.Replicas().Nodes()
 	ids := slices.Collect(all.Nodes())
 	at := slices.IndexFunc(ids, func(id membership.NodeID) bool { return c.name(id) == name })

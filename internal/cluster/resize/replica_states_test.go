@@ -13,9 +13,9 @@ import (
 
 type reports = map[membership.NodeID]groupReport
 
-// testCensus has five nodes, and the reports for group 1.
-func testCensus(of reports, down ...membership.NodeID) *census {
-	c := &census{
+// testReplicaStates has five nodes, and the reports for group 1.
+func testReplicaStates(of reports, down ...membership.NodeID) *replicaStates {
+	c := &replicaStates{
 		view: metadata.New().View(), up: membership.All(5).Set().Minus(membership.SetOf(down...)), reported: map[replicaKey]groupReport{},
 		name: func(id membership.NodeID) string { return fmt.Sprint("n", id) },
 	}
@@ -39,29 +39,29 @@ var (
 func TestNodesThatCannotStop(t *testing.T) {
 	entered, resting := groupReport{Epoch: 1}, assignment(three, membership.List{})
 	for name, c := range map[string]struct {
-		a      metadata.Assignment
-		census *census
-		want   string
-		under  bool
+		a             metadata.Assignment
+		replicaStates *replicaStates
+		want          string
+		under         bool
 	}{
-		"healthy":                   {resting, testCensus(nil), "[]", false},
-		"one is down":               {resting, testCensus(nil, 2), "[0 1]", true},
-		"one is behind":             {resting, testCensus(reports{1: {Behind: true}}), "[0 2]", true},
-		"single replica":            {assignment(membership.All(1), membership.List{}), testCensus(nil), "[0]", false},
-		"copying":                   {swap, testCensus(reports{3: learner}), "[]", false},
-		"replacing a dead member":   {swap, testCensus(reports{3: learner}, 2), "[0 1]", true},
-		"about to shrink":           {assignment(three, membership.All(1)), testCensus(nil), "[0]", false},
-		"entered":                   {swap, testCensus(reports{0: entered, 1: entered, 2: learner, 3: entered}), "[]", false},
-		"new member is behind":      {swap, testCensus(reports{0: entered, 1: entered, 2: learner, 3: learner}), "[0 1]", true},
-		"only the former one knows": {swap, testCensus(reports{2: {Epoch: 1, Learner: true}, 3: learner}), "[0 1 2 3]", true},
+		"healthy":                   {resting, testReplicaStates(nil), "[]", false},
+		"one is down":               {resting, testReplicaStates(nil, 2), "[0 1]", true},
+		"one is behind":             {resting, testReplicaStates(reports{1: {Behind: true}}), "[0 2]", true},
+		"single replica":            {assignment(membership.All(1), membership.List{}), testReplicaStates(nil), "[0]", false},
+		"copying":                   {swap, testReplicaStates(reports{3: learner}), "[]", false},
+		"replacing a dead member":   {swap, testReplicaStates(reports{3: learner}, 2), "[0 1]", true},
+		"about to shrink":           {assignment(three, membership.All(1)), testReplicaStates(nil), "[0]", false},
+		"entered":                   {swap, testReplicaStates(reports{0: entered, 1: entered, 2: learner, 3: entered}), "[]", false},
+		"new member is behind":      {swap, testReplicaStates(reports{0: entered, 1: entered, 2: learner, 3: learner}), "[0 1]", true},
+		"only the former one knows": {swap, testReplicaStates(reports{2: {Epoch: 1, Learner: true}, 3: learner}), "[0 1 2 3]", true},
 	} {
 		var needed membership.NodeSet
 		for id := range membership.All(5).Set().Nodes() {
-			if _, atRisk := c.census.riskWithout(c.a, id); atRisk {
+			if _, atRisk := c.replicaStates.riskWithout(c.a, id); atRisk {
 				needed = needed.With(id)
 			}
 		}
-		if under := c.census.isUnderReplicated(c.a); needed.String() != c.want || under != c.under {
+		if under := c.replicaStates.isUnderReplicated(c.a); needed.String() != c.want || under != c.under {
 			t.Errorf("%s: the group needs %v, want %s; under-replicated: %t", name, needed, c.want, under)
 		}
 	}
@@ -85,10 +85,10 @@ func TestMoveStallsWithoutProgress(t *testing.T) {
 		{groupReport{Bytes: size - 1<<19}, "524288 true n3 to catch up"},
 		{groupReport{Bytes: size - 1000, Epoch: 1}, "1000 false its new members to confirm the change"},
 	} {
-		c := testCensus(reports{3: step.target})
+		c := testReplicaStates(reports{3: step.target})
 		in.Now = in.Now.Add(in.Limits.Stall)
 		p = p.next(c, swap, size, in.Now)
-		if m := c.running(swap, &in, allocator.WaitCopy); fmt.Sprint(m.BytesLeft, " ", m.Stalled, " ", m.WaitsFor) != step.want {
+		if m := c.running(swap, &in, allocator.WaitingGroup{For: allocator.WaitCopy}); fmt.Sprint(m.BytesLeft, " ", m.Stalled, " ", m.WaitsFor) != step.want {
 			t.Errorf("step %d: %+v, want %q", i, m, step.want)
 		}
 	}

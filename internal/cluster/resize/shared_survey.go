@@ -14,9 +14,9 @@ const (
 	pauseMax    = 500 * time.Millisecond
 )
 
-// shared runs a survey for any number of callers, one run at a time. A survey makes every node visit all its replicas, so
+// sharedSurvey runs a survey for any number of callers, one run at a time. A survey makes every node visit all its replicas, so
 // a client that asks in a loop, or on many connections, would otherwise slow down the whole cluster.
-type shared[T any] struct {
+type sharedSurvey[T any] struct {
 	clock  clock.Clock
 	survey func(context.Context) T
 
@@ -32,7 +32,7 @@ type sharedRun[T any] struct {
 
 // get returns the result of a run that has begun after the call, which the caller must not change. If ctx ends first, nobody
 // waits for a response any more, and it returns the zero value.
-func (s *shared[T]) get(ctx context.Context) (result T) {
+func (s *sharedSurvey[T]) get(ctx context.Context) (result T) {
 	s.mu.Lock()
 	if s.next == nil {
 		s.next = &sharedRun[T]{done: make(chan struct{})}
@@ -49,7 +49,7 @@ func (s *shared[T]) get(ctx context.Context) (result T) {
 	return result
 }
 
-func (s *shared[T]) serve() {
+func (s *sharedSurvey[T]) serve() {
 	for run := s.take(); run != nil; run = s.take() {
 		began := s.clock.Now()
 		run.result = s.survey(context.Background())
@@ -58,7 +58,7 @@ func (s *shared[T]) serve() {
 	}
 }
 
-func (s *shared[T]) take() (run *sharedRun[T]) {
+func (s *sharedSurvey[T]) take() (run *sharedRun[T]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	run, s.next, s.running = s.next, nil, s.next != nil
