@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,13 +54,14 @@ type cluster struct {
 	memberID  uint64 // See metadata.Node.FirstMemberID. It is 0 on a founder.
 	diskID    metadata.DiskID
 	admission peer.Admission // zero on a founder
+	denial    error          // of the request to admit a founder's new disk
 	tls       *peer.TLS
 	links     *peer.Links
 	table     peer.Table    // The last that the links got from the metadata.
 	published chan struct{} // Wakes followNodes.
 	running   sync.WaitGroup
 	invalid   invalidMessages
-	expelled  sync.Once
+	removal   sync.Once
 	revoking  chan struct{} // Wakes Node.handOver.
 
 	engine  atomic.Pointer[engine.Engine]
@@ -322,7 +324,7 @@ func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, err
 	case refusal != nil && phase == peer.Empty && !c.node.cfg.Replace:
 		return phase, fmt.Errorf("%w: %w", ErrEmpty, refusal)
 	case refusal != nil:
-		return phase, refusal
+		return phase, cmp.Or(c.denial, refusal)
 	case phase == peer.Formatted && c.highestBootSeen() > 0:
 		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrOutdatedDisk)
 	case phase == peer.Formatted && formed:

@@ -80,7 +80,9 @@ func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Op
 	file.Admission, err = c.askToJoin(ctx, addresses, file.disk)
 	switch {
 	case replacesFounder && errors.Is(err, peer.ErrDenied):
-		c.node.log.Info("the cluster admits no new disk, so this one takes the place of the lost one", "reason", err)
+		// Below level 4 the peers accept the disk as that of the founder. Otherwise they refuse it, and this is the reason.
+		c.node.log.Info("the cluster has not admitted this disk; trying to replace the lost one as below level 4", "reason", err)
+		c.denial = err
 		return removeJoinFile(c.disk)
 	case err != nil:
 		return err
@@ -154,7 +156,7 @@ func (c *cluster) refused(err error) {
 	c.refusal = err
 	c.mu.Unlock()
 	if running && c.engine.Load() != nil {
-		c.expelled.Do(func() { c.node.fail(err) })
+		c.removal.Do(func() { c.node.fail(err) })
 	}
 	c.wakeUp()
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"galgo"
+	"galgo/client"
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
@@ -14,6 +16,8 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
 )
 
 // strangers returns the configurations of nodes that list only themselves. All but the first join that one.
@@ -207,4 +211,66 @@ func TestOnlyReplicaIsNotReplaced(t *testing.T) {
 	if _, err := d.nodes[1].ends(t); !errors.Is(err, peer.ErrRemoved) || errors.Is(err, ErrFailed) {
 		t.Errorf("the removed node ends with %v", err)
 	}
+}
+
+func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
+	d := newDisaster(t, members(t, 3))
+	d.start(0, 1, 2)
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
+	d.must(d.dial(0).CreateStream(t.Context(), "s"))
+	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
+	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 3, Options: single}))
+	d.must(d.dial(1).Topic(t.Context(), streamS, topicT))
+	d.kill(2)
+	d.cfg[2].Replace = true
+	_, err := begin(t, d.cfg[2], empty()).ends(t)
+	wantRefusal(t, err, "has the only replica of partition")
+}
+
+// Two founders have acknowledged every write on two disks, and an upgrade must not change that.
+func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
+	cfg := members(t, 2)
+	joiner := strangers(t, 2)[1]
+	joiner.Cluster.Name, joiner.Cluster.Nodes[0].Name, joiner.Cluster.Join = cfg[0].Cluster.Name, "n2", []string{cfg[0].Cluster.Nodes[0].PeerAddress()}
+	d := newDisaster(t, append(cfg, joiner))
+	d.start(0, 1)
+	s := d.nodes[0].node.cluster.resize.Load()
+	eventuallyNil(t, func() error { return s.Upgrade(t.Context()) })
+	c := d.dial(0)
+	d.createTopic(c, 2)
+	d.send(c, 0, "ab")
+	have := func(members int) error {
+		for a := range d.nodes[0].node.engine.View().Assignments() {
+			if a.Recorded.Len() != members {
+				return fmt.Errorf("%+v, want %d members", a, members)
+			}
+		}
+		return nil
+	}
+	d.must(nil, have(2))
+	if moves := s.Moves(t.Context()); moves.Total > 0 {
+		t.Errorf("the allocator wants %+v", moves)
+	}
+	wantRefusal(t, s.Move(t.Context(), []backend.PartitionMove{{Group: 1, Step: metadata.ReassignPin, Nodes: []membership.NodeID{0}}})[0], "add a node first")
+	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n1"}), "--fewer-replicas")
+
+	d.start(2)
+	eventuallyNil(t, func() error { return have(3) })
+	d.kill(1)
+	d.has(2, 0, "ab")
+}
+
+// A learner that restarted with a disputed state did not know the members of epoch 0, so nobody could confirm it.
+func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
+	d := newDisaster(t, strangers(t, 2))
+	d.nodes[0] = upgradedProcess(t, d.cfg[0])
+	d.start(1)
+	d.must(d.dial(1).CreateStream(t.Context(), "s"))
+	d.kill(1)
+	d.disks[1].Put(replica.MetadataVerdictDir+"/0.disputed", nil)
+	if verdict, err := replica.ReadVerdict(d.disks[1], vsr.MetadataGroup); verdict != replica.Disputed {
+		t.Fatalf("the verdict is %v, %v", verdict, err)
+	}
+	d.start(1)
+	d.must(d.dial(1).Stream(t.Context(), streamS))
 }
