@@ -484,11 +484,11 @@ func (c *cutting) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// The requests to n0, which has not got the best metadata.
+// The requests to a node that has not got the best metadata. The one that has gets one more before them.
 const cutPrepare, cutCommit = 2, 3
 
-// direct runs the command on disks without nodes and links. It cuts the connection to n0 at a request, unless that is 0.
-func (d *disaster) direct(disks map[int]*memdisk.Disk, r recovery.Request, cut int) (string, error) {
+// direct runs the command on disks without nodes and links. It cuts the connection to each node at a request, unless that is 0.
+func (d *disaster) direct(disks map[int]*memdisk.Disk, r recovery.Request, cuts ...int) (string, error) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for i, n := range d.cfg[0].Cluster.Nodes {
@@ -508,8 +508,8 @@ func (d *disaster) direct(disks map[int]*memdisk.Disk, r recovery.Request, cut i
 		}
 		near, far := net.Pipe()
 		serving.Go(func() { s.Serve(far); far.Close() })
-		if i == 0 {
-			near = &cutting{near, cut}
+		if i < len(cuts) {
+			near = &cutting{near, cuts[i]}
 		}
 		return near, to.Address, nil
 	}
@@ -536,17 +536,21 @@ func (d *disaster) survivors() map[int]*memdisk.Disk {
 	return map[int]*memdisk.Disk{0: d.disks[0].Clone(), 1: d.disks[1].Clone()}
 }
 
+// wantDirect expects a summary, or a part of an error.
+func (d *disaster) wantDirect(disks map[int]*memdisk.Disk, r recovery.Request, cut int, text string) {
+	d.Helper()
+	if got, err := d.direct(disks, r, cut); err == nil && got != text || err != nil && !strings.Contains(err.Error(), text) {
+		d.Fatalf("%s, %v; want %s", got, err, text)
+	}
+}
+
 func TestInterruptedRecovery(t *testing.T) {
 	d := twoOfFive(t)
 	yes, cancel := recovery.Request{Lost: threeLost, Yes: true}, recovery.Request{Cancel: true, Yes: true}
-	want := func(disks map[int]*memdisk.Disk, r recovery.Request, cut int, text string) {
-		t.Helper()
-		if got, err := d.direct(disks, r, cut); err == nil && got != text || err != nil && !strings.Contains(err.Error(), text) {
-			t.Fatalf("%s, %v; want %s", got, err, text)
-		}
-	}
+	want := d.wantDirect
 	whole := d.survivors()
 	want(whole, yes, 0, "recovered"+ofTwoSurvivors)
+	want(whole, cancel, 0, "released")
 
 	// Each call of each disk is the last before a crash.
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -605,4 +609,91 @@ func TestInterruptedRecovery(t *testing.T) {
 	if a, _ := d.nodes[0].node.engine.View().Assignment(0); uint32(a.Epoch) <= committed {
 		t.Errorf("the metadata is in epoch %d, and the lost node in %d", a.Epoch, committed)
 	}
+}
+
+// Three of seven nodes survive. n1 has the best copies, and is the only one that commits the first plan.
+func TestRecoveryWithSeveralPlans(t *testing.T) {
+	d := newDisaster(t, members(t, 7))
+	d.start(0, 1, 2, 3, 4, 5, 6)
+	c := d.dial(6)
+	d.createTopic(c, 1)
+	d.send(c, 0, "ab")
+	d.has(0, 0, "ab")
+	d.has(2, 0, "ab")
+	d.kill(0, 2)
+	d.must(c.CreateStream(t.Context(), "late"))
+	d.send(c, 0, "c")
+	d.has(1, 0, "abc")
+	d.must(d.dial(1).Stream(t.Context(), galgo.NamedID("late")))
+	c.Close()
+	d.kill(1, 3, 4, 5, 6)
+
+	lost, cancel := []string{"n3", "n4", "n5", "n6"}, recovery.Request{Cancel: true, Yes: true}
+	yes, without := recovery.Request{Lost: lost, Yes: true}, func(name string) recovery.Request {
+		return recovery.Request{Lost: append([]string{name}, lost...), Yes: true}
+	}
+	first := map[int]*memdisk.Disk{0: d.disks[0], 1: d.disks[1], 2: d.disks[2]}
+	interrupt := func(disks map[int]*memdisk.Disk, r recovery.Request, cuts ...int) {
+		t.Helper()
+		_, err := d.direct(disks, r, cuts...)
+		wantRefusal(t, err, "unfinished")
+	}
+	interrupt(first, yes, cutCommit, 0, cutCommit)
+	copyOf := func(nodes ...int) map[int]*memdisk.Disk {
+		disks := map[int]*memdisk.Disk{}
+		for _, i := range nodes {
+			disks[i] = first[i].Clone()
+		}
+		return disks
+	}
+	wantOneEpoch := func(disks map[int]*memdisk.Disk) {
+		t.Helper()
+		epochs := map[uint32]bool{}
+		for i, disk := range disks {
+			_, epoch := d.inventory(i, disk)
+			epochs[epoch] = true
+		}
+		if len(epochs) != 1 {
+			t.Fatalf("the survivors are in the epochs %v", epochs)
+		}
+	}
+
+	// A missing survivor stops the recovery. If it is lost, it must leave the cluster.
+	disks := copyOf(0, 1)
+	d.wantDirect(disks, yes, 0, `node "n2" at`)
+	d.wantDirect(disks, without("n2"), 0, "recovered")
+	wantOneEpoch(disks)
+	if _, state, _ := engine.Survey(disks[0], d.offline(0)); len(slices.Collect(state.Nodes())) != 2 {
+		t.Errorf("the cluster has the nodes %v", slices.Collect(state.Nodes()))
+	}
+
+	// A second plan without n1 reaches only n0, and then n1 returns.
+	disks = copyOf(0, 2)
+	interrupt(disks, without("n1"), 0, 0, cutPrepare)
+	disks[1] = first[1].Clone()
+	d.wantDirect(disks, yes, 0, "recovered")
+	wantOneEpoch(disks)
+
+	// Only n1 commits a second plan too. A third one without n1 must get other numbers than that.
+	disks = copyOf(0, 1)
+	interrupt(disks, without("n2"), cutCommit)
+	_, second := d.inventory(1, disks[1])
+	alone := map[int]*memdisk.Disk{0: disks[0]}
+	d.wantDirect(alone, recovery.Request{Lost: append([]string{"n1", "n2"}, lost...), Yes: true}, 0, "recovered, s.t:0 forced n0 2")
+	if _, third := d.inventory(0, disks[0]); third <= second {
+		t.Errorf("the third plan has epoch %d, and the second %d", third, second)
+	}
+
+	// The second plan reaches both, and neither commits it. They must not go back to the metadata that n1 has left.
+	disks = copyOf(0, 2)
+	interrupt(disks, without("n1"), cutCommit+1, 0, cutCommit)
+	d.wantDirect(disks, cancel, 0, "may have committed")
+	disks[1] = first[1].Clone()
+	d.wantDirect(disks, cancel, 0, "cannot be cancelled")
+	d.wantDirect(disks, yes, 0, "recovered")
+	for i, disk := range disks {
+		d.disks[i] = disk
+	}
+	d.start(0, 1, 2)
+	d.has(0, 0, "abc")
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
@@ -62,6 +63,32 @@ func (all copies) commit() (op vsr.Op) {
 		op = max(op, c.Commit)
 	}
 	return op
+}
+
+// head returns the last op that may continue the log of the winner. Copies of the same view have the same ops.
+func (all copies) head(winner copyOn) vsr.Op {
+	op := all.commit()
+	for _, c := range all {
+		if c.Epoch == winner.Epoch && c.LogView == winner.LogView {
+			op = max(op, c.Head())
+		}
+	}
+	return op
+}
+
+// voters returns the members of the metadata after the recovery. It takes one node of each zone in turn.
+func (all copies) voters(zoneOf func(membership.NodeID) string) membership.List {
+	turns, seen := map[membership.NodeID]int{}, map[string]int{}
+	for _, c := range all {
+		turns[c.node] = seen[zoneOf(c.node)]
+		seen[zoneOf(c.node)]++
+	}
+	byTurn := slices.SortedStableFunc(slices.Values(all), func(a, b copyOn) int { return turns[a.node] - turns[b.node] })
+	var members []vsr.Member
+	for _, c := range byTurn[:schema.ReplicasPossible(len(all))] {
+		members = append(members, c.member())
+	}
+	return membership.ListOf(members...)
 }
 
 // best returns the winner (F3), or false if no copy may win. Its End is below all.commit only if corruption leaves no

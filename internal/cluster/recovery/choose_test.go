@@ -113,3 +113,18 @@ func TestForcedEpochIsAboveAllOthers(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+func TestVotersAreInDifferentZones(t *testing.T) {
+	all := onNodes(logOf("a", 1), logOf("a", 1), logOf("a", 1), logOf("a", 1))
+	if got := all.voters(func(id membership.NodeID) string { return "aabc"[id : id+1] }).Set(); got != membership.SetOf(0, 2, 3) {
+		t.Errorf("the voters are %v", got)
+	}
+}
+
+// The other copy may have acknowledged the op that it can no longer read.
+func TestCorruptOpOfAnotherCopyCounts(t *testing.T) {
+	all := onNodes(logOf("ab", 2, inView(1)), logOf("abc", 2, inView(1), holeAt(3)), logOf("abxyz", 2))
+	if winner, _ := all.best(false); winner.End != 2 || all.head(winner) != 3 {
+		t.Errorf("the winner ends at op %d, and its log at %d", winner.End, all.head(winner))
+	}
+}

@@ -36,6 +36,8 @@ const (
 	// Unfinished means that an earlier run has committed its plan, and that only Request.Yes is missing to end it.
 	Unfinished Outcome = "unfinished"
 	Cancelled  Outcome = "cancelled"
+	// Released means that Request.Cancel has found no plan, because there was none or because all nodes have committed it.
+	Released Outcome = "released"
 )
 
 // Action is what happens to a group.
@@ -119,6 +121,8 @@ func (p *planner) refusal() error {
 			strings.Join(p.corrupt[:min(len(p.corrupt), 5)], ", "))
 	case p.report.Metadata.Action == Forced || len(p.epochs) > 0 || len(p.change.Emptied) > 0:
 		return nil
+	case p.attempt > 1: // The nodes that have prepared an earlier plan cannot start without a commit.
+		return nil
 	case len(p.report.Partitions) > 0:
 		return fmt.Errorf("%w, or no copy; name those partitions with --empty, or start the survivors without --await-recovery and restore their topics", ErrQuorum)
 	}
@@ -176,20 +180,21 @@ func (p *planner) planMetadata() error {
 	p.noteWinner(&g, all, winner)
 	p.report.Metadata = &g
 
-	var voters []vsr.Member
-	for _, c := range all[:min((len(all)-1)|1, 5)] {
-		voters = append(voters, c.member())
-	}
 	f := all.forcedEpoch(winner, a.Epoch, p.attempt)
-	f.Members, f.Timestamp = membership.ListOf(voters...), max(f.Timestamp, p.Now)
+	f.Members, f.Timestamp = all.voters(p.zoneOf), max(f.Timestamp, p.Now)
 	p.metadata = f
 	p.change = metadata.Recovery{Attempt: p.attempt, Timestamp: f.Timestamp, Lost: p.lost, Forced: []metadata.ForcedGroup{{Epoch: f.Epoch, Members: f.Members}}}
 	return nil
 }
 
+func (p *planner) zoneOf(id membership.NodeID) string {
+	n, _ := p.view.Node(id)
+	return n.Zone
+}
+
 func (p *planner) noteWinner(g *Group, all copies, winner copyOn) {
 	n, _ := p.view.Node(winner.node)
-	g.Winner, g.Copies, g.Corrupt = n.Name, len(all), uint64(max(winner.Head(), all.commit())-winner.End)
+	g.Winner, g.Copies, g.Corrupt = n.Name, len(all), uint64(all.head(winner)-winner.End)
 	if all.committedIn(winner) < all.commit() {
 		p.corrupt = append(p.corrupt, g.name())
 	}
@@ -244,11 +249,12 @@ func (p *planner) withUncreated(a metadata.Assignment, all copies) copies {
 	return all
 }
 
-// planOf returns the plan of one survivor.
+// planOf returns the plan of one survivor. It also names the survivors of the plans that it replaces, because a node that is
+// lost by now may have committed one of those.
 func (p *planner) planOf(node membership.NodeID) *plan {
 	head := planHead{attempt: p.attempt, epoch: p.metadata.Epoch}
 	for _, s := range p.survivors {
-		head.survivors = head.survivors.With(s.Node)
+		head.survivors = head.survivors.With(s.Node).Union(s.prepared.survivors)
 	}
 	return &plan{head, append([]replica.ForcedEpoch{p.metadata}, p.epochs[node]...), p.newState}
 }

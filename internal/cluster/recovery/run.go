@@ -84,21 +84,22 @@ func Run(ctx context.Context, r Request) (Report, error) {
 	// A disk that the metadata does not name has no part in the cluster.
 	c.sessions = slices.DeleteFunc(c.sessions, func(s *session) bool { _, ok := c.machine.View().NodeWithDisk(s.Disk); return !ok })
 	slices.SortFunc(c.sessions, func(a, b *session) int { return cmp.Compare(a.Node, b.Node) })
-	if c.hasCommitted() {
-		return c.finish()
-	}
 	if c.Cancel {
 		return c.cancel()
 	}
-	p := &planner{Request: &c.Request, machine: c.machine, attempt: 1, report: c.report(Planned)}
-	for _, s := range c.sessions {
-		p.survivors, p.attempt = append(p.survivors, s.survey), max(p.attempt, s.prepared.attempt+1)
-	}
-	var err error
-	if p.lost, err = c.checkNodes(); err != nil {
+	lost, err := c.checkNodes()
+	if err != nil {
 		return Report{}, err
 	}
-	if err := p.run(); errors.Is(err, ErrQuorum) && p.lost.Empty() && p.attempt == 1 && len(c.Lost) > 0 {
+	// A node that is lost since may have had the winner of a group, so the others must not delete their copies of that.
+	if c.hasCommitted() && c.haveOnePlan() && lost.Empty() {
+		return c.finish()
+	}
+	p := &planner{Request: &c.Request, machine: c.machine, lost: lost, attempt: c.nextAttempt(), report: c.report(Planned)}
+	for _, s := range c.sessions {
+		p.survivors = append(p.survivors, s.survey)
+	}
+	if err := p.run(); errors.Is(err, ErrQuorum) && lost.Empty() && len(c.Lost) > 0 {
 		return c.finish() // An earlier run has removed these nodes.
 	} else if err != nil || !c.Yes {
 		return p.report, err
@@ -112,6 +113,17 @@ func Run(ctx context.Context, r Request) (Report, error) {
 	}
 	p.report.Outcome = Recovered
 	return p.report, nil
+}
+
+// nextAttempt returns by how many steps a new plan jumps (F7). A prepared plan may itself have begun from a committed one
+// that no survivor has any more, so its epoch counts too.
+func (c *command) nextAttempt() uint32 {
+	last := uint32(0)
+	for _, s := range c.sessions {
+		ahead := s.prepared.epoch - min(s.prepared.epoch, c.winner.Metadata.Epoch)
+		last = max(last, s.prepared.attempt, uint32((ahead+epochJump-1)/epochJump))
+	}
+	return last + 1
 }
 
 func (c *command) report(o Outcome) Report {
@@ -150,11 +162,27 @@ func (c *command) hasCommitted() bool {
 	return slices.ContainsFunc(c.sessions, func(s *session) bool { return s.isPrepared() && c.winner.Metadata.Epoch >= s.prepared.epoch })
 }
 
+// hasCommittedEarlier reports whether a node has committed a plan that another has replaced by a later one. That one is
+// then a forced epoch behind. A learner without any op is behind for no such reason, and has nothing to go back to.
+func (c *command) hasCommittedEarlier() bool {
+	return slices.ContainsFunc(c.sessions, func(s *session) bool {
+		return s.isPrepared() && s.Metadata.End > 0 && c.winner.Metadata.Epoch >= s.Metadata.Epoch+epochJump
+	})
+}
+
+// haveOnePlan is false if a run was interrupted while it replaced the plan of an earlier one.
+func (c *command) haveOnePlan() bool {
+	plans := map[planHead]bool{}
+	for _, s := range c.sessions {
+		if s.isPrepared() {
+			plans[s.prepared] = true
+		}
+	}
+	return len(plans) == 1
+}
+
 func (c *command) finish() (Report, error) {
-	switch {
-	case c.Cancel:
-		return Report{}, fmt.Errorf("node %q has committed the plan, so it cannot be cancelled; repeat the command without --cancel", c.winner.name)
-	case !c.Yes:
+	if !c.Yes {
 		return c.report(Unfinished), nil
 	}
 	return c.report(Recovered), c.commit((*session).isPrepared)
@@ -162,6 +190,13 @@ func (c *command) finish() (Report, error) {
 
 // cancel needs all nodes of the plans, because any that is missing may have committed.
 func (c *command) cancel() (Report, error) {
+	if c.hasCommitted() || c.hasCommittedEarlier() {
+		return Report{}, fmt.Errorf("node %q has committed a plan, so the recovery cannot be cancelled; repeat the command without --cancel", c.winner.name)
+	}
+	outcome := Released
+	if slices.ContainsFunc(c.sessions, (*session).isPrepared) {
+		outcome = Cancelled
+	}
 	var missing membership.NodeSet
 	for _, s := range c.sessions {
 		missing = missing.Union(s.prepared.survivors)
@@ -175,7 +210,7 @@ func (c *command) cancel() (Report, error) {
 	if err := c.onAll(kindCancel, func(s *session) ([]byte, bool) { return nil, s.isPrepared() }); err != nil {
 		return Report{}, err
 	}
-	return c.report(Cancelled), c.commit(func(*session) bool { return false })
+	return c.report(outcome), c.commit(func(*session) bool { return false })
 }
 
 // discover contacts the given addresses, and then the nodes of the best metadata until that names no further one.
