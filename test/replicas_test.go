@@ -261,6 +261,11 @@ func (c *zoned) movesByHand() {
 	c.want("two replicas in a zone", c.reassign(c.kadmin, []int32{0, 3, 2}), `zone "a"`)
 	c.want("a cancellation without a move", c.reassign(c.kadmin, nil), "NO_REASSIGNMENT_IN_PROGRESS")
 
+	_, err = c.admin.CreateUser(ctx, client.UserSpec{Name: "servers", Password: "servers", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{ManageServers: true, SendMessages: true}}})
+	check(c.t, err)
+	out, _ := run(c.t, nil, "-a", c.nodes[0].address, "-u", "servers", "-p", "servers", "partition", "move", "s.t", "0", "--unpin")
+	c.want("a move without manage_topic", out, "manage_topic")
+
 	other := (without + 3) % 6 // in the same zone
 	target := slices.Insert(slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == other }), 0, without)
 	listed := func() kadm.ListPartitionReassignmentsResponse {
@@ -355,6 +360,19 @@ func (c *zoned) routesOwnClient() {
 }
 
 func (c *zoned) changesReplicas() {
+	replicas := func() int {
+		r, err := c.admin.Admin().TopicReplicas(c.t.Context(), loadStream, loadTopic)
+		check(c.t, err)
+		return r.Replicas
+	}
+	c.settles(c.admin, 5, 5, 3*zonedPartitions)
+	c.nodes[4].kill()
+	c.want("more replicas, one on a node that is down", c.reassign(c.kadmin, []int32{0, 1, 2, 3, 4}), "INVALID_REPLICA_ASSIGNMENT")
+	c.want("the replicas after that", replicas(), "3")
+	c.nodes[4].start()
+	c.settles(c.admin, 5, 5, 3*zonedPartitions)
+	until(c.t, "Kafka's tool adds replicas", func() bool { return c.reassign(c.kadmin, []int32{0, 1, 2, 3, 4}) == "<nil> " })
+	until(c.t, "the topic has five replicas", func() bool { return replicas() == 5 })
 	c.command(3, "topic update s.t --set replicas=5", 0, "")
 	c.settles(c.admin, 5, 5, 5*zonedPartitions)
 	c.command(3, "node remove n4", 1, "s/t would have fewer replicas")

@@ -35,6 +35,14 @@ type reassignments struct {
 	named     map[uint64]bool
 	moves     []backend.PartitionMove
 	results   []*kmsg.AlterPartitionAssignmentsResponseTopicPartition // of the moves
+	raises    []raise
+}
+
+// raise is a topic with its moves, from first to end. Those that name more nodes than it has replicas raise that number,
+// because that is how Kafka's users change the replication factor.
+type raise struct {
+	topic      broker.Entry
+	first, end int
 }
 
 // alterReassignments moves partitions from level 4 on. Programs that declare a replication factor send an assignment at
@@ -55,13 +63,17 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
 		}
 	}
+	for _, topic := range all.raises {
+		all.raiseFactor(topic)
+	}
 	return response
 }
 
 func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
 	e, refusal := all.managed(item.Topic, [16]byte{})
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
-	placed, first, ignored := all.conn.View().Level() >= schema.Level4, len(all.moves), false
+	rules := all.server.broker.ReplicaRules()
+	placed, first, ignored, shorter := rules.Placed && !rules.Pair, len(all.moves), false, false
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
 		var nodes []membership.NodeID
@@ -71,27 +83,47 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			nodes, d = all.check(requested.Replicas, &set, placed)
 		}
 		switch {
-		case d.failed(), nodes != nil && slices.Equal(nodes, set.Future()):
+		case d.failed():
+		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
+			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
+		case nodes != nil && slices.Equal(nodes, set.Future()):
 		case !placed:
 			ignored = true
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
+			shorter = true
 		case all.named[p.Group]:
 			d = namedAgain
 		default:
-			move := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}
-			if nodes == nil {
-				move.Step = metadata.ReassignCancel
-			}
-			all.named[p.Group], all.moves, all.results = true, append(all.moves, move), append(all.results, &t.Partitions[i])
+			d = all.addMove(e, p, nodes, &t.Partitions[i])
 		}
 		t.Partitions[i] = kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text}
 	}
 	if ignored {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition below level 4; see galgo cluster upgrade",
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition below level 4 and with two founders; see galgo cluster upgrade",
 			slog.String("topic", item.Topic))
 	}
-	all.raiseFactor(e, first)
+	if shorter {
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; galgo topic update --set replicas=N lowers their number",
+			slog.String("topic", item.Topic))
+	}
+	all.raises = append(all.raises, raise{e, first, len(all.moves)})
 	return t
+}
+
+// addMove adds a move to some nodes or, without any, a cancellation.
+func (all *reassignments) addMove(e broker.Entry, p *metadata.Partition, nodes []membership.NodeID, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
+	move, rules := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}, all.server.broker.ReplicaRules()
+	if nodes == nil {
+		move.Step = metadata.ReassignCancel
+	}
+	if all.anyFactor && len(nodes) > rules.Of(&e.Topic.Options) {
+		if _, err := rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(len(nodes))); err != nil {
+			return newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
+		}
+		move.Replicas = len(nodes) | 1
+	}
+	all.named[p.Group], all.moves, all.results = true, append(all.moves, move), append(all.results, result)
+	return apiError{}
 }
 
 // check returns the nodes of an assignment, or nil for a cancellation.
@@ -116,29 +148,24 @@ func (all *reassignments) check(ids []int32, set *backend.ReplicaSet, placed boo
 	return nodes, apiError{}
 }
 
-// raiseFactor gives a topic as many replicas as the longest of the moves from first on names, because that is how Kafka's
-// users change the replication factor. If it cannot, those moves fail. Shorter ones never lower the factor.
-func (all *reassignments) raiseFactor(e broker.Entry, first int) {
-	longest := 0
-	for _, m := range all.moves[first:] {
-		longest = max(longest, len(m.Nodes))
+// raiseFactor follows the moves, so that a refused one changes no topic. If it fails, the allocator takes the new replicas
+// away again.
+func (all *reassignments) raiseFactor(r raise) {
+	replicas, results := 0, all.results[r.first:r.end]
+	for i, m := range all.moves[r.first:r.end] {
+		if results[i].ErrorCode == 0 {
+			replicas = max(replicas, m.Replicas)
+		}
 	}
-	rules := all.server.broker.ReplicaRules()
-	// Without the permission, the moves fail with a better error.
-	if longest == 0 || longest <= rules.Of(&e.Topic.Options) || !all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0) {
+	if replicas == 0 {
 		return
 	}
-	var d apiError
-	if _, err := rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(longest)); err != nil {
-		d = newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
-	} else {
-		d = all.brokerError(all.change(schema.OperationAlterTopic, e.Topic.Altered(e.Topic.Options.WithReplicas(longest|1), 0)), e.FullName())
-	}
-	if d.failed() {
-		for _, result := range all.results[first:] {
-			result.ErrorCode, result.ErrorMessage = d.code, d.text
+	t := r.topic.Topic
+	d := all.brokerError(all.change(schema.OperationAlterTopic, t.Altered(t.Options.WithReplicas(replicas), 0)), r.topic.FullName())
+	for i, m := range all.moves[r.first:r.end] {
+		if m.Replicas > 0 && results[i].ErrorCode == 0 {
+			results[i].ErrorCode, results[i].ErrorMessage = d.code, d.text
 		}
-		all.moves, all.results = all.moves[:first], all.results[:first]
 	}
 }
 
