@@ -67,7 +67,9 @@ func (d *dispatcher) begin(ctx context.Context, k *call) error {
 		k.side = d.routes.sideFor(k.route.topic, k.route.partitions[0])
 	}
 	if k.side == nil {
-		d.routes.catchUp(ctx, k)
+		if err := d.awaitBarrier(ctx, k); err != nil {
+			return &Error{Call: k.name, Err: err}
+		}
 	}
 	if err := d.acquire(ctx, k); err != nil {
 		return &Error{Call: k.name, Err: err}

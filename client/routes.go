@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -31,20 +30,17 @@ type route struct {
 // another node is the primary, which it does only while nodes lack partitions. No call waits for a route: it uses the
 // main connection until there is a better one, and whenever that fails.
 type routes struct {
-	main   *connector
-	calls  *dispatcher
-	ctx    context.Context // ends when the client does
-	active atomic.Bool
-	tasks  sync.WaitGroup
-	// catchingUp holds a token while the main connection's node is told of unseen.
-	catchingUp chan struct{}
+	main    *connector
+	calls   *dispatcher
+	ctx     context.Context // ends when the client does
+	active  atomic.Bool
+	tasks   sync.WaitGroup
+	barrier readBarrier
 
 	mu     sync.Mutex
 	off    bool // for ever
 	topics map[topicKey]*topicRoutes
 	sides  map[string]*side // by address
-	// unseen has the partitions that were used on side connections since the last read on the main one.
-	unseen map[topicKey]map[uint32]bool
 }
 
 type topicRoutes struct {
@@ -57,7 +53,7 @@ type topicRoutes struct {
 func newRoutes(ctx context.Context, main *connector, calls *dispatcher) *routes {
 	o := &main.opts
 	return &routes{
-		main: main, calls: calls, ctx: ctx, catchingUp: make(chan struct{}, 1), off: o.noRouting || o.dial != nil || !o.hasCredentials(),
+		main: main, calls: calls, ctx: ctx, off: o.noRouting || o.dial != nil || !o.hasCredentials(),
 		topics: map[topicKey]*topicRoutes{}, sides: map[string]*side{},
 	}
 }
@@ -114,11 +110,11 @@ func (r *routes) observe(k *call, a *response) {
 	if k.route.partitions == nil || k.side == nil && !elsewhere {
 		return
 	}
+	if k.side != nil {
+		r.barrier.note(k.route)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k.side != nil {
-		r.noteUnseen(k.route)
-	}
 	if r.off || !elsewhere {
 		return
 	}
@@ -135,38 +131,6 @@ func (r *routes) observe(k *call, a *response) {
 	if !t.reading && now.After(t.due) {
 		t.reading = true
 		r.tasks.Go(func() { r.read(topic, t) })
-	}
-}
-
-// takeUnseen removes and returns the part of unseen that a read may concern. For a poll that is its partition id in every
-// topic, because one topic has several keys.
-func (r *routes) takeUnseen(read route) (taken map[topicKey]map[uint32]bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if read.partitions == nil {
-		taken, r.unseen = r.unseen, nil
-		return taken
-	}
-	taken = map[topicKey]map[uint32]bool{}
-	for topic, partitions := range r.unseen {
-		if id := read.partitions[0]; partitions[id] {
-			taken[topic] = map[uint32]bool{id: true}
-			delete(partitions, id)
-		}
-	}
-	return taken
-}
-
-// noteUnseen is called with the lock held. It forgets nothing that a client with up to topicsCachedMax topics has used.
-func (r *routes) noteUnseen(used route) {
-	if r.unseen[used.topic] == nil {
-		if r.unseen == nil || len(r.unseen) >= topicsCachedMax {
-			r.unseen = map[topicKey]map[uint32]bool{}
-		}
-		r.unseen[used.topic] = map[uint32]bool{}
-	}
-	for _, id := range used.partitions {
-		r.unseen[used.topic][id] = true
 	}
 }
 
@@ -216,30 +180,4 @@ func (r *routes) read(topic topicKey, t *topicRoutes) {
 		t.pause = routesPauseMin
 	}
 	t.primaries, t.due, t.reading = primaries, time.Now().Add(t.pause), false
-}
-
-// catchUp precedes a call on the main connection. If that is a read, its node first learns what the client has written and
-// read on side connections, so the client reads its writes, and its reads never go back. A fetch needs neither, because it
-// names its offsets and is repeated.
-func (r *routes) catchUp(ctx context.Context, k *call) {
-	if command := k.header.Command; !r.active.Load() || k.waits || k.header.Operation != wire.OperationNonReplicated || command == wire.CommandPing || command == wire.CommandFetch {
-		return
-	}
-	select {
-	case r.catchingUp <- struct{}{}:
-		defer func() { <-r.catchingUp }()
-	case <-ctx.Done():
-		return
-	}
-	for topic, partitions := range r.takeUnseen(k.route) {
-		for part := range slices.Chunk(slices.Collect(maps.Keys(partitions)), wire.BarrierPartitionsMax) {
-			barrier := r.calls.newCall("barrier", wire.CommandBarrier, wire.BarrierRequest{Stream: topic.stream, Topic: topic.topic, Partitions: part})
-			barrier.waits = true // The caller may hold the last slot.
-			if _, err := r.calls.do(ctx, barrier); err != nil && ctx.Err() != nil {
-				r.mu.Lock()
-				r.noteUnseen(route{topic, part}) // The next read tries again.
-				r.mu.Unlock()
-			}
-		}
-	}
 }

@@ -127,7 +127,9 @@ func (d *dispatcher) fallBack(ctx context.Context, k *call) error {
 	if k.rule != retryIdempotent {
 		k.number = 0
 	}
-	d.routes.catchUp(ctx, k)
+	if err := d.awaitBarrier(ctx, k); err != nil {
+		return err
+	}
 	return d.pending.submit(k)
 }
 

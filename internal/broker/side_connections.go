@@ -65,29 +65,34 @@ func (b *Broker) HasBetterRoute(group uint64) bool {
 const barrierTimeout = 2 * time.Second
 
 // Barrier makes the later reads of this node include what a client has sent to or read from partitions on its side
-// connections. It skips the partitions that do not respond in time. Any permission on the topic is enough.
-func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) galgo.Code {
+// connections. ok is false if a partition has not responded in time. Any permission on the topic is enough.
+func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok bool, _ galgo.Code) {
 	q, b := r.q, r.q.conn.broker
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
-		return code
+		return false, code
 	}
-	var pending atomic.Int64
+	var pending, passed atomic.Int64
 	done := await.NewSignal()
-	finish := func(partition.OffsetReply) {
+	pending.Store(int64(len(partitions)))
+	finish := func(reply partition.OffsetReply) {
+		if reply.Code == galgo.CodeOK {
+			passed.Add(1)
+		}
 		if pending.Add(-1) == 0 {
 			done.Notify()
 		}
 	}
-	pending.Add(1)
 	for _, id := range partitions {
 		if p, ok := q.view.Partition(e.Topic, id); ok {
-			pending.Add(1)
 			b.backend.Write(backend.ReadBarrier, partition.OffsetRequest{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, finish)
+		} else {
+			finish(partition.OffsetReply{})
 		}
 	}
-	finish(partition.OffsetReply{})
-	q.conn.link.Flush()
-	b.clock.Wait(q.ctx, done, b.clock.Now().Add(barrierTimeout))
-	return galgo.CodeOK
+	if pending.Load() > 0 {
+		q.conn.link.Flush()
+		b.clock.Wait(q.ctx, done, b.clock.Now().Add(barrierTimeout))
+	}
+	return passed.Load() == int64(len(partitions)), galgo.CodeOK
 }

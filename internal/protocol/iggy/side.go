@@ -52,5 +52,9 @@ func (a *reader) barrier(body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return broker.ReplicasOf(a.Query).Barrier(m.Stream, m.Topic, m.Partitions)
+	ok, code := broker.ReplicasOf(a.Query).Barrier(m.Stream, m.Topic, m.Partitions)
+	if !ok && code == galgo.CodeOK {
+		a.body = []byte{wire.BarrierFailed}
+	}
+	return code
 }

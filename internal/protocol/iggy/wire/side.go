@@ -31,8 +31,12 @@ func DecodeOpenSideRequest(body []byte) (r OpenSideRequest, _ error) {
 // BarrierPartitionsMax limits the partitions of a BarrierRequest.
 const BarrierPartitionsMax = 255
 
+// BarrierFailed is the response to a BarrierRequest if a partition has not responded in time. It is no retriable error,
+// because a client would then wait for a partition that its next read may not concern.
+const BarrierFailed = 1
+
 // BarrierRequest is the body of CommandBarrier: [ident stream][ident topic][u8 count][u32 partition]*count. The response
-// is empty.
+// is empty, or the byte BarrierFailed.
 type BarrierRequest struct {
 	Stream, Topic galgo.Identifier
 	Partitions    []uint32
