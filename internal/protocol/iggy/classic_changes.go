@@ -60,6 +60,14 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 	})
 }
 
+func (c *classicConn) updateTopic(ctx context.Context, r *classicRequest, m *classic.UpdateTopicRequest) galgo.Code {
+	if broker.ReplicasOf(c.QueryNode(ctx, r.session)).CheckFactor(m.Stream, m.Topic, int(m.ReplicationFactor)) != nil {
+		return galgo.CodeInvalidReplicationFactor
+	}
+	_, code := c.change(ctx, r, broker.ChangeOf(schema.OperationUpdateTopic, topicUpdateChange(m)))
+	return code
+}
+
 func (c *classicConn) createGroup(ctx context.Context, r *classicRequest, m *classic.CreateGroupRequest) galgo.Code {
 	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateConsumerGroup, schema.CreateGroupRequest(*m)))
 	return replyCreated(c, r, payload, code, schema.DecodeConsumerGroupDetails, classicGroup)

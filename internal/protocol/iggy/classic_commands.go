@@ -63,7 +63,7 @@ var classicCommands = map[wire.Command]classicCommand{
 	wire.CommandGetTopics:        {broker.KindRead, readingOf(classic.DecodeStreamRequest, (*classicConn).getTopics), false},
 	wire.CommandCreateTopic:      {broker.KindChange, decoding(classic.DecodeCreateTopicRequest, (*classicConn).createTopic), false},
 	wire.CommandDeleteTopic:      changing(schema.OperationDeleteTopic, classic.DecodeTopicRequest, topicChange),
-	wire.CommandUpdateTopic:      changing(schema.OperationUpdateTopic, classic.DecodeUpdateTopicRequest, topicUpdateChange),
+	wire.CommandUpdateTopic:      {broker.KindChange, decoding(classic.DecodeUpdateTopicRequest, (*classicConn).updateTopic), false},
 	wire.CommandPurgeTopic:       changing(schema.OperationPurgeTopic, classic.DecodeTopicRequest, topicChange),
 	wire.CommandCreatePartitions: changing(schema.OperationCreatePartitions, classic.DecodePartitionsRequest, partitionsChange),
 	wire.CommandDeletePartitions: changing(schema.OperationDeletePartitions, classic.DecodePartitionsRequest, partitionsChange),
