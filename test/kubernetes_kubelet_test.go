@@ -241,7 +241,8 @@ func (k *kubelet) valueFrom(p *pod, v podVariable) (value string) {
 	for kind, ref := range v.ValueFrom {
 		source := map[string]map[string]string{
 			"secretKeyRef": k.secrets[ref.Name], "configMapKeyRef": k.configMaps[ref.Name],
-			"fieldRef": {"metadata.name": p.name, "metadata.namespace": podNamespace, "metadata.labels['apps.kubernetes.io/pod-index']": index},
+			"fieldRef": {"metadata.name": p.name, "metadata.namespace": podNamespace, "metadata.labels['apps.kubernetes.io/pod-index']": index,
+				"metadata.labels['topology.kubernetes.io/zone']": ""},
 		}[kind]
 		var found bool
 		if value, found = source[cmp.Or(ref.Key, ref.FieldPath)]; !found && !ref.Optional {

@@ -183,8 +183,8 @@ func scaleCommand() *command {
 		use: "scale NODES", short: "Prepare a StatefulSet for another number of pods", args: exactly(1), connects: true,
 		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It runs
 galgo cluster upgrade, removes the nodes whose number is NODES or more, and waits until they have
-left. If one cannot be removed, all stay. It starts no node. The Helm chart runs it when the value
-nodes changes. Needs manage_servers.`,
+left. If one cannot be removed, all stay. Running nodes with a lower number stop draining. It starts
+no node. The Helm chart runs it when the value nodes changes. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&fewerReplicas, "fewer-replicas", false, "accept that topics get fewer replicas or zones, as they do below three nodes")
 		},
@@ -221,7 +221,16 @@ func removeSurplus(ctx context.Context, a client.Admin, nodes int, fewerReplicas
 	var begun []string
 	for _, n := range list.Nodes {
 		dash := strings.LastIndex(n.Name, "-")
-		if ordinal, err := strconv.Atoi(n.Name[dash+1:]); dash < 0 || err != nil || ordinal < nodes {
+		ordinal, notNumber := strconv.Atoi(n.Name[dash+1:])
+		if dash < 0 || notNumber != nil {
+			continue
+		}
+		if ordinal < nodes {
+			if n.State == "draining" && n.Up { // An earlier run has asked for fewer nodes.
+				if err := a.KeepNode(ctx, n.Name); err != nil {
+					return nil, err
+				}
+			}
 			continue
 		}
 		surplus = append(surplus, n.Name)

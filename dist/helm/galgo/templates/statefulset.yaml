@@ -71,6 +71,9 @@ spec:
               value: $(POD_NAME).{{ $domain }}:9090
             - name: GALGO_CLUSTER_JOIN
               valueFrom: {configMapKeyRef: {name: {{ $name }}, key: join, optional: true}}
+            # Kubernetes copies this label from the node since 1.35. Without it the zone is empty.
+            - name: GALGO_CLUSTER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: GALGO_CLUSTER_AUTH_SHARED_SECRET
               valueFrom: {secretKeyRef: {name: {{ $secret }}, key: shared-secret}}
             - name: GALGO_CLUSTER_AUTH_PREVIOUS_SHARED_SECRET
