@@ -74,14 +74,14 @@ func runDemo(ctx context.Context, e *env, cfg demo.Config) (err error) {
 		return err
 	}
 	v := struct {
-		Nodes        int       `json:"nodes"`
-		Acknowledged int64     `json:"acknowledged"`
-		Read         int64     `json:"read"`
-		PrimaryKills *int32    `json:"primary_killed,omitempty"`
-		Kills        *int32    `json:"killed_during_moves,omitempty"`
-		Pause        float64   `json:"longest_pause_seconds"`
-		Shares       []float64 `json:"share_of_each_of_six_disks,omitempty"`
-	}{r.Nodes, r.Acknowledged, r.Read, &r.Kills, nil, r.LongestPause.Seconds(), r.Shares}
+		Nodes         int       `json:"nodes"`
+		Acknowledged  int64     `json:"acknowledged"`
+		Read          int64     `json:"read"`
+		PrimaryKills  *int32    `json:"primary_killed,omitempty"`
+		Kills         *int32    `json:"killed_during_moves,omitempty"`
+		Pause         float64   `json:"longest_pause_seconds"`
+		DiskFractions []float64 `json:"disk_fractions,omitempty"`
+	}{r.Nodes, r.Acknowledged, r.Read, &r.Kills, nil, r.LongestPause.Seconds(), r.DiskFractions}
 	killed := "Primary killed"
 	if cfg.Grow {
 		v.PrimaryKills, v.Kills, killed = nil, &r.Kills, "Killed during moves"

@@ -40,8 +40,8 @@ type Result struct {
 	Read         int64 // messages
 	Kills        int32
 	LongestPause time.Duration // between two acknowledgements in one partition
-	// Shares has, for each of the most nodes that Config.Grow reaches, the fraction of all data on its disk.
-	Shares []float64
+	// DiskFractions has, for each of the most nodes that Config.Grow reaches, the fraction of all data on its disk.
+	DiskFractions []float64
 }
 
 type demo struct {
@@ -50,7 +50,7 @@ type demo struct {
 	partitions []*partitionLoad
 	began      time.Time
 	kills      atomic.Int32
-	shares     []float64
+	fractions  []float64
 }
 
 const (
@@ -82,7 +82,7 @@ func Run(ctx context.Context, cfg Config) (_ Result, err error) {
 		return Result{}, err
 	}
 	acked, read, pause := d.counts()
-	return Result{len(d.cluster), acked, read, d.kills.Load(), pause, d.shares}, nil
+	return Result{len(d.cluster), acked, read, d.kills.Load(), pause, d.fractions}, nil
 }
 
 // event prints a line with the elapsed time.

@@ -125,7 +125,7 @@ func (d *demo) killDuringMove(ctx context.Context, a client.Admin, target bool) 
 	if err != nil {
 		return err
 	}
-	role := "sends"
+	role := "is a source of"
 	if target {
 		role = "receives"
 	}
@@ -145,15 +145,15 @@ func megabytes(bytes uint64) string { return fmt.Sprintf("%.1f MB", float64(byte
 // settle waits until the cluster has exactly these nodes and nothing moves, and prints how much of the data each disk has.
 func (d *demo) settle(ctx context.Context, a client.Admin, nodes cluster) error {
 	var total uint64
-	var shares []float64
+	var fractions []float64
 	err := await(ctx, func() (err error) {
 		if err := atRest(ctx, a, len(nodes)); err != nil {
 			return err
 		}
-		total, shares = nodes.shares()
+		total, fractions = nodes.fractions()
 		want := min(1, growReplicas/float64(len(nodes)))
-		if slices.Min(shares) < 0.8*want || slices.Max(shares) > 1.2*want {
-			return fmt.Errorf("the disks have %.2f of the data, want about %.2f each", shares, want)
+		if slices.Min(fractions) < 0.8*want || slices.Max(fractions) > 1.2*want {
+			return fmt.Errorf("the disks have %.2f of the data, want about %.2f each", fractions, want)
 		}
 		return nil
 	})
@@ -161,11 +161,11 @@ func (d *demo) settle(ctx context.Context, a client.Admin, nodes cluster) error 
 		return err
 	}
 	if len(nodes) == grownNodes {
-		d.shares = shares
+		d.fractions = fractions
 	}
 	var each []string
 	for i, n := range nodes {
-		each = append(each, fmt.Sprintf("%s %.0f%%", n.name, 100*shares[i]))
+		each = append(each, fmt.Sprintf("%s %.0f%%", n.name, 100*fractions[i]))
 	}
 	d.event("%s on disk: %s", megabytes(total), strings.Join(each, ", "))
 	return nil
@@ -186,8 +186,8 @@ func atRest(ctx context.Context, a client.Admin, nodes int) error {
 	return err
 }
 
-// shares measures the files of the partitions. It returns the size of one copy of all, and each node's fraction of that.
-func (f cluster) shares() (total uint64, shares []float64) {
+// fractions measures the files of the partitions. It returns the size of one copy of all, and each node's fraction of that.
+func (f cluster) fractions() (total uint64, fractions []float64) {
 	largest, sums := map[string]uint64{}, make([]uint64, len(f))
 	for i, n := range f {
 		sizes := map[string]uint64{}
@@ -205,7 +205,7 @@ func (f cluster) shares() (total uint64, shares []float64) {
 		total += size
 	}
 	for _, sum := range sums {
-		shares = append(shares, float64(sum)/float64(max(total, 1)))
+		fractions = append(fractions, float64(sum)/float64(max(total, 1)))
 	}
-	return total, shares
+	return total, fractions
 }
