@@ -37,7 +37,8 @@ type heartbeatSource struct {
 
 // heardBy holds the loop's tick count at the last message from each replica.
 type heardBy struct {
-	term  vsr.Term // in which this replica was last seen as the primary
+	epoch vsr.Epoch // the highest in a message of the group
+	term  vsr.Term  // in which this replica was last seen as the primary
 	leads bool
 	ticks [membership.NodesMax]int
 }
@@ -70,6 +71,8 @@ func (c *contacts) sends(n *node, m *membership.Frame) {
 func (c *contacts) receives(n *node, m *membership.Frame) {
 	if m.Kind != vsr.MessageShardHeartbeat {
 		c.hears(n, m.Group, m.From())
+		h := c.of(n, m.Group)
+		h.epoch = max(h.epoch, m.Epoch)
 		if m.Kind == vsr.MessageQuiesce && c.isNew(n, m.Group, m) {
 			n.endSilence(m.Group)
 		}
@@ -114,6 +117,8 @@ func (c *contacts) hears(n *node, group vsr.GroupID, from membership.NodeID) {
 func (c *contacts) turned(n *node, s *replica.Status) {
 	switch {
 	case isAlone(s):
+	case s.Readable && s.State.Epoch > 0 && c.of(n, s.Group).epoch < s.State.Epoch:
+		c.w.fail("contact", "node %d would serve reads of group %d, but has had no message of epoch %d", n.id, s.Group, s.State.Epoch)
 	case s.Leader != n.id || s.Status == vsr.StatusLearner:
 		if s.Readable && c.w.checks.silent(n, s.Group) {
 			c.w.fail("contact", "node %d would serve reads of group %d, but has had no heartbeat from its primary for an election timeout", n.id, s.Group)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
@@ -67,12 +68,20 @@ func (k *checks) isOnQuorum(group vsr.GroupID, a metadata.Assignment) {
 		n := k.w.nodes[m.Node]
 		if n.corrupt || m.ID < n.admission.memberID || n.admission.pending {
 			entered++
-		} else if s, err := k.w.durableState(n.disk.Clone().PowerLoss(nil), group); err == nil && s.Epoch == a.Epoch {
+		} else if s, err := k.w.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
 			entered++
 		}
 	}
 	if entered < vsr.QuorumsOf(a.Recorded.Len()).Replication {
 		k.w.fail("epochs", "the metadata records epoch %d of group %d, but only %d of %v are durably in it", a.Epoch, group, entered, a.Recorded)
+	}
+}
+
+// enters checks that a replica brings no log view from its former epoch (G2). It may already have the log of a later view.
+func (k *checks) enters(n *node, s *replica.Status) {
+	term := vsr.TermOf(s.State.Epoch, s.State.LogView)
+	if !slices.ContainsFunc(k.w.model.group(s.Group).viewStarts, func(v viewStart) bool { return v.term == term }) {
+		k.w.fail("epochs", "%v enters epoch %d of group %d with the log view %d, which has not begun there", n, s.State.Epoch, s.Group, s.State.LogView)
 	}
 }
 

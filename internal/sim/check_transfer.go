@@ -108,7 +108,7 @@ func (t *transferCheck) renamed(n *node, to string) {
 	if s, _ := n.status(group); !s.Transferring { // It is a late recovery.
 		return
 	}
-	durable := n.disk.Clone().PowerLoss(nil)
+	durable := n.disk.Durable()
 	for _, name := range stagedOf(n.disk, group) {
 		if size := syncedBytes(name); !bytes.HasPrefix(durable.Bytes(name), n.disk.Bytes(name)[:size]) {
 			t.w.fail("transfer", "%v begins an installation, but a power loss would take bytes of %s", n, name)
@@ -121,7 +121,7 @@ func (t *transferCheck) installed(n *node, group vsr.GroupID) {
 	if t.w.plan.faults[faultSyncDir] { // A failed sync may have left names that no longer matter.
 		return
 	}
-	for _, name := range stagedOf(n.disk.Clone().PowerLoss(nil), group) {
+	for _, name := range stagedOf(n.disk.Durable(), group) {
 		base, _, _ := strings.Cut(name, ".log.")
 		if n.disk.Bytes(name) == nil && n.disk.Bytes(base+".log") != nil { // The file of a dropped segment is removed, and not renamed.
 			t.w.fail("transfer", "%v has installed a checkpoint, but a power loss would bring back %s", n, name)

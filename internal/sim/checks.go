@@ -133,6 +133,9 @@ func (k *checks) turned(n *node, loop int) {
 		}
 		if s.State.Epoch > was.State.Epoch {
 			n.endSilence(s.Group)
+			if ok {
+				k.enters(n, &s)
+			}
 		}
 		k.contacts.turned(n, &s)
 		if !ok || was == s {
@@ -196,7 +199,7 @@ func (k *checks) heal(n *node) {
 // doubtful reports whether, after a power loss now, the node would again be in doubt about which
 // ops it has acknowledged.
 func (k *checks) doubtful(n *node) bool {
-	image := n.disk.Clone().PowerLoss(nil)
+	image := n.disk.Durable()
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			if k.doubtfulOf(n, image, s.Group) {
@@ -250,7 +253,7 @@ func (k *checks) isDurable(n *node, m *membership.Frame) {
 		return
 	}
 	k.w.cover.GateReads++
-	image := n.disk.Clone().PowerLoss(nil)
+	image := n.disk.Durable()
 	d, err := k.w.durableState(image, m.Group)
 	if err != nil {
 		k.w.fail("gate", "node %d sends %s, but a power loss now would leave no state record of the group: %v", n.id, describe(m), err)

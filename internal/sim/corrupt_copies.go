@@ -60,7 +60,7 @@ func (s *nemesis) corruptCopies() (done bool) {
 // corruptCopiesOf corrupts at most one of the two copies of each file. The other copy stays valid,
 // even after a power loss that undoes a repair.
 func (s *nemesis) corruptCopiesOf(n *node) (done bool) {
-	durable := n.disk.Clone().PowerLoss(nil)
+	durable := n.disk.Durable()
 	if n.corrupt || n.disk.Bytes(layout.CopiesValid) == nil || durable.Bytes(layout.CopiesValid) == nil {
 		return false // Without the "copies valid" marker, the node's first start has not completed.
 	}

@@ -92,7 +92,7 @@ func syncedRecords(n *node, dir string) []wal.Item {
 
 // heldBy returns the last op of each group that the WALs on a node's disk hold durably.
 func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
-	held, durable := w.heads(n, n.disk), w.heads(n, n.disk.Clone().PowerLoss(nil))
+	held, durable := w.heads(n, n.disk), w.heads(n, n.disk.Durable())
 	for id, op := range held { // order-free: the groups are independent.
 		held[id] = min(op, durable[id])
 	}

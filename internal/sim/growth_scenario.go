@@ -173,7 +173,7 @@ func (f *moveFaults) corruptReconfiguration(m move) bool {
 		if n.applied[m.group] < m.op || !w.healthy() || !w.nemesis.stopForHoles(n) {
 			return
 		}
-		durable := n.disk.Clone().PowerLoss(nil)
+		durable := n.disk.Durable()
 		for _, dir := range logDirs(w.plan.config.System.Shards) {
 			records := durableRecords(n, durable, dir)
 			for _, r := range records {

@@ -53,7 +53,7 @@ func (s *nemesis) beginHoles() {
 			if !s.stopForHoles(n) {
 				return
 			}
-			durable := n.disk.Clone().PowerLoss(nil)
+			durable := n.disk.Durable()
 			for _, dir := range logDirs(s.w.plan.config.System.Shards) {
 				s.corruptLog(n, durableRecords(n, durable, dir))
 			}

@@ -99,7 +99,7 @@ func (a *segmentAtlas) survey() {
 		}
 		maps.DeleteFunc(a.saved[n.id], func(group vsr.GroupID, _ vsr.Op) bool { return !n.hasReplica(group) })
 		if slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == n }) {
-			durable := n.disk.Clone().PowerLoss(nil)
+			durable := n.disk.Durable()
 			a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && (a.dropped(s) || s.repaired(durable)) })
 		}
 	}
@@ -187,7 +187,7 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	}
 	a.w.cover.SegmentsMended++
 	for _, s := range a.ranges {
-		if s.n == n && s.process == n.process && !n.faulted && any(s.file) == args[5] && s.repaired(n.disk.Clone()) && !s.repaired(n.disk.Clone().PowerLoss(nil)) {
+		if s.n == n && s.process == n.process && !n.faulted && any(s.file) == args[5] && s.repaired(n.disk.Clone()) && !s.repaired(n.disk.Durable()) {
 			a.w.fail("mending", "node %d reports %s as repaired, but a power loss would undo that", n.id, s.file)
 		}
 	}

@@ -48,6 +48,17 @@ func (d *Disk) PowerLoss(rng *rand.Rand) *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.dead = true
+	return d.afterPowerLoss(rng)
+}
+
+// Durable returns a disk with only the synced state, and leaves d running.
+func (d *Disk) Durable() *Disk {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.afterPowerLoss(nil)
+}
+
+func (d *Disk) afterPowerLoss(rng *rand.Rand) *Disk {
 	after := d.clone()
 	keepName := coin(rng)
 	for _, c := range after.names {
