@@ -138,6 +138,7 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 
 .PHONY: chaos
 chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them; with CHAOSMODE=grow up to seven nodes join and leave
+	$(if $(filter fixed grow,$(CHAOSMODE)),,$(error CHAOSMODE is "$(CHAOSMODE)"; want fixed or grow))
 	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$(if $(filter grow,$(CHAOSMODE)),WithGrowth)$$' -v -timeout 3h
 
 .PHONY: replace

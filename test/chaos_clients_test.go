@@ -106,6 +106,8 @@ func (c *growingChaos) loadWithIggy() func(*client.Client) {
 	}()
 	until(c.t, "Iggy's SDK has sent a message", func() bool { return acked.Load() > 0 })
 	return func(reader *client.Client) {
+		before := acked.Load()
+		until(c.t, "Iggy's SDK still sends", func() bool { return acked.Load() > before })
 		stop()
 		<-ended
 		next, name := 0, galgo.NamedID("written")

@@ -82,6 +82,9 @@ func TestChaosWithGrowth(t *testing.T) {
 	}
 	l.verifyHistory()
 	t.Logf("%v; %s; at most %d MiB in memory", c.done, l.summary(), c.peak>>10)
+	if duration >= 10*diskLossInterval && (c.done["removals"] == 0 || c.done["new disks"]+c.done["deaths"] == 0) {
+		t.Error("no node was removed, or none has lost its disk")
+	}
 	for _, s := range left {
 		if status := s.stop(); status != 0 {
 			t.Errorf("%s ends with status %d", s.address, status)
