@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -16,6 +17,8 @@ type Stream struct {
 	TopicsCount   uint32
 	Size          uint64 // bytes
 	MessagesCount uint64
+	// CatchingUp means that the size and the count are too low; see Topic.CatchingUp.
+	CatchingUp bool
 }
 
 // StreamDetails is a stream with its topics.
@@ -27,7 +30,7 @@ type StreamDetails struct {
 func streamOf(s schema.StreamInfo) Stream {
 	return Stream{
 		ID: s.ID, Name: s.Name, CreatedAt: s.CreatedAt, TopicsCount: s.TopicsCount,
-		Size: s.Size, MessagesCount: s.MessagesCount,
+		Size: s.Size, MessagesCount: s.MessagesCount, CatchingUp: s.HasMark(schema.MarkCatchingUp),
 	}
 }
 
@@ -36,7 +39,9 @@ func decodeStream(payload []byte) (StreamDetails, error) {
 	if err != nil {
 		return StreamDetails{}, err
 	}
-	return StreamDetails{Stream: streamOf(d.StreamInfo), Topics: topicsOf(d.Topics)}, nil
+	details := StreamDetails{Stream: streamOf(d.StreamInfo), Topics: topicsOf(d.Topics)}
+	details.CatchingUp = slices.ContainsFunc(details.Topics, func(t Topic) bool { return t.CatchingUp })
+	return details, nil
 }
 
 // Streams lists all streams by id.

@@ -147,7 +147,7 @@ const elasticPartitions = 6
 func TestDemoGrows(t *testing.T) {
 	t.Parallel()
 	out, status := run(t, append(os.Environ(), "TMPDIR="+t.TempDir()), "demo", "--scenario", "grow", "--output", "json")
-	if status != 0 || !strings.Contains(out, `"killed_during_moves":3`) || !strings.Contains(out, `"share_of_each_of_six_disks":[0.`) {
+	if status != 0 || !strings.Contains(out, `"killed_during_moves":3`) || !strings.Contains(out, `"disk_fractions":[0.`) {
 		t.Errorf("status %d\n%s", status, out)
 	}
 }
@@ -213,6 +213,11 @@ func TestCommandsForNodes(t *testing.T) {
 		out, _ := run(t, os.Environ(), "-a", f[1].address, "-u", "iggy", "-p", "iggy", "partition", "list", "s.one")
 		return strings.Contains(out, "on n4, has no primary") && strings.Contains(out, "These nodes are down: n4")
 	})
+	// Everything else is still listed.
+	c.command(1, "stats", 0, "Partitions")
+	c.command(1, "stream list --output json", 1, `"incomplete":true`)
+	c.command(1, "topic list", 1, "s.t ")
+	c.command(1, "topic list s", 1, "unknown")
 	f[4].start()
 	c.command(1, "topic delete s.one --yes", 0, "")
 	c.settles(admin, 3, 3, 3*elasticPartitions)

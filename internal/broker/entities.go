@@ -97,13 +97,13 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 // StreamOptions returns the options that this node fills in for every stream.
 func (b *Broker) StreamOptions() codec.Options { return schema.StreamOptions(b.options.Encrypted) }
 
-// Streams lists the streams by id. The list has no place to mark counts that are too low, so it is refused while this
-// node catches up.
+// Streams lists the streams by id. It is refused while this node catches up, so that the client asks another. No node could
+// do better for a partition whose members do not respond, so its stream is only marked.
 func (q *Query) Streams() (iter.Seq[schema.StreamInfo], galgo.Code) {
 	if !q.allows(metadata.RuleGetStreams, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	if q.incomplete(q.view.AllPartitions()) || !q.reserve(int(q.view.Counts().Streams)*streamSize) {
+	if catchesUp(q) || q.strict && q.incomplete(q.view.AllPartitions()) || !q.reserve(int(q.view.Counts().Streams)*streamSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	return each(q.view.Streams(), q.streamInfo), galgo.CodeOK
@@ -111,10 +111,9 @@ func (q *Query) Streams() (iter.Seq[schema.StreamInfo], galgo.Code) {
 
 func (q *Query) streamInfo(s *metadata.Stream) schema.StreamInfo {
 	info := metadata.StreamInfo(s)
-	for t := range q.view.Topics(s) {
-		size, messages, _ := q.sumOfTopic(t)
-		info.Size += size
-		info.MessagesCount += messages
+	var catchingUp bool
+	if info.Size, info.MessagesCount, catchingUp = q.Size(Entry{Stream: s}); catchingUp {
+		info.AddMark(schema.MarkCatchingUp)
 	}
 	return info
 }

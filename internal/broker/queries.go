@@ -91,7 +91,17 @@ func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 // take the counts and offsets for true.
 func (q *Query) RequireComplete() { q.strict = true }
 
-// incomplete reports whether this node is catching up in any of the partitions.
+// catchesUp reports whether this node is catching up in any of its replicas.
+func catchesUp(q *Query) bool {
+	for p := range q.view.AllPartitions() {
+		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp && !f.Remote {
+			return true
+		}
+	}
+	return false
+}
+
+// incomplete reports whether this node is catching up in any of the partitions, or gets no response about one.
 func (q *Query) incomplete(partitions iter.Seq[*metadata.Partition]) bool {
 	for p := range partitions {
 		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp || f.Remote && q.partitionStats(p).CatchingUp {

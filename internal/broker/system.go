@@ -14,16 +14,14 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Stats returns the statistics of this node, with the sizes of all partitions.
+// Stats returns the statistics of this node, with the sizes of all partitions whose nodes respond. It does not fail
+// because of the others, since monitoring needs it most while nodes are down.
 func (q *Query) Stats() (backend.Stats, galgo.Code) {
-	s, complete, code := KnownStats(q)
-	if code == galgo.CodeOK && !complete { // The response cannot say that its sums are too low.
-		return backend.Stats{}, galgo.CodeTransientNotAccepted
-	}
+	s, _, code := KnownStats(q)
 	return s, code
 }
 
-// KnownStats is Query.Stats without the partitions whose nodes do not respond. complete is false if there are any.
+// KnownStats is Query.Stats, and also reports whether the sums include all partitions.
 func KnownStats(q *Query) (_ backend.Stats, complete bool, _ galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Stats{}, false, galgo.CodeUnauthorized

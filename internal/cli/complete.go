@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,9 +15,31 @@ import (
 // other errors with the same code.
 var errCatchingUp = fmt.Errorf("%w", galgo.Errorf(galgo.CodeTransientNotAccepted, "the node is catching up, and has not copied all messages yet; or a partition on other nodes does not respond"))
 
+func isIncomplete(t client.Topic) bool { return t.CatchingUp && !t.Restoring }
+
+// ifKnown replaces a size or a count that is too low.
+func ifKnown(cell any, incomplete bool) any {
+	if incomplete {
+		return "unknown"
+	}
+	return cell
+}
+
+// printList prints a list with unknown sizes only if no other address is left to try. The command then fails after
+// the list, so that one unavailable partition hides nothing else, and no script takes the sizes for true.
+func printList(e *env, v any, t table, incomplete bool) error {
+	switch {
+	case !incomplete:
+		return e.print(v, t)
+	case hasNextAddress(e):
+		return errCatchingUp
+	}
+	return cmp.Or(e.print(v, t), errCatchingUp)
+}
+
 // requireComplete returns err, or else errCatchingUp if the node lacks messages of any of the topics.
 func requireComplete(err error, topics ...client.Topic) error {
-	if err == nil && slices.ContainsFunc(topics, func(t client.Topic) bool { return t.CatchingUp && !t.Restoring }) {
+	if err == nil && slices.ContainsFunc(topics, isIncomplete) {
 		return errCatchingUp
 	}
 	return err

@@ -125,11 +125,15 @@ func (e *env) with(ctx context.Context, do func(context.Context, *client.Client)
 func (e *env) withLogin(ctx context.Context, login client.Option, do func(context.Context, *client.Client) error) error {
 	for {
 		err := e.withConnection(ctx, login, do)
-		if !errors.Is(err, errCatchingUp) || e.globals.firstAddress >= strings.Count(e.serverAddress(), ",") {
+		if !errors.Is(err, errCatchingUp) || !hasNextAddress(e) {
 			return err
 		}
 		e.globals.firstAddress++
 	}
+}
+
+func hasNextAddress(e *env) bool {
+	return e.globals.firstAddress < strings.Count(e.serverAddress(), ",")
 }
 
 func (e *env) withConnection(ctx context.Context, login client.Option, do func(context.Context, *client.Client) error) (err error) {

@@ -35,43 +35,46 @@ type partitionView struct {
 	CurrentOffset uint64 `json:"current_offset"`
 	Size          uint64 `json:"size_bytes"`
 	Messages      uint64 `json:"messages"`
+	Incomplete    bool   `json:"incomplete,omitempty"`
 	client.PartitionReplicas
 }
 
 func partitionsOf(partitions []client.Partition) []partitionView {
 	all := make([]partitionView, len(partitions))
 	for i, p := range partitions {
-		all[i] = partitionView{p.ID, when.Timestamp(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount, client.PartitionReplicas{}}
+		all[i] = partitionView{p.ID, when.Timestamp(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, p.Size, p.MessagesCount, false, client.PartitionReplicas{}}
 	}
 	return all
 }
 
 func partitionList(ctx context.Context, e *env, args []string) error {
 	return e.inTopic(ctx, args, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		d, incomplete := completeTopic(ctx, c, stream, topic)
-		if incomplete != nil && !errors.Is(incomplete, errCatchingUp) {
-			return incomplete
+		d, err := c.Topic(ctx, stream, topic)
+		if err != nil {
+			return err
 		}
-		views := partitionsOf(d.Partitions)
+		views, incomplete := partitionsOf(d.Partitions), isIncomplete(d.Topic)
 		replicas, err := addReplicas(ctx, c, stream, topic, views)
 		if err != nil {
 			return err
 		}
 		withNodes := replicas > 0 && e.humanized() // Scripts rely on the columns.
-		if incomplete != nil {
-			return fmt.Errorf("%w%s", incomplete, withoutPrimary(views))
-		}
 		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
 		if withNodes {
 			t[0] = append(t[0], "Primary", "Replicas")
 		}
 		for i, p := range d.Partitions {
-			t.add(p.ID, dateCell(p.CreatedAt), p.SegmentsCount, p.CurrentOffset, sizeCell(p.Size), numberCell(p.MessagesCount))
+			views[i].Incomplete = incomplete
+			t.add(p.ID, dateCell(p.CreatedAt), ifKnown(p.SegmentsCount, incomplete), ifKnown(p.CurrentOffset, incomplete),
+				ifKnown(sizeCell(p.Size), incomplete), ifKnown(numberCell(p.MessagesCount), incomplete))
 			if withNodes {
 				t[i+1] = append(t[i+1], views[i].Primary, replicasCell(&views[i].PartitionReplicas))
 			}
 		}
-		return e.print(views, t)
+		if err = printList(e, views, t, incomplete); errors.Is(err, errCatchingUp) {
+			return fmt.Errorf("%w%s", err, withoutPrimary(views))
+		}
+		return err
 	})
 }
 

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"galgo"
 	"galgo/client"
@@ -24,22 +25,23 @@ func streamCommand() *command {
 }
 
 type stream struct {
-	ID        uint32 `json:"id"`
-	CreatedAt string `json:"created_at"`
-	Name      string `json:"name"`
-	Size      uint64 `json:"size_bytes"`
-	Messages  uint64 `json:"messages"`
-	Topics    uint32 `json:"topics"`
+	ID         uint32 `json:"id"`
+	CreatedAt  string `json:"created_at"`
+	Name       string `json:"name"`
+	Size       uint64 `json:"size_bytes"`
+	Messages   uint64 `json:"messages"`
+	Topics     uint32 `json:"topics"`
+	Incomplete bool   `json:"incomplete,omitempty"`
 }
 
 func streamOf(s client.Stream) stream {
-	return stream{s.ID, when.Timestamp(s.CreatedAt), s.Name, s.Size, s.MessagesCount, s.TopicsCount}
+	return stream{s.ID, when.Timestamp(s.CreatedAt), s.Name, s.Size, s.MessagesCount, s.TopicsCount, s.CatchingUp}
 }
 
 func streamTable(streams ...client.Stream) table {
 	t := table{{"ID", "Created", "Name", inBytes("Size"), "Messages", "Topics"}}
 	for _, s := range streams {
-		t.add(s.ID, dateCell(s.CreatedAt), s.Name, sizeCell(s.Size), numberCell(s.MessagesCount), s.TopicsCount)
+		t.add(s.ID, dateCell(s.CreatedAt), s.Name, ifKnown(sizeCell(s.Size), s.CatchingUp), ifKnown(numberCell(s.MessagesCount), s.CatchingUp), s.TopicsCount)
 	}
 	return t
 }
@@ -64,7 +66,7 @@ func streamList(ctx context.Context, e *env, _ []string) error {
 		for i := range streams {
 			all[i] = streamOf(streams[i])
 		}
-		return e.print(all, streamTable(streams...))
+		return printList(e, all, streamTable(streams...), slices.ContainsFunc(streams, func(s client.Stream) bool { return s.CatchingUp }))
 	})
 }
 

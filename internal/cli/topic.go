@@ -29,6 +29,10 @@ type namedTopic struct {
 	fullName string
 }
 
+func (t namedTopic) isIncomplete() bool { return isIncomplete(t.Topic) }
+func (t namedTopic) size() any          { return ifKnown(sizeCell(t.Size), t.isIncomplete()) }
+func (t namedTopic) messages() any      { return ifKnown(numberCell(t.MessagesCount), t.isIncomplete()) }
+
 type topic struct {
 	ID          uint32            `json:"id"`
 	CreatedAt   string            `json:"created_at"`
@@ -44,6 +48,7 @@ type topic struct {
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
 	Restoring   bool              `json:"restoring,omitempty"`
+	Incomplete  bool              `json:"incomplete,omitempty"`
 	client.TopicRetention
 }
 
@@ -51,7 +56,7 @@ func topicOf(t namedTopic) topic {
 	v := topic{
 		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: limitOf(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: durationOf(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
-		Options: make(map[string]string), Restoring: t.Restoring,
+		Options: make(map[string]string), Restoring: t.Restoring, Incomplete: t.isIncomplete(),
 	}
 	for _, o := range append(t.DefaultOptions, t.Options...) {
 		v.Options[o.Key.String()] = o.Value.String()
@@ -66,7 +71,7 @@ func topicTable(humanized bool, topics ...namedTopic) table {
 		t[0] = append(t[0], "Full Name")
 	}
 	for i, v := range topics {
-		t.add(v.ID, dateCell(v.CreatedAt), v.Name, sizeCell(v.Size), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), numberCell(v.MessagesCount), v.PartitionsCount)
+		t.add(v.ID, dateCell(v.CreatedAt), v.Name, v.size(), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), v.messages(), v.PartitionsCount)
 		if humanized {
 			t[i+1] = append(t[i+1], v.fullName)
 		}
@@ -97,7 +102,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 			}
 		}
 		defer noteRestoring(e, topics...)
-		return e.print(topicViews(topics), topicTable(e.humanized(), topics...))
+		return printList(e, topicViews(topics), topicTable(e.humanized(), topics...), slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
 
@@ -111,10 +116,10 @@ func topicListAll(ctx context.Context, e *env) error {
 		}
 		t := table{{"Topic", "Partitions", "Messages", inBytes("Size"), "Message Expiry", inBytes("Max Topic Size")}}
 		for _, v := range topics {
-			t.add(v.fullName, v.PartitionsCount, numberCell(v.MessagesCount), sizeCell(v.Size), durationCell(v.MessageExpiry), limitCell(v.MaxSize))
+			t.add(v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), limitCell(v.MaxSize))
 		}
 		defer noteRestoring(e, topics...)
-		return e.print(topicViews(topics), t)
+		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
 
@@ -137,7 +142,7 @@ func allTopics(ctx context.Context, c *client.Client) (all []namedTopic, err err
 
 func topicsIn(ctx context.Context, c *client.Client, stream galgo.Identifier) ([]namedTopic, error) {
 	topics, err := c.Topics(ctx, stream)
-	if err = requireComplete(err, topics...); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	named := make([]namedTopic, len(topics))

@@ -4,13 +4,14 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/codec"
 )
 
 // Marks are not options that anybody can set. Iggy's description of a topic has no other place for a flag, and its
 // clients ignore options that they do not know.
 const (
-	// MarkCatchingUp says that the responding node has yet to copy messages of the topic, so that its sizes, counts and
-	// offsets are too low.
+	// MarkCatchingUp says that the responding node has yet to copy messages of the topic or stream, or that the nodes of one
+	// of its partitions do not respond. Its sizes, counts and offsets are then too low.
 	MarkCatchingUp = "catching_up"
 	// MarkRestoring says that the topic is being restored from a backup.
 	MarkRestoring = "restoring"
@@ -27,7 +28,17 @@ func (t *TopicInfo) AddMark(mark string) {
 }
 
 // HasMark reports whether the derived options have a mark.
-func (t TopicInfo) HasMark(mark string) bool {
-	derived, _ := t.DerivedOptions.Entries()
-	return slices.ContainsFunc(derived, func(o galgo.Header) bool { return string(o.Key.Data) == mark })
+func (t TopicInfo) HasMark(mark string) bool { return hasMark(t.DerivedOptions, mark) }
+
+// AddMark adds a mark to the options, of which a stream has no others.
+func (s *StreamInfo) AddMark(mark string) {
+	s.Options = appendOption(s.Options, mark, galgo.BoolValue(true))
+}
+
+// HasMark reports whether the options have a mark.
+func (s StreamInfo) HasMark(mark string) bool { return hasMark(s.Options, mark) }
+
+func hasMark(options codec.Options, mark string) bool {
+	entries, _ := options.Entries()
+	return slices.ContainsFunc(entries, func(o galgo.Header) bool { return string(o.Key.Data) == mark })
 }

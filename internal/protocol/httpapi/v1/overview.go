@@ -80,7 +80,7 @@ func getOverview(r *request) error {
 	defer cancel()
 	q := r.Conn.QueryNode(ctx, r.Session)
 	defer q.Done()
-	s, _, code := broker.KnownStats(q)
+	s, complete, code := broker.KnownStats(q)
 	membership := r.Conn.Cluster()
 	loads, loaded := q.Loads(membership)
 	groups, listed := q.List(broker.Listing{Of: broker.LevelGroup})
@@ -100,6 +100,10 @@ func getOverview(r *request) error {
 		},
 		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
 		self:   self.Name,
+	}
+	if !complete {
+		o.report(severityWarning, "partitions_unavailable", subject{}, "the nodes of some partitions do not respond, and the totals leave those out",
+			"if it lasts more than seconds: galgo topic list shows the topics, and galgo partition list their nodes")
 	}
 	o.checkLimits(r.Server.Broker.Limits().Read())
 	o.checkHolds(q, r.Server.Broker.HeldTopics(ctx))

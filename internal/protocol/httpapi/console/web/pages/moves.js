@@ -27,14 +27,14 @@ const setPaused = (paused) => ({
  * @param {Action} action
  * @param {number | undefined} level
  */
-export const useGrowing = (action, level = 0) => useData(level >= 4 ? action : undefined, ['metadata', 'cluster', 'tick']).data;
+export const useFromLevel4 = (action, level = 0) => useData(level >= 4 ? action : undefined, ['metadata', 'cluster', 'tick']).data;
 
 /** @param {{paused: boolean}} props */
 function Switch({ paused }) {
   const verb = paused ? 'Resume' : 'Pause';
   return html`
     <${ActionDialog} title="${verb} the moves" verb=${verb} build=${() => setPaused(!paused)}>
-      <p>While they are paused no move begins, not even for a node that is dead or draining. Those that have begun go on.</p>
+      <p>While they are paused the cluster begins no move by itself, not even for a node that is dead or draining. Those that have begun go on.</p>
     <//>`;
 }
 

@@ -9,7 +9,7 @@ import { Card, Figure, Heading } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
 import { groupColumns } from './groups.js';
-import { listMoves, listNodes, MovesCard, useGrowing } from './moves.js';
+import { listMoves, listNodes, MovesCard, useFromLevel4 } from './moves.js';
 import { Figures, Nodes, useRates } from './nodes.js';
 import { SubjectLinks, toneOf, Verdict } from './problems.js';
 import { TopicList } from './topics.js';
@@ -58,9 +58,9 @@ function Health({ can, query }) {
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
-  const [listed, moves] = [useGrowing(listNodes, cluster?.level), useGrowing(listMoves, cluster?.level)];
+  const [listed, moves] = [useFromLevel4(listNodes, cluster?.level), useFromLevel4(listMoves, cluster?.level)];
   const page = (data) => html`
-    ${current && html`<${Verdict} data=${data} />`}
+    ${current && html`<${Verdict} data=${data} stalled=${moves?.stalled} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
     ${cluster.transfers.partitions > 0 && html`<${CatchingUp} cluster=${cluster} />`}
     <${Figures} data=${data} rateOf=${rateOf} />
