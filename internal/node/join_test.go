@@ -263,7 +263,11 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 // A learner that restarted with a disputed state did not know the members of epoch 0, so nobody could confirm it.
 func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
-	d.nodes[0] = upgradedProcess(t, d.cfg[0])
+	for i := range d.cfg {
+		d.cfg[i].Cluster.Timing.Compare = time.Minute
+	}
+	d.start(0) // Its log stays whole, so the learner gets no checkpoint, which would name the members.
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
 	d.start(1)
 	d.must(d.dial(1).CreateStream(t.Context(), "s"))
 	d.kill(1)

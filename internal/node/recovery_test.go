@@ -471,21 +471,21 @@ func (d *disaster) offline(i int) engine.Options {
 	}
 }
 
-// cutting breaks a connection when the command is about to send its nth request.
+// cutting breaks a connection when the command is about to send a request of some kind.
 type cutting struct {
 	net.Conn
-	left int
+	kind int
 }
 
 func (c *cutting) Write(b []byte) (int, error) {
-	if c.left--; c.left == 0 {
+	if int(b[0]) == c.kind {
 		c.Close()
 	}
 	return c.Conn.Write(b)
 }
 
-// The requests to a node that has not got the best metadata. The one that has gets one more before them.
-const cutPrepare, cutCommit = 2, 3
+// The kinds of these requests.
+const cutPrepare, cutCommit = 4, 5
 
 // direct runs the command on disks without nodes and links. It cuts the connection to each node at a request, unless that is 0.
 func (d *disaster) direct(disks map[int]*memdisk.Disk, r recovery.Request, cuts ...int) (string, error) {
@@ -686,7 +686,7 @@ func TestRecoveryWithSeveralPlans(t *testing.T) {
 
 	// The second plan reaches both, and neither commits it. They must not go back to the metadata that n1 has left.
 	disks = copyOf(0, 2)
-	interrupt(disks, without("n1"), cutCommit+1, 0, cutCommit)
+	interrupt(disks, without("n1"), cutCommit, 0, cutCommit)
 	d.wantDirect(disks, cancel, 0, "may have committed")
 	disks[1] = first[1].Clone()
 	d.wantDirect(disks, cancel, 0, "cannot be cancelled")
