@@ -62,6 +62,46 @@ func TestCorruptSegmentOnEachNode(t *testing.T) {
 	}
 }
 
+// One of the four directories lacks the partition, and must neither vote on it nor get it.
+func TestOfflineRepairAtLevel4(t *testing.T) {
+	t.Parallel()
+	const messages, segment = 20, "groups/00000000000000000001/00000000000000000000.log"
+	c := newElastic(t, 4)
+	c.link(0).start()
+	c.eventually(0, "cluster upgrade", "level 4")
+	for i := 1; i < len(c.nodes); i++ {
+		startWith(c.link(i), "--join", c.peers[0])
+	}
+	admin := c.nodes[0].dial()
+	stream, topic := createTopic(t, admin, 1)
+	for range messages {
+		_, err := admin.SendMessages(t.Context(), stream, topic, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1000)}})
+		check(t, err)
+	}
+	until(t, "the partition has three replicas in sync", func() bool {
+		r, _ := admin.Admin().TopicReplicas(t.Context(), stream, topic)
+		moves, err := admin.Admin().Moves(t.Context())
+		return len(r.Partitions) == 1 && len(r.Partitions[0].InSync) == 3 && err == nil && moves.Total == 0
+	})
+	for _, s := range c.nodes {
+		at := s.dial()
+		until(t, "the node serves all messages", func() bool { return count(t, at, stream, topic, 0) == messages })
+	}
+	args, copies := []string{"verify", "--repair"}, 0
+	for _, s := range c.nodes {
+		s.stop()
+		args = append(args, s.dir)
+		if _, err := os.Stat(filepath.Join(s.dir, segment)); err == nil {
+			copies++
+			flipByte(t, filepath.Join(s.dir, segment), 5_000*copies)
+		}
+	}
+	if out, status := run(t, nil, args...); status != 0 || copies != 3 || strings.Count(out, "Repaired:") != 3 {
+		t.Errorf("%d copies, status %d:\n%s", copies, status, out)
+	}
+	c.nodes.killAndVerify(t)
+}
+
 func flipByte(t *testing.T, name string, at int) {
 	t.Helper()
 	b, err := os.ReadFile(name)
