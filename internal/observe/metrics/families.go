@@ -115,7 +115,7 @@ var (
 	tailMax            = define(gauge, "galgo_tail_limit_bytes", "Memory limit for the newest messages of partitions.", "shard")
 	diskFull           = define(gauge, "galgo_disk_full", "1 while writes are refused for lack of disk space.", "shard")
 	diskFree           = define(gauge, "galgo_disk_available_bytes", "Free space on the filesystem of the data directory.")
-	diskSize           = define(gauge, "galgo_disk_size_bytes", "Size of the filesystem of the data directory.")
+	diskSize           = define(gauge, "galgo_disk_size_bytes", "Size of the filesystem of the data directory, less its free blocks that are reserved.")
 	syncTime           = define(histogram, "galgo_disk_sync_duration_seconds", "Duration of a sync of the write-ahead log, a segment, a directory or another file.", "file")
 	syncsRunning       = define(gauge, "galgo_disk_syncs_in_progress", "Disk syncs that are in progress.")
 )
