@@ -90,14 +90,18 @@ func (c *growingChaos) loadWithIggy() func(*client.Client) {
 		clients = &h.net.clients
 	}
 	c.must(clients.start(cmd))
-	var acked atomic.Int64
+	var acked, lastAck, longestPause atomic.Int64 // The times are in ns since the test began.
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			var line struct{ Acked int64 }
 			json.Unmarshal(lines.Bytes(), &line)
-			acked.Store(max(acked.Load(), line.Acked))
+			if line.Acked > 0 {
+				now := int64(time.Since(c.began))
+				acked.Store(line.Acked)
+				longestPause.Store(max(longestPause.Load(), now-lastAck.Swap(now)))
+			}
 			if ctx.Err() == nil {
 				time.Sleep(20 * time.Millisecond) // The full pipe slows the writer down.
 			}
@@ -110,6 +114,7 @@ func (c *growingChaos) loadWithIggy() func(*client.Client) {
 		until(c.t, "Iggy's SDK still sends", func() bool { return acked.Load() > before })
 		stop()
 		<-ended
+		c.done["longest pause of Iggy's SDK in s"] = int(longestPause.Load() / int64(time.Second))
 		next, name := 0, galgo.NamedID("written")
 		readAll(c.t.Context(), c.t, reader, name, name, 0, func(offset uint64, payload string) {
 			n, err := strconv.Atoi(payload)

@@ -77,6 +77,24 @@ func connect(address string) iggcon.Client {
 	return c
 }
 
+// connectOrGiveUp has a timeout, because the SDK dials an address for ever, and its node may have left the cluster.
+func connectOrGiveUp(address string) iggcon.Client {
+	var c iggcon.Client
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		c, err = attempt(func() iggcon.Client { return connect(address) })
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		check(err)
+		return c
+	case <-time.After(5 * time.Second):
+		panic("no connection to " + address)
+	}
+}
+
 // A stream and its only topic have one name.
 
 func create(c iggcon.Client, name string, partitions uint32) {
@@ -259,7 +277,7 @@ func write() facts {
 	for first, at := 0, 1; ; {
 		_, err := attempt(func() any {
 			if c == nil {
-				c = connect(addresses[at%len(addresses)])
+				c = connectOrGiveUp(addresses[at%len(addresses)])
 			}
 			send(c, "written", iggcon.PartitionId(0), first, 10)
 			return nil
