@@ -1,8 +1,10 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -277,4 +279,37 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 	}
 	d.start(1)
 	d.must(d.dial(1).Stream(t.Context(), streamS))
+}
+
+// The record of an epoch waited five minutes for a new member, also after its node was removed, and began again at each
+// restart of the primary. Meanwhile the group had no spare copy.
+func TestNewMemberDiesAsItEnters(t *testing.T) {
+	d := newDisaster(t, strangers(t, 3))
+	for i := range d.cfg {
+		d.cfg[i].Cluster.Timing.Compare = time.Minute
+	}
+	d.nodes[0] = upgradedProcess(t, d.cfg[0])
+	d.start(1)
+	disk := empty()
+	dead, died := context.WithCancel(t.Context())
+	defer died()
+	d.nodes[2] = beginWith(t, Options{Config: d.cfg[2], Log: slog.New(onMessage{slog.DiscardHandler, func(msg string) {
+		if msg == "the members of a group have changed" {
+			disk.Kill()
+			died()
+		}
+	}})}, disk)
+	<-dead.Done()
+	d.nodes[2].stop()
+
+	n := d.nodes[0].node
+	eventuallyNil(t, func() error {
+		return n.cluster.resize.Load().Remove(t.Context(), backend.NodeRemoval{Name: "n2", Dead: true, FewerReplicas: true})
+	})
+	eventuallyNil(t, func() error {
+		if _, stays := n.engine.View().NodeNamed("n2"); stays {
+			return fmt.Errorf("the node stays: %+v", n.cluster.resize.Load().Moves(t.Context()))
+		}
+		return nil
+	})
 }

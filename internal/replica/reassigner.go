@@ -72,7 +72,8 @@ func (r *reassigner) areReady(members membership.List, allNew bool) bool {
 }
 
 // recordable returns the membership of the new epoch once the former members are no longer needed (G7), and otherwise nil.
-// The last new member may have failed, and is awaited only for a while.
+// The last new member may have failed, and is awaited only for a while. A cancellation ends that wait, because the
+// removal of its node causes one, and the member cannot be replaced before the record.
 func (r *reassigner) recordable() *vsr.Membership {
 	if !r.leads() {
 		return nil
@@ -82,7 +83,7 @@ func (r *reassigner) recordable() *vsr.Membership {
 	if m.Epoch != r.assignment.Epoch+1 || c.Acknowledgers() < vsr.QuorumsOf(len(m.Members)).Replication {
 		return nil
 	}
-	members, patient := membership.ListOf(m.Members...), r.host.now-r.enteredAt < r.host.cfg.RecordTicks
+	members, patient := membership.ListOf(m.Members...), !r.assignment.Cancelled && r.host.now-r.enteredAt < r.host.cfg.RecordTicks
 	if members != r.assignment.Recorded && !r.areReady(members, patient) { // A cancellation gives up no member.
 		return nil
 	}
@@ -106,6 +107,9 @@ func (g *Group[R]) assign(a membership.Assignment, sources membership.NodeSet) {
 		for node := range sources.Nodes() {
 			nodes = append(nodes, uint8(node))
 		}
+	}
+	if a.Cancelled && !g.reassigner.assignment.Cancelled { // Its cause may be the loss of a disk that has been ready.
+		g.comparer.dropRounds()
 	}
 	g.reassigner.assignment, g.comparer.reassigning = a, a.Reassigning()
 	g.reassigner.compareSoon()
