@@ -267,9 +267,9 @@ func (g *growth) nodesChanged() {
 			}
 			g.w.nemesis.revive(n)
 		case !known && g.changing == n && g.leaves:
-			was := n.admission
 			g.w.after(between(g.rng, 1, second), func() {
-				if n.admission == was {
+				// It may have lost its disk meanwhile, and then has nothing that makes it stop by itself.
+				if _, known := g.view().Node(n.id); !known && g.changing == n && g.leaves {
 					g.retire(n)
 				}
 			})
