@@ -221,11 +221,15 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
 	d.must(d.dial(0).CreateStream(t.Context(), "s"))
 	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
-	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 3, Options: single}))
-	d.must(d.dial(1).Topic(t.Context(), streamS, topicT))
-	d.kill(2)
-	d.cfg[2].Replace = true
-	_, err := begin(t, d.cfg[2], empty()).ends(t)
+	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 1, Options: single}))
+	for _, p := range d.nodes {
+		eventuallyNil(t, func() error { _, err := p.node.engine.View().Topic(streamS, topicT); return err })
+	}
+	a, _ := d.nodes[0].node.engine.View().Assignment(1)
+	holder := int(a.Recorded.Node(0))
+	d.kill(holder)
+	d.cfg[holder].Replace = true
+	_, err := begin(t, d.cfg[holder], empty()).ends(t)
 	wantRefusal(t, err, "has the only replica of partition")
 }
 

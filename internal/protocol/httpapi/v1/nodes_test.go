@@ -52,12 +52,17 @@ func TestRoutesForNodes(t *testing.T) {
 	n.Do("DELETE /v1/nodes/node-2/removal", "").Want(204)
 	eventually(n, "GET /v1/cluster/moves", `"total":0`)
 
-	n.Do("POST /v1/streams/s/topics", `{"name":"single","partition_count":3,"options":{"replicas":"1"}}`).Want(201)
+	n.Do("POST /v1/streams/s/topics", `{"name":"single","partition_count":1,"options":{"replicas":"1"}}`).Want(201)
 	const update = `{"name":"single","compression_algorithm":"none","message_expiry":0,"max_topic_size":0,"replication_factor":%d}`
 	n.Do("PUT /streams/s/topics/single", fmt.Sprintf(update, 3)).Want(400, "2018", "cannot raise its replication factor to 3")
 	n.Do("PUT /streams/s/topics/single", fmt.Sprintf(update, 1)).Want(204)
 
-	nodes[2].Stop()
+	var single struct{ Partitions []struct{ Replicas []string } }
+	n.Do("GET /v1/streams/s/topics/single", "").Want(200).Into(&single)
+	holder := int(single.Partitions[0].Replicas[0][len("node-")] - '0')
+	nodes[holder].Stop()
+	other := (holder + 1) % len(nodes)
+	n = nodes[other]
 	conforms(t, n, eventually(n, "GET /v1/overview", "partitions_unavailable"), "Overview")
-	conforms(t, n, n.Do("GET /v1/nodes/node-1/can-stop", "").Want(200, `"can_stop":false`), "StopCheck")
+	conforms(t, n, eventually(n, fmt.Sprintf("GET /v1/nodes/node-%d/can-stop", other), `"can_stop":false`), "StopCheck")
 }
