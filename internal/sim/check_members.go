@@ -106,6 +106,7 @@ func (k *checks) identifies(n *node, s *replica.Status) {
 	delete(k.acked[n.id], s.Group)
 	delete(n.served, s.Group)
 	delete(n.applied, s.Group)
+	delete(n.had, s.Group)
 }
 
 // sendsInEpoch checks that a message of a later epoch than 0 leaves only when that is durable (G3), and that only a member
