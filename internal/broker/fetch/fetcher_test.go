@@ -1,11 +1,18 @@
 package fetch
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"testing"
+	"time"
 
 	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/limits"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
@@ -28,5 +35,33 @@ func TestUnreadablePoll(t *testing.T) {
 		if code != tc.want || code == galgo.CodeOK && (m.Count != 0 || m.Partition != 4) {
 			t.Errorf("%s: %d messages, %v, want %v", name, m.Count, code, tc.want)
 		}
+	}
+}
+
+// lateBackend writes the plan of a poll while its caller gives up.
+type lateBackend struct {
+	backend.Backend
+	giveUp  func()
+	writers sync.WaitGroup
+}
+
+func (*lateBackend) Stats(uint64) (partition.Snapshot, bool) { return partition.Snapshot{}, true }
+
+func (b *lateBackend) Poll(r backend.PollRequest, _ func(backend.PollReply)) {
+	b.writers.Go(func() { *r.Plan = partition.Plan{} })
+	b.giveUp()
+}
+
+// The race detector fails this test if the poll touches its plan.
+func TestAbandonedPollLeavesItsPlanToTheBackend(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	b := &lateBackend{giveUp: cancel}
+	defer b.writers.Wait()
+	waiter := await.NewWaiter(clock.System{}, time.Hour, func() bool { return false }, nil)
+	waiter.Begin()
+	memory := limits.New(slog.New(slog.DiscardHandler), clock.System{}).NewMemoryPool("test", 1<<20)
+	f := New(Config{Backend: b, Memory: memory}).NewFetcher(&waiter)
+	if m, code := f.Poll(ctx, &metadata.Partition{}, Request{}); m != nil || code != galgo.CodeTransientNotAccepted || ctx.Err() == nil {
+		t.Errorf("got %v, %v; the backend has got the poll: %t", m, code, ctx.Err() != nil)
 	}
 }
