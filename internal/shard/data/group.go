@@ -1,6 +1,7 @@
 package data
 
 import (
+	"container/list"
 	"errors"
 
 	"galgo"
@@ -42,7 +43,7 @@ type dataGroup struct {
 
 	reportedOp vsr.Op // see Shard.NoteReported
 	readers    replica.Readers
-	watches    map[*watch]struct{}
+	watches    *list.List // of watch
 
 	head       vsr.Header      // last applied op
 	membership *vsr.Membership // at head; nil in epoch 0

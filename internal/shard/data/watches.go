@@ -1,6 +1,10 @@
 package data
 
-import "galgo/internal/vsr"
+import (
+	"container/list"
+
+	"galgo/internal/vsr"
+)
 
 // watch is a long poll that waits for new messages in a partition.
 type watch struct {
@@ -10,30 +14,31 @@ type watch struct {
 
 // Watch calls wake once, on the event loop, when the partition's counter of arrived bytes reaches
 // arrived. It also does so if the group is removed or installs a checkpoint. A watch costs nothing
-// while no messages arrive.
+// while no messages arrive. wake must not stop another watch.
 func (d *Shard) Watch(id vsr.GroupID, arrived uint64, wake func()) (stop func()) {
 	g := d.groups.byID[id]
 	if g == nil || g.machine.Stats().Snapshot().Arrived >= arrived {
 		wake()
 		return func() {}
 	}
-	w := &watch{arrived, wake}
 	if g.watches == nil {
-		g.watches = map[*watch]struct{}{}
+		g.watches = list.New()
 	}
-	g.watches[w] = struct{}{}
-	return func() { delete(g.watches, w) }
+	e := g.watches.PushBack(watch{arrived, wake})
+	return func() { g.watches.Remove(e) }
 }
 
-// endWatches wakes the watches whose bytes have arrived. With all, it wakes every watch.
+// endWatches wakes the watches whose bytes have arrived. With all, it wakes every watch. The oldest comes first, because
+// the order decides which poll reads first, and a simulation must repeat that.
 func (g *dataGroup) endWatches(all bool) {
-	if len(g.watches) == 0 {
+	if g.watches == nil || g.watches.Len() == 0 {
 		return
 	}
 	arrived := g.machine.Stats().Snapshot().Arrived
-	for w := range g.watches { // order-free: each woken poll runs independently
-		if all || w.arrived <= arrived {
-			delete(g.watches, w)
+	for e, next := g.watches.Front(), (*list.Element)(nil); e != nil; e = next {
+		next = e.Next()
+		if w := e.Value.(watch); all || w.arrived <= arrived {
+			g.watches.Remove(e)
 			w.wake()
 		}
 	}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"slices"
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
@@ -34,4 +35,17 @@ func TestWatch(t *testing.T) {
 	want("the end of the group", 1, 1, 1)
 	drive(d, exec)
 	want("afterwards", 1, 1, 1)
+}
+
+func TestWatchesWakeOldestFirst(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	d.Create(spec(1))
+	var woken []int
+	for i := range 50 {
+		d.Watch(1, 1, func() { woken = append(woken, i) })
+	}
+	stored(t, d, exec, 1, 10)
+	if len(woken) != 50 || !slices.IsSorted(woken) {
+		t.Errorf("woken in the order %v", woken)
+	}
 }
