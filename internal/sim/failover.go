@@ -177,6 +177,16 @@ func (f *failover) excuse() {
 	}
 }
 
+// excusedIn counts the excused replicas of a group on the nodes that are up.
+func (f *failover) excusedIn(group vsr.GroupID) (count int64) {
+	for _, n := range f.up() {
+		if f.excused[replicaID{n.id, group}] {
+			count++
+		}
+	}
+	return count
+}
+
 // mayLead reports whether every node that ranks above n is down or excused.
 func (f *failover) mayLead(n *node, group vsr.GroupID) bool {
 	for r := range f.w.membershipOf(group).Ranking(group) {
@@ -188,12 +198,13 @@ func (f *failover) mayLead(n *node, group vsr.GroupID) bool {
 }
 
 // kill kills a node. Each of its groups must elect the first survivor of its ranking, and try no other node
-// unless that one is excused.
+// unless that one is excused. Each excused replica may cost a view change that times out.
 func (f *failover) kill(n *node) {
 	w := f.w
 	w.cover.FailoverKills++
 	n.crash(endKill)
-	f.await("balance", 4*f.timeout, func() (left string) {
+	killed := w.now
+	f.await("balance", convergeTimeout, func() (left string) {
 		f.excuse()
 		for _, survivor := range f.up() {
 			for _, s := range w.statuses(survivor) {
@@ -205,6 +216,9 @@ func (f *failover) kill(n *node) {
 		f.eachPartition(func(group vsr.GroupID, primary, first *node) {
 			if primary == nil {
 				left = fmt.Sprintf("group %d has no primary", group)
+				if limit := (4 + 2*f.excusedIn(group)) * f.timeout; w.now-killed > limit {
+					w.fail("balance", "after %s s: %s", seconds(limit), left)
+				}
 			} else if !f.mayLead(primary, group) {
 				w.fail("balance", "group %d has elected %v, and not %v", group, primary, first)
 			}
