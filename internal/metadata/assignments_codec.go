@@ -124,7 +124,7 @@ func (r *reader) checkOdd(members int) {
 	}
 }
 
-// checkPlaced also allows the two members of schema.ReplicaRules.Pair.
+// checkPlaced also allows the two members of schema.ReplicaRules.TwoFounders.
 func (r *reader) checkPlaced(members int) {
 	if members != 2 {
 		r.checkOdd(members)

@@ -31,7 +31,7 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 		n, _ := v.Node(id)
 		pair = pair && n.State == NodeActive
 	}
-	return schema.ReplicaRules{Placed: true, Pair: pair, Floor: floor, Nodes: nodes}
+	return schema.ReplicaRules{Placed: true, TwoFounders: pair, Floor: floor, Nodes: nodes}
 }
 
 // IsSpread reports whether any node lacks a partition.

@@ -15,14 +15,14 @@ import (
 //
 // It does not call Input.Group, and visits only the partitions of these topics.
 func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (all [][]membership.NodeID) {
-	c := newCluster(v, &in)
-	if v.ReplicaRules(0, 0).Pair { // A group of two needs both members, so a node that is still joining must not be one.
+	if v.ReplicaRules(0, 0).TwoFounders { // A group of two needs both members, so a node that is still joining must not be one.
 		founders, _ := v.Assignment(uint64(vsr.MetadataGroup))
 		for _, t := range topics {
 			all = append(all, slices.Repeat([][]membership.NodeID{slices.Collect(founders.Recorded.Set().Nodes())}, t.Count)...)
 		}
 		return all
 	}
+	c := newCluster(v, &in)
 	for _, n := range c.nodes {
 		n.load = load{float64(n.Used), float64(v.ReplicasOn(n.ID).Recorded)}
 	}

@@ -46,7 +46,7 @@ func CheckDrain(v *metadata.View, in Input, lower bool, nodes ...membership.Node
 		return fmt.Errorf("%d nodes would remain, which are too few for the replicas of %s; add a node, or lower their number of replicas", left, listTopics(lacking))
 	case len(lowered) > 0 && !lower:
 		return fmt.Errorf("%s would have fewer replicas or zones; add a node, or confirm that", listTopics(lowered))
-	case left < 3 && (len(before.staying) >= 3 || v.ReplicaRules(0, 0).Pair) && !lower:
+	case left < 3 && (len(before.staying) >= 3 || v.ReplicaRules(0, 0).TwoFounders) && !lower:
 		return fmt.Errorf("%d nodes would remain, and the metadata would have a single voter; add a node, or confirm that", left)
 	case known && needed > room:
 		return fmt.Errorf("%d bytes would have to move, and the remaining disks have space for %d below cluster.rebalance.disk_percent_max; add a node, or delete data", needed, room)

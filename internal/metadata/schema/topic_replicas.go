@@ -79,8 +79,8 @@ type ReplicaRules struct {
 	Nodes int // that take replicas
 	// Placed is false below Level4, where every node has every partition.
 	Placed bool
-	// Pair is set for two founders at Level4. They keep every partition on both nodes, as they did before.
-	Pair bool
+	// TwoFounders is set while they are the whole cluster at Level4. They keep every partition on both nodes, as they did before.
+	TwoFounders bool
 	// Floor is cluster.min_replicas, or 0 for auto. It is applied when a topic asks for a number, so a later change of the
 	// setting lowers no topic.
 	Floor int
@@ -88,7 +88,7 @@ type ReplicaRules struct {
 
 // Of returns how many replicas each partition of a topic should have.
 func (r ReplicaRules) Of(o *TopicOptions) int {
-	if !r.Placed || r.Pair {
+	if !r.Placed || r.TwoFounders {
 		return r.Nodes
 	}
 	return o.ReplicasIn(r.Nodes)
@@ -104,11 +104,11 @@ func (r ReplicaRules) Complete(o TopicOptions) (TopicOptions, error) {
 	switch {
 	case r.Placed && factor > TopicReplicasMax:
 		return o, refuseReplicas("a replication factor of %d is above the %d replicas that a partition can have", factor, TopicReplicasMax)
-	case r.Placed && !r.Pair && factor > ReplicasPossible(r.Nodes):
+	case r.Placed && !r.TwoFounders && factor > ReplicasPossible(r.Nodes):
 		return o, refuseReplicas("a replication factor of %d means %d replicas, and the cluster has %d active nodes", factor, factor|1, r.Nodes)
 	case factor > r.Nodes:
 		return o, refuseReplicas("a replication factor of %d is above the number of nodes, %d", factor, r.Nodes)
-	case !r.Placed || r.Pair || r.Floor == 0 || o.Explicit(galgo.OptionReplicas):
+	case !r.Placed || r.TwoFounders || r.Floor == 0 || o.Explicit(galgo.OptionReplicas):
 	case r.Floor > r.Nodes:
 		return o, refuseReplicas("cluster.min_replicas is %d, and the cluster has %d active nodes", r.Floor, r.Nodes)
 	case factor > 0 || r.Floor > replicasAuto:
@@ -133,7 +133,7 @@ func (r ReplicaRules) check(o *TopicOptions) error {
 	switch {
 	case int(o.Replicas) > r.Nodes:
 		return refuseReplicas("%d replicas need as many active nodes, and the cluster has %d", o.Replicas, r.Nodes)
-	case r.Pair && o.Replicas == 1:
+	case r.TwoFounders && o.Replicas == 1:
 		return refuseReplicas("two founders keep every partition on both nodes; a topic can have one replica once a node has joined or left")
 	case r.Placed && r.Of(o) < r.Floor:
 		return refuseReplicas("%d replicas are below cluster.min_replicas, which is %d", r.Of(o), r.Floor)

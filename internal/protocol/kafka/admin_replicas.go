@@ -73,7 +73,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	e, refusal := all.managed(item.Topic, [16]byte{})
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
 	rules := all.server.broker.ReplicaRules()
-	placed, first, ignored, shorter := rules.Placed && !rules.Pair, len(all.moves), false, false
+	placed, first, ignored, shorter := rules.Placed && !rules.TwoFounders, len(all.moves), false, false
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
 		var nodes []membership.NodeID
