@@ -11,10 +11,7 @@ import (
 // read serves a peer's request for a prepare or for headers from the log. An op that fails
 // verification counts as missing.
 //
-// A request for a released prepare is answered at once. A peer requests dozens of prepares at a time, and the first
-// response makes it fetch a checkpoint, whose chunks are read on the same queue. Behind all the other responses,
-// the chunks of a slow disk would come too late. The peer would then give up the transfer and request the prepares
-// again, so the queue would never drain.
+// A request for a released prepare is answered at once, because the peer fetches a checkpoint only after that response.
 func (g *Group[R]) read(r vsr.Read) {
 	if r.Low == 0 && r.Op < g.log.First(g.id) {
 		g.Core().Fetched(r, nil)
@@ -22,7 +19,7 @@ func (g *Group[R]) read(r vsr.Read) {
 		return
 	}
 	var found []*vsr.Prepare
-	g.host.cfg.Executor.Go(sched.QueueTransfer, func() (err error) {
+	g.host.cfg.Executor.Go(sched.QueueRepair, func() (err error) {
 		found, err = readFor(g.log, g.id, r)
 		return err
 	}, func(err error) {

@@ -135,3 +135,19 @@ func TestViewsNearTheEndAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// After a checkpoint the replica needs the newest ops. A slow source could release them before it has read them all.
+func TestRepairFarBehindKeepsTheNextAndTheNewestBodies(t *testing.T) {
+	const last = 5 * windowMax
+	for _, size := range []uint32{followBodyMax, followBodyMax + 1} {
+		var repair target
+		for op := Op(1); op <= last; op++ {
+			repair.follow(&Prepare{Header: Header{Op: op, Size: size}})
+		}
+		for op := Op(1); op <= last; op++ {
+			if want := op <= windowMax || op > last-windowMax && size <= followBodyMax; (repair.at(op).prepare != nil) != want {
+				t.Fatalf("op %d of %d bytes: want its body kept: %t", op, size, want)
+			}
+		}
+	}
+}

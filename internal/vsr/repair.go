@@ -13,6 +13,9 @@ const itemsMax = 1 << 20
 // followMax is the number of ops up to which a repair target grows with the primary's new prepares.
 const followMax = 16 << 10
 
+// followBodyMax is the size up to which a repair that is far behind keeps the newest prepares; see target.follow.
+const followBodyMax = requestedBytesMax / windowMax
+
 // readsMax limits the outstanding reads that the host performs for other replicas.
 const readsMax = 256
 
@@ -219,9 +222,23 @@ func (t *target) trim(head Op) {
 	t.lower, t.items, t.below, t.belowIdentity = t.lower[:kept], t.items[rest:], t.below+Op(n), id
 }
 
-// extendTarget buffers a prepare from the primary that cannot be appended yet. Far ahead of the log
-// it keeps only the identity. The repair then follows the primary without requesting headers again,
-// which on a busy group would leave a new gap each time.
+// follow appends the primary's next prepare. The target keeps the bodies of the window that the log needs next. It also
+// keeps the small ones of the newest window, because they follow a checkpoint that the replica may have to fetch, and
+// cost its source the most reads.
+func (t *target) follow(p *Prepare) {
+	it := itemOf(&p.Header, p)
+	if p.Op > t.below+windowMax && p.Size > followBodyMax {
+		it.prepare = nil
+	}
+	if p.Op > t.below+2*windowMax {
+		t.at(p.Op - windowMax).prepare = nil
+	}
+	t.items = append(t.items, it)
+	t.op, t.identity = p.Op, p.Identity
+}
+
+// extendTarget buffers a prepare from the primary that cannot be appended yet, or at least its identity. The repair then
+// follows the primary without requesting headers again, which on a busy group would leave a new gap each time.
 func (c *Core) extendTarget(p *Prepare) {
 	t := c.target
 	switch {
@@ -229,12 +246,7 @@ func (c *Core) extendTarget(p *Prepare) {
 		c.setTarget(target{op: p.Op, identity: p.Identity, below: p.Op - 1, belowIdentity: p.Parent, items: []item{itemOf(&p.Header, p)}})
 	case t == nil:
 	case p.Op == t.op+1 && p.Parent == t.identity && t.op-t.below < followMax:
-		it := itemOf(&p.Header, nil)
-		if t.op-t.below < windowMax {
-			it.prepare = p
-		}
-		t.items = append(t.items, it)
-		t.op, t.identity = p.Op, p.Identity
+		t.follow(p)
 	default:
 		if it := t.at(p.Op); it != nil && it.identity == p.Identity {
 			it.prepare = p

@@ -13,8 +13,10 @@ const (
 	QueueSegments
 	// QueueCheckpoint owns the superblock and the checkpoint files.
 	QueueCheckpoint
-	// QueueTransfer reads ops and checkpoints for peers, and verifies the checkpoints that peers
-	// send.
+	// QueueRepair reads ops for peers. They request hundreds at a time, so a chunk of a checkpoint
+	// that waited behind them would arrive after its transfer has timed out.
+	QueueRepair
+	// QueueTransfer reads checkpoints for peers, and verifies the checkpoints that peers send.
 	QueueTransfer
 	// QueueScrub verifies files and examines corrupt ranges.
 	QueueScrub

@@ -24,9 +24,13 @@ type stillClock struct{}
 func (stillClock) Now() uint64 { return 1_000_000 }
 
 // manual is an Executor whose jobs run when the test says so.
-type manual struct{ jobs []func() }
+type manual struct {
+	jobs    []func()
+	started [sched.Queues]int
+}
 
-func (m *manual) Go(_ sched.Queue, job func() error, done func(error)) {
+func (m *manual) Go(queue sched.Queue, job func() error, done func(error)) {
+	m.started[queue]++
 	m.jobs = append(m.jobs, func() { done(job()) })
 }
 

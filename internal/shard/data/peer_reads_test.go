@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"galgo/internal/membership"
+	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
 )
 
@@ -31,8 +32,19 @@ func (s *sent) take(kind vsr.MessageKind) (n int) {
 	return n
 }
 
-// Each request for a released op once took a place in the queue that also reads the chunks of checkpoints. With a
-// slow disk the chunks came too late, so the peer gave up its transfer and requested the ops again, for ever.
+// Behind the ops that other peers request, the chunks of a slow disk would come too late. The peer would give up its
+// transfer and request ops again, for ever.
+func TestOpsAreNotReadOnTheQueueOfTransfers(t *testing.T) {
+	c, request := clusterWithOps(t)
+	source, exec := c.shards[1], c.execs[1]
+	before := exec.started
+	source.Deliver(membership.Frame{Message: request})
+	source.Turn()
+	if n := exec.started[sched.QueueTransfer] - before[sched.QueueTransfer]; n > 0 || len(exec.jobs) < len(request.Refs) {
+		t.Errorf("%d of %d jobs are on the queue of transfers", n, len(exec.jobs))
+	}
+}
+
 func TestReleasedOpsAreGoneWithoutIO(t *testing.T) {
 	c, request := clusterWithOps(t)
 	source, exec := c.shards[1], c.execs[1]
