@@ -87,7 +87,8 @@ func (f *Fetcher) Reserve(ctx context.Context, least, expected int64) (charge, c
 // first waits for a new one.
 func (f *Fetcher) Stats(ctx context.Context, group uint64) (_ partition.Snapshot, ok bool) {
 	stats, ok := f.backend.Stats(group)
-	if stats.Remote && stats.Behind && f.awaitStats(ctx, group) {
+	if stats.Remote && stats.Behind {
+		f.awaitStats(ctx, group) // Even if this fails, the node may have got a replica meanwhile.
 		return f.backend.Stats(group)
 	}
 	return stats, ok

@@ -65,3 +65,27 @@ func TestAbandonedPollLeavesItsPlanToTheBackend(t *testing.T) {
 		t.Errorf("got %v, %v; the backend has got the poll: %t", m, code, ctx.Err() != nil)
 	}
 }
+
+// arrivingBackend gets a replica while the nodes that had the partition do not respond.
+type arrivingBackend struct {
+	backend.Backend
+	local bool
+}
+
+func (b *arrivingBackend) Stats(uint64) (partition.Snapshot, bool) {
+	return partition.Snapshot{Remote: !b.local, Behind: !b.local}, true
+}
+
+func (b *arrivingBackend) AwaitStats(_ uint64, done func(ok bool)) {
+	b.local = true
+	done(false)
+}
+
+// Outdated statistics would end the wait of a fetch before it has its messages.
+func TestStatsAreThoseAfterTheWait(t *testing.T) {
+	waiter := await.NewWaiter(clock.System{}, time.Hour, func() bool { return false }, nil)
+	f := New(Config{Backend: new(arrivingBackend)}).NewFetcher(&waiter)
+	if stats, _ := f.Stats(t.Context(), 1); stats.Behind {
+		t.Error("the statistics are those from before the wait")
+	}
+}
