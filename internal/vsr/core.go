@@ -228,11 +228,13 @@ type Core struct {
 
 	acking  bool   // the next Ready must carry an acknowledgement
 	heard   bool   // a peer has confirmed since startup that the view is running; a group that looks new may have moved on
-	reads   int    // reads for peers that the host has not completed yet
+	reads   int    // reads of the log for peers that the host has not completed yet
 	reading []Read // those of them that are for prepares
-	nacked  int    // see Nacked
-	out     Ready
-	spare   Ready // empty slices from Reuse, for the next Ready
+	// transferReads counts offers and chunks apart from reads, so that the repairs of some peers cannot shut out the transfer of another.
+	transferReads int
+	nacked        int // see Nacked
+	out           Ready
+	spare         Ready // empty slices from Reuse, for the next Ready
 }
 
 // peer is what a replica tracks about another replica. The replica's own entry stays zero.

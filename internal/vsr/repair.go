@@ -16,7 +16,7 @@ const followMax = 16 << 10
 // followBodyMax is the size up to which a repair that is far behind keeps the newest prepares; see target.follow.
 const followBodyMax = requestedBytesMax / windowMax
 
-// readsMax limits the outstanding reads that the host performs for other replicas.
+// readsMax limits the outstanding reads that the host performs for other replicas: those of the log, and those of checkpoints.
 const readsMax = 256
 
 // Limits of the prepares that a repair has requested and not received. Earlier releases drop the

@@ -317,6 +317,14 @@ func TestRepairIsBounded(t *testing.T) {
 	if r := server.Ready(); len(r.Read) != readsMax {
 		t.Fatalf("%d reads at once, limit %d", len(r.Read), readsMax)
 	}
+	chunk := told(MessageRequestChunk, 1, 0)
+	chunk.Length, chunk.Rest = 1, &Rest{Offer: Offer{Op: 1, Size: 1}}
+	for range 3 * readsMax {
+		server.Step(chunk)
+	}
+	if r := server.Ready(); len(r.Transfer) != readsMax {
+		t.Fatalf("%d chunks are read beside the ops, want %d", len(r.Transfer), readsMax)
+	}
 }
 
 // A replica panics if the view has committed another op than the one it has applied.

@@ -140,16 +140,16 @@ func (c *Core) abandonTransfer() {
 // onRequestOffer requests a checkpoint from the host. Applied ops are committed, so a replica can
 // offer one in every status.
 func (c *Core) onRequestOffer(m *Message) {
-	if c.transferring() || c.log.base <= m.Op || c.reads >= readsMax {
+	if c.transferring() || c.log.base <= m.Op || c.transferReads >= readsMax {
 		return
 	}
-	c.reads++
+	c.transferReads++
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferOffer, To: m.From, Offer: Offer{Op: m.Op}, NoSum: m.Identity == noSum})
 }
 
 // Offered completes a TransferOffer. The zero offer means that there is no checkpoint.
 func (c *Core) Offered(to uint8, o Offer) {
-	c.reads--
+	c.transferReads--
 	c.send(&Message{Kind: MessageOffer, To: to, Rest: &Rest{Offer: o}})
 }
 
@@ -180,16 +180,16 @@ func (c *Core) contradicts(o Offer) bool {
 
 // onRequestChunk requests a chunk of a checkpoint from the host.
 func (c *Core) onRequestChunk(m *Message) {
-	if m.Length == 0 || m.Length > ChunkMax || m.Offset > m.Offer.Size || uint64(m.Length) > m.Offer.Size-m.Offset || c.reads >= readsMax {
+	if m.Length == 0 || m.Length > ChunkMax || m.Offset > m.Offer.Size || uint64(m.Length) > m.Offer.Size-m.Offset || c.transferReads >= readsMax {
 		return
 	}
-	c.reads++
+	c.transferReads++
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferRead, To: m.From, Offer: m.Offer, Offset: m.Offset, Length: m.Length})
 }
 
 // ChunkRead completes a TransferRead. Empty data means that the checkpoint no longer exists.
 func (c *Core) ChunkRead(r Transfer, data []byte) {
-	c.reads--
+	c.transferReads--
 	if len(data) > int(r.Length) {
 		panic(fmt.Sprintf("vsr: bug: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
 	}
