@@ -375,5 +375,7 @@ func (c *zoned) changesReplicas() {
 	until(c.t, "the topic has five replicas", func() bool { return replicas() == 5 })
 	c.command(3, "topic update s.t --set replicas=5", 0, "")
 	c.settles(c.admin, 5, 5, 5*zonedPartitions)
+	c.want("three of five replicas", c.reassign(c.kadmin, []int32{0, 1, 2}), "--set replicas=N")
+	c.want("four of five replicas", c.reassign(c.kadmin, []int32{0, 1, 2, 3}), "<nil>")
 	c.command(3, "node remove n4", 1, "s/t would have fewer replicas")
 }

@@ -23,6 +23,7 @@ var (
 	noReassignment  = newAPIError(kerr.NoReassignmentInProgress, "the partition is not being moved")
 	badAssignment   = newAPIError(kerr.InvalidReplicaAssignment, "want the ids of one or more nodes, each once")
 	otherFactor     = newAPIError(kerr.InvalidReplicationFactor, "the request would change the replication factor")
+	fewerReplicas   = newAPIError(kerr.InvalidReplicationFactor, "a partition cannot have fewer replicas than its topic; galgo topic update --set replicas=N lowers their number")
 	namedAgain      = newAPIError(kerr.InvalidRequest, "the request names the partition more than once")
 	mayNotMove      = newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ManageServers))
 )
@@ -31,6 +32,7 @@ var (
 type reassignments struct {
 	*request
 	nodes     cluster
+	rules     schema.ReplicaRules
 	anyFactor bool
 	named     map[uint64]bool
 	moves     []backend.PartitionMove
@@ -51,7 +53,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = q.Version < 1 || q.AllowReplicationFactorChange
-	all := reassignments{request: r, nodes: r.cluster(), anyFactor: response.AllowReplicationFactorChange, named: map[uint64]bool{}}
+	all := reassignments{request: r, nodes: r.cluster(), rules: r.server.broker.ReplicaRules(), anyFactor: response.AllowReplicationFactorChange, named: map[uint64]bool{}}
 	for _, item := range q.Topics {
 		response.Topics = append(response.Topics, all.addTopic(&item))
 	}
@@ -72,8 +74,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
 	e, refusal := all.managed(item.Topic, [16]byte{})
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
-	rules := all.server.broker.ReplicaRules()
-	placed, first, ignored, shorter := rules.Placed && !rules.TwoFounders, len(all.moves), false, false
+	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
 		var nodes []membership.NodeID
@@ -84,13 +85,14 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		}
 		switch {
 		case d.failed():
-		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
+		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
 			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
 		case nodes != nil && slices.Equal(nodes, set.Future()):
 		case !placed:
 			ignored = true
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
-			shorter = true
+			d = all.checkShorter(e, len(nodes))
+			shorter = shorter || !d.failed()
 		case all.named[p.Group]:
 			d = namedAgain
 		default:
@@ -110,14 +112,23 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	return t
 }
 
+// checkShorter accepts an assignment that only leaves out replicas if a topic with that replication factor would have as
+// many as this one. Otherwise the user wants fewer, which only the topic as a whole can have.
+func (all *reassignments) checkShorter(e broker.Entry, factor int) apiError {
+	if max(factor|1, all.rules.Default(), all.rules.Floor) >= all.rules.Of(&e.Topic.Options) {
+		return apiError{}
+	}
+	return fewerReplicas
+}
+
 // addMove adds a move to some nodes or, without any, a cancellation.
 func (all *reassignments) addMove(e broker.Entry, p *metadata.Partition, nodes []membership.NodeID, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
-	move, rules := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}, all.server.broker.ReplicaRules()
+	move := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}
 	if nodes == nil {
 		move.Step = metadata.ReassignCancel
 	}
-	if all.anyFactor && len(nodes) > rules.Of(&e.Topic.Options) {
-		if _, err := rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(len(nodes))); err != nil {
+	if all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) {
+		if _, err := all.rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(len(nodes))); err != nil {
 			return newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
 		}
 		move.Replicas = len(nodes) | 1
