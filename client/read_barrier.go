@@ -54,8 +54,15 @@ func (b *readBarrier) due(read route) (due []route, uses uint64) {
 	defer b.mu.Unlock()
 	for topic, partitions := range b.unseen {
 		var ids []uint32
-		for id, use := range partitions {
-			if read.partitions == nil && !use.failed || slices.Contains(read.partitions, id) && (!use.failed || mayPoll(read, topic)) {
+		if read.partitions == nil {
+			for id, use := range partitions {
+				if !use.failed {
+					ids = append(ids, id)
+				}
+			}
+		}
+		for _, id := range read.partitions {
+			if use, ok := partitions[id]; ok && (!use.failed || mayPoll(read, topic)) {
 				ids = append(ids, id)
 			}
 		}
