@@ -64,10 +64,10 @@ Without --yes the command only prints what it would do. It may be interrupted, a
 }
 
 var recoveryEndings = map[recovery.Outcome]string{
-	recovery.Planned:    "Nothing has changed. To do this, repeat the command with --yes.",
-	recovery.Unfinished: "An earlier run has committed this recovery. To let the survivors start, repeat the command with --yes.",
-	recovery.Cancelled:  "The recovery is cancelled, and the survivors are starting as they were.",
-	recovery.Released:   "None of these nodes has a plan to drop, so nothing is undone: a recovery that they have committed stays in effect. They are starting.",
+	recovery.Planned:         "Nothing has changed. To do this, repeat the command with --yes.",
+	recovery.Unfinished:      "An earlier run has committed this recovery. To let the survivors start, repeat the command with --yes.",
+	recovery.Cancelled:       "The recovery is cancelled, and the survivors are starting as they were.",
+	recovery.NothingToCancel: "None of these nodes has a plan to drop, so nothing is undone: a recovery that they have committed stays in effect. They are starting.",
 	recovery.Recovered: "The survivors are starting. Remove --await-recovery before their next start, and restart all consumers.\n" +
 		"Add nodes with empty data directories and --join; galgo cluster moves shows the partitions grow again.",
 }

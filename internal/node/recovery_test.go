@@ -550,7 +550,7 @@ func TestInterruptedRecovery(t *testing.T) {
 	want := d.wantDirect
 	whole := d.survivors()
 	want(whole, yes, 0, "recovered"+ofTwoSurvivors)
-	want(whole, cancel, 0, "released")
+	want(whole, cancel, 0, "nothing_to_cancel")
 
 	// Each call of each disk is the last before a crash.
 	rng := rand.New(rand.NewPCG(1, 2))

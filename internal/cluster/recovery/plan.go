@@ -36,8 +36,8 @@ const (
 	// Unfinished means that an earlier run has committed its plan, and that only Request.Yes is missing to end it.
 	Unfinished Outcome = "unfinished"
 	Cancelled  Outcome = "cancelled"
-	// Released means that Request.Cancel has found no plan, because there was none or because all nodes have committed it.
-	Released Outcome = "released"
+	// NothingToCancel means that Request.Cancel has found no plan, because there was none or because all nodes have committed it.
+	NothingToCancel Outcome = "nothing_to_cancel"
 )
 
 // Action is what happens to a group.

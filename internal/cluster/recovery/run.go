@@ -193,7 +193,7 @@ func (c *command) cancel() (Report, error) {
 	if c.hasCommitted() || c.hasCommittedEarlier() {
 		return Report{}, fmt.Errorf("node %q has committed a plan, so the recovery cannot be cancelled; repeat the command without --cancel", c.winner.name)
 	}
-	outcome := Released
+	outcome := NothingToCancel
 	if slices.ContainsFunc(c.sessions, (*session).isPrepared) {
 		outcome = Cancelled
 	}
