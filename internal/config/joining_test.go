@@ -29,6 +29,7 @@ func TestJoiningIsRefused(t *testing.T) {
 	}{
 		{[]string{"cluster.join=10.0.0.1:9090"}, joinSetting},
 		{[]string{own, secret, "cluster.join=10.0.0.1"}, joinSetting},
+		{[]string{own, secret, "cluster.node_name=a,b"}, "cluster.node_name"},
 		{[]string{own}, "cluster.auth.shared_secret"},
 		{[]string{"cluster.peer_address=0.0.0.0:9090"}, peerAddressSetting},
 	} {

@@ -184,6 +184,26 @@ func TestJoin(t *testing.T) {
 	}
 }
 
+func TestJoinExplainsAClosedConnection(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			conn.Read(make([]byte, 1))
+			conn.Close()
+		}
+	}()
+	m := member(1, 0, "b:1")
+	own := joinedOptions(m)
+	own.Secret = newSecret
+	if _, err := Join(t.Context(), own, l.Addr().String(), m.Disk, nil); !strings.Contains(fmt.Sprint(err), "cluster.tls.enabled") {
+		t.Errorf("got %v, want the settings to compare", err)
+	}
+}
+
 // A node without a secret trusts every founder, but lets nobody join.
 func TestJoinNeedsTheSecret(t *testing.T) {
 	o := options(0, "a:1")
