@@ -103,7 +103,7 @@ func (q *Query) Streams() (iter.Seq[schema.StreamInfo], galgo.Code) {
 	if !q.allows(metadata.RuleGetStreams, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	if catchesUp(q) || q.strict && q.incomplete(q.view.AllPartitions()) || !q.reserve(int(q.view.Counts().Streams)*streamSize) {
+	if q.strict && q.incomplete(q.view.AllPartitions()) || !q.strict && catchesUp(q) || !q.reserve(int(q.view.Counts().Streams)*streamSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	return each(q.view.Streams(), q.streamInfo), galgo.CodeOK

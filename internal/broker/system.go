@@ -14,15 +14,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Stats returns the statistics of this node, with the sizes of all partitions whose nodes respond. It does not fail
-// because of the others, since monitoring needs it most while nodes are down.
-func (q *Query) Stats() (backend.Stats, galgo.Code) {
-	s, _, code := KnownStats(q)
-	return s, code
-}
-
-// KnownStats is Query.Stats, and also reports whether the sums include all partitions.
-func KnownStats(q *Query) (_ backend.Stats, complete bool, _ galgo.Code) {
+// Stats returns the statistics of this node, with the sizes of all partitions whose nodes respond, and reports whether
+// those are all. It does not fail because of the others, since monitoring needs it most while nodes are down.
+func (q *Query) Stats() (_ backend.Stats, complete bool, _ galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return backend.Stats{}, false, galgo.CodeUnauthorized
 	}

@@ -19,7 +19,7 @@ func (c *classicConn) node(ctx context.Context, r *classicRequest) *broker.Query
 }
 
 func (c *classicConn) getStats(ctx context.Context, r *classicRequest) galgo.Code {
-	s, code := c.node(ctx, r).Stats()
+	s, _, code := c.node(ctx, r).Stats()
 	return find(c, r, s, code, func(s *backend.Stats) classic.Stats { return classic.Stats(StatsOf(s)) })
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *reader) stats([]byte) galgo.Code {
-	s, code := a.Stats()
+	s, _, code := a.Stats()
 	if code == galgo.CodeOK {
 		a.body = a.layout.AppendStats(nil, StatsOf(&s))
 	}

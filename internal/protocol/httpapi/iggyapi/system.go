@@ -29,7 +29,10 @@ func respondFromNode[T, J any](p *params, as func(T) J, find func(*broker.Query)
 }
 
 func getStats(r *httpapi.Request) error {
-	return respondFromNode(paramsOf(r), statsOf, (*broker.Query).Stats)
+	return respondFromNode(paramsOf(r), statsOf, func(q *broker.Query) (backend.Stats, galgo.Code) {
+		s, _, code := q.Stats()
+		return s, code
+	})
 }
 
 func statsOf(s backend.Stats) map[string]any {

@@ -80,7 +80,7 @@ func getOverview(r *request) error {
 	defer cancel()
 	q := r.Conn.QueryNode(ctx, r.Session)
 	defer q.Done()
-	s, complete, code := broker.KnownStats(q)
+	s, complete, code := q.Stats()
 	membership := r.Conn.Cluster()
 	loads, loaded := q.Loads(membership)
 	groups, listed := q.List(broker.Listing{Of: broker.LevelGroup})
