@@ -13,6 +13,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
 
@@ -89,6 +90,7 @@ type pollCheck struct {
 	op       vsr.Op // the last op that the replica had applied
 	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
+	restFrom uint64 // unless 0, the response was full and ended before this offset
 }
 
 // from returns the offset that the polling strategy selects. next is the offset after the last
@@ -175,7 +177,9 @@ func (q *pollCheck) read() {
 		rest = tail
 	}
 	w.cover.PolledMessages += got
-	if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() && !q.remote || got == 0) {
+	if got < len(want) && reply.Bytes > segment.ReplyMax-1<<20 { // No message is that large.
+		q.restFrom = want[got]
+	} else if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() && !q.remote || got == 0) {
 		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, want[0], got, len(want), next, q.op)
 	}
 }
@@ -326,11 +330,11 @@ func (c *client) compareOffset(n *node, group vsr.GroupID, op vsr.Op, k consumer
 	}
 }
 
-// readNow polls a partition from its first message, without network delays. It retries, because a
+// readNow polls a partition from its first message, or from where the last response was full, without network delays. It retries, because a
 // node without a recent heartbeat from its primary may refuse the poll.
 func (q *pollCheck) readNow(group uint64) {
 	w := q.n.w
-	q.strategy = galgo.FromOffset(0)
+	q.strategy, q.restFrom = galgo.FromOffset(q.restFrom), 0
 	code, busy := galgo.CodeTransientNotAccepted, false
 	ask := func() {
 		busy = true
