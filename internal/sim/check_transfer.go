@@ -236,12 +236,13 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
 		}
 		if victim != nil && t.staged > 0 {
+			inSegments := t.written - t.staged
 			if lost, t.offers = t.restart(victim), nil; w.failure != nil {
 				return "a node has not started"
 			}
-			if victim == n { // Its start may also repeat the copying.
+			if victim == n { // Its start may also repeat the copying, and its repair the direct writes that were not in its log yet.
 				_, again := t.notInSegments(n)
-				replayed, copies = replayed+again, 2*copies
+				replayed, copies = replayed+again+inSegments, 2*copies
 			}
 			n.engine.SetTransferRate(uint64(rate))
 			victim = nil
