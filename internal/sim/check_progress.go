@@ -10,6 +10,9 @@ import (
 // progressTimeout is how long a progress check may take while the load goes on.
 const progressTimeout = 60 * second
 
+// overloadTimeout is how long a progress check keeps a load under which galgo promises no progress.
+const overloadTimeout = 3 * second
+
 // progressInterval is the time between two evaluations of a progress check.
 const progressInterval = 100 * millisecond
 
@@ -35,12 +38,16 @@ func (w *world) progressUnderLoad() {
 // awaitUnderLoad runs events until waitsFor returns "", and reports whether it did. After
 // progressTimeout it fails the run with the last result of waitsFor.
 func (w *world) awaitUnderLoad(waitsFor func() string) bool {
-	for until := w.now + progressTimeout; w.runFor(progressInterval); {
+	for began, stored := w.now, w.transfers.stored; w.runFor(progressInterval); stored = w.transfers.stored {
 		left := waitsFor()
 		if left == "" {
 			return true
 		}
-		if w.now >= until {
+		// A source keeps only so much log for a peer (T2). Some plans write that in milliseconds, and no transfer is as fast.
+		if w.now-began > overloadTimeout && w.transfers.stored-stored > 2*int64(w.plan.config.WAL.Limit) {
+			w.plan.work.payloadMax, w.plan.work.big = min(w.plan.work.payloadMax, 256), 0
+		}
+		if w.now-began >= progressTimeout {
 			w.fail("progress", "after %d s under load without faults: %s", progressTimeout/second, left)
 		}
 	}
