@@ -154,7 +154,13 @@ func commitsOf(v *metadata.View, t *metadata.Topic) map[topicCommit]int64 {
 func (c *restoreCheck) checkCommits(v *metadata.View, t *metadata.Topic, r *metadata.Restore) {
 	got := commitsOf(v, t)
 	if r.Until == 0 {
-		if want := commitsOf(c.from.view, sourceTopic(c.from, v, t)); !maps.Equal(got, want) {
+		want := commitsOf(c.from.view, sourceTopic(c.from, v, t))
+		for key, next := range want { // order-free: the entries are independent.
+			if p, ok := v.Partition(t, key.partition); ok {
+				want[key] = c.w.model.group(vsr.GroupID(p.Group)).imports.restoredCommit(next)
+			}
+		}
+		if !maps.Equal(got, want) {
 			c.w.fail("restore", "topic %s has the commits %v, and its backup %v", t.Name, got, want)
 		}
 		return
@@ -162,12 +168,12 @@ func (c *restoreCheck) checkCommits(v *metadata.View, t *metadata.Topic, r *meta
 	for p := range v.Partitions(t) {
 		g := c.w.model.group(vsr.GroupID(p.Group))
 		var want map[topicCommit]int64
-		if source := g.imports.committed; source != nil {
+		if source, partial := g.imports.committed, g.imports.partial; source != nil && (partial == nil || len(partial.Segments) > 0) {
 			topic, _ := c.earlier.view.TopicOf(source)
 			want = commitsOf(c.earlier.view, topic)
 		}
 		for key, next := range got { // order-free: any wrong one fails the run in the same way
-			if earlier, ok := want[key]; key.partition == p.ID && (ok && next != earlier || !ok && uint64(next) > g.imports.first) {
+			if earlier, ok := want[key]; key.partition == p.ID && (ok && next != g.imports.restoredCommit(earlier) || !ok && uint64(next) > g.imports.first) {
 				c.w.fail("restore", "partition %d of topic %s has the commits %v, and the earlier backup %v", p.ID, t.Name, got, want)
 			}
 		}

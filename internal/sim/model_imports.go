@@ -21,6 +21,7 @@ type importModel struct {
 
 	first, next uint64
 	committed   *metadata.Partition // for a point in time, the one in the earlier backup; may be nil
+	partial     *archive.Partition  // the backup that it starts with, if that is partial
 	gaps        *rewriteModel       // the offsets that compaction had removed
 }
 
@@ -34,6 +35,14 @@ func (im *importModel) end() uint64 {
 		return 0
 	}
 	return im.batches[len(im.batches)-1].end
+}
+
+// restoredCommit returns what a commit of the backup becomes. One beyond the end of a partial backup is moved back.
+func (im *importModel) restoredCommit(next int64) int64 {
+	if im.partial != nil {
+		return min(next, int64(im.partial.Next))
+	}
+	return next
 }
 
 // learnImport applies an OpImport or OpImported. One that does not continue the partition does nothing.
@@ -214,6 +223,9 @@ func (g *groupModel) takeOver(op vsr.Op, end *partition.ImportEnd, s importSourc
 	im := &g.imports
 	if im.first, im.next = end.First, end.Next; s.earlier != nil {
 		im.committed = s.earlier.described
+	}
+	if start := s.start(); start.Partial {
+		im.partial = &start.Partition
 	}
 	g.next, g.time, g.recordsDeleted = end.Next, end.Time, true
 	g.truncations = append(g.truncations, storedTruncation{op, 0, end.First})
