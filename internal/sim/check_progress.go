@@ -10,8 +10,8 @@ import (
 // progressTimeout is how long a progress check may take while the load goes on.
 const progressTimeout = 60 * second
 
-// overloadTimeout is how long a progress check keeps a load under which galgo promises no progress.
-const overloadTimeout = 3 * second
+// unpromisedTimeout is how long a progress check keeps conditions under which galgo promises no progress.
+const unpromisedTimeout = 3 * second
 
 // progressInterval is the time between two evaluations of a progress check.
 const progressInterval = 100 * millisecond
@@ -43,15 +43,24 @@ func (w *world) awaitUnderLoad(waitsFor func() string) bool {
 		if left == "" {
 			return true
 		}
-		// A source keeps only so much log for a peer (T2). Some plans write that in milliseconds, and no transfer is as fast.
-		if w.now-began > overloadTimeout && w.transfers.stored-stored > 2*int64(w.plan.config.WAL.Limit) {
-			w.plan.work.payloadMax, w.plan.work.big = min(w.plan.work.payloadMax, 256), 0
+		if w.now-began > unpromisedTimeout {
+			w.endUnpromised(w.transfers.stored - stored)
 		}
 		if w.now-began >= progressTimeout {
 			w.fail("progress", "after %d s under load without faults: %s", progressTimeout/second, left)
 		}
 	}
 	return false
+}
+
+// endUnpromised ends the conditions under which a replica may lag for ever. written is the bytes of the last progressInterval.
+func (w *world) endUnpromised(written int64) {
+	// A repair stops following the primary at a prepare that has overtaken another, and must read all later ones from its source.
+	w.net.keepPreparesInOrder()
+	// A source keeps only so much log for a peer (T2). Some plans write that in milliseconds, and no transfer is as fast.
+	if written > 2*int64(w.plan.config.WAL.Limit) {
+		w.plan.work.payloadMax, w.plan.work.big = min(w.plan.work.payloadMax, 256), 0
+	}
 }
 
 // runFor runs the events of the next µs. It returns false if the run has ended.

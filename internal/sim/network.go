@@ -40,6 +40,9 @@ type network struct {
 	cut  map[[2]membership.NodeID]bool // from, to; looked up, never ranged over
 	head []byte                        // scratch space for encoding a frame
 
+	// lastPrepare has the time at which the last prepare of each link arrives. It is nil until keepPreparesInOrder.
+	lastPrepare map[[2]membership.NodeID]int64
+
 	calls       *rand.Rand // For the requests of routers.
 	tamperRand  *rand.Rand
 	tampered    bool // a node is handling a tampered message
@@ -93,7 +96,18 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 			w.cover.FramesLate++
 			delay += between(t.rng, 0, p.lateMax)
 		}
+		if link := [2]membership.NodeID{from.id, to}; t.lastPrepare != nil && m.Kind == vsr.MessagePrepare {
+			delay = max(delay, t.lastPrepare[link]+1-w.now)
+			t.lastPrepare[link] = w.now + delay
+		}
 		w.after(delay, func() { t.deliver(from.id, w.nodes[to], frame) })
+	}
+}
+
+// keepPreparesInOrder makes each link deliver prepares in order from now on, as a real connection does.
+func (t *network) keepPreparesInOrder() {
+	if t.lastPrepare == nil {
+		t.lastPrepare = map[[2]membership.NodeID]int64{}
 	}
 }
 
