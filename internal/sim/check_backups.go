@@ -70,8 +70,8 @@ func (c *backupCheck) learn(p *vsr.Prepare, before *metadata.View) {
 	w := c.w
 	times := opTimes{applied: uint64(epoch + w.now)}
 	if !w.plan.faults[faultClock] {
-		const ahead = 200 // Ops that are proposed within one µs get later timestamps, so that those ascend.
-		times.proposed = p.Timestamp - ahead
+		const ahead = 200                                      // Ops that are proposed within one µs get later timestamps, so that those ascend.
+		times.proposed = p.Timestamp - min(p.Timestamp, ahead) // A reconfiguration in an empty log has the timestamp 1.
 	}
 	c.ops[p.Group] = append(c.ops[p.Group][:p.Op-1], times)
 	if p.Group != vsr.MetadataGroup || schema.Operation(p.Operation) != schema.OperationBackup {
