@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"path"
@@ -39,6 +40,8 @@ type transferCheck struct {
 
 	offers map[offerKey]promisedLog   // looked up, never ranged over
 	logged [membership.NodesMax]int64 // bytes of the ops that each node has applied
+
+	oldestOffer map[vsr.GroupID]vsr.Op // that n has got while it catches up
 
 	// proposed counts the bytes that n has prepared as a primary. It writes large batches before they are committed.
 	proposed     int64
@@ -225,14 +228,15 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	missed, replayed := t.notInSegments(n)
 	lost, copies := int64(0), int64(1) // The rest of a segment is staged, and then copied to its place.
 	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
-	t.proposed, t.lastProposed = 0, map[vsr.GroupID]vsr.Op{}
+	t.proposed, t.lastProposed, t.oldestOffer = 0, map[vsr.GroupID]vsr.Op{}, map[vsr.GroupID]vsr.Op{}
+	old := t.batches
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
 	n.engine.SetTransferRate(uint64(rate))
 	victim, behind := pick(t.rng, nil, n, pick(t.rng, w.nodes...)), w.catchingUp()
 	w.awaitUnderLoad(func() string {
 		t.checkpointOthers(n)
 		fresh := t.stored - before
-		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && !t.unlimited && t.staged > allowed {
+		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && !t.unlimited && t.staged > allowed && t.staged > allowed+t.aboveOffers(old) {
 			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
 		}
 		if victim != nil && t.staged > 0 {
@@ -261,6 +265,16 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 		n.engine.SetTransferRate(0)
 	}
 	w.cover.CaughtUpUnderLoad++
+}
+
+// aboveOffers returns the bytes of the batches that the oldest offer of their group has lacked. The rate limit spares them (T6).
+func (t *transferCheck) aboveOffers(batches []committedBatch) (size int64) {
+	for _, b := range batches {
+		if op, offered := t.oldestOffer[b.group]; offered && b.op > op {
+			size += b.size
+		}
+	}
+	return size
 }
 
 // notInSegments returns the bytes of the batches that a node lacks at its start, and of those that it
@@ -318,6 +332,9 @@ func (t *transferCheck) watches(node membership.NodeID) bool {
 func (t *transferCheck) sends(source *node, m *membership.Frame) {
 	if source == t.n && m.Kind == vsr.MessagePrepare && m.Op > t.lastProposed[m.Group] {
 		t.proposed, t.lastProposed[m.Group] = t.proposed+int64(m.Prepare.Size), m.Op
+	}
+	if t.n != nil && m.To() == t.n.id && m.Kind == vsr.MessageOffer && m.Offer.Op > 0 {
+		t.oldestOffer[m.Group] = min(cmp.Or(t.oldestOffer[m.Group], m.Offer.Op), m.Offer.Op)
 	}
 	if !t.watches(m.To()) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
 		return
