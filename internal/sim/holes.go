@@ -220,8 +220,11 @@ func (k *checks) holesFilled(n *node) {
 
 // holeHasACause checks that recovery finds corrupt ops only if the node's disk was corrupted since
 // its last complete repair. A failed sync also explains them, since it may leave a repaired body
-// only in the page cache.
+// only in the page cache. A replica that the node has yet to delete is never repaired.
 func (k *checks) holeHasACause(n *node, s replica.Status) {
+	if s.Holes > 0 && s.Group != vsr.MetadataGroup && (!k.w.model.exists(s.Group) || !n.hasReplica(s.Group)) {
+		return
+	}
 	if p := &k.w.plan; s.Holes > 0 && !n.holed && !n.corrupt && !p.faults[faultSync] && !p.faults[faultDecay] {
 		k.w.fail("holes", "node %d starts with %d corrupt ops of group %d, but no fault has corrupted its disk", n.id, s.Holes, s.Group)
 	}
