@@ -10,8 +10,8 @@ import (
 // progressTimeout is how long a progress check may take while the load goes on.
 const progressTimeout = 60 * second
 
-// unpromisedTimeout is how long a progress check keeps conditions under which galgo promises no progress.
-const unpromisedTimeout = 3 * second
+// strictTimeout is how long a progress check keeps conditions under which galgo promises no progress.
+const strictTimeout = 3 * second
 
 // progressInterval is the time between two evaluations of a progress check.
 const progressInterval = 100 * millisecond
@@ -43,8 +43,8 @@ func (w *world) awaitUnderLoad(waitsFor func() string) bool {
 		if left == "" {
 			return true
 		}
-		if w.now-began > unpromisedTimeout {
-			w.endUnpromised(w.transfers.stored - stored)
+		if w.now-began > strictTimeout {
+			w.relaxConditions(w.transfers.stored - stored)
 		}
 		if w.now-began >= progressTimeout {
 			w.fail("progress", "after %d s under load without faults: %s", progressTimeout/second, left)
@@ -53,8 +53,8 @@ func (w *world) awaitUnderLoad(waitsFor func() string) bool {
 	return false
 }
 
-// endUnpromised ends the conditions under which a replica may lag for ever. written is the bytes of the last progressInterval.
-func (w *world) endUnpromised(written int64) {
+// relaxConditions ends the conditions under which a replica may lag for ever. written is the bytes of the last progressInterval.
+func (w *world) relaxConditions(written int64) {
 	// A repair stops following the primary at a prepare that has overtaken another, and must read all later ones from its source.
 	w.net.keepPreparesInOrder()
 	// A source keeps only so much log for a peer (T2). Some plans write that in milliseconds, and no transfer is as fast.
