@@ -42,6 +42,8 @@ type transferCheck struct {
 	logged [membership.NodesMax]int64 // bytes of the ops that each node has applied
 
 	oldestOffer map[vsr.GroupID]vsr.Op // that n has got while it catches up
+	// failingUntil is when each node has retried its last failed write of a segment. Until then it keeps no log for peers (T2).
+	failingUntil [membership.NodesMax]int64
 
 	// proposed counts the bytes that n has prepared as a primary. It writes large batches before they are committed.
 	proposed     int64
@@ -167,6 +169,9 @@ func (n *node) free() (free, total uint64, err error) {
 
 func (t *transferCheck) noted(n *node, msg string) {
 	t.unlimited = t.unlimited || n == t.n && strings.HasPrefix(msg, "catching up without the rate limit")
+	if strings.HasPrefix(msg, "cannot write a segment") {
+		t.failingUntil[n.id] = t.w.now + 2*second
+	}
 }
 
 // removes notes that a node may be making room for a transfer. Its checkpoint still lists the segment,
@@ -345,7 +350,7 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 		limit = int64(c.Metadata.CheckpointBytes)
 	}
 	switch p, open := t.offers[key]; {
-	case !open || t.w.now-p.at > 5*int64(t.w.plan.timing.RepairTicks)*10*millisecond || t.logged[source.id]-p.logged > limit:
+	case !open || p.at < t.failingUntil[source.id] || t.w.now-p.at > 5*int64(t.w.plan.timing.RepairTicks)*10*millisecond || t.logged[source.id]-p.logged > limit:
 	case m.Kind == vsr.MessageOffer:
 		p.above = m.Offer.Op
 		t.offers[key] = p
