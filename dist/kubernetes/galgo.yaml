@@ -200,6 +200,9 @@ spec:
               value: $(POD_NAME).galgo-nodes.$(POD_NAMESPACE).svc.cluster.local:9090
             - name: GALGO_CLUSTER_JOIN
               valueFrom: {configMapKeyRef: {name: galgo, key: join, optional: true}}
+            # Kubernetes copies this label from the node since 1.35. Without it the zone is empty.
+            - name: GALGO_CLUSTER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - name: GALGO_CLUSTER_AUTH_SHARED_SECRET
               valueFrom: {secretKeyRef: {name: "galgo", key: shared-secret}}
             - name: GALGO_CLUSTER_AUTH_PREVIOUS_SHARED_SECRET
