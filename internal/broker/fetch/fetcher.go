@@ -88,14 +88,11 @@ func (f *Fetcher) Reserve(ctx context.Context, least, expected int64) (charge, c
 func (f *Fetcher) Stats(ctx context.Context, group uint64) (_ partition.Snapshot, ok bool) {
 	stats, ok := f.backend.Stats(group)
 	if stats.Remote && stats.Behind {
-		f.awaitStats(ctx, group) // Even if this fails, the node may have got a replica meanwhile.
+		// Even if the wait fails, the node may have got a replica meanwhile.
+		await.True(ctx, f.waiter, func(done func(bool)) { f.backend.AwaitStats(group, done) })
 		return f.backend.Stats(group)
 	}
 	return stats, ok
-}
-
-func (f *Fetcher) awaitStats(ctx context.Context, group uint64) bool {
-	return await.True(ctx, f.waiter, func(done func(bool)) { f.backend.AwaitStats(group, done) })
 }
 
 // MeanSize returns the average size of the messages of a partition.

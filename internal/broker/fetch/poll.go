@@ -80,9 +80,9 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 	}
 	if code == galgo.CodeOK { // After a timeout the backend may still write the plan.
 		m.Partition, m.Current = p.ID, m.plan.Current
-	}
-	if code == galgo.CodeOK && err != nil {
-		code = f.readFailed(p, m, err)
+		if err != nil {
+			code = f.readFailed(p, m, err)
+		}
 	}
 	switch {
 	case code != galgo.CodeOK:
