@@ -238,7 +238,7 @@ func (w *world) readAll() {
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {
 			q := &pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: vsr.GroupID(p.Group), count: 1 << 30}
-			for more := true; more; more = q.restFrom > 0 {
+			for more := true; more; more = q.resumeAt > 0 {
 				q.readNow(p.Group)
 			}
 		}

@@ -241,7 +241,7 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	w.awaitUnderLoad(func() string {
 		t.checkpointOthers(n)
 		fresh := t.stored - before
-		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && !t.unlimited && t.staged > allowed && t.staged > allowed+t.aboveOffers(old) {
+		if allowed := rate*(w.now-began)/second + rate/5 + 2*vsr.ChunkMax + fresh; rate > 0 && !t.unlimited && t.staged > allowed && t.staged > allowed+t.exemptFromRateLimit(old) {
 			w.fail("transfer", "%v has staged %d bytes in %s s with a limit of %d a second; only %d bytes are new", n, t.staged, seconds(w.now-began), rate, fresh)
 		}
 		if victim != nil && t.staged > 0 {
@@ -272,8 +272,8 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	w.cover.CaughtUpUnderLoad++
 }
 
-// aboveOffers returns the bytes of the batches that the oldest offer of their group has lacked. The rate limit spares them (T6).
-func (t *transferCheck) aboveOffers(batches []committedBatch) (size int64) {
+// exemptFromRateLimit returns the bytes of the batches that the oldest offer of their group has lacked. The rate limit spares them (T6).
+func (t *transferCheck) exemptFromRateLimit(batches []committedBatch) (size int64) {
 	for _, b := range batches {
 		if op, offered := t.oldestOffer[b.group]; offered && b.op > op {
 			size += b.size

@@ -90,7 +90,7 @@ type pollCheck struct {
 	op       vsr.Op // the last op that the replica had applied
 	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
-	restFrom uint64 // unless 0, the response was full and ended before this offset
+	resumeAt uint64 // unless 0, the response was full and ended before this offset
 }
 
 // from returns the offset that the polling strategy selects. next is the offset after the last
@@ -178,7 +178,7 @@ func (q *pollCheck) read() {
 	}
 	w.cover.PolledMessages += got
 	if got < len(want) && reply.Bytes > segment.ReplyMax-1<<20 { // No message is that large.
-		q.restFrom = want[got]
+		q.resumeAt = want[got]
 	} else if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() && !q.remote || got == 0) {
 		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, want[0], got, len(want), next, q.op)
 	}
@@ -334,7 +334,7 @@ func (c *client) compareOffset(n *node, group vsr.GroupID, op vsr.Op, k consumer
 // node without a recent heartbeat from its primary may refuse the poll.
 func (q *pollCheck) readNow(group uint64) {
 	w := q.n.w
-	q.strategy, q.restFrom = galgo.FromOffset(q.restFrom), 0
+	q.strategy, q.resumeAt = galgo.FromOffset(q.resumeAt), 0
 	code, busy := galgo.CodeTransientNotAccepted, false
 	ask := func() {
 		busy = true
