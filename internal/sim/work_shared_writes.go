@@ -225,8 +225,12 @@ func (o *offsetWrite) checkResponse(w *world, r partition.OffsetReply, repeated 
 	case galgo.CodeResourceNotFound, galgo.CodeInvalidOffset, galgo.CodeConsumerOffsetNotFound:
 		// In a cluster, a former primary may refuse by a state that lacks the first attempt.
 		now, exists := w.model.metadata.View().PartitionOf(o.partition.Group)
-		if repeated && len(w.nodes) == 1 && !g.forgot && exists && sameIncarnation(now, o.partition) {
+		switch {
+		case g.forgot || !exists || !sameIncarnation(now, o.partition):
+		case repeated && len(w.nodes) == 1:
 			w.fail("once", "group %d responds with %v to a repeat of the offset write %+v", g.id, r.Code, o)
+		case r.Code == galgo.CodeInvalidOffset && o.consumer.Kind == galgo.ConsumerExternal:
+			w.fail("offsets", "group %d refuses the offset of an external group without a purge: %+v", g.id, o)
 		}
 	default:
 		w.fail("offsets", "the offset write %+v fails with %v", o, r.Code)
