@@ -126,6 +126,17 @@ func TestSharedSessionIsRememberedUntilItEnds(t *testing.T) {
 	}
 }
 
+func TestAForgottenWriteOfASharedSessionIsTooOld(t *testing.T) {
+	r, id := newRig(t, smallConfig(newDisk())), NewSharedProducer(7).ID
+	r.apply(Entry{Operation: OpRaise})
+	for number := range uint64(1000) { // more than are remembered
+		r.sendAs(id, number+1, 1, 8)
+	}
+	if got, _ := r.m.CheckIdempotent(id, 1); got != TooOld {
+		t.Errorf("verdict %v, want %v", got, TooOld)
+	}
+}
+
 func TestFullTableRefusesNewSessions(t *testing.T) {
 	m := &Machine{producers: newProducers(1, 1)}
 	m.applyRaise(&Entry{})

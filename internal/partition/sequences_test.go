@@ -13,6 +13,15 @@ func TestSequenceGolden(t *testing.T) {
 	}
 }
 
+func TestAnUnknownStrictProducerStartsAtZero(t *testing.T) {
+	r, id := newRig(t, smallConfig(newDisk())), NewProducer(StrictProducer, make([]byte, StrictProducer.UniqueSize())).ID
+	for first, want := range map[int32]Verdict{0: Fresh, 77: Unknown} {
+		if got, _ := r.m.CheckSequenced(id, NewSequence(1, first, 2), false); got != want {
+			t.Errorf("sequence %d: verdict %d, want %d", first, got, want)
+		}
+	}
+}
+
 func TestSequenceRules(t *testing.T) {
 	d := newDisk()
 	r, id := newRig(t, smallConfig(d)), NewSequencedProducer(9).ID
