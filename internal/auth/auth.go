@@ -1,6 +1,5 @@
-// Package auth hashes and verifies passwords with argon2id, in the PHC string format, and generates
-// and hashes access tokens. It limits concurrent password hashes, because each one takes much
-// memory.
+// Package auth hashes and verifies passwords with argon2id, in the PHC string format, derives the keys of SCRAM, and
+// generates and hashes access tokens. It limits concurrent password hashes, because each one takes much memory.
 //
 // Plain passwords and tokens are never stored, logged or put into an error.
 package auth
@@ -10,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -76,12 +76,16 @@ func Hash(password []byte, salt [SaltLen]byte, params Params) string {
 	return encoded{params: params, salt: salt[:], key: derive(password, salt[:], params, keyLen)}.String()
 }
 
-// Verify reports whether password matches hash, comparing in constant time. The parameters in hash
-// determine the cost. The error is ErrFormat if hash is malformed.
-func Verify(hash string, password []byte) (bool, error) {
-	want, err := parse(hash)
+// Verify reports whether password matches the text of a StoredPassword, comparing in constant time. The parameters in
+// the text determine the cost. The error is ErrFormat if it is malformed.
+func Verify(stored string, password []byte) (bool, error) {
+	p, err := ParseStoredPassword(stored)
 	if err != nil {
 		return false, err
+	}
+	want := p.hash
+	if want == nil {
+		return slices.ContainsFunc(p.scram, func(k SCRAMKeys) bool { return k.matches(password) }), nil
 	}
 	got := derive(password, want.salt, want.params, uint32(len(want.key)))
 	return subtle.ConstantTimeCompare(got, want.key) == 1, nil

@@ -116,7 +116,7 @@ func (h *Hasher) Verify(ctx context.Context, hash string, password []byte) (bool
 	if h.verified.has(hash, password) {
 		return true, nil
 	}
-	right, err := h.verify(hash, password)
+	right, err := h.verifyAtFullCost(hash, password)
 	if right {
 		h.verified.add(hash, password)
 	}
@@ -130,6 +130,15 @@ func (h *Hasher) VerifyUncached(ctx context.Context, hash string, password []byt
 		return false, err
 	}
 	defer h.leave()
+	return h.verifyAtFullCost(hash, password)
+}
+
+// verifyAtFullCost takes the time of an argon2id hash also for a user who has only the keys of SCRAM. A faster refusal
+// would reveal that the user exists.
+func (h *Hasher) verifyAtFullCost(hash string, password []byte) (bool, error) {
+	if !hasHash(hash) {
+		_, _ = h.verify(h.decoy, password)
+	}
 	return h.verify(hash, password)
 }
 

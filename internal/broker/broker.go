@@ -71,7 +71,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)
 	b.limits.Watch(b.sampleLimits)
-	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled})
+	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: o.SCRAM})
 	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust})
 	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Memory: b.budget, Decompression: b.compression, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
 	b.groups = groups.New(groups.Config{

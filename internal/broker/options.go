@@ -77,6 +77,8 @@ type Options struct {
 
 	// LoginsUnthrottled disables the delays after wrong passwords.
 	LoginsUnthrottled bool
+	// SCRAM stores the keys of SCRAM with each new password.
+	SCRAM bool
 
 	// Encrypted says that the node encrypts its data. The broker only reports that.
 	Encrypted bool

@@ -44,7 +44,7 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	user.Permissions = u.Permissions
 	c.link.Flush()
 	var err error
-	if user.PasswordHash, err = c.broker.options.Hasher.Hash(ctx, []byte(u.Password)); err != nil {
+	if user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password); err != nil {
 		return refused(op, galgo.CodeTransientNotAccepted)
 	}
 	return c.changeWithSecret(ctx, s, r, op, []byte(u.Name), user)
@@ -125,7 +125,7 @@ func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user 
 	} else {
 		c.link.Flush()
 		var err error
-		if reset.PasswordHash, err = c.broker.options.Hasher.Hash(ctx, []byte(password)); err != nil {
+		if reset.PasswordHash, err = c.Auth().HashPassword(ctx, password); err != nil {
 			return refused(op, galgo.CodeTransientNotAccepted)
 		}
 	}

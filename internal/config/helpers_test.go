@@ -166,6 +166,7 @@ var others = map[string]string{
 	"kafka.advertised_address":                  "example.com:9192",
 	"kafka.external_addresses":                  "[localhost:19092]",
 	"kafka.anonymous_user":                      "guest",
+	"kafka.scram":                               "true",
 	"kafka.auto_create_topics":                  "false",
 	"kafka.partitions":                          "3",
 	"kafka.tls.enabled":                         "true",

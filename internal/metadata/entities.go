@@ -94,7 +94,7 @@ type User struct {
 	// Born is the op that created the user. Ids are reused, so it distinguishes the user from a
 	// deleted one with the same id.
 	Born uint64
-	// PasswordHash is an encoded argon2id hash, and PasswordOp the op that set it.
+	// PasswordHash is the text of an auth.StoredPassword, and PasswordOp the op that set it.
 	PasswordHash string
 	PasswordOp   uint64
 	Active       bool

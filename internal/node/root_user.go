@@ -10,6 +10,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // rootUser is the first user as this node would create it.
@@ -19,13 +20,16 @@ type rootUser struct {
 }
 
 // newRootUser chooses the name and the password, and logs the choice.
-func newRootUser(ctx context.Context, cfg *config.Config, log *slog.Logger) (*rootUser, error) {
+func newRootUser(ctx context.Context, cfg *config.Config, level schema.Level, log *slog.Logger) (*rootUser, error) {
 	name, password, generated := rootCredentials(cfg, log)
 	hasher, err := auth.NewHasher(auth.HasherOptions{})
 	if err != nil {
 		return nil, err
 	}
 	hash, err := hasher.Hash(ctx, []byte(password))
+	if err == nil && cfg.Kafka.SCRAM && level >= schema.Level3 {
+		hash, err = auth.AddSCRAMKeys(hash, []byte(password))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("root user: %w", err)
 	}

@@ -78,6 +78,8 @@ type Config struct {
 	Warn    func(message string, attrs ...slog.Attr)
 	// Unthrottled disables the delays after wrong passwords.
 	Unthrottled bool
+	// SCRAM stores the keys of SCRAM with each new password.
+	SCRAM bool
 }
 
 // Service remembers the failed logins of a node. It is safe for concurrent use.
@@ -258,8 +260,7 @@ func (a Authenticator) Rehash(ctx context.Context, u *metadata.User, current, ne
 		return 0, "", auth.ErrBusy
 	}
 	defer func() { leave(refusal != galgo.CodeOK) }()
-	hasher := a.service.cfg.Hasher
-	right, err := hasher.Verify(ctx, u.PasswordHash, []byte(current))
+	right, err := a.service.cfg.Hasher.Verify(ctx, u.PasswordHash, []byte(current))
 	switch {
 	case errors.Is(err, auth.ErrFormat):
 		a.logBadHash(u, err)
@@ -269,6 +270,6 @@ func (a Authenticator) Rehash(ctx context.Context, u *metadata.User, current, ne
 	case !right:
 		return galgo.CodeInvalidCredentials, "", nil
 	}
-	hash, err = hasher.Hash(ctx, []byte(next))
+	hash, err = a.HashPassword(ctx, next)
 	return galgo.CodeOK, hash, err
 }

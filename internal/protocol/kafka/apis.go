@@ -54,6 +54,8 @@ func frontAPIs() []api {
 		handle(0, 0, broker.KindRead, listReassignments),
 		handle(0, 2, broker.KindRead, electLeaders),
 		handle(0, 2, broker.KindRead, describeQuorum),
+		handle(0, 0, broker.KindRead, describeSCRAMCredentials),
+		handle(0, 0, broker.KindChange, alterSCRAMCredentials),
 		handle(0, 3, broker.KindRead, describeACLs),
 		handle(0, 3, broker.KindRead, createACLs),
 		handle(0, 3, broker.KindRead, deleteACLs),

@@ -2,7 +2,7 @@
 // encodes and decodes the requests and responses.
 //
 // A connection responds in request order. Produce requests are pipelined; every other request runs
-// exclusively on its connection. Clients authenticate with SASL PLAIN or act as
+// exclusively on its connection. Clients authenticate with SASL or act as
 // kafka.anonymous_user, and have no session in the replicated state.
 //
 // A Kafka topic name maps to a stream and a topic by the name alone (see

@@ -242,11 +242,10 @@ func (c *connection) writeFrame(frame []byte) error {
 // encode writes a response frame into an empty buffer. It returns nil if a field is longer than the
 // protocol allows.
 func (r *request) encode(b []byte, response kmsg.Response) []byte {
-	b = kbin.AppendInt32(b, 0)
 	if r.bare {
-		return b
+		return kbin.AppendBytes(b, response.(*kmsg.SASLAuthenticateResponse).SASLAuthBytes)
 	}
-	b = kbin.AppendInt32(b, r.correlation)
+	b = kbin.AppendInt32(kbin.AppendInt32(b, 0), r.correlation)
 	response.SetVersion(r.version)
 	if response.IsFlexible() && r.api.key != kmsg.ApiVersions.Int16() {
 		b = append(b, 0) // no tags

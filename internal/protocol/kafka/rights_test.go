@@ -40,7 +40,7 @@ func allowedUsers() map[kmsg.Key][]string {
 		kmsg.Metadata: all[2:], kmsg.OffsetForLeaderEpoch: all[2:], kmsg.ListOffsets: all[2:], kmsg.Produce: {sender, manager}, kmsg.Fetch: all[3:], kmsg.OffsetFetch: all[3:],
 		kmsg.AddPartitionsToTxn: all, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
 		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all,
-		kmsg.DescribeClientQuotas: all, kmsg.AlterClientQuotas: all, kmsg.DescribeUserSCRAMCredentials: all, kmsg.AlterUserSCRAMCredentials: all, kmsg.AlterReplicaLogDirs: all,
+		kmsg.DescribeClientQuotas: all, kmsg.AlterClientQuotas: all, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all,
 		kmsg.AlterPartitionAssignments: manage, kmsg.ElectLeaders: manage, kmsg.DescribeQuorum: nil,
 		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.CreateTopics: nil,
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,

@@ -3,6 +3,8 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,13 +16,8 @@ import (
 	"galgo/internal/broker/authn"
 )
 
-const (
-	mechanism = "PLAIN"
-	// tokenName is the user name that marks the password as an access token.
-	tokenName = "token"
-	// loginTime is how long a connection may hold its slot without authenticating.
-	loginTime = time.Minute
-)
+// loginTime is how long a connection may hold its slot without authenticating.
+const loginTime = time.Minute
 
 // step is the state of the SASL exchange.
 type step uint8
@@ -36,6 +33,7 @@ const (
 type login struct {
 	sentRequest bool // a valid request has arrived
 	step        step
+	next        saslStep // serves the next SaslAuthenticate, unless step is stepNone
 	overdue     *time.Timer
 	claims      authn.Claims
 	expires     bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
@@ -98,18 +96,19 @@ func (c *connection) signIn(r *request, who *authn.Identity) (ok bool) {
 }
 
 func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
-	response := &kmsg.SASLHandshakeResponse{SupportedMechanisms: []string{mechanism}}
-	switch l := &r.link.login; {
+	offered := slices.Sorted(maps.Keys(r.server.mechanisms))
+	response := &kmsg.SASLHandshakeResponse{SupportedMechanisms: offered}
+	switch l, first := &r.link.login, r.server.mechanisms[q.Mechanism]; {
 	case l.session != nil && (!l.expires || q.Version == 0) || l.step != stepNone:
 		response.ErrorCode = kerr.IllegalSaslState.Code
 		r.hangUp(errors.New("a connection signs in once, before its other requests"))
-	case q.Mechanism != mechanism:
+	case first == nil:
 		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
-		r.hangUp(fmt.Errorf("the mechanism %.20q is not supported: set sasl.mechanism=PLAIN in the client", q.Mechanism))
+		r.hangUp(fmt.Errorf("the mechanism %.20q is not offered: set sasl.mechanism in the client to one of %s; SCRAM needs kafka.scram", q.Mechanism, strings.Join(offered, ", ")))
 	case q.Version == 0:
-		l.step = stepBareToken
+		l.step, l.next = stepBareToken, first
 	default:
-		l.step = stepToken
+		l.step, l.next = stepToken, first
 	}
 	return response
 }
@@ -118,39 +117,44 @@ func saslAuthenticate(r *request, q *kmsg.SASLAuthenticateRequest) kmsg.Response
 	if r.link.login.step == stepNone {
 		return refuseLogin(r, kerr.IllegalSaslState, "SaslHandshake has to come first")
 	}
-	parts := strings.SplitN(string(q.SASLAuthBytes), "\x00", 3)
-	if len(parts) != 3 || parts[0] != "" && parts[0] != parts[1] {
-		return refuseLogin(r, kerr.SaslAuthenticationFailed, "PLAIN requires a user name and a password, and no other authorization id")
-	}
-	who, no := authenticate(r, parts[1], parts[2])
+	return r.link.login.next(r, string(q.SASLAuthBytes))
+}
+
+// challenge continues an exchange.
+func challenge(r *request, message string, next saslStep) kmsg.Response {
+	r.link.login.next = next
+	return &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(message)}
+}
+
+// saslResult is the end of an exchange.
+type saslResult struct {
+	who     authn.Identity
+	no      authn.Refusal
+	success string // the last message of the mechanism
+	wrong   string // explains a refusal of the credentials
+}
+
+func (s saslResult) respond(r *request) kmsg.Response {
+	l := &r.link.login
 	switch {
-	case no.Code != galgo.CodeOK: // clients treat every SASL error as fatal, but reconnect after a close
-		r.outcome = no.Code
+	case s.no.Code != galgo.CodeOK: // clients treat every SASL error as fatal, but reconnect after a close
+		r.outcome = s.no.Code
 		r.hangUp(errors.New("the login cannot be checked now: too many logins are in progress, or this node has no quorum"))
 		return nil
-	case no.Cause == galgo.CodePersonalAccessTokenExpired:
+	case s.no.Cause == galgo.CodePersonalAccessTokenExpired:
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, "the access token has expired: give the client a new one")
-	case !no.Refused() && r.link.login.session != nil && r.link.login.session.Actor != who.Actor:
+	case !s.no.Refused() && l.session != nil && l.session.Actor != s.who.Actor:
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, "a connection that signs in again must keep its user")
-	case no.Refused() || !r.link.signIn(r, &who):
-		return refuseLogin(r, kerr.SaslAuthenticationFailed, `wrong user name or password; an access token goes with the user name "`+tokenName+`"`)
+	case s.no.Refused() || !r.link.signIn(r, &s.who):
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, s.wrong)
 	}
-	response := kmsg.NewPtrSASLAuthenticateResponse()
-	expiry, expires := r.conn.Auth().Expiry(&r.link.login.claims)
+	response := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(s.success)}
+	expiry, expires := r.conn.Auth().Expiry(&l.claims)
 	if expires {
 		response.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
 	}
-	r.link.login.expires = expires
+	l.expires = expires
 	return response
-}
-
-func authenticate(r *request, name, secret string) (authn.Identity, authn.Refusal) {
-	if name == tokenName { // a user may have this name too
-		if who, no := r.conn.Auth().Bearer(r.ctx, secret); no.End == 0 || no.Cause == galgo.CodePersonalAccessTokenExpired {
-			return who, no
-		}
-	}
-	return r.conn.Auth().Authenticate(r.ctx, authn.Credentials{Password: &authn.Password{Name: name, Password: secret}})
 }
 
 func refuseLogin(r *request, e *kerr.Error, text string) kmsg.Response {

@@ -18,6 +18,7 @@ type Server struct {
 	data   *dataState
 	groups *groups.Coordinator[*hostedGroup]
 
+	mechanisms     map[string]saslStep
 	offsetsCursors offsetsCursors
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
@@ -31,7 +32,7 @@ type Server struct {
 }
 
 func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
-	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}}
+	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}, mechanisms: mechanismsOf(&cfg.Kafka)}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
 	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
 	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)

@@ -26,8 +26,6 @@ func unsupportedAPIs() []api {
 		always[*kmsg.DescribeDelegationTokenRequest](3, kmsg.DescribeDelegationTokenResponse{ErrorCode: noTokens}),
 		always[*kmsg.DescribeClientQuotasRequest](1, kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}}),
 		handle(0, 1, broker.KindRead, alterClientQuotas),
-		handle(0, 0, broker.KindRead, describeSCRAMCredentials),
-		handle(0, 0, broker.KindRead, alterSCRAMCredentials),
 		handle(0, 2, broker.KindRead, alterReplicaLogDirs),
 	}
 }
@@ -44,7 +42,6 @@ var (
 	noTransactions = kerr.TransactionalIDAuthorizationFailed.Code // as from FindCoordinator
 	noProducers    = newAPIError(kerr.UnsupportedVersion, "galgo does not list producers")
 	noQuotas       = newAPIError(kerr.InvalidRequest, "galgo has no client quotas")
-	noSCRAM        = newAPIError(kerr.UnsupportedSaslMechanism, "galgo has no SCRAM: use PLAIN, and see galgo user create")
 )
 
 // mapped returns the result of f for each item.
@@ -104,31 +101,6 @@ func alterClientQuotas(_ *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 			return kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name}
 		})
 		response.Entries = append(response.Entries, kmsg.AlterClientQuotasResponseEntry{Entity: entity, ErrorCode: noQuotas.code, ErrorMessage: noQuotas.text})
-	}
-	return response
-}
-
-func describeSCRAMCredentials(_ *request, q *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
-	response := new(kmsg.DescribeUserSCRAMCredentialsResponse)
-	for _, u := range q.Users {
-		response.Results = append(response.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{User: u.Name, ErrorCode: kerr.ResourceNotFound.Code, ErrorMessage: noSCRAM.text})
-	}
-	return response
-}
-
-func alterSCRAMCredentials(_ *request, q *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
-	response, listed := new(kmsg.AlterUserSCRAMCredentialsResponse), map[string]bool{}
-	refuse := func(user string) {
-		if !listed[user] {
-			listed[user] = true
-			response.Results = append(response.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: noSCRAM.code, ErrorMessage: noSCRAM.text})
-		}
-	}
-	for _, d := range q.Deletions {
-		refuse(d.Name)
-	}
-	for _, u := range q.Upsertions {
-		refuse(u.Name)
 	}
 	return response
 }

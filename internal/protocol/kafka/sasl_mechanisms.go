@@ -1,0 +1,76 @@
+package kafka
+
+import (
+	"crypto/rand"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/auth"
+	"galgo/internal/broker/authn"
+	"galgo/internal/config"
+	"galgo/internal/protocol/kafka/sasl"
+)
+
+// tokenName is the user name that marks the password of PLAIN as an access token.
+const tokenName = "token"
+
+// saslStep responds to one message of a SASL exchange.
+type saslStep func(r *request, message string) kmsg.Response
+
+// mechanismsOf returns the first step of each mechanism that a node offers.
+func mechanismsOf(cfg *config.Kafka) map[string]saslStep {
+	all := map[string]saslStep{"PLAIN": signInByPlain}
+	if cfg.SCRAM {
+		for _, m := range scramMechanisms {
+			all[string(m)] = signInBySCRAM(m)
+		}
+	}
+	return all
+}
+
+func signInByPlain(r *request, message string) kmsg.Response {
+	name, secret, err := sasl.ParsePlain(message)
+	if err != nil {
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
+	}
+	result := saslResult{wrong: `wrong user name or password; an access token goes with the user name "` + tokenName + `"`}
+	if name == tokenName { // a user may have this name too
+		result.who, result.no = r.conn.Auth().Bearer(r.ctx, secret)
+		if result.no.End == 0 || result.no.Cause == galgo.CodePersonalAccessTokenExpired {
+			return result.respond(r)
+		}
+	}
+	result.who, result.no = r.conn.Auth().Authenticate(r.ctx, authn.Credentials{Password: &authn.Password{Name: name, Password: secret}})
+	return result.respond(r)
+}
+
+func signInBySCRAM(m auth.SCRAMMechanism) saslStep {
+	return func(r *request, message string) kmsg.Response {
+		exchange, err := sasl.BeginSCRAM(message)
+		if err != nil {
+			return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
+		}
+		keys, no := r.conn.Auth().ChallengeSCRAM(r.ctx, m, exchange.User)
+		if no.Refused() {
+			return saslResult{no: no}.respond(r)
+		}
+		return challenge(r, exchange.Challenge(rand.Text(), keys.Salt, keys.Iterations), finishSCRAM(exchange, &keys))
+	}
+}
+
+func finishSCRAM(exchange *sasl.SCRAM, keys *authn.SCRAMChallenge) saslStep {
+	return func(r *request, message string) kmsg.Response {
+		signed, proof, err := exchange.Proof(message)
+		if err != nil {
+			return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
+		}
+		result := saslResult{
+			success: sasl.SCRAMSuccess(keys.Sign(signed)),
+			wrong:   "wrong user name or password, or the password has no keys for " + string(keys.Mechanism) + ": set it again if it is older than kafka.scram",
+		}
+		result.who, result.no = r.conn.Auth().CheckSCRAM(r.ctx, keys, signed, proof)
+		return result.respond(r)
+	}
+}
