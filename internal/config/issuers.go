@@ -15,19 +15,20 @@ const issuersKey = "http.jwt.trusted_issuers"
 const issuersMax = 16
 
 // TrustedIssuer is an identity provider. The bearer of one of its tokens for Audience acts as the
-// user Username, or else as the user UserID.
+// user Username, the user that the claim UsernameClaim names, or the user UserID. Only one of them is set.
 type TrustedIssuer struct {
 	Issuer, Audience string
 	JWKSURL          string // of its public keys
 	UserID           int
 	Username         string
+	UsernameClaim    string
 }
 
-var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id", "username"}
+var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id", "username", "username_claim"}
 
 // values are in the order of issuerFields.
 func (t *TrustedIssuer) values() []any {
-	return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID, &t.Username}
+	return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID, &t.Username, &t.UsernameClaim}
 }
 
 func issuerKey(index any, field string) string {
@@ -97,8 +98,10 @@ func (v *validation) issuers(j *JWT) {
 			v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address")
 		}
 		switch {
-		case t.UserID == 0 && t.Username == "":
-			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username")
+		case t.UsernameClaim != "" && (t.UserID != 0 || t.Username != ""):
+			v.add(issuerKey(i, "username_claim"), t.UsernameClaim, "want only one of username_claim, username and user_id")
+		case t.UserID == 0 && t.Username == "" && t.UsernameClaim == "":
+			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username, or the claim that names it in username_claim")
 		case t.UserID != 0 && t.Username != "":
 			v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want either user_id or username, not both")
 		}

@@ -159,5 +159,4 @@ func (v *validation) http(h *HTTP) {
 			v.add(s[0], hidden, err.Error())
 		}
 	}
-	v.issuers(&h.JWT)
 }

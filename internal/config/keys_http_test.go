@@ -12,7 +12,7 @@ var issuerVariables = []string{
 }
 
 func TestTrustedIssuers(t *testing.T) {
-	want := []TrustedIssuer{{"idp", "galgo", "https://example.com/keys", 7, ""}}
+	want := []TrustedIssuer{{"idp", "galgo", "https://example.com/keys", 7, "", ""}}
 	fromVariables, _ := mustLoad(t, LoadInput{Env: issuerVariables})
 	fromFile, _ := mustLoad(t, LoadInput{File: writeFile(t, CurrentTOML(fromVariables, Bound{}))})
 	if got := fromFile.HTTP.JWT.TrustedIssuers; !slices.Equal(got, want) {

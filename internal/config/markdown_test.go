@@ -278,7 +278,8 @@ the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 | ^audience^ | the ^aud^ of its tokens for this server |
 | ^jwks_url^ | the address of its public keys; ^https://^, or ^http://^ at a loopback address |
 | ^username^ | the user that its tokens act as; not root |
-| ^user_id^ | the same user by id, which is [less safe](security.md#tokens) |
+| ^username_claim^ | instead, the claim that has the name of the user, such as ^sub^ or ^client_id^ |
+| ^user_id^ | instead, the user by id, which is [less safe](security.md#tokens) |
 `
 
 func markdownAliases() string {

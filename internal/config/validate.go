@@ -33,6 +33,9 @@ func (c *Config) problems() []*Problem {
 	v.kafkaExternal(c)
 	v.certificates(c)
 	v.http(&c.HTTP)
+	if c.HTTP.Enabled || c.Kafka.Enabled {
+		v.issuers(&c.HTTP.JWT)
+	}
 	v.schemas(&c.Schemas)
 	v.store(c)
 	v.cluster(&c.Cluster)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -19,9 +18,6 @@ import (
 
 // httpRetry is the delay between attempts to bind http.address while it is in use.
 const httpRetry = time.Second
-
-// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
-const issuerUsersName = "issuer_users.json"
 
 // httpListener is the node's listener for HTTP.
 type httpListener struct {
@@ -42,13 +38,7 @@ func (n *Node) listenHTTP() error {
 	if err != nil {
 		return err
 	}
-	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.log), secure: secure}
-	if n.owned != nil {
-		err = h.server.KeepIssuerUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName))
-		if err != nil {
-			return err
-		}
-	}
+	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.issuers, n.log), secure: secure}
 	if err := n.addRoutes(h.server); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	if n.kafka == nil {
 		return nil
 	}
-	s := kafka.New(n.broker, &n.cfg, n.log)
+	s := kafka.New(n.broker, &n.cfg, n.issuers, n.log)
 	defer s.Coordinate()()
 	all, ctx := errgroup.WithContext(ctx)
 	for _, l := range n.kafka {

@@ -11,6 +11,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/protocol/issuer"
 	"galgo/internal/protocol/transport"
 )
 
@@ -24,6 +25,9 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 			}
 		}
 	}()
+	if err := n.openIssuers(); err != nil {
+		return nil, err
+	}
 	at := n.cfg.Listen()
 	for _, t := range []struct {
 		setting, address string
@@ -54,6 +58,17 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 		n.http.listener.Close()
 	}
 	return all, err
+}
+
+// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
+const issuerUsersName = "issuer_users.json"
+
+func (n *Node) openIssuers() error {
+	n.issuers = issuer.NewSet(&n.cfg.HTTP.JWT, n.log)
+	if n.owned == nil {
+		return nil
+	}
+	return n.issuers.KeepUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName))
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {
@@ -117,6 +132,7 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 // serveAll serves clients on all listeners until ctx ends or one of them fails.
 func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) error {
 	all, ctx := errgroup.WithContext(ctx)
+	defer n.issuers.Watch(ctx, n.broker)()
 	for _, l := range listeners {
 		all.Go(func() error { return n.iggy.Serve(ctx, l) })
 	}

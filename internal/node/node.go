@@ -22,6 +22,7 @@ import (
 	"galgo/internal/observe/logging"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/iggy"
+	"galgo/internal/protocol/issuer"
 	"galgo/internal/protocol/transport"
 	"galgo/internal/storage/disk"
 )
@@ -69,6 +70,7 @@ type Node struct {
 	backups *backups
 	broker  *broker.Broker
 	iggy    *iggy.Server
+	issuers *issuer.Set
 	http    *httpListener        // nil without HTTP
 	kafka   []transport.Listener // none without Kafka's protocol
 	addr    net.Addr             // address of the first listener

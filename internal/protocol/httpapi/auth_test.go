@@ -176,9 +176,9 @@ func (p *provider) rotate(t *testing.T, audience string) string {
 
 func TestTokensOfATrustedIssuer(t *testing.T) {
 	p := new(provider)
-	keyClient.Transport = p
-	defer func() { keyClient.Transport = nil }()
+	const keySetTTL = 10 * time.Minute
 	inRig(t, func(r *rig) {
+		r.issuers.Client.Transport = p
 		r.with(p.rotate(t, "other")).want(401, me, "")
 		old := r.with(p.rotate(t, "galgo"))
 		old.want(401, me, "")

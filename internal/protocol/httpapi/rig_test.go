@@ -20,6 +20,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/issuer"
 )
 
 const testBudget = 8 << 20
@@ -59,7 +60,7 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 	}
 	log := slog.New(slog.DiscardHandler)
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget}, node)
-	r := &rig{T: t, Server: New(b, &c, log), node: node, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
+	r := &rig{T: t, Server: New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log), node: node, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
 	r.Handle(testRoutes...)
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup

@@ -18,6 +18,7 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/config"
+	"galgo/internal/protocol/issuer"
 )
 
 // Bounds of a connection.
@@ -41,17 +42,16 @@ type Server struct {
 	Config *config.Config // read-only
 	Log    *slog.Logger
 
-	mux         http.ServeMux
-	patterns    []string
-	tokens      *tokens
-	issuers     []*issuer
-	issuerUsers issuerUsers
-	attempts    attempts
-	lastPolls   sync.Map // time.Time by user id
-	senders     senders
-	guard       *OriginGuard
-	loopback    bool // only this machine can connect
-	open        atomic.Int64
+	mux       http.ServeMux
+	patterns  []string
+	tokens    *tokens
+	issuers   *issuer.Set
+	attempts  attempts
+	lastPolls sync.Map // time.Time by user id
+	senders   senders
+	guard     *OriginGuard
+	loopback  bool // only this machine can connect
+	open      atomic.Int64
 
 	stopping context.Context
 	stop     context.CancelFunc
@@ -59,12 +59,11 @@ type Server struct {
 }
 
 // New returns a server without routes.
-func New(b *broker.Broker, c *config.Config, log *slog.Logger) *Server {
-	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: newIssuers(c.HTTP.JWT.TrustedIssuers)}
+func New(b *broker.Broker, c *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
+	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: issuers}
 	s.serving = semaphore.NewWeighted(math.MaxInt64)
 	s.guard, s.loopback = NewOriginGuard(c), config.IsLoopbackHost(hostName(c.HTTP.Address))
 	s.stopping, s.stop = context.WithCancel(context.Background())
-	s.issuerUsers.log = log
 	s.mux.HandleFunc(anyPath, s.noRoute)
 	return s
 }
@@ -86,7 +85,6 @@ func (s *Server) ServesConsole() bool {
 // returned. It closes the listener. secure is nil for plain HTTP.
 func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) error {
 	defer s.Broker.Serve()()
-	defer s.watchIssuerUsers(ctx)()
 	requests, abort := context.WithCancel(context.WithoutCancel(ctx))
 	server := &http.Server{
 		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: requestHeaderMax, ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -19,6 +20,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
+	"galgo/internal/protocol/issuer"
 )
 
 // longestExpiry is the lifetime of a token that should never expire.
@@ -104,7 +106,6 @@ type claims struct {
 
 	text     string
 	verified authn.Claims
-	issuer   *issuer // nil for a login token
 }
 
 func (r *Request) sign(login *authn.Claims) (Login, error) {
@@ -141,14 +142,11 @@ func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 	if err != nil {
 		return who, err
 	}
-	if c.Expiry == nil {
-		return who, invalidToken("has no expiry")
+	if c == nil {
+		return r.checkIssuerToken(text)
 	}
-	if c.ValidateWithLeeway(jwt.Expected{}, r.Server.tokens.ClockSkew) != nil {
-		return who, invalidToken("has expired or is not valid yet; it expires at " + c.Expiry.Time().UTC().Format(time.RFC3339))
-	}
-	if c.issuer != nil {
-		return c.issuer.identity(r)
+	if no := issuer.CheckTimes(&c.Claims, r.Server.tokens.ClockSkew); no != nil {
+		return who, tokenRefusal(no)
 	}
 	r.token, r.Client = c, c.Login.Client
 	code := r.Try(func() (code galgo.Code) {
@@ -161,9 +159,29 @@ func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 	return who, r.Refusal(code)
 }
 
+func (r *Request) checkIssuerToken(text string) (who authn.Identity, _ error) {
+	token, no := r.Server.issuers.Verify(text)
+	if no == nil {
+		who, no = r.Server.issuers.Identify(r.Conn.Auth(), token)
+	}
+	if no != nil {
+		return who, tokenRefusal(no)
+	}
+	return who, nil
+}
+
+func tokenRefusal(no *issuer.Refusal) *Error {
+	if no.Temporary {
+		return Coded(galgo.CodeCannotFetchJWKS, "%s", no.Reason)
+	}
+	e := Coded(galgo.CodeInvalidAccessToken, "%s", no.Reason)
+	return e.Advise(cmp.Or(no.Advice, e.Next))
+}
+
 func invalidToken(why string) *Error { return Coded(galgo.CodeInvalidAccessToken, "the token %s", why) }
 
-// signedClaims checks what does not change with time: signature, issuer and audience.
+// signedClaims checks what does not change with time: signature, issuer and audience. It returns nil for a token with
+// the algorithm of a trusted issuer.
 func (r *Request) signedClaims(text string) (*claims, error) {
 	cache, ok := r.Context().Value(tokenCache{}).(*atomic.Pointer[claims])
 	if !ok {
@@ -176,12 +194,12 @@ func (r *Request) signedClaims(text string) (*claims, error) {
 	}
 	own := r.Server.tokens.algorithm
 	c := &claims{text: text}
-	token, err := jwt.ParseSigned(text, append(slices.Clip(issuerAlgorithms), own))
+	token, err := jwt.ParseSigned(text, append(slices.Clip(issuer.Algorithms), own))
 	if err != nil || token.UnsafeClaimsWithoutVerification(c) != nil {
 		return nil, invalidToken("is not a JWT with an accepted algorithm")
 	}
 	if token.Headers[0].Algorithm != string(own) {
-		return c, r.verifyForeign(token, c)
+		return nil, nil
 	}
 	if err := r.verifyOwn(token, c); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ type login struct {
 	next        saslStep // serves the next SaslAuthenticate, unless step is stepNone
 	overdue     *time.Timer
 	claims      authn.Claims
-	expires     bool            // the client knows when its login expires, and may re-authenticate before that (KIP-368)
+	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
 	session     *broker.Session // nil until the user is known
 }
 
@@ -66,6 +66,9 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	}
 	if !r.conn.Auth().Renewable(&c.login.claims) {
 		return closing(errors.New("the connection's access token has expired or was deleted"))
+	}
+	if end := c.login.deadline; !end.IsZero() && time.Now().After(end) {
+		return closing(errors.New("the connection's token has expired, and the client has not signed in again"))
 	}
 	r.who, r.session = &who, c.login.session
 	return nil
@@ -99,7 +102,7 @@ func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
 	offered := slices.Sorted(maps.Keys(r.server.mechanisms))
 	response := &kmsg.SASLHandshakeResponse{SupportedMechanisms: offered}
 	switch l, first := &r.link.login, r.server.mechanisms[q.Mechanism]; {
-	case l.session != nil && (!l.expires || q.Version == 0) || l.step != stepNone:
+	case l.session != nil && (l.deadline.IsZero() || q.Version == 0) || l.step != stepNone:
 		response.ErrorCode = kerr.IllegalSaslState.Code
 		r.hangUp(errors.New("a connection signs in once, before its other requests"))
 	case first == nil:
@@ -128,10 +131,11 @@ func challenge(r *request, message string, next saslStep) kmsg.Response {
 
 // saslResult is the end of an exchange.
 type saslResult struct {
-	who     authn.Identity
-	no      authn.Refusal
-	success string // the last message of the mechanism
-	wrong   string // explains a refusal of the credentials
+	who      authn.Identity
+	no       authn.Refusal
+	deadline time.Time // of a token of a trusted issuer
+	success  string    // the last message of the mechanism
+	wrong    string    // explains a refusal of the credentials
 }
 
 func (s saslResult) respond(r *request) kmsg.Response {
@@ -149,11 +153,13 @@ func (s saslResult) respond(r *request) kmsg.Response {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, s.wrong)
 	}
 	response := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(s.success)}
-	expiry, expires := r.conn.Auth().Expiry(&l.claims)
-	if expires {
-		response.SessionLifetimeMillis = max(1, time.Until(expiry).Milliseconds()) // 0 would mean no expiry
+	l.deadline = s.deadline
+	if expiry, expires := r.conn.Auth().Expiry(&l.claims); expires {
+		l.deadline = expiry
 	}
-	l.expires = expires
+	if !l.deadline.IsZero() {
+		response.SessionLifetimeMillis = max(1, time.Until(l.deadline).Milliseconds()) // 0 would mean no expiry
+	}
 	return response
 }
 

@@ -2,6 +2,9 @@ package kafka
 
 import (
 	"crypto/rand"
+	"errors"
+	"log/slog"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +13,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/config"
+	"galgo/internal/protocol/issuer"
 	"galgo/internal/protocol/kafka/sasl"
 )
 
@@ -21,7 +25,7 @@ type saslStep func(r *request, message string) kmsg.Response
 
 // mechanismsOf returns the first step of each mechanism that a node offers.
 func mechanismsOf(cfg *config.Kafka) map[string]saslStep {
-	all := map[string]saslStep{"PLAIN": signInByPlain}
+	all := map[string]saslStep{"PLAIN": signInByPlain, "OAUTHBEARER": signInByBearer}
 	if cfg.SCRAM {
 		for _, m := range scramMechanisms {
 			all[string(m)] = signInBySCRAM(m)
@@ -73,4 +77,49 @@ func finishSCRAM(exchange *sasl.SCRAM, keys *authn.SCRAMChallenge) saslStep {
 		result.who, result.no = r.conn.Auth().CheckSCRAM(r.ctx, keys, signed, proof)
 		return result.respond(r)
 	}
+}
+
+func signInByBearer(r *request, message string) kmsg.Response {
+	name, token, err := sasl.ParseBearer(message)
+	if err != nil {
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
+	}
+	result, no := checkBearer(r, token)
+	if no == nil && name != "" && !result.no.Refused() {
+		if u, known := r.conn.View().User(galgo.NamedID(name)); !known || u.Actor() != result.who.Actor {
+			no = &issuer.Refusal{Reason: "the authorization id must be empty or the name of the token's user"}
+		}
+	}
+	switch {
+	case no == nil:
+		return result.respond(r)
+	case no.Temporary: // as in saslResult.respond
+		r.outcome = galgo.CodeCannotFetchJWKS
+		r.hangUp(errors.New(no.Reason))
+		return nil
+	}
+	// Some clients close the connection at the challenge, and never see the reason.
+	why := strings.TrimSuffix(no.Reason+"; "+no.Advice, "; ")
+	r.outcome = galgo.CodeInvalidCredentials
+	r.conn.Warn("Kafka client refused: its token for OAUTHBEARER is not accepted", slog.String("reason", why))
+	return challenge(r, sasl.BearerRefusal, func(r *request, _ string) kmsg.Response { return refuseLogin(r, kerr.SaslAuthenticationFailed, why) })
+}
+
+// checkBearer accepts an access token, or a token of a trusted issuer.
+func checkBearer(r *request, text string) (result saslResult, _ *issuer.Refusal) {
+	result.wrong = "the access token is unknown or deleted, or its user is inactive"
+	if !strings.Contains(text, ".") {
+		result.who, result.no = r.conn.Auth().Bearer(r.ctx, text)
+		return result, nil
+	}
+	token, no := r.server.issuers.Verify(text)
+	switch {
+	case no != nil:
+	case !r.refresh(): // Another node may just have created the user.
+		result.no.Code = galgo.CodeTransientNotAccepted
+	default:
+		result.who, no = r.server.issuers.Identify(r.conn.Auth(), token)
+		result.deadline = token.Deadline
+	}
+	return result, no
 }

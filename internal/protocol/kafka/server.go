@@ -7,6 +7,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/config"
+	"galgo/internal/protocol/issuer"
 )
 
 // Server serves the Kafka clients of one node.
@@ -19,6 +20,7 @@ type Server struct {
 	groups *groups.Coordinator[*hostedGroup]
 
 	mechanisms     map[string]saslStep
+	issuers        *issuer.Set
 	offsetsCursors offsetsCursors
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
@@ -31,8 +33,8 @@ type Server struct {
 	reservationMax int64
 }
 
-func New(b *broker.Broker, cfg *config.Config, log *slog.Logger) *Server {
-	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}, mechanisms: mechanismsOf(&cfg.Kafka)}
+func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
+	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}, mechanisms: mechanismsOf(&cfg.Kafka), issuers: issuers}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
 	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
 	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)

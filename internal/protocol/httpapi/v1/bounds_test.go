@@ -29,6 +29,7 @@ import (
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/iggyapi"
 	"galgo/internal/protocol/httpapi/v1"
+	"galgo/internal/protocol/issuer"
 )
 
 const budget = 16 << 20
@@ -87,7 +88,7 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 	c, log, network := config.Default(), slog.New(slog.DiscardHandler), memnet.New(0)
 	c.HTTP.JWT.Expiry = 120e6
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, ResponseMax: budget}, r.node)
-	r.server = httpapi.New(b, &c, log)
+	r.server = httpapi.New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log)
 	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, new(groups.LagMeter), new(logging.Recent), nil)...)...)
 	l, err := network.Host("localhost").Listen("tcp", ":1")
 	must(r.T, err)

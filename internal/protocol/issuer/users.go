@@ -1,4 +1,4 @@
-package httpapi
+package issuer
 
 import (
 	"context"
@@ -13,33 +13,34 @@ import (
 	"sync"
 	"time"
 
+	"galgo/internal/broker"
 	"galgo/internal/metadata"
 )
 
-// issuerUsersInterval is how often a node checks whether the user of a trusted issuer has been
+// watchInterval is how often a node checks whether the user of a trusted issuer has been
 // created.
-const issuerUsersInterval = time.Second
+const watchInterval = time.Second
 
-// issuerUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
+// firstUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
 // users are given out again, and the issuer's tokens must not act as the later user.
-type issuerUsers struct {
+type firstUsers struct {
 	log *slog.Logger
 
 	mu    sync.Mutex
 	path  string // empty: the users are kept only in memory
-	first []issuerUser
+	first []firstUser
 }
 
-type issuerUser struct {
+type firstUser struct {
 	Issuer string `json:"issuer"`
 	UserID uint32 `json:"user_id"`
 	Born   uint64 `json:"created_at_op"`
 }
 
-// KeepIssuerUsers loads the users of trusted issuers from a file, and stores them there from now
-// on. Call it before Serve.
-func (s *Server) KeepIssuerUsers(path string) error {
-	u := &s.issuerUsers
+// KeepUsers loads the users of trusted issuers from a file, and stores them there from now
+// on. Call it before Watch.
+func (s *Set) KeepUsers(path string) error {
+	u := &s.users
 	u.path = path
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -54,21 +55,23 @@ func (s *Server) KeepIssuerUsers(path string) error {
 	return nil
 }
 
-// watchIssuerUsers saves each issuer's user as soon as it exists, rather than at the first token, until stop is called.
-func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
-	byID := slices.DeleteFunc(slices.Clone(s.issuers), func(i *issuer) bool { return i.Username != "" })
+// Watch saves each issuer's user as soon as it exists, rather than at the first token, until stop is called.
+// Fetches of keys end with ctx.
+func (s *Set) Watch(ctx context.Context, b *broker.Broker) (stop func()) {
+	context.AfterFunc(ctx, s.stop)
+	byID := slices.DeleteFunc(slices.Clone(s.issuers), func(i *issuer) bool { return i.UserID == 0 })
 	if len(byID) == 0 {
 		return func() {}
 	}
 	note := func() {
 		for _, i := range byID {
-			if actor, exists := s.Broker.ActorOf(uint32(i.UserID)); exists {
-				s.issuerUsers.isFirst(i.Issuer, actor)
+			if actor, exists := b.ActorOf(uint32(i.UserID)); exists {
+				s.users.isFirst(i.Issuer, actor)
 			}
 		}
 	}
 	note()
-	s.Broker.BeforeUserDeletion(note)
+	b.BeforeUserDeletion(note)
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -76,7 +79,7 @@ func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(issuerUsersInterval):
+			case <-time.After(watchInterval):
 				note()
 			}
 		}
@@ -86,7 +89,7 @@ func (s *Server) watchIssuerUsers(ctx context.Context) (stop func()) {
 
 // isFirst reports whether actor is the first user seen under its id for this issuer, and saves it to the file if it is
 // new.
-func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
+func (u *firstUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, first := range u.first {
@@ -94,7 +97,7 @@ func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 			return first.Born == actor.Born
 		}
 	}
-	u.first = append(u.first, issuerUser{issuer, actor.User, actor.Born})
+	u.first = append(u.first, firstUser{issuer, actor.User, actor.Born})
 	if err := u.write(); err != nil {
 		u.log.Warn("cannot save to disk which user a trusted issuer maps to; its tokens still work, but after a restart they could act as a new user with the same id: replace user_id with username in http.jwt.trusted_issuers", "issuer", issuer, "err", err)
 	}
@@ -102,7 +105,7 @@ func (u *issuerUsers) isFirst(issuer string, actor metadata.Actor) bool {
 }
 
 // write replaces the file, so that a crash leaves either the old or the new file.
-func (u *issuerUsers) write() error {
+func (u *firstUsers) write() error {
 	if u.path == "" {
 		return nil
 	}
