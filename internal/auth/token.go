@@ -21,3 +21,7 @@ func NewToken() string {
 // random bits cannot be guessed. The time of a lookup reveals nothing, because an attacker cannot
 // choose the hash.
 func HashToken(token string) [sha256.Size]byte { return sha256.Sum256([]byte(token)) }
+
+// CertificateToken takes the place of an access token for a client that signs in with its TLS certificate. The protocols
+// have no other way to ask for that, and no real token is as short.
+const CertificateToken = "certificate"

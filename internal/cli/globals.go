@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo/client"
+	"galgo/internal/auth"
 )
 
 // defaultAddress is where commands look for a server. Transports other than TCP have other ports.
@@ -54,7 +55,7 @@ func (g *globals) connectFlags(fs *flagSet) {
 
 // otherEnv lists the environment variables that this package reads. The server must not mistake
 // them for misspelt settings.
-var otherEnv = []string{"GALGO_HOME", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN"}
+var otherEnv = []string{"GALGO_HOME", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN"}
 
 func orElse(s, otherwise string) string {
 	if s == "" {
@@ -172,6 +173,7 @@ func (e *env) login() (client.Option, error) {
 //   - the remembered login (galgo login)
 //   - the context in use
 //   - the environment
+//   - the client certificate
 //   - the defaults, if the server is on this machine
 func (e *env) credentials() (credentials, error) {
 	if err := e.checkAddress(); err != nil { // before prompting for a password
@@ -202,6 +204,8 @@ func (e *env) credentials() (credentials, error) {
 		return credentials{}, usagef("--token and --username exclude each other")
 	case token != "":
 		return credentials{token: token}, nil
+	case username == "" && password == "" && clientCertFile(e) != "":
+		return credentials{token: auth.CertificateToken}, nil
 	case username == "" && password == "" && areLoopback(e.serverAddress()):
 		return credentials{username: defaultUsername, password: defaultPassword}, nil
 	case username == "":

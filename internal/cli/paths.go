@@ -10,7 +10,7 @@ import (
 )
 
 // pathVariables are the variables of commands that name a file or a directory.
-var pathVariables = []string{"GALGO_HOME", "GALGO_TLS_CA_FILE", "GALGO_SYSTEM_ENCRYPTION_KEY_FILE"}
+var pathVariables = []string{"GALGO_HOME", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_SYSTEM_ENCRYPTION_KEY_FILE"}
 
 // resolvePaths expands ~ and variables in the flags whose names end in file or dir: a shell does not
 // expand the ~ of --dir=~/x, and a service manager expands nothing.

@@ -18,12 +18,13 @@ const (
 // transportFlags has the flags that say how to connect: the transport, and how to check the server's
 // certificate.
 type transportFlags struct {
-	transport  string
-	quic, ws   string // addresses that are given by flags for one transport
-	secure     bool
-	caFile     string
-	serverName string
-	insecure   bool
+	transport         string
+	quic, ws          string // addresses that are given by flags for one transport
+	secure            bool
+	caFile            string
+	serverName        string
+	insecure          bool
+	certFile, keyFile string
 }
 
 func (c *transportFlags) flags(fs *flagSet) {
@@ -32,6 +33,8 @@ func (c *transportFlags) flags(fs *flagSet) {
 	fs.StringVar(&c.caFile, "tls-ca-file", c.caFile, "PEM file of the CAs to trust, instead of the system's; implies --tls (GALGO_TLS_CA_FILE)")
 	fs.StringVar(&c.serverName, "tls-domain", c.serverName, "name that the certificate must have, instead of the host of the address; implies --tls (GALGO_TLS_DOMAIN)")
 	fs.BoolVar(&c.insecure, "tls-insecure", c.insecure, "accept any certificate: a man in the middle can read the password; implies --tls")
+	fs.StringVar(&c.certFile, "tls-cert-file", c.certFile, "PEM file of a client certificate; implies --tls, and signs in as its user if no other is given (GALGO_TLS_CERT_FILE)")
+	fs.StringVar(&c.keyFile, "tls-key-file", c.keyFile, "PEM file of that certificate's key, if it is not in the same file (GALGO_TLS_KEY_FILE)")
 	// The names of these flags in Apache Iggy's command line.
 	fs.StringVar(&c.quic, "quic-server-address", c.quic, "")
 	fs.StringVar(&c.ws, "websocket-server-address", c.ws, "")
@@ -83,7 +86,7 @@ func (e *env) addressOf(t client.Transport) string {
 func (e *env) usesTLS() bool {
 	c := &e.globals.transportFlags
 	on := e.getenv("GALGO_TLS") == "true"
-	return on || c.secure || c.insecure || c.caFile+c.serverName+e.getenv("GALGO_TLS_CA_FILE")+e.getenv("GALGO_TLS_DOMAIN") != ""
+	return on || c.secure || c.insecure || c.caFile+c.serverName+clientCertFile(e)+e.getenv("GALGO_TLS_CA_FILE")+e.getenv("GALGO_TLS_DOMAIN") != ""
 }
 
 // transportOptions returns the options of the client for the transport and for TLS.
@@ -100,7 +103,7 @@ func (e *env) transportOptions() ([]client.Option, error) {
 	return append(options, client.WithTLS(config)), err
 }
 
-// tlsConfig says how the server's certificate is checked.
+// tlsConfig says how the server's certificate is checked, and which one the client has.
 func (e *env) tlsConfig() (config *tls.Config, err error) {
 	c := &e.globals.transportFlags
 	caFile, name := orElse(c.caFile, e.getenv("GALGO_TLS_CA_FILE")), orElse(c.serverName, e.getenv("GALGO_TLS_DOMAIN"))
@@ -110,7 +113,20 @@ func (e *env) tlsConfig() (config *tls.Config, err error) {
 			return nil, err
 		}
 	}
+	certFile, keyFile := clientCertFile(e), orElse(c.keyFile, e.getenv("GALGO_TLS_KEY_FILE"))
+	if certFile+keyFile == "" {
+		return config, nil
+	}
+	pair, err := tls.LoadX509KeyPair(certFile, orElse(keyFile, certFile))
+	if err != nil {
+		return nil, usagef("--tls-cert-file %q and --tls-key-file %q: %v", certFile, keyFile, err)
+	}
+	config.Certificates = []tls.Certificate{pair}
 	return config, nil
+}
+
+func clientCertFile(e *env) string {
+	return orElse(e.globals.transportFlags.certFile, e.getenv("GALGO_TLS_CERT_FILE"))
 }
 
 func readRoots(name string) (*x509.CertPool, error) {

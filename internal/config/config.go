@@ -72,6 +72,7 @@ type Certificate struct {
 	SelfSigned bool
 	CertFile   string // PEM, reloaded when it changes
 	KeyFile    string
+	Clients    ClientAuth
 }
 
 // QUIC is the binary protocol over QUIC.

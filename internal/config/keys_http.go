@@ -106,6 +106,8 @@ var httpKeys = []key{
 		help: certHelp},
 	{name: "http.tls.key_file", def: "", at: func(c *Config) any { return &c.HTTP.TLS.KeyFile },
 		help: keyHelp},
+	clientAuthKey("http.tls", httpClients),
+	clientCAKey("http.tls", httpClients),
 }
 
 var routeForm = regexp.MustCompile(`^(/[\w-][\w.-]*)+$`)

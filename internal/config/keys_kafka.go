@@ -46,6 +46,8 @@ var kafkaKeys = []key{
 		help: certHelp},
 	{name: "kafka.tls.key_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.KeyFile },
 		help: keyHelp},
+	clientAuthKey("kafka.tls", kafkaClients),
+	clientCAKey("kafka.tls", kafkaClients),
 }
 
 // KafkaOptional reports whether the server starts without the Kafka listener if its address is in

@@ -32,6 +32,7 @@ func (c *Config) problems() []*Problem {
 	v.listeners(c)
 	v.kafkaExternal(c)
 	v.certificates(c)
+	v.clientAuth(c)
 	v.http(&c.HTTP)
 	if c.HTTP.Enabled || c.Kafka.Enabled {
 		v.issuers(&c.HTTP.JWT)

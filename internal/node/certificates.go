@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -60,6 +61,16 @@ func (w *certificateWatch) open(source transport.CertificateSource) (*transport.
 	return c, err
 }
 
+// openAuthorities is open for a CA bundle.
+func (w *certificateWatch) openAuthorities(setting, file string) (*transport.Authorities, error) {
+	a, err := transport.OpenAuthorities(setting, file, w.log)
+	if err == nil {
+		w.add(a.Check)
+		w.metrics.WatchCertificate(setting, a.Expiry)
+	}
+	return a, err
+}
+
 // forPeers returns the TLS configuration for connections to other nodes, or nil if TLS is off.
 func (w *certificateWatch) forPeers(t config.ClusterTLS) (*peer.TLS, error) {
 	if !t.Enabled {
@@ -73,12 +84,10 @@ func (w *certificateWatch) forPeers(t config.ClusterTLS) (*peer.TLS, error) {
 	if err != nil {
 		return nil, err
 	}
-	roots, err := transport.OpenAuthorities("cluster.tls.ca_file", t.CAFile, w.log)
+	roots, err := w.openAuthorities("cluster.tls.ca_file", t.CAFile)
 	if err != nil {
 		return nil, err
 	}
-	w.add(roots.Check)
-	w.metrics.WatchCertificate("cluster.tls.ca_file", roots.Expiry)
 	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
 }
 
@@ -87,11 +96,24 @@ func (w *certificateWatch) forListener(setting string, t config.TLS, address str
 	if !t.Enabled {
 		return nil, nil
 	}
-	certificate, err := w.open(transport.CertificateSource{
+	return w.forClients(transport.CertificateSource{
 		Setting: setting, CertFile: t.CertFile, KeyFile: t.KeyFile, SelfSigned: t.SelfSigned, Exposed: !isLoopback(address),
-	})
+	}, t.Clients)
+}
+
+func (w *certificateWatch) forClients(source transport.CertificateSource, clients config.ClientAuth) (*tls.Config, error) {
+	certificate, err := w.open(source)
 	if err != nil {
 		return nil, err
 	}
-	return certificate.Config(), nil
+	secure := certificate.Config()
+	if clients.Mode == config.ClientAuthNone {
+		return secure, nil
+	}
+	roots, err := w.openAuthorities(source.Setting+".client_ca_file", clients.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", transport.ErrCertificate, err)
+	}
+	roots.VerifyClients(secure, clients.Mode == config.ClientAuthRequired)
+	return secure, nil
 }

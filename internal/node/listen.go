@@ -106,10 +106,10 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 
 func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 	q := n.cfg.QUIC
-	certificate, err := n.certificates.open(transport.CertificateSource{
+	secure, err := n.certificates.forClients(transport.CertificateSource{
 		Setting: "quic.certificate", CertFile: q.Certificate.CertFile, KeyFile: q.Certificate.KeyFile,
 		SelfSigned: q.Certificate.SelfSigned, Always: q.Certificate.SelfSigned, Exposed: !isLoopback(address),
-	})
+	}, q.Certificate.Clients)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 			n.log.Warn("cannot store the key for QUIC's stateless resets; after the next restart, QUIC clients reconnect only after their idle timeout", "err", err)
 		}
 	}
-	return transport.ListenQUIC(socket, certificate.Config(), transport.QUICOptions{
+	return transport.ListenQUIC(socket, secure, transport.QUICOptions{
 		Streams: q.Streams, InitialMTU: int(q.InitialMTU), Window: int64(q.ReceiveWindow), StreamWindow: int64(q.StreamReceiveWindow),
 		KeepAlive: q.KeepAliveInterval, IdleTimeout: q.MaxIdleTimeout, HandshakeTime: n.cfg.MessageBus.HandshakeGrace, ResetKey: resetKey,
 	})

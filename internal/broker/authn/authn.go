@@ -1,4 +1,4 @@
-// Package authn authenticates clients by password, by access token, or by the claims of a token that a protocol has signed.
+// Package authn authenticates clients by password, SCRAM, access token or certificate, or by the claims of a token that a protocol has signed.
 //
 // A wrong password costs the same time whether or not the user exists, and repeated failures are throttled across all
 // connections and protocols. Authentication changes no replicated state; opening a session is the broker's job.
@@ -111,13 +111,18 @@ type Authenticator struct {
 	service *Service
 	backend backend.Backend
 	waiter  *await.Waiter
-	address string
+	client  Client
 	mark    Marker
 }
 
-// NewAuthenticator returns an authenticator for a client at the address. A client without an address is not throttled.
-func (s *Service) NewAuthenticator(w *await.Waiter, address string, mark Marker) Authenticator {
-	return Authenticator{s, s.cfg.Backend, w, address, mark}
+// Client is what the transport knows of a client.
+type Client struct {
+	Address     string // A client without one is not throttled.
+	Certificate string // the common name of its verified certificate, if it has one
+}
+
+func (s *Service) NewAuthenticator(w *await.Waiter, c Client, mark Marker) Authenticator {
+	return Authenticator{s, s.cfg.Backend, w, c, mark}
 }
 
 func (a Authenticator) refresh(ctx context.Context) bool {
@@ -142,7 +147,7 @@ func (a Authenticator) Authenticate(ctx context.Context, by Credentials) (Identi
 		}
 		return a.orToken(by, refusal)
 	}
-	attempt := newLogin(limits.SourceOf(a.address), by.Password.Name)
+	attempt := newLogin(limits.SourceOf(a.client.Address), by.Password.Name)
 	leave, ok := throttle.enter(ctx, attempt)
 	if !ok {
 		return Identity{}, busy
@@ -210,6 +215,9 @@ func (a Authenticator) logBadHash(u *metadata.User, err error) {
 
 // checkToken does not read the clock. The metadata decides whether the token has expired when it applies the login.
 func (a Authenticator) checkToken(token string) (Identity, Refusal) {
+	if token == auth.CertificateToken {
+		return a.checkCertificate()
+	}
 	view, hash := a.backend.View(), auth.HashToken(token)
 	t, owner, ok := view.TokenOwner(hash)
 	switch {
@@ -255,7 +263,7 @@ func (a Authenticator) Trust(user galgo.Identifier) (Identity, bool) {
 // many passwords are being hashed.
 func (a Authenticator) Rehash(ctx context.Context, u *metadata.User, current, next string) (refusal galgo.Code, hash string, err error) {
 	a.waiter.Flush()
-	leave, ok := a.service.throttle.enter(ctx, newLogin(limits.SourceOf(a.address), u.Name))
+	leave, ok := a.service.throttle.enter(ctx, newLogin(limits.SourceOf(a.client.Address), u.Name))
 	if !ok {
 		return 0, "", auth.ErrBusy
 	}

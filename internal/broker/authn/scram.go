@@ -40,7 +40,7 @@ func (a Authenticator) ChallengeSCRAM(ctx context.Context, m auth.SCRAMMechanism
 
 // CheckSCRAM checks the client's proof. It is throttled like a password.
 func (a Authenticator) CheckSCRAM(ctx context.Context, c *SCRAMChallenge, authMessage string, proof []byte) (Identity, Refusal) {
-	throttle, attempt := a.service.throttle, newLogin(limits.SourceOf(a.address), c.name)
+	throttle, attempt := a.service.throttle, newLogin(limits.SourceOf(a.client.Address), c.name)
 	leave, ok := throttle.enter(ctx, attempt)
 	if !ok {
 		return Identity{}, busy

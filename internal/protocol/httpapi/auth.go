@@ -14,13 +14,14 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/transport"
 )
 
 // clientTextMax limits each field of the Client in a token, in characters.
 const clientTextMax = 40
 
 // authenticate identifies the caller: by a login token, a token of a trusted issuer, an access
-// token, or name and password.
+// token, name and password, or its certificate.
 func (r *Request) authenticate() (err error) {
 	r.checkedAt = r.Server.Broker.AppliedOp()
 	if err := r.takeTokenFromQuery(); err != nil {
@@ -40,6 +41,16 @@ func (r *Request) authenticate() (err error) {
 	r.Conn.ClaimSlot(&r.Who)
 	r.Session = r.Conn.Sessionless(&r.Who, "")
 	return nil
+}
+
+// certificateOf returns the common name of the client's certificate. A browser sends its certificate whichever page makes
+// the request, so it does not count for a page that is not allowed, nor for a link or an image of another site.
+func (s *Server) certificateOf(r *http.Request) string {
+	name := transport.CommonName(r.TLS)
+	if name == "" || s.guard.Check(r) != nil || r.Header.Get("Origin") == "" && strings.HasSuffix(r.Header.Get("Sec-Fetch-Site"), "-site") {
+		return ""
+	}
+	return name
 }
 
 // takeTokenFromQuery serves a browser's EventSource, which cannot set headers (RFC 6750, section 2.3). Proxies log URLs,
@@ -111,6 +122,8 @@ func (r *Request) checkBearer() (authn.Identity, error) {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	token = strings.TrimSpace(token)
 	switch {
+	case scheme == "" && r.Conn.Certificate != "":
+		return r.checkAccessToken(auth.CertificateToken)
 	case token == "" || !strings.EqualFold(scheme, "Bearer"):
 		return authn.Identity{}, Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
 	case strings.Count(token, ".") == 2: // an access token has no dot
@@ -126,6 +139,8 @@ func (r *Request) checkAccessToken(token string) (who authn.Identity, err error)
 		return no.Code
 	})
 	switch {
+	case no.End != 0 && token == auth.CertificateToken:
+		return who, Coded(galgo.CodeUnauthenticated, "the request has no client certificate whose common name is an active user other than root")
 	case no.End == schema.EndUserInactive:
 		return who, Coded(galgo.CodeUserInactive, "the user of the access token is inactive").Advise("ask an administrator to activate the user: galgo user status")
 	case no.End != 0:

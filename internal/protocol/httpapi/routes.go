@@ -124,6 +124,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	r := &Request{Request: req, Server: s, Conn: s.Broker.NewRequestConn(broker.TransportHTTP, req.RemoteAddr), w: w, needs: route.needs()}
+	r.Conn.Certificate = s.certificateOf(req)
 	defer r.release()
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))

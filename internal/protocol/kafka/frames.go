@@ -97,7 +97,7 @@ func (c *connection) readStart(r *request) (size int, err error) {
 
 func (c *connection) frameMax(key int16) (_ int, why string) {
 	switch {
-	case c.login.session == nil && c.server.cfg.Kafka.AnonymousUser == "":
+	case c.login.session == nil && c.needsSASL():
 		return unauthenticatedFrameMax, "without a login: " + signInAdvice
 	case key == kmsg.Produce.Int16():
 		return int(c.server.cfg.MessageBus.MaxMessageSize), "by message_bus.max_message_size"

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 )
@@ -45,19 +46,14 @@ type login struct {
 func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	switch kmsg.Key(r.api.key) {
 	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
-		if c.server.cfg.Kafka.AnonymousUser != "" {
+		if !c.needsSASL() {
 			c.login.overdue.Stop()
 		}
 		return nil
 	}
 	if c.login.session == nil {
-		name := c.server.cfg.Kafka.AnonymousUser
-		if name == "" || c.login.step != stepNone {
-			return refuseUnauthenticated
-		}
-		r.refresh()
-		if who, ok := r.conn.Auth().Trust(galgo.NamedID(name)); !ok || !c.signIn(r, &who) {
-			return closing(fmt.Errorf("kafka.anonymous_user is %q, and this node knows no active user of that name", name))
+		if refuse := c.signInWithoutSASL(r); refuse != nil {
+			return refuse
 		}
 	}
 	who, code := r.conn.Auth().Verify(r.ctx, &c.login.claims)
@@ -71,6 +67,35 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 		return closing(errors.New("the connection's token has expired, and the client has not signed in again"))
 	}
 	r.who, r.session = &who, c.login.session
+	return nil
+}
+
+func (c *connection) needsSASL() bool {
+	return c.server.cfg.Kafka.AnonymousUser == "" && c.conn.Certificate == ""
+}
+
+// signInWithoutSASL signs in the user of the certificate, or else kafka.anonymous_user. It returns what gate does.
+func (c *connection) signInWithoutSASL(r *request) (refuse func(*request) kmsg.Response) {
+	if c.needsSASL() || c.login.step != stepNone {
+		return refuseUnauthenticated
+	}
+	if c.conn.Certificate != "" {
+		who, no := r.conn.Auth().Bearer(r.ctx, auth.CertificateToken)
+		if no.Code != galgo.CodeOK {
+			return saslResult{no: no}.respond
+		}
+		if !no.Refused() && c.signIn(r, &who) {
+			return nil
+		}
+	}
+	name := c.server.cfg.Kafka.AnonymousUser
+	if name == "" {
+		return refuseUnauthenticated
+	}
+	r.refresh()
+	if who, ok := r.conn.Auth().Trust(galgo.NamedID(name)); !ok || !c.signIn(r, &who) {
+		return closing(fmt.Errorf("kafka.anonymous_user is %q, and this node knows no active user of that name", name))
+	}
 	return nil
 }
 

@@ -1,0 +1,55 @@
+package config
+
+// The values of client_auth.
+const (
+	ClientAuthNone     = "none"
+	ClientAuthOptional = "optional"
+	ClientAuthRequired = "required"
+)
+
+// ClientAuth is how a listener treats the certificates of clients.
+type ClientAuth struct {
+	Mode   string
+	CAFile string // PEM, reloaded when it changes
+}
+
+func clientAuthKey(section string, of func(*Config) *ClientAuth) key {
+	return key{name: section + ".client_auth", def: ClientAuthNone, oneOf: []string{ClientAuthNone, ClientAuthOptional, ClientAuthRequired},
+		at: func(c *Config) any { return &of(c).Mode }, help: "whether clients may or must have a certificate. With one, a client can sign in as the user that its common name names, except root"}
+}
+
+func clientCAKey(section string, of func(*Config) *ClientAuth) key {
+	return key{name: section + ".client_ca_file", def: "",
+		at: func(c *Config) any { return &of(c).CAFile }, help: "PEM file of the CAs that sign the certificates of clients; reloaded when it changes"}
+}
+
+func tcpClients(c *Config) *ClientAuth       { return &c.TCP.TLS.Clients }
+func quicClients(c *Config) *ClientAuth      { return &c.QUIC.Certificate.Clients }
+func webSocketClients(c *Config) *ClientAuth { return &c.WebSocket.TLS.Clients }
+func httpClients(c *Config) *ClientAuth      { return &c.HTTP.TLS.Clients }
+func kafkaClients(c *Config) *ClientAuth     { return &c.Kafka.TLS.Clients }
+
+// clientAuth refuses settings with which a listener would seem to check certificates, and would not.
+func (v *validation) clientAuth(c *Config) {
+	for _, l := range []struct {
+		section string
+		secure  bool
+		*ClientAuth
+	}{
+		{"tcp.tls", c.TCP.TLS.Enabled, tcpClients(c)},
+		{"quic.certificate", true, quicClients(c)},
+		{"websocket.tls", c.WebSocket.TLS.Enabled, webSocketClients(c)},
+		{"http.tls", c.HTTP.TLS.Enabled, httpClients(c)},
+		{"kafka.tls", c.Kafka.TLS.Enabled, kafkaClients(c)},
+	} {
+		switch mode, file := l.section+".client_auth", l.section+".client_ca_file"; {
+		case l.Mode == ClientAuthNone && l.CAFile != "":
+			v.add(mode, l.Mode, "want optional or required, as "+file+" is set")
+		case l.Mode == ClientAuthNone:
+		case l.CAFile == "":
+			v.add(file, "", "want the PEM file of the CAs that sign the certificates of clients, as "+mode+" is "+l.Mode)
+		case !l.secure:
+			v.add(mode, l.Mode, "want none, or "+l.section+".enabled = true")
+		}
+	}
+}
