@@ -12,6 +12,9 @@ import (
 type Account struct {
 	*metadata.User
 	Grants []NamedGrant
+	// ACLs and Rates include those that are set for all users.
+	ACLs  []metadata.ACL
+	Rates metadata.Rates
 
 	MayManage, MayResetPassword, MayManageTokens, MayCreateToken bool
 }
@@ -28,8 +31,11 @@ type NamedGrant struct {
 	CallerLacks []string `json:"caller_lacks,omitempty"`
 }
 
-// grantSize estimates how many bytes of a response a byte of encoded permissions becomes.
-const grantSize = 80
+// rightsSize estimates how many bytes of a response the permissions and ACLs of a user become.
+func rightsSize(view *metadata.View, u *metadata.User) int {
+	const permissionByteSize, aclSize = 80, 400
+	return u.PermissionsSize()*permissionByteSize + (len(view.Principal(u.Name).ACLs)+len(view.Principal(metadata.Wildcard).ACLs))*aclSize
+}
 
 // Account is User with the names of the streams and topics in the permissions.
 func (q *Query) Account(id galgo.Identifier) (Account, galgo.Code) {
@@ -37,7 +43,7 @@ func (q *Query) Account(id galgo.Identifier) (Account, galgo.Code) {
 		return Account{}, code
 	}
 	u, _ := q.view.User(id)
-	if !q.reserve(u.PermissionsSize() * grantSize) {
+	if !q.reserve(rightsSize(q.view, u)) {
 		return Account{}, galgo.CodeTransientNotAccepted
 	}
 	return accountOf(q, u), galgo.CodeOK
@@ -60,7 +66,7 @@ func (q *Query) Accounts(r PageRequest) (page []Account, next Cursor, _ galgo.Co
 			users, next = users[:i], Cursor(users[i-1].Name)
 			break
 		}
-		size += userSize + u.PermissionsSize()*grantSize
+		size += userSize + rightsSize(q.view, u)
 	}
 	if !q.reserve(size) {
 		return nil, "", galgo.CodeTransientNotAccepted
@@ -101,6 +107,8 @@ func accountOf(q *Query, u *metadata.User) Account {
 		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
 		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
 	}
+	a.ACLs = slices.Concat(q.view.Principal(u.Name).ACLs, q.view.Principal(metadata.Wildcard).ACLs)
+	a.Rates = metadata.Rates{q.view.Rate(u.ID, metadata.Produce), q.view.Rate(u.ID, metadata.Consume)}
 	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
 	// A user who manages users can give itself the permission to see any name.
 	seesAll := u.Actor() == q.by.Actor || q.allows(metadata.RuleManageUsers, 0, 0)

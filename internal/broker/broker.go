@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
+	"galgo/internal/broker/quota"
 	"galgo/internal/clock"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
@@ -31,6 +32,7 @@ type Broker struct {
 	limits *limits.Registry
 	budget *limits.MemoryPool // is charged for requests, polled messages and long responses
 	slots  *limits.Slots
+	quotas *quota.Meter
 	audit  *audit.Log
 	authn  *authn.Service
 	fetch  *fetch.Service
@@ -70,10 +72,11 @@ func New(o Options, node backend.Backend) *Broker {
 	}
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)
+	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits)
 	b.limits.Watch(b.sampleLimits)
 	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: o.SCRAM})
 	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust})
-	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Memory: b.budget, Decompression: b.compression, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
+	b.fetch = fetch.New(fetch.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Quotas: b.quotas, Memory: b.budget, Decompression: b.compression, Warn: b.Warn, ReadAheadMax: o.ReadAheadMax})
 	b.groups = groups.New(groups.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
 		Polls: o.Polls,

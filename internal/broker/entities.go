@@ -134,7 +134,7 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 	switch {
 	case code != galgo.CodeOK:
 		return schema.TopicDetails{}, code
-	case !q.allows(metadata.RuleGetTopic, t.Stream, t.ID):
+	case !q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID):
 		return schema.TopicDetails{}, galgo.CodeUnauthorized
 	case q.strict && q.incomplete(q.view.Partitions(t)), !q.reserve(int(t.Partitions)*partitionSize + topicSize):
 		return schema.TopicDetails{}, galgo.CodeTransientNotAccepted
@@ -200,7 +200,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 	}
 	g, ok := q.view.ConsumerGroup(t, group)
 	switch {
-	case ok && !q.view.MayUseGroup(q.by.Actor, g), !ok && !q.allows(metadata.RuleGetTopic, t.Stream, t.ID):
+	case ok && !q.view.MayUseGroup(q.by.Actor, g), !ok && !q.view.MayNameGroup(q.by.Actor, t, group.Name):
 		return schema.ConsumerGroupDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound

@@ -62,6 +62,8 @@ func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 		name = metadata.LimitUsers
 	case code == galgo.CodeInvalidOptionValue && op == schema.OperationCreateConsumerGroup:
 		name = metadata.LimitGroupsPerTopic
+	case code == galgo.CodeInvalidOptionValue && op == schema.OperationAlterPrincipal:
+		name = metadata.LimitACLsPerUser
 	case code == galgo.CodeTooManyPartitions && b.options.PartitionsMax > 0 &&
 		int(view.Counts().Partitions)+metadata.PartitionsPerRequestMax > b.options.PartitionsMax:
 		return metadata.LimitPartitions

@@ -148,6 +148,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.counters.received(b.Records)
+	c.broker.quotas.Charge(s.Actor, metadata.Produce, len(b.Records))
 	if b.To.codec != compression.None {
 		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 	}

@@ -15,10 +15,12 @@ import (
 // Kafka's clients must look up a topic and the leaders of its partitions before they can produce or
 // fetch.
 
-// mayAccess reports whether a session has any permission on a topic. Every permission to see or
-// manage a topic includes polling or sending.
+// accessRules are the rules of which every permission or ACL on a topic passes one, except an ACL to create it.
+var accessRules = [...]metadata.Rule{metadata.RulePoll, metadata.RuleSend, metadata.RuleDescribeTopic, metadata.RuleDescribeConfigs}
+
+// mayAccess reports whether a session has any permission on a topic.
 func mayAccess(view *metadata.View, s *Session, t *metadata.Topic) bool {
-	return view.Allows(s.Actor, metadata.RulePoll, t.Stream, t.ID) || view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID)
+	return slices.ContainsFunc(accessRules[:], func(rule metadata.Rule) bool { return view.Allows(s.Actor, rule, t.Stream, t.ID) })
 }
 
 // FindTopic finds a topic on which the session has any permission. It returns CodeTopicIDNotFound
@@ -64,15 +66,7 @@ func (q *Query) TopicRef(stream, topic galgo.Identifier) (TopicRef, galgo.Code) 
 // WouldAccess reports whether the session would have any permission on a topic that is created at a
 // path.
 func WouldAccess(view *metadata.View, s *Session, p Path) bool {
-	return WouldAllow(view, s, metadata.RulePoll, p) || WouldAllow(view, s, metadata.RuleSend, p)
-}
-
-// WouldAllow reports whether the session would pass a permission rule on a topic that is created at a path.
-func WouldAllow(view *metadata.View, s *Session, rule metadata.Rule, p Path) bool {
-	if stream, ok := view.Stream(galgo.NamedID(p.Stream)); ok {
-		return view.AllowsInStream(s.Actor, rule, stream.ID)
-	}
-	return view.AllowsEverywhere(s.Actor, rule)
+	return slices.ContainsFunc(accessRules[:], func(rule metadata.Rule) bool { return view.WouldAllow(s.Actor, rule, p.Stream, p.Topic) })
 }
 
 // AccessibleTopics lists the topics that FindTopic finds, by path.
@@ -147,8 +141,7 @@ func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
 	e, _ := lookUp(view, p)
 	hasStream = e.Stream != nil
 	switch {
-	case !hasStream && !view.Allows(s.Actor, metadata.RuleCreateStream, 0, 0),
-		hasStream && !view.Allows(s.Actor, metadata.RuleCreateTopic, e.Stream.ID, 0):
+	case !view.MayCreateTopic(s.Actor, p.Stream, p.Topic):
 		return hasStream, galgo.CodeUnauthorized
 	case e.Topic != nil:
 		return true, galgo.CodeTopicNameAlreadyExists

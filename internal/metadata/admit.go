@@ -54,6 +54,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admittedAtLevel3(v, op, body, DecodeNewUserToken)
 	case schema.OperationDeleteUserToken:
 		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
+	case schema.OperationAlterPrincipal:
+		return admittedAtLevel3(v, op, body, decodePrincipalChange)
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
 	case schema.OperationUpdateStream:

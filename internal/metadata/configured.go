@@ -60,10 +60,14 @@ func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
 func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	stream, topic := galgo.NumericID(a.Stream), galgo.NumericID(a.Topic)
 	old, code := m.s.catalog.topic(stream, topic)
+	rule := RuleConfigureTopic
+	if a.Added > 0 && a.To.Configs == a.From.Configs {
+		rule = RuleAddPartitions
+	}
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
-	case !m.s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
+	case !authorizerOf(&m.s).allows(c.user, rule, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case m.s.restore.has(old):
 		return rejected(CodeRestoring)

@@ -7,7 +7,7 @@ import (
 )
 
 // All protocols use one authorization rule for consumer groups: a user may describe, join, seek and
-// delete a group if they may read the group's topic (RuleGetTopic). Kafka clients create a group
+// delete a group if they may read the group's topic (RuleGetTopic), or have an ACL on it. Kafka clients create a group
 // implicitly, with only the permission to poll. So the user whose client created a group may use it
 // too, as its owner.
 
@@ -27,10 +27,10 @@ func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
 }
 
 func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
-	if s.users.allows(user, RuleGetTopic, g.Stream, g.Topic) {
+	if authorizerOf(s).mayNameGroup(user, g.Stream, g.Topic, g.Name) {
 		return true
 	}
-	if s.level < schema.Level3 || !g.madeByCoordinator() || !s.users.allows(user, RulePoll, g.Stream, g.Topic) {
+	if s.level < schema.Level3 || !g.madeByCoordinator() || !authorizerOf(s).allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
 	return g.Subscription.Owner.User == user || !s.hasOwner(g)
@@ -45,7 +45,7 @@ func (g *ConsumerGroup) madeByCoordinator() bool {
 // for ever.
 func (s *state) hasOwner(g *ConsumerGroup) bool {
 	u, ok := s.users.get(g.Subscription.Owner.User)
-	return ok && u.Born == g.Subscription.Owner.Born && s.users.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
+	return ok && u.Born == g.Subscription.Owner.Born && authorizerOf(s).allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
 }
 
 // takeOwnership makes a user the owner of a group that has none.
@@ -59,7 +59,7 @@ func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 // takeOwnershipByCommit is takeOwnership for a commit. An operator who resets the offsets of an
 // existing group must not become its owner, which would lock out the group's own application.
 func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
-	if g.Subscription == nil || !e.s.users.allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
+	if g.Subscription == nil || !authorizerOf(e.s).allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
 		e.takeOwnership(g, by)
 	}
 }
@@ -95,6 +95,6 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
 		p, ok := s.catalog.PartitionOf(c.Group)
-		return ok && !s.users.allows(by.User, RuleGetTopic, p.Stream, p.Topic)
+		return ok && !authorizerOf(s).allows(by.User, RuleGetTopic, p.Stream, p.Topic)
 	})
 }

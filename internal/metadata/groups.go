@@ -14,7 +14,7 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return rejected(code)
 	}
 	switch {
-	case !s.users.allows(c.user, RuleGetTopic, old.Stream, old.ID):
+	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
 		return outdated()

@@ -284,6 +284,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.createUserToken(c, decoded(in, DecodeNewUserToken)) }
 	case schema.OperationDeleteUserToken:
 		return func(c call) result { return m.deleteUserToken(c, decoded(in, schema.DecodeDeleteUserTokenRequest)) }
+	case schema.OperationAlterPrincipal:
+		return func(c call) result { return m.alterPrincipal(c, decoded(in, decodePrincipalChange)) }
 	case schema.OperationCreateStream:
 		return func(c call) result { return m.createStream(c, decoded(in, schema.DecodeCreateStreamRequest)) }
 	case schema.OperationUpdateStream:

@@ -71,12 +71,12 @@ func admittedAtLevel3[T schema.Body](v *View, op schema.Operation, body []byte, 
 
 // tokenHolder finds a user whose tokens the caller may list and delete. Only a caller who may manage users learns
 // that a user does not exist.
-func (ut *userTable) tokenHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
-	u, ok := ut.User(id)
+func (a authorizer) tokenHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, ok := a.s.users.User(id)
 	switch {
 	case ok && u.ID == caller:
 		return u, galgo.CodeOK
-	case !ut.allows(caller, RuleManageUsers, 0, 0):
+	case !a.allows(caller, RuleManageUsers, 0, 0):
 		return nil, galgo.CodeUnauthorized
 	case !ok:
 		return nil, galgo.CodeResourceNotFound
@@ -87,28 +87,28 @@ func (ut *userTable) tokenHolder(caller uint32, id galgo.Identifier) (*User, gal
 }
 
 // credentialHolder finds a user for whom the caller may make a new credential.
-func (ut *userTable) credentialHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
-	u, code := ut.tokenHolder(caller, id)
-	if code == galgo.CodeOK && !ut.covers(caller, u.Permissions) {
+func (a authorizer) credentialHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, code := a.tokenHolder(caller, id)
+	if code == galgo.CodeOK && !a.covers(caller, u.Permissions) {
 		return nil, galgo.CodeUnauthorized
 	}
 	return u, code
 }
 
-func (ut *userTable) covers(user uint32, p *galgo.Permissions) bool {
-	u, ok := ut.get(user)
+func (a authorizer) covers(user uint32, p *galgo.Permissions) bool {
+	u, ok := a.s.users.get(user)
 	return user == RootUser || ok && Covers(u.Permissions, p)
 }
 
 // Covers reports whether who may do everything that p permits.
-func (ut *userTable) Covers(who Actor, p *galgo.Permissions) bool {
-	return ut.exists(who) && ut.covers(who.User, p)
+func (a authorizer) Covers(who Actor, p *galgo.Permissions) bool {
+	return a.s.users.exists(who) && a.covers(who.User, p)
 }
 
 // resettable finds a user whose password the caller may reset. Nobody may reset their own, or a stolen token or session
 // of root would be enough to take over that account.
-func (ut *userTable) resettable(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
-	u, code := ut.credentialHolder(caller, id)
+func (a authorizer) resettable(caller uint32, id galgo.Identifier) (*User, galgo.Code) {
+	u, code := a.credentialHolder(caller, id)
 	if code == galgo.CodeOK && u.ID == caller {
 		return nil, galgo.CodeInvalidCredentials
 	}
@@ -116,22 +116,22 @@ func (ut *userTable) resettable(caller uint32, id galgo.Identifier) (*User, galg
 }
 
 // TokenHolder finds a user whose tokens who may list and delete.
-func (ut *userTable) TokenHolder(who Actor, id galgo.Identifier) (*User, galgo.Code) {
-	if !ut.exists(who) {
+func (a authorizer) TokenHolder(who Actor, id galgo.Identifier) (*User, galgo.Code) {
+	if !a.s.users.exists(who) {
 		return nil, galgo.CodeUnauthorized
 	}
-	return ut.tokenHolder(who.User, id)
+	return a.tokenHolder(who.User, id)
 }
 
 // MayResetPassword reports whether who may set the password of a user without knowing the current one.
-func (ut *userTable) MayResetPassword(who Actor, id galgo.Identifier) bool {
-	_, code := ut.resettable(who.User, id)
-	return ut.exists(who) && code == galgo.CodeOK
+func (a authorizer) MayResetPassword(who Actor, id galgo.Identifier) bool {
+	_, code := a.resettable(who.User, id)
+	return a.s.users.exists(who) && code == galgo.CodeOK
 }
 
 // resetPassword ends the sessions of the user, and keeps its tokens, as changePassword does.
 func (m *Machine) resetPassword(c call, req PasswordReset) result {
-	u, code := m.s.users.resettable(c.user, req.User)
+	u, code := authorizerOf(&m.s).resettable(c.user, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
@@ -142,7 +142,7 @@ func (m *Machine) resetPassword(c call, req PasswordReset) result {
 }
 
 func (m *Machine) createUserToken(c call, req NewUserToken) result {
-	u, code := m.s.users.credentialHolder(c.user, req.User)
+	u, code := authorizerOf(&m.s).credentialHolder(c.user, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -150,7 +150,7 @@ func (m *Machine) createUserToken(c call, req NewUserToken) result {
 }
 
 func (m *Machine) deleteUserToken(c call, req schema.DeleteUserTokenRequest) result {
-	u, code := m.s.users.tokenHolder(c.user, req.User)
+	u, code := authorizerOf(&m.s).tokenHolder(c.user, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}

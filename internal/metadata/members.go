@@ -167,7 +167,7 @@ func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGrou
 	switch g, ok := s.groups.ConsumerGroup(t, req.Group); {
 	case ok && s.mayUseGroup(c.user, g):
 		return t, g, galgo.CodeOK
-	case !ok && s.users.allows(c.user, RuleGetTopic, t.Stream, t.ID):
+	case !ok && authorizerOf(s).mayNameGroup(c.user, t.Stream, t.ID, req.Group.Name):
 		return nil, nil, galgo.CodeConsumerGroupIDNotFound
 	}
 	return nil, nil, galgo.CodeUnauthorized

@@ -14,7 +14,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(code)
 	}
 	switch count := req.Count; {
-	case !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
+	case !authorizerOf(s).allows(c.user, RuleAddPartitions, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)
@@ -44,7 +44,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(code)
 	}
 	switch count := req.Count; {
-	case !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID):
+	case !authorizerOf(s).allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)

@@ -30,6 +30,33 @@ const (
 	ruleCount
 )
 
+// The rules that are parts of another one. Only an ACL can pass a part alone.
+const (
+	RuleDescribeTopic   = ruleCount + iota // see that a topic exists, and the offsets of its partitions
+	RuleDescribeConfigs                    // see the options of a topic
+	RuleConfigureTopic                     // change them
+	RuleAddPartitions                      //
+	RuleDeleteTopic                        // delete a topic or its messages
+	RuleReadQuotas                         //
+	RuleManageQuotas                       //
+	ruleEnd
+)
+
+// broadened returns the rule that a permission must pass.
+func (r Rule) broadened() Rule {
+	switch r {
+	case RuleDescribeTopic, RuleDescribeConfigs:
+		return RuleGetTopic
+	case RuleConfigureTopic, RuleAddPartitions, RuleDeleteTopic:
+		return RuleManageTopic
+	case RuleReadQuotas:
+		return RuleReadUsers
+	case RuleManageQuotas:
+		return RuleManageUsers
+	}
+	return r
+}
+
 // permits reports whether p passes the rule. stream and topic are ignored unless the rule applies
 // to a stream or topic. Nil permits nothing. Streams and topics of p must be sorted by id: permits
 // runs for each produce request, and uses binary search.

@@ -22,6 +22,8 @@ type RestoreBatch struct {
 	Users  []RestoredUser
 	Tokens []RestoredToken
 	Groups []RestoredGroup
+	// Principals has at most one. It is skipped unless it is for all users, or the restore has created its user.
+	Principals []PrincipalChange
 }
 
 // RestoredStream is a new stream. The restore of a single topic uses an existing one of that name.
@@ -97,6 +99,9 @@ func (s restorer) addBatch(b *RestoreBatch, placed placement) (changes []Change,
 	}
 	if err == nil && len(b.Groups) > 0 {
 		err = s.addRestoredGroups(b.Groups)
+	}
+	for i := 0; err == nil && i < len(b.Principals); i++ {
+		err = s.addRestoredPrincipal(&b.Principals[i])
 	}
 	if err == nil && s.size() > StateMax {
 		err = exceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)
@@ -205,6 +210,16 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 		PasswordHash: e.PasswordHash, PasswordOp: s.applied, Active: e.Active, Permissions: e.Permissions,
 	})
 	s.restore.users.set(id, struct{}{})
+	return nil
+}
+
+func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
+	if id, ok := s.users.names.get(c.Name); c.Name != Wildcard && (!ok || !s.restore.users.has(id)) {
+		return nil
+	}
+	if code := s.principals.apply(c); code != galgo.CodeOK {
+		return exceeds(code, LimitACLsPerUser, ACLsMax)
+	}
 	return nil
 }
 

@@ -85,13 +85,14 @@ func appendNames(b []byte, names ...string) []byte {
 	return b
 }
 
-// appendRestoreBatch appends five lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
+// appendRestoreBatch appends these lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
 //
 //	streams  id, name
 //	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
+//	principals  as PrincipalChange; an empty list has no count either
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = appendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return appendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = appendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
@@ -106,10 +107,14 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = appendList(b, batch.Tokens, func(b []byte, e RestoredToken) []byte {
 		return le.AppendUint64(append(appendNames(b, e.User, e.Name), e.Hash[:]...), e.ExpiresAt)
 	})
-	return appendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
+	b = appendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
 		b = append(appendBool(le.AppendUint32(appendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
 		return appendList(appendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, appendCommittedOffset)
 	})
+	if len(batch.Principals) == 0 {
+		return b
+	}
+	return appendList(b, batch.Principals, func(b []byte, c PrincipalChange) []byte { return c.Append(b) })
 }
 
 func (r *reader) restoreBatch() RestoreBatch {
@@ -121,6 +126,12 @@ func (r *reader) restoreBatch() RestoreBatch {
 		}),
 		readList(r, RestoreBatchMax, 1, r.restoredToken),
 		readList(r, RestoreBatchMax, 1, r.restoredGroup),
+		nil,
+	}
+	if r.err == nil && r.off < len(r.b) {
+		if b.Principals = readList(r, 1, 1, func() PrincipalChange { return readPrincipalChange(r) }); b.Principals == nil {
+			r.fail(ErrCorrupt, "the list of principals is empty")
+		}
 	}
 	if b.partitions() > RestoreBatchMax {
 		r.fail(ErrCorrupt, "%d partitions, at most %d", b.partitions(), RestoreBatchMax)

@@ -21,6 +21,7 @@ var sections = []section{
 	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
 	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
 	{6, func(s *state) bool { return s.assignments.pinned.len() > 0 }, appendPins, decodePins},
+	{7, func(s *state) bool { return s.principals.byName.len() > 0 }, appendPrincipals, decodePrincipals},
 }
 
 // encodeSections returns nothing if the state needs no section.

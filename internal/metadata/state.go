@@ -21,6 +21,7 @@ type state struct {
 	revision uint64
 
 	users       userTable
+	principals  principalTable
 	clients     clientTable
 	catalog     catalog
 	groups      groupTable
@@ -38,6 +39,7 @@ func newState() state {
 	return state{
 		level:       schema.Level2,
 		users:       newUserTable(),
+		principals:  principalTable{newTable[string, *Principal]()},
 		clients:     newClientTable(),
 		catalog:     newCatalog(),
 		groups:      newGroupTable(),
@@ -51,6 +53,7 @@ func newState() state {
 func (s *state) copied() state {
 	c := *s
 	c.users = s.users.copied()
+	c.principals.byName = s.principals.byName.copied()
 	c.clients = s.clients.copied()
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()

@@ -14,7 +14,7 @@ import (
 func (m *Machine) createStream(c call, req schema.CreateStreamRequest) result {
 	s := &m.s
 	switch {
-	case !s.users.allows(c.user, RuleCreateStream, 0, 0):
+	case !authorizerOf(s).mayCreateStream(c.user, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.catalog.streamNames.has(req.Name):
 		return rejected(galgo.CodeStreamNameAlreadyExists)
@@ -32,7 +32,7 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !s.users.allows(c.user, RuleManageStream, old.ID, 0) {
+	if !authorizerOf(s).allows(c.user, RuleManageStream, old.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(old) {
@@ -56,7 +56,7 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !s.users.allows(c.user, RuleManageStream, stream.ID, 0) {
+	if !authorizerOf(s).allows(c.user, RuleManageStream, stream.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	return result{changes: dropStream(s, stream)}
@@ -79,7 +79,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !s.users.allows(c.user, RuleManageStream, stream.ID, 0) {
+	if !authorizerOf(s).allows(c.user, RuleManageStream, stream.ID, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(stream) {

@@ -14,7 +14,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
 	switch {
-	case !s.users.allows(c.user, RuleCreateTopic, owner.ID, 0):
+	case !authorizerOf(s).mayCreateTopic(c.user, owner.Name, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.catalog.topicNames.has(topicName(owner.ID, req.Name)):
 		return rejected(galgo.CodeTopicNameAlreadyExists)
@@ -54,7 +54,11 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.users.allows(c.user, RuleManageTopic, old.Stream, old.ID) {
+	rule := RuleConfigureTopic
+	if name != nil && *name != old.Name { // Another name has other ACLs.
+		rule = RuleManageTopic
+	}
+	if !authorizerOf(s).allows(c.user, rule, old.Stream, old.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(old) {
@@ -84,7 +88,7 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
+	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	return result{changes: dropTopic(s, t, nil)}
@@ -107,7 +111,7 @@ func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
+	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(t) {

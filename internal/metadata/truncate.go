@@ -46,7 +46,7 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !s.users.allows(c.user, RuleManageTopic, t.Stream, t.ID) {
+	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(t) {

@@ -11,6 +11,7 @@ const (
 	LimitTopicsPerStream       = "topics_per_stream"
 	LimitGroupsPerTopic        = "consumer_groups_per_topic"
 	LimitUsers                 = "users"
+	LimitACLsPerUser           = "acls_per_user"
 	LimitSessions              = "sessions"
 	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
 	LimitStateBytes            = "metadata_bytes"
@@ -49,6 +50,7 @@ func (v *View) Limits() []Limit {
 		{LimitStateBytes, uint64(s.size()), StateMax},
 		quota,
 		{LimitNodes, uint64(s.nodes.byID.len()), NodesMax},
+		{LimitACLsPerUser, uint64(s.principals.mostACLs()), ACLsMax},
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"galgo"
 )
 
-// userTable holds the users by id and their personal access tokens, and checks permissions.
+// userTable holds the users by id and their personal access tokens.
 type userTable struct {
 	table[uint32, *User]
 	tokens table[tokenKey, *Token]
@@ -103,16 +103,6 @@ func (ut *userTable) Holds(who Actor, session uint64) bool {
 		return who.User == RootUser
 	}
 	return (u.Born == who.Born || u.ID == RootUser) && u.holds(session)
-}
-
-// allows reports whether the user passes the rule. Root passes every rule, a user that does not exist
-// passes none.
-func (ut *userTable) allows(user uint32, rule Rule, stream, topic uint32) bool {
-	if user == RootUser {
-		return true
-	}
-	u, ok := ut.get(user)
-	return ok && permits(u.Permissions, rule, stream, topic)
 }
 
 // editPermissions calls remove for each user, and stores the result if it has fewer entries. remove
@@ -216,43 +206,6 @@ func (ut *userTable) Users() iter.Seq[*User] {
 	return func(yield func(*User) bool) {
 		ut.all(func(_ uint32, u *User) bool { return yield(u) })
 	}
-}
-
-// Allows reports whether the user exists, is active and passes the rule. stream and topic are
-// ignored unless the rule applies to a stream or topic. Root passes every rule.
-func (ut *userTable) Allows(who Actor, rule Rule, stream, topic uint32) bool {
-	return ut.exists(who) && ut.allows(who.User, rule, stream, topic)
-}
-
-// AllowsInStream reports whether the user passes a rule on every topic of a stream, also on future ones.
-func (ut *userTable) AllowsInStream(who Actor, rule Rule, stream uint32) bool {
-	return ut.Allows(who, rule, stream, anyTopic)
-}
-
-// AllowsEverywhere reports whether the user passes a rule on every topic, also on future ones.
-func (ut *userTable) AllowsEverywhere(who Actor, rule Rule) bool {
-	u, ok := ut.get(who.User)
-	return ok && ut.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule))
-}
-
-// AllowsSomewhere reports whether the user passes a rule on any topic, which need not exist.
-func (ut *userTable) AllowsSomewhere(who Actor, rule Rule) bool {
-	u, ok := ut.get(who.User)
-	return ut.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, func(s galgo.StreamPermissions) bool {
-		return ut.Allows(who, rule, s.StreamID, 0) ||
-			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return ut.Allows(who, rule, s.StreamID, t.TopicID) })
-	})
-}
-
-// OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's
-// partitions. Permission to poll, send to or describe the topic is enough.
-func (ut *userTable) OffsetsRule(who Actor, stream, topic uint32) Rule {
-	for _, rule := range [...]Rule{RuleSend, RuleGetTopic} {
-		if ut.Allows(who, rule, stream, topic) {
-			return rule
-		}
-	}
-	return RulePoll
 }
 
 // NextExpiry returns when the next token expires, in µs since the Unix epoch, or false if none does.

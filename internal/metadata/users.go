@@ -12,7 +12,7 @@ import (
 func (m *Machine) createUser(c call, req NewUser) result {
 	s := &m.s
 	switch {
-	case !s.users.allows(c.user, RuleManageUsers, 0, 0):
+	case !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case req.Refusal != galgo.CodeOK:
 		return outdated() // the permission was granted after the broker's check
@@ -69,7 +69,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	return result{ended: ended}
 }
 
-// deleteUser removes a user with its tokens and sessions: the next user with this id must not
+// deleteUser removes a user with its tokens, sessions, ACLs and quotas: the next user with this id or name must not
 // inherit them.
 func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	s := &m.s
@@ -86,6 +86,7 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 func removeUser(s *state, u *User) (ended []galgo.ClientID) {
 	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
+	s.principals.byName.delete(u.Name)
 	s.restore.users.delete(u.ID)
 	return ended
 }
@@ -100,7 +101,7 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	switch {
 	case !ok:
 		return rejected(s.missingUser(c))
-	case old.ID != c.user && !s.users.allows(c.user, RuleManageUsers, 0, 0):
+	case old.ID != c.user && !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case old.PasswordOp != req.Verified:
 		return outdated()
@@ -143,7 +144,7 @@ func (s *state) managedUser(c call, id galgo.Identifier) (*User, galgo.Code) {
 	switch {
 	case !ok:
 		return nil, s.missingUser(c)
-	case !s.users.allows(c.user, RuleManageUsers, 0, 0):
+	case !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
 		return nil, galgo.CodeUnauthorized
 	}
 	return u, galgo.CodeOK
@@ -152,7 +153,7 @@ func (s *state) managedUser(c call, id galgo.Identifier) (*User, galgo.Code) {
 // missingUser returns the code for a change of a user who does not exist. From Level3 on, a caller who may not change
 // other users gets the same code as for an existing one, and so cannot find out which names exist.
 func (s *state) missingUser(c call) galgo.Code {
-	if s.level >= schema.Level3 && !s.users.allows(c.user, RuleManageUsers, 0, 0) {
+	if s.level >= schema.Level3 && !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0) {
 		return galgo.CodeUnauthorized
 	}
 	return galgo.CodeResourceNotFound

@@ -12,12 +12,14 @@ type View struct {
 
 	// The tables of s. Their exported methods only read, and are the lookups of a View.
 	*userTable
+	*principalTable
 	*clientTable
 	*catalog
 	*groupTable
 	*coordinatedTable
 	*nodeTable
 	*assignmentTable
+	authorizer
 }
 
 func newView(s *state) *View { return viewOf(s.copied()) }
@@ -27,6 +29,7 @@ func viewOf(s state) *View {
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
 	v.nodeTable, v.assignmentTable = &v.s.nodes, &v.s.assignments
+	v.principalTable, v.authorizer = &v.s.principals, authorizerOf(&v.s)
 	return v
 }
 

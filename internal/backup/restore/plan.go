@@ -20,11 +20,12 @@ var errOtherPlan = errors.New("the nodes derive different plans from the backup;
 // plan is what a restore adds to the cluster. Apart from the owners of groups, it depends only on the backups and on the
 // record of the restore.
 type plan struct {
-	streams []metadata.RestoredStream
-	topics  []plannedTopic
-	users   []metadata.RestoredUser
-	tokens  [][]metadata.RestoredToken // of each user
-	groups  []metadata.RestoredGroup
+	streams    []metadata.RestoredStream
+	topics     []plannedTopic
+	users      []metadata.RestoredUser
+	tokens     [][]metadata.RestoredToken // of each user
+	principals []metadata.PrincipalChange
+	groups     []metadata.RestoredGroup
 }
 
 // plannedTopic is a topic with all its partitions. The tasks have no Group yet.
@@ -60,6 +61,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		return nil, err
 	case source.Whole():
 		p.addUsers()
+		p.addPrincipals()
 	case len(p.plan.streams) == 0:
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)
 	case source.Topic != "" && len(p.plan.topics) == 0:

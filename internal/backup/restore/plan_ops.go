@@ -32,6 +32,9 @@ func (p *plan) ops(number uint64) (ops []metadata.RestoreOp) {
 			rounds[n] = append(rounds[n], token)
 		}
 	}
+	for principals := range slices.Chunk(p.principals, 1) {
+		add(metadata.RestoreBatch{Principals: principals})
+	}
 	for _, round := range rounds {
 		for tokens := range slices.Chunk(round, most) {
 			add(metadata.RestoreBatch{Tokens: tokens})

@@ -31,6 +31,24 @@ func (p *planner) addUsers() {
 	}
 }
 
+// addPrincipals adds quotas and ACLs. For a point in time, an ACL must be in both backups.
+func (p *planner) addPrincipals() {
+	for now := range p.from.Principals() {
+		then := cmp.Or(p.earlier, p.from).Principal(now.Name)
+		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a metadata.ACL) bool {
+			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
+			return !existed
+		})
+		if now.Rates != (metadata.Rates{}) {
+			set := [2]bool{now.Rates[metadata.Produce] > 0, now.Rates[metadata.Consume] > 0}
+			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, SetRate: set, Rates: now.Rates})
+		}
+		for part := range slices.Chunk(acls, metadata.ACLsPerChangeMax) {
+			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, Add: part})
+		}
+	}
+}
+
 // earlierUser returns a user as the earlier backup has it, or as it is if there is no such backup.
 func (p *planner) earlierUser(u *metadata.User) (_ *metadata.User, existed bool) {
 	if p.earlier == nil {

@@ -202,12 +202,35 @@ func (n names) of(fields schema.Body) []slog.Attr {
 		return []slog.Attr{n.user(f.User), slog.String("token_name", f.Name)}
 	case metadata.NewPermissions:
 		return []slog.Attr{n.user(f.User), listOf("rights", n.rights(f.Permissions))}
+	case metadata.PrincipalChange:
+		return principalChange(f)
 	case metadata.NewToken:
 		return []slog.Attr{slog.String("token_name", f.Name)}
 	case schema.DeleteTokenRequest:
 		return []slog.Attr{slog.String("token_name", f.Name)}
 	}
 	return nil
+}
+
+func principalChange(c metadata.PrincipalChange) []slog.Attr {
+	about := []slog.Attr{slog.String("target_user", c.Name)}
+	addList := func(key string, acls []metadata.ACL) {
+		var texts []string
+		for _, a := range acls {
+			texts = append(texts, a.String())
+		}
+		if texts != nil {
+			about = append(about, listOf(key, texts))
+		}
+	}
+	addList("acls_removed", c.Remove)
+	addList("acls_added", c.Add)
+	for d, set := range c.SetRate {
+		if set {
+			about = append(about, slog.Uint64(metadata.Direction(d).String(), c.Rates[d]))
+		}
+	}
+	return about
 }
 
 func (n names) update(f schema.UpdateResourceRequest) []slog.Attr {

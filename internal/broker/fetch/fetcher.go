@@ -20,6 +20,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
+	"galgo/internal/broker/quota"
 	"galgo/internal/clock"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
@@ -39,6 +40,7 @@ type Config struct {
 	Backend       backend.Backend
 	Clock         clock.Clock
 	Limits        *limits.Registry
+	Quotas        *quota.Meter
 	Memory        *limits.MemoryPool // is charged for the messages that responses hold
 	Decompression *compression.Pool
 	Warn          func(message string, attrs ...slog.Attr)

@@ -64,7 +64,8 @@ type round struct {
 // Read may be called again.
 func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code {
 	r.Keep(0)
-	if !r.fetcher.backend.Current() { // A node that is cut off must not look like an idle topic.
+	bytes, ok := r.fetcher.AwaitQuota(ctx, r.actor, r.reading.Bytes)
+	if !ok || !r.fetcher.backend.Current() { // A node that is cut off must not look like an idle topic.
 		return galgo.CodeTransientNotAccepted
 	}
 	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.cursors, r.mayHaveMessages) {
@@ -75,10 +76,15 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	code := galgo.CodeTransientNotAccepted
 	run := func(visit Visit) {
 		o, ok := round{Reader: r, ctx: ctx, count: count}, false
-		o.capacity, r.charge, ok = r.all.acquire(ctx, r.longest, max(r.reading.Bytes, r.longest, windowMin))
+		o.capacity, r.charge, ok = r.all.acquire(ctx, r.longest, max(bytes, r.longest, windowMin))
 		if ok {
 			r.longest = 0
-			code = o.run(visit)
+			visited := 0
+			code = o.run(func(partition uint32, m *galgo.Message) bool {
+				visited += batch.FrameHeaderSize + len(m.UserHeaders) + len(m.Payload)
+				return visit(partition, m)
+			})
+			r.fetcher.Charge(r.actor, visited)
 		}
 	}
 	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // A reader that has caught up reads only new messages, and is not paced.

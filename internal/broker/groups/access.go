@@ -11,7 +11,8 @@ import (
 // MayUse reports whether a user may send requests to the coordinator of a group.
 //
 // While the group has members, the user must be allowed to use it in every topic that they read. Members that read no
-// topic, such as the workers of Kafka Connect, admit their own user and users who may see every topic. An empty group is
+// topic, such as the workers of Kafka Connect, admit their own user, users who may see every topic, and those with an ACL.
+// An empty group is
 // open to every user who may poll some topic, because its offsets are protected topic by topic (see IsForbidden).
 func MayUse(view *metadata.View, who metadata.Actor, name string) bool {
 	parts, reads := view.Subscriptions(name), false
@@ -28,7 +29,7 @@ func MayUse(view *metadata.View, who metadata.Actor, name string) bool {
 		reads = true
 	}
 	if k, ok := view.CoordinatedGroup(name); ok && k.Members > 0 && !reads && k.By != who {
-		return view.AllowsEverywhere(who, metadata.RuleGetTopic)
+		return view.AllowsEverywhere(who, metadata.RuleGetTopic) || view.HasGroupACL(who, name)
 	}
 	return reads || view.AllowsSomewhere(who, metadata.RulePoll)
 }

@@ -101,7 +101,7 @@ type fetching struct {
 	*Fetch
 	c        *Consumer
 	who      Caller
-	bytes    int // Fetch.Bytes within the limit of the node
+	bytes    int // Fetch.Bytes within the limits of the node and of the user
 	view     *metadata.View
 	cursors  []cursor
 	sections Sections
@@ -126,8 +126,12 @@ type cursor struct {
 // CodeOK the caller must release the sections. It fails with CodeDeferredPollCapacityExceeded if it would have to wait,
 // and too many polls are waiting.
 func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Sections, galgo.Code) {
+	bytes, ok := c.fetcher.AwaitQuota(cmp.Or(request.Cancel, ctx), who.Actor, min(request.Bytes, c.cfg.Polls.BytesMax))
+	if !ok {
+		return nil, galgo.CodeTransientNotAccepted
+	}
 	n := len(request.Targets)
-	f := &fetching{Fetch: request, c: c, who: who, bytes: min(request.Bytes, c.cfg.Polls.BytesMax), cursors: make([]cursor, n), sections: make(Sections, n)}
+	f := &fetching{Fetch: request, c: c, who: who, bytes: bytes, cursors: make([]cursor, n), sections: make(Sections, n)}
 	code := f.resolve()
 	switch {
 	case code != galgo.CodeOK:
@@ -228,6 +232,7 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 	for i := range f.sections {
 		if m := f.sections[i].Messages; m != nil {
 			f.c.cfg.Delivered(int(m.Count), m.Bytes)
+			f.c.fetcher.Charge(f.who.Actor, m.Bytes)
 		}
 	}
 	return found, galgo.CodeOK

@@ -38,12 +38,16 @@ type pollSource struct {
 // CodeTooManyConsumerOffsets comes with messages: the partition has no capacity for the offset that was to be
 // committed, and the protocol decides whether to deliver them.
 func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messages, galgo.Code) {
+	bytes, ok := c.fetcher.AwaitQuota(ctx, who.Actor, p.Bytes)
+	if !ok {
+		return nil, galgo.CodeTransientNotAccepted
+	}
 	view := c.cfg.Backend.View()
 	from, code := findSource(view, who.Actor, p)
 	if code != galgo.CodeOK {
 		return nil, c.notFound(code)
 	}
-	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: p.Bytes}, Copied: p.Copied}
+	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: bytes}, Copied: p.Copied}
 	m, code := c.read(ctx, &who, view, from, &request)
 	if m == nil || m.Count == 0 {
 		return m, code
@@ -56,6 +60,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 		return nil, code
 	}
 	c.cfg.Delivered(int(m.Count), m.Bytes)
+	c.fetcher.Charge(who.Actor, m.Bytes)
 	return m, code
 }
 

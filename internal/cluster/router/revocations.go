@@ -28,7 +28,7 @@ func revokes(req *metadata.Request) bool {
 		update, err := schema.DecodeUpdateResourceRequest(req.Body)
 		return err == nil && update.Scope == galgo.ScopeUser
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword,
-		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken:
+		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
 		return true
 	}
 	return false

@@ -123,7 +123,7 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 func (r *Router) ruleOf(op backend.Op, req *partition.OffsetRequest) metadata.Rule {
 	switch op {
 	case backend.DeleteRecords:
-		return metadata.RuleManageTopic
+		return metadata.RuleDeleteTopic
 	case backend.ReadBarrier:
 		view := r.View()
 		if p, ok := view.PartitionOf(req.Group); ok {

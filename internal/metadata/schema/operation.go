@@ -85,6 +85,8 @@ const (
 const (
 	OperationCreateConfiguredTopic Operation = 120
 	OperationAlterTopic            Operation = 121
+	// OperationAlterPrincipal changes the ACLs and quotas of a user name. It needs Level3.
+	OperationAlterPrincipal Operation = 122
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
@@ -99,7 +101,7 @@ const (
 
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
-	return o.IsChange() || o == OperationCreateConfiguredTopic || o == OperationAlterTopic
+	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterPrincipal
 }
 
 // IsChange is InSession without the operations that only Kafka's protocol has.
@@ -109,7 +111,7 @@ func (o Operation) IsChange() bool {
 
 // NeedsLevel3 reports whether a change exists only from Level3 on.
 func (o Operation) NeedsLevel3() bool {
-	return o == OperationUpdateResource || o >= OperationResetPassword && o <= OperationDeleteUserToken
+	return o == OperationUpdateResource || o == OperationAlterPrincipal || o >= OperationResetPassword && o <= OperationDeleteUserToken
 }
 
 // Logged returns the operation under which a request enters the log. If it differs, the logged body
@@ -147,6 +149,7 @@ var operationNames = map[Operation]string{
 	OperationTruncatePartition:               "truncate partition",
 	OperationCreateConfiguredTopic:           "create topic with configs",
 	OperationAlterTopic:                      "alter topic",
+	OperationAlterPrincipal:                  "alter ACLs and quotas",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/permission"
 )
 
@@ -190,5 +191,22 @@ func (r *Request) run(route *Route) (err error) {
 	if route.Kind == broker.KindPoll {
 		r.Server.lastPolls.Store(r.Who.Actor.User, time.Now())
 	}
+	if err := r.awaitQuota(route.Kind); err != nil {
+		return err
+	}
 	return route.Serve(r)
+}
+
+// awaitQuota runs before the body is read. The broker would wait for a poll too, but could not name the reason of a refusal.
+func (r *Request) awaitQuota(kind broker.Kind) error {
+	d := metadata.Produce
+	if kind == broker.KindPoll {
+		d = metadata.Consume
+	}
+	quotas := r.Server.Broker.Quotas()
+	if r.Session == nil || kind != broker.KindSend && kind != broker.KindPoll || quotas.Wait(r.Context(), r.Who.Actor, d) {
+		return nil
+	}
+	r.w.Header().Set("Retry-After", fmt.Sprint(int(quotas.Delay(r.Who.Actor, d).Seconds())+1))
+	return Refuse(http.StatusTooManyRequests, "the user is far beyond its quota %v; nothing was done", d).Advise("try again later, with fewer requests at a time")
 }

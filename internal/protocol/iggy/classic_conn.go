@@ -91,6 +91,11 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	c.NoteRequest()
 	c.number++
 	r := &classicRequest{RequestHeader: h, command: classicCommandOf(h.Command), number: c.number, session: c.Session()}
+	if r.command.kind == broker.KindSend {
+		if err := c.AwaitSendQuota(ctx, r.session); err != nil {
+			return err
+		}
+	}
 	kept, weight := r.kept()
 	if weight > 0 {
 		var ok bool

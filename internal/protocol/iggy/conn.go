@@ -104,6 +104,11 @@ func (c *conn) readRequest(ctx context.Context) error {
 		}
 		return c.serve(ctx, r)
 	}
+	if r.Operation == wire.OperationSendMessages {
+		if err := c.AwaitSendQuota(ctx, r.session); err != nil {
+			return err
+		}
+	}
 	if !c.reserve(ctx, r, size) {
 		return errStopped
 	}

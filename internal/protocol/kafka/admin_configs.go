@@ -50,7 +50,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
 		e, code := r.topic(name, [16]byte{})
-		if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleGetTopic, e.Stream.ID, e.Topic.ID) {
+		if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleDescribeConfigs, e.Stream.ID, e.Topic.ID) {
 			code = r.code(galgo.CodeUnauthorized)
 		}
 		if code == kerr.TopicAuthorizationFailed.Code {
@@ -227,7 +227,7 @@ func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validat
 			"Instead of a throttle, use galgo cluster balance --rate")
 	}
 	return r.retry(func() apiError {
-		e, d := r.managed(name, [16]byte{})
+		e, d := r.managed(name, [16]byte{}, metadata.RuleConfigureTopic)
 		if d.failed() {
 			return d
 		}

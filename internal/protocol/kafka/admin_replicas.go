@@ -72,7 +72,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 }
 
 func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
-	e, refusal := all.managed(item.Topic, [16]byte{})
+	e, refusal := all.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
 	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
 	for i, requested := range item.Partitions {
@@ -337,7 +337,7 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 func (r *request) findElections(q *kmsg.ElectLeadersRequest, response *kmsg.ElectLeadersResponse) (elections []election, found []broker.Entry) {
 	index := map[[16]byte]int{}
 	for _, item := range q.Topics {
-		entry, refusal := r.managed(item.Topic, [16]byte{})
+		entry, refusal := r.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 		t := kmsg.ElectLeadersResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.ElectLeadersResponseTopicPartition, len(item.Partitions))}
 		for i, id := range item.Partitions {
 			p, d := partitionOf(r.conn.View(), entry, id, refusal)

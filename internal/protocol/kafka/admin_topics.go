@@ -163,7 +163,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
-		if path, _ := pathOf(name); !broker.WouldAllow(r.conn.View(), r.session, metadata.RuleSend, path) {
+		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",
@@ -185,7 +185,7 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 			if textOf(item.Topic) != "" && item.TopicID != [16]byte{} {
 				return newAPIError(kerr.InvalidRequest, "give the name of a topic or its id, not both")
 			}
-			e, d := r.managed(textOf(item.Topic), item.TopicID)
+			e, d := r.managed(textOf(item.Topic), item.TopicID, metadata.RuleDeleteTopic)
 			if d.failed() {
 				return d
 			}
@@ -213,7 +213,7 @@ func createPartitions(r *request, q *kmsg.CreatePartitionsRequest) kmsg.Response
 }
 
 func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnly bool) apiError {
-	e, d := r.managed(item.Topic, [16]byte{})
+	e, d := r.managed(item.Topic, [16]byte{}, metadata.RuleAddPartitions)
 	if d.failed() {
 		return d
 	}

@@ -57,8 +57,10 @@ func frontAPIs() []api {
 		handle(0, 0, broker.KindRead, describeSCRAMCredentials),
 		handle(0, 0, broker.KindChange, alterSCRAMCredentials),
 		handle(0, 3, broker.KindRead, describeACLs),
-		handle(0, 3, broker.KindRead, createACLs),
-		handle(0, 3, broker.KindRead, deleteACLs),
+		handle(0, 3, broker.KindChange, createACLs),
+		handle(0, 3, broker.KindChange, deleteACLs),
+		handle(0, 1, broker.KindRead, describeClientQuotas),
+		handle(0, 1, broker.KindChange, alterClientQuotas),
 	}
 }
 

@@ -101,10 +101,10 @@ func (r *request) retry(try func() apiError) (d apiError) {
 	return d
 }
 
-// managed finds a topic that the user may change.
-func (r *request) managed(name string, id [16]byte) (broker.Entry, apiError) {
+// managed finds a topic that the user may change under the rule.
+func (r *request) managed(name string, id [16]byte, rule metadata.Rule) (broker.Entry, apiError) {
 	e, code := r.topic(name, id)
-	if code == 0 && !r.conn.View().Allows(r.session.Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
+	if code == 0 && !r.conn.View().Allows(r.session.Actor, rule, e.Stream.ID, e.Topic.ID) {
 		code = r.code(galgo.CodeUnauthorized)
 	}
 	if code == kerr.TopicAuthorizationFailed.Code {

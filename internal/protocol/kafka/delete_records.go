@@ -25,7 +25,7 @@ func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
 }
 
 func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorCode int16) {
-	l, errorCode := r.openLog(n, metadata.RuleManageTopic)
+	l, errorCode := r.openLog(n, metadata.RuleDeleteTopic)
 	audit := func(code galgo.Code) {
 		r.audit(code, n.topic, slog.Int("partition", int(n.index)), slog.Int64("offset", below))
 	}

@@ -81,12 +81,18 @@ var fetchBuffers = sync.Pool{New: func() any { return new(fetchBuffer) }}
 
 func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	response, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
+	quotas, who := r.server.broker.Quotas(), r.session.Actor
+	if !quotas.Wait(r.ctx, who, metadata.Consume) { // Without a session id in the response, the client begins a new session.
+		response.ThrottleMillis = int32(quotas.Delay(who, metadata.Consume).Milliseconds())
+		return response
+	}
+	r.conn.Begin()
 	all, refusal := session.begin(r, q)
 	if refusal != nil {
 		response.ErrorCode = refusal.Code
 		return response
 	}
-	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, parts: make([]fetched, len(all)), limit: min(max(int(q.MaxBytes), 0), fetchBytesMax)}
+	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
 	r.afterwards(f.release)
 	r.encoded = f.keepFrame
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
@@ -95,6 +101,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
+	response.ThrottleMillis = int32(quotas.Charge(who, metadata.Consume, f.stored).Milliseconds())
 	for i := range f.parts {
 		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
 			f.appendPartition(response, p)

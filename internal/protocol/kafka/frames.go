@@ -37,6 +37,11 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
+	if r.api.key == kmsg.Produce.Int16() {
+		if err := c.conn.AwaitSendQuota(r.ctx, c.login.session); err != nil {
+			return err
+		}
+	}
 	held, err := c.reserveFrame(r, size)
 	if err != nil {
 		return err

@@ -73,6 +73,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 		if q.Acks == 0 {
 			return nil
 		}
+		response.ThrottleMillis = int32(r.server.broker.Quotas().Delay(r.session.Actor, metadata.Produce).Milliseconds())
 		if q.Version < produceBatchesFrom {
 			r.hangUp(errors.New(oldProduce))
 		}

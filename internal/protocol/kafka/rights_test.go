@@ -36,11 +36,11 @@ func allowedUsers() map[kmsg.Key][]string {
 	seeGroups, manage := all[4:], all[5:]
 	return map[kmsg.Key][]string{
 		kmsg.ApiVersions: all, kmsg.SASLHandshake: all, kmsg.SASLAuthenticate: all, kmsg.DescribeCluster: all, kmsg.FindCoordinator: all,
-		kmsg.ListPartitionReassignments: all, kmsg.DescribeACLs: all, kmsg.CreateACLs: all, kmsg.DeleteACLs: all, kmsg.ListGroups: all, kmsg.InitProducerID: all,
+		kmsg.ListPartitionReassignments: all, kmsg.DescribeACLs: nil, kmsg.CreateACLs: nil, kmsg.DeleteACLs: nil, kmsg.ListGroups: all, kmsg.InitProducerID: all,
 		kmsg.Metadata: all[2:], kmsg.OffsetForLeaderEpoch: all[2:], kmsg.ListOffsets: all[2:], kmsg.Produce: {sender, manager}, kmsg.Fetch: all[3:], kmsg.OffsetFetch: all[3:],
 		kmsg.AddPartitionsToTxn: all, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
 		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all,
-		kmsg.DescribeClientQuotas: all, kmsg.AlterClientQuotas: all, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all,
+		kmsg.DescribeClientQuotas: nil, kmsg.AlterClientQuotas: nil, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all,
 		kmsg.AlterPartitionAssignments: manage, kmsg.ElectLeaders: manage, kmsg.DescribeQuorum: nil,
 		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.CreateTopics: nil,
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,

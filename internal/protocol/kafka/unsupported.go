@@ -24,8 +24,6 @@ func unsupportedAPIs() []api {
 		always[*kmsg.RenewDelegationTokenRequest](2, kmsg.RenewDelegationTokenResponse{ErrorCode: noTokens}),
 		always[*kmsg.ExpireDelegationTokenRequest](2, kmsg.ExpireDelegationTokenResponse{ErrorCode: noTokens}),
 		always[*kmsg.DescribeDelegationTokenRequest](3, kmsg.DescribeDelegationTokenResponse{ErrorCode: noTokens}),
-		always[*kmsg.DescribeClientQuotasRequest](1, kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}}),
-		handle(0, 1, broker.KindRead, alterClientQuotas),
 		handle(0, 2, broker.KindRead, alterReplicaLogDirs),
 	}
 }
@@ -41,7 +39,6 @@ func always[Q kmsg.Request, A any, P interface {
 var (
 	noTransactions = kerr.TransactionalIDAuthorizationFailed.Code // as from FindCoordinator
 	noProducers    = newAPIError(kerr.UnsupportedVersion, "galgo does not list producers")
-	noQuotas       = newAPIError(kerr.InvalidRequest, "galgo has no client quotas")
 )
 
 // mapped returns the result of f for each item.
@@ -90,17 +87,6 @@ func describeProducers(_ *request, q *kmsg.DescribeProducersRequest) kmsg.Respon
 			return kmsg.DescribeProducersResponseTopicPartition{Partition: p, ErrorCode: noProducers.code, ErrorMessage: noProducers.text}
 		})
 		response.Topics = append(response.Topics, kmsg.DescribeProducersResponseTopic{Topic: t.Topic, Partitions: partitions})
-	}
-	return response
-}
-
-func alterClientQuotas(_ *request, q *kmsg.AlterClientQuotasRequest) kmsg.Response {
-	response := new(kmsg.AlterClientQuotasResponse)
-	for _, e := range q.Entries {
-		entity := mapped(e.Entity, func(part kmsg.AlterClientQuotasRequestEntryEntity) kmsg.AlterClientQuotasResponseEntryEntity {
-			return kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name}
-		})
-		response.Entries = append(response.Entries, kmsg.AlterClientQuotasResponseEntry{Entity: entity, ErrorCode: noQuotas.code, ErrorMessage: noQuotas.text})
 	}
 	return response
 }

@@ -36,6 +36,9 @@ func Start(t testing.TB, change ...func(*config.Config)) *Node {
 	return launch(t, change)().SignIn(auth.WellKnown, auth.WellKnown)
 }
 
+// Launch is Start without a login, for a node that plain HTTP cannot reach.
+func Launch(t testing.TB, change ...func(*config.Config)) *Node { return launch(t, change)() }
+
 // StartCluster runs three nodes until the test ends. All carry the token of one login.
 func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 	t.Helper()

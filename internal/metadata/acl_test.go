@@ -1,0 +1,82 @@
+package metadata
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	"galgo"
+)
+
+func TestSearchOfACLsAgreesWithAScan(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	name := func() (s string) {
+		for range 1 + rng.IntN(5) {
+			s += string("ab*"[rng.IntN(3)])
+		}
+		return s
+	}
+	for range 2000 {
+		var list aclList
+		for range rng.IntN(20) {
+			list = append(list, ACL{ACLOnTopic + ACLResource(rng.IntN(2)), rng.IntN(3) > 0, name(), ACLRead + ACLOperation(rng.IntN(9))})
+		}
+		slices.SortFunc(list, CompareACLs)
+		for range 20 {
+			var want aclOperations
+			resource, asked := ACLOnTopic+ACLResource(rng.IntN(2)), name()
+			for _, a := range list {
+				if a.Resource == resource && a.Matches(asked) {
+					want |= a.Operation.implied()
+				}
+			}
+			if got := list.granted(resource, asked); got != want {
+				t.Fatalf("%v %q in %v: %b, want %b", resource, asked, list, got, want)
+			}
+		}
+	}
+}
+
+func TestPrincipalsInASnapshot(t *testing.T) {
+	s := newState()
+	read, write := ACL{ACLOnTopic, true, "a.", ACLRead}, ACL{ACLOnTopic, false, "b", ACLWrite}
+	for _, c := range []PrincipalChange{
+		{Name: "ann", Add: []ACL{read, write, read}}, {Name: "*", SetRate: [2]bool{Consume: true}, Rates: Rates{9, 7}},
+		{Name: "bob", Add: []ACL{read}}, {Name: "bob", Remove: []ACL{write, read}},
+	} {
+		c, err := decodePrincipalChange(c.Append(nil))
+		if code := s.principals.apply(&c); err != nil || code != galgo.CodeOK {
+			t.Fatal(err, code)
+		}
+	}
+	zero := string(make([]byte, 8))
+	want := "\x01\x07\x02\x00\x00\x00" + "\x01*" + zero + "\x07" + zero[1:] + zero[4:] +
+		"\x03ann" + zero + zero + "\x02\x00\x00\x00" + "\x02\x00\x01b\x04" + "\x02\x01\x02a.\x03"
+	again, r := newState(), reader{b: s.encodeSections()}
+	again.decodeSections(&r)
+	if string(r.b) != want || r.end() != nil || !bytes.Equal(again.encodeSections(), r.b) || principalsSize(&again) != len(want) {
+		t.Errorf("%q of size %d: %v", r.b, principalsSize(&again), r.err)
+	}
+}
+
+func TestACLsOfAUserAreLimited(t *testing.T) {
+	s, all := newState(), PrincipalChange{Name: "ann"}
+	for i := range ACLsMax {
+		all.Add = append(all.Add, ACL{ACLOnTopic, false, strconv.Itoa(i), ACLRead})
+	}
+	more := PrincipalChange{Name: "ann", Add: []ACL{{ACLOnTopic, false, "more", ACLRead}}}
+	if s.principals.apply(&all) != galgo.CodeOK || s.principals.apply(&more) == galgo.CodeOK || s.principals.mostACLs() != ACLsMax {
+		t.Errorf("the user has %d ACLs", s.principals.mostACLs())
+	}
+}
+
+func FuzzPrincipalChange(f *testing.F) {
+	f.Add(PrincipalChange{Name: "ann", Add: []ACL{{ACLOnCluster, false, ACLCluster, ACLAll}}}.Append(nil))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if c, err := decodePrincipalChange(body); err == nil && !bytes.Equal(c.Append(nil), body) {
+			t.Errorf("%+v encodes differently", c)
+		}
+	})
+}

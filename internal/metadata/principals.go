@@ -1,0 +1,219 @@
+package metadata
+
+import (
+	"iter"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+const (
+	// ACLsMax limits the ACLs of a principal, because a change copies them all.
+	ACLsMax = 1 << 14
+	// ACLsPerChangeMax limits each list of a PrincipalChange.
+	ACLsPerChangeMax = 1000
+
+	aclSizeMin       = 5
+	principalSizeMin = 2 + 2*8 + 4
+)
+
+// Principal is what Kafka's admin requests have stored for a user name, or for all users under the name Wildcard. The
+// user need not exist yet.
+type Principal struct {
+	Name  string
+	Rates Rates
+	ACLs  []ACL // sorted by CompareACLs
+}
+
+// Rates are the quotas of a user at each node, in bytes a second. 0 means none.
+type Rates [2]uint64
+
+// Direction is an index of Rates.
+type Direction uint8
+
+const (
+	Produce Direction = iota
+	Consume
+)
+
+// String returns Kafka's name of the quota, which is also the name of the limit.
+func (d Direction) String() string { return [...]string{"producer_byte_rate", "consumer_byte_rate"}[d] }
+
+func (p *Principal) size() int {
+	n := principalSizeMin - 1 + len(p.Name)
+	for i := range p.ACLs {
+		n += aclSizeMin - 1 + len(p.ACLs[i].Name)
+	}
+	return n
+}
+
+func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.ACLs) == 0 }
+
+// principalTable holds the principals that are not empty.
+type principalTable struct{ byName table[string, *Principal] }
+
+var noPrincipal Principal
+
+// Principal returns an empty principal if nothing is stored under the name.
+func (pt *principalTable) Principal(name string) *Principal {
+	if p, ok := pt.byName.get(name); ok {
+		return p
+	}
+	return &noPrincipal
+}
+
+// Principals yields the principals by name.
+func (pt *principalTable) Principals() iter.Seq[*Principal] {
+	return func(yield func(*Principal) bool) {
+		pt.byName.all(func(_ string, p *Principal) bool { return yield(p) })
+	}
+}
+
+// Rate returns the quota of a user, or else the default for all users.
+func (v *View) Rate(user uint32, d Direction) uint64 {
+	if v.s.principals.byName.len() == 0 {
+		return 0
+	}
+	if u, ok := v.s.users.get(user); ok {
+		if own := v.Principal(u.Name).Rates[d]; own > 0 {
+			return own
+		}
+	}
+	return v.Principal(Wildcard).Rates[d]
+}
+
+// PrincipalChange is the body of schema.OperationAlterPrincipal. Repeating it does no harm.
+//
+//	size  field
+//	   1  version  1
+//	 1+n  name     of a user, or *
+//	  18  rates    for producing and for consuming: 1 if the rate is set, and the rate as u64
+//	 4+n  remove   count, at most 1000; each as in the snapshot
+//	 4+n  add      the same
+type PrincipalChange struct {
+	Name        string
+	SetRate     [2]bool
+	Rates       Rates
+	Remove, Add []ACL
+}
+
+func (c PrincipalChange) Append(b []byte) []byte {
+	b = appendName(append(b, internalVersion), c.Name)
+	for d, rate := range c.Rates {
+		b = le.AppendUint64(appendBool(b, c.SetRate[d]), rate)
+	}
+	return appendList(appendList(b, c.Remove, appendACL), c.Add, appendACL)
+}
+
+func decodePrincipalChange(body []byte) (PrincipalChange, error) {
+	r := reader{part: "alter principal body", b: body}
+	c := readPrincipalChange(&r)
+	return c, r.end()
+}
+
+func readPrincipalChange(r *reader) PrincipalChange {
+	r.version(internalVersion)
+	c := PrincipalChange{Name: r.name(1, UsernameMax)}
+	for d := range c.Rates {
+		c.SetRate[d], c.Rates[d] = r.bool(), r.u64()
+	}
+	c.Remove, c.Add = readACLs(r, ACLsPerChangeMax), readACLs(r, ACLsPerChangeMax)
+	return c
+}
+
+func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
+	rule := RuleManageQuotas
+	if len(change.Add)+len(change.Remove) > 0 {
+		rule = RuleManageUsers
+	}
+	a := authorizerOf(&m.s)
+	if !a.allows(c.user, rule, 0, 0) || change.SetRate != [2]bool{} && !a.allows(c.user, RuleManageQuotas, 0, 0) {
+		return rejected(galgo.CodeUnauthorized)
+	}
+	return result{code: m.s.principals.apply(&change)}
+}
+
+func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
+	p := *pt.Principal(c.Name)
+	p.Name = c.Name
+	for d, set := range c.SetRate {
+		if set {
+			p.Rates[d] = c.Rates[d]
+		}
+	}
+	removed := slices.SortedFunc(slices.Values(c.Remove), CompareACLs)
+	p.ACLs = append(slices.DeleteFunc(slices.Clone(p.ACLs), func(a ACL) bool {
+		_, found := slices.BinarySearchFunc(removed, a, CompareACLs)
+		return found
+	}), c.Add...)
+	slices.SortFunc(p.ACLs, CompareACLs)
+	switch p.ACLs = slices.Compact(p.ACLs); {
+	case len(p.ACLs) > ACLsMax:
+		return fullCode(schema.OperationAlterPrincipal)
+	case p.isEmpty():
+		pt.byName.delete(p.Name)
+	default:
+		pt.byName.set(p.Name, &p)
+	}
+	return galgo.CodeOK
+}
+
+func (pt *principalTable) mostACLs() (most int) {
+	for p := range pt.Principals() {
+		most = max(most, len(p.ACLs))
+	}
+	return most
+}
+
+// principalsSize is the number of bytes that the section of appendPrincipals adds to a snapshot.
+func principalsSize(s *state) int {
+	if s.principals.byName.len() == 0 {
+		return 0
+	}
+	return 1 + 1 + 4 + s.principals.byName.bytes
+}
+
+// appendPrincipals appends
+//
+//	size  field
+//	   4  principals   count; each, ascending by name:
+//	 1+n    name       of a user, or *
+//	  16    rates      bytes a second for producing and for consuming, u64 each; 0: none
+//	   4    acls       count; each, ascending by these fields:
+//	   1      resource   Kafka's number
+//	   1      prefixed   0 or 1
+//	 1+n      name
+//	   1      operation  Kafka's number
+func appendPrincipals(s *state, b []byte) []byte {
+	return appendList(b, slices.Collect(s.principals.Principals()), func(b []byte, p *Principal) []byte {
+		return appendList(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.ACLs, appendACL)
+	})
+}
+
+func appendACL(b []byte, a ACL) []byte {
+	return append(appendName(appendBool(append(b, uint8(a.Resource)), a.Prefixed), a.Name), uint8(a.Operation))
+}
+
+func readACLs(r *reader, most uint64) []ACL {
+	return readList(r, most, aclSizeMin, func() ACL {
+		a := ACL{ACLResource(r.u8()), r.bool(), r.name(1, NameMax), ACLOperation(r.u8())}
+		if err := a.Check(); err != nil {
+			r.fail(ErrCorrupt, "ACL: %v", err)
+		}
+		return a
+	})
+}
+
+func decodePrincipals(s *state, r *reader) {
+	before := ""
+	for range r.count(StateMax, principalSizeMin) {
+		p := &Principal{r.name(1, UsernameMax), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax)}
+		if p.Name <= before || p.isEmpty() || !slices.IsSortedFunc(p.ACLs, CompareACLs) || len(slices.Compact(p.ACLs)) < len(p.ACLs) {
+			r.fail(ErrCorrupt, "the principal %q is empty, or it or its ACLs are out of order", p.Name)
+			return
+		}
+		s.principals.byName.set(p.Name, p)
+		before = p.Name
+	}
+}
