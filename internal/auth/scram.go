@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"hash"
+	"math/big"
 	"strconv"
 	"strings"
 )
@@ -85,8 +86,14 @@ func deriveSCRAMKeys(m SCRAMMechanism, iterations int, salt, password []byte) (S
 // DecoySCRAMKeys returns keys that accept no proof, for a user who has none. The same secret and name give the same
 // salt, so that a client cannot tell from two attempts whether a user exists.
 func DecoySCRAMKeys(m SCRAMMechanism, secret, name string) SCRAMKeys {
-	salt := m.mac([]byte(secret), "decoy salt of "+name)[:SaltLen]
+	salt := saltOf(m.mac([]byte(secret), "decoy salt of "+name))
 	return SCRAMKeys{m, scramIterationsMin, salt, make([]byte, m.size()), make([]byte, m.size())}
+}
+
+// saltOf gives a random hash the form of the salts of Kafka's Java client, 130 bits in base 36, so that those do not stand out.
+func saltOf(sum []byte) []byte {
+	n := new(big.Int).SetBytes(sum)
+	return n.Rsh(n, uint(8*len(sum)-130)).Append(nil, 36)
 }
 
 // Accepts reports whether a client that sends the proof for the messages of an exchange knows the password.

@@ -49,7 +49,7 @@ func TestChangesOfAStoredPassword(t *testing.T) {
 		"a SCRAM-SHA-512":                 old.With(a),
 		"a b SCRAM-SHA-256 SCRAM-SHA-512": old.With(a).With(b),
 		"b SCRAM-SHA-256":                 old.With(keysFor(t, SCRAMSHA256, "a")).With(b),
-		"":                                old.With(a).Without(SCRAMSHA512),
+		"":                                old.Without(SCRAMSHA256).Without(SCRAMSHA512),
 	} {
 		var got []string
 		text := p.Encode()

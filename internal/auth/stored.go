@@ -80,17 +80,19 @@ func (p StoredPassword) With(keys SCRAMKeys) StoredPassword {
 	return StoredPassword{scram: all}
 }
 
-// Without removes the keys of a mechanism.
+// Without removes the keys of a mechanism. The hash goes with the last keys, because that is how Kafka's tools lock a user out.
 func (p StoredPassword) Without(m SCRAMMechanism) StoredPassword {
-	return StoredPassword{p.hash, slices.DeleteFunc(slices.Clone(p.scram), func(k SCRAMKeys) bool { return k.Mechanism == m })}
+	p.scram = slices.DeleteFunc(slices.Clone(p.scram), func(k SCRAMKeys) bool { return k.Mechanism == m })
+	if len(p.scram) == 0 {
+		return StoredPassword{}
+	}
+	return p
 }
 
 // AddSCRAMKeys returns the stored form of a password with its argon2id hash and the keys of all mechanisms.
 func AddSCRAMKeys(hash string, password []byte) (string, error) {
 	for _, m := range scramMechanisms {
-		salt := make([]byte, SaltLen)
-		rand.Read(salt) // never fails: the runtime ends the process instead
-		keys, err := deriveSCRAMKeys(m, scramIterationsMin, salt, password)
+		keys, err := deriveSCRAMKeys(m, scramIterationsMin, saltOf(m.sum([]byte(rand.Text()))), password)
 		if err != nil {
 			return "", err
 		}

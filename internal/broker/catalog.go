@@ -102,7 +102,7 @@ func (q *Query) sees(e Entry) bool {
 	case e.Group != nil:
 		return q.view.MayUseGroup(q.by.Actor, e.Group)
 	}
-	return q.May(metadata.RuleGetTopic, e)
+	return q.May(metadata.RuleDescribeConfigs, e)
 }
 
 // Listing selects entries.

@@ -11,9 +11,9 @@ import (
 // Quotas returns the byte rates of the users at this node.
 func (b *Broker) Quotas() *quota.Meter { return b.quotas }
 
-// errOverQuota ends a connection whose send has waited for too long. A protocol that pipelines cannot refuse a send
+// ErrOverQuota ends a connection whose send has waited for too long. A protocol that pipelines cannot refuse a send
 // that it has not read, and its client sends it again.
-var errOverQuota = errors.New("the user is far beyond its quota producer_byte_rate: send smaller batches over fewer connections, or raise the quota")
+var ErrOverQuota = errors.New("the user is far beyond its quota producer_byte_rate: send smaller batches over fewer connections, or raise the quota")
 
 // AwaitSendQuota waits until the session may send again. A protocol calls it before it reads the messages of a request.
 func (c *Conn) AwaitSendQuota(ctx context.Context, s *Session) error {
@@ -29,5 +29,5 @@ func (c *Conn) AwaitSendQuota(ctx context.Context, s *Session) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return errOverQuota
+	return ErrOverQuota
 }

@@ -52,8 +52,8 @@ func TestPrincipalsInASnapshot(t *testing.T) {
 		}
 	}
 	zero := string(make([]byte, 8))
-	want := "\x01\x07\x02\x00\x00\x00" + "\x01*" + zero + "\x07" + zero[1:] + zero[4:] +
-		"\x03ann" + zero + zero + "\x02\x00\x00\x00" + "\x02\x00\x01b\x04" + "\x02\x01\x02a.\x03"
+	want := "\x01\x07\x02\x00\x00\x00" + "\x01*" + zero + "\x07" + zero[1:] + zero[4:] + zero +
+		"\x03ann" + zero + zero + "\x02\x00\x00\x00" + "\x02\x00\x01b\x04" + "\x02\x01\x02a.\x03" + zero
 	again, r := newState(), reader{b: s.encodeSections()}
 	again.decodeSections(&r)
 	if string(r.b) != want || r.end() != nil || !bytes.Equal(again.encodeSections(), r.b) || principalsSize(&again) != len(want) {
@@ -79,4 +79,26 @@ func FuzzPrincipalChange(f *testing.F) {
 			t.Errorf("%+v encodes differently", c)
 		}
 	})
+}
+
+func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
+	s, read, write := newState(), []ACL{{ACLOnTopic, false, "t", ACLRead}}, []ACL{{ACLOnTopic, false, "t", ACLWrite}}
+	s.users.put(&User{ID: 1, Name: "here"})
+	s.principals.apply(&PrincipalChange{Name: "planned", Add: read})
+	s.restore.last.Number = 1
+	for _, c := range []PrincipalChange{{Name: "here", Add: read}, {Name: "planned", Add: write}, {Name: "*", Add: read}, {Name: "*", Add: write}} {
+		if err := (restorer{&s}).addRestoredPrincipal(&c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	counts := func() (all []int) {
+		for _, name := range []string{"here", "planned", "*"} {
+			all = append(all, len(s.principals.Principal(name).ACLs))
+		}
+		return all
+	}
+	restored := counts()
+	if (restorer{&s}).removeRestored(); !slices.Equal(restored, []int{0, 1, 2}) || !slices.Equal(counts(), []int{0, 1, 0}) {
+		t.Errorf("%v ACLs after the restore, and %v after its removal", restored, counts())
+	}
 }

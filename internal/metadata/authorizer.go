@@ -102,6 +102,14 @@ func (a authorizer) mayCreateStream(user uint32, stream string) bool {
 	return a.allows(user, RuleCreateStream, 0, 0) || a.granted(user, ACLOnCluster, ACLCluster)&(1<<ACLCreate) != 0 || a.hasTopicACL(user, 1<<ACLCreate, inStream)
 }
 
+// mayRenameTopic requires an ACL on both names. Otherwise a user could put its messages under a name that others expect to read.
+func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
+	u, _ := a.s.users.get(user)
+	owner, _ := a.s.catalog.streams.get(t.Stream)
+	return a.allows(user, RuleManageTopic, t.Stream, t.ID) && (user == RootUser || permits(u.Permissions, RuleManageTopic, t.Stream, t.ID) ||
+		a.granted(user, ACLOnTopic, topicname.Join(owner.Name, name))&(1<<ACLAll) != 0)
+}
+
 // mayNameGroup reports whether a user may create and use the consumer group of a name, whoever owns it.
 func (a authorizer) mayNameGroup(user, stream, topic uint32, group string) bool {
 	return a.allows(user, RuleGetTopic, stream, topic) || a.granted(user, ACLOnGroup, group)&(1<<ACLRead) != 0 && a.allows(user, RulePoll, stream, topic)

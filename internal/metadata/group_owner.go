@@ -59,7 +59,7 @@ func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 // takeOwnershipByCommit is takeOwnership for a commit. An operator who resets the offsets of an
 // existing group must not become its owner, which would lock out the group's own application.
 func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
-	if g.Subscription == nil || !authorizerOf(e.s).allows(by.User, RuleGetTopic, g.Stream, g.Topic) {
+	if g.Subscription == nil || !authorizerOf(e.s).mayNameGroup(by.User, g.Stream, g.Topic, g.Name) {
 		e.takeOwnership(g, by)
 	}
 }
@@ -91,10 +91,10 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 }
 
 // isUseOfGroup reports whether a write comes from a consuming application. A rebalance without
-// members does not, and a commit by a user with RuleGetTopic may be an operator's offset reset.
+// members does not, and a commit by a user who need not own the group may be an operator's offset reset.
 func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
 		p, ok := s.catalog.PartitionOf(c.Group)
-		return ok && !authorizerOf(s).allows(by.User, RuleGetTopic, p.Stream, p.Topic)
+		return ok && !authorizerOf(s).mayNameGroup(by.User, p.Stream, p.Topic, w.Name)
 	})
 }

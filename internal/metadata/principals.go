@@ -15,7 +15,7 @@ const (
 	ACLsPerChangeMax = 1000
 
 	aclSizeMin       = 5
-	principalSizeMin = 2 + 2*8 + 4
+	principalSizeMin = 2 + 3*8 + 4
 )
 
 // Principal is what Kafka's admin requests have stored for a user name, or for all users under the name Wildcard. The
@@ -24,6 +24,8 @@ type Principal struct {
 	Name  string
 	Rates Rates
 	ACLs  []ACL // sorted by CompareACLs
+
+	restore uint64 // the number of the restore that has created it, or 0
 }
 
 // Rates are the quotas of a user at each node, in bytes a second. 0 means none.
@@ -159,6 +161,33 @@ func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
 	return galgo.CodeOK
 }
 
+// rename adds the ACLs and quotas of a user to those of its new name, so that the next user of the old one inherits nothing.
+func (pt *principalTable) rename(from, to string) galgo.Code {
+	old, ok := pt.byName.get(from)
+	if !ok || from == to {
+		return galgo.CodeOK
+	}
+	code := pt.apply(new(old.Change(to, old.ACLs)))
+	if code == galgo.CodeOK {
+		pt.byName.delete(from)
+	}
+	return code
+}
+
+// Change returns the change that gives a name the quotas of p, and adds ACLs.
+func (p *Principal) Change(name string, acls []ACL) PrincipalChange {
+	return PrincipalChange{Name: name, SetRate: [2]bool{p.Rates[Produce] > 0, p.Rates[Consume] > 0}, Rates: p.Rates, Add: acls}
+}
+
+// removeRestored removes what a restore has created.
+func (pt *principalTable) removeRestored(number uint64) {
+	for _, p := range slices.Collect(pt.Principals()) {
+		if p.restore == number {
+			pt.byName.delete(p.Name)
+		}
+	}
+}
+
 func (pt *principalTable) mostACLs() (most int) {
 	for p := range pt.Principals() {
 		most = max(most, len(p.ACLs))
@@ -185,9 +214,10 @@ func principalsSize(s *state) int {
 //	   1      prefixed   0 or 1
 //	 1+n      name
 //	   1      operation  Kafka's number
+//	   8    restore    number of the restore that has created it, or 0
 func appendPrincipals(s *state, b []byte) []byte {
 	return appendList(b, slices.Collect(s.principals.Principals()), func(b []byte, p *Principal) []byte {
-		return appendList(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.ACLs, appendACL)
+		return le.AppendUint64(appendList(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.ACLs, appendACL), p.restore)
 	})
 }
 
@@ -208,7 +238,7 @@ func readACLs(r *reader, most uint64) []ACL {
 func decodePrincipals(s *state, r *reader) {
 	before := ""
 	for range r.count(StateMax, principalSizeMin) {
-		p := &Principal{r.name(1, UsernameMax), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax)}
+		p := &Principal{r.name(1, UsernameMax), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax), r.u64()}
 		if p.Name <= before || p.isEmpty() || !slices.IsSortedFunc(p.ACLs, CompareACLs) || len(slices.Compact(p.ACLs)) < len(p.ACLs) {
 			r.fail(ErrCorrupt, "the principal %q is empty, or it or its ACLs are out of order", p.Name)
 			return

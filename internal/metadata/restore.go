@@ -300,6 +300,7 @@ func (s restorer) resumeRetention(stream, topic string) {
 // A stream stays if a client has created a topic in it.
 func (s restorer) removeRestored() (res result) {
 	rt := &s.restore
+	s.principals.removeRestored(rt.last.Number)
 	for work := 0; work+len(res.changes) < RestoreBatchMax; work++ {
 		if id, _, ok := rt.users.at(0); ok {
 			u, _ := s.users.get(id)

@@ -22,7 +22,7 @@ type RestoreBatch struct {
 	Users  []RestoredUser
 	Tokens []RestoredToken
 	Groups []RestoredGroup
-	// Principals has at most one. It is skipped unless it is for all users, or the restore has created its user.
+	// Principals has at most one. It is skipped if the cluster had a user or a principal of that name before.
 	Principals []PrincipalChange
 }
 
@@ -214,11 +214,17 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 }
 
 func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
-	if id, ok := s.users.names.get(c.Name); c.Name != Wildcard && (!ok || !s.restore.users.has(id)) {
+	id, isUser := s.users.names.get(c.Name)
+	old, exists := s.principals.byName.get(c.Name)
+	if isUser && !s.restore.users.has(id) || exists && old.restore != s.restore.last.Number {
 		return nil
 	}
 	if code := s.principals.apply(c); code != galgo.CodeOK {
 		return exceeds(code, LimitACLsPerUser, ACLsMax)
+	}
+	if p := *s.principals.Principal(c.Name); !p.isEmpty() {
+		p.restore = s.restore.last.Number
+		s.principals.byName.set(p.Name, &p)
 	}
 	return nil
 }

@@ -54,11 +54,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	rule := RuleConfigureTopic
-	if name != nil && *name != old.Name { // Another name has other ACLs.
-		rule = RuleManageTopic
-	}
-	if !authorizerOf(s).allows(c.user, rule, old.Stream, old.ID) {
+	if a := authorizerOf(s); !a.allows(c.user, RuleConfigureTopic, old.Stream, old.ID) || name != nil && *name != old.Name && !a.mayRenameTopic(c.user, old, *name) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(old) {

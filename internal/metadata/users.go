@@ -61,6 +61,9 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	if u.ID == RootUser && !u.Active {
 		return rejected(galgo.CodeInvalidUserStatus)
 	}
+	if code := s.principals.rename(old.Name, u.Name); code != galgo.CodeOK {
+		return rejected(code)
+	}
 	var ended []galgo.ClientID
 	if old.Active && !u.Active {
 		ended = s.endSessions(&u, call{op: c.op})
@@ -80,13 +83,13 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	case u.ID == RootUser:
 		return rejected(galgo.CodeCannotDeleteUser)
 	}
+	s.principals.byName.delete(u.Name)
 	return result{ended: removeUser(s, u)}
 }
 
 func removeUser(s *state, u *User) (ended []galgo.ClientID) {
 	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
-	s.principals.byName.delete(u.Name)
 	s.restore.users.delete(u.ID)
 	return ended
 }

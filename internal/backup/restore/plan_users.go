@@ -39,12 +39,11 @@ func (p *planner) addPrincipals() {
 			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
 			return !existed
 		})
-		if now.Rates != (metadata.Rates{}) {
-			set := [2]bool{now.Rates[metadata.Produce] > 0, now.Rates[metadata.Consume] > 0}
-			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, SetRate: set, Rates: now.Rates})
+		if len(acls) == 0 {
+			p.principals = append(p.principals, now.Change(now.Name, nil))
 		}
 		for part := range slices.Chunk(acls, metadata.ACLsPerChangeMax) {
-			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, Add: part})
+			p.principals = append(p.principals, now.Change(now.Name, part))
 		}
 	}
 }

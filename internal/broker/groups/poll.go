@@ -38,6 +38,7 @@ type pollSource struct {
 // CodeTooManyConsumerOffsets comes with messages: the partition has no capacity for the offset that was to be
 // committed, and the protocol decides whether to deliver them.
 func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messages, galgo.Code) {
+	throttled := c.fetcher.IsThrottled(who.Actor)
 	bytes, ok := c.fetcher.AwaitQuota(ctx, who.Actor, p.Bytes)
 	if !ok {
 		return nil, galgo.CodeTransientNotAccepted
@@ -46,6 +47,9 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	from, code := findSource(view, who.Actor, p)
 	if code != galgo.CodeOK {
 		return nil, c.notFound(code)
+	}
+	if throttled && p.Commit { // The client may have left during the wait, and would lose the messages. Its next poll gets them.
+		return c.fetcher.Empty(from.partition), galgo.CodeOK
 	}
 	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: bytes}, Copied: p.Copied}
 	m, code := c.read(ctx, &who, view, from, &request)

@@ -138,7 +138,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 	case key != "":
 		a.keyed, a.name = true, digestOf("%d %d %s", r.Who.Actor.User, r.Who.Actor.Born, key)
 	default:
-		a.name = digestOf("%x %s", a.sum, r.Header.Get("Authorization"))
+		a.name = digestOf("%x %v %s", a.sum, r.Who.Actor, r.Header.Get("Authorization")) // Clients with certificates all have the same header.
 	}
 	for {
 		var taken <-chan struct{}

@@ -140,7 +140,8 @@ func (r *Request) checkAccessToken(token string) (who authn.Identity, err error)
 	})
 	switch {
 	case no.End != 0 && token == auth.CertificateToken:
-		return who, Coded(galgo.CodeUnauthenticated, "the request has no client certificate whose common name is an active user other than root")
+		return who, Coded(galgo.CodeUnauthenticated, "the request has no client certificate whose common name is an active user other than root").
+			Advise("send each request with such a certificate, and without a login")
 	case no.End == schema.EndUserInactive:
 		return who, Coded(galgo.CodeUserInactive, "the user of the access token is inactive").Advise("ask an administrator to activate the user: galgo user status")
 	case no.End != 0:
@@ -189,6 +190,7 @@ type Login struct {
 // SignIn checks a password or an access token, and returns a token that every node accepts.
 func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err error) {
 	r.Client = Client{fmt.Sprintf("%.*s", clientTextMax, client.Version), fmt.Sprintf("%.*s", clientTextMax, client.Context)}
+	r.Conn.Certificate = "" // A login can be renewed for ever, and would outlive the certificate.
 	if by.Password != nil {
 		r.Who, err = r.checkPassword(by.Password)
 	} else if err = r.catchUp(); err == nil {

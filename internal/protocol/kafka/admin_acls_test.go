@@ -188,3 +188,17 @@ func TestACLsWithoutEffectAreRefused(t *testing.T) {
 		t.Errorf("%v: %s", codes, got)
 	}
 }
+
+func TestRenamesLeakNoRight(t *testing.T) {
+	n := kafkatest.Start(t)
+	addAnn(n)
+	n.Topic("shop.mine", 1)
+	allow(t, n, "ann all topic shop.m*", "anna read topic other")
+	ann := n.SignIn("ann", "secret")
+	ann.Do("PUT /streams/shop/topics/mine", `{"name":"payments"}`).Want(403)
+	ann.Do("PUT /streams/shop/topics/mine", `{"name":"more"}`).Want(204)
+	n.Do("PUT /users/ann", `{"username":"anna"}`).Want(204)
+	if got := listACLs(n, everyACL()); got != "anna read topic other, anna all topic shop.m*" {
+		t.Error(got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo"
 	"galgo/internal/metadata"
 )
 
@@ -16,11 +17,14 @@ func (r *request) topicOperations(requested bool, t *metadata.Topic) int32 {
 	if !requested {
 		return operationsNotRequested
 	}
-	return 1<<kmsg.ACLOperationDescribe |
+	operations := int32(1 << kmsg.ACLOperationDescribe)
+	if s, ok := r.conn.View().Stream(galgo.NumericID(t.Stream)); ok && r.conn.View().MayCreateTopic(r.session.Actor, s.Name, t.Name) {
+		operations |= 1 << kmsg.ACLOperationCreate
+	}
+	return operations |
 		r.ifAllowed(metadata.RulePoll, t, 1<<kmsg.ACLOperationRead) |
 		r.ifAllowed(metadata.RuleSend, t, 1<<kmsg.ACLOperationWrite) |
 		r.ifAllowed(metadata.RuleDescribeConfigs, t, 1<<kmsg.ACLOperationDescribeConfigs) |
-		r.ifAllowed(metadata.RuleCreateTopic, t, 1<<kmsg.ACLOperationCreate) |
 		r.ifAllowed(metadata.RuleDeleteTopic, t, 1<<kmsg.ACLOperationDelete) |
 		r.ifAllowed(metadata.RuleAddPartitions, t, 1<<kmsg.ACLOperationAlter) |
 		r.ifAllowed(metadata.RuleConfigureTopic, t, 1<<kmsg.ACLOperationAlterConfigs)

@@ -81,17 +81,17 @@ var fetchBuffers = sync.Pool{New: func() any { return new(fetchBuffer) }}
 
 func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	response, session := kmsg.NewPtrFetchResponse(), &r.link.fetches
-	quotas, who := r.server.broker.Quotas(), r.session.Actor
-	if !quotas.Wait(r.ctx, who, metadata.Consume) { // Without a session id in the response, the client begins a new session.
-		response.ThrottleMillis = int32(quotas.Delay(who, metadata.Consume).Milliseconds())
-		return response
-	}
-	r.conn.Begin()
 	all, refusal := session.begin(r, q)
 	if refusal != nil {
 		response.ErrorCode = refusal.Code
 		return response
 	}
+	quotas, who := r.server.broker.Quotas(), r.session.Actor
+	if !quotas.Wait(r.ctx, who, metadata.Consume) {
+		response.SessionID, response.ThrottleMillis = session.id, int32(quotas.Delay(who, metadata.Consume).Milliseconds())
+		return response
+	}
+	r.conn.Begin()
 	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
 	r.afterwards(f.release)
 	r.encoded = f.keepFrame

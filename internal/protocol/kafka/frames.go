@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
 	"galgo/internal/protocol/transport"
 )
@@ -38,7 +40,7 @@ func (c *connection) read(r *request) error {
 		return err
 	}
 	if r.api.key == kmsg.Produce.Int16() {
-		if err := c.conn.AwaitSendQuota(r.ctx, c.login.session); err != nil {
+		if err := c.awaitSendQuota(r); err != nil {
 			return err
 		}
 	}
@@ -62,6 +64,19 @@ func (c *connection) read(r *request) error {
 	}
 	settle(entries)
 	return nil
+}
+
+// awaitSendQuota waits for as long as it takes, as Kafka does. Closing the connection would lose records with acks=0.
+func (c *connection) awaitSendQuota(r *request) error {
+	if c.login.session == nil { // A client without SASL may begin with a Produce request. If this fails, gate refuses it.
+		r.conn = c.conn.Fork(c.conn.Protocol)
+		c.signInWithoutSASL(r)
+	}
+	for {
+		if err := c.conn.AwaitSendQuota(r.ctx, c.login.session); !errors.Is(err, broker.ErrOverQuota) {
+			return err
+		}
+	}
 }
 
 // fill reads a frame for which the request has reserved held bytes of Server.requestMemory.

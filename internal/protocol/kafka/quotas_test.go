@@ -56,7 +56,7 @@ func (c *throttleCounter) OnBrokerThrottle(kgo.BrokerMetadata, time.Duration, bo
 func sendNative(t *testing.T, n *kafkatest.Node, value string, count int) {
 	c := n.Client()
 	for range count {
-		if _, err := c.Send(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), galgo.Balanced(), galgo.Message{Payload: []byte(value)}); err != nil {
+		if _, err := c.SendMessages(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), galgo.Balanced(), []galgo.Message{{Payload: []byte(value)}}); err != nil {
 			t.Fatal(err)
 		}
 	}

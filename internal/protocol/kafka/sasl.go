@@ -71,12 +71,13 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 }
 
 func (c *connection) needsSASL() bool {
-	return c.server.cfg.Kafka.AnonymousUser == "" && c.conn.Certificate == ""
+	_, certified := c.conn.Auth().Certified()
+	return c.server.cfg.Kafka.AnonymousUser == "" && !certified
 }
 
 // signInWithoutSASL signs in the user of the certificate, or else kafka.anonymous_user. It returns what gate does.
 func (c *connection) signInWithoutSASL(r *request) (refuse func(*request) kmsg.Response) {
-	if c.needsSASL() || c.login.step != stepNone {
+	if c.login.step != stepNone {
 		return refuseUnauthenticated
 	}
 	if c.conn.Certificate != "" {

@@ -100,6 +100,9 @@ func signInByBearer(r *request, message string) kmsg.Response {
 	}
 	// Some clients close the connection at the challenge, and never see the reason.
 	why := strings.TrimSuffix(no.Reason+"; "+no.Advice, "; ")
+	if r.bare { // Without headers there is no error to send after the challenge.
+		return refuseLogin(r, kerr.SaslAuthenticationFailed, why)
+	}
 	r.outcome = galgo.CodeInvalidCredentials
 	r.conn.Warn("Kafka client refused: its token for OAUTHBEARER is not accepted", slog.String("reason", why))
 	return challenge(r, sasl.BearerRefusal, func(r *request, _ string) kmsg.Response { return refuseLogin(r, kerr.SaslAuthenticationFailed, why) })

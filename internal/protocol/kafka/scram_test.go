@@ -125,7 +125,7 @@ func TestSCRAMDoesNotRevealUsers(t *testing.T) {
 		_, salt, _ := strings.Cut(string(got.SASLAuthBytes), ",")
 		return salt
 	}
-	if salt := saltAt(nodes[0], "nobody"); salt != saltAt(nodes[1], "nobody") || salt == saltAt(nodes[0], "other") || len(salt) != len(saltAt(nodes[2], "iggy")) {
+	if salt := saltAt(nodes[0], "nobody"); salt != saltAt(nodes[1], "nobody") || salt == saltAt(nodes[0], "other") || !strings.HasSuffix(salt, ",i=4096") {
 		t.Errorf("the salt %q of a missing user stands out", salt)
 	}
 	wantAccepted(t, nodes[1], "iggy", "iggy", "PLAIN 256 512")

@@ -101,6 +101,9 @@ func callLocal(ctx context.Context, c call) (object, error) {
 		return nil, err
 	}
 	request.Host, request.RemoteAddr = "localhost", outer.RemoteAddr // the outer request has passed the check of its Host
+	if outer.Conn.Certificate != "" {
+		request.TLS = outer.TLS
+	}
 	response := newRecorder()
 	outer.Server.ServeHTTP(response, request)
 	return decodeResponse(response.status, response.body)
