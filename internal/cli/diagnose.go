@@ -108,7 +108,7 @@ func unreachableNodes(m client.ClusterMetadata) (names []string) {
 // explainConnect probes the server after a failed connect, and adds a hint to err. It sends no
 // credentials.
 func (e *env) explainConnect(ctx context.Context, err error) error {
-	if ctx.Err() != nil || isCertificate(err) || !isStalled(err) && !errors.Is(err, client.ErrDisconnected) {
+	if ctx.Err() != nil || isCertificate(err) || !isStalled(err) && !errors.Is(err, client.ErrDisconnected) || isClientCertificate(err) {
 		return err
 	}
 	if isStalled(err) {

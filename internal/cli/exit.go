@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 
 	"galgo"
 	"galgo/client"
@@ -100,6 +101,11 @@ func isDial(err error) bool {
 	return ok && op.Op == "dial"
 }
 
+// isClientCertificate compares texts, because crypto/tls does not export the alerts that it receives over TCP.
+func isClientCertificate(err error) bool {
+	return strings.Contains(err.Error(), "tls: certificate required") || strings.Contains(err.Error(), "tls: bad certificate")
+}
+
 func isCertificate(err error) bool {
 	_, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	return ok
@@ -149,6 +155,8 @@ func hintFor(err error) string {
 		return "This user lacks the permission: galgo user get USER shows the permissions, and galgo user grant adds to them."
 	case isTransient(err):
 		return "The server cannot accept this request now. " + hintStalled
+	case isClientCertificate(err):
+		return "The server wants a client certificate of its own CA: give one with --tls-cert-file and --tls-key-file. Its log has the reason."
 	case isCertificate(err):
 		return "The server's certificate is not trusted: give its CA with --tls-ca-file, or its name with --tls-domain. For a local development server, --tls-insecure skips verification."
 	case errors.Is(err, client.ErrDisconnected) && errors.Is(err, context.DeadlineExceeded):

@@ -39,3 +39,10 @@ func TestHTTPSettingsThatAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestClientAuthWithoutEffectIsRefused(t *testing.T) {
+	const mode, file = "GALGO_KAFKA_TLS_CLIENT_AUTH=required", "GALGO_KAFKA_TLS_CLIENT_CA_FILE=ca.pem"
+	for says, env := range map[string][]string{"kafka.tls.client_ca_file": {mode}, "optional or required": {file}, "kafka.tls.enabled": {mode, file}} {
+		wantText(t, onlyProblem(t, LoadInput{Env: env}), says)
+	}
+}

@@ -171,11 +171,19 @@ func TestPathsAsPeopleTypeThem(t *testing.T) {
 		if k.name != "system.path" && !strings.HasSuffix(k.name, "_file") {
 			continue
 		}
+		valid := env
+		if strings.HasSuffix(k.name, ".client_ca_file") {
+			listener := "GALGO_" + envSuffix(section(k.name))
+			valid = append(slices.Clip(env), listener+"_CLIENT_AUTH=optional", listener+"_CERT_FILE=c", listener+"_KEY_FILE=k")
+			if byName[section(k.name)+".enabled"] != nil {
+				valid = append(valid, listener+"_ENABLED=true")
+			}
+		}
 		for typed, want := range map[string]string{
 			"~": "/home/ann", "~/q": "/home/ann/q", "$HOME/q": "/home/ann/q", "${STATE}/q": "/var/state/q", " /q \u00a0": "/q",
 			"./~/q": "./~/q", "/a~b/c$": "/a~b/c$", "a b": "a b",
 		} {
-			c, _ := mustLoad(t, LoadInput{Env: env, File: fileWith(t, k, typed)})
+			c, _ := mustLoad(t, LoadInput{Env: valid, File: fileWith(t, k, typed)})
 			if got := valueText(k.at(&c)); got != want {
 				t.Errorf("%s = %q: got %q, want %q", k.name, typed, got, want)
 			}

@@ -48,7 +48,7 @@ func TestAdmitKnowsWhatIsNotThereYet(t *testing.T) {
 		switch op {
 		case schema.OperationLogout:
 			want = galgo.CodeOK
-		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken:
+		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
 			want = galgo.CodeFeatureUnavailable
 		}
 		if code != want {

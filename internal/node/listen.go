@@ -15,6 +15,9 @@ import (
 	"galgo/internal/protocol/transport"
 )
 
+// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
+const issuerUsersName = "issuer_users.json"
+
 // listen opens all listeners for clients, or none.
 func (n *Node) listen() (all []transport.Listener, err error) {
 	defer func() {
@@ -25,8 +28,11 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 			}
 		}
 	}()
-	if err := n.openIssuers(); err != nil {
-		return nil, err
+	n.issuers = issuer.NewSet(&n.cfg.HTTP.JWT, n.log)
+	if n.owned != nil {
+		if err := n.issuers.KeepUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName)); err != nil {
+			return nil, err
+		}
 	}
 	at := n.cfg.Listen()
 	for _, t := range []struct {
@@ -58,17 +64,6 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 		n.http.listener.Close()
 	}
 	return all, err
-}
-
-// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
-const issuerUsersName = "issuer_users.json"
-
-func (n *Node) openIssuers() error {
-	n.issuers = issuer.NewSet(&n.cfg.HTTP.JWT, n.log)
-	if n.owned == nil {
-		return nil
-	}
-	return n.issuers.KeepUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName))
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {

@@ -251,6 +251,8 @@ var documented = []struct {
 	{formats, "metadata.appendNodes", layout("metadata.appendNodes")},
 	{formats, "metadata.appendNodeInfo", layout("metadata.appendNodeInfo")},
 	{formats, "metadata.appendPins", layout("metadata.appendPins")},
+	{formats, "metadata.appendPrincipals", layout("metadata.appendPrincipals")},
+	{formats, "metadata.PrincipalChange", layout("metadata.PrincipalChange")},
 	{formats, "metadata.NodeOp", layout("metadata.NodeOp")},
 	{formats, "metadata.appendBalance", layout("metadata.appendBalance")},
 	{formats, "metadata.BalanceOp", layout("metadata.BalanceOp")},

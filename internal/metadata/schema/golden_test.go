@@ -227,7 +227,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationCreateConfiguredTopic: 120,
-		OperationAlterTopic:            121, OperationBundle: 240, OperationUpdateResource: 150,
+		OperationAlterTopic:            121, OperationAlterPrincipal: 122, OperationBundle: 240, OperationUpdateResource: 150,
 		OperationResetPassword: 241, OperationCreateUserToken: 242, OperationDeleteUserToken: 243,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}

@@ -42,7 +42,7 @@ func TestQuotasAreStoredOrRefused(t *testing.T) {
 	err := errors.Join(setQuota(t, n, "user", nil, rate(5)), setQuota(t, n, "user", new("ann"), rate(7)), setQuota(t, n, "user", new("bob"), rate(9)),
 		setQuota(t, n, "user", new("bob"), kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Remove: true}))
 	all, listed := kadm.NewClient(n.Kafka()).DescribeClientQuotas(t.Context(), false, nil)
-	if got := fmt.Sprint(all, errors.Join(err, listed)); got != "[{{user=<default>} {producer_byte_rate=5}} {{user=ann} {producer_byte_rate=7}}] <nil>" {
+	if got := fmt.Sprint(all, errors.Join(err, listed)); got != "[{{user=<default>} [producer_byte_rate=5.000000]} {{user=ann} [producer_byte_rate=7.000000]}] <nil>" {
 		t.Error(got)
 	}
 	addAnn(n)
@@ -95,7 +95,7 @@ func TestQuotasBindEveryProtocol(t *testing.T) {
 		"producer Iggy": func(t *testing.T, n *kafkatest.Node) { sendNative(t, n, value, count) },
 		"producer HTTP": func(_ *testing.T, n *kafkatest.Node) {
 			for range count {
-				n.Do("POST /v1/streams/s/topics/t/messages", value, "Content-Type: text/plain").Want(200)
+				n.Do("POST /v1/streams/s/topics/t/payloads", value, "Content-Type: text/plain").Want(200)
 			}
 		},
 		"consumer Kafka": func(t *testing.T, n *kafkatest.Node) {
