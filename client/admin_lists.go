@@ -142,11 +142,12 @@ type pageRequest struct {
 
 // listPage is the response to a pageRequest. Each command fills one of the three lists.
 type listPage struct {
-	Clients []Connection    `json:"clients"`
-	Records []AuditRecord   `json:"records"`
-	Groups  []WholeGroup    `json:"groups"`
-	Cursor  string          `json:"cursor"`
-	Nodes   []ReportingNode `json:"nodes"`
+	Transactions []Transaction   `json:"transactions"`
+	Clients      []Connection    `json:"clients"`
+	Records      []AuditRecord   `json:"records"`
+	Groups       []WholeGroup    `json:"groups"`
+	Cursor       string          `json:"cursor"`
+	Nodes        []ReportingNode `json:"nodes"`
 }
 
 // pages reads a list to its end, or to the limit of the request. A node counts as having answered only if it did for every
@@ -163,7 +164,7 @@ func (a Admin) pages(ctx context.Context, call string, command wire.Command, r p
 			}
 		}
 		all.Clients, all.Records, all.Groups = append(all.Clients, page.Clients...), append(all.Records, page.Records...), append(all.Groups, page.Groups...)
-		all.Nodes, r.Cursor = page.Nodes, page.Cursor
+		all.Transactions, all.Nodes, r.Cursor = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
 		rows := len(all.Clients) + len(all.Records) + len(all.Groups)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil

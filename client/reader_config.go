@@ -136,7 +136,7 @@ func (p Position) offsetIn(l *wire.Location) uint64 {
 type LostError struct {
 	TopicPartition
 	Offset uint64 // of the first lost record
-	// Count is the number of lost offsets. It is 0 if the server cannot tell whether there were any.
+	// Count is the number of lost offsets, which may include some of aborted transactions. It is 0 if the server cannot tell whether there were any.
 	Count uint64
 	// Purged says that the partition was purged or created again, so its offsets have restarted at 0. Otherwise the
 	// cause is retention, or a deletion of old records.

@@ -177,7 +177,7 @@ func (r *Reader) advance(p *readerPartition, x *fetchTarget) {
 		if x.messages.Len() > 0 {
 			resumed = x.messages.first().Offset
 		}
-		if retained := min(x.gap.First, resumed, p.stop); retained > p.next {
+		if retained := min(x.gap.First-x.gap.Aborted, resumed, p.stop); retained > p.next {
 			r.lost = append(r.lost, &LostError{TopicPartition: p.name(), Offset: p.next, Count: retained - p.next})
 		}
 		p.next = max(p.next, resumed)

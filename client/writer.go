@@ -187,6 +187,16 @@ func (w *Writer) admit(ctx context.Context, r *galgo.Record, now time.Time) (*wr
 	return t, err
 }
 
+// completeMessage gives the message of a record the time and the id that the record leaves out.
+func completeMessage(m *galgo.Message, r *galgo.Record, now time.Time) {
+	if r.Time.IsZero() {
+		m.Timestamp = uint64(now.UnixMicro())
+	}
+	for m.ID == (galgo.MessageID{}) {
+		m.ID = newMessageID()
+	}
+}
+
 func (w *Writer) addTo(t *writerTopic, r *galgo.Record, now time.Time, to recipient) error {
 	p, err := t.route(r, w.cfg.ManualPartitions)
 	if err != nil {
@@ -200,12 +210,7 @@ func (w *Writer) addTo(t *writerTopic, r *galgo.Record, now time.Time, to recipi
 		return err
 	}
 	w.headers = headers
-	if r.Time.IsZero() {
-		m.Timestamp = uint64(now.UnixMicro())
-	}
-	for m.ID == (galgo.MessageID{}) {
-		m.ID = newMessageID()
-	}
+	completeMessage(&m, r, now)
 	size := batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
 	if most := int(w.client.calls.frameMax) - t.overhead; size > most {
 		return galgo.Errorf(galgo.CodeTooBigMessagePayload, "the record has %d bytes, and WithFrameMax leaves it %d", size, most)

@@ -95,6 +95,7 @@ type PollRequest struct {
 	OwnerEpoch  uint64         // The generation of the group since which the member owns the partition.
 	Strategy    galgo.PollingStrategy
 	Below       uint64 // See partition.PollRequest.
+	Uncommitted bool   // See partition.PollRequest.
 	Count       uint32
 	Bytes       int             // The limit on the size of the batches. 0 means the size of a frame.
 	Plan        *partition.Plan // The node fills it in, and owns it until done is called.

@@ -18,7 +18,9 @@ const (
 	// ReadBarrier changes nothing. After CodeOK, reads of this node include everything that any
 	// node had returned for the partition before the call.
 	ReadBarrier
+	// EndTransaction applies req.End. It has no user, because a decided transaction must end whatever the permissions are.
+	EndTransaction
 )
 
 // Idempotent reports whether an operation with an unknown outcome may be sent again.
-func (op Op) Idempotent() bool { return op == Fence }
+func (op Op) Idempotent() bool { return op == Fence || op == EndTransaction }

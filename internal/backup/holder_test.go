@@ -35,6 +35,7 @@ var someState = remoteState{
 	statePresent,
 	partition.Manifest{Generation: 1, Next: 3, Time: 4, Segments: []partition.SegmentInfo{{Base: 5, Last: 6, Size: 7, Edition: 8, Removed: 9, Sealed: true}}},
 	2, []partition.ConsumerOffset{{Kind: 2, Key: 10, Offset: 11}},
+	partition.TransactionState{Decided: 12, Aborted: partition.Ranges{{From: 1, To: 2}}},
 }
 
 func TestGoldenMessages(t *testing.T) {
@@ -53,7 +54,8 @@ func TestGoldenMessages(t *testing.T) {
 		"05" + "08" + zeros + block:        readRequest{8, sums[0]}.encode(),
 		"06" + block:                       contestRequest(sums[0]).encode(),
 		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "01000000" + "01000000" +
-			"05" + zeros + "06" + zeros + "07" + zeros + "08" + zeros + "09" + zeros + "01" + "02" + "0a000000" + "0b" + zeros: someState.append(nil),
+			"05" + zeros + "06" + zeros + "07" + zeros + "08" + zeros + "09" + zeros + "01" + "02" + "0a000000" + "0b" + zeros +
+			"0c" + zeros + "01000000" + "01" + zeros + "02" + zeros + "00" + zeros: someState.append(nil),
 	} {
 		if hex.EncodeToString(got) != want {
 			t.Errorf("got %x, want %s", got, want)

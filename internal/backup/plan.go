@@ -64,6 +64,11 @@ func newPlan(s *snapshot, from base) *plan {
 			continue
 		}
 		part := partitionOf(group, described.ID, state)
+		// The metadata is of the same instant, so a transaction that it has committed has all its batches in the backup.
+		part.Transactional, part.Aborted = state.Transactions.Used(), state.Transactions.Unreadable(func(begun uint64) bool {
+			t, ok := s.view.Unfinished(begun)
+			return ok && t.Committed
+		})
 		for j := range part.Segments {
 			if known && earlier.Generation == state.Generation {
 				part.Segments[j].Extents = from.extentsOf(earlier, state, j)

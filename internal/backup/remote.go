@@ -121,7 +121,9 @@ func (c cutter) remoteExport(ctx context.Context, source membership.NodeID, toke
 		}
 		return nil
 	}
-	return partition.NewRemoteExport(s.manifest, s.first, s.offsets, read)
+	x := partition.NewRemoteExport(s.manifest, s.first, s.offsets, read)
+	x.Transactions = s.transactions
+	return x
 }
 
 // keepMarks renews the marks of a cut at other nodes until ctx ends, and then ends them.
@@ -188,7 +190,7 @@ func (h *Holder) serveStates(req stateRequest) (response []byte) {
 	for i := 0; i < len(states) && len(response) < responseBytes; i++ {
 		s := remoteState{status: stateMissing}
 		if x := states[i]; x != nil {
-			s = remoteState{statePresent, x.Manifest, x.First, x.Offsets}
+			s = remoteState{statePresent, x.Manifest, x.First, x.Offsets, x.Transactions}
 		} else if pending[i] {
 			s.status = statePending
 		}

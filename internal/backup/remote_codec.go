@@ -74,11 +74,14 @@ const (
 //	   4  offsets   count
 //	      segments  each: base, last offset, bytes, edition, removed messages: u64 each; sealed u8
 //	      offsets   each: consumer kind u8, key u32, offset u64
+//	      transactions  as partition.TransactionState.Append says
 type remoteState struct {
 	status   uint8
 	manifest partition.Manifest
 	first    uint64
 	offsets  []partition.ConsumerOffset
+
+	transactions partition.TransactionState
 }
 
 const (
@@ -111,7 +114,7 @@ func (s *remoteState) append(b []byte) []byte {
 	for _, o := range s.offsets {
 		b = le.AppendUint64(le.AppendUint32(append(b, byte(o.Kind)), o.Key), o.Offset)
 	}
-	return b
+	return s.transactions.Append(b)
 }
 
 func decodeStates(b []byte) (all []remoteState, _ error) {
@@ -153,7 +156,8 @@ func (s *remoteState) cut(b []byte) (rest []byte, ok bool) {
 		s.offsets = append(s.offsets, partition.ConsumerOffset{Kind: galgo.ConsumerKind(b[0]), Key: le.Uint32(b[1:]), Offset: le.Uint64(b[5:])})
 		b = b[offsetSize:]
 	}
-	return b, true
+	s.transactions, rest, ok = partition.CutTransactionState(b, s.manifest.Next)
+	return rest, ok
 }
 
 // readRequest asks for the batches of a range. The response has them as they are stored, but not encrypted. It ends

@@ -2,7 +2,9 @@ package broker
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,9 +18,11 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
+	"galgo/internal/broker/transactions"
 	"galgo/internal/clock"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -37,6 +41,8 @@ type Broker struct {
 	authn  *authn.Service
 	fetch  *fetch.Service
 	groups *groups.Service
+
+	transactions *transactions.Service
 
 	registry    *registry
 	roundRobin  *roundRobin
@@ -81,6 +87,7 @@ func New(o Options, node backend.Backend) *Broker {
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Limits: b.limits, Audit: b.audit, Warn: b.Warn, Delivered: b.counters.Served, Timeout: o.ReplyTimeout, Isolated: o.Isolated,
 		Polls: o.Polls,
 	})
+	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
 	return b
 }
 
@@ -98,6 +105,20 @@ func (b *Broker) FlushAudit() { b.audit.Flush() }
 
 // Groups returns the consumer groups of the node.
 func (b *Broker) Groups() *groups.Service { return b.groups }
+
+// Transactions returns the transactions of the node. The node must run them.
+func (b *Broker) Transactions() *transactions.Service { return b.transactions }
+
+// HasTransactions reports whether the feature level of the cluster allows transactions.
+func (b *Broker) HasTransactions() bool { return b.backend.View().Level() >= schema.Level3 }
+
+func (b *Broker) random() uint64 {
+	var n [8]byte
+	if _, err := io.ReadFull(b.options.Random, n[:]); err != nil {
+		panic(fmt.Sprintf("broker: cannot read random bytes: %v", err))
+	}
+	return binary.LittleEndian.Uint64(n[:])
+}
 
 // NewReaders returns the limits of the node's merged readers. Call it once.
 func (b *Broker) NewReaders() *fetch.Readers { return b.fetch.NewReaders() }

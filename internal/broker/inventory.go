@@ -10,6 +10,7 @@ type TopicSize struct {
 	Entry
 	Messages, Bytes, Segments, Arrived uint64
 	Uncompacted                        uint64 // has a meaning only for a compacted topic
+	Unstable                           uint64 // messages that readers do not get yet, because a transaction is open
 }
 
 // ownStats returns the statistics of this node's replica of a partition, or false if it is no member. Unlike Backend.Stats,
@@ -38,6 +39,7 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 			size.Bytes += f.SizeBytes
 			size.Segments += f.Segments
 			size.Arrived += f.Arrived
+			size.Unstable += f.Beyond.Unstable
 			size.Uncompacted += uncompacted(&f)
 		}
 		all = append(all, size)

@@ -123,6 +123,8 @@ type Batch struct {
 	Number     uint64
 	Idempotent bool
 	Follows    bool // see partition.SendRequest
+
+	Transaction partition.TransactionProof
 }
 
 // AsProducer returns the session and the number under which to send a batch of an idempotent producer that names
@@ -154,7 +156,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	}
 	c.broker.backend.Send(partition.SendRequest{
 		Group: b.To.group, Batch: b.Records, Client: client, Request: b.Number, Idempotent: b.Idempotent,
-		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows, Generation: generation,
+		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows, Generation: generation, Transaction: b.Transaction,
 	}, done)
 }
 

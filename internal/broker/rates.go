@@ -57,7 +57,7 @@ func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
 		if f.Remote {
 			f = q.partitionStats(p)
 		}
-		sum.offsets += f.EndOffset
+		sum.offsets += f.HighWatermark()
 		sum.arrived += f.Arrived
 		sum.purges += f.Generation
 		sum.incomplete = sum.incomplete || !ok || f.CatchingUp

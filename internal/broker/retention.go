@@ -218,18 +218,30 @@ func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool
 	return Consumer{"group", g.Name}, true
 }
 
-// partitionLimits reports the partition with the most offsets, and the shards with the most retired producers and unsynced segments.
+// The names of the limits in partition.RangeLimits.
+const (
+	limitPartitionRanges = "transaction_ranges_per_partition"
+	limitShardRanges     = "transaction_ranges_per_shard"
+)
+
+// partitionLimits reports the partitions and the shards that are nearest to each of their limits.
 func (b *Broker) partitionLimits() []limits.Limit {
 	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
 	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
 	unsynced := limits.Limit{Name: limitUnsyncedSegments}
+	ranges, shardRanges := uint64(0), uint64(0)
 	view := b.backend.View()
 	for p := range view.AllPartitions() {
 		f, _ := b.ownStats(view, p)
+		ranges, shardRanges = max(ranges, f.Ranges), max(shardRanges, f.Shard.Ranges)
 		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.Shard.Surplus)
 		unsynced.Used, unsynced.Max = max(unsynced.Used, f.Shard.Unsynced), max(unsynced.Max, f.Shard.UnsyncedMax)
 	}
-	return []limits.Limit{offsets, producers, unsynced}
+	most := partition.DefaultRangeLimits
+	return []limits.Limit{
+		offsets, producers, unsynced,
+		{Name: limitPartitionRanges, Used: ranges, Max: uint64(most.Partition)}, {Name: limitShardRanges, Used: shardRanges, Max: uint64(most.Shard)},
+	}
 }
 
 // Restored reports whether a topic that a query has found is being restored, or has been and waits for its retention

@@ -250,7 +250,7 @@ func (x *exporter) writeSome(ctx context.Context, r *offsetRange) error {
 			return x.skip(r, min(end, r.End))
 		}
 	}
-	if compacted := b.LastOffset()+1-r.First > uint64(b.Len()); compacted && b.CurrentOffset >= r.End {
+	if gaps := b.LastOffset()+1-r.First > uint64(b.Len()); gaps && b.CurrentOffset >= r.End {
 		if err := x.extend(ctx, r); err != nil {
 			return err
 		}
@@ -279,10 +279,14 @@ func newerMessage(r *offsetRange, offset uint64) error {
 }
 
 // extend moves the end of r to the current end of the partition. Compaction may have removed a message in favour of one
-// that arrived after the export began, and the export would otherwise lack that key altogether. The newest messages have
-// no gaps, so the export still ends.
+// that arrived after the export began, and the export would otherwise lack that key altogether. Compaction does not reach
+// the newest messages, so the export still ends. Aborted transactions leave gaps too, but replace nothing.
 func (x *exporter) extend(ctx context.Context, r *offsetRange) error {
 	p := x.topic.withPartition(r.Partition)
+	retention, err := p.client.TopicRetention(ctx, p.stream, p.topic)
+	if err == nil && retention.Compaction == nil {
+		return nil
+	}
 	last, err := p.find(ctx, galgo.FromLast())
 	if err != nil {
 		return err

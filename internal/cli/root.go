@@ -25,7 +25,7 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 		subs: []*command{
 			serverCommand(), configCommand(), produceCommand(), consumeCommand(),
 			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), optionsCommand(), snapshotCommand(),
-			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(),
+			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(), transactionCommand(),
 			userCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),
 			backupCommand(), restoreCommand(), storeCommand(),
 			mcpCommand(), benchCommand(), demoCommand(), simCommand(), inspectCommand(), verifyCommand(), trustCommand(), versionCommand(), sleepCommand(),

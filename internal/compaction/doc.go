@@ -3,9 +3,9 @@
 // the same bytes, and nothing in this package is part of a stored format.
 //
 // A pass has two phases. A Marker reads the segments and marks each message for which a newer one has the same key, and
-// the tombstones that have expired. Each Run then rewrites some consecutive segments as one.
+// the tombstones that have expired, and the messages of aborted transactions. Each Run then rewrites some consecutive segments as one.
 //
-// Messages without a key stay, and so does the newest message of the partition. Without it, the offsets could end in a
+// Messages without a key stay, and so does the newest committed message of the partition. Without it, the offsets could end in a
 // gap, which Kafka's clients do not pass.
 //
 // A pass takes Config.Memory and one bit for each message, however many keys there are. Its time grows linearly.

@@ -56,7 +56,8 @@ func NewMarker(work partition.Cleaning, cfg Config) *Marker {
 		number += uint32(s.Messages())
 	}
 	m.obsolete = newBitmap(number)
-	m.reader.start(slices.Concat(m.inputs[work.Clean:], m.inputs[:work.Clean]))
+	order := slices.Concat(m.inputs[work.Clean:], m.inputs[:work.Clean])
+	m.reader.start(slices.DeleteFunc(order, func(in input) bool { return work.OnlyAborted && len(work.Aborted.Within(in.Base, in.Last+1)) == 0 }))
 	return m
 }
 
@@ -73,6 +74,13 @@ func (m *Marker) Next(low uint64) (segment.Position, bool) {
 func (m *Marker) Read(from Source) error {
 	dirty := m.work.Clean < len(m.inputs) && m.reader.at.Base >= m.inputs[m.work.Clean].Base
 	return m.reader.step(from, func(stored batch.Batch, number uint32) error {
+		aborted := !stored.IsBlock() && m.work.Aborted.Has(stored.BaseOffset())
+		for i := uint32(0); aborted && i < stored.Messages(); i++ {
+			m.obsolete.add(number + i)
+		}
+		if aborted || m.work.OnlyAborted { // An aborted message must not replace the committed one of its key.
+			return nil
+		}
 		return m.reader.eachBatch(stored, number, func(b batch.Batch, number uint32) (err error) {
 			for it := b.Frames(); it.Next() && err == nil; number++ {
 				err = m.add(it.Frame(), b.BaseOffset()+uint64(it.Frame().OffsetDelta()), number, dirty)

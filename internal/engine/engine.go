@@ -366,11 +366,12 @@ func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(par
 
 // writes maps each offset operation to the shard method that runs it.
 var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(partition.OffsetReply)){
-	backend.StoreOffset:   (*data.Shard).StoreOffset,
-	backend.DeleteOffset:  (*data.Shard).DeleteOffset,
-	backend.Fence:         (*data.Shard).Fence,
-	backend.DeleteRecords: (*data.Shard).DeleteRecords,
-	backend.ReadBarrier:   (*data.Shard).Confirm,
+	backend.StoreOffset:    (*data.Shard).StoreOffset,
+	backend.DeleteOffset:   (*data.Shard).DeleteOffset,
+	backend.Fence:          (*data.Shard).Fence,
+	backend.DeleteRecords:  (*data.Shard).DeleteRecords,
+	backend.ReadBarrier:    (*data.Shard).Confirm,
+	backend.EndTransaction: data.EndTransaction,
 }
 
 // Stored reports that a consumer offset was committed, on this node or on the partition's primary.
@@ -402,7 +403,7 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 }
 
 func partitionPoll(req backend.PollRequest) partition.PollRequest {
-	return partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below}
+	return partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below, Uncommitted: req.Uncommitted}
 }
 
 // Watch implements backend.Backend.

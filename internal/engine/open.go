@@ -14,6 +14,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
@@ -112,6 +113,8 @@ type Options struct {
 	// Producers, unless 0, overrides the size of each partition's producer table, so that a
 	// simulation fills it.
 	Producers int
+	// Ranges is data.Config.Ranges.
+	Ranges partition.RangeLimits
 	// CompactionConfigs, unless empty, override the configs for compaction of every topic, so that a
 	// simulation compacts.
 	CompactionConfigs schema.TopicConfigs
@@ -259,7 +262,8 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		},
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Free: o.Free,
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
-		Cleaners:         &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
+		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
+		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

@@ -33,6 +33,7 @@ func (l *Locator) poll(req backend.PollRequest, done func(backend.PollReply)) {
 		plan := req.Plan
 		plan.Receive(req.Group, r.Messages)
 		plan.Partition, plan.Current, plan.Generation, plan.End = p.ID, r.Stats.CurrentOffset, r.Stats.Generation, r.Stats.EndOffset
+		plan.Beyond = r.Stats.Beyond
 		done(backend.PollReply{Code: r.Code})
 	})
 }

@@ -80,6 +80,13 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 	return view.FirstUnread(uint64(id), now), int(t.ConsumerGroups)
 }
 
+// transactionForgotten implements data.Config.TransactionForgotten.
+func (l limits) transactionForgotten(begun uint64) (op uint64, forgotten bool) {
+	view := l.View()
+	_, unfinished := view.Unfinished(begun)
+	return view.Op(), l.meta.Sound() && view.Op() >= begun && !unfinished
+}
+
 // retentionOf returns the retention limits of a partition, from the current options of its topic.
 // pass may be nil.
 func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention) {

@@ -130,6 +130,27 @@ func (a authorizer) HasGroupACL(who Actor, group string) bool {
 	return a.s.users.exists(who) && a.granted(who.User, ACLOnGroup, group)&(1<<ACLRead) != 0
 }
 
+// MayUseTransactionalID reports whether a user may run transactions under a name, and so fence its current producer. The id
+// belongs to the user who initialised it first. If that user is deleted, others may use it only for a request that aborts.
+func (a authorizer) MayUseTransactionalID(who Actor, name string, aborts bool) bool {
+	id := a.s.transactions.TransactionalID(name)
+	switch {
+	case !a.s.users.exists(who):
+		return false
+	case id != nil && id.Owner == who, a.granted(who.User, ACLOnTransactionalID, name)&(1<<ACLWrite) != 0:
+		return true
+	case id == nil || aborts && a.s.users.isDeleted(id.Owner):
+		return a.AllowsSomewhere(who, RuleSend) || a.AllowsSomewhere(who, RulePoll)
+	}
+	return a.AllowsEverywhere(who, RuleManageTopic)
+}
+
+// MayDescribeTransactionalID reports whether a user may see an id and its transaction.
+func (a authorizer) MayDescribeTransactionalID(who Actor, name string) bool {
+	return a.MayUseTransactionalID(who, name, false) || a.Allows(who, RuleServerInfo, 0, 0) ||
+		a.s.users.exists(who) && a.granted(who.User, ACLOnTransactionalID, name)&(1<<ACLDescribe) != 0
+}
+
 // Allows reports whether the user exists, is active and passes the rule. stream and topic are
 // ignored unless the rule applies to a stream or topic. Root passes every rule.
 func (a authorizer) Allows(who Actor, rule Rule, stream, topic uint32) bool {

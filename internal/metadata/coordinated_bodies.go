@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"math"
+	"slices"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -12,7 +13,7 @@ import (
 // its first partition, because those ids are never reused.
 //
 //	size  field
-//	   1  version       1
+//	   1  version       1, or 2 if any commit has a transaction
 //	 1+n  name
 //	   8  after         version of the group; 0: there is none
 //	   1  delete        0 or 1
@@ -32,6 +33,7 @@ import (
 //	   8    purges      of the partition
 //	   1    forget      0 or 1
 //	18+n    offset      as appendCommittedOffset says
+//	   8    transaction only in version 2
 type GroupWrite struct {
 	Name string
 	// After is the Version of the group that the coordinator based this write on. The write is
@@ -67,6 +69,8 @@ type Commit struct {
 	Group, Purges uint64 // of the partition
 	Forget        bool
 	CommittedOffset
+	// Transaction, unless it is 0, is the Begun of an open transaction. The offset is then stored when that commits.
+	Transaction uint64
 }
 
 // CommitIn returns a Commit for the partition's current purge generation.
@@ -85,10 +89,23 @@ const (
 	CommitNotAdopted                 // its offsets are still in the partitions
 	CommitTooManyGroups              // the topic has too many consumer groups
 	CommitRestoring                  // the topic is being restored
+	CommitTransactionEnded
+	CommitTransactionsFull // see LimitTransactionBytes
 )
 
+// groupWriteTransactional is the version of a GroupWrite with commits of transactions.
+const groupWriteTransactional = 2
+
+func (w *GroupWrite) version() uint8 {
+	if slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Transaction > 0 }) {
+		return groupWriteTransactional
+	}
+	return internalVersion
+}
+
 func (w *GroupWrite) Encode() []byte {
-	b := le.AppendUint64(appendName([]byte{internalVersion}, w.Name), w.After)
+	version := w.version()
+	b := le.AppendUint64(appendName([]byte{version}, w.Name), w.After)
 	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
 	if w.Rebalance != nil {
 		b = appendList(appendRebalance(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
@@ -102,7 +119,10 @@ func (w *GroupWrite) Encode() []byte {
 	})
 	return appendList(b, w.Commits, func(b []byte, c Commit) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, c.Group), c.Purges)
-		return appendCommittedOffset(appendBool(b, c.Forget), c.CommittedOffset)
+		if b = appendCommittedOffset(appendBool(b, c.Forget), c.CommittedOffset); version == groupWriteTransactional {
+			b = le.AppendUint64(b, c.Transaction)
+		}
+		return b
 	})
 }
 
@@ -112,7 +132,7 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	if len(body) > GroupWriteMax {
 		r.fail(ErrCorrupt, "the body has %d bytes, limit %d", len(body), GroupWriteMax)
 	}
-	r.version(internalVersion)
+	version := r.versionUpTo(groupWriteTransactional)
 	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
 	if r.bool() {
 		w.Rebalance = new(r.rebalance())
@@ -122,8 +142,15 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.committedOffsets(PartitionsMax)}
 	})
 	w.Commits = readList(r, math.MaxUint32, 8+8+1+committedOffsetSizeMin, func() Commit {
-		return Commit{r.u64(), r.u64(), r.bool(), r.committedOffset()}
+		c := Commit{Group: r.u64(), Purges: r.u64(), Forget: r.bool(), CommittedOffset: r.committedOffset()}
+		if version == groupWriteTransactional {
+			c.Transaction = r.u64()
+		}
+		return c
 	})
+	if r.err == nil && version != w.version() {
+		r.fail(ErrVersion, "%d, but no commit has a transaction", version)
+	}
 	return w, r.end()
 }
 

@@ -177,6 +177,9 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 	if e.s.restore.hasPartition(&e.s.catalog, c.Group) {
 		return CommitRestoring
 	}
+	if refusal := (transactor{e.s}).checkPending(&c, e.name); refusal != CommitDone {
+		return refusal
+	}
 	switch g := e.groupIn(p); {
 	case g == nil:
 		return CommitTooManyGroups
@@ -184,12 +187,17 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 		return CommitGroupOccupied
 	case e.of(g).Origin == OriginExisting:
 		return CommitNotAdopted
+	case c.Transaction > 0:
+		transactor{e.s}.storePending(e.of(g), &c, e.name)
+		e.takeOwnershipByCommit(g, by)
+		return CommitDone
 	case c.Forget:
 		e.of(g).forget(p.ID)
 	default:
 		e.of(g).store(c.CommittedOffset)
 		e.takeOwnershipByCommit(g, by)
 	}
+	e.s.transactions.supersede(p.Group, e.name, e.s.applied)
 	return CommitDone
 }
 
@@ -254,6 +262,7 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	sub.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
 	sub.Used = s.timestamp
 	s.groups.setSubscription(g, sub)
+	s.transactions.supersede(p.Group, g.Name, s.applied)
 	return galgo.CodeOK
 }
 

@@ -20,8 +20,8 @@
 // # Structure
 //
 // The state consists of tables, each of which maintains its own indexes: users and tokens, client
-// sessions, the catalog of streams, topics and partitions, consumer groups, coordinated groups, nodes,
-// and assignments. Rules that span several tables belong to the state, and each operation has a handler on
+// sessions, the catalog of streams, topics and partitions, consumer groups, coordinated groups, transactions,
+// nodes, and assignments. Rules that span several tables belong to the state, and each operation has a handler on
 // [Machine]. Stored values (*Stream, *Topic, ...) are immutable: an update replaces the value.
 //
 // Replicas of different releases must compute the same state, so the effect of an operation never

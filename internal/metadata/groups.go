@@ -61,5 +61,10 @@ func (s *state) dropConsumerGroup(g *ConsumerGroup) {
 	t.ConsumerGroups--
 	s.catalog.putTopic(&t)
 	s.groups.remove(g)
+	if s.transactions.pending.len() > 0 { // They would be committed in the next group of this name, whoever owns it.
+		for p := range s.catalog.Partitions(&t) {
+			s.transactions.supersede(p.Group, g.Name, s.applied)
+		}
+	}
 	s.revision++
 }

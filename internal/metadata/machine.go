@@ -14,6 +14,8 @@ import (
 type Machine struct {
 	s    state
 	view *View // cached view of s until the next Apply, or nil
+	// permissionsOp is the op before the latest run of transactions and commits, or 0 if the last op was of another kind.
+	permissionsOp uint64
 }
 
 // New returns the state machine for an empty log.
@@ -119,6 +121,11 @@ func (m *Machine) Apply(in Input) Output {
 	if in.Op <= m.s.applied {
 		panic(fmt.Sprintf("metadata: bug: op %d applied after op %d", in.Op, m.s.applied))
 	}
+	if in.Operation != schema.OperationTransaction && in.Operation != schema.OperationGroupWrite {
+		m.permissionsOp = 0
+	} else if m.permissionsOp == 0 {
+		m.permissionsOp = m.s.applied
+	}
 	m.s.applied, m.s.timestamp = in.Op, in.Timestamp
 	m.view = nil
 	in.placement = decoded(&in, func(body []byte) (p placement, err error) {
@@ -162,6 +169,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onGroupWrite(&in)
 	case schema.OperationMemberCommit:
 		return m.onMemberCommit(&in)
+	case schema.OperationTransaction:
+		return m.onTransaction(&in)
 	}
 	return m.onRequest(&in)
 }
@@ -170,6 +179,7 @@ func (m *Machine) Apply(in Input) Output {
 func (m *Machine) View() *View {
 	if m.view == nil {
 		m.view = newView(&m.s)
+		m.view.permissionsOp = m.permissionsOp
 	}
 	return m.view
 }

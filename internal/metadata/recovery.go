@@ -67,12 +67,13 @@ type KnownGroup struct{ Group, PurgeGeneration, NextConsumerGroup uint64 }
 // that it has lowered in each forced group.
 func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	s, jump := &m.s, uint64(r.Attempt)*counterJump
-	m.view = nil
+	m.view, m.permissionsOp = nil, 0
 	s.applied, s.timestamp, s.revision = s.applied+jump, r.Timestamp, s.revision+jump
 	s.assignments.lastMemberID += jump
 	s.catalog.nextGroup += uint64(r.Attempt) * groupJump
 	e := recoverer{s}
 	e.raiseGenerations(jump)
+	transactor(e).fenceAll()
 	for _, k := range r.Known {
 		e.catchUp(k)
 	}

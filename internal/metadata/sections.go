@@ -22,6 +22,7 @@ var sections = []section{
 	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
 	{6, func(s *state) bool { return s.assignments.pinned.len() > 0 }, appendPins, decodePins},
 	{7, func(s *state) bool { return s.principals.byName.len() > 0 }, appendPrincipals, decodePrincipals},
+	{8, func(s *state) bool { return s.transactions.totalBytes() > 0 }, appendTransactions, decodeTransactions},
 }
 
 // encodeSections returns nothing if the state needs no section.

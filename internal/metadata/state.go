@@ -27,6 +27,8 @@ type state struct {
 	groups      groupTable
 	coordinated coordinatedTable
 
+	transactions transactionTable
+
 	backups Backups
 	restore restoreTable
 
@@ -47,6 +49,8 @@ func newState() state {
 		restore:     newRestoreTable(),
 		nodes:       newNodeTable(),
 		assignments: newAssignmentTable(),
+
+		transactions: newTransactionTable(),
 	}
 }
 
@@ -58,6 +62,7 @@ func (s *state) copied() state {
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
+	c.transactions = s.transactions.copied()
 	c.restore = s.restore.copied()
 	c.nodes = s.nodes.copied()
 	c.assignments = s.assignments.copied()

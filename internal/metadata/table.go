@@ -48,7 +48,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 // size returns the length in bytes of the state as EncodeState encodes it.
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
-		groupKeySize*s.groups.unused.len() + membershipSize(s) + s.balance.sectionSize() + principalsSize(s)
+		groupKeySize*s.groups.unused.len() + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s)
 }
 
 func (u *User) size() int {

@@ -14,6 +14,7 @@ const (
 	LimitACLsPerUser           = "acls_per_user"
 	LimitSessions              = "sessions"
 	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
+	LimitTransactionBytes      = "transaction_bytes_per_user"
 	LimitStateBytes            = "metadata_bytes"
 	LimitNodes                 = "nodes"
 )
@@ -51,6 +52,7 @@ func (v *View) Limits() []Limit {
 		quota,
 		{LimitNodes, uint64(s.nodes.byID.len()), NodesMax},
 		{LimitACLsPerUser, uint64(s.principals.mostACLs()), ACLsMax},
+		s.transactions.highestCharge(),
 	}
 }
 

@@ -94,6 +94,12 @@ func (ut *userTable) exists(who Actor) bool {
 	return ok && u.Born == who.Born && u.Active
 }
 
+// isDeleted tells a user who is gone from one who is only inactive.
+func (ut *userTable) isDeleted(who Actor) bool {
+	u, ok := ut.get(who.User)
+	return who.User != RootUser && (!ok || u.Born != who.Born)
+}
+
 // Holds reports whether a session is still valid: its user exists and is active, and no password
 // change or deactivation has ended it. Root's sessions are valid even if this node has not applied
 // the Bootstrap yet.

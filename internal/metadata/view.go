@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -17,9 +19,12 @@ type View struct {
 	*catalog
 	*groupTable
 	*coordinatedTable
+	*transactionTable
 	*nodeTable
 	*assignmentTable
 	authorizer
+
+	permissionsOp uint64 // see Machine
 }
 
 func newView(s *state) *View { return viewOf(s.copied()) }
@@ -29,12 +34,15 @@ func viewOf(s state) *View {
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
 	v.nodeTable, v.assignmentTable = &v.s.nodes, &v.s.assignments
-	v.principalTable, v.authorizer = &v.s.principals, authorizerOf(&v.s)
+	v.principalTable, v.transactionTable, v.authorizer = &v.s.principals, &v.s.transactions, authorizerOf(&v.s)
 	return v
 }
 
 // Op is the last op that the view includes, or 0 if no op was applied.
 func (v *View) Op() uint64 { return v.s.applied }
+
+// PermissionsOp is an op since which no permission to send has changed, nor any partition. It is at most Op.
+func (v *View) PermissionsOp() uint64 { return cmp.Or(v.permissionsOp, v.s.applied) }
 
 // Revision grows whenever partitions are made, deleted, purged or truncated, and with some changes of
 // consumer groups. It is never lower than the CreatedRevision of a partition.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -180,18 +181,16 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	loops.Go(func() error { n.scrub(work); return nil })
 	n.broker.SampleRates()
 	loops.Go(func() error { every(work, broker.RateInterval, n.broker.SampleRates); return nil })
+	loops.Go(func() error { n.broker.Transactions().Run(work); return nil })
 	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
 	return queues, loops
 }
 
-// applyRetention applies message_expiry and max_topic_size at the configured interval.
+// applyRetention applies message_expiry and max_topic_size at the configured interval. If they are turned off, the
+// passes have no limits, and only remove the messages of aborted transactions.
 func (n *Node) applyRetention(work context.Context, retain func()) {
-	c := n.cfg.DataMaintenance.Messages
-	if !c.Enabled {
-		return
-	}
-	every(work, c.Interval, retain)
+	every(work, cmp.Or(n.cfg.DataMaintenance.Messages.Interval, time.Minute), retain)
 }
 
 // serve opens the listeners and serves until ctx ends or the node fails.

@@ -30,13 +30,16 @@ type Checkpoint struct {
 	retired     *retiredState // nil before OpRaise
 	cleaned     cleanerState
 	imports     importPhase
+
+	transactions TransactionState
 }
 
 // Format of a checkpoint. The limits in config.go bound the counts.
 //
 //	off  size  field
 //	  0     4  magic         "GPCK"
-//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import
+//	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
+//	                         6 after a transaction
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -68,22 +71,24 @@ type Checkpoint struct {
 //	             zeros, as a segment with these two; the last offset of its inputs u64;
 //	             cleaned below u64, tombstones below u64, time of the last pass u64, marks u64,
 //	             and each as { below u64, time u64 }
-//	           version 5: u64, 1 during the import and 2 after it
+//	           from version 5: u64, 1 during the import and 2 after it, or in version 6 also 0
+//	           version 6: as TransactionState.Append says
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
-	checkpointMagic     = 0x4b435047 // "GPCK"
-	checkpointVersion   = 1
-	checkpointDeleted   = 2
-	checkpointRaised    = 3
-	checkpointCompacted = 4
-	checkpointImported  = 5
-	checkpointHeader    = 88
-	checkpointTrailer   = 8
-	segmentStateSize    = 48
-	consumerStateSize   = 16
-	ownerEpochStateSize = 12
-	producerStateSize   = 40
-	sentSize            = 16
+	checkpointMagic      = 0x4b435047 // "GPCK"
+	checkpointVersion    = 1
+	checkpointDeleted    = 2
+	checkpointRaised     = 3
+	checkpointCompacted  = 4
+	checkpointImported   = 5
+	checkpointTransacted = 6
+	checkpointHeader     = 88
+	checkpointTrailer    = 8
+	segmentStateSize     = 48
+	consumerStateSize    = 16
+	ownerEpochStateSize  = 12
+	producerStateSize    = 40
+	sentSize             = 16
 )
 
 // State returns a copy of the state at the last applied operation. It writes nothing; see BeginCheckpoint.
@@ -98,6 +103,8 @@ func (m *Machine) State() *Checkpoint {
 		retired:     m.producers.retired.export(),
 		cleaned:     m.cleaned.export(),
 		imports:     m.imports,
+
+		transactions: m.Transactions.State(),
 	}
 }
 
@@ -117,6 +124,8 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize()
 	case checkpointImported:
 		n += c.raisedSize() + c.compactedSize() + 8
+	case checkpointTransacted:
+		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
 	}
 	return n
 }
@@ -157,6 +166,8 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
+	case checkpointTransacted:
+		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -219,10 +230,13 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		d.raised(c)
 		d.compacted(c)
 		d.bad = d.bad || !c.compacted()
-	case checkpointImported:
+	case checkpointImported, checkpointTransacted:
 		d.raised(c)
 		d.compacted(c)
-		c.imports = d.importPhase()
+		if c.imports = d.importPhase(); le.Uint32(b[4:]) == checkpointTransacted {
+			c.transactions = d.transactions(c.Next)
+		}
+		d.bad = d.bad || c.version() != le.Uint32(b[4:])
 	}
 	if d.bad || len(d.rest) > 0 {
 		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
@@ -242,8 +256,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointImported {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointImported)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointTransacted {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointTransacted)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -427,6 +441,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.transactions.Used():
+		return checkpointTransacted
 	case c.imports != notImported:
 		return checkpointImported
 	case c.retired != nil && c.compacted():

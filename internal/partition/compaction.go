@@ -27,7 +27,11 @@ type Cleaning struct {
 
 	DeletedBelow    uint64 // the messages below this offset are deleted, and only take space
 	TombstonesBelow uint64 // the tombstones below this offset have expired
-	Newest          uint64 // offset of the newest message of the partition
+	Newest          uint64 // offset of the newest message that readers get
+
+	// Aborted holds the offsets of the segments that were aborted. With OnlyAborted the pass removes nothing else.
+	Aborted     Ranges
+	OnlyAborted bool
 
 	// Segments are joined up to SegmentSize. Unless JoinPeriod is 0, their last batches must be in the same period of
 	// that many µs: a joined segment has the age of its newest part, and would otherwise never expire.
@@ -63,29 +67,59 @@ func (c *Cleaning) Done(tombstones bool) Cleaned {
 	return done
 }
 
-// DueCleaning returns the pass that the rules call for now, if any.
-//
-// If only tombstones are due, the pass covers only their segments. To include the dirty ones would compact those however
-// few they are, and their tombstones would cause the next such pass.
+// Removed returns the operation that makes the partition forget the aborted offsets of the pass.
+func (c *Cleaning) Removed() AbortedRemoved {
+	return AbortedRemoved{Generation: c.Generation, Below: c.Segments[len(c.Segments)-1].Last + 1}
+}
+
+// DueCleaning returns the pass that the rules call for now, if any. No pass has a message of an open transaction.
 func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
-	if !r.Compaction.Enabled || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
+	t := &m.Transactions
+	manyAborted := r.Aborted > 0 && len(t.aborted) >= r.Aborted
+	if !r.Compaction.Enabled && !manyAborted || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
 		return c, false
 	}
 	l, size := &m.log, m.log.store.Config().SegmentSize
-	c = Cleaning{
-		Generation: m.Generation(), DeletedBelow: l.deletedBelow, TombstonesBelow: m.cleaned.expiredBelow(r), Newest: m.NextOffset() - 1,
-		SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry,
-	}
+	end, _ := t.ends()
+	c = Cleaning{Generation: m.Generation(), DeletedBelow: l.deletedBelow, Newest: end - 1, SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry}
 	if r.RollBytes > 0 {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
-	from, clean := 0, l.store.Find(m.cleaned.below)
-	to, due := l.dirtyEnd(clean, r)
-	if !due {
-		if c.TombstonesBelow == m.cleaned.tombstonesBelow {
-			return c, false
+	due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, t.stable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
+	if n := len(c.Segments); n > 0 {
+		c.Aborted = t.aborted.Within(c.Segments[0].Base, c.Segments[n-1].Last+1)
+	}
+	return c, due
+}
+
+// takeAborted makes a pass that removes the oldest aborted messages, and reports whether enough ranges could then be forgotten.
+func (c *Cleaning) takeAborted(t *Transactions, end uint64, many int) bool {
+	store, messages, below := t.log.store, uint64(0), uint64(0)
+	for i := store.Find(t.aborted[0].From); i < store.Len(); i++ {
+		s := store.At(i)
+		if !s.Sealed || s.Last >= t.stable() || s.Base >= t.aborted[len(t.aborted)-1].To || messages >= dirtyMessagesMax && below >= t.aborted[0].To {
+			break
 		}
-		from, to = l.store.Find(m.cleaned.tombstonesBelow), min(l.store.Find(c.TombstonesBelow-1)+1, l.store.Len())
+		c.Segments, messages, below = append(c.Segments, s), messages+s.Messages(), min(s.Last+1, end)
+	}
+	forgotten := len(t.aborted) - len(t.aborted.After(below))
+	c.OnlyAborted = true
+	return forgotten > 0 && (forgotten >= many/2 || messages >= dirtyMessagesMax)
+}
+
+// takeDue makes a pass of compaction by key, and reports whether it is due.
+//
+// If only tombstones are due, the pass covers only their segments. To include the dirty ones would compact those however
+// few they are, and their tombstones would cause the next such pass.
+func (c *Cleaning) takeDue(l *messageLog, cleaned *cleanerState, stable uint64, r Retention) bool {
+	c.TombstonesBelow = cleaned.expiredBelow(r)
+	from, clean := 0, l.store.Find(cleaned.below)
+	to, due := l.dirtyEnd(clean, stable, r)
+	if !due {
+		if c.TombstonesBelow == cleaned.tombstonesBelow {
+			return false
+		}
+		from, to = l.store.Find(cleaned.tombstonesBelow), min(l.store.Find(c.TombstonesBelow-1)+1, l.store.Len())
 		if to > from && l.store.At(to-1).Base >= c.TombstonesBelow { // retention has dropped them
 			to = from
 		}
@@ -95,17 +129,17 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 		c.Segments = append(c.Segments, l.store.At(i))
 	}
 	c.Clean = clean - from
-	return c, true
+	return true
 }
 
 // dirtyEnd returns the index after the dirty segments that a pass may take, given the first, and whether they make a
 // pass due.
-func (l *messageLog) dirtyEnd(first int, r Retention) (end int, due bool) {
+func (l *messageLog) dirtyEnd(first int, stable uint64, r Retention) (end int, due bool) {
 	after := func(µs uint64) Retention { return Retention{Now: r.Now, Uptime: r.Uptime, Expiry: µs} }
 	rule, dirty, messages := r.Compaction, uint64(0), uint64(0)
 	for end = first; end < l.store.Len() && messages < dirtyMessagesMax; end++ {
 		s := l.at(end)
-		if !s.Sealed || rule.MinLag > 0 && !s.expired(after(rule.MinLag)) {
+		if !s.Sealed || s.Last >= stable || rule.MinLag > 0 && !s.expired(after(rule.MinLag)) {
 			break
 		}
 		dirty, messages = dirty+s.Size, messages+s.Messages()

@@ -24,6 +24,8 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 		return 0, false
 	case s.Last < m.log.deletedBelow:
 		return s.Base, true
+	case r.Aborted > 0 && len(m.Transactions.aborted.After(s.Base)) >= r.Aborted: // Only sealed segments are rewritten.
+		return s.Base, true
 	case s.mayHaveExpired(Retention{Now: r.Now, Uptime: r.Uptime, Expiry: r.RollAge}) && m.log.store.Len() < rollSegmentsMax:
 		return s.Base, true
 	case !s.mayHaveExpired(r):

@@ -11,6 +11,8 @@ type Export struct {
 	*segment.Export
 	First   uint64 // offset of the first message that polls return
 	Offsets []ConsumerOffset
+
+	Transactions TransactionState
 }
 
 type (
@@ -34,7 +36,7 @@ type ConsumerOffset struct {
 
 // Export returns the state at the last applied operation. With pin, it stays readable; see segment.NewExport.
 func (m *Machine) Export(pin bool) *Export {
-	x := &Export{Export: segment.NewExport(m.log.store, pin), First: m.log.first()}
+	x := &Export{Export: segment.NewExport(m.log.store, pin), First: m.log.first(), Transactions: m.Transactions.State()}
 	for _, s := range m.consumers.sorted {
 		x.Offsets = append(x.Offsets, ConsumerOffset{s.kind, s.key, s.offset})
 	}

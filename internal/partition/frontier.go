@@ -25,6 +25,7 @@ type Frontier struct {
 	open       openSegment         // the segment that takes the next batch
 	raised     bool                // OpRaise is applied or in the replicated log
 	imports    importPhase
+	ended      recentEnds
 
 	sequences map[galgo.ClientID]Sequence // the newest batch in inFlight of each sequenced producer
 }
@@ -162,6 +163,10 @@ func (f *Frontier) Inherit(e Entry) {
 		}
 	case OpRaise:
 		f.NoteRaise()
+	case OpEndTransaction:
+		if end, err := DecodeTransactionEnd(e.Body); err == nil {
+			f.NoteEnd(end, e.Timestamp)
+		}
 	case OpImport, OpImported:
 		f.inheritImport(&e)
 	}
@@ -173,6 +178,7 @@ func (m *Machine) ResetFrontier() {
 	f, store := &m.frontier, m.log.store
 	f.next, f.time, f.generation, f.imports = store.Next(), store.Time(), store.Generation(), m.imports
 	f.stores, f.open, f.raised, f.sequences = f.stores[:0], openSegment{}, m.raised(), nil
+	f.ended = recentEnds{forgotten: m.Transactions.decided}
 	if s, ok := m.log.active(); ok {
 		f.open = openSegment{s.Base, s.Size, s.Removed > 0}
 	}

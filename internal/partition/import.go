@@ -79,6 +79,7 @@ func applyImport(m *Machine, e *Entry) Result {
 		m.log.deletedBelow = op.end.First
 		m.log.dropThrough(op.end.First-1, e.Op)
 	}
+	m.Transactions.aborted = op.end.Aborted
 	for _, o := range op.end.Offsets {
 		m.consumers.store(o, e.Timestamp)
 	}
@@ -132,6 +133,6 @@ func (c *Checkpoint) validateImported() error {
 
 func (d *decoder) importPhase() importPhase {
 	n := d.uint64()
-	d.bad = d.bad || n != uint64(importing) && n != uint64(imported)
+	d.bad = d.bad || n > uint64(imported)
 	return importPhase(n)
 }

@@ -39,9 +39,11 @@ func (r *ImportRequest) Operation() (operation uint8, body []byte) {
 //	  0     8  first  the messages below this offset are deleted
 //	  8     8  next   the end of the partition, which may have no batch
 //	 16     8  time   later batches get a higher timestamp, µs
-//	 24        stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
+//	 24        only if messages are aborted: a zero byte, and their offsets as Ranges.Append says
+//	           stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
 type ImportEnd struct {
 	First, Next, Time uint64
+	Aborted           Ranges
 	Offsets           []StoreOffset // only Kind, Key and Offset count
 }
 
@@ -54,6 +56,9 @@ const (
 func (e *ImportEnd) Append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, e.First), e.Next), e.Time)
+	if len(e.Aborted) > 0 {
+		b = e.Aborted.Append(append(b, 0))
+	}
 	for _, o := range e.Offsets {
 		b = le.AppendUint64(le.AppendUint32(append(b, byte(o.Kind)), o.Key), o.Offset)
 	}
@@ -62,16 +67,25 @@ func (e *ImportEnd) Append(b []byte) []byte {
 
 // DecodeImportEnd reads the body of OpImported.
 func DecodeImportEnd(b []byte) (*ImportEnd, error) {
-	if n := len(b) - importEndSize; n < 0 || n%importedOffsetSize != 0 || n > ConsumersMax*importedOffsetSize {
-		return nil, fmt.Errorf("partition: the end of an import has %d bytes, want %d, and %d for each of at most %d offsets", len(b), importEndSize, importedOffsetSize, ConsumersMax)
+	if len(b) < importEndSize {
+		return nil, fmt.Errorf("partition: the end of an import has %d bytes, want at least %d", len(b), importEndSize)
 	}
 	le := binary.LittleEndian
 	e := &ImportEnd{First: le.Uint64(b), Next: le.Uint64(b[8:]), Time: le.Uint64(b[16:])}
 	if e.First > e.Next || e.Next > importedMax || e.Time > importedMax {
 		return nil, fmt.Errorf("partition: the end of an import has the offsets %d to %d and the time %d, which are out of range", e.First, e.Next, e.Time)
 	}
+	if b = b[importEndSize:]; len(b) > 0 && b[0] == 0 {
+		var err error
+		if e.Aborted, b, err = segment.CutRanges(b[1:], e.Next); err != nil || len(e.Aborted) == 0 {
+			return nil, fmt.Errorf("partition: the end of an import has no valid list of aborted offsets below %d", e.Next)
+		}
+	}
+	if len(b)%importedOffsetSize != 0 || len(b) > ConsumersMax*importedOffsetSize {
+		return nil, fmt.Errorf("partition: the end of an import has %d bytes of offsets, want %d for each of at most %d", len(b), importedOffsetSize, ConsumersMax)
+	}
 	var previous storedOffset
-	for b = b[importEndSize:]; len(b) > 0; b = b[importedOffsetSize:] {
+	for ; len(b) > 0; b = b[importedOffsetSize:] {
 		o := storedOffset{kind: galgo.ConsumerKind(b[0]), key: le.Uint32(b[1:]), offset: le.Uint64(b[5:])}
 		if checkKind(o.kind) != nil || compareConsumer(previous, o) >= 0 || o.offset >= e.Next && o.kind != galgo.ConsumerExternal {
 			return nil, fmt.Errorf("partition: the imported offset %d of consumer %d of kind %d is out of order, or not below the end at %d", o.offset, o.key, o.kind, e.Next)

@@ -22,6 +22,8 @@ type Machine struct {
 	cleaned     cleanerState
 	imports     importPhase
 
+	Transactions Transactions
+
 	// These fields are local to the replica.
 	frontier Frontier
 	arrived  uint64 // see Snapshot.Arrived
@@ -40,6 +42,7 @@ type Entry struct {
 	Client     galgo.ClientID
 	Request    uint64         // the client's request number
 	Idempotent bool           // the number is unique, so retries are deduplicated
+	Begun      uint64         // of a batch of a transaction: see TransactionProof; otherwise 0
 	Offset     uint64         // base offset of a batch, the edition of OpRewritten, or what an import continues; otherwise 0
 	Body       []byte         // the machine keeps it, so it must never change
 	BodySum    [16]byte       // see segment.Batch.Sum
@@ -72,6 +75,7 @@ func (m *Machine) Apply(e Entry) Result {
 	}
 	m.op = e.Op
 	result := m.dispatch(&e)
+	m.Transactions.forgetDropped()
 	if e.Idempotent && result.Code == galgo.CodeOK {
 		m.producers.retired.expire(e.Timestamp)
 		m.producers.record(e.Op, e.Client, e.Request, result.Base)
@@ -115,6 +119,18 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyCleaned(e)
 	case OpImport, OpImported:
 		return applyImport(m, e)
+	case OpEndTransaction:
+		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd)) {
+			m.arrived++ // This wakes the readers that wait at the stable offset.
+		}
+		return Result{}
+	case OpAbortedRemoved:
+		removed := decoded(m, e, DecodeAbortedRemoved)
+		if removed.Generation != m.Generation() {
+			return Result{Code: CodeOutdated}
+		}
+		m.Transactions.forgetRemoved(removed.Below)
+		return Result{}
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.group, e.Op, e.Operation))
 }
@@ -124,6 +140,9 @@ func (m *Machine) dispatch(e *Entry) Result {
 func (m *Machine) applySend(e *Entry) Result {
 	m.checkSend(e)
 	m.log.append(e.Batch())
+	if e.Begun > 0 {
+		m.Transactions.add(e.Begun, segment.Range{From: e.Offset, To: m.NextOffset()})
+	}
 	m.arrived += uint64(batch.Batch(e.Body).PolledSize())
 	m.producers.retired.expire(e.Timestamp)
 	return Result{Base: e.Offset}
@@ -197,11 +216,12 @@ func (m *Machine) applyPurge(e *Entry) Result {
 		return Result{}
 	}
 	if m.NextOffset() > 0 {
-		m.stats.purged.Store(&PurgedLog{m.Generation(), m.NextOffset()})
+		m.stats.purged.Store(&PurgedLog{m.Generation(), m.Transactions.aborted.SkipBack(m.NextOffset())})
 	}
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
 	m.producers.clear()
+	m.Transactions.purge()
 	m.cleaned, m.imports = cleanerState{}, m.imports.purged()
 	return Result{}
 }
@@ -241,11 +261,9 @@ func (m *Machine) StoredOffset(kind galgo.ConsumerKind, key uint32) (offset uint
 	return m.consumers.get(kind, key)
 }
 
-// CurrentOffset returns the offset of the last committed message. If there has been none since the
+// CurrentOffset returns the offset of the last message that readers get. If there has been none since the
 // last purge, ok is false and offset is 0, which is the value that clients see.
 func (m *Machine) CurrentOffset() (offset uint64, ok bool) {
-	if m.NextOffset() == 0 {
-		return 0, false
-	}
-	return m.NextOffset() - 1, true
+	end, _ := m.Transactions.ends()
+	return max(end, 1) - 1, end > 0
 }

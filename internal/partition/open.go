@@ -59,6 +59,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 		frontier:    Frontier{group: cfg.Group, partition: cfg.Partition, segmentSize: store.Config().SegmentSize},
 	}
 	m.log.deletedBelow = c.Low + c.deleted
+	m.Transactions = loadTransactions(&m.log, &c.transactions)
 	m.producers.load(c.producers)
 	m.producers.retired = c.retired.load()
 	m.stats.usage = store.Usage()

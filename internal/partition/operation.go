@@ -28,6 +28,8 @@ const (
 	OpForgetSessions uint8 = 171 // body: ForgetSessions
 	OpImport         uint8 = 172 // body: stored batches, back to back; see import.go
 	OpImported       uint8 = 173 // body: ImportEnd
+	OpEndTransaction uint8 = 174 // body: TransactionEnd
+	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
 )
 
 // Lengths in bytes of the encoded operations.

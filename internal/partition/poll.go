@@ -38,6 +38,8 @@ type PollRequest struct {
 	Key     uint32
 	Lenient bool   // see segment.Query
 	Below   uint64 // unless 0, PollLast selects the last messages below this offset
+	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
+	Uncommitted bool
 }
 
 // Poll fills p with the locations of the requested committed messages. It does no I/O; Plan.Read does, and should run
@@ -45,6 +47,10 @@ type PollRequest struct {
 // CodeInvalidCommand for an unknown strategy, and CodeOK otherwise.
 func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	q := segment.Query{First: m.log.first(), Count: req.Count, Bytes: req.Bytes, Lenient: req.Lenient}
+	end, beyond := m.Transactions.ends()
+	if !req.Uncommitted {
+		q.Hidden, q.Withheld = m.Transactions.aborted, beyond.Total()
+	}
 	code := galgo.CodeOK
 	switch req.Strategy.Kind {
 	case galgo.PollFromOffset:
@@ -62,5 +68,6 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 		q.Count, code = 0, galgo.CodeInvalidCommand
 	}
 	m.log.store.Plan(q, p)
+	p.Current, p.End, p.Beyond = max(end, 1)-1, end, beyond
 	return code
 }

@@ -63,6 +63,12 @@ func NewProducer(kind ProducerKind, unique []byte) Producer {
 // NewSequencedProducer returns the SequencedProducer with a numeric producer id.
 func NewSequencedProducer(id uint64) Producer { return numbered(SequencedProducer, id) }
 
+// NewTransactionalProducer returns the SequencedProducer for the transactions of a producer id. Tools show these ids, so
+// a client without the right to the transactions must not be able to send under the same one.
+func NewTransactionalProducer(id int64) Producer {
+	return numbered(SequencedProducer, uint64(id)|1<<63)
+}
+
 // NewSharedProducer returns the SharedProducer of a session.
 func NewSharedProducer(session uint64) Producer { return numbered(SharedProducer, session) }
 

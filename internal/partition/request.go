@@ -18,6 +18,8 @@ type SendRequest struct {
 	// Generation is the purge that the batch must follow, or 0. The metadata shows a new incarnation before the partition
 	// has applied the purge, which would then delete a batch that was acknowledged for that incarnation.
 	Generation uint32
+	// Transaction may be set on a sequenced batch.
+	Transaction TransactionProof
 }
 
 // Error codes for the verdicts Gap, Fenced and Unknown.
@@ -41,7 +43,7 @@ type SendReply struct {
 }
 
 // OffsetRequest holds the arguments of the writes other than SendRequest: storing or deleting a
-// consumer's offset, fencing, and deleting records.
+// consumer's offset, fencing, deleting records, and ending a transaction.
 type OffsetRequest struct {
 	Group      uint64
 	Kind       galgo.ConsumerKind
@@ -60,6 +62,7 @@ type OffsetRequest struct {
 	// would skip new messages that no consumer has read.
 	Generation    uint64
 	HasGeneration bool
+	End           TransactionEnd
 }
 
 // OffsetReply is the response to a read or a write of a consumer's offset.

@@ -35,6 +35,8 @@ type Retention struct {
 	Unread                uint64 // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
 
 	Compaction Compaction
+	// Aborted is the number of aborted ranges at which their messages are removed, whatever the other rules; 0 means never.
+	Aborted int
 }
 
 // Disposable returns the offset below which the rules drop segments, or 0 if they drop none. The
@@ -70,7 +72,7 @@ func (m *Machine) barrier(r Retention) uint64 {
 			barrier = s.offset
 		}
 	}
-	return barrier
+	return m.Transactions.processed(barrier)
 }
 
 // abandoned reports whether a single consumer has left messages unread for offsetExpiry without
@@ -83,7 +85,7 @@ func (m *Machine) abandoned(s storedOffset, now uint64) bool {
 	if s.kind != galgo.ConsumerSingle || s.stored == 0 || s.stored+offsetExpiry > now {
 		return false
 	}
-	i := m.log.store.Find(s.offset + 1)
+	i := m.log.store.Find(m.Transactions.processed(s.offset) + 1)
 	return i < m.log.store.Len() && m.log.store.At(i).Time+offsetExpiry <= now
 }
 
@@ -111,7 +113,7 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	}
 	for i := range consumers {
 		if !consumers[i].Abandoned {
-			consumers[i].Held = from[firstAbove(overdue, consumers[i].Offset)]
+			consumers[i].Held = from[firstAbove(overdue, m.Transactions.processed(consumers[i].Offset))]
 		}
 	}
 	return consumers
@@ -156,7 +158,7 @@ func (b Bound) Max(other Bound) Bound {
 // Oldest returns the bound of the n oldest sealed segments. It selects fewer if there are not that
 // many, or if a consumer with a stored offset has not processed them yet.
 func (m *Machine) Oldest(n int) (b Bound) {
-	below := m.log.endOf(n, m.consumers.least())
+	below := m.log.endOf(n, m.Transactions.processed(m.consumers.least()))
 	for i := range m.log.store.Len() {
 		s := m.log.store.At(i)
 		if s.Last >= below {
@@ -176,7 +178,7 @@ func (m *Machine) Bounded(b Bound, durable bool) (below uint64) {
 	if m.log.within(b, math.MaxUint64, durable) == 0 {
 		return 0 // the common case, which avoids a scan of all stored offsets
 	}
-	return m.log.within(b, m.consumers.least(), durable)
+	return m.log.within(b, m.Transactions.processed(m.consumers.least()), durable)
 }
 
 // Before reports whether this replica has yet to fill or seal the last segment that b selects.
@@ -194,7 +196,7 @@ func (m *Machine) Before(b Bound) bool {
 func (m *Machine) Droppable(below, forced, now uint64) uint64 {
 	barrier := m.barrier(Retention{Now: now})
 	for _, offset := range m.frontier.stores {
-		barrier = min(barrier, offset)
+		barrier = min(barrier, m.Transactions.processed(offset))
 	}
 	return max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64, true), m.log.within(Bound{below, math.MaxUint64}, barrier, true))
 }

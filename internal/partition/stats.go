@@ -12,6 +12,9 @@ import (
 type Stats struct {
 	size, messages, segments  atomic.Uint64
 	end, first                atomic.Uint64
+	stable, next              atomic.Uint64 // 0 until the partition has a transaction
+	oldestOpen, ranges        atomic.Uint64
+	abortedBefore             atomic.Uint64
 	cleanedBelow, cleanedAt   atomic.Uint64
 	arrived                   atomic.Uint64
 	applied                   atomic.Uint64 // op
@@ -60,21 +63,23 @@ type PurgedLog struct{ Generation, End uint64 }
 // ShardUsage is how much all partitions of a shard use of its limits.
 type ShardUsage struct {
 	Surplus               uint64 // the sum of Machine.Surplus
+	Ranges                uint64 // the sum of Transactions.Ranges
 	Unsynced, UnsyncedMax uint64 // segments with unsynced writes, which keep their files open
 }
 
 // Snapshot is a copy of the values in Stats.
 type Snapshot struct {
 	SizeBytes     uint64 // size of the retained batches, written or not
-	Messages      uint64 // retained; after compaction, fewer than EndOffset-FirstOffset
+	Messages      uint64 // retained, including those of open and aborted transactions
 	Segments      uint64 // at least 1, as clients expect
-	CurrentOffset uint64 // of the last message, 0 if there is none
+	CurrentOffset uint64 // of the last message that readers get, 0 if there is none
 	FirstOffset   uint64 // first retained
-	EndOffset     uint64 // of the next message
+	EndOffset     uint64 // after that message
+	Beyond        Beyond
 	Resident      uint64 // bytes of batches in memory
 	Unwritten     uint64 // the part of Resident that is not in a segment file yet
 	Obsolete      uint64 // segments whose files wait to be removed
-	Arrived       uint64 // uncompressed bytes of all batches appended since the node started; never decreases
+	Arrived       uint64 // uncompressed bytes of all batches appended since the node started, and 1 for each ended transaction; never decreases
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
@@ -87,12 +92,31 @@ type Snapshot struct {
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
+	OldestOpen uint64 // the transaction that begins at the stable offset, by TransactionProof.Begun; 0 if none is open
+	Ranges     uint64 // see Transactions.Ranges; 0 if Remote
+	// AbortedBefore counts the aborted offsets that directly precede FirstOffset. A reader among them has lost nothing.
+	AbortedBefore uint64
+
 	Generation uint64     // of the last purge
 	Offsets    uint64     // number of stored offsets, of single consumers and groups
 	Held       uint64     // see Machine.MeasureHeld
 	Shard      ShardUsage // the engine sets it
 	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
 }
+
+// StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
+func (s *Snapshot) StableOffset() uint64 { return s.EndOffset + s.Beyond.Aborted }
+
+// IntactFrom returns the offset from which on no committed message was deleted, given the first offset as a read has found it.
+func (s *Snapshot) IntactFrom(first uint64) uint64 {
+	if first == s.FirstOffset {
+		return first - min(first, s.AbortedBefore)
+	}
+	return first
+}
+
+// HighWatermark returns the offset of the next batch.
+func (s *Snapshot) HighWatermark() uint64 { return s.EndOffset + s.Beyond.Total() }
 
 // Stats returns the statistics of the machine. They stay readable after its store is closed.
 func (m *Machine) Stats() *Stats { return &m.stats }
@@ -109,6 +133,7 @@ func (s *Stats) Snapshot() Snapshot {
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
 	}
+	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	primary := s.primary.Load()
 	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
 	if s.usage != nil {
@@ -117,12 +142,26 @@ func (s *Stats) Snapshot() Snapshot {
 	return snapshot
 }
 
+// beyond is called after end was read, so that its results are at least as new.
+func (s *Stats) beyond(end uint64) Beyond {
+	stable := max(s.stable.Load(), end)
+	return Beyond{Aborted: stable - end, Unstable: max(s.next.Load(), stable) - stable}
+}
+
 func (m *Machine) publish() {
 	s := &m.stats
 	s.size.Store(m.log.store.Bytes())
 	s.messages.Store(m.log.store.Messages(m.log.first()))
 	s.segments.Store(max(1, uint64(m.log.store.Len())))
-	s.end.Store(m.NextOffset())
+	end, beyond := m.Transactions.ends()
+	if t := &m.Transactions; t.Ranges() > 0 || s.next.Load() > 0 {
+		s.next.Store(end + beyond.Total())
+		s.stable.Store(end + beyond.Aborted)
+		s.oldestOpen.Store(t.oldest())
+		s.abortedBefore.Store(t.abortedBefore())
+		s.ranges.Store(uint64(t.Ranges()))
+	}
+	s.end.Store(end)
 	s.first.Store(m.log.first())
 	s.arrived.Store(m.arrived)
 	s.generation.Store(m.Generation())

@@ -30,6 +30,14 @@ var expectedPollCodes = []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeC
 // Send implements backend.Backend.
 func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	b.open++
+	if w := b.n.w; req.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
+		b.n.after(between(b.rng, millisecond, 4*second), func() { b.send(req, done) })
+		return
+	}
+	b.send(req, done)
+}
+
+func (b *checkedBackend) send(req partition.SendRequest, done func(partition.SendReply)) {
 	b.Backend.Send(req, func(r partition.SendReply) {
 		b.open--
 		if r.Code == galgo.CodeOK {
@@ -120,6 +128,10 @@ func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head
 // Metadata implements backend.Backend. It delays some writes of coordinators, as if their
 // goroutine had stalled. A successor may then write first, and the late write must be fenced.
 func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Response)) {
+	if req.Operation == schema.OperationTransaction && !b.n.w.faultsEnded && oneIn(b.rng, 16) {
+		b.n.after(between(b.rng, millisecond, 3*b.n.w.plan.work.replyTimeout), func() { b.Backend.Metadata(req, done) })
+		return
+	}
 	if req.Operation != schema.OperationGroupWrite && req.Operation != schema.OperationMemberCommit {
 		b.Backend.Metadata(req, done)
 		return

@@ -62,11 +62,13 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	case schema.OperationGroupWrite:
 		l.bodies[uint64(p.Op)] = p.Body
 		if w, _ := metadata.DecodeGroupWrite(p.Body); code == galgo.CodeOK {
-			l.written(m, &w, before, outcomes)
+			l.written(m, &w, before, m.transactions.takePending(&w, outcomes, before, l.now))
 			m.w.history.noteImplicitGroups(w.Name, before, after, m.w.now)
 		} else if code == metadata.GroupOutdated {
 			m.w.cover.CoordinatorsFenced++
 		}
+	case schema.OperationTransaction:
+		m.transactions.learn(m, p, before, l.now)
 	case schema.OperationRestore: // restoreCheck compares them with the backup.
 		for key, o := range commitsIn(after) { // order-free: the entries are independent.
 			if t, _ := after.Topic(galgo.NumericID(key.stream), galgo.NumericID(key.topic)); after.IsRestoring(t) {

@@ -44,9 +44,9 @@ func (w *world) obsoleteMessages(viewChanges int) func() (count int, first strin
 	var goals []goal
 	for _, g := range w.model.order {
 		all, newest := g.keyedMessages()
-		one := goal{g: g, generation: g.generation(), views: len(g.viewStarts)}
+		one, end := goal{g: g, generation: g.generation(), views: len(g.viewStarts)}, g.readableEnd(g.head())
 		for _, m := range all {
-			if m.key != noKey && (m.offset < newest[m.key] || m.tombstone && m.offset+1 < g.next) {
+			if m.key != noKey && (m.offset < newest[m.key] || m.tombstone && m.offset+1 < end) {
 				one.offsets = append(one.offsets, m.offset)
 			}
 		}

@@ -17,10 +17,13 @@ import (
 // waitsFor describes why the cluster has not converged, such as a pending request or a lagging
 // node. It returns "" once it has converged.
 func (w *world) waitsFor() string {
-	for _, c := range slices.Concat(w.clientSet.clients, w.clientSet.producers, w.clientSet.apps) {
+	for _, c := range slices.Concat(w.clientSet.clients, w.clientSet.producers, w.clientSet.apps, w.clientSet.transactors) {
 		if c.open > 0 {
 			return fmt.Sprintf("%v waits for %d responses", c, c.open)
 		}
+	}
+	if left := w.model.transactions.unfinished(w.model); left != "" {
+		return left
 	}
 	for _, n := range w.nodes {
 		switch {
@@ -235,6 +238,7 @@ func differenceAt(a, b []byte) int {
 // readAll reads every partition on every node from the start and compares it with the model, which
 // contains every acknowledged batch (see sendRecord.acknowledged).
 func (w *world) readAll() {
+	w.model.transactions.checkComplete(w)
 	for _, n := range w.nodes {
 		for p := range n.engine.View().AllPartitions() {
 			q := &pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: vsr.GroupID(p.Group), count: 1 << 30}

@@ -83,7 +83,7 @@ func (b *checkedBackend) Stats(group uint64) (partition.Snapshot, bool) {
 		return s, ok
 	}
 	_, exists := b.View().PartitionOf(group)
-	switch _, end := g.at(vsr.Op(s.Applied)); {
+	switch end := g.readableEnd(vsr.Op(s.Applied)); {
 	case !ok && exists && !n.isMember(g.id):
 		n.w.fail("remote", "%v takes group %d for empty, because it has no replica", n, group)
 	case !s.Remote || s.Unknown:
@@ -133,7 +133,7 @@ func (n *node) checkLag(ctx context.Context, conn *broker.Conn, p *metadata.Part
 		stored, ended := false, false
 		for op := shown; op <= m.head(); op++ {
 			o := m.offsetAt(consumerKey{galgo.ConsumerGroup, g.ID}, op)
-			_, end := m.at(op)
+			end := m.readableEnd(op)
 			stored, ended = stored || o.set == lag.HasStored && (!o.set || o.value == lag.Stored), ended || end == lag.End
 		}
 		n.w.cover.LagsMeasured++

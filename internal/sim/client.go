@@ -28,6 +28,7 @@ type workPlan struct {
 	raiseAt      int  // the step at which the cluster's level is raised
 	compression  bool // see world.compresses
 	compaction   compactionPlan
+	transactions transactionPlan
 	expiry       uint64 // µs, of all topics; 0: never
 	maxSize      uint64 // of all topics; 0: none
 	producers    int    // producers that a partition tracks before it evicts one; 0: enough for all
@@ -101,9 +102,10 @@ type clientSet struct {
 	sends   []*sendRecord // by serial - 1
 	twins   *rand.Rand
 
-	producers []*client // idempotent Kafka producers
-	apps      []*client // See appConn and sharedConn.
-	copier    *copier   // nil unless the run makes backups
+	producers   []*client // idempotent Kafka producers
+	apps        []*client // See appConn and sharedConn.
+	transactors []*client
+	copier      *copier // nil unless the run makes backups
 }
 
 // client simulates one client program. It uses one node at a time, and moves to another when a
@@ -143,6 +145,7 @@ func (c *clientSet) begin() {
 	c.beginProducers()
 	c.beginApps()
 	c.beginSharedApps()
+	c.beginTransactors()
 }
 
 func (c *client) keepActing() {

@@ -60,7 +60,7 @@ func (p *plan) drawGrowth(o Options) Options {
 // fitGrowth raises the level early.
 func (p *plan) fitGrowth() {
 	if p.grows {
-		p.work.raiseAt %= p.steps / 16
+		p.work.raiseAt %= max(p.steps/16, 1)
 	}
 }
 

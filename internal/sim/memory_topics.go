@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"maps"
 	"slices"
 
 	"galgo/internal/metadata/schema"
@@ -33,6 +34,7 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	}
 	g.compaction.forget(op)
 	g.forgetImports(op)
+	maps.DeleteFunc(g.ends, func(_ uint64, end storedEnd) bool { return end.op > op })
 	g.purges = slices.DeleteFunc(g.purges, func(p storedPurge) bool { return p.op > op })
 	g.truncations = slices.DeleteFunc(g.truncations, func(t storedTruncation) bool { return t.op > op })
 	// order-free: the consumers are independent.

@@ -32,6 +32,8 @@ type model struct {
 	kafka    kafkaLedger
 	sessions sessionLedger
 
+	transactions transactionLedger
+
 	partitionsMax uint32                     // the most partitions that any topic has had
 	endedEpochs   map[partitionNumber]uint32 // see checkEpochs
 }
@@ -60,6 +62,9 @@ type groupModel struct {
 	volatile       bool // durability memory: a single node may lose the last ops in a power loss
 	forgot         bool // it has lost ops in that way
 	recordsDeleted bool // its first offset may be inside a segment
+
+	transactional bool                 // It has had a transaction.
+	ends          map[uint64]storedEnd // by the op that began the transaction
 }
 
 // fingerprint identifies a prepare without relying on the production code's checksums.
@@ -85,6 +90,7 @@ type storedSend struct {
 	time       uint64 // the server's timestamp
 	size       uint64 // bytes
 	checksum   uint64
+	begun      uint64 // of its transaction, or 0
 	send       *sendRecord
 }
 
@@ -124,7 +130,7 @@ type metadataResult struct {
 }
 
 func newModel(w *world) *model {
-	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, epochs: map[vsr.GroupID][]membership.List{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), sessions: newSessionLedger(w), endedEpochs: map[partitionNumber]uint32{}}
+	return &model{w: w, groups: map[vsr.GroupID]*groupModel{}, epochs: map[vsr.GroupID][]membership.List{}, metadata: metadata.New(), users: newUserLedger(), kafka: newKafkaLedger(), sessions: newSessionLedger(w), transactions: newTransactionLedger(), endedEpochs: map[partitionNumber]uint32{}}
 }
 
 func (m *model) group(id vsr.GroupID) *groupModel {
@@ -208,6 +214,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		}
 	case partition.OpDeleteRecords:
 		err = m.learnDeleteRecords(g, p)
+	case partition.OpEndTransaction:
+		err = m.learnEnd(g, p)
 	case partition.OpRaise:
 		m.learnRaise(g, p.Op)
 	case partition.OpForgetSessions:
@@ -303,7 +311,9 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 		m.w.fail("offsets", "op %d of group %d has timestamp %d, out of order after the previous batch's %d", p.Op, g.id, batch.BaseTimestamp(), g.time)
 	}
 	g.time = batch.BaseTimestamp()
-	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), checksum: checksum, send: s})
+	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), checksum: checksum, begun: p.Session, send: s})
+	g.transactional = g.transactional || p.Session > 0
+	m.transactions.stored(m.w, g, p, s)
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

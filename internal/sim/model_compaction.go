@@ -161,12 +161,15 @@ type keyedMessage struct {
 	taken     int64
 }
 
-// keyedMessages returns the messages from the first offset of a partition on, including those that compaction has
+// keyedMessages returns the committed messages from the first offset of a partition on, including those that compaction has
 // removed, and the offset of the newest of each key.
 func (g *groupModel) keyedMessages() (all []keyedMessage, newest map[int]uint64) {
 	sends, _ := g.at(g.head())
 	low, newest := g.lowAt(g.head()), map[int]uint64{}
 	for _, s := range sends {
+		if open, aborted := g.fate(g.head(), &s); open || aborted {
+			continue
+		}
 		for i, key := range s.send.keys {
 			if offset := s.base + uint64(i); offset >= low {
 				all, newest[key] = append(all, keyedMessage{offset, key, s.send.isTombstone(i), s.taken}), offset
@@ -187,6 +190,7 @@ func (m *model) checkRewritten(g *groupModel, op vsr.Op, b batch.Batch) (rewritt
 			}
 		}
 	}
+	record.omitted = m.abortedIn(g, op, b.BaseOffset(), record.end, kept)
 	all, newest := g.keyedMessages()
 	for i, message := range all {
 		if message.offset < b.BaseOffset() || message.offset >= record.end || kept[message.offset] || !g.has(op, message.offset) {
@@ -218,7 +222,7 @@ func (m *model) mustStay(g *groupModel, older []keyedMessage, message keyedMessa
 		return ""
 	case !message.tombstone:
 		return "it is the newest message of its key"
-	case message.offset+1 == g.next:
+	case message.offset+1 == g.readableEnd(g.head()):
 		return "it is the newest message of the partition"
 	}
 	since := message.taken

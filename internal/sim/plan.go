@@ -220,6 +220,7 @@ func draw(o Options) (plan, error) {
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
+	p.drawTransactions(o)
 	p.fitGrowth()
 	return p, nil
 }

@@ -246,7 +246,8 @@ func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	again := &pollCheck{plan: new(partition.Plan), n: q.n, process: q.process, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
 	again.strategy = galgo.FromOffset(q.first())
 	q.n.engine.Poll(backend.PollRequest{
-		Group: uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
+		Uncommitted: q.uncommitted,
+		Group:       uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,
 	}, func(r backend.PollReply) {
 		again.op, again.remote = q.n.readOp(q.group)
 		if r.Code == galgo.CodeOK {

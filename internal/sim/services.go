@@ -66,6 +66,9 @@ func (n *node) startServices(members *groups.Members) {
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
 	n.coordinator.Start()
+	if w.plan.work.transactions.producers > 0 { // Its timers would only change the schedules of other runs.
+		n.tasks.Go(func() { n.broker.Transactions().Run(context.Background()) })
+	}
 	if w.backups != nil {
 		w.backups.start(n)
 	}

@@ -246,7 +246,7 @@ func (a *appConn) readBack(p *metadata.Partition, sent storedSend) {
 		return
 	}
 	a.w.cover.ReadBack++
-	if span.Generation < sent.generation || span.End <= offset {
+	if span.Generation < sent.generation || span.HighWatermark() <= offset {
 		a.w.fail("reads", "node %d has acknowledged batch %d at offset %d of group %d, but a later read misses the batch: %+v", a.node.id, sent.send.serial, offset, p.Group, span)
 	}
 }

@@ -163,10 +163,10 @@ func (f *fetchCheck) hasEnough(remote bool) (enough, known bool) {
 		if !ok || stats.Behind || stats.CatchingUp || !stats.Primary.Known || from.Kind != galgo.PollFromOffset || g.generationAt(op) != p.PurgeGeneration {
 			return false, false
 		}
-		_, end := g.at(op)
+		end := g.readableEnd(op)
 		count += end - min(end, max(from.Value, g.lowAt(op)))
 	}
-	return count >= uint64(max(f.MinCount, 1)), w.plan.work.compaction.keys == 0 && len(w.memoryFaults.groups) == 0
+	return count >= uint64(max(f.MinCount, 1)), w.plan.work.compaction.keys == 0 && w.plan.work.transactions.producers == 0 && len(w.memoryFaults.groups) == 0
 }
 
 // watch fails the run if the fetch sleeps on after it has enough messages or was cancelled. due counts the checks that

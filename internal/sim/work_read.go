@@ -33,14 +33,16 @@ func (c *client) pollOf(g *metadata.Partition) {
 	if oneIn(c.rng, 3) {
 		q.bytes = 1 + c.rng.IntN(20<<10)
 	}
-	if q.strategy.Kind == galgo.PollLast && w.plan.work.compaction.keys > 0 {
+	if q.strategy.Kind == galgo.PollLast && (w.plan.work.compaction.keys > 0 || w.plan.work.transactions.producers > 0) {
 		q.below = c.rng.Uint64N(w.model.group(q.group).next + 1)
 	}
+	q.uncommitted = w.plan.work.transactions.producers > 0 && oneIn(c.rng, 4)
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.process = n.process
 		served := n.beginRead(q.group)
 		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Below: q.below, Plan: q.plan,
+			Uncommitted: q.uncommitted,
 		}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
 				q.op, q.remote = served()
@@ -91,6 +93,8 @@ type pollCheck struct {
 	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
 	resumeAt uint64 // unless 0, the response was full and ended before this offset
+
+	uncommitted bool
 }
 
 // from returns the offset that the polling strategy selects. next is the offset after the last
@@ -100,9 +104,9 @@ func (q *pollCheck) from(next uint64) uint64 {
 	case galgo.PollFromOffset:
 		return q.strategy.Value
 	case galgo.PollLast:
-		g, from := q.n.w.model.group(q.group), q.end(next)
+		from := q.end(next)
 		for left := q.count; left > 0 && from > 0; from-- {
-			if g.has(q.op, from-1) {
+			if q.has(from - 1) {
 				left--
 			}
 		}
@@ -116,14 +120,25 @@ func (q *pollCheck) from(next uint64) uint64 {
 }
 
 // end returns the offset before which the response must end.
-func (q *pollCheck) end(next uint64) uint64 { return min(cmp.Or(q.below, next), next) }
+func (q *pollCheck) end(next uint64) uint64 {
+	if !q.uncommitted {
+		next = q.n.w.model.group(q.group).readableEnd(q.op)
+	}
+	return min(cmp.Or(q.below, next), next)
+}
+
+// has reports whether the poll may get a message at an offset.
+func (q *pollCheck) has(offset uint64) bool {
+	g := q.n.w.model.group(q.group)
+	return g.has(q.op, offset) && (q.uncommitted || !g.isAborted(q.op, offset))
+}
 
 // offsets returns those of the messages that the poll selects.
 func (q *pollCheck) offsets() (all []uint64) {
 	g := q.n.w.model.group(q.group)
 	_, next := g.at(q.op)
-	for offset := q.first(); offset < q.end(next) && len(all) < int(q.count); offset++ {
-		if g.has(q.op, offset) {
+	for offset, end := q.first(), q.end(next); offset < end && len(all) < int(q.count); offset++ {
+		if q.has(offset) {
 			all = append(all, offset)
 		}
 	}
@@ -322,7 +337,7 @@ func (c *client) readOffset() {
 
 func (c *client) compareOffset(n *node, group vsr.GroupID, op vsr.Op, k consumerKey, r partition.OffsetReply) {
 	m := c.w.model.group(group)
-	_, next := m.at(op)
+	next := m.readableEnd(op)
 	want := m.offsetAt(k, op)
 	if r.Found != want.set || r.Found && r.Stored != want.value || r.Current != next-min(next, 1) {
 		c.w.fail("offsets", "node %d group %d consumer %d: stored %d (%v), current %d; as of op %d it is %+v, the next offset %d",

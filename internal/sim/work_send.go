@@ -31,6 +31,8 @@ type sendRecord struct {
 	compress bool
 	routed   bool      // It was sent through the router.
 	sequence *sequence // of a Kafka producer or a strict one; else nil
+
+	transaction *sentTransaction // may be nil
 }
 
 // payloadHead is the length of the prefix of each payload: the batch's serial number and the

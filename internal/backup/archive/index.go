@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/partition"
 )
 
 // Index is the content of a backup, apart from the batches.
@@ -28,6 +29,10 @@ type Partition struct {
 	Segments    []Segment // oldest first, without gaps
 	// Partial means that the state may be older than the index, and that its segments may end early or be missing.
 	Partial bool
+	// Transactional means that the partition has had transactions. Aborted has the offsets of those that were aborted, or
+	// were open at the instant of the backup.
+	Transactional bool
+	Aborted       partition.Ranges
 }
 
 // StoredOffset is the offset of the last message that a consumer has processed.

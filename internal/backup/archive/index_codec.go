@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/partition"
 )
 
 // An index object is one block. Its content is a version byte, 1, and a zstd frame of these unsigned varints:
@@ -20,7 +21,9 @@ import (
 //	  segments       count; each: base, edition, sealed,
 //	    extents      count; each: the pack's place in the list, position, length, bytes, next,
 //	                 and of the last batch: base, length, time, checksum
-//	partial          the group of each partial partition, ascending, up to the end
+//	partial          the group of each partial partition, ascending, up to the end or to a 0
+//	transactional    only if there are any: 0, and for each such partition, ascending, up to the end: its group,
+//	  aborted        count; each: the distance from the end of the range before, and its length
 const (
 	indexVersion = 1
 	// indexMax limits an index before and after compression, in bytes.
@@ -68,6 +71,19 @@ func (x *Index) encode() []byte {
 	for _, p := range x.Partitions {
 		if p.Partial {
 			add(p.Group)
+		}
+	}
+	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional }) {
+		add(0)
+	}
+	for _, p := range x.Partitions {
+		if p.Transactional {
+			add(p.Group, uint64(len(p.Aborted)))
+			end := uint64(0)
+			for _, r := range p.Aborted {
+				add(r.From-end, r.To-r.From)
+				end = r.To
+			}
 		}
 	}
 	return b
@@ -138,8 +154,30 @@ func decodeIndex(b []byte) (*Index, error) {
 			return nil, fmt.Errorf("group %d: its segments have a gap, or do not end where it does", p.Group)
 		}
 	}
+	if len(d.rest) > 1 && d.rest[0] == 0 {
+		d.rest = d.rest[1:]
+		for i := range x.Partitions {
+			d.transactions(&x.Partitions[i])
+		}
+	}
 	d.check(len(d.rest) == 0, "bytes follow the last partition")
 	return x, d.err
+}
+
+// transactions reads the aborted offsets of a partition, if they are next.
+func (d *indexDecoder) transactions(p *Partition) {
+	group, n := binary.Uvarint(d.rest)
+	if n <= 0 || group != p.Group {
+		return
+	}
+	p.Transactional, d.rest = true, d.rest[n:]
+	end := uint64(0)
+	for i := range d.count(2) {
+		from := end + d.upTo(p.Next-end)
+		to := from + d.upTo(p.Next-from)
+		d.check(to > from && (from > end || i == 0), "its aborted offsets are out of order")
+		p.Aborted, end = append(p.Aborted, partition.Range{From: from, To: to}), to
+	}
 }
 
 func (p *Partition) isComplete() bool {

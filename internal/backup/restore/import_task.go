@@ -21,7 +21,8 @@ type Source struct {
 //
 // For a point in time, the partition gets all of Earlier, and then the batches of From up to Until. It ends sooner, at
 // the first message that a purge, retention or compaction had removed before From was taken. So it never skips a
-// message that it had at that time. Without Earlier it gets what From has up to Until, and no stored offsets.
+// message that it had at that time. A partition with transactions gets only Earlier, because a transaction could be cut
+// at any later message. Without Earlier it gets what From has up to Until, and no stored offsets.
 type Task struct {
 	Group uint64 // of the new partition
 	Name  string // of the new partition, for messages
@@ -29,6 +30,11 @@ type Task struct {
 	// Earlier the one in the last backup before it. Either is nil if its backup lacks the partition, but not both.
 	From, Earlier *Source
 	Until         uint64 // the point in time in µs, or 0 for all of From
+}
+
+// isTransactional reports whether the partition has had transactions in either backup.
+func (t *Task) isTransactional() bool {
+	return t.From != nil && t.From.Partition.Transactional || t.Earlier != nil && t.Earlier.Partition.Transactional
 }
 
 // Committed returns the partition from whose backup the offsets of consumers must be taken, or nil if there are none to
@@ -59,7 +65,7 @@ func (t *Task) extents(from uint64) iter.Seq[taskExtent] {
 	return func(yield func(taskExtent) bool) {
 		from := max(from, t.start().Partition.First)
 		for _, source := range [...]*Source{t.Earlier, t.From} {
-			if source == nil || source.Partition.Generation != t.start().Partition.Generation {
+			if source == nil || source.Partition.Generation != t.start().Partition.Generation || source != t.start() && t.isTransactional() {
 				continue
 			}
 			for i := range source.Partition.Segments {
@@ -99,6 +105,10 @@ func (t *Task) last(after uint64) partition.ImportRequest {
 	end := &partition.ImportEnd{First: first, Next: max(after, first)}
 	if p := t.Committed(); p != nil {
 		end.Time = p.Time
+		if end.Aborted = slices.Clone(p.Aborted.Within(0, end.Next)); len(end.Aborted) > 0 { // A partial partition may end within a range.
+			last := &end.Aborted[len(end.Aborted)-1]
+			last.To = min(last.To, end.Next)
+		}
 		for _, o := range p.Offsets {
 			if o.Offset < end.Next || o.Kind == galgo.ConsumerExternal {
 				end.Offsets = append(end.Offsets, partition.StoreOffset{Kind: o.Kind, Key: o.Key, Offset: o.Offset})

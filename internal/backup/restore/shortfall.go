@@ -49,7 +49,7 @@ func (t *Task) startsLate() bool {
 
 // endsEarly reports whether the later backup of a point in time does not continue the earlier one.
 func (t *Task) endsEarly() bool {
-	return t.Earlier != nil && (t.From == nil || t.From.Partition.Generation != t.Earlier.Partition.Generation || t.From.Partition.First > t.Earlier.Partition.Next)
+	return t.Earlier != nil && !t.isTransactional() && (t.From == nil || t.From.Partition.Generation != t.Earlier.Partition.Generation || t.From.Partition.First > t.Earlier.Partition.Next)
 }
 
 // refusePartial returns an error if a backup lacks messages of a partition that the plan restores.
@@ -107,6 +107,12 @@ func (p *plan) review(ctx context.Context, l shortlist, source *metadata.Restore
 			return nil, notFoundf("no message up to %s is left: %s. Give a later time, or leave --at out%s", formatMicros(source.Until), text, l.othersHint())
 		}
 		warnings = append(warnings, text)
+	}
+	if torn := p.describePartitions(func(t *Task) bool { return t.Until > 0 && t.Earlier == nil && t.isTransactional() }); torn != "" {
+		return nil, invalidf("no backup from before that time has the messages of %s, and their transactions can be restored only as of a backup. Give a later time, or leave --at out", torn)
+	}
+	if whole := p.describePartitions(func(t *Task) bool { return t.Until > 0 && t.isTransactional() }); whole != "" {
+		warnings = append(warnings, fmt.Sprintf("the messages of %s end with backup %v of %s, because a later end could divide a transaction", whole, first.earlier.ID, formatTime(first.earlier.Time)))
 	}
 	if early := p.describePartitions((*Task).endsEarly); early != "" {
 		warnings = append(warnings, fmt.Sprintf("the messages of %s end with backup %v of %s, because any later ones were deleted before the next backup", early, first.earlier.ID, formatTime(first.earlier.Time)))

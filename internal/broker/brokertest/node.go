@@ -395,7 +395,7 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 	base := p.Frontier().Stamp(req.Batch, n.time)
 	r := p.apply(n, partition.Entry{
 		Timestamp: n.time, Operation: partition.OpSend, Client: req.Client, Request: req.Request,
-		Idempotent: req.Idempotent, Offset: base, Body: req.Batch,
+		Idempotent: req.Idempotent, Begun: req.Transaction.Begun, Offset: base, Body: req.Batch,
 	})
 	return partition.SendReply{Code: r.Code, Base: r.Base, Op: p.op}
 }
@@ -428,6 +428,8 @@ func (p *fakePartition) write(n *Node, op backend.Op, req partition.OffsetReques
 		e = partition.Entry{Operation: partition.OpDeleteOffset, Body: partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
 	case backend.Fence:
 		e = partition.Entry{Operation: partition.OpFence, Body: partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
+	case backend.EndTransaction:
+		e = partition.Entry{Operation: partition.OpEndTransaction, Body: req.End.Append(nil)}
 	case backend.DeleteRecords:
 		e = partition.Entry{Operation: partition.OpDeleteRecords, Body: partition.AppendDeleteRecords(nil, req.Offset)}
 	}

@@ -104,7 +104,14 @@ func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Me
 type Span struct {
 	Generation uint64 // of the last purge, which restarts the offsets
 	First, End uint64
+	Beyond     partition.Beyond
 }
+
+// Stable returns the offset at which the oldest open transaction begins, or else HighWatermark.
+func (s Span) Stable() uint64 { return s.End + s.Beyond.Aborted }
+
+// HighWatermark returns the offset of the next batch.
+func (s Span) HighWatermark() uint64 { return s.End + s.Beyond.Total() }
 
 // Peek returns where a poll would begin; galgo.PollLast means the end of the partition. It reads a message only to
 // search for a time, or if withTime asks for the time of the first message.
@@ -146,7 +153,7 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 	if m.Count > 0 {
 		use(m)
 	}
-	return Span{m.plan.Generation, m.plan.First, m.plan.End}, galgo.CodeOK
+	return Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}, galgo.CodeOK
 }
 
 // read gets a plan from the backend and reads its messages. It plans again if a file was deleted in between, or if a

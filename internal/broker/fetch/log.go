@@ -24,6 +24,8 @@ type Log struct {
 	Stats partition.Snapshot
 	// PassThrough holds the codecs that the client decompresses itself; see partition.Decompression.
 	PassThrough compression.Codecs
+	// Uncommitted makes reads include the messages of open and aborted transactions.
+	Uncommitted bool
 }
 
 // OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
@@ -88,7 +90,7 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 	if from.Kind == galgo.PollFromOffset {
 		from.Value -= min(from.Value, base)
 	}
-	span, code := f.scan(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1)}, l.PassThrough, func(m *Messages) {
+	span, code := f.scan(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted}, l.PassThrough, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
 			m.First, m.Last, m.Earliest = m.First+base, m.Last+base, m.plan.First+base
 			use(m)
@@ -97,7 +99,7 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 	if code == galgo.CodeOK && span.Generation != p.PurgeGeneration { // A purge since OpenLog has changed the base.
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
-	return Span{span.Generation, base + span.First, base + span.End}, code
+	return Span{span.Generation, base + span.First, base + span.End, span.Beyond}, code
 }
 
 // IsPrimary reports whether this node is the primary of the partition, as far as it knows.
@@ -146,8 +148,8 @@ func GuardAgainstPurge(r *partition.OffsetRequest, view *metadata.View, generati
 	}
 }
 
-// AwaitLogs waits until the logs together have received the given number of bytes since they were opened. It returns
-// false at the deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
+// AwaitLogs waits until the logs together have received the given number of bytes since they were opened, or a
+// transaction has stopped holding back messages. It returns false at the deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
 func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time) bool {
 	defer f.waiter.Begin()
 	// Each log has one watch at a time, so neither channel send blocks.
@@ -176,7 +178,7 @@ func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadl
 			return false
 		}
 		sum += now.Arrived - arrived[i]
-		if sum >= bytes {
+		if was := &logs[i].Stats; sum >= bytes || was.Beyond.Unstable > 0 && now.StableOffset()+logs[i].Base() > was.StableOffset() {
 			return true
 		}
 		watch(i, now.Arrived)

@@ -202,7 +202,7 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 		}
 		l.arrived = f.Arrived
 		purged := e.Generation > l.Generation
-		o.passGap(l, e)
+		o.passGap(l, e, f.IntactFrom(e.First))
 		if o.left(l) == 0 || !purged && !short && o.begins(l) {
 			return galgo.CodeOK
 		}
@@ -212,15 +212,17 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 	}
 }
 
-// passGap moves the mark past deleted messages.
-func (r *Reader) passGap(l *cursor, e Span) {
+// passGap moves the mark past deleted messages. Those from intact on were aborted.
+func (r *Reader) passGap(l *cursor, e Span, intact uint64) {
 	l.first, l.end = e.First, e.End
 	if e.Generation > l.Generation {
 		r.gaps = append(r.gaps, Gap{Partition: l.Partition, Reason: "purged"})
 		l.Generation, l.Offset = e.Generation, 0
 	}
 	if l.Offset < e.First && !r.reading.Backward {
-		r.gaps = append(r.gaps, Gap{l.Partition, "retention", e.First - l.Offset})
+		if l.Offset < intact {
+			r.gaps = append(r.gaps, Gap{l.Partition, "retention", intact - l.Offset})
+		}
 		l.Offset = e.First
 	}
 }

@@ -68,6 +68,31 @@ func (c *Consumer) writeCoordinated(ctx context.Context, by metadata.Actor, w me
 	return a.Op, outcomes, code
 }
 
+// commitAttemptsMax bounds how often CommitInTransaction loses against other writes of the group.
+const commitAttemptsMax = 16
+
+// CommitInTransaction adds the offset of a group without members to an open transaction. The caller has checked the permission.
+func (c *Consumer) CommitInTransaction(ctx context.Context, by metadata.Actor, name string, commit metadata.Commit) galgo.Code {
+	for range commitAttemptsMax {
+		stored := Stored(c.cfg.Backend.View(), name)
+		if stored.Members > 0 {
+			return metadata.GroupInUse
+		}
+		switch _, outcomes, code := c.writeCoordinated(ctx, by, metadata.GroupWrite{Name: name, After: stored.Version, Commits: []metadata.Commit{commit}}); {
+		case code == metadata.GroupOutdated:
+		case code != galgo.CodeOK, outcomes[0] == metadata.CommitDone:
+			return code
+		case outcomes[0] == metadata.CommitGroupOccupied:
+			return metadata.GroupInUse
+		case outcomes[0] == metadata.CommitTooManyGroups:
+			return metadata.GroupStateFull
+		default:
+			return galgo.CodeTransientNotAccepted
+		}
+	}
+	return galgo.CodeTransientNotAccepted
+}
+
 // groupsToMove lists the empty native groups in which a write commits and whose offsets are still in the partitions.
 func groupsToMove(view *metadata.View, w *metadata.GroupWrite) (list []*metadata.ConsumerGroup) {
 	for _, commit := range w.Commits {

@@ -117,6 +117,7 @@ type cursor struct {
 	// end and arrived are from the statistics that were taken before the last read.
 	end, arrived uint64
 	ready        bool // a read may find messages
+	unstable     bool // the end of a transaction may release any number of messages
 	present      bool // this node has statistics of the partition
 
 	watch *watch // may be nil

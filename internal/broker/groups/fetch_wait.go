@@ -115,7 +115,7 @@ func (f *fetching) measure(ctx context.Context) (enough bool) {
 		// A replica that cannot serve reads must not look like an idle one.
 		doubtful := from.present && (stats.Behind || stats.CatchingUp || !stats.Primary.Known)
 		from.end, from.arrived, from.ready, s.Current = stats.EndOffset, stats.Arrived, n > 0 || doubtful, stats.CurrentOffset
-		if stats.Generation != from.partition.PurgeGeneration {
+		if from.unstable = stats.Beyond.Unstable > 0; stats.Generation != from.partition.PurgeGeneration {
 			from.end = 0 // These are the offsets of another incarnation.
 		}
 		count, bytes = count+n, bytes+size
@@ -141,7 +141,11 @@ type watch struct {
 func (f *fetching) watch(woken await.Signal) time.Duration {
 	sleep, share := recheckInterval+time.Duration(len(f.cursors)/targetsPerPoll)*recheckInterval/4, max(f.lacking/uint64(len(f.cursors)), 1)
 	for i := range f.cursors {
-		switch from := &f.cursors[i]; {
+		from, share := &f.cursors[i], share
+		if from.unstable {
+			share = 1
+		}
+		switch {
 		case !from.present:
 			sleep = startingInterval
 		case from.watch == nil || from.watch.fired.Load() || from.watch.arrived > from.arrived+share:

@@ -21,6 +21,7 @@ type Location struct {
 	Commit      uint64 // the offset after the one that a group has stored
 	Purged      uint64 // the messages from the target's offset on, if the target expects an incarnation that has ended
 	Generation  uint64 // of the group
+	Aborted     uint64 // see partition.Snapshot.AbortedBefore
 }
 
 // targets resolves the targets of a request that reads no messages.
@@ -89,7 +90,8 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	if code == galgo.CodeOK && span.Generation != p.PurgeGeneration {
 		code = galgo.CodeTransientNotAccepted
 	}
-	l.First, l.End, l.Offset = span.First, span.End, spot.Offset
+	stats, _ := f.c.cfg.Backend.Stats(p.Group)
+	l.First, l.End, l.Offset, l.Aborted = span.First, span.End, spot.Offset, span.First-stats.IntactFrom(span.First)
 	if old := t.Expect.Incarnation; old != 0 && old != l.Incarnation {
 		l.Purged = f.c.purgedFrom(p, old, t.Strategy.Value)
 	}

@@ -135,7 +135,7 @@ func (s *offsetStore) commit(w *metadataWrite) {
 		switch {
 		case r.Code != galgo.CodeOK:
 			s.finish(w, r.Code)
-		case uint64(w.next) > plan.End:
+		case uint64(w.next) > plan.End+plan.Beyond.Total():
 			s.finish(w, galgo.CodeInvalidOffset)
 		default:
 			s.propose(w, g)

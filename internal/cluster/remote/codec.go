@@ -26,7 +26,7 @@ const (
 	readsMax = 1024
 
 	readSize     = 80
-	resultSize   = 124
+	resultSize   = 156
 	consumerSize = 22
 	messagesSize = 36
 )
@@ -37,7 +37,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 // appendRead encodes a read. Fields that its kind does not use are 0.
 //
 //	off  size  field
-//	  0     1  kind           1 to 7
+//	  0     1  kind           1 to 7, plus 128 for a poll that includes uncommitted messages
 //	  1     1  consumer kind
 //	  2     1  strategy       of a poll
 //	  3     1  pass through   a bit for each codec that stays compressed
@@ -53,7 +53,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 //	 72     4  count          of messages, at most
 //	 76     4  bytes          of batches, at most, except for the first message
 func appendRead(b []byte, r *backend.Read) []byte {
-	b = le.AppendUint32(append(b, byte(r.What), byte(r.Kind), byte(r.Strategy.Kind), byte(r.PassThrough)), r.Key)
+	b = le.AppendUint32(append(b, byte(r.What)|bit(r.Uncommitted, flagUncommitted), byte(r.Kind), byte(r.Strategy.Kind), byte(r.PassThrough)), r.Key)
 	for _, n := range [...]uint64{r.Group, r.After.Op, r.After.Generation, r.After.Deleted.Below, r.After.Deleted.Until, r.Value, r.Strategy.Value, r.Below} {
 		b = le.AppendUint64(b, n)
 	}
@@ -65,7 +65,8 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 		return nil, errMalformed
 	}
 	for e := range slices.Chunk(b, readSize) {
-		r := backend.Read{What: backend.ReadKind(e[0])}
+		r := backend.Read{What: backend.ReadKind(e[0] &^ flagUncommitted)}
+		r.Uncommitted = e[0]&flagUncommitted != 0
 		r.Kind, r.Strategy.Kind, r.PassThrough, r.Key = galgo.ConsumerKind(e[1]), galgo.PollingKind(e[2]), compression.Codecs(e[3]), le.Uint32(e[4:])
 		for i, n := range [...]*uint64{&r.Group, &r.After.Op, &r.After.Generation, &r.After.Deleted.Below, &r.After.Deleted.Until, &r.Value, &r.Strategy.Value, &r.Below} {
 			*n = le.Uint64(e[8+8*i:])
@@ -83,12 +84,15 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 const (
 	flagPrimary = 1 << iota
 	flagImported
+
+	flagUncommitted = 1 << 7
 )
 
 // counters lists the numbers of a result that are plain fields of the statistics, in their order on the wire.
-func counters(s *partition.Snapshot) [12]*uint64 {
+func counters(s *partition.Snapshot) [16]*uint64 {
 	return [...]*uint64{
 		&s.Applied, &s.Generation, &s.FirstOffset, &s.EndOffset, &s.SizeBytes, &s.Messages, &s.Segments, &s.Arrived, &s.CleanedBelow, &s.CleanedAt, &s.Offsets, &s.Held,
+		&s.Beyond.Aborted, &s.Beyond.Unstable, &s.OldestOpen, &s.AbortedBefore,
 	}
 }
 
@@ -100,10 +104,10 @@ func counters(s *partition.Snapshot) [12]*uint64 {
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
-//	  8    96  counters  12 statistics, u64 each
-//	104     8  purged    the generation that the last purge of any messages has ended
-//	112     8  end       of that generation; 0 if the replica knows of no such purge
-//	120     4  length    of the body, which follows
+//	  8   128  counters  16 statistics, u64 each
+//	136     8  purged    the generation that the last purge of any messages has ended
+//	144     8  end       of that generation; 0 if the replica knows of no such purge
+//	152     4  length    of the body, which follows
 //
 // Only a served read has a body. Its content depends on the kind:
 //
@@ -171,10 +175,10 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 		*n = le.Uint64(b[8+8*i:])
 	}
 	s.CurrentOffset = max(s.EndOffset, 1) - 1
-	if purged := (partition.PurgedLog{Generation: le.Uint64(b[104:]), End: le.Uint64(b[112:])}); purged != (partition.PurgedLog{}) {
+	if purged := (partition.PurgedLog{Generation: le.Uint64(b[136:]), End: le.Uint64(b[144:])}); purged != (partition.PurgedLog{}) {
 		s.Purged = &purged
 	}
-	length, rest := uint64(le.Uint32(b[120:])), b[resultSize:]
+	length, rest := uint64(le.Uint32(b[152:])), b[resultSize:]
 	if length > uint64(len(rest)) || !decodeBody(rest[:length:length], what, &r) {
 		return backend.ReadResult{}, nil, errMalformed
 	}

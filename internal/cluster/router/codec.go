@@ -27,15 +27,17 @@ const (
 const (
 	subjectDeleteRecords uint8 = 16 + iota
 	subjectReadBarrier
+	subjectEndTransaction // needs feature level 3
 )
 
 // writeSubjects has the subject under which each operation of backend.Write is forwarded.
 var writeSubjects = [...]uint8{
-	backend.StoreOffset:   subjectStoreOffset,
-	backend.DeleteOffset:  subjectDeleteOffset,
-	backend.Fence:         subjectFence,
-	backend.DeleteRecords: subjectDeleteRecords,
-	backend.ReadBarrier:   subjectReadBarrier,
+	backend.StoreOffset:    subjectStoreOffset,
+	backend.DeleteOffset:   subjectDeleteOffset,
+	backend.Fence:          subjectFence,
+	backend.DeleteRecords:  subjectDeleteRecords,
+	backend.ReadBarrier:    subjectReadBarrier,
+	backend.EndTransaction: subjectEndTransaction,
 }
 
 // errMalformed means that a request or response from another node has an impossible length or
@@ -138,7 +140,8 @@ func decodeMetadataReply(b []byte) (r metadata.Response, err error) {
 
 // appendSend encodes a produce request without its batch, which follows on the wire. The fields and
 // their bytes: 8 group, 16 client, 8 request, 4 user, 4 purge generation, 8 op that created the user,
-// 8 last metadata op applied by the forwarding node, 1 kind.
+// 8 metadata op that the primary needs to check the permission, 1 kind. For a batch of a transaction, the two ops of its
+// proof follow, with 8 bytes each.
 func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(b, r.Group)
@@ -148,7 +151,10 @@ func appendSend(b []byte, r *partition.SendRequest, seen uint64) []byte {
 	b = le.AppendUint32(b, r.Generation)
 	b = le.AppendUint64(b, r.Born)
 	b = le.AppendUint64(b, seen)
-	return append(b, kindOf(r))
+	if r.Transaction.Begun == 0 {
+		return append(b, kindOf(r))
+	}
+	return le.AppendUint64(le.AppendUint64(append(b, kindOf(r)|sendTransactional), r.Transaction.Begun), r.Transaction.Seen)
 }
 
 // The kinds of produce requests. A release that does not check sequence numbers refuses the last
@@ -158,6 +164,8 @@ const (
 	sendIdempotent
 	sendSequenced
 	sendFollowing
+
+	sendTransactional = 1 << 7 // a flag on the last two, from feature level 3 on
 )
 
 func kindOf(r *partition.SendRequest) byte {
@@ -176,13 +184,16 @@ func decodeSend(b []byte) (r partition.SendRequest, seen uint64, err error) {
 	if len(b) < sendSize {
 		return r, 0, errMalformed
 	}
-	le := binary.LittleEndian
+	le, kind := binary.LittleEndian, b[56]&^sendTransactional
 	r = partition.SendRequest{
 		Group: le.Uint64(b), Request: le.Uint64(b[24:]), User: le.Uint32(b[32:]), Born: le.Uint64(b[40:]), Batch: b[sendSize:],
-		Generation: le.Uint32(b[36:]), Idempotent: b[56] != sendPlain, Follows: b[56] == sendFollowing,
+		Generation: le.Uint32(b[36:]), Idempotent: kind != sendPlain, Follows: kind == sendFollowing,
 	}
 	copy(r.Client[:], b[8:])
-	if b[56] != kindOf(&r) {
+	if kind != b[56] && kind >= sendSequenced && len(r.Batch) >= 16 {
+		r.Transaction, r.Batch = partition.TransactionProof{Begun: le.Uint64(r.Batch), Seen: le.Uint64(r.Batch[8:])}, r.Batch[16:]
+	}
+	if kind != kindOf(&r) || kind != b[56] && r.Transaction.Begun == 0 {
 		return r, 0, errMalformed
 	}
 	return r, le.Uint64(b[48:]), nil
@@ -207,7 +218,7 @@ func decodeSendReply(b []byte) (r partition.SendReply, err error) {
 // appendOffset encodes an offset write. The fields and their bytes: 8 group, 1 kind, 4 key, 8
 // offset, 1 flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last
 // metadata op applied by the forwarding node, 8 owner epoch. From feature level 3 on, 8 bytes of
-// purge generation may follow.
+// purge generation may follow, or the 17 bytes of the end of a transaction.
 func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	le := binary.LittleEndian
 	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))
@@ -225,6 +236,9 @@ func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 	b = append(b, r.Member[:]...)
 	b = le.AppendUint64(b, seen)
 	b = le.AppendUint64(b, r.OwnerEpoch)
+	if r.End.Begun > 0 {
+		return r.End.Append(b)
+	}
 	if r.HasGeneration {
 		b = le.AppendUint64(b, r.Generation)
 	}
@@ -232,12 +246,19 @@ func appendOffset(b []byte, r *partition.OffsetRequest, seen uint64) []byte {
 }
 
 func decodeOffset(b []byte) (r partition.OffsetRequest, seen uint64, err error) {
+	var end partition.TransactionEnd
+	if len(b) == offsetSize+partition.TransactionEndSize {
+		if end, err = partition.DecodeTransactionEnd(b[offsetSize:]); err != nil || end.Begun == 0 {
+			return r, 0, errMalformed
+		}
+		b = b[:offsetSize]
+	}
 	if len(b) != offsetSize && len(b) != offsetSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
 		return r, 0, errMalformed
 	}
 	le := binary.LittleEndian
 	r = partition.OffsetRequest{
-		Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
+		End: end, Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
 		Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), OwnerEpoch: le.Uint64(b[82:]),
 	}
 	copy(r.Client[:], b[22:])

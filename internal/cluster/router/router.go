@@ -34,6 +34,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -122,7 +123,7 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 	fwd := &request[metadata.Response]{
 		router: r, channel: channelOf(len(req.Body)), subject: subjectMetadata,
 		encode:  func(uint64) (head, body []byte) { return appendMetadata(nil, &req), req.Body },
-		execute: func(_ partition.Gate, done func(metadata.Response)) { r.Local.Metadata(req, done) },
+		execute: func(_ partition.Gate, done func(metadata.Response)) { r.executeMetadata(req, done) },
 		decode:  decodeMetadataReply,
 		refused: refusedMetadata,
 		pending: func(*metadata.Response) bool { return false },
@@ -133,6 +134,19 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 		done:           r.awaitRevocation(&req, done),
 	}
 	fwd.start()
+}
+
+// executeMetadata runs a request of a client of this node. The next batch of a transaction may arrive at any node, which
+// would need another op if it did not know of this one.
+func (r *Router) executeMetadata(req metadata.Request, done func(metadata.Response)) {
+	if req.Operation != schema.OperationTransaction {
+		r.Local.Metadata(req, done)
+		return
+	}
+	r.Local.Metadata(req, func(v metadata.Response) {
+		r.AnnounceCommit()
+		done(v)
+	})
 }
 
 // awaitMetadata delays the response until this node has applied the change, so that the client's
@@ -164,7 +178,7 @@ func refusedMetadata(v *metadata.Response) bool {
 
 // Send implements backend.Backend.
 func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	seen := r.View().Op()
+	seen := r.View().PermissionsOp() // Under a load of transactions, the primary would hardly ever have the very last op.
 	var fwd *request[partition.SendReply]
 	fwd = &request[partition.SendReply]{
 		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,

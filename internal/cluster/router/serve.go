@@ -115,6 +115,10 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 			respond(appendOffsetReply(nil, &v))
 		}
 	}
+	if op == backend.EndTransaction {
+		r.Local.Write(op, req, reply)
+		return
+	}
 	r.ifAllowed(w, req.User, req.Born, r.ruleOf(op, &req), seen, respond, func() { r.Local.Write(op, req, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
 }

@@ -226,6 +226,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationBalance:               107,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
+		OperationTransaction:           113,
 		OperationCreateConfiguredTopic: 120,
 		OperationAlterTopic:            121, OperationAlterPrincipal: 122, OperationBundle: 240, OperationUpdateResource: 150,
 		OperationResetPassword: 241, OperationCreateUserToken: 242, OperationDeleteUserToken: 243,

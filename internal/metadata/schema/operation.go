@@ -79,6 +79,8 @@ const (
 	// OperationMemberCommit stores an offset of a coordinated group for a member that did not join
 	// through the coordinator.
 	OperationMemberCommit Operation = 111
+	// OperationTransaction changes a transactional id or its transaction. It needs Level3.
+	OperationTransaction Operation = 113
 )
 
 // The changes that only Kafka's protocol requests, within a session.
@@ -163,6 +165,7 @@ var operationNames = map[Operation]string{
 	OperationReassign:                        "reassign",
 	OperationBalance:                         "balance",
 	OperationGroupWrite:                      "write Kafka group",
+	OperationTransaction:                     "transaction",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",
 }

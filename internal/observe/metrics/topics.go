@@ -54,10 +54,24 @@ func (t *topics) readSizes(s *samples) {
 		s.addOf(one.Topic, topicMessages, float64(one.Messages), p.Stream, p.Topic)
 		s.addOf(one.Topic, topicBytes, float64(one.Bytes), p.Stream, p.Topic)
 		s.addOf(one.Topic, topicAppended, float64(one.Arrived), p.Stream, p.Topic)
+		if one.Unstable > 0 {
+			s.addOf(one.Topic, topicUnstable, float64(one.Unstable), p.Stream, p.Topic)
+		}
 		if one.Topic.Options.Configs.Compacted() {
 			s.addOf(one.Topic, topicUncompacted, float64(one.Uncompacted), p.Stream, p.Topic)
 		}
 	}
+}
+
+func (t *topics) readTransactions(s *samples) {
+	ended, load := t.broker.Transactions().Counters(), t.broker.TransactionLoad()
+	s.add(transactionsEnded, float64(ended.Committed.Load()), "committed")
+	s.add(transactionsEnded, float64(ended.Aborted.Load()), "aborted")
+	s.add(transactionsEnded, float64(ended.TimedOut.Load()), "timed_out")
+	s.add(transactionsOpen, float64(load.Open), "open")
+	s.add(transactionsOpen, float64(load.Ending), "ending")
+	s.add(transactionAge, load.Oldest.Seconds())
+	s.add(transactionalIDs, float64(load.IDs))
 }
 
 func (t *topics) readHolds(s *samples) {

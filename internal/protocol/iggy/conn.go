@@ -112,7 +112,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 	if !c.reserve(ctx, r, size) {
 		return errStopped
 	}
-	if r.Operation == wire.OperationNonReplicated {
+	if r.isShort() {
 		return c.readLocal(ctx, r, int(size))
 	}
 	if err := c.readBody(r, int(size)); err != nil {
@@ -125,6 +125,11 @@ func (c *conn) readRequest(ctx context.Context) error {
 // isLogin reports whether the request gives the connection a session.
 func (r *request) isLogin() bool {
 	return r.Operation == wire.OperationRegister || r.Command == wire.CommandBindSession || r.Command == wire.CommandOpenSide
+}
+
+// isShort reports whether the body needs no memory from the budget. Only one non-replicated command carries messages.
+func (r *request) isShort() bool {
+	return r.Operation == wire.OperationNonReplicated && r.Command != wire.CommandTransform
 }
 
 // id identifies a change or a logout to the client table. In protocol 0.12 the number alone does, and only the operation
@@ -182,7 +187,7 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 	if c.workers != nil && !r.Operation.IsPartition() && !c.waitUntil(ctx, c.workers.available) {
 		return false
 	}
-	if r.Operation == wire.OperationNonReplicated {
+	if r.isShort() {
 		return true // uses the connection's scratch buffer
 	}
 	charge, ok := c.Acquire(ctx, size)

@@ -105,6 +105,9 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandKeepNode:           keepNode,
 	wire.CommandCheckStop:          checkStop,
 	wire.CommandSetBalance:         setBalance,
+	wire.CommandListTransactions:   listTransactions,
+	wire.CommandAbortTransaction:   abortTransaction,
+	wire.CommandTransform:          transform,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

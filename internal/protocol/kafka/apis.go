@@ -64,7 +64,7 @@ func frontAPIs() []api {
 	}
 }
 
-// groupFeature is the only one of Kafka's features that galgo has. Its version 1 is the protocol "consumer".
+// groupFeature announces the protocol "consumer" with its version 1.
 const groupFeature = "group.version"
 
 func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
@@ -75,7 +75,11 @@ func apiVersions(r *request, _ *kmsg.ApiVersionsRequest) kmsg.Response {
 	}
 	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: groupFeature, MinVersion: 1, MaxVersion: 1}}
 	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: groupFeature, MinVersionLevel: 1, MaxVersionLevel: 1}}
-	response.FinalizedFeaturesEpoch = 0
+	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: transactionFeature, MinVersion: 1, MaxVersion: 2})
+	if response.FinalizedFeaturesEpoch = 0; r.server.broker.HasTransactions() {
+		response.FinalizedFeaturesEpoch = 1
+		response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: 2, MaxVersionLevel: 2})
+	}
 	if r.version > r.api.newest { // the client retries with a version from this response
 		r.version, response.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		response.ApiKeys = slices.DeleteFunc(response.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })

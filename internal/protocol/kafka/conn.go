@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/transport"
 )
@@ -43,6 +44,8 @@ type connection struct {
 	starved   *partitionName // see fetching.noteStarved
 	stalls    stalls
 	refusals  refusals
+
+	transactions transactions.Connection
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 }
@@ -116,6 +119,7 @@ func (c *connection) respondAll() {
 		}
 		var err error
 		if response != nil {
+			c.transactions.Responds(c.server.broker.AppliedOp)
 			err = c.write(r, response)
 		}
 		if err != nil {

@@ -97,7 +97,7 @@ func offsetForLeaderEpoch(r *request, q *kmsg.OffsetForLeaderEpochRequest) kmsg.
 			a.ErrorCode = code
 			if code == 0 && p.LeaderEpoch >= 0 {
 				span, code := r.confirmedSpan(&l)
-				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.End), code
+				a.LeaderEpoch, a.EndOffset, a.ErrorCode = p.LeaderEpoch, int64(span.HighWatermark()), code
 			}
 			topic.Partitions = append(topic.Partitions, a)
 		}

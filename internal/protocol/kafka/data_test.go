@@ -189,7 +189,6 @@ func TestProduceRefusals(t *testing.T) {
 		3:   func(q *kmsg.ProduceRequest) { q.Topics[0].Partitions[0].Partition = -1 },
 		21:  func(q *kmsg.ProduceRequest) { q.Acks = 2 },
 		35:  func(q *kmsg.ProduceRequest) { q.Version = 2 },
-		53:  func(q *kmsg.ProduceRequest) { q.TransactionID = new("x") },
 		87:  func(q *kmsg.ProduceRequest) { q.Topics[0].Partitions[0].Records = nil },
 		100: func(q *kmsg.ProduceRequest) { q.Version, q.Topics[0].TopicID = 13, [16]byte{9} },
 	} {

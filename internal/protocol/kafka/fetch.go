@@ -34,9 +34,21 @@ type fetchPartition struct {
 	reported offsets // as reported in the session's last response
 }
 
-type offsets struct{ first, end int64 }
+// offsets are the bounds of a partition. end is where the consumer's isolation level ends: at stable, or at high.
+type offsets struct{ first, end, stable, high int64 }
 
-var noOffsets = offsets{-1, -1}
+var noOffsets = offsets{-1, -1, -1, -1}
+
+// readCommitted is the isolation level that hides open and aborted transactions.
+const readCommitted = 1
+
+func offsetsOf(span fetch.Span, uncommitted bool) offsets {
+	o := offsets{int64(span.First), int64(span.Stable()), int64(span.Stable()), int64(span.HighWatermark())}
+	if uncommitted {
+		o.end = o.high
+	}
+	return o
+}
 
 // fetched is the result of a fetch for one partition.
 type fetched struct {
@@ -52,11 +64,12 @@ type fetched struct {
 // it releases the data, waits, and reads again.
 type fetching struct {
 	redirector
-	rack    string
-	parts   []fetched
-	limit   int
-	first   int // the index of the partition that is read first
-	awaited int // the size of the first batch, if this pass has reserved memory for it
+	rack        string
+	uncommitted bool
+	parts       []fetched
+	limit       int
+	first       int // the index of the partition that is read first
+	awaited     int // the size of the first batch, if this pass has reserved memory for it
 	fetchResult
 }
 
@@ -92,7 +105,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		return response
 	}
 	r.conn.Begin()
-	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
+	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, uncommitted: q.IsolationLevel != readCommitted, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
 	r.afterwards(f.release)
 	r.encoded = f.keepFrame
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
@@ -138,7 +151,8 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 			p.nearer = f.nearer(&p.log, f.rack)
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Stats
-			p.has = offsets{int64(stats.FirstOffset), int64(stats.EndOffset)}
+			p.log.Uncommitted = f.uncommitted
+			p.has = offsetsOf(fetch.Span{First: stats.FirstOffset, End: stats.EndOffset, Beyond: stats.Beyond}, f.uncommitted)
 			if p.nearer < 0 && p.hasNewRecords() {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
@@ -214,7 +228,9 @@ func (f *fetching) noteStarved(inSession bool) {
 	}
 }
 
-func (p *fetched) hasNewRecords() bool { return p.offset != p.has.end || p.log.Stats.Behind }
+func (p *fetched) hasNewRecords() bool {
+	return p.offset < p.has.end || p.offset > p.has.high || p.log.Stats.Behind
+}
 
 // read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
 // partition's end, because that error makes a consumer reset its offset.
@@ -244,8 +260,9 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	if limit <= 0 && f.messages > 0 {
 		count = 0
 	}
+	found := false
 	span, code := f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *fetch.Messages) {
-		switch {
+		switch found = true; {
 		case uint64(p.offset) < m.Earliest, m.Bytes > limit && f.messages > 0: // the first record, or the first compressed batch, may have any size
 		case m.Bytes > limit && f.awaited == 0 && !f.extend(m.Bytes):
 			f.lacking = m.Bytes
@@ -254,18 +271,34 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 			next = int64(m.Last) + 1
 		}
 	})
-	p.has = offsets{int64(span.First), int64(span.End)}
-	if code == galgo.CodeOK && (p.offset < p.has.first || p.offset > p.has.end) {
+	p.has = offsetsOf(span, f.uncommitted)
+	if code == galgo.CodeOK && (p.offset < p.has.first || p.offset > p.has.high) {
 		return galgo.CodeInvalidOffset
+	}
+	if code == galgo.CodeOK && count > 0 && !found && int64(span.End) <= p.offset && p.offset < p.has.end {
+		f.passAborted(p)
 	}
 	f.urgent = f.urgent || next < p.has.end
 	return code
 }
 
-func (f *fetching) take(p *fetched, m *fetch.Messages) {
+func (f *fetching) takeBuffer() {
 	if f.fetchBuffer == nil {
 		f.fetchBuffer = fetchBuffers.Get().(*fetchBuffer)
 	}
+}
+
+// passAborted takes a consumer over the aborted offsets at the end of a partition. Streams and Connect wait until their
+// position has reached that end.
+func (f *fetching) passAborted(p *fetched) {
+	f.takeBuffer()
+	p.from = len(f.bytes)
+	f.bytes = f.encoder.AppendControl(f.bytes, p.has.end-1, time.Now().UnixMilli())
+	p.to = len(f.bytes)
+}
+
+func (f *fetching) take(p *fetched, m *fetch.Messages) {
+	f.takeBuffer()
 	style := p.log.style()
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
@@ -310,7 +343,7 @@ func (f *fetching) recycleBuffer() {
 func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched) {
 	a := kmsg.NewFetchResponseTopicPartition()
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
-	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.end, p.has.end
+	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.high, p.has.stable
 	a.PreferredReadReplica, p.reported = p.nearer, p.has
 	if p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]

@@ -27,6 +27,10 @@ var commitErrors = map[metadata.CommitResult]*kerr.Error{
 	metadata.CommitNotAdopted:    kerr.CoordinatorLoadInProgress,
 	metadata.CommitTooManyGroups: kerr.PolicyViolation,
 	metadata.CommitRestoring:     kerr.CoordinatorLoadInProgress,
+
+	// This node may have taken the offset for one of the previous transaction. The retry finds out whether the producer is fenced.
+	metadata.CommitTransactionEnded: kerr.CoordinatorLoadInProgress,
+	metadata.CommitTransactionsFull: kerr.CoordinatorNotAvailable,
 }
 
 // offsetTopic finds a topic whose offsets a request reads or writes. The code is Kafka's.

@@ -57,9 +57,11 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	n, serves := c.node(c.primary)
 	why = r.server.broker.Groups().UpgradeNeeded()
 	switch {
-	case kind == ofTransaction: // This is the only error that all clients report without retrying.
-		return n, kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions: remove transactional.id; idempotent producers work"
-	case kind != ofGroup:
+	case kind == ofTransaction && c.primary >= 0 && !serves: // Any node serves transactions; the primary only saves a step.
+		return c.self, nil, ""
+	case kind == ofTransaction && c.primary >= 0:
+		return n, nil, ""
+	case kind != ofGroup && kind != ofTransaction:
 		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
 	case c.primary < 0:
 		return n, kerr.CoordinatorNotAvailable, "no node leads the metadata at the moment: try again"

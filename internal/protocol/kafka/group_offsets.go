@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -18,7 +19,11 @@ type (
 )
 
 func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
+	if q.RequireStable && r.refresh() { // An offset from before a transaction would make the consumer process its input twice.
+		r.fresh = broker.AwaitTransactions(r.ctx, r.conn)
+	}
 	s := r.readGroups()
+	s.stable = q.RequireStable
 	if q.Version < 8 {
 		return s.offsetsOfOne(q)
 	}
@@ -78,7 +83,9 @@ func (s *groupReader) offsets(q kmsg.OffsetFetchRequestGroup) (list []fetchedOff
 		if err != nil {
 			return nil, err
 		}
-		t.Partitions = slices.DeleteFunc(t.Partitions, func(p fetchedOffset) bool { return all && p.Offset == -1 })
+		t.Partitions = slices.DeleteFunc(t.Partitions, func(p fetchedOffset) bool {
+			return all && p.Offset == -1 && p.ErrorCode != kerr.UnstableOffsetCommit.Code
+		})
 		if !all || len(t.Partitions) > 0 {
 			list = append(list, t)
 		}
@@ -113,6 +120,10 @@ func (s *groupReader) offsetsIn(group string, requested requestedOffsets) (fetch
 	for i := 0; i < len(result.Partitions) && code == 0; i++ {
 		p, ok := partitionIn(s.view, t, requested.Partitions[i])
 		if !ok {
+			continue
+		}
+		if s.stable && s.view.HasPendingOffset(p.Group, group) {
+			result.Partitions[i].ErrorCode = kerr.UnstableOffsetCommit.Code
 			continue
 		}
 		switch o, found, code := s.conn.Consumer().Committed(s.ctx, s.view, group, p); {

@@ -308,12 +308,6 @@ func (c *crew) coordinator() int32 {
 	return c.conn.Ask(&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"crew"}}).(*kmsg.FindCoordinatorResponse).Coordinators[0].NodeID
 }
 
-func TestNoCoordinatorOfTransactions(t *testing.T) {
-	c := crewAt(t, kafkatest.Start(t))
-	a := c.conn.Ask(&kmsg.FindCoordinatorRequest{Version: 2, CoordinatorType: 1}).(*kmsg.FindCoordinatorResponse)
-	c.code(a.ErrorCode, kerr.TransactionalIDAuthorizationFailed)
-}
-
 // The next coordinator gets no request for the group, and still expires its dead member.
 func TestGroupOfADeposedCoordinator(t *testing.T) {
 	nodes := kafkatest.StartCluster(t)

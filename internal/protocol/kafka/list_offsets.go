@@ -30,7 +30,7 @@ func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	for _, t := range q.Topics {
 		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			at, code := r.listOffset(partitionName{topic: t.Topic, index: p.Partition}, p.Timestamp)
+			at, code := r.listOffset(partitionName{topic: t.Topic, index: p.Partition}, p.Timestamp, q.IsolationLevel != readCommitted)
 			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{
 				Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
 			})
@@ -40,7 +40,7 @@ func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	return response
 }
 
-func (r *request) listOffset(n partitionName, time int64) (timedOffset, int16) {
+func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (timedOffset, int16) {
 	if from, known := listFrom[time]; time < 0 && (!known || r.version < from) {
 		return notFound, kerr.UnsupportedVersion.Code
 	}
@@ -60,9 +60,12 @@ func (r *request) listOffset(n partitionName, time int64) (timedOffset, int16) {
 	case errorCode != 0, time == listTieredEnd:
 		return notFound, errorCode
 	case time == listEnd:
-		return timedOffset{int64(span.End), -1}, 0
+		return timedOffset{offsetsOf(span, uncommitted).end, -1}, 0
 	case time == listStart, time == listLocalStart:
 		return timedOffset{int64(span.First), -1}, 0
+	}
+	if l.Uncommitted = uncommitted; uncommitted {
+		span = fetch.Span{Generation: span.Generation, First: span.First, End: span.HighWatermark()}
 	}
 	return r.searchTime(&l, span, time)
 }

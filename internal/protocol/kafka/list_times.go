@@ -30,10 +30,10 @@ type block struct {
 	newest   timedOffset
 }
 
-// indexedLog identifies the records of a partition since its last purge, under one timestamp type.
+// indexedLog identifies the records of a partition since its last purge, under one timestamp type and isolation level.
 type indexedLog struct {
-	group, generation uint64
-	appendTime        bool
+	group, generation       uint64
+	appendTime, uncommitted bool
 }
 
 // timeIndex holds the scanned blocks. The blocks of each log are contiguous.
@@ -121,7 +121,7 @@ func (s *timeSearch) wants(at timedOffset) bool { return s.time >= 0 && at.time 
 
 // scan searches the indexed blocks, and then the rest of the log.
 func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
-	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime}
+	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime, s.log.Uncommitted}
 	next := span.First
 	for _, b := range index.blocks(log, span.First) {
 		if b.from > next { // another search has indexed a later state of the log
@@ -152,7 +152,7 @@ func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 // block that is retained begins at from.
 func (s *timeSearch) mayBeDeleted(at timedOffset, from uint64) bool {
 	log, offset := s.log.Log, uint64(at.offset)
-	if offset < from || log.Stats.Messages >= log.Stats.EndOffset-log.Stats.FirstOffset {
+	if offset < from || log.Stats.Messages >= log.Stats.HighWatermark()-log.Stats.FirstOffset {
 		return offset < from
 	}
 	found := false
@@ -193,6 +193,9 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 		})
 		if code != galgo.CodeOK {
 			return b, false, code
+		}
+		if b.to == at && at >= span.End && span.Beyond.Aborted > 0 { // The aborted records at the end have been removed.
+			b.to = min(span.Stable(), end)
 		}
 		b.to = max(b.to, span.First)
 		if b.to == at || s.ctx.Err() != nil || time.Since(s.conn.Begun()) > s.server.broker.ReplyTimeout() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"math/rand/v2"
 	"sync/atomic"
@@ -34,6 +35,8 @@ type delivery struct {
 	response *kmsg.ProduceResponseTopicPartition
 	log      partitionLog
 	reply    chan partition.SendReply // nil if the batch was rejected; response then has the error
+
+	transaction *producedTransaction // of the request; may be nil
 }
 
 // produce submits all batches to the node. Regardless of acks, they are stored as durably as their
@@ -46,14 +49,14 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 	ctx, cancel := context.WithTimeout(r.ctx, timeout)
 	response := kmsg.NewPtrProduceResponse()
 	var all []delivery
-	redirects := redirector{request: r}
+	redirects, transaction := redirector{request: r}, joinTransaction(r, q)
 	for _, t := range q.Topics {
 		partitions := make([]kmsg.ProduceResponseTopicPartition, len(t.Partitions))
 		response.Topics = append(response.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: partitions})
 		for i, p := range t.Partitions {
 			partitions[i].Default()
 			partitions[i].Partition, partitions[i].BaseOffset = p.Partition, -1
-			d := delivery{response: &partitions[i]}
+			d := delivery{response: &partitions[i], transaction: transaction}
 			if code, why := checkProduce(q); code != nil {
 				d.refuse(r, code, why)
 			} else {
@@ -89,8 +92,6 @@ func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
 		return kerr.UnsupportedVersion, oldProduce
 	case q.Acks < -1 || q.Acks > 1:
 		return kerr.InvalidRequiredAcks, "want acks of all, 1 or 0"
-	case q.TransactionID != nil && *q.TransactionID != "":
-		return kerr.TransactionalIDAuthorizationFailed, "galgo has no transactions; take transactional.id out of the client's settings"
 	}
 	return nil, ""
 }
@@ -112,6 +113,13 @@ func (d *delivery) start(ctx context.Context, redirects *redirector, n partition
 	if acks != 0 && redirects.refuses(&d.log) {
 		d.response.ErrorCode, d.response.ErrorMessage = r.code(galgo.CodeTransientNotAccepted), new("the partition is on other nodes")
 		return
+	}
+	if err == nil && p.Transactional {
+		if code, why := d.transaction.check(&p, d.log.Group()); code != nil {
+			d.refuse(r, code, why)
+			return
+		}
+		b.Transaction = d.transaction.proof
 	}
 	if err == nil {
 		err = d.checkSize(&p, len(raw))
@@ -235,7 +243,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 func (d *delivery) refuse(r *request, code *kerr.Error, why string) {
 	d.response.ErrorCode, d.response.ErrorMessage = code.Code, &why
 	r.outcome = galgo.CodeInvalidCommand
-	if code == kerr.RequestTimedOut {
+	if code == kerr.RequestTimedOut || code == retryBatch {
 		r.outcome = galgo.CodeTransientNotAccepted
 	}
 }
@@ -249,7 +257,7 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 		base := d.log.Base() + reply.Base
 		d.response.BaseOffset, d.response.LogStartOffset = int64(base), int64(d.log.Stats.FirstOffset)
 		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
-			d.log.PassThrough = compression.All
+			d.log.PassThrough, d.log.Uncommitted = compression.All, true
 			r.conn.Fetcher().ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
 				if m.First == base { // The batch of a retry may have been deleted since.
 					d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
@@ -260,6 +268,11 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 		d.refuse(r, kerr.OutOfOrderSequenceNumber, "the batch's sequence number does not follow the producer's previous batch")
 	case partition.CodeFenced:
 		d.refuse(r, kerr.InvalidProducerEpoch, "the producer is fenced by a later epoch")
+	case partition.CodeStaleProof:
+		d.refuse(r, retryBatch, "the transaction may have ended; retry")
+	case partition.CodeTooManyRanges:
+		r.server.broker.Limits().Refused("batches_per_transaction", slog.Uint64("group", d.log.Group()))
+		d.refuse(r, kerr.InvalidRecord, fmt.Sprintf("the limit batches_per_transaction is reached: %d batches of the transaction lie between those of others in this partition; commit more often, or raise linger.ms", partition.DefaultRangeLimits.Transaction))
 	default:
 		d.response.ErrorCode = r.code(reply.Code)
 	}

@@ -20,18 +20,15 @@ import (
 // initProducerID returns a random 63-bit id. A counter would repeat after a restore from a backup,
 // and partitions would then treat a new producer's batches as duplicates of an old producer's.
 func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
-	refusal := &kmsg.InitProducerIDResponse{ProducerID: -1, ProducerEpoch: -1}
-	switch older := r.conn.Cluster().Lacking(schema.Level2); {
-	case q.TransactionalID != nil && *q.TransactionalID != "":
-		refusal.ErrorCode = kerr.TransactionalIDAuthorizationFailed.Code
-	case len(older) > 0: // those nodes would not check sequence numbers; clients retry
-		r.conn.Warn("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
-		refusal.ErrorCode = kerr.CoordinatorLoadInProgress.Code
-	default:
-		return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
+	if q.TransactionalID != nil && *q.TransactionalID != "" {
+		return initTransactions(r, q)
 	}
-	r.outcome = galgo.CodeFeatureUnavailable
-	return refusal
+	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 { // those nodes would not check sequence numbers; clients retry
+		r.conn.Warn("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
+		r.outcome = galgo.CodeFeatureUnavailable
+		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ProducerID: -1, ProducerEpoch: -1}
+	}
+	return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
 }
 
 // producerStatesMax limits the entries of producerStates.
@@ -64,6 +61,9 @@ func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Sessio
 	last := r.link.producers.swap(maphash.Comparable(producerSeed, producerKey{n, p.Producer}), this)
 	follows := last != nil && !last.checked.Load() && this.sequence.After(last.sequence)
 	as := &broker.Session{Client: partition.NewSequencedProducer(uint64(p.Producer)).ID, Actor: r.session.Actor}
+	if p.Transactional {
+		as.Client = partition.NewTransactionalProducer(p.Producer).ID
+	}
 	return as, broker.Batch{Number: uint64(this.sequence), Idempotent: true, Follows: follows}, &this.checked
 }
 

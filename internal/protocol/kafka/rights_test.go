@@ -38,8 +38,8 @@ func allowedUsers() map[kmsg.Key][]string {
 		kmsg.ApiVersions: all, kmsg.SASLHandshake: all, kmsg.SASLAuthenticate: all, kmsg.DescribeCluster: all, kmsg.FindCoordinator: all,
 		kmsg.ListPartitionReassignments: all, kmsg.DescribeACLs: nil, kmsg.CreateACLs: nil, kmsg.DeleteACLs: nil, kmsg.ListGroups: all, kmsg.InitProducerID: all,
 		kmsg.Metadata: all[2:], kmsg.OffsetForLeaderEpoch: all[2:], kmsg.ListOffsets: all[2:], kmsg.Produce: {sender, manager}, kmsg.Fetch: all[3:], kmsg.OffsetFetch: all[3:],
-		kmsg.AddPartitionsToTxn: all, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
-		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all,
+		kmsg.AddPartitionsToTxn: {sender, manager}, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.WriteTxnMarkers: all, kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
+		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all[3:],
 		kmsg.DescribeClientQuotas: nil, kmsg.AlterClientQuotas: nil, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all,
 		kmsg.AlterPartitionAssignments: manage, kmsg.ElectLeaders: manage, kmsg.DescribeQuorum: nil,
 		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.CreateTopics: nil,
@@ -79,6 +79,9 @@ func TestEveryAPIChecksRights(t *testing.T) {
 				t.Fatalf("%s is not in the table of rights", key.Name())
 			}
 			if key == kmsg.SASLHandshake || key == kmsg.SASLAuthenticate || key == kmsg.Produce && q.GetVersion() < 3 { // those end the connection
+				continue
+			}
+			if key == kmsg.AddPartitionsToTxn && q.GetVersion() >= 4 { // only Kafka's brokers may send these
 				continue
 			}
 			aimAt(reflect.ValueOf(q).Elem(), id)

@@ -45,6 +45,7 @@ func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Lo
 	s.add(dataAPIs())
 	s.groups = groups.NewCoordinator(b.Groups(), s.restoreGroup)
 	s.add(groupAPIs())
+	s.add(transactionAPIs())
 	s.add(unsupportedAPIs())
 	return s
 }

@@ -13,13 +13,6 @@ import (
 func unsupportedAPIs() []api {
 	noTokens := kerr.DelegationTokenAuthDisabled.Code
 	return []api{
-		handle(0, 5, broker.KindRead, addPartitionsToTxn),
-		always[*kmsg.AddOffsetsToTxnRequest](4, kmsg.AddOffsetsToTxnResponse{ErrorCode: noTransactions}),
-		always[*kmsg.EndTxnRequest](4, kmsg.EndTxnResponse{ErrorCode: noTransactions}),
-		handle(0, 4, broker.KindRead, txnOffsetCommit),
-		handle(0, 0, broker.KindRead, describeTransactions),
-		always[*kmsg.ListTransactionsRequest](1, kmsg.ListTransactionsResponse{}),
-		handle(0, 0, broker.KindRead, describeProducers),
 		always[*kmsg.CreateDelegationTokenRequest](3, kmsg.CreateDelegationTokenResponse{ErrorCode: noTokens}),
 		always[*kmsg.RenewDelegationTokenRequest](2, kmsg.RenewDelegationTokenResponse{ErrorCode: noTokens}),
 		always[*kmsg.ExpireDelegationTokenRequest](2, kmsg.ExpireDelegationTokenResponse{ErrorCode: noTokens}),
@@ -36,11 +29,6 @@ func always[Q kmsg.Request, A any, P interface {
 	return handle(0, newest, broker.KindRead, func(*request, Q) kmsg.Response { return P(new(response)) })
 }
 
-var (
-	noTransactions = kerr.TransactionalIDAuthorizationFailed.Code // as from FindCoordinator
-	noProducers    = newAPIError(kerr.UnsupportedVersion, "galgo does not list producers")
-)
-
 // mapped returns the result of f for each item.
 func mapped[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))
@@ -48,47 +36,6 @@ func mapped[T, R any](items []T, f func(T) R) []R {
 		results[i] = f(item)
 	}
 	return results
-}
-
-func addPartitionsToTxn(_ *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Response {
-	response := &kmsg.AddPartitionsToTxnResponse{ErrorCode: noTransactions}
-	for _, t := range q.Topics {
-		partitions := mapped(t.Partitions, func(p int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
-			return kmsg.AddPartitionsToTxnResponseTopicPartition{Partition: p, ErrorCode: noTransactions}
-		})
-		response.Topics = append(response.Topics, kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic, Partitions: partitions})
-	}
-	return response
-}
-
-func txnOffsetCommit(_ *request, q *kmsg.TxnOffsetCommitRequest) kmsg.Response {
-	response := new(kmsg.TxnOffsetCommitResponse)
-	for _, t := range q.Topics {
-		partitions := mapped(t.Partitions, func(p kmsg.TxnOffsetCommitRequestTopicPartition) kmsg.TxnOffsetCommitResponseTopicPartition {
-			return kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: noTransactions}
-		})
-		response.Topics = append(response.Topics, kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic, Partitions: partitions})
-	}
-	return response
-}
-
-func describeTransactions(_ *request, q *kmsg.DescribeTransactionsRequest) kmsg.Response {
-	return &kmsg.DescribeTransactionsResponse{TransactionStates: mapped(q.TransactionalIDs, func(id string) kmsg.DescribeTransactionsResponseTransactionState {
-		return kmsg.DescribeTransactionsResponseTransactionState{TransactionalID: id, ErrorCode: kerr.TransactionalIDNotFound.Code}
-	})}
-}
-
-// describeProducers refuses, because an empty list would hide the idempotent producers. Clients handle its error like
-// an API that is not listed.
-func describeProducers(_ *request, q *kmsg.DescribeProducersRequest) kmsg.Response {
-	response := new(kmsg.DescribeProducersResponse)
-	for _, t := range q.Topics {
-		partitions := mapped(t.Partitions, func(p int32) kmsg.DescribeProducersResponseTopicPartition {
-			return kmsg.DescribeProducersResponseTopicPartition{Partition: p, ErrorCode: noProducers.code, ErrorMessage: noProducers.text}
-		})
-		response.Topics = append(response.Topics, kmsg.DescribeProducersResponseTopic{Topic: t.Topic, Partitions: partitions})
-	}
-	return response
 }
 
 func alterReplicaLogDirs(_ *request, q *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {

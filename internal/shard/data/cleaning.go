@@ -150,7 +150,7 @@ func (p *cleaning) mark() {
 func (p *cleaning) rewriteFrom(offset uint64) {
 	run := p.marker.NextRun(max(offset, p.low()))
 	if run == nil {
-		p.propose([]vsr.Request{{Operation: partition.OpCleaned, Body: p.work.Done(p.marker.Tombstones).Append(nil)}}, func(_ vsr.Op, err error) {
+		p.propose(p.results(), func(_ vsr.Op, err error) {
 			if err == nil {
 				p.stats.Keyless += p.marker.Keyless
 			}
@@ -162,6 +162,17 @@ func (p *cleaning) rewriteFrom(offset uint64) {
 	p.propose([]vsr.Request{{Operation: partition.OpRewrite, Body: begin.Append(nil)}}, func(edition vsr.Op, err error) {
 		p.rewrite(run, begin.Base, edition, err)
 	})
+}
+
+// results returns the ops that record the end of the pass.
+func (p *cleaning) results() (ops []vsr.Request) {
+	if len(p.work.Aborted) > 0 {
+		ops = append(ops, vsr.Request{Operation: partition.OpAbortedRemoved, Body: p.work.Removed().Append(nil)})
+	}
+	if !p.work.OnlyAborted {
+		ops = append(ops, vsr.Request{Operation: partition.OpCleaned, Body: p.work.Done(p.marker.Tombstones).Append(nil)})
+	}
+	return ops
 }
 
 // rewrite continues a run whose first offset is base, given the result of its last ops.

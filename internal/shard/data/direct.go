@@ -98,8 +98,8 @@ func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
 }
 
 func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
-	if prepare.Operation == partition.OpImported && !sync {
-		// The metadata is about to record that the restore is complete, so a power loss must not take it back.
+	if !sync && (prepare.Operation == partition.OpImported || belongsToTransaction(prepare)) {
+		// The metadata is about to record that a restore or a transaction is complete, so a power loss must not take it back.
 		p.pending = append(p.pending, &pendingRecord{logRecord: logRecord{replica.PrepareRecord(prepare), true, done}, barrier: true})
 		p.advance()
 		return

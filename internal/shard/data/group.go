@@ -57,6 +57,7 @@ type dataGroup struct {
 	limits   groupLimits
 	cleaning groupCleaning
 	surplus  int      // its part of surplusProducers.count
+	ranges   int      // its part of transactions.ranges
 	mark     *cutMark // nil unless a backup wants its state
 	transfer *replica.Transfer
 	catchUp  *catchUp // nil unless it is catching up by checkpoints
@@ -74,7 +75,7 @@ func (g *dataGroup) hasWork() bool {
 func entryOf(p *vsr.Prepare) partition.Entry {
 	return partition.Entry{
 		Op: uint64(p.Op), Operation: p.Operation, Timestamp: p.Timestamp, Offset: p.Offset,
-		Client: p.Client, Request: p.Request, Idempotent: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
+		Client: p.Client, Begun: p.Session, Request: p.Request, Idempotent: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
 	}
 }
 

@@ -68,13 +68,14 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 }
 
 func sendNeedsRaise(req *partition.SendRequest) bool {
-	return batch.Batch(req.Batch).IsCompressed() || partition.ProducerOf(req.Client).NeedsRaise()
+	return batch.Batch(req.Batch).IsCompressed() || req.Transaction.Begun > 0 || partition.ProducerOf(req.Client).NeedsRaise()
 }
 
 // stamp assigns offsets to a batch, and returns the op that appends it.
 func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
+	r.Session = req.Transaction.Begun // Partitions have no other use for this field of the header.
 	if req.Idempotent {
 		g.markIdempotent(&r)
 	}

@@ -34,9 +34,10 @@ const (
 // retention applies the retention rules: all of them in periodic passes, and size limits after every turn of a group.
 type retention struct {
 	*env
-	ckpt   *checkpointer
-	limits Limits                                // may be nil
-	onPass func(*dataGroup, partition.Retention) // a pass has visited the group
+	ckpt         *checkpointer
+	transactions *transactions
+	limits       Limits                                // may be nil
+	onPass       func(*dataGroup, partition.Retention) // a pass has visited the group
 
 	rule func(vsr.GroupID) partition.Retention // of the pass that is under way; nil if there is none
 	next vsr.GroupID                           // the lowest id that this pass has not visited
@@ -77,6 +78,8 @@ func (rt *retention) tick() {
 	}
 	for _, g := range slices.Clone(groups) {
 		r := rule(g.spec.ID)
+		r.Aborted = rt.transactions.abortedMax()
+		rt.transactions.abortOrphans(g)
 		g.machine.Observe(r.Uptime)
 		rt.findUnread(g, &r)
 		g.machine.MeasureHeld(r)
@@ -116,6 +119,7 @@ func (rt *retention) limitsOf(g *dataGroup) *partition.Retention {
 	if l := rt.limits; l != nil && g.limits.revision != l.Revision() {
 		g.limits.revision, g.limits.rule = l.Revision(), l.Rule(g.spec.ID)
 	}
+	g.limits.rule.Aborted = rt.transactions.abortedMax()
 	return &g.limits.rule
 }
 

@@ -17,9 +17,11 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			verdict, _ = g.machine.CheckSequenced(req.Client, partition.Sequence(req.Request), req.Follows)
-			switch {
+			switch code := d.transactions.check(g, req.Transaction); {
 			case verdict == partition.Duplicate:
 				g.respondIfDuplicate(req, done)
+			case code != galgo.CodeOK:
+				refuse(code)
 			case g.machine.Frontier().Importing(), !d.surplus.admits(g, req.Client, ts):
 				refuse(galgo.CodeTransientNotAccepted)
 			case req.Gate != nil && !req.Gate.Admit():

@@ -39,11 +39,12 @@ type Shard struct {
 	recovery    *recovery // nil once the groups are recovered
 
 	// Admission of requests, and the ops that a primary proposes by itself.
-	throttle  *throttle
-	surplus   *surplusProducers
-	deleter   *deleter
-	retention *retention
-	cleaner   *cleaner
+	throttle     *throttle
+	surplus      *surplusProducers
+	transactions *transactions
+	deleter      *deleter
+	retention    *retention
+	cleaner      *cleaner
 
 	rebalancing rebalancing
 	Cutter      *Cutter
@@ -89,7 +90,8 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
-	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits}
+	d.transactions = newTransactions(e, cfg)
+	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster()}
@@ -160,6 +162,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.segments.startDue(g, d.throttle.tooFarBehind(g))
 	d.memory.measure(g)
 	d.surplus.measure(&g.surplus, g.machine.Surplus())
+	d.transactions.measure(g, g.machine.Transactions.Ranges())
 }
 
 // apply applies a committed op, both in normal operation and during recovery.

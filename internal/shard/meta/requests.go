@@ -87,6 +87,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+	case schema.OperationTransaction:
+		_, err := metadata.DecodeTransactionOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
 	case schema.OperationBalance:
 		_, err := metadata.DecodeBalanceOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
@@ -232,7 +235,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
-		schema.OperationBalance:
+		schema.OperationBalance, schema.OperationTransaction:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

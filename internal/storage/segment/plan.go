@@ -7,19 +7,22 @@ import "sync/atomic"
 type Plan struct {
 	Partition uint32
 	Current   uint64 // offset of the last committed message, 0 if there is none
-	// The partition holds the offsets from First up to, but not including, End. They are offsets of
-	// this Generation.
+	// Readers get the offsets from First up to, but not including, End. They are offsets of this Generation.
 	Generation, First, End uint64
+	// Beyond is set by the partition, after Store.Plan.
+	Beyond Beyond
 	// Decompression is set by the reader, after Store.Plan.
 	Decompression Decompression
 
 	cfg    *Config
 	want   target
+	limit  uint64     // the read ends before this offset
+	hidden Ranges     // see Query
 	search backSearch // completes want and count, before the read
 	count  uint32
 	bytes  int
 	spans  []span      // on disk, in order
-	memory []tailBatch // whole records that follow those of the spans, without a gap
+	memory []tailBatch // whole records that follow those of the spans; only hidden ones are left out
 
 	received *Received // replaces spans and memory if another node has read the messages
 
@@ -29,6 +32,15 @@ type Plan struct {
 
 	tailSuspect *atomic.Bool // points to Store.suspect
 }
+
+// Beyond counts the offsets after the end of a partition that transactions keep from its readers.
+type Beyond struct {
+	Aborted  uint64 // up to the stable offset: all are of aborted transactions
+	Unstable uint64 // from the stable offset, at which the oldest open transaction begins
+}
+
+// Total returns the distance from the end to the high watermark, at which the next batch is stored.
+func (b Beyond) Total() uint64 { return b.Aborted + b.Unstable }
 
 // span is the part of a segment that a plan reads from the file: records that are committed and
 // written, and that the plan does not take from memory.
@@ -76,6 +88,10 @@ type Query struct {
 	// Lenient makes the read avoid corruption that cannot be repaired now: the reply ends before the corrupt range,
 	// or starts after it. The read still fails if the first wanted message may be corrupt.
 	Lenient bool
+	// The read passes over the batches at the Hidden offsets, and leaves out the last Withheld offsets of the store. Both
+	// must consist of whole batches. A block has no hidden message, whatever offsets it covers.
+	Hidden   Ranges
+	Withheld uint64
 }
 
 // Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
@@ -84,23 +100,24 @@ func (st *Store) Plan(q Query, p *Plan) {
 	q.First = max(q.First, st.low)
 	p.Reset()
 	p.cfg, p.tailSuspect = &st.cfg, &st.suspect
-	p.Partition, p.Current = st.cfg.Partition, max(st.next, 1)-1
-	p.Generation, p.First, p.End = st.generation, q.First, st.next
+	p.limit, p.hidden = st.next-q.Withheld, q.Hidden
+	p.Partition, p.Current = st.cfg.Partition, max(p.limit, 1)-1
+	p.Generation, p.First, p.End = st.generation, q.First, p.limit
 	p.count, p.bytes, p.lenient, p.salvage = q.Count, q.Bytes, q.Lenient, q.Lenient
 	if p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax
 	}
-	want := target{value: max(q.From, q.First)}
+	want := target{value: q.Hidden.Skip(max(q.From, q.First))}
 	if q.ByTime {
 		want = target{byTime: true, value: q.From, least: q.First}
 	}
 	if q.Last {
-		want.value, p.search = st.segments.countBack(max(min(q.From, st.next), q.First), q.First, q.Count)
+		want.value, p.search = st.segments.countBack(max(min(q.From, p.limit), q.First), q.First, q.Count, q.Hidden)
 		if want.value == p.search.below { // no message precedes those that were counted
 			p.count, p.search = p.count-p.search.wanted, backSearch{}
 		}
 	}
-	if p.count == 0 || want.offset() >= st.next || q.ByTime && q.From > st.time {
+	if p.count == 0 || want.offset() >= p.limit || q.ByTime && q.From > st.time {
 		return
 	}
 	p.want = want
@@ -116,6 +133,12 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 	messages, bytes := uint64(0), 0
 	for i := range batches {
 		r := &batches[i]
+		if r.base >= p.limit {
+			return
+		}
+		if p.hidden.Has(r.base) {
+			continue
+		}
 		p.memory = append(p.memory, *r)
 		bytes += len(r.body)
 		messages += uint64(r.count)
@@ -134,13 +157,14 @@ func (p *Plan) takeSpans(st *Store) bool {
 	messages, bytes := uint64(0), uint64(0)
 	for _, s := range st.segments[st.segments.find(p.want):] {
 		end := st.tail.fileEnd(s)
-		if end == 0 {
+		if end == 0 || s.base >= p.limit {
 			return true
 		}
 		p.spans = append(p.spans, s.span(end, st.tail.hiddenUnwritten(), st.rewriter.tail.unwritten()))
 		if len(p.spans) > 1 && s.base >= p.search.below { // the first span may contribute no message, and so may those that are searched
-			messages += s.messages()
-			bytes += end
+			hidden := min(s.messages(), p.hidden.count(s.base, s.next()))
+			messages += s.messages() - hidden
+			bytes += end - end/max(s.messages(), 1)*hidden
 		}
 		if end < s.size {
 			return true

@@ -27,6 +27,7 @@ type Reply struct {
 	slices  int                        // headers in use
 	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
 	used    int
+	passed  int // bytes of hidden batches
 
 	decompressed []byte // the unused end of a buffer, for the next decompressed batch
 }
@@ -98,7 +99,7 @@ func (r *Reply) reset() {
 	}
 	clear(r.buffers[len(kept):])
 	r.Chunks, r.buffers, r.decompressed = r.Chunks[:0], kept, nil
-	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used = 0, 0, 0, 0, 0, 0
+	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used, r.passed = 0, 0, 0, 0, 0, 0, 0
 }
 
 // buffer returns n bytes that stay untouched until the reply is reused.
@@ -118,13 +119,28 @@ func (r *Reply) buffer(n int) []byte {
 	return b
 }
 
+// window is buffer for the next part of a file. While the reply is empty it reuses the earlier buffers, because any number
+// of hidden batches may precede the first message.
+func (r *Reply) window(n int) []byte {
+	if r.Count == 0 {
+		r.used, r.decompressed = 0, nil
+	}
+	return r.buffer(n)
+}
+
 // add adds the wanted messages of a record and reports whether the reply is full.
 func (r *Reply) add(p *Plan, b batch.Batch, h *recordHead) (full bool, err error) {
 	if !p.wants(h) {
 		return false, nil
 	}
-	if b.IsBlock() {
+	switch {
+	case h.base >= p.limit:
+		return true, nil
+	case b.IsBlock():
 		return r.appendBlock(p, b)
+	case p.hidden.Has(h.base):
+		r.passed += len(b)
+		return r.Count > 0 && r.passed > p.bytes, nil // The next plan starts behind the hidden batches without reading them.
 	}
 	from := uint32(0)
 	if p.want.offset() > h.base {
@@ -214,6 +230,9 @@ func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 }
 // readSpan adds the wanted messages of span i.
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]
+	if i+1 < len(p.spans) && len(p.hidden) > 0 && p.spans[i+1].seg.base <= p.want.offset() {
+		return false, nil
+	}
 	p.suspect = s.seg.position(0, 0)
 	if !p.plain(s) {
 		return p.salvageSpan(s, r)
@@ -225,9 +244,9 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	defer log.Close()
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(p.cfg.Partition), end: s.end, next: s.seg.base,
-		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), buffer: r.buffer,
+		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), buffer: r.window,
 	}
-	if i == 0 {
+	if i == 0 || p.want.offset() > s.seg.base {
 		e, found, err := p.locate(s, log)
 		if err != nil {
 			return false, err
@@ -243,6 +262,10 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		}
 		if !p.wants(&head) {
 			continue // it need not be decrypted
+		}
+		if r.Count == 0 && p.hidden.Has(head.base) && !batch.Batch(b).IsBlock() { // An aborted transaction can be of any size.
+			p.want = target{value: p.hidden.Skip(head.base)}
+			return p.readSpan(i, r)
 		}
 		if b, err = w.decrypt(b); err != nil {
 			return false, err

@@ -1,5 +1,7 @@
 package segment
 
+import "slices"
+
 // ReadAhead reads the messages that a consumer will probably poll next, while the consumer
 // processes the previous response. It is only a cache: the next poll is planned as usual, and gets
 // these messages only if its own plan would read exactly the same. That is safe because the
@@ -16,7 +18,7 @@ type ReadAhead struct {
 // or known corruption.
 func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	a.Reset()
-	next := r.Last + 1
+	next := p.hidden.Skip(r.Last + 1)
 	switch {
 	case r.Count == 0, len(p.spans) == 0, !p.plain(&p.spans[0]), len(p.spans[0].unwritten) > 0:
 		return false
@@ -24,7 +26,7 @@ func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 		return false
 	}
 	a.plan = Plan{cfg: p.cfg, want: target{value: next}, count: p.count, bytes: min(p.bytes, limit), spans: append(a.plan.spans, p.spans[0])}
-	a.plan.Decompression.Pool = p.Decompression.Pool
+	a.plan.limit, a.plan.hidden, a.plan.Decompression.Pool = p.limit, p.hidden, p.Decompression.Pool
 	a.bytes = p.bytes
 	return true
 }
@@ -33,7 +35,8 @@ func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 // any goroutine. It ignores errors, because the poll will run into the same error and report it.
 func (a *ReadAhead) Read() bool {
 	full, err := a.plan.readSpan(0, &a.reply)
-	a.whole = err == nil && full && (a.plan.bytes == a.bytes || a.reply.Count == a.plan.count)
+	limited := a.reply.Count < a.plan.count && (a.reply.Count == 0 || a.reply.Last+1 >= a.plan.limit) // A later plan may have a higher limit.
+	a.whole = err == nil && full && !limited && (a.plan.bytes == a.bytes || a.reply.Count == a.plan.count)
 	return a.whole
 }
 
@@ -44,6 +47,9 @@ func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 		return false
 	}
 	if p.want != a.plan.want || p.search.wanted > 0 || p.count != a.plan.count || p.bytes != a.bytes {
+		return false
+	}
+	if from, to := p.want.value, a.reply.Last+1; to > p.limit || !slices.Equal(p.hidden.Within(from, to), a.plan.hidden.Within(from, to)) {
 		return false
 	}
 	*r, a.reply, a.whole = a.reply, *r, false

@@ -15,16 +15,16 @@ type backSearch struct {
 
 // countBack counts messages backwards from an offset, as far as the segments have no gaps. It returns an offset at or
 // before the first of the wanted messages, and what is left to search for.
-func (l segmentList) countBack(below, first uint64, wanted uint32) (from uint64, left backSearch) {
+func (l segmentList) countBack(below, first uint64, wanted uint32, hidden Ranges) (from uint64, left backSearch) {
 	i := l.find(target{value: below - 1})
 	for ; wanted > 0 && below > first && l[i].removed == 0; i-- {
-		n := min(uint64(wanted), below-max(l[i].base, first))
-		below, wanted = below-n, wanted-uint32(n)
+		reached, n := hidden.countBack(below, max(l[i].base, first), uint64(wanted))
+		below, wanted = reached, wanted-uint32(n)
 	}
 	from = below
 	for found := uint64(0); found < uint64(wanted) && from > first; i-- {
 		if l[i].last < below {
-			found += l[i].messages()
+			found += l[i].messages() - min(l[i].messages(), hidden.count(l[i].base, l[i].next()))
 		}
 		from = max(l[i].base, first)
 	}
@@ -86,5 +86,5 @@ func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint
 		}
 		err = add(s.unwritten[i].body)
 	}
-	return slices.DeleteFunc(offsets, func(o uint64) bool { return o < p.First || o >= below }), from, err
+	return slices.DeleteFunc(offsets, func(o uint64) bool { return o < p.First || o >= below || p.hidden.Has(o) }), from, err
 }

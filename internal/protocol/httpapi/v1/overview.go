@@ -108,6 +108,7 @@ func getOverview(r *request) error {
 	o.checkLimits(r.Server.Broker.Limits().Read())
 	o.checkHolds(q, r.Server.Broker.HeldTopics(ctx))
 	o.checkBackups(r.Conn.View().Backups(), &r.Server.Config.Store, r.Server.Config.Backup.Interval)
+	o.checkTransactions(q)
 	o.checkRestore(q, r.Conn.View())
 	for _, w := range r.warnings.Warnings() {
 		o.addWarning(withNames(q, membership.Nodes, w))

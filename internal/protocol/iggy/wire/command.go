@@ -97,38 +97,41 @@ const (
 	CommandLocate  Command = 9027 // see LocateRequest
 	CommandRelease Command = 9028 // a member gives up the revoked partitions of a LocateRequest
 
-	CommandResetPassword   Command = 9040 // sets the password of another user
-	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
-	CommandCreateUserToken Command = 9042
-	CommandDeleteUserToken Command = 9043
-	CommandGetGrants       Command = 9044 // the permissions of a user with the names of streams and topics, as JSON
-	CommandListConnections Command = 9045 // a page of the connections of one node or of all, as JSON
-	CommandListAudit       Command = 9046 // a page of the recent audit records of all nodes, as JSON
-	CommandListWholeGroups Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
-	CommandGetWholeGroup   Command = 9048 // one of those with its members and partitions, as JSON
-	CommandFindTarget      Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
+	CommandResetPassword    Command = 9040 // sets the password of another user
+	CommandGetUserTokens    Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
+	CommandCreateUserToken  Command = 9042
+	CommandDeleteUserToken  Command = 9043
+	CommandGetGrants        Command = 9044 // the permissions of a user with the names of streams and topics, as JSON
+	CommandListConnections  Command = 9045 // a page of the connections of one node or of all, as JSON
+	CommandListAudit        Command = 9046 // a page of the recent audit records of all nodes, as JSON
+	CommandListWholeGroups  Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
+	CommandGetWholeGroup    Command = 9048 // one of those with its members and partitions, as JSON
+	CommandFindTarget       Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
+	CommandListTransactions Command = 9050 // a page of the unfinished transactions, as JSON
 
 	// These have JSON as their request. Their response is JSON too, with a "result", or with the "code" and the "reason" of a refusal.
-	CommandGetBackups      Command = 9060 // the settings, the running attempt and the kept backups
-	CommandRequestBackup   Command = 9061
-	CommandPinBackup       Command = 9062 // or unpin
-	CommandInitStore       Command = 9063 // starts a new series of backups
-	CommandGetRestore      Command = 9064 // the running or the last restore
-	CommandStartRestore    Command = 9065
-	CommandCancelRestore   Command = 9066
-	CommandResumeRetention Command = 9067 // of restored topics
-	CommandListNodes       Command = 9070
-	CommandListMoves       Command = 9071 // of replicas between nodes
-	CommandUpgradeCluster  Command = 9072 // to the level at which nodes join and leave
-	CommandRemoveNode      Command = 9073
-	CommandKeepNode        Command = 9074 // undoes a removal
-	CommandCheckStop       Command = 9075 // whether a node can stop without the loss of a quorum
-	CommandSetBalance      Command = 9076 // pauses, resumes or throttles the moves
-	CommandGetAllNodes     Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
-	CommandGetReplicas     Command = 9081 // of the partitions of a topic
-	CommandMovePartition   Command = 9082
-	CommandOpenSide        Command = 9083 // makes a connection a side connection of a session
-	CommandBarrier         Command = 9084
+	CommandGetBackups       Command = 9060 // the settings, the running attempt and the kept backups
+	CommandRequestBackup    Command = 9061
+	CommandPinBackup        Command = 9062 // or unpin
+	CommandInitStore        Command = 9063 // starts a new series of backups
+	CommandGetRestore       Command = 9064 // the running or the last restore
+	CommandStartRestore     Command = 9065
+	CommandCancelRestore    Command = 9066
+	CommandResumeRetention  Command = 9067 // of restored topics
+	CommandListNodes        Command = 9070
+	CommandListMoves        Command = 9071 // of replicas between nodes
+	CommandUpgradeCluster   Command = 9072 // to the level at which nodes join and leave
+	CommandRemoveNode       Command = 9073
+	CommandKeepNode         Command = 9074 // undoes a removal
+	CommandCheckStop        Command = 9075 // whether a node can stop without the loss of a quorum
+	CommandSetBalance       Command = 9076 // pauses, resumes or throttles the moves
+	CommandAbortTransaction Command = 9077
+	CommandTransform        Command = 9078 // stores messages and the offset of a group in one transaction
+	CommandGetAllNodes      Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
+	CommandGetReplicas      Command = 9081 // of the partitions of a topic
+	CommandMovePartition    Command = 9082
+	CommandOpenSide         Command = 9083 // makes a connection a side connection of a session
+	CommandBarrier          Command = 9084
 )
 
 // Plane says which component orders and serves a command.
@@ -239,6 +242,7 @@ var commandTable = []commandInfo{
 	{CommandListWholeGroups, "consumer_group.list_whole", OperationNonReplicated, PlaneLocal},
 	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
 	{CommandFindTarget, "user.find_target", OperationNonReplicated, PlaneLocal},
+	{CommandListTransactions, "transaction.list", OperationNonReplicated, PlaneLocal},
 	{CommandGetBackups, "backup.status", OperationNonReplicated, PlaneLocal},
 	{CommandRequestBackup, "backup.request", OperationNonReplicated, PlaneLocal},
 	{CommandPinBackup, "backup.pin", OperationNonReplicated, PlaneLocal},
@@ -254,6 +258,8 @@ var commandTable = []commandInfo{
 	{CommandKeepNode, "node.keep", OperationNonReplicated, PlaneLocal},
 	{CommandCheckStop, "node.can_stop", OperationNonReplicated, PlaneLocal},
 	{CommandSetBalance, "cluster.balance", OperationNonReplicated, PlaneLocal},
+	{CommandAbortTransaction, "transaction.abort", OperationNonReplicated, PlaneLocal},
+	{CommandTransform, "transaction.transform", OperationNonReplicated, PlaneLocal},
 	{CommandGetAllNodes, "cluster.all_nodes", OperationNonReplicated, PlaneLocal},
 	{CommandGetReplicas, "topic.replicas", OperationNonReplicated, PlaneLocal},
 	{CommandMovePartition, "partition.move", OperationNonReplicated, PlaneLocal},

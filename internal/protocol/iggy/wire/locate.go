@@ -9,7 +9,7 @@ import (
 
 const (
 	locateTargetSize = 21
-	locationSize     = 56
+	locationSize     = 64
 
 	// NoCommit is the Commit of a Location if the group has stored no offset.
 	NoCommit = math.MaxUint64
@@ -67,13 +67,14 @@ type Location struct {
 	Commit      uint64 // the offset after the one that the group has stored
 	Purged      uint64 // how many messages the target's incarnation had from the target's offset on, if it has ended
 	Generation  uint64 // of the group; 0 if it has never had an assignment
+	Aborted     uint64 // how many offsets directly before First are of aborted transactions
 }
 
 // AppendLocations appends [u32 count] and the locations.
 func AppendLocations(b []byte, all []Location) []byte {
 	b = le.AppendUint32(b, uint32(len(all)))
 	for _, l := range all {
-		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged, l.Generation} {
+		for _, field := range [...]uint64{l.Incarnation, l.First, l.End, l.Offset, l.Commit, l.Purged, l.Generation, l.Aborted} {
 			b = le.AppendUint64(b, field)
 		}
 	}
@@ -85,6 +86,7 @@ func DecodeLocations(body []byte) (all []Location, err error) {
 	for range c.Count("locations", locationSize) {
 		all = append(all, Location{
 			c.Uint64("incarnation"), c.Uint64("first"), c.Uint64("end"), c.Uint64("offset"), c.Uint64("commit"), c.Uint64("purged"), c.Uint64("generation"),
+			c.Uint64("aborted"),
 		})
 	}
 	if err := c.End(); err != nil {

@@ -17,9 +17,9 @@ func TestLocateBytes(t *testing.T) {
 	if got, err := DecodeLocateRequest(body); err != nil || !reflect.DeepEqual(got, request) || string(request.Append(nil)) != string(body) {
 		t.Errorf("request: %+v, %v", got, err)
 	}
-	locations := []Location{{1, 2, 3, 4, NoCommit, 6, 7}}
+	locations := []Location{{1, 2, 3, 4, NoCommit, 6, 7, 8}}
 	body, _ = hex.DecodeString("01000000" + "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" + "ffffffffffffffff" + "0600000000000000" +
-		"0700000000000000")
+		"0700000000000000" + "0800000000000000")
 	if got, err := DecodeLocations(body); err != nil || !reflect.DeepEqual(got, locations) || string(AppendLocations(nil, locations)) != string(body) {
 		t.Errorf("response: %+v, %v", got, err)
 	}

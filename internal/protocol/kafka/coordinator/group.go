@@ -221,6 +221,22 @@ func (g *Group) MayCommit(q *kmsg.OffsetCommitRequest) *kerr.Error {
 	return err
 }
 
+// MayCommitInTransaction is MayCommit for the offsets of a transaction. As in Kafka, it passes while a rebalance completes,
+// and if the request names no member.
+func (g *Group) MayCommitInTransaction(q *kmsg.TxnOffsetCommitRequest) *kerr.Error {
+	if q.Version < 3 || q.Generation < 0 && q.MemberID == "" && q.InstanceID == nil {
+		return nil
+	}
+	if m := g.member(q.MemberID); !g.Assigns || m != nil && m.Classic() {
+		_, err := g.current(q.MemberID, q.InstanceID, q.Generation)
+		return err
+	}
+	if err := g.HasEpoch(q.MemberID, q.Generation); err != kerr.StaleMemberEpoch {
+		return err
+	}
+	return kerr.IllegalGeneration
+}
+
 // fits reports whether the group stays within its limits if m replaces the member in the argument instead, which may be
 // nil.
 func (g *Group) fits(m, instead *Member) bool {

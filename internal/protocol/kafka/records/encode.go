@@ -17,6 +17,8 @@ type Style struct {
 	AsProduced bool  // each batch keeps the codec that its producer used, instead of Codec
 	AppendTime bool  // records have the server's time, not the producer's
 	Base       int64 // is added to all offsets
+
+	control bool
 }
 
 // joinBelow is the size up to which stored batches are merged before compression.
@@ -59,6 +61,18 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		e.writeHeader(b[start:], s)
 	}
 	return b, plain
+}
+
+// AppendControl appends a batch with one commit marker at an offset. Clients do not hand it to their program, and go on
+// after it. Nothing else takes all of them over a gap at the end of a partition.
+func (e *Encoder) AppendControl(b []byte, offset, time int64) []byte {
+	const version, commit, coordinatorEpoch = "\x00\x00", "\x00\x01", "\x00\x00\x00\x00"
+	start := len(b)
+	e.record = record.Record{Key: []byte(version + commit)}
+	e.base, e.last, e.count, e.baseTime, e.maxTime = offset, offset, 1, time, time
+	b = e.appendRecord(append(b, make([]byte, headerSize)...), 0, []byte(version+coordinatorEpoch))
+	e.writeHeader(b[start:], Style{control: true})
+	return b
 }
 
 // joins reports whether the next stored batch may be added to the record batch. To compress the few messages that
@@ -156,6 +170,9 @@ func (e *Encoder) writeHeader(b []byte, s Style) {
 	attributes := uint16(s.Codec)
 	if s.AppendTime {
 		attributes |= appendTimeBit
+	}
+	if s.control {
+		attributes |= transactionalBit | controlBit
 	}
 	be.PutUint64(b, uint64(e.base))
 	be.PutUint32(b[atLength:], uint32(len(b)-atLeaderEpoch))

@@ -61,9 +61,10 @@ const (
 const (
 	magic = 2
 
-	codecBits       = 0x07
-	appendTimeBit   = 0x08
-	transactionBits = 0x30 // transactional, control
+	codecBits        = 0x07
+	appendTimeBit    = 0x08
+	transactionalBit = 0x10
+	controlBit       = 0x20
 )
 
 var (
@@ -78,6 +79,8 @@ type Produced struct {
 	Sequence int32
 	Count    int32
 	Codec    compression.Codec
+
+	Transactional bool
 
 	// The caller sets these for Decoder.Measure.
 	Bounds      Bounds
@@ -126,7 +129,7 @@ func Parse(b []byte) (Produced, error) {
 	p := Produced{
 		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
 		Count: int32(be.Uint32(b[atCount:])), Codec: compression.Codec(attributes & codecBits),
-		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[headerSize:],
+		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[headerSize:], Transactional: attributes&transactionalBit != 0,
 	}
 	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
 	case length != int64(len(b)):
@@ -135,12 +138,22 @@ func Parse(b []byte) (Produced, error) {
 		return p, fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
 	case p.Count < 1 || last != p.Count-1:
 		return p, invalid("it has %d records, and %d as its last offset delta", p.Count, last)
-	case attributes&transactionBits != 0:
-		return p, invalid("galgo has no transactions; take transactional.id out of the client's settings")
+	case attributes&controlBit != 0:
+		return p, invalid("it is a control batch, which only servers write")
+	case p.Transactional && p.Producer < 0:
+		return p, invalid("it is transactional, but has no producer id")
 	case p.Codec > compression.Zstd:
 		return p, invalid("there is no codec %d", p.Codec)
 	case p.Producer >= 0 && (p.Epoch < 0 || p.Sequence < 0):
 		return p, invalid("it has a producer id with epoch %d and sequence %d, and neither may be negative", p.Epoch, p.Sequence)
 	}
 	return p, nil
+}
+
+// TransactionalProducer returns the producer of a transactional batch, without validating the batch.
+func TransactionalProducer(b []byte) (id int64, epoch int16, ok bool) {
+	if len(b) < headerSize || b[atMagic] != magic || be.Uint16(b[atAttributes:])&transactionalBit == 0 {
+		return 0, 0, false
+	}
+	return int64(be.Uint64(b[atProducer:])), int16(be.Uint16(b[atEpoch:])), true
 }

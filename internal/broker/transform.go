@@ -1,0 +1,226 @@
+package broker
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/groups"
+	"galgo/internal/broker/transactions"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+)
+
+// TransformRequest stores batches and moves the offset of a group in one partition, as one transaction. It has that effect
+// only if the group is still at From, so a retry or a second instance of the program stores nothing twice.
+type TransformRequest struct {
+	Group string `json:"group"`
+	TransformPartition
+	From    TransformPosition `json:"from"`
+	Next    uint64            `json:"next"` // 0 only asks for the position
+	Batches []TransformBatch  `json:"batches"`
+}
+
+// TransformPartition names a partition.
+type TransformPartition struct {
+	Stream    string `json:"stream"`
+	Topic     string `json:"topic"`
+	Partition uint32 `json:"partition"`
+}
+
+// TransformBatch is a batch as a producer sends it, and its destination.
+type TransformBatch struct {
+	TransformPartition
+	Records []byte `json:"records"`
+}
+
+// TransformPosition is the offset that a group reads next in an incarnation of a partition.
+type TransformPosition struct {
+	Incarnation uint64 `json:"incarnation"`
+	Offset      uint64 `json:"offset"`
+}
+
+// TransformResult has the position of the group after a TransformRequest, whether or not that has had its effect.
+type TransformResult struct {
+	TransformPosition
+	First uint64 `json:"first"` // from this offset on, no committed message was deleted
+}
+
+// transformTimeout is how long readers wait if a node fails in the middle of a TransformRequest and its client is gone.
+// transformPatience is how long a request waits for such a transaction before it aborts it.
+const (
+	transformTimeout  = 30 * time.Second
+	transformPatience = 2 * time.Second
+)
+
+// transformQueued is the number of batches that a request sends to a partition at once, which has a short queue. Records
+// whose times lie far apart take a batch each.
+const transformQueued = 8
+
+// transformation is one TransformRequest that is being served.
+type transformation struct {
+	*Query
+	request *TransformRequest
+	source  *metadata.Partition
+}
+
+// Transform serves a request. Its error is a *galgo.Error. After a retriable one the client asks for the position again.
+func (x Transactions) Transform(r *TransformRequest) (TransformResult, error) {
+	t := transformation{Query: x.q, request: r}
+	if err := t.findSource(); err != nil {
+		return TransformResult{}, err
+	}
+	if r.Next > 0 {
+		if err := t.commit(); err != nil {
+			return TransformResult{}, err
+		}
+	}
+	position, err := t.position()
+	stats := t.partitionStats(t.source)
+	return TransformResult{position, stats.IntactFrom(stats.FirstOffset)}, err
+}
+
+func (t *transformation) findSource() error {
+	r, ok := t.request, false
+	if err := galgo.ValidateName(r.Group); err != nil {
+		return galgo.Errorf(galgo.CodeInvalidConsumerGroupName, "the name of the group has %d bytes, want 1 to %d of UTF-8", len(r.Group), galgo.NameMax)
+	}
+	topic, code := fetch.FindServedTopic(t.view, galgo.NamedID(r.Stream), galgo.NamedID(r.Topic))
+	if code != galgo.CodeOK {
+		return &galgo.Error{Code: code}
+	}
+	switch t.source, ok = t.view.Partition(topic, r.Partition); {
+	case !t.allows(metadata.RulePoll, topic.Stream, topic.ID):
+		return galgo.Errorf(galgo.CodeUnauthorized, "the user may not poll the topic %q", r.Topic)
+	case groups.IsForbidden(t.view, t.by.Actor, topic, r.Group):
+		return galgo.Errorf(galgo.CodeUnauthorized, "the group %q belongs to another user; choose another name", r.Group)
+	case groups.HasNativeMembers(t.view, topic, r.Group), groups.Stored(t.view, r.Group).Members > 0:
+		return galgo.Errorf(metadata.GroupInUse, "the group %q has members, which would read the same messages; stop them, or choose another name", r.Group)
+	case !ok:
+		return &galgo.Error{Code: galgo.CodePartitionNotFound}
+	case r.Next > math.MaxInt64 || r.Next > 0 && r.Next <= r.From.Offset:
+		return galgo.Errorf(galgo.CodeInvalidOffset, "the next offset %d does not follow %d", r.Next, r.From.Offset)
+	}
+	return nil
+}
+
+// position reads the newest metadata of this node.
+func (t *transformation) position() (TransformPosition, error) {
+	view := t.conn.broker.backend.View()
+	p, ok := view.PartitionOf(t.source.Group)
+	if !ok {
+		return TransformPosition{}, &galgo.Error{Code: galgo.CodeTransientNotAccepted}
+	}
+	o, _, code := t.conn.consumer.Committed(t.ctx, view, t.request.Group, p)
+	return TransformPosition{p.Incarnation(), uint64(max(o.Next, 0))}, transformError(code)
+}
+
+func transformError(code galgo.Code) error {
+	if code == galgo.CodeOK {
+		return nil
+	}
+	return &galgo.Error{Code: code}
+}
+
+// refusedTransform returns nil for no refusal. If another request has taken the id, the client has to look at the position again.
+func refusedTransform(r transactions.Refusal) error {
+	switch r {
+	case 0:
+		return nil
+	case transactions.Fenced, transactions.UnknownProducer, transactions.WrongState, transactions.Full:
+		return galgo.Errorf(galgo.CodeTransientNotAccepted, "%v", r)
+	}
+	return galgo.Errorf(r.Code(), "%v", r)
+}
+
+// batches checks the batches of the request, and returns them with their consensus groups.
+func (t *transformation) batches() (batches []Batch, partitions []uint64, _ error) {
+	for _, b := range t.request.Batches {
+		to := galgo.Partitioning{Kind: galgo.PartitioningPartition, PartitionID: b.Partition}
+		destination, code := t.conn.Destination(t.by, galgo.NamedID(b.Stream), galgo.NamedID(b.Topic), to)
+		var ref PartitionRef
+		if code == galgo.CodeOK {
+			ref, code = destination.Choose(to)
+		}
+		if code != galgo.CodeOK {
+			return nil, nil, galgo.Errorf(code, "cannot send to partition %d of topic %.255q in stream %.255q: %s", b.Partition, b.Topic, b.Stream, code.Text())
+		}
+		if err := batch.Batch(b.Records).ValidateProduced(); err != nil {
+			return nil, nil, galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)
+		}
+		if n := batch.Batch(b.Records).MessageCount(); n > partition.SequenceCountMax {
+			return nil, nil, galgo.Errorf(galgo.CodeInvalidMessagesCount, "a batch has %d messages, want at most %d", n, partition.SequenceCountMax)
+		}
+		batches, partitions = append(batches, Batch{To: ref, Records: b.Records, Idempotent: true}), append(partitions, ref.group)
+	}
+	return batches, partitions, nil
+}
+
+// commit runs the transaction. All requests for a group and a partition share one transactional id, so none commits between
+// the check of the position and the end.
+func (t *transformation) commit() error {
+	b, group := t.conn.broker, t.request.Group
+	batches, partitions, err := t.batches()
+	if err != nil {
+		return err
+	}
+	sum := sha256.Sum256([]byte(group))
+	id := fmt.Sprintf("%s%.50s-%d-%x", transactions.ReservedPrefix, group, t.source.Group, sum[:8])
+	open, busy := t.view.Unfinished(t.view.TransactionalID(id).OpenTransaction())
+	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformPatience || !b.quotas.Wait(t.ctx, t.by.Actor, metadata.Produce) {
+		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
+	}
+	call := Transaction(t.ctx, t.conn, t.by, id).Reserved()
+	producer, refusal := call.Init(metadata.NoProducer, transformTimeout)
+	if refusal != 0 {
+		return refusedTransform(refusal)
+	}
+	if !b.backend.Current() { // The position must be at least as new as the init.
+		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
+	}
+	if at, err := t.position(); err != nil || at != t.request.From || at.Incarnation != t.source.Incarnation() {
+		return err
+	}
+	proof, refusal := call.Add(producer, partitions)
+	if refusal != 0 {
+		return refusedTransform(refusal)
+	}
+	if err := t.write(producer, proof, batches); err != nil {
+		call.End(producer, false, nil) // If this fails too, the next request or the timeout aborts the transaction.
+		return err
+	}
+	_, refusal = call.End(producer, true, nil)
+	return refusedTransform(refusal)
+}
+
+// write stores the batches and the offset in the transaction.
+func (t *transformation) write(producer metadata.Producer, proof partition.TransactionProof, batches []Batch) error {
+	var rounds [][]Batch
+	sent, queued := map[uint64]int32{}, map[uint64]int{}
+	for _, b := range batches {
+		first, count := sent[b.To.group], int32(b.Records.MessageCount())
+		b.Number, b.Follows, b.Transaction = uint64(partition.NewSequence(producer.Epoch, first, count)), first > 0, proof
+		round := queued[b.To.group] / transformQueued
+		if round == len(rounds) {
+			rounds = append(rounds, nil)
+		}
+		rounds[round] = append(rounds[round], b)
+		sent[b.To.group] += count
+		queued[b.To.group]++
+	}
+	as := &Session{Client: partition.NewTransactionalProducer(producer.ID).ID, Actor: t.by.Actor}
+	for _, round := range rounds {
+		for _, reply := range t.conn.Produce(t.ctx, as, new(int64), round...) {
+			if reply.Code != galgo.CodeOK { // The next request finds out whether the cause lasts.
+				return galgo.Errorf(galgo.CodeTransientNotAccepted, "a partition has not stored its batch: %s", reply.Code.Text())
+			}
+		}
+	}
+	commit := metadata.CommitIn(t.source, int64(t.request.Next), metadata.NoEpoch, "")
+	commit.Transaction = proof.Begun
+	return transformError(t.conn.consumer.CommitInTransaction(t.ctx, t.by.Actor, t.request.Group, commit))
+}

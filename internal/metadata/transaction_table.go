@@ -1,0 +1,265 @@
+package metadata
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"slices"
+	"time"
+)
+
+// Limits of transactions. They affect the result of Apply.
+const (
+	// TransactionPartitionsMax limits the partitions of one transaction.
+	TransactionPartitionsMax = 10_000
+	// TransactionTimeoutMax is the longest timeout, which is the default of Flink.
+	TransactionTimeoutMax = time.Hour
+	// transactionBytes limits the table. A user may add to it while their part is no larger than what is free, so the
+	// first user can take half of it, the next one half of the rest, and so on.
+	transactionBytes = 64 << 20
+	// epochMax is the last epoch of a producer id, as in Kafka.
+	epochMax = math.MaxInt16 - 1
+)
+
+// Producer is one instance of a program with a transactional id. A higher epoch fences it.
+type Producer struct {
+	ID    int64
+	Epoch int16
+}
+
+// NoProducer is named by a new instance.
+var NoProducer = Producer{-1, -1}
+
+// TransactionState is the state of the current or the last transaction of an id. Its numbers are stored.
+type TransactionState uint8
+
+const (
+	TransactionNone TransactionState = iota
+	TransactionOpen
+	TransactionCommitted
+	TransactionAborted
+)
+
+// epochCause says what has raised the epoch of an id. Its numbers are stored.
+type epochCause uint8
+
+const (
+	raisedByOther epochCause = iota // The previous producer is fenced for good.
+	raisedByInit
+	raisedByEnd
+	raisedByAbort // after the timeout, or by an operator
+)
+
+// TransactionalID is the name under which a program runs one transaction at a time, and by which a new instance of the
+// program fences the old one.
+type TransactionalID struct {
+	Name     string
+	Owner    Actor
+	Producer Producer
+	Timeout  uint32 // ms
+	State    TransactionState
+	Begun    uint64 // identifies its current or last transaction; 0 if there is none
+	Version  uint64 // the op of the last init or decision
+	Used     uint64 // its timestamp, in µs
+
+	// previous may repeat the request that has raised its epoch, or go on after an abort.
+	previous Producer
+	cause    epochCause
+}
+
+// OpenTransaction returns Begun if the transaction is open, and otherwise 0.
+func (id *TransactionalID) OpenTransaction() uint64 {
+	if id == nil || id.State != TransactionOpen {
+		return 0
+	}
+	return id.Begun
+}
+
+// Transaction is a transaction that is open, or is decided and has not reached all its partitions.
+type Transaction struct {
+	Begun      uint64 // the op that began it
+	BegunAt    uint64 // µs
+	Name       string // of its id, which may have gone on to later transactions
+	Owner      Actor
+	Producer   Producer
+	Decided    uint64 // the op that decided it; 0 while it is open
+	Committed  bool
+	Partitions []uint64 // their consensus groups, ascending
+}
+
+// Includes reports whether a partition was added to the transaction.
+func (t *Transaction) Includes(group uint64) bool {
+	_, found := slices.BinarySearch(t.Partitions, group)
+	return found
+}
+
+// pendingOffset is an offset of a coordinated group that an open transaction will commit.
+type pendingOffset struct {
+	begun, op uint64
+	group     string
+	partition uint64 // its consensus group
+	purges    uint64
+	offset    CommittedOffset
+}
+
+func orderedKey(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }
+
+// pendingPrefix begins the keys of pendingIndex for a partition and a group.
+func pendingPrefix(partition uint64, group string) string {
+	return orderedKey(partition) + string(appendName(nil, group))
+}
+
+func (p *pendingOffset) key() string {
+	return orderedKey(p.begun) + pendingPrefix(p.partition, p.group)
+}
+func (p *pendingOffset) indexKey() string {
+	return pendingPrefix(p.partition, p.group) + orderedKey(p.begun)
+}
+
+// transactionTable holds the transactional ids, the unfinished transactions, and their offsets.
+type transactionTable struct {
+	ids          table[string, *TransactionalID]
+	unfinished   table[uint64, *Transaction] // by Begun
+	pending      table[string, *pendingOffset]
+	pendingIndex cow[string, *pendingOffset]
+	charged      cow[uint64, int] // bytes, by the Born of the owner
+}
+
+func newTransactionTable() transactionTable {
+	return transactionTable{
+		newTable[string, *TransactionalID](), newTable[uint64, *Transaction](), newTable[string, *pendingOffset](), newCow[string, *pendingOffset](), newCow[uint64, int](),
+	}
+}
+
+func (tt *transactionTable) copied() transactionTable {
+	return transactionTable{tt.ids.copied(), tt.unfinished.copied(), tt.pending.copied(), tt.pendingIndex.copied(), tt.charged.copied()}
+}
+
+func (tt *transactionTable) totalBytes() int {
+	return tt.ids.bytes + tt.unfinished.bytes + tt.pending.bytes
+}
+
+func (tt *transactionTable) charge(owner Actor, bytes int) {
+	if before, _ := tt.charged.get(owner.Born); before+bytes > 0 {
+		tt.charged.set(owner.Born, before+bytes)
+	} else {
+		tt.charged.delete(owner.Born)
+	}
+}
+
+// TransactionBytes returns the bytes that the ids, transactions and pending offsets of a user take, and at how many that
+// user is refused more.
+func (tt *transactionTable) TransactionBytes(owner Actor) (used, most int) {
+	used, _ = tt.charged.get(owner.Born)
+	return used, (used + max(transactionBytes-tt.totalBytes(), 0)) / 2
+}
+
+func (tt *transactionTable) highestCharge() Limit {
+	var highest Actor
+	used := 0
+	tt.charged.all(func(born uint64, bytes int) bool {
+		if bytes > used {
+			highest.Born, used = born, bytes
+		}
+		return true
+	})
+	used, most := tt.TransactionBytes(highest)
+	return Limit{LimitTransactionBytes, uint64(used), uint64(most)}
+}
+
+func (tt *transactionTable) putID(id *TransactionalID) {
+	if old, ok := tt.ids.get(id.Name); !ok || old.Owner != id.Owner {
+		tt.removeID(id.Name)
+		tt.charge(id.Owner, id.size())
+	}
+	tt.ids.set(id.Name, id)
+}
+
+func (tt *transactionTable) removeID(name string) {
+	if old, ok := tt.ids.get(name); ok {
+		tt.charge(old.Owner, -old.size())
+		tt.ids.delete(name)
+	}
+}
+
+func (tt *transactionTable) putTransaction(t *Transaction) {
+	before := tt.unfinished.bytes
+	tt.unfinished.set(t.Begun, t)
+	tt.charge(t.Owner, tt.unfinished.bytes-before)
+}
+
+// finish removes a decided transaction.
+func (tt *transactionTable) finish(begun uint64) {
+	if t, ok := tt.unfinished.get(begun); ok && t.Decided > 0 {
+		tt.charge(t.Owner, -t.size())
+		tt.unfinished.delete(begun)
+	}
+}
+
+// putPending stores an offset of an open transaction.
+func (tt *transactionTable) putPending(p *pendingOffset) {
+	t, _ := tt.unfinished.get(p.begun)
+	before := tt.pending.bytes
+	tt.pending.set(p.key(), p)
+	tt.pendingIndex.set(p.indexKey(), p)
+	tt.charge(t.Owner, tt.pending.bytes-before)
+}
+
+func (tt *transactionTable) removePending(p *pendingOffset) {
+	t, _ := tt.unfinished.get(p.begun)
+	tt.pending.delete(p.key())
+	tt.pendingIndex.delete(p.indexKey())
+	tt.charge(t.Owner, -p.size())
+}
+
+func (tt *transactionTable) pendingIn(partition uint64, group string) iter.Seq[*pendingOffset] {
+	prefix := pendingPrefix(partition, group)
+	return tt.pendingIndex.values(prefix, prefix+orderedKey(math.MaxUint64))
+}
+
+// supersede drops the pending offsets of a group in a partition that were written up to an op. As in Kafka, the offset that
+// was written last wins, and not the one that was committed last.
+func (tt *transactionTable) supersede(partition uint64, group string, op uint64) {
+	if tt.pending.len() == 0 {
+		return
+	}
+	for _, p := range slices.Collect(tt.pendingIn(partition, group)) {
+		if p.op <= op {
+			tt.removePending(p)
+		}
+	}
+}
+
+// HasPendingOffset reports whether an open transaction would commit an offset of a coordinated group in a partition.
+func (tt *transactionTable) HasPendingOffset(partition uint64, group string) bool {
+	for range tt.pendingIn(partition, group) {
+		return true
+	}
+	return false
+}
+
+// TransactionalID returns nil if there is no id of that name.
+func (tt *transactionTable) TransactionalID(name string) *TransactionalID {
+	id, _ := tt.ids.get(name)
+	return id
+}
+
+// CountTransactionalIDs returns the number of ids.
+func (tt *transactionTable) CountTransactionalIDs() int { return tt.ids.len() }
+
+// TransactionalIDs yields the ids by name.
+func (tt *transactionTable) TransactionalIDs() iter.Seq[*TransactionalID] {
+	return func(yield func(*TransactionalID) bool) {
+		tt.ids.all(func(_ string, id *TransactionalID) bool { return yield(id) })
+	}
+}
+
+// Unfinished finds a transaction by the op that began it.
+func (tt *transactionTable) Unfinished(begun uint64) (*Transaction, bool) {
+	return tt.unfinished.get(begun)
+}
+
+// AllUnfinished yields the unfinished transactions, oldest first.
+func (tt *transactionTable) AllUnfinished() iter.Seq[*Transaction] {
+	return tt.unfinished.values(0, math.MaxUint64)
+}

@@ -1,0 +1,60 @@
+package v1
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker"
+)
+
+const (
+	// transactionAlarm is the age from which a transaction that holds back readers is a problem. It is the default timeout of
+	// most clients.
+	transactionAlarm = time.Minute
+	// transactionsChecked bounds the oldest transactions that an overview examines.
+	transactionsChecked = 100
+	seeTransactions     = "GET /v1/transactions lists the open transactions"
+)
+
+func getTransactions(r *request) error {
+	return respondWithPage(r, pageMax, r.Query, func(q *broker.Query, p broker.PageRequest) (broker.TransactionPage, galgo.Code) {
+		return broker.TransactionsOf(q).List(p)
+	})
+}
+
+func abortTransaction(r *request) error {
+	number := r.number("number", 0, 1, math.MaxInt64)
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	return r.administer(http.StatusNoContent, seeTransactions, func(q *broker.Query) (any, error) {
+		page, code := broker.TransactionsOf(q).List(broker.PageRequest{After: broker.TransactionCursor(number - 1), Limit: 1})
+		if code != galgo.CodeOK {
+			return nil, &galgo.Error{Code: code}
+		}
+		if len(page.Transactions) == 0 || page.Transactions[0].Number != number {
+			return nil, galgo.Errorf(galgo.CodeResourceNotFound, "transaction %d has ended, or belongs to another user", number)
+		}
+		return nil, broker.TransactionsOf(q).Abort(page.Transactions[0].ID, number)
+	})
+}
+
+// checkTransactions reports the oldest of the transactions that have held back readers for long.
+func (o *overview) checkTransactions(q *broker.Query) {
+	page, _ := broker.TransactionsOf(q).List(broker.PageRequest{Limit: transactionsChecked})
+	for _, t := range page.Transactions {
+		age := time.Since(t.BegunAt.Time).Round(time.Second)
+		if age < transactionAlarm || t.Held == 0 {
+			continue
+		}
+		next := "it ends at its timeout; to end it now: galgo transaction list, and galgo transaction abort"
+		if t.State != "open" {
+			next = "its outcome is decided, and waits for a partition; galgo cluster status --groups --unwell"
+		}
+		o.report(severityWarning, "transaction_holds_readers", aboutTopic(t.HeldIn), fmt.Sprintf("the transaction of %q began %v ago, and readers wait for %d messages", t.ID, age, t.Held), next)
+		return
+	}
+}
