@@ -166,8 +166,8 @@ clients: ## published clients, installed from their registries, against one node
 	@$(GO) run ./test/clients -clients "$(CLIENTS)"
 
 .PHONY: kafka-programs
-kafka-programs: ## Kafka's compaction tester, Streams, Connect and MirrorMaker; needs Maven and PostgreSQL: PROGRAMS=tester,streams,connect,rights,moving
-	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)"
+kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and Flink; needs Maven and PostgreSQL: PROGRAMS=streams,count,... FAULTS=1h
+	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)" -faults "$(or $(FAULTS),0s)"
 
 .PHONY: sample-clients
 sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)

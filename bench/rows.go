@@ -123,7 +123,7 @@ func stages() []stage {
 		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(), comparisonStage(),
 		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
-	all = append(append(all, kafkaStages()...), eventStage(1, 1), eventStage(3, 1+len(eventLoads)))
+	all = append(append(all, kafkaStages()...), eventStage(1, 1), eventStage(3, 1+len(eventLoads)), transactionStage())
 	for i := range all {
 		for j := range all[i].rows {
 			r := &all[i].rows[j]

@@ -103,3 +103,41 @@ func FuzzTransactionOp(f *testing.F) {
 		}
 	})
 }
+
+func TestDelayedTransactionOpsChangeNothing(t *testing.T) {
+	r := coordinatedRig(t).raise()
+	p := r.transact(TransactionOp{Kind: TransactionInit, Name: "a", Producer: NoProducer}).Producer
+	add, end := TransactionOp{Kind: TransactionAdd, Name: "a", Producer: p}, TransactionOp{Kind: TransactionEnd, Name: "a", Producer: p}
+	delayed := func(op TransactionOp) func() {
+		id := r.m.View().TransactionalID("a")
+		op.After, op.Begun = id.Version, id.OpenTransaction()
+		return func() {
+			t.Helper()
+			before := *r.m.View().TransactionalID("a")
+			r.apply(Input{Operation: schema.OperationTransaction, Body: op.Encode()})
+			if after := *r.m.View().TransactionalID("a"); after != before {
+				t.Errorf("the delayed %+v has changed the id to %+v", op, after)
+			}
+		}
+	}
+	lateEnd, lateAdd := delayed(end), delayed(add)
+	r.transact(add)
+	lateEnd()
+	r.transact(end)
+	lateAdd()
+}
+
+func TestPendingOffsetEndsWithItsGroup(t *testing.T) {
+	r := coordinatedRig(t).raise()
+	p := r.transact(TransactionOp{Kind: TransactionInit, Name: "a", Producer: NoProducer}).Producer
+	commits := commitAt(5)
+	commits[0].Transaction = r.transact(TransactionOp{Kind: TransactionAdd, Name: "a", Producer: p}).Begun
+	r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commits})
+	if !r.m.View().HasPendingOffset(commits[0].Group, "k") {
+		t.Fatal("the offset is not pending")
+	}
+	r.write(galgo.CodeOK, GroupWrite{Name: "k", After: r.op, Delete: true})
+	if r.m.View().HasPendingOffset(commits[0].Group, "k") {
+		t.Error("the next group of that name would get the offset")
+	}
+}

@@ -107,7 +107,7 @@ var table = map[string]row{
 	// Backups.
 	"internal/backup": {internal: own(". backend backup/archive batch clock cluster/peer membership metadata/... partition permission replica storage/cipher storage/objstore vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
-	"internal/backup/archive": {internal: own(". batch clock storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
+	"internal/backup/archive": {internal: own(". batch clock partition storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Replication.

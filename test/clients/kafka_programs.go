@@ -30,7 +30,17 @@ var programScenarios = []programScenario{
 	{"connect", 3, true, runConnect},
 	{"rights", 1, false, runConnectWithFewRights},
 	{"moving", 1, false, runMovingPage},
+	{"copier-1", 1, true, runCopier},
+	{"copier", 3, true, runCopier},
+	{"count", 3, true, runCount},
+	{"source", 3, true, runExactSource},
+	{"flink", 3, true, runFlink},
 }
+
+var (
+	kafkaPrograms = &published{language: "kafka-programs", version: "4.1.1", kafka: "programs", build: mavenBuild}
+	flinkProgram  = &published{language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild}
+)
 
 // choosePrograms returns the scenarios with these names.
 func choosePrograms(names []string) (chosen []programScenario, err error) {
@@ -62,12 +72,17 @@ func runPrograms(ctx context.Context, names []string, keep string) error {
 		return err
 	}
 	defer r.close()
-	kafka := &published{language: "kafka-programs", version: "4.1.1", kafka: "programs", build: mavenBuild}
-	say("%s: installing", kafka.name())
-	if err := kafka.install(ctx, r.cache); err != nil {
-		return err
-	}
 	for _, s := range chosen {
+		kafka := kafkaPrograms
+		if s.name == "flink" { // It brings its own version of Kafka's client.
+			kafka = flinkProgram
+		}
+		if kafka.dir == "" {
+			say("%s: installing", kafka.name())
+			if err := kafka.install(ctx, r.cache); err != nil {
+				return err
+			}
+		}
 		began, result := time.Now(), "passed"
 		if err := r.playPrograms(ctx, s, kafka); err != nil {
 			result, r.failures = "FAILED: "+firstLine(err), append(r.failures, fmt.Errorf("%s: %w", s.name, err))
@@ -99,7 +114,7 @@ type programRun struct {
 const programScenarioMax = 20 * time.Minute
 
 func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *published) error {
-	ctx, stop := context.WithTimeout(ctx, programScenarioMax)
+	ctx, stop := context.WithTimeout(ctx, programScenarioMax+*faultsFor)
 	defer stop()
 	p := &programRun{name: s.name, classpath: kafka.dir + "/target/classes:" + kafka.dir + "/target/dependency/*"}
 	p.ctx, p.cancel = context.WithCancelCause(ctx)

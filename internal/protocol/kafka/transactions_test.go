@@ -371,3 +371,36 @@ func TestTransformStoresEachResultOnce(t *testing.T) {
 	})
 	c.is([]int{len(values), len(slices.Compact(slices.Sorted(slices.Values(values))))}, "[350 350]")
 }
+
+func TestTransactionalIDStaysWithItsUser(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	ann, bob := c.as("ann", 0, true), c.as("bob", 0, true)
+	start := func(by *crew, id string) int16 {
+		return (&transactor{crew: by, id: id, producer: -1, epoch: -1}).init(time.Minute)
+	}
+	c.code(start(ann, "a"), nil)
+	c.code(start(c, "a"), nil) // An operator fences the producer.
+	c.code(start(bob, "a"), kerr.TransactionalIDAuthorizationFailed)
+	c.code(start(ann, "a"), nil)
+	c.code(start(ann, "galgo-transform-crew"), kerr.TransactionalIDAuthorizationFailed)
+	c.ok(c.own.DeleteUser(t.Context(), galgo.NamedID("ann")))
+	c.code(start(bob, "a"), nil)
+}
+
+// Records whose times lie far apart take a batch each, and together are more than a partition queues.
+func TestTransformCopiesABacklog(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	c.makeTopic("out")
+	c.send(0, 490)
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() {
+		ended <- c.Node.Client().Transform(ctx, client.TransformConfig{Topic: crewTopic, Group: "crew", To: "shop.out"}, func(_ context.Context, r *galgo.Record) ([]galgo.Record, error) {
+			return []galgo.Record{{Value: make([]byte, 1000), Time: time.Unix(1e9+7200*int64(r.Offset), 0)}}, nil
+		})
+	}()
+	c.until("all is transformed", func() bool { return fmt.Sprint(c.offsets()) == "[0:500]" || len(ended) > 0 })
+	if stop(); !errors.Is(<-ended, context.Canceled) {
+		t.Error("the transformation has failed")
+	}
+}
