@@ -36,7 +36,7 @@ const (
 )
 
 // Transform reads the records of a topic, and writes those that f returns for each, exactly once: the output and the group's
-// new position are stored in one transaction. It returns when ctx ends, when f fails, or on an error that a retry cannot mend.
+// new position are stored in one transaction. It returns when ctx ends, when f fails, or on an error after which a retry is useless.
 //
 // After a failure, or while another program transforms the same partitions, f may be called again for a record. Only one
 // of its results is stored. An output record goes to the partition of its key, or without a key to the one that corresponds

@@ -51,10 +51,10 @@ type TransformResult struct {
 }
 
 // transformTimeout is how long readers wait if a node fails in the middle of a TransformRequest and its client is gone.
-// transformPatience is how long a request waits for such a transaction before it aborts it.
+// transformTakeover is how long a request waits for such a transaction before it aborts it.
 const (
 	transformTimeout  = 30 * time.Second
-	transformPatience = 2 * time.Second
+	transformTakeover = 2 * time.Second
 )
 
 // transformQueued is the number of batches that a request sends to a partition at once, which has a short queue. Records
@@ -171,7 +171,7 @@ func (t *transformation) commit() error {
 	sum := sha256.Sum256([]byte(group))
 	id := fmt.Sprintf("%s%.50s-%d-%x", transactions.ReservedPrefix, group, t.source.Group, sum[:8])
 	open, busy := t.view.Unfinished(t.view.TransactionalID(id).OpenTransaction())
-	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformPatience || !b.quotas.Wait(t.ctx, t.by.Actor, metadata.Produce) {
+	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformTakeover || !b.quotas.Wait(t.ctx, t.by.Actor, metadata.Produce) {
 		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
 	call := Transaction(t.ctx, t.conn, t.by, id).Reserved()

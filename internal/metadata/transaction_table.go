@@ -5,15 +5,14 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"time"
 )
 
 // Limits of transactions. They affect the result of Apply.
 const (
 	// TransactionPartitionsMax limits the partitions of one transaction.
 	TransactionPartitionsMax = 10_000
-	// TransactionTimeoutMax is the longest timeout, which is the default of Flink.
-	TransactionTimeoutMax = time.Hour
+	// TransactionTimeoutMax is the longest timeout in ms. One hour is the default of Flink.
+	TransactionTimeoutMax = 3_600_000
 	// transactionBytes limits the table. A user may add to it while their part is no larger than what is free, so the
 	// first user can take half of it, the next one half of the rest, and so on.
 	transactionBytes = 64 << 20

@@ -3,7 +3,6 @@ package metadata
 import (
 	"math"
 	"slices"
-	"time"
 )
 
 // TransactionOpKind is the type of a TransactionOp. Its numbers are stored.
@@ -99,7 +98,7 @@ func DecodeTransactionOp(body []byte) (TransactionOp, error) {
 	switch {
 	case o.Kind < TransactionInit || o.Kind > TransactionForget:
 		r.fail(ErrVersion, "kind %d", o.Kind)
-	case (o.Name == "") != (o.Kind >= TransactionFinish), o.Spare < 0, o.Producer.Epoch > epochMax, time.Duration(o.Timeout)*time.Millisecond > TransactionTimeoutMax:
+	case (o.Name == "") != (o.Kind >= TransactionFinish), o.Spare < 0, o.Producer.Epoch > epochMax, o.Timeout > TransactionTimeoutMax:
 		r.fail(ErrCorrupt, "the name, a producer or the timeout is out of range")
 	}
 	return o, r.end()

@@ -174,7 +174,7 @@ func (c Call) finish(begun uint64) bool {
 // Init starts an instance of a producer, which fences all earlier ones and aborts their transaction. An instance that only
 // wants a new epoch names its current one as resumed, and any other metadata.NoProducer.
 func (c Call) Init(resumed metadata.Producer, timeout time.Duration) (metadata.Producer, Refusal) {
-	if timeout < time.Millisecond || timeout > metadata.TransactionTimeoutMax {
+	if timeout < time.Millisecond || timeout > metadata.TransactionTimeoutMax*time.Millisecond {
 		return metadata.NoProducer, InvalidTimeout
 	}
 	result, _, refusal := c.run(metadata.TransactionOp{Kind: metadata.TransactionInit, Producer: resumed, By: c.by, Timeout: uint32(timeout.Milliseconds())}, nil)
