@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -253,20 +252,4 @@ func ExampleTopicOption() {
 	}
 	fmt.Println(topic.MessageExpiry, "µs,", topic.MaxSize, "bytes")
 	// Output: 604800000000 µs, 10737418240 bytes
-}
-
-func ExampleClient_Transform() {
-	c, err := client.Dial(context.Background(), "127.0.0.1:8090", client.WithPassword("iggy", "iggy"))
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer c.Close()
-	log.Print(shout(context.Background(), c))
-}
-
-func shout(ctx context.Context, c *client.Client) error {
-	cfg := client.TransformConfig{Topic: "shop.orders", Group: "shouting", To: "shop.loud"}
-	return c.Transform(ctx, cfg, func(_ context.Context, r *galgo.Record) ([]galgo.Record, error) {
-		return []galgo.Record{{Key: r.Key, Value: bytes.ToUpper(r.Value)}}, nil
-	})
 }

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -96,4 +97,20 @@ func Example_worker() {
 	// billed ada {"order":0}
 	// bob has no address
 	// bob has no address
+}
+
+func shout(ctx context.Context, c *client.Client) error {
+	cfg := client.TransformConfig{Topic: "shop.orders", Group: "shouting", To: "shop.loud"}
+	return c.Transform(ctx, cfg, func(_ context.Context, r *galgo.Record) ([]galgo.Record, error) {
+		return []galgo.Record{{Key: r.Key, Value: bytes.ToUpper(r.Value)}}, nil
+	})
+}
+
+func ExampleClient_Transform() {
+	c, err := client.Dial(context.Background(), "127.0.0.1:8090", client.WithPassword("iggy", "iggy"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	log.Print(shout(context.Background(), c))
 }

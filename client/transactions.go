@@ -16,7 +16,8 @@ type Transaction struct {
 	BegunAt       time.Time `json:"begun_at"`
 	TimeoutMillis uint32    `json:"timeout_ms"`
 	Topics        []string  `json:"topics"`
-	Held          uint64    `json:"held_messages"` // that readers wait for because of it
+	Groups        []string  `json:"groups"`        // whose offsets it would commit
+	Held          uint64    `json:"held_messages"` // that readers wait for, in the partitions in which it is the oldest
 }
 
 // Transactions lists the unfinished transactions, oldest first: the user's own, or all with the permission read_servers.

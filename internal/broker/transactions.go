@@ -65,6 +65,8 @@ type UnfinishedTransaction struct {
 	BegunAt Time     `json:"begun_at"`
 	Timeout uint32   `json:"timeout_ms"`
 	Topics  []string `json:"topics"`
+	// Groups has those whose offsets the transaction would commit. A member that takes over their partitions waits for it.
+	Groups []string `json:"groups"`
 	// Held counts the messages that readers wait for, in the partitions in which this is the oldest transaction.
 	Held uint64 `json:"held_messages"`
 
@@ -109,6 +111,7 @@ func (x Transactions) List(r PageRequest) (TransactionPage, galgo.Code) {
 func (x Transactions) describe(t *metadata.Transaction) UnfinishedTransaction {
 	q := x.q
 	row := UnfinishedTransaction{ID: t.Name, Number: t.Begun, State: "open", BegunAt: Time{time.UnixMicro(int64(t.BegunAt))}, Topics: []string{}}
+	row.Groups = q.view.PendingGroups(t.Begun)
 	if t.Committed {
 		row.State = "committing"
 	} else if t.Decided > 0 {

@@ -188,7 +188,9 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	}
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.e.globals.timeout)
 	defer cancel()
-	err = cmp.Or(err, c.out.flush())
+	if err = cmp.Or(err, c.out.flush()); err == nil && cfg.End == client.End() {
+		noteHeldMessages(closing, c.e, conn, cfg.Topics)
+	}
 	if !errors.Is(err, client.ErrRetryBudget) {
 		err = cmp.Or(err, c.commit(closing))
 	} else {

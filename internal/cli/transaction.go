@@ -20,7 +20,7 @@ the id, or manage_topics.`
 		subs: []*command{
 			{
 				use: "list", aliases: []string{"l", "ls"}, short: "List the open transactions, oldest first", args: exactly(0), connects: true,
-				long: "List the transactions that are open, or whose outcome has not reached all partitions.\nHeld counts the messages that readers wait for because of each.",
+				long: "List the transactions that are open, or whose outcome has not reached all partitions.\nHeld counts the messages that readers wait for, in the partitions in which it is the oldest.\nGroups are those whose offsets it would commit; their new members wait for it.",
 				run:  listTransactions,
 			},
 			abort,
@@ -34,12 +34,23 @@ func listTransactions(ctx context.Context, e *env, _ []string) error {
 		if err != nil {
 			return err
 		}
-		t := table{{"ID", "User", "State", "Begun", "Timeout", "Held", "Topics"}}
+		t := table{{"ID", "User", "State", "Begun", "Timeout", "Held", "Topics", "Groups"}}
 		for _, x := range all {
-			t.add(x.ID, x.User, x.State, dateCell(uint64(x.BegunAt.UnixMicro())), durationCell(uint64(x.TimeoutMillis)*1000), x.Held, strings.Join(x.Topics, " "))
+			t.add(x.ID, x.User, x.State, dateCell(uint64(x.BegunAt.UnixMicro())), durationCell(uint64(x.TimeoutMillis)*1000), x.Held, strings.Join(x.Topics, " "), strings.Join(x.Groups, " "))
 		}
 		return e.print(append([]client.Transaction{}, all...), t)
 	})
+}
+
+// noteHeldMessages explains why a read to the end has left out messages. It ignores errors, because the read has succeeded.
+func noteHeldMessages(ctx context.Context, e *env, c *client.Client, topics []string) {
+	all, _ := c.Admin().Transactions(ctx)
+	for _, t := range all {
+		if t.Held > 0 && slices.ContainsFunc(t.Topics, func(topic string) bool { return slices.Contains(topics, topic) }) {
+			e.say("Later messages wait for the open transaction of %q; see galgo transaction list.", t.ID)
+			return
+		}
+	}
 }
 
 // abortTransaction names the transaction by its number, because its producer may begin the next one during the question.

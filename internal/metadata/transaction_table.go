@@ -237,6 +237,21 @@ func (tt *transactionTable) HasPendingOffset(partition uint64, group string) boo
 	return false
 }
 
+// pendingOf yields the offsets that an open transaction would commit.
+func (tt *transactionTable) pendingOf(begun uint64) iter.Seq[*pendingOffset] {
+	return tt.pending.values(orderedKey(begun), orderedKey(begun+1))
+}
+
+// PendingGroups returns the groups whose offsets an open transaction would commit, by name.
+func (tt *transactionTable) PendingGroups(begun uint64) []string {
+	groups := []string{}
+	for p := range tt.pendingOf(begun) {
+		groups = append(groups, p.group)
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
 // TransactionalID returns nil if there is no id of that name.
 func (tt *transactionTable) TransactionalID(name string) *TransactionalID {
 	id, _ := tt.ids.get(name)

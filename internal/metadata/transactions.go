@@ -189,7 +189,7 @@ func (x transactor) abort(id *TransactionalID, op *TransactionOp) TransactionOut
 func (x transactor) decide(id *TransactionalID, commit bool) {
 	tt := &x.transactions
 	edits := map[string]*subscriptionEdit{}
-	for _, p := range slices.Collect(tt.pending.values(orderedKey(id.Begun), orderedKey(id.Begun+1))) {
+	for _, p := range slices.Collect(tt.pendingOf(id.Begun)) {
 		tt.removePending(p)
 		if g := x.groupOf(p); commit && g != nil {
 			if edits[p.group] == nil {

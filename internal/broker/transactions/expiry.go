@@ -26,10 +26,10 @@ type expiry struct {
 	op uint64    // An id that was used since is not idle, whatever the wall clock says.
 }
 
-// due returns the ids to forget now. It looks only every expiryInterval.
-func (e *expiry) due(view *metadata.View, now time.Time) (forget []metadata.IdleID) {
+// due returns the ids to forget now. The last early of them have not reached idRetention. It looks only every expiryInterval.
+func (e *expiry) due(view *metadata.View, now time.Time) (forget []metadata.IdleID, early int) {
 	if !e.at.IsZero() && now.Sub(e.at) < expiryInterval {
-		return nil
+		return nil, 0
 	}
 	byUser := map[metadata.Actor][]*metadata.TransactionalID{}
 	for id := range view.TransactionalIDs() {
@@ -44,11 +44,11 @@ func (e *expiry) due(view *metadata.View, now time.Time) (forget []metadata.Idle
 	for _, owner := range slices.SortedFunc(maps.Keys(byUser), func(a, b metadata.Actor) int { return cmp.Compare(a.Born, b.Born) }) {
 		_, most := view.TransactionBytes(owner)
 		for _, id := range surplus(byUser[owner], min(idsKept, most/2/idBytes)) {
-			forget = append(forget, metadata.IdleID{Name: id.Name, Version: id.Version})
+			forget, early = append(forget, metadata.IdleID{Name: id.Name, Version: id.Version}), early+1
 		}
 	}
 	e.at, e.op = now, view.Op()
-	return forget
+	return forget, early
 }
 
 // surplus returns all but kept of a user's idle ids. Flink takes a new id for each checkpoint, which differs from the last in

@@ -24,7 +24,8 @@ func (c *cluster) create(name string) {
 }
 
 func (c *cluster) expire(e *expiry) {
-	for idle := range slices.Chunk(e.due(c.View(), c.now), metadata.TransactionListMax) {
+	forget, _ := e.due(c.View(), c.now)
+	for idle := range slices.Chunk(forget, metadata.TransactionListMax) {
 		c.apply(metadata.TransactionOp{Kind: metadata.TransactionForget, Idle: idle})
 	}
 }

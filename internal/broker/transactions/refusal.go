@@ -39,7 +39,7 @@ var reasons = map[Refusal]string{
 	Unauthorized:      "the transactional id belongs to another user or begins with " + ReservedPrefix + ", or this user may neither send nor poll; choose another id, or add an ACL for it",
 	InvalidID:         "a transactional id must have 1 to 255 bytes of UTF-8",
 	InvalidTimeout:    "the timeout of a transaction must be between 1 ms and 1 hour",
-	UnknownProducer:   "the transactional id does not have this producer id, or was forgotten after 7 days without use; start the producer again",
+	UnknownProducer:   "the transactional id does not have this producer id, or was forgotten: after 7 days without use, or earlier if its user has over 32,768 unused ids; start the producer again",
 	Fenced:            "the transaction has timed out or was aborted by an operator, or another instance has taken its id",
 	WrongState:        "the transaction is not open, does not include the partition, or has ended the other way",
 	TooManyPartitions: "a transaction may write to 10,000 partitions; abort it, and use smaller ones",

@@ -30,6 +30,7 @@ type supervisor struct {
 	looked    uint64               // the op of the last look
 	next      uint64               // the transaction at which the next look starts to finish them
 	expiry    expiry
+	warned    time.Time // of ids that are forgotten early
 }
 
 // Run supervises the transactions whenever this node is the primary of the metadata, until ctx ends. Every node must run it.
@@ -74,7 +75,13 @@ func (w *supervisor) look(view *metadata.View, now time.Time) {
 		}
 	}
 	w.deadlines, w.looked = deadlines, view.Op()
-	for idle := range slices.Chunk(w.expiry.due(view, now), metadata.TransactionListMax) {
+	forget, early := w.expiry.due(view, now)
+	if early > 0 && (w.warned.IsZero() || now.Sub(w.warned) >= time.Hour) { // Flink stays at this limit for as long as it runs.
+		w.warned = now
+		w.cfg.Warn("a user has too many unused transactional ids, so the oldest are forgotten early; that is harmless if each id is used once, as in Flink",
+			slog.String("example", forget[len(forget)-1].Name), slog.Int("ids", early), slog.Int("limit", idsKept))
+	}
+	for idle := range slices.Chunk(forget, metadata.TransactionListMax) {
 		propose(w.cfg.Backend, &metadata.TransactionOp{Kind: metadata.TransactionForget, Idle: idle}, func(metadata.Response) {})
 	}
 }

@@ -245,6 +245,9 @@ func TestOffsetsCommitWithTheirTransaction(t *testing.T) {
 		}{{3, false, "-1"}, {4, true, "4"}, {5, false, "4"}} {
 			c.code(x.commitOffset(outsider, step.offset), nil)
 			c.is(c.stableOffset(), "UNSTABLE_OFFSET_COMMIT")
+			open, err := c.own.Admin().Transactions(t.Context())
+			c.ok(err)
+			c.is(open[0].Groups, "[crew]")
 			c.code(x.end(step.commit), nil)
 			c.is(c.stableOffset(), step.want)
 		}

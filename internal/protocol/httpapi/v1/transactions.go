@@ -47,14 +47,18 @@ func (o *overview) checkTransactions(q *broker.Query) {
 	page, _ := broker.TransactionsOf(q).List(broker.PageRequest{Limit: transactionsChecked})
 	for _, t := range page.Transactions {
 		age := time.Since(t.BegunAt.Time).Round(time.Second)
-		if age < transactionAlarm || t.Held == 0 {
+		if age < transactionAlarm || t.Held == 0 && len(t.Groups) == 0 {
 			continue
 		}
 		next := "it ends at its timeout; to end it now: galgo transaction list, and galgo transaction abort"
 		if t.State != "open" {
 			next = "its outcome is decided, and waits for a partition; galgo cluster status --groups --unwell"
 		}
-		o.report(severityWarning, "transaction_holds_readers", aboutTopic(t.HeldIn), fmt.Sprintf("the transaction of %q began %v ago, and readers wait for %d messages", t.ID, age, t.Held), next)
+		about, effect := subject{}, fmt.Sprintf("new members of the groups %q wait for its offsets", t.Groups)
+		if t.Held > 0 {
+			about, effect = aboutTopic(t.HeldIn), fmt.Sprintf("readers wait for %d messages", t.Held)
+		}
+		o.report(severityWarning, "transaction_holds_readers", about, fmt.Sprintf("the transaction of %q began %v ago, and %s", t.ID, age, effect), next)
 		return
 	}
 }
