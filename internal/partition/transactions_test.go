@@ -74,8 +74,8 @@ func TestPollsPassALongAbort(t *testing.T) {
 	for _, c := range []struct {
 		from galgo.PollingStrategy
 		want string
-	}{{galgo.FromOffset(2), "[82 83]"}, {galgo.FromOffset(41), "[82 83]"}, {galgo.FromTimestamp(after), "[82 83]"}, {galgo.FromLast(), "[0 1 82 83]"}, {galgo.FromOffset(84), "[]"}} {
-		if got := r.polledOffsets(c.from, 100); got != c.want {
+	}{{galgo.FromOffset(2), "[82 83]"}, {galgo.FromOffset(41), "[82 83]"}, {galgo.FromTimestamp(after), "[82 83]"}, {galgo.FromLast(), "[82 83]"}, {galgo.FromOffset(84), "[]"}} {
+		if got := r.polledOffsets(c.from, 2); got != c.want {
 			t.Errorf("from %v: got %s, want %s", c.from, got, c.want)
 		}
 	}

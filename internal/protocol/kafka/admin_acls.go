@@ -161,6 +161,8 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation) (b binding, _ apiError) {
 		err = errors.New("want an allow binding with a literal or a prefixed pattern")
 	case c.Host != anyHost:
 		err = errors.New("bindings for a host are not supported; want the host *")
+	case strings.HasPrefix(b.user, "CN="):
+		err = fmt.Errorf("the principal is %.100q, but a certificate signs in as its common name alone; want User: and that name", c.Principal)
 	case !isUser || b.user != metadata.Wildcard && schema.ValidateUsername(b.user) != nil:
 		err = fmt.Errorf("the principal is %.100q; want User:* or User: and a name of %d to %d bytes", c.Principal, galgo.UsernameMin, galgo.UsernameMax)
 	}

@@ -183,8 +183,8 @@ func TestACLsWithoutEffectAreRefused(t *testing.T) {
 	if codes := createACLs(n.Dial(), aclOf("* read topic t"), deny); slices.Contains(codes, 0) {
 		t.Errorf("beside a deny binding: %v", codes)
 	}
-	codes := createACLs(n.Dial(), host, group, aclOf("ann cluster_action cluster kafka-cluster"), aclOf("ann all delegation_token x"), aclOf("ann any topic t"), good)
-	if got := listACLs(n, everyACL()); fmt.Sprint(codes) != "[42 42 42 42 42 0]" || got != "ann read topic t" {
+	codes := createACLs(n.Dial(), host, group, aclOf("CN=ann read topic t"), aclOf("ann cluster_action cluster kafka-cluster"), aclOf("ann all delegation_token x"), aclOf("ann any topic t"), good)
+	if got := listACLs(n, everyACL()); fmt.Sprint(codes) != "[42 42 42 42 42 42 0]" || got != "ann read topic t" {
 		t.Errorf("%v: %s", codes, got)
 	}
 }

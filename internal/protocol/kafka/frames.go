@@ -14,6 +14,7 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
+	"galgo/internal/metadata"
 	"galgo/internal/protocol/transport"
 )
 
@@ -72,11 +73,16 @@ func (c *connection) awaitSendQuota(r *request) error {
 		r.conn = c.conn.Fork(c.conn.Protocol)
 		c.signInWithoutSASL(r)
 	}
-	for {
-		if err := c.conn.AwaitSendQuota(r.ctx, c.login.session); !errors.Is(err, broker.ErrOverQuota) {
-			return err
-		}
+	if c.login.session == nil || r.server.broker.Quotas().Delay(c.login.session.Actor, metadata.Produce) == 0 {
+		return nil
 	}
+	began, err := time.Now(), broker.ErrOverQuota
+	for errors.Is(err, broker.ErrOverQuota) {
+		err = c.conn.AwaitSendQuota(r.ctx, c.login.session)
+	}
+	r.throttled = time.Since(began)
+	c.login.throttled += r.throttled
+	return err
 }
 
 // fill reads a frame for which the request has reserved held bytes of Server.requestMemory.

@@ -57,7 +57,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 			partitions[i].Default()
 			partitions[i].Partition, partitions[i].BaseOffset = p.Partition, -1
 			d := delivery{response: &partitions[i], transaction: transaction}
-			if code, why := checkProduce(q); code != nil {
+			if code, why := checkProduce(q, r.throttled); code != nil {
 				d.refuse(r, code, why)
 			} else {
 				d.start(ctx, &redirects, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records, q.Acks)
@@ -86,12 +86,15 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 
 const oldProduce = "message formats older than Kafka 0.11 are not supported; if the client has a setting for Kafka's version, set it to 2.8.0"
 
-func checkProduce(q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
+func checkProduce(q *kmsg.ProduceRequest, throttled time.Duration) (_ *kerr.Error, why string) {
 	switch {
 	case q.Version < produceBatchesFrom:
 		return kerr.UnsupportedVersion, oldProduce
 	case q.Acks < -1 || q.Acks > 1:
 		return kerr.InvalidRequiredAcks, "want acks of all, 1 or 0"
+	case q.Acks != 0 && throttled > max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin):
+		// Its client has probably sent it again. Both copies would be stored, and would make the next retry late too.
+		return kerr.RequestTimedOut, "the request has waited for the user's producer_byte_rate beyond its timeout, and is not stored"
 	}
 	return nil, ""
 }

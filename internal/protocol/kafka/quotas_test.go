@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/client"
@@ -123,5 +125,22 @@ func TestQuotasBindEveryProtocol(t *testing.T) {
 				t.Errorf("%d bytes took %v", count*size, time.Since(began))
 			}
 		})
+	}
+}
+
+func TestRequestThatOutwaitsItsTimeoutIsNotStored(t *testing.T) {
+	t.Parallel()
+	n := withTopic(kafkatest.Start(t), 1)
+	if err := setQuota(t, n, "user", nil, kadm.AlterClientQuotaOp{Key: "producer_byte_rate", Value: 10_000}); err != nil {
+		t.Fatal(err)
+	}
+	c, q := n.Dial(), produceOf(0, producedBy(-1, -1, -1, []kmsg.Record{{Value: make([]byte, 80_000)}}))
+	q.TimeoutMillis = 1000
+	var codes []int16
+	for range 3 {
+		codes = append(codes, producedIn(c.Ask(q)).ErrorCode)
+	}
+	if want := []int16{0, kerr.RequestTimedOut.Code, 0}; !slices.Equal(codes, want) {
+		t.Errorf("got the codes %v, want %v", codes, want)
 	}
 }

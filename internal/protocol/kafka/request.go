@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,6 +36,8 @@ type request struct {
 	closeReason      error // if set, the connection closes after this request for this reason
 	charged          bool  // the request has reserved memory from the server's pools
 	refreshed, fresh bool  // see refresh
+
+	throttled time.Duration // how long a Produce request has waited for its user's quota
 }
 
 // afterwards runs f when the response has been written or abandoned.

@@ -38,8 +38,13 @@ type login struct {
 	overdue     *time.Timer
 	claims      authn.Claims
 	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
+	throttled   time.Duration   // the waits for the quota since the last login
 	session     *broker.Session // nil until the user is known
 }
+
+// throttledGraceMax bounds how long a login outlasts its token, because the requests that were sent in time, and the next
+// login behind them, have waited for a quota.
+const throttledGraceMax = 5 * time.Minute
 
 // gate authenticates a request. If the request must not be served, gate returns the handler that
 // rejects it.
@@ -63,7 +68,7 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	if !r.conn.Auth().Renewable(&c.login.claims) {
 		return closing(errors.New("the connection's access token has expired or was deleted"))
 	}
-	if end := c.login.deadline; !end.IsZero() && time.Now().After(end) {
+	if end := c.login.deadline; !end.IsZero() && time.Now().After(end.Add(min(c.login.throttled, throttledGraceMax))) {
 		return closing(errors.New("the connection's token has expired, and the client has not signed in again"))
 	}
 	r.who, r.session = &who, c.login.session
@@ -179,7 +184,7 @@ func (s saslResult) respond(r *request) kmsg.Response {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, s.wrong)
 	}
 	response := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(s.success)}
-	l.deadline = s.deadline
+	l.deadline, l.throttled = s.deadline, 0
 	if expiry, expires := r.conn.Auth().Expiry(&l.claims); expires {
 		l.deadline = expiry
 	}
