@@ -101,6 +101,8 @@ func TestEveryRouteChecksRights(t *testing.T) {
 			user.Do(o.line, "").Want(200, `s":[]}`)
 		case strings.HasSuffix(id, "WholeGroup"): // A 403 would tell that the group exists.
 			user.Do(o.line, bodies[id]).Want(404, "lacks the permission read_topic")
+		case id == "abortTransaction": // The same holds for a transaction.
+			user.Do(o.line, "").Want(404)
 		default:
 			if a := user.Do(o.line, bodies[id]).Want(403); strings.Contains(a.Body, "for this operation") {
 				t.Errorf("%s does not name the missing permission; add it to the table needs: %s", o.line, a.Body)

@@ -104,7 +104,7 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("DELETE "+userPath+"/tokens/{token}", change, deleteToken),
 		a.route("GET /v1/clients", read, getClients),
 		a.route("GET /v1/audit", read, getAudit),
-		a.route("GET /v1/transactions", read, getTransactions),
+		a.route("GET /v1/transactions", read, listTransactions),
 		a.route("DELETE /v1/transactions/{number}", change, abortTransaction),
 
 		a.route("GET /v1/backups", read, getBackups),

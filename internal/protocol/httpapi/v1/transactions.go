@@ -19,7 +19,7 @@ const (
 	seeTransactions     = "GET /v1/transactions lists the open transactions"
 )
 
-func getTransactions(r *request) error {
+func listTransactions(r *request) error {
 	return respondWithPage(r, pageMax, r.Query, func(q *broker.Query, p broker.PageRequest) (broker.TransactionPage, galgo.Code) {
 		return broker.TransactionsOf(q).List(p)
 	})
