@@ -210,7 +210,7 @@ func (h *queueHistory) disturb(round int) {
 	}
 	faults := [...]struct{ begin, end func() }{
 		{s.kill, s.start},
-		{func() { s.signal(syscall.SIGSTOP) }, func() { s.signal(syscall.SIGCONT) }},
+		{func() { s.cmd.Process.Signal(syscall.SIGSTOP) }, func() { s.cmd.Process.Signal(syscall.SIGCONT) }},
 		{func() { links(h.c.cut) }, func() { links(h.c.heal) }},
 	}
 	fault := faults[round%len(faults)]
