@@ -137,6 +137,8 @@ call("removeNode", "n", body=models.NodeRemoval(), refused=True)
 call("setBalance", body=models.BalanceChange(paused=True), refused=True)
 for operation in "getMe", "getOverview", "getConfig", "getOpenAPI", "listStreams", "listTopics", "listGroups":
     call(operation)
+assert call("listTransactions").transactions == []
+call("abortTransaction", 1, refused=True)
 call("deleteGroup", "a/1", "t", "g")
 for operation in "getTopic", "listTopicGroups", "purgeTopic", "deleteTopic":
     call(operation, "a/1", "t")
