@@ -18,6 +18,8 @@ type undecided struct {
 	bodies [][]byte
 }
 
+func (u *undecided) View() *metadata.View { return metadata.New().View() }
+
 func (u *undecided) Metadata(req metadata.Request, done func(metadata.Response)) {
 	u.bodies = append(u.bodies, req.Body)
 	done(metadata.Response{Outcome: metadata.OutcomeResult, Code: galgo.CodeTransientNotCommitted})
