@@ -85,7 +85,7 @@ func TestHTTPSOnAFreePort(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := runConfig()
-	c.HTTP.TLS = config.TLS{Enabled: true, Certificate: config.Certificate{CertFile: file, KeyFile: file}}
+	c.HTTP.TLS.Enabled, c.HTTP.TLS.CertFile, c.HTTP.TLS.KeyFile = true, file, file
 	current := serveUntilTheEnd(t, c, slog.DiscardHandler)
 	roots := x509.NewCertPool()
 	roots.AddCert(donor.Certificate())

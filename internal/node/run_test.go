@@ -301,7 +301,7 @@ func TestCrashReleasesMembers(t *testing.T) {
 	}
 }
 
-// message_expiry is applied at the configured interval.
+// Retention runs at the configured interval. Without the cleaner its passes have no limits, but still remove aborted messages.
 func TestMessagesAreCleanedAtIntervals(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		c := runConfig()
@@ -315,11 +315,8 @@ func TestMessagesAreCleanedAtIntervals(t *testing.T) {
 			defer close(done)
 			n.applyRetention(work, func() { once.Do(func() { close(cleans) }) })
 		}()
-		if enabled {
-			<-cleans
-			stop()
-		}
-		<-done
+		<-cleans
 		stop()
+		<-done
 	}
 }
