@@ -81,7 +81,7 @@ func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Op
 	switch {
 	case replacesFounder && errors.Is(err, peer.ErrDenied):
 		// Below level 4 the peers accept the disk as that of the founder. Otherwise they refuse it, and this is the reason.
-		c.node.log.Info("the cluster admits no new nodes, as below level 4; this node tries to replace its lost disk instead", "reason", err)
+		c.node.log.Info("the request to join was denied; trying to rejoin as an original member with a new disk, which works only below level 4", "reason", err)
 		c.denial = err
 		return removeJoinFile(c.disk)
 	case err != nil:
