@@ -110,6 +110,13 @@ func (a ACL) Matches(name string) bool {
 	return a.Name == name || a.Name == Wildcard
 }
 
+// reserves reports whether the ACL gives its user some groups or transactional ids. One for all names reserves none, because
+// it would stop the new programs of all other users.
+func (a ACL) reserves() bool {
+	uses := a.Resource == ACLOnGroup && a.Operation.implied()&(1<<ACLRead) != 0 || a.Resource == ACLOnTransactionalID && a.Operation.implied()&(1<<ACLWrite) != 0
+	return uses && (a.Prefixed || a.Name != Wildcard)
+}
+
 // CompareACLs is the order in which ACLs are stored.
 func CompareACLs(a, b ACL) int {
 	switch {

@@ -102,3 +102,22 @@ func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
 		t.Errorf("%v ACLs after the restore, and %v after its removal", restored, counts())
 	}
 }
+
+func TestReservationsFollowTheACLs(t *testing.T) {
+	s, group := newState(), []ACL{{ACLOnGroup, true, "pay", ACLRead}}
+	s.principals.apply(&PrincipalChange{Name: "ann", Add: group})
+	s.principals.apply(&PrincipalChange{Name: "bob", Add: group})
+	s.principals.rename("ann", "anna")
+	s.principals.remove("bob")
+	loaded, r := newState(), reader{b: s.encodeSections()}
+	loaded.decodeSections(&r)
+	earlier := s.principals.copied()
+	s.principals.apply(&PrincipalChange{Name: "anna", Remove: group})
+	got := []bool{
+		loaded.principals.isReserved(ACLOnGroup, "payments"), earlier.isReserved(ACLOnGroup, "pay"),
+		earlier.isReserved(ACLOnTransactionalID, "pay"), earlier.isReserved(ACLOnGroup, "pa"), s.principals.isReserved(ACLOnGroup, "pay"),
+	}
+	if want := []bool{true, true, false, false, false}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

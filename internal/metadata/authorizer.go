@@ -132,6 +132,7 @@ func (a authorizer) HasGroupACL(who Actor, group string) bool {
 
 // MayUseTransactionalID reports whether a user may run transactions under a name, and so fence its current producer. The id
 // belongs to the user who initialised it first. If that user is deleted, others may use it only for a request that aborts.
+// Nobody takes an id that an ACL gives to another user.
 func (a authorizer) MayUseTransactionalID(who Actor, name string, aborts bool) bool {
 	id := a.s.transactions.TransactionalID(name)
 	switch {
@@ -139,7 +140,7 @@ func (a authorizer) MayUseTransactionalID(who Actor, name string, aborts bool) b
 		return false
 	case id != nil && id.Owner == who, a.granted(who.User, ACLOnTransactionalID, name)&(1<<ACLWrite) != 0:
 		return true
-	case id == nil || aborts && a.s.users.isDeleted(id.Owner):
+	case (id == nil || aborts && a.s.users.isDeleted(id.Owner)) && !a.s.principals.isReserved(ACLOnTransactionalID, name):
 		return a.AllowsSomewhere(who, RuleSend) || a.AllowsSomewhere(who, RulePoll)
 	}
 	return a.AllowsEverywhere(who, RuleManageTopic)

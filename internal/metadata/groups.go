@@ -20,6 +20,8 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return outdated()
 	case s.groups.names.has(groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
+	case s.isGroupReservedForOthers(c.user, req.Name):
+		return rejected(galgo.CodeUnauthorized)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:
 		return rejected(fullCode(schema.OperationCreateConsumerGroup))
 	case old.NextConsumerGroup >= ConsumerGroupsMax:

@@ -53,7 +53,64 @@ func (p *Principal) size() int {
 func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.ACLs) == 0 }
 
 // principalTable holds the principals that are not empty.
-type principalTable struct{ byName table[string, *Principal] }
+type principalTable struct {
+	byName   table[string, *Principal]
+	reserved cow[string, int] // the number of ACLs, by their reservationKey
+}
+
+func newPrincipalTable() principalTable {
+	return principalTable{newTable[string, *Principal](), newCow[string, int]()}
+}
+
+func (pt *principalTable) copied() principalTable {
+	return principalTable{pt.byName.copied(), pt.reserved.copied()}
+}
+
+func (pt *principalTable) put(p *Principal) {
+	if pt.remove(p.Name); !p.isEmpty() {
+		pt.byName.set(p.Name, p)
+		pt.countReservations(p, 1)
+	}
+}
+
+func (pt *principalTable) remove(name string) {
+	if old, ok := pt.byName.get(name); ok {
+		pt.byName.delete(name)
+		pt.countReservations(old, -1)
+	}
+}
+
+func (pt *principalTable) countReservations(p *Principal, sign int) {
+	for _, a := range p.ACLs {
+		if !a.reserves() {
+			continue
+		}
+		key := reservationKey(a.Resource, a.Prefixed, a.Name)
+		if n, _ := pt.reserved.get(key); n+sign > 0 {
+			pt.reserved.set(key, n+sign)
+		} else {
+			pt.reserved.delete(key)
+		}
+	}
+}
+
+func reservationKey(resource ACLResource, prefixed bool, name string) string {
+	return string(appendBool([]byte{uint8(resource)}, prefixed)) + name
+}
+
+// isReserved reports whether an ACL gives a group or a transactional id to some user, so that others may not take it first.
+func (pt *principalTable) isReserved(resource ACLResource, name string) bool {
+	if pt.reserved.len() == 0 {
+		return false
+	}
+	key := reservationKey(resource, true, name)
+	for cut := range len(name) {
+		if pt.reserved.has(key[:len(key)-cut]) {
+			return true
+		}
+	}
+	return pt.reserved.has(reservationKey(resource, false, name))
+}
 
 var noPrincipal Principal
 
@@ -150,14 +207,10 @@ func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
 		return found
 	}), c.Add...)
 	slices.SortFunc(p.ACLs, CompareACLs)
-	switch p.ACLs = slices.Compact(p.ACLs); {
-	case len(p.ACLs) > ACLsMax:
+	if p.ACLs = slices.Compact(p.ACLs); len(p.ACLs) > ACLsMax {
 		return fullCode(schema.OperationAlterPrincipal)
-	case p.isEmpty():
-		pt.byName.delete(p.Name)
-	default:
-		pt.byName.set(p.Name, &p)
 	}
+	pt.put(&p)
 	return galgo.CodeOK
 }
 
@@ -169,7 +222,7 @@ func (pt *principalTable) rename(from, to string) galgo.Code {
 	}
 	code := pt.apply(new(old.Change(to, old.ACLs)))
 	if code == galgo.CodeOK {
-		pt.byName.delete(from)
+		pt.remove(from)
 	}
 	return code
 }
@@ -183,7 +236,7 @@ func (p *Principal) Change(name string, acls []ACL) PrincipalChange {
 func (pt *principalTable) removeRestored(number uint64) {
 	for _, p := range slices.Collect(pt.Principals()) {
 		if p.restore == number {
-			pt.byName.delete(p.Name)
+			pt.remove(p.Name)
 		}
 	}
 }
@@ -243,7 +296,7 @@ func decodePrincipals(s *state, r *reader) {
 			r.fail(ErrCorrupt, "the principal %q is empty, or it or its ACLs are out of order", p.Name)
 			return
 		}
-		s.principals.byName.set(p.Name, p)
+		s.principals.put(p)
 		before = p.Name
 	}
 }

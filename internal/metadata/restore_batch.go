@@ -224,7 +224,7 @@ func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
 	}
 	if p := *s.principals.Principal(c.Name); !p.isEmpty() {
 		p.restore = s.restore.last.Number
-		s.principals.byName.set(p.Name, &p)
+		s.principals.put(&p)
 	}
 	return nil
 }

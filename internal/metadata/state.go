@@ -41,7 +41,7 @@ func newState() state {
 	return state{
 		level:       schema.Level2,
 		users:       newUserTable(),
-		principals:  principalTable{newTable[string, *Principal]()},
+		principals:  newPrincipalTable(),
 		clients:     newClientTable(),
 		catalog:     newCatalog(),
 		groups:      newGroupTable(),
@@ -57,7 +57,7 @@ func newState() state {
 func (s *state) copied() state {
 	c := *s
 	c.users = s.users.copied()
-	c.principals.byName = s.principals.byName.copied()
+	c.principals = s.principals.copied()
 	c.clients = s.clients.copied()
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()

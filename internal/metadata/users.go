@@ -83,7 +83,7 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	case u.ID == RootUser:
 		return rejected(galgo.CodeCannotDeleteUser)
 	}
-	s.principals.byName.delete(u.Name)
+	s.principals.remove(u.Name)
 	return result{ended: removeUser(s, u)}
 }
 

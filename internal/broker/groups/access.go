@@ -12,8 +12,8 @@ import (
 //
 // While the group has members, the user must be allowed to use it in every topic that they read. Members that read no
 // topic, such as the workers of Kafka Connect, admit their own user, users who may see every topic, and those with an ACL.
-// An empty group is
-// open to every user who may poll some topic, because its offsets are protected topic by topic (see IsForbidden).
+// An empty group is open to every user who may poll some topic, because its offsets are protected topic by topic (see
+// IsForbidden), unless an ACL gives it to another user.
 func MayUse(view *metadata.View, who metadata.Actor, name string) bool {
 	parts, reads := view.Subscriptions(name), false
 	if view.Level() < schema.Level3 && !mayUseAny(view, who, parts) { // Below that level, the owner could not take the group back.
@@ -31,7 +31,7 @@ func MayUse(view *metadata.View, who metadata.Actor, name string) bool {
 	if k, ok := view.CoordinatedGroup(name); ok && k.Members > 0 && !reads && k.By != who {
 		return view.AllowsEverywhere(who, metadata.RuleGetTopic) || view.HasGroupACL(who, name)
 	}
-	return reads || view.AllowsSomewhere(who, metadata.RulePoll)
+	return reads || view.AllowsSomewhere(who, metadata.RulePoll) && !view.IsGroupReservedForOthers(who, name)
 }
 
 // MaySee reports whether a coordinated group is listed and described to a user.
@@ -49,10 +49,12 @@ func mayUseAny(view *metadata.View, who metadata.Actor, parts []*metadata.Consum
 	return len(parts) == 0 || slices.ContainsFunc(parts, func(g *metadata.ConsumerGroup) bool { return view.MayUseCoordinatedGroup(who, g) })
 }
 
-// IsForbidden reports whether a topic has a group with the given name which the user may not use through a coordinator.
+// IsForbidden reports whether a user may not use or create the group with the given name in a topic through a coordinator.
 func IsForbidden(view *metadata.View, who metadata.Actor, t *metadata.Topic, name string) bool {
-	g, ok := view.ConsumerGroup(t, galgo.NamedID(name))
-	return ok && !view.MayUseCoordinatedGroup(who, g)
+	if g, ok := view.ConsumerGroup(t, galgo.NamedID(name)); ok {
+		return !view.MayUseCoordinatedGroup(who, g)
+	}
+	return view.IsGroupReservedForOthers(who, name)
 }
 
 // HasNativeMembers reports whether a topic has a native group of the given name with members. A coordinated group

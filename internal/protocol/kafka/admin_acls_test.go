@@ -6,12 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
@@ -201,4 +203,52 @@ func TestRenamesLeakNoRight(t *testing.T) {
 	if got := listACLs(n, everyACL()); got != "anna read topic other, anna all topic shop.m*" {
 		t.Error(got)
 	}
+}
+
+func TestAnACLReservesItsGroupsAndTransactionalIDs(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	ann, bob := c.as("ann", 0, true), c.as("bob", 0, true)
+	takes := func(by *crew, name string) string {
+		group := by.conn.Ask(&kmsg.OffsetCommitRequest{Version: 7, Group: name, Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{
+			{Topic: crewTopic, Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
+		}}).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
+		return fmt.Sprint(group, (&transactor{crew: by, id: name, producer: -1, epoch: -1}).init(time.Minute))
+	}
+	const allowed, refused = "0 0", "30 53"
+	c.is(takes(bob, "pay-old"), allowed)
+	for _, name := range []string{"pay-*", "one", "*"} {
+		allow(t, c.Node, "ann read group "+name, "ann all transactional_id "+name)
+	}
+	allow(t, c.Node, "ann describe group seen", "ann describe transactional_id seen")
+	for name, want := range map[string]string{"pay-": refused, "pay-new": refused, "one": refused, "pay-old": allowed, "pay": allowed, "one-more": allowed, "seen": allowed} {
+		if got := takes(bob, name); got != want {
+			t.Errorf("another user gets the codes %s for %q, want %s", got, name, want)
+		}
+	}
+	c.ok(c.own.UpdatePermissions(t.Context(), galgo.NamedID("bob"), &galgo.Permissions{Streams: []galgo.StreamPermissions{{ReadTopics: true, SendMessages: true}}}))
+	c.SignIn("bob", "password").Do("POST /streams/shop/topics/orders/consumer-groups", `{"name":"pay-native"}`).Want(403)
+	c.SignIn("bob", "password").Do("POST /streams/shop/topics/orders/consumer-groups", `{"name":"free"}`).Want(200)
+	c.is(takes(ann, "pay-new"), allowed)
+	c.is(takes(c, "pay-root"), allowed)
+	c.ok(c.own.DeleteUser(t.Context(), galgo.NamedID("ann")))
+	c.is(takes(bob, "one"), allowed)
+}
+
+func TestAReservedGroupDoesNotPassToTheNextUserWithItsOwnersID(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	c.code(c.as("ann", 0, true).commit(outsider, 0, 1, ""), nil)
+	allow(t, c.Node, "successor read group crew")
+	c.ok(c.own.DeleteUser(t.Context(), galgo.NamedID("ann")))
+	c.code(c.as("bob", 0, true).commit(outsider, 0, 2, ""), kerr.GroupAuthorizationFailed)
+	c.code(c.as("successor", 0, true).commit(outsider, 0, 3, ""), nil)
+}
+
+func TestAWorkerKeepsItsGroupBesideAnACL(t *testing.T) {
+	c := newCrew(t, kafkatest.Start(t))
+	worker, other := c.as("worker", 0, true), c.as("other", 0, true)
+	m := worker.join("connect", time.Minute)
+	allow(t, c.Node, "ann read group cr*")
+	worker.leave(m)
+	c.code(other.join("connect", time.Minute).ErrorCode, kerr.GroupAuthorizationFailed)
+	c.code(worker.join("connect", time.Minute).ErrorCode, nil)
 }

@@ -73,7 +73,7 @@ var groupErrors = map[groups.Refusal]*kerr.Error{
 // groupRule is a permission check for a group.
 type groupRule func(view *metadata.View, who metadata.Actor, name string) bool
 
-const groupOfAnotherUser = "the group has members or offsets of another user: choose another group.id, or give the user read_topic on the group's topics"
+const groupOfAnotherUser = "the group has members or offsets of another user, or an ACL gives it to one: choose another group.id, or give the user a Read ACL on the group; unless an ACL names the group, read_topic on its topics is enough"
 
 // checkGroup validates the name of a group, and checks the user's permission.
 func (r *request) checkGroup(view *metadata.View, name string, may groupRule) *kerr.Error {
