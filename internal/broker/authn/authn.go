@@ -148,7 +148,7 @@ func (a Authenticator) Authenticate(ctx context.Context, by Credentials) (Identi
 		return a.orToken(by, refusal)
 	}
 	attempt := newLogin(limits.SourceOf(a.client.Address), by.Password.Name)
-	leave, ok := throttle.enter(ctx, attempt)
+	leave, ok := throttle.enter(ctx, attempt, 1)
 	if !ok {
 		return Identity{}, busy
 	}
@@ -263,7 +263,7 @@ func (a Authenticator) Trust(user galgo.Identifier) (Identity, bool) {
 // many passwords are being hashed.
 func (a Authenticator) Rehash(ctx context.Context, u *metadata.User, current, next string) (refusal galgo.Code, hash string, err error) {
 	a.waiter.Flush()
-	leave, ok := a.service.throttle.enter(ctx, newLogin(limits.SourceOf(a.client.Address), u.Name))
+	leave, ok := a.service.throttle.enter(ctx, newLogin(limits.SourceOf(a.client.Address), u.Name), 1)
 	if !ok {
 		return 0, "", auth.ErrBusy
 	}

@@ -38,15 +38,16 @@ func (a Authenticator) ChallengeSCRAM(ctx context.Context, m auth.SCRAMMechanism
 	return c, Refusal{}
 }
 
-// CheckSCRAM checks the client's proof. It is throttled like a password.
+// CheckSCRAM checks the client's proof. Wrong ones are throttled.
 func (a Authenticator) CheckSCRAM(ctx context.Context, c *SCRAMChallenge, authMessage string, proof []byte) (Identity, Refusal) {
 	throttle, attempt := a.service.throttle, newLogin(limits.SourceOf(a.client.Address), c.name)
-	leave, ok := throttle.enter(ctx, attempt)
+	leave, ok := throttle.enter(ctx, attempt, scramAttemptsPerGap)
 	if !ok {
 		return Identity{}, busy
 	}
 	if !c.Accepts(authMessage, proof) {
 		leave(true)
+		throttle.pause(ctx, scramRefusalGaps*throttle.gapOf(attempt))
 		return Identity{}, Refusal{End: schema.EndInvalidCredentials}
 	}
 	throttle.trust(attempt)

@@ -32,6 +32,12 @@ const (
 	untrustedMax = 16
 	trustedMax   = 1 << 14
 
+	// SCRAM does not show that a wrong password is the same as before, so programs with an outdated one count as guesses.
+	// Its attempts are therefore spaced more closely than others, and each refusal is delayed by some whole gaps. Then those
+	// programs wait for their refusals, and not in the queue in front of one that has the new password.
+	scramAttemptsPerGap = 16
+	scramRefusalGaps    = 2
+
 	limitLoginAttempts = "login_attempts"
 )
 
@@ -97,19 +103,20 @@ func (l login) commonScopes(retries bool) []scope {
 type turn struct {
 	scope    scope
 	attempts *attempts
+	perGap   int       // how many attempts of its kind may start in one gap
 	at, next time.Time // when it began, and what it set attempts.next to
 }
 
 // enter waits until an attempt may start. The caller must call leave with its result. enter returns
-// false if the wait would be too long, or if ctx ends first.
-func (t *throttle) enter(ctx context.Context, l login) (leave func(refused bool), ok bool) {
+// false if the wait would be too long, or if ctx ends first. perGap is 1 or scramAttemptsPerGap.
+func (t *throttle) enter(ctx context.Context, l login, perGap int) (leave func(refused bool), ok bool) {
 	if t.off || !l.source.IsValid() {
 		return func(bool) {}, true
 	}
 	deadline := t.clock.Now().Add(throttleWaitMax)
 	var turns []turn
 	take := func(s scope) bool {
-		next, ok := t.takeTurn(ctx, s, deadline)
+		next, ok := t.takeTurn(ctx, s, perGap, deadline)
 		if ok {
 			turns = append(turns, next)
 		}
@@ -152,6 +159,16 @@ func (t *throttle) classify(l login) (isUntrusted, retries bool) {
 	return !trusted || retries, retries
 }
 
+// gapOf returns the time between two attempts of a login that its own failures cause.
+func (t *throttle) gapOf(l login) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if a, ok := t.scopes[scope{login: l}]; ok {
+		return gapAfter(a.refusals())
+	}
+	return 0
+}
+
 // trust marks a login as trusted, after it has given the right password.
 func (t *throttle) trust(l login) {
 	t.mu.Lock()
@@ -159,8 +176,8 @@ func (t *throttle) trust(l login) {
 	t.trusted.put(l, struct{}{})
 }
 
-func (t *throttle) takeTurn(ctx context.Context, s scope, deadline time.Time) (turn, bool) {
-	mine := turn{scope: s, attempts: t.arrive(s, t.clock.Now())}
+func (t *throttle) takeTurn(ctx context.Context, s scope, perGap int, deadline time.Time) (turn, bool) {
+	mine := turn{scope: s, attempts: t.arrive(s, t.clock.Now()), perGap: perGap}
 	if !t.takeToken(ctx, mine.attempts.tokens, deadline) {
 		t.depart(s, mine.attempts)
 		return turn{}, false
@@ -260,7 +277,7 @@ func (t *throttle) reserve(mine *turn, now, deadline time.Time) bool {
 	if mine.at.After(deadline) {
 		return false
 	}
-	mine.next = mine.at.Add(gapAfter(a.refusals()))
+	mine.next = mine.at.Add(gapAfter(a.refusals()) / time.Duration(mine.perGap))
 	a.next = mine.next
 	return true
 }
