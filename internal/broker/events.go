@@ -6,12 +6,17 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
 )
 
-// warningsPerSecond bounds the warnings that clients cause, so that a hostile client cannot fill the disk.
-const warningsPerSecond = 10
+const (
+	// warningsPerSecond bounds the warnings that clients cause, so that a hostile client cannot fill the disk.
+	warningsPerSecond = 10
+	// repeatsPerMinute bounds equal warnings, so that a client that retries does not displace those about others.
+	repeatsPerMinute = 5
+)
 
 // warningLog is a rate-limited log. Each record counts the records that were suppressed before it.
 type warningLog struct {
@@ -21,20 +26,38 @@ type warningLog struct {
 	mu         sync.Mutex
 	second     int64
 	written    int
+	repeats    map[string]int // the records of this minute, by repeatKey
 	suppressed int
 }
 
-func (w *warningLog) admit() (ok bool, suppressed int) {
+// repeatKey is the same for the warnings about a client that reconnects to retry.
+func repeatKey(message string, attrs []slog.Attr) string {
+	for _, a := range attrs {
+		if a.Key == "address" {
+			message += " " + limits.SourceOf(a.Value.String()).String()
+		} else if a.Key != "connection" {
+			message += " " + a.Value.String()
+		}
+	}
+	return message
+}
+
+func (w *warningLog) admit(key string) (ok bool, suppressed int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := w.clock.Now().Unix(); now != w.second {
+	now := w.clock.Now().Unix()
+	if w.repeats == nil || now/60 != w.second/60 {
+		w.repeats = map[string]int{}
+	}
+	if now != w.second {
 		w.second, w.written = now, 0
 	}
-	if w.written >= warningsPerSecond {
+	if w.written >= warningsPerSecond || w.repeats[key] >= repeatsPerMinute {
 		w.suppressed++
 		return false, 0
 	}
 	w.written++
+	w.repeats[key]++
 	suppressed, w.suppressed = w.suppressed, 0
 	return true, suppressed
 }
@@ -42,7 +65,7 @@ func (w *warningLog) admit() (ok bool, suppressed int) {
 // Warn logs a problem that a client has caused or met, at a limited rate. Never pass the body of a request: a name that
 // was typed into the wrong field may be a password.
 func (b *Broker) Warn(message string, attrs ...slog.Attr) {
-	ok, suppressed := b.warnings.admit()
+	ok, suppressed := b.warnings.admit(repeatKey(message, attrs))
 	if !ok {
 		return
 	}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"syscall"
 	"time"
@@ -62,6 +63,9 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 			if err == nil {
 				handle(ctx, id, conn)
 			} else if ctx.Err() == nil {
+				if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Addr != nil { // The client's port would make each retry a new warning.
+					err = failed.Err
+				}
 				b.Warn("connection closed: the TLS or WebSocket handshake failed; check the client's port and TLS settings", slog.String("address", addressOf(peer)), slog.String("reason", err.Error()))
 			}
 		})
