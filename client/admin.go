@@ -120,6 +120,23 @@ func (a Admin) Grants(ctx context.Context, user galgo.Identifier) ([]Grant, erro
 	return grants, explainAdmin(err)
 }
 
+// Principal is what Kafka's tools have set for a user, or for all users.
+type Principal struct {
+	ACLs             []string `json:"acls,omitempty"`               // such as `Read on topic "orders"`; they add to the permissions
+	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"` // at each node; 0 means no quota
+	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
+}
+
+// Principal returns the ACLs and quotas of a user. Every user may read its own.
+func (a Admin) Principal(ctx context.Context, user galgo.Identifier) (Principal, error) {
+	call := describe("get ACLs of user", user)
+	if err := checkTarget(call, user); err != nil {
+		return Principal{}, err
+	}
+	p, err := query(ctx, a.c, call, wire.CommandGetPrincipal, schema.UserRequest{User: user}, decodeJSON[Principal])
+	return p, explainAdmin(err)
+}
+
 // StreamID returns the id of a stream, for [galgo.StreamPermissions]. It needs manage_users, and no permission on the stream.
 func (a Admin) StreamID(ctx context.Context, stream galgo.Identifier) (uint32, error) {
 	call := describe("find stream", stream)

@@ -140,7 +140,7 @@ type pageRequest struct {
 	AllNodes bool   `json:"all_nodes,omitempty"`
 }
 
-// listPage is the response to a pageRequest. Each command fills one of the three lists.
+// listPage is the response to a pageRequest. Each command fills one of the first four lists.
 type listPage struct {
 	Transactions []Transaction   `json:"transactions"`
 	Clients      []Connection    `json:"clients"`
@@ -165,7 +165,7 @@ func (a Admin) pages(ctx context.Context, call string, command wire.Command, r p
 		}
 		all.Clients, all.Records, all.Groups = append(all.Clients, page.Clients...), append(all.Records, page.Records...), append(all.Groups, page.Groups...)
 		all.Transactions, all.Nodes, r.Cursor = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
-		rows := len(all.Clients) + len(all.Records) + len(all.Groups)
+		rows := len(all.Clients) + len(all.Records) + len(all.Groups) + len(all.Transactions)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil
 		}

@@ -24,7 +24,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention, wire.CommandUpgradeCluster, wire.CommandRemoveNode, wire.CommandKeepNode,
 		wire.CommandSetBalance,
 	},
-	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants},
+	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal},
 	permission.ManageUsers: {
 		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
 		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken, wire.CommandFindTarget,

@@ -12,11 +12,16 @@ import (
 type Account struct {
 	*metadata.User
 	Grants []NamedGrant
-	// ACLs and Rates include those that are set for all users.
-	ACLs  []metadata.ACL
-	Rates metadata.Rates
+	Principal
 
 	MayManage, MayResetPassword, MayManageTokens, MayCreateToken bool
+}
+
+// Principal has the ACLs and the quotas of a user, with those that are set for all users. All protocols report it as JSON.
+type Principal struct {
+	ACLs             []string `json:"acls,omitempty"`
+	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"`
+	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
 }
 
 // NamedGrant is the permissions of a user on the server, a stream or a topic. A name is empty if its stream or topic does
@@ -107,8 +112,10 @@ func accountOf(q *Query, u *metadata.User) Account {
 		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
 		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
 	}
-	a.ACLs = slices.Concat(q.view.Principal(u.Name).ACLs, q.view.Principal(metadata.Wildcard).ACLs)
-	a.Rates = metadata.Rates{q.view.Rate(u.ID, metadata.Produce), q.view.Rate(u.ID, metadata.Consume)}
+	for _, acl := range slices.Concat(q.view.Principal(u.Name).ACLs, q.view.Principal(metadata.Wildcard).ACLs) {
+		a.ACLs = append(a.ACLs, acl.String())
+	}
+	a.ProducerByteRate, a.ConsumerByteRate = q.view.Rate(u.ID, metadata.Produce), q.view.Rate(u.ID, metadata.Consume)
 	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
 	// A user who manages users can give itself the permission to see any name.
 	seesAll := u.Actor() == q.by.Actor || q.allows(metadata.RuleManageUsers, 0, 0)

@@ -17,7 +17,7 @@ func userCommand() *command {
 		subs: []*command{
 			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
 			{use: "list", aliases: []string{"l"}, short: "List the users", args: exactly(0), connects: true, run: userList},
-			{use: "get USER", aliases: []string{"g"}, short: "Show a user and its permissions", args: exactly(1), connects: true, run: userGet},
+			{use: "get USER", aliases: []string{"g"}, short: "Show a user with its permissions, ACLs and quotas", args: exactly(1), connects: true, run: userGet},
 			destructive(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
 			{use: "name USER NAME", aliases: []string{"n"}, short: "Rename a user", args: exactly(2), connects: true, run: userName},
 			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
@@ -72,7 +72,7 @@ func userCreateCommand() *command {
 				if err != nil {
 					return err
 				}
-				return printUser(e, u, fetchTargetNames(ctx, c, u))
+				return printUser(ctx, e, c, u)
 			})
 		},
 	}
@@ -101,14 +101,18 @@ type userView struct {
 	Status      string           `json:"status"`
 	Username    string           `json:"username"`
 	Permissions *permissionsView `json:"permissions,omitempty"`
+	client.Principal
 }
 
 func userOf(u client.User) userView {
 	return userView{ID: u.ID, CreatedAt: when.Timestamp(u.CreatedAt), Status: u.Status.String(), Username: u.Name}
 }
 
-func printUser(e *env, d client.UserDetails, names targetNames) error {
-	v := userOf(d.User)
+func printUser(ctx context.Context, e *env, c *client.Client, d client.UserDetails) (err error) {
+	v, names := userOf(d.User), fetchTargetNames(ctx, c, d)
+	if v.Principal, err = c.Admin().Principal(ctx, galgo.NumericID(d.ID)); err != nil && !isTooOld(err) {
+		e.say("The ACLs and quotas of the user are not shown: %v", err)
+	}
 	v.Permissions = permissionsOf(d.Permissions, names)
 	t := table{{"Property", "Value"}}
 	t.add("ID", v.ID)
@@ -116,6 +120,15 @@ func printUser(e *env, d client.UserDetails, names targetNames) error {
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
 	v.Permissions.addTo(&t, names, e.globals.output != outputJSON && e.humanized())
+	for _, acl := range v.ACLs {
+		t.add("ACL", acl)
+	}
+	if v.ProducerByteRate > 0 {
+		t.add("producer_byte_rate", v.ProducerByteRate)
+	}
+	if v.ConsumerByteRate > 0 {
+		t.add("consumer_byte_rate", v.ConsumerByteRate)
+	}
 	return e.print(v, t)
 }
 
@@ -141,7 +154,7 @@ func userGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		return printUser(e, u, fetchTargetNames(ctx, c, u))
+		return printUser(ctx, e, c, u)
 	})
 }
 

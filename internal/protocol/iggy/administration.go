@@ -25,6 +25,15 @@ func (a *reader) grants(body []byte) galgo.Code {
 	return a.json(account.Grants, code)
 }
 
+func (a *reader) principal(body []byte) galgo.Code {
+	m, err := schema.DecodeUserRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	account, code := a.Account(m.User)
+	return a.json(account.Principal, code)
+}
+
 // grantTarget serves a request with the identifier of a stream, which that of a topic may follow.
 func (a *reader) grantTarget(body []byte) galgo.Code {
 	if m, err := schema.DecodeTopicRequest(body); err == nil {

@@ -85,6 +85,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetMetadataChanges: (*reader).metadataChanges,
 	wire.CommandGetUserTokens:      (*reader).userTokens,
 	wire.CommandGetGrants:          (*reader).grants,
+	wire.CommandGetPrincipal:       (*reader).principal,
 	wire.CommandListConnections:    (*reader).connections,
 	wire.CommandListAudit:          (*reader).auditRecords,
 	wire.CommandListWholeGroups:    (*reader).wholeGroups,

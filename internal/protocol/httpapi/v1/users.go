@@ -13,17 +13,15 @@ import (
 )
 
 type user struct {
-	ID               uint32              `json:"id"`
-	Name             string              `json:"name"`
-	CreatedAt        timestamp           `json:"created_at"`
-	Active           bool                `json:"active"`
-	Root             bool                `json:"root,omitempty"`
-	Tokens           uint32              `json:"token_count"`
-	Grants           []broker.NamedGrant `json:"grants"`
-	ACLs             []string            `json:"acls,omitempty"`
-	ProducerByteRate uint64              `json:"producer_byte_rate,omitempty"`
-	ConsumerByteRate uint64              `json:"consumer_byte_rate,omitempty"`
-	Can              rights              `json:"can"`
+	ID        uint32              `json:"id"`
+	Name      string              `json:"name"`
+	CreatedAt timestamp           `json:"created_at"`
+	Active    bool                `json:"active"`
+	Root      bool                `json:"root,omitempty"`
+	Tokens    uint32              `json:"token_count"`
+	Grants    []broker.NamedGrant `json:"grants"`
+	broker.Principal
+	Can rights `json:"can"`
 }
 
 type userPage struct {
@@ -32,13 +30,9 @@ type userPage struct {
 }
 
 func userOf(a broker.Account) user {
-	var acls []string
-	for _, acl := range a.ACLs {
-		acls = append(acls, acl.String())
-	}
 	return user{
-		ACLs: acls, ProducerByteRate: a.Rates[metadata.Produce], ConsumerByteRate: a.Rates[metadata.Consume],
-		ID: a.ID, Name: a.Name, CreatedAt: timestamp(a.CreatedAt), Active: a.Active, Root: a.ID == metadata.RootUser, Tokens: a.Tokens, Grants: a.Grants,
+		Principal: a.Principal,
+		ID:        a.ID, Name: a.Name, CreatedAt: timestamp(a.CreatedAt), Active: a.Active, Root: a.ID == metadata.RootUser, Tokens: a.Tokens, Grants: a.Grants,
 		Can: rights{"manage": a.MayManage, "reset_password": a.MayResetPassword, "tokens": a.MayManageTokens, "create_token": a.MayCreateToken},
 	}
 }

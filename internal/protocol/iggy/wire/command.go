@@ -108,6 +108,7 @@ const (
 	CommandGetWholeGroup    Command = 9048 // one of those with its members and partitions, as JSON
 	CommandFindTarget       Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
 	CommandListTransactions Command = 9050 // a page of the unfinished transactions, as JSON
+	CommandGetPrincipal     Command = 9051 // the ACLs and quotas of a user, as JSON
 
 	// These have JSON as their request. Their response is JSON too, with a "result", or with the "code" and the "reason" of a refusal.
 	CommandGetBackups       Command = 9060 // the settings, the running attempt and the kept backups
@@ -243,6 +244,7 @@ var commandTable = []commandInfo{
 	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
 	{CommandFindTarget, "user.find_target", OperationNonReplicated, PlaneLocal},
 	{CommandListTransactions, "transaction.list", OperationNonReplicated, PlaneLocal},
+	{CommandGetPrincipal, "user.principal", OperationNonReplicated, PlaneLocal},
 	{CommandGetBackups, "backup.status", OperationNonReplicated, PlaneLocal},
 	{CommandRequestBackup, "backup.request", OperationNonReplicated, PlaneLocal},
 	{CommandPinBackup, "backup.pin", OperationNonReplicated, PlaneLocal},

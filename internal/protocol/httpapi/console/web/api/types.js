@@ -70,6 +70,9 @@
  * @property {boolean} [root]
  * @property {number} token_count
  * @property {Grant[]} grants
+ * @property {string[]} [acls]
+ * @property {number} [producer_byte_rate]
+ * @property {number} [consumer_byte_rate]
  * @property {{manage: boolean, reset_password: boolean, tokens: boolean, create_token: boolean}} can
  */
 

@@ -6,7 +6,7 @@ import { getUser, listTokens } from '../api/users.js';
 import { ChangeRights } from '../dialogs/rights.js';
 import { DeleteToken, NewToken } from '../dialogs/token.js';
 import { DeleteUser, RenameUser, SetPassword, SwitchUser } from '../dialogs/user.js';
-import { label, localTime } from '../lib/format.js';
+import { label, localTime, size } from '../lib/format.js';
 import { targetText } from '../lib/grant.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
@@ -37,10 +37,20 @@ function Rights({ user }) {
     [html`<span class="unseen">Actions</span>`, change, 'num'],
   ];
   const grant = html`<${Button} icon="plus" ...${may} onClick=${opens(ChangeRights, { user })}>Grant…<//>`;
-  return html`
-    <${Card} title="Permissions" tools=${grant}>
-      <${Table} columns=${columns} rows=${user.grants} empty="None. The user can sign in, and sees no stream or topic." />
-    <//>`;
+  const empty = user.acls ? 'None, apart from its ACLs.' : 'None. The user can sign in, and sees no stream or topic.';
+  return html`<${Card} title="Permissions" tools=${grant}><${Table} columns=${columns} rows=${user.grants} empty=${empty} /><//>`;
+}
+
+/**
+ * What Kafka's tools have set for the user, or for all users.
+ * @param {{user: User}} props
+ */
+function Principal({ user }) {
+  const quota = (/** @type {string} */ verb, /** @type {number | undefined} */ rate) => (rate ? [`${verb} at most ${size(rate)} a second at each node`] : []);
+  const rows = [...quota('Send', user.producer_byte_rate), ...quota('Read', user.consumer_byte_rate), ...(user.acls ?? [])];
+  /** @type {Column<string>[]} */
+  const columns = [["Set with Kafka's tools", label, 'wraps']];
+  return rows.length > 0 && html`<${Card} title="ACLs and quotas"><${Table} columns=${columns} rows=${rows} /><//>`;
 }
 
 /** @param {{user: User}} props */
@@ -88,6 +98,7 @@ export function UserPage({ me, path }) {
     <div class="halves">
       <${Rights} user=${user} />
       ${user.can.tokens ? html`<${Tokens} user=${user} />` : !user.root && html`<${MissingRight} to="see the tokens of this user" right="manage_users" />`}
-    </div>`;
+    </div>
+    <${Principal} user=${user} />`;
   return html`<${Loaded} result=${useData({ path }, ['metadata'])}>${page}<//>`;
 }
