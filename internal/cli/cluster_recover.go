@@ -94,6 +94,10 @@ func printRecovery(e *env, r *recovery.Report) error {
 		return err
 	}
 	e.say("With a quorum, and so without a loss: %s.", count(uint64(r.Kept), "partition"))
+	if r.TransactionalIDs > 0 {
+		e.say("Open transactions are aborted, and the producers of %s must start again. The last transactions before the loss may be committed only in part: "+
+			"compare their output with their input.", count(uint64(r.TransactionalIDs), "transactional id"))
+	}
 	return nil
 }
 

@@ -24,6 +24,8 @@ type Report struct {
 	// Partitions lists those that are not kept.
 	Partitions []Group `json:"partitions"`
 	Kept       int     `json:"kept"`
+	// TransactionalIDs counts the producers of transactions, which are all fenced.
+	TransactionalIDs int `json:"transactional_ids,omitempty"`
 }
 
 // Outcome says how far a run has got.
@@ -105,6 +107,7 @@ func (p *planner) run() error {
 	for q := range p.view.AllPartitions() {
 		p.planPartition(q, byGroup[vsr.GroupID(q.Group)])
 	}
+	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
 	lowered := p.machine.Recover(&p.change)
 	for i := range p.report.Partitions {
 		g := &p.report.Partitions[i]
