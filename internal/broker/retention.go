@@ -218,12 +218,6 @@ func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool
 	return Consumer{"group", g.Name}, true
 }
 
-// The names of the limits in partition.RangeLimits.
-const (
-	limitPartitionRanges = "transaction_ranges_per_partition"
-	limitShardRanges     = "transaction_ranges_per_shard"
-)
-
 // partitionLimits reports the partitions and the shards that are nearest to each of their limits.
 func (b *Broker) partitionLimits() []limits.Limit {
 	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
@@ -240,7 +234,7 @@ func (b *Broker) partitionLimits() []limits.Limit {
 	most := partition.DefaultRangeLimits
 	return []limits.Limit{
 		offsets, producers, unsynced,
-		{Name: limitPartitionRanges, Used: ranges, Max: uint64(most.Partition)}, {Name: limitShardRanges, Used: shardRanges, Max: uint64(most.Shard)},
+		{Name: partition.LimitPartitionRanges, Used: ranges, Max: uint64(most.Partition)}, {Name: partition.LimitShardRanges, Used: shardRanges, Max: uint64(most.Shard)},
 	}
 }
 

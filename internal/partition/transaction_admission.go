@@ -31,6 +31,12 @@ type RangeLimits struct {
 	Few int
 }
 
+// The names of RangeLimits.Partition and RangeLimits.Shard in logs and metrics.
+const (
+	LimitPartitionRanges = "transaction_ranges_per_partition"
+	LimitShardRanges     = "transaction_ranges_per_shard"
+)
+
 // DefaultRangeLimits are the limits outside simulations.
 var DefaultRangeLimits = RangeLimits{Transaction: 1 << 18, Partition: 1 << 20, Shard: 1 << 22, Aborted: 1 << 12, Few: 64}
 

@@ -107,8 +107,8 @@ type Span struct {
 	Beyond     partition.Beyond
 }
 
-// Stable returns the offset at which the oldest open transaction begins, or else HighWatermark.
-func (s Span) Stable() uint64 { return s.End + s.Beyond.Aborted }
+// StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
+func (s Span) StableOffset() uint64 { return s.End + s.Beyond.Aborted }
 
 // HighWatermark returns the offset of the next batch.
 func (s Span) HighWatermark() uint64 { return s.End + s.Beyond.Total() }

@@ -43,7 +43,7 @@ var noOffsets = offsets{-1, -1, -1, -1}
 const readCommitted = 1
 
 func offsetsOf(span fetch.Span, uncommitted bool) offsets {
-	o := offsets{int64(span.First), int64(span.Stable()), int64(span.Stable()), int64(span.HighWatermark())}
+	o := offsets{int64(span.First), int64(span.StableOffset()), int64(span.StableOffset()), int64(span.HighWatermark())}
 	if uncommitted {
 		o.end = o.high
 	}

@@ -195,7 +195,7 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 			return b, false, code
 		}
 		if b.to == at && at >= span.End && span.Beyond.Aborted > 0 { // The aborted records at the end have been removed.
-			b.to = min(span.Stable(), end)
+			b.to = min(span.StableOffset(), end)
 		}
 		b.to = max(b.to, span.First)
 		if b.to == at || s.ctx.Err() != nil || time.Since(s.conn.Begun()) > s.server.broker.ReplyTimeout() {

@@ -45,9 +45,9 @@ func (t *transactions) check(g *dataGroup, proof partition.TransactionProof) gal
 	case known.Ranges() < t.limits.Partition && (t.ranges.Load() < int64(t.limits.Shard) || known.Ranges() < t.limits.Few):
 		return galgo.CodeOK
 	}
-	limit := "transaction_ranges_per_shard"
+	limit := partition.LimitShardRanges
 	if g.machine.Transactions.Ranges() >= t.limits.Partition {
-		limit = "transaction_ranges_per_partition"
+		limit = partition.LimitPartitionRanges
 	}
 	if t.refusals++; sched.ShouldLog(t.refusals) {
 		t.note("transactions are throttled: too many of their batches are open or aborted, so new ones wait; commit more often, or abort the oldest one in galgo transaction list",
