@@ -123,13 +123,14 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName)
+	return append(names, spreadName, growName, transactionsName)
 }
 
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
-	rng := stream(o.Seed, partPlan)
+	rng, transacts := stream(o.Seed, partPlan), slices.Contains(o.Faults, transactionsName)
+	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == transactionsName })
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
 		clients:  2 + rng.IntN(6),
@@ -173,6 +174,7 @@ func draw(o Options) (plan, error) {
 	if err := p.only(o.Faults); err != nil {
 		return p, err
 	}
+	p.faults[faultFork] = p.faults[faultFork] && !transacts
 	if p.replicas == 1 {
 		for _, f := range betweenNodes {
 			p.faults[f] = false
@@ -220,7 +222,7 @@ func draw(o Options) (plan, error) {
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
-	p.drawTransactions(o)
+	p.drawTransactions(o, transacts)
 	p.fitGrowth()
 	return p, nil
 }
@@ -318,6 +320,9 @@ func (p *plan) String() string {
 	}
 	if p.work.compaction.keys > 0 {
 		on[len(on)-1] += fmt.Sprintf("; %d keys with %s", p.work.compaction.keys, strings.Fields(string(p.work.compaction.configs)))
+	}
+	if t := p.work.transactions; t.producers > 0 {
+		on[len(on)-1] += fmt.Sprintf("; %d transactional producers", t.producers)
 	}
 	if p.isSpread() {
 		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)

@@ -244,7 +244,7 @@ func (a *segmentAtlas) waitsFor() string {
 // pollAgain repeats a poll, as the broker does after a read has found corruption.
 func (q *pollCheck) pollAgain(suspect *segment.Position) {
 	again := &pollCheck{plan: new(partition.Plan), n: q.n, process: q.process, group: q.group, count: q.count, bytes: q.bytes, repeated: suspect != nil}
-	again.strategy = galgo.FromOffset(q.first())
+	again.strategy, again.uncommitted = galgo.FromOffset(q.first()), q.uncommitted
 	q.n.engine.Poll(backend.PollRequest{
 		Uncommitted: q.uncommitted,
 		Group:       uint64(q.group), Strategy: again.strategy, Count: q.count, Bytes: q.bytes, Plan: again.plan, Suspect: suspect,

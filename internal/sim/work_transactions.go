@@ -19,6 +19,9 @@ import (
 // partTransactions is the random stream that decides which runs have transactions. The streams above it belong to their producers.
 const partTransactions part = 1 << 52
 
+// transactionsName is the name among the faults that gives every run transactions.
+const transactionsName = "transactions"
+
 // transactionPlan adds transactional producers to a run.
 type transactionPlan struct {
 	producers int // 0: the run has no transactions
@@ -27,16 +30,32 @@ type transactionPlan struct {
 	ranges    partition.RangeLimits
 }
 
-func (p *plan) drawTransactions(o Options) {
+func (p *plan) drawTransactions(o Options, named bool) {
 	rng := stream(o.Seed, partTransactions)
-	if !oneIn(rng, 2) || p.faults[faultFork] || p.faults[faultRestore] {
+	if drawn := oneIn(rng, 2) && !p.faults[faultFork] && !p.faults[faultRestore]; !drawn && !named {
 		return
 	}
+	p.faults[faultRestore] = false
 	t := transactionPlan{producers: 1 + rng.IntN(4), timeout: pick(rng, 300*time.Millisecond, 2*time.Second, 10*time.Second)}
 	if t.ids = pick(rng, t.producers, t.producers, max(t.producers-1, 1)); p.work.compaction.keys > 0 {
 		t.ranges = partition.RangeLimits{Transaction: 3, Partition: 24, Shard: 48, Aborted: 4, Few: 4}
 	}
 	p.work.transactions, p.work.raiseAt = t, min(p.work.raiseAt, p.steps/8)
+	if !oneIn(rng, 4) {
+		p.favorTransactions()
+		p.steps = cmp.Or(o.Steps, 2*p.steps)
+	}
+}
+
+// favorTransactions leaves more of the run's steps to transactions, each of which takes a dozen requests in a row.
+func (p *plan) favorTransactions() {
+	w := &p.work
+	p.clients, w.apps, w.window, w.raiseAt = 2, min(w.apps, 1), 1, 0
+	w.timeout, p.every = min(w.timeout, second), max(p.every, 300*millisecond)
+	for _, rare := range []work{workRemove, workShrink, workPurge} {
+		w.weights[rare] = min(w.weights[rare], 1)
+	}
+	w.weights[workCreate] *= 2
 }
 
 // transactor is a program with a transactional id. Like Kafka's clients it retries every request until it has a definite
@@ -77,7 +96,7 @@ func (c *clientSet) beginTransactors() {
 	}
 }
 
-func (t *transactor) later() { t.w.after(between(t.rng, millisecond, 2*t.w.plan.work.think), t.turn) }
+func (t *transactor) later() { t.w.after(between(t.rng, 1, t.w.plan.work.think/2), t.turn) }
 
 func (t *transactor) turn() {
 	view := t.w.model.metadata.View()
@@ -149,7 +168,7 @@ func (t *transactor) transact() {
 	x := &sentTransaction{instance: t.instance, producer: t.instance.producer}
 	var to []*metadata.Partition
 	var partitions []uint64
-	for range 1 + t.rng.IntN(6) {
+	for range pick(t.rng, 1, 1, 2, 2, 3, 6) {
 		if p := t.anyGroup(); p != nil {
 			to, partitions = append(to, p), append(partitions, p.Group)
 		}

@@ -24,6 +24,10 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 	names := []string{guestName, guestName, "user-0", "user-1"}
 	name := names[c.rng.IntN(len(names))]
 	in.stream = "user " + name
+	if c.w.plan.work.transactions.producers > 0 && oneIn(c.rng, 3) {
+		in.kind = unchecked
+		return in, schema.OperationAlterPrincipal, c.drawPrincipal().Append(nil)
+	}
 	switch c.rng.IntN(13) {
 	case 0:
 		in.kind = deleteUser
@@ -71,6 +75,17 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		in.kind = createToken
 	}
 	return in, schema.OperationCreateToken, token.Append(nil)
+}
+
+// drawPrincipal draws a change of the ACLs and quotas of a user that no client logs in as.
+func (c *client) drawPrincipal() metadata.PrincipalChange {
+	acl := func() []metadata.ACL {
+		resource := pick(c.rng, metadata.ACLOnTopic, metadata.ACLOnGroup, metadata.ACLOnTransactionalID)
+		return []metadata.ACL{{Resource: resource, Prefixed: oneIn(c.rng, 2), Name: pick(c.rng, "id-", countingGroup), Operation: metadata.ACLAll}}
+	}
+	return metadata.PrincipalChange{
+		Name: fmt.Sprint("user-", c.rng.IntN(2)), SetRate: [2]bool{oneIn(c.rng, 2)}, Rates: metadata.Rates{c.rng.Uint64N(2)}, Remove: acl(), Add: acl(),
+	}
 }
 
 // drawCredential draws a change of the password or the tokens of a user other than root. Below Level3 it is refused.
@@ -214,7 +229,7 @@ func (m *model) learnUsers(p *vsr.Prepare, before *metadata.View, out *metadata.
 		}
 	case operation == schema.OperationCreateToken:
 		cover.TokensMade++
-	case operation == schema.OperationUpdateUser, operation == schema.OperationUpdatePermissions:
+	case operation == schema.OperationUpdateUser, operation == schema.OperationUpdatePermissions, operation == schema.OperationAlterPrincipal:
 		cover.UsersChanged++
 	case operation == schema.OperationSweepTokens:
 		cover.TokensSwept += int(l.tokens - root.Tokens)
