@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -44,7 +46,7 @@ type place struct {
 // queueHistory records what real clients have done and seen, for the checks of Jepsen's queue test.
 type queueHistory struct {
 	t       *testing.T
-	c       *cuttable
+	cluster []kgo.Opt // how clients reach it
 	commits atomic.Int64
 
 	mu       sync.Mutex
@@ -61,7 +63,7 @@ type placedWrite struct {
 }
 
 func (h *queueHistory) connect(options ...kgo.Opt) *kgo.Client {
-	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(h.c.kafka...), kgo.Dialer(h.c.connect), kgo.MetadataMinAge(100*time.Millisecond))...)
+	c, err := kgo.NewClient(slices.Concat(options, h.cluster, []kgo.Opt{kgo.MetadataMinAge(100 * time.Millisecond)})...)
 	check(h.t, err)
 	return c
 }
@@ -108,7 +110,9 @@ func (h *queueHistory) transact(c *kgo.Client) error {
 	if err := c.ProduceSync(ctx, records...).FirstErr(); err != nil || rand.IntN(5) == 0 {
 		return errors.Join(err, c.EndTransaction(ctx, kgo.TryAbort))
 	}
-	h.record(number, unknown, records)
+	if h.record(number, unknown, records); rand.IntN(100) == 0 { // The program gives up at some point of its commit.
+		defer time.AfterFunc(rand.N(3*time.Millisecond), cancel).Stop()
+	}
 	err := c.EndTransaction(ctx, kgo.TryCommit)
 	if err == nil {
 		h.record(number, committed, nil)
@@ -198,10 +202,10 @@ func (h *queueHistory) awaitCommits(n int64) {
 }
 
 // disturb kills, pauses or cuts off a node while transactions commit, and for long enough that requests time out.
-func (h *queueHistory) disturb(round int) {
-	i := rand.IntN(len(h.c.fleet))
-	s, links := h.c.fleet[i], func(change func(from, to int)) {
-		for other := range h.c.fleet {
+func (h *queueHistory) disturb(c *cuttable, round int) {
+	i := rand.IntN(len(c.fleet))
+	s, links := c.fleet[i], func(change func(from, to int)) {
+		for other := range c.fleet {
 			if other != i {
 				change(i, other)
 				change(other, i)
@@ -211,7 +215,7 @@ func (h *queueHistory) disturb(round int) {
 	faults := [...]struct{ begin, end func() }{
 		{s.kill, s.start},
 		{func() { s.cmd.Process.Signal(syscall.SIGSTOP) }, func() { s.cmd.Process.Signal(syscall.SIGCONT) }},
-		{func() { links(h.c.cut) }, func() { links(h.c.heal) }},
+		{func() { links(c.cut) }, func() { links(c.heal) }},
 	}
 	fault := faults[round%len(faults)]
 	fault.begin()
@@ -220,21 +224,14 @@ func (h *queueHistory) disturb(round int) {
 	h.awaitCommits(100)
 }
 
-// TEST_TRANSACTIONS=10m makes the faults go on for that long.
-func TestTransactionsUnderFaults(t *testing.T) {
-	t.Parallel()
-	duration, err := time.ParseDuration(cmp.Or(os.Getenv("TEST_TRANSACTIONS"), "0s"))
-	check(t, err)
-	store := directoryStore(t)
-	c := newCuttableOn(t, nil, 3, store.onRequest("GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
-	c.start()
-	admin := c.dial(0)
-	_, err = admin.CreateStream(t.Context(), "s")
+// recordQueue creates the topic, and runs producers and consumers while during does. It then checks their history.
+func recordQueue(t *testing.T, admin *client.Client, cluster []kgo.Opt, during func(*queueHistory)) *queueHistory {
+	_, err := admin.CreateStream(t.Context(), "s")
 	check(t, err)
 	_, err = admin.CreateTopic(t.Context(), galgo.NamedID("s"), client.TopicSpec{Name: "queue", Partitions: queuePartitions})
 	check(t, err)
 
-	h := &queueHistory{t: t, c: c, acked: map[write]place{}, failures: map[string]int{}}
+	h := &queueHistory{t: t, cluster: cluster, acked: map[write]place{}, failures: map[string]int{}}
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -246,11 +243,7 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		running.Go(func() { h.consume(ctx) })
 	}
 	h.awaitCommits(100)
-	before := h.commits.Load()
-	awaitBackup(t, admin, requestBackup(t, admin), true)
-	for round, end := 0, time.Now().Add(duration); round < 3 || time.Now().Before(end); round++ {
-		h.disturb(round)
-	}
+	during(h)
 	stop()
 	running.Wait()
 	for open := []client.Transaction{{}}; len(open) > 0; time.Sleep(10 * time.Millisecond) {
@@ -258,14 +251,108 @@ func TestTransactionsUnderFaults(t *testing.T) {
 		check(t, err)
 	}
 	h.check(admin)
+	return h
+}
+
+// inRounds calls round at least three times, and with TEST_TRANSACTIONS=10m for that long.
+func inRounds(t *testing.T, round func(int)) {
+	duration, err := time.ParseDuration(cmp.Or(os.Getenv("TEST_TRANSACTIONS"), "0s"))
+	check(t, err)
+	for i, end := 0, time.Now().Add(duration); i < 3 || time.Now().Before(end); i++ {
+		round(i)
+	}
+}
+
+func TestTransactionsUnderFaults(t *testing.T) {
+	t.Parallel()
+	store := directoryStore(t)
+	c := newCuttableOn(t, nil, 3, store.onRequest("GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
+	c.start()
+	admin, before := c.dial(0), int64(0)
+	h := recordQueue(t, admin, []kgo.Opt{kgo.SeedBrokers(c.kafka...), kgo.Dialer(c.connect)}, func(h *queueHistory) {
+		before = h.commits.Load()
+		awaitBackup(t, admin, requestBackup(t, admin), true)
+		inRounds(t, func(round int) { h.disturb(c, round) })
+	})
 
 	restored := newFleetOn(t, nil, 1, store.env...)
 	restored.start()
 	second := restored.dial(0)
-	_, err = second.Admin().StartRestore(t.Context(), client.RestoreRequest{URL: store.url})
+	_, err := second.Admin().StartRestore(t.Context(), client.RestoreRequest{URL: store.url})
 	check(t, err)
 	awaitRestore(t, second)
 	if counts, _ := h.checkLog(second); int64(len(counts)) < before {
 		t.Errorf("the backup has %d transactions, but %d were committed before it", len(counts), before)
+	}
+}
+
+// withKafka gives a node a listener for Kafka's clients, which need not sign in, and returns its address.
+func withKafka(s *server) string {
+	address := freeAddress(s.t)
+	s.env = append(s.env, "GALGO_KAFKA_ENABLED=true", "IGGY_KAFKA_ADDRESS="+address, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
+	return address
+}
+
+// The cluster grows from one node to four under the load, and then each round moves a partition away from its primary.
+func TestTransactionsWhilePartitionsMove(t *testing.T) {
+	t.Parallel()
+	c := newElastic(t, 4)
+	var addresses []string
+	for i := range c.nodes {
+		addresses = append(addresses, withKafka(c.link(i)))
+	}
+	c.nodes[0].start()
+	c.eventually(0, "cluster upgrade", "level 4")
+	admin, stream, topic := c.nodes[0].dial(), galgo.NamedID("s"), galgo.NamedID("queue")
+	placeOf := func(partition int) client.PartitionReplicas {
+		r, err := admin.Admin().TopicReplicas(t.Context(), stream, topic)
+		check(t, err)
+		return r.Partitions[partition]
+	}
+	recordQueue(t, admin, []kgo.Opt{kgo.SeedBrokers(addresses[0])}, func(h *queueHistory) {
+		for _, s := range c.nodes[1:] {
+			startWith(s, "--join", c.peers[0])
+		}
+		c.settles(admin, 4, 3, 3*queuePartitions)
+		inRounds(t, func(round int) {
+			partition := round % queuePartitions
+			leaving := cmp.Or(placeOf(partition).Primary, "n0")
+			others := slices.DeleteFunc([]string{"n0", "n1", "n2", "n3"}, func(name string) bool { return name == leaving })
+			check(t, admin.Admin().MovePartition(t.Context(), client.PartitionMove{Stream: stream, Topic: topic, Partition: uint32(partition), Nodes: others}))
+			until(t, "the move has ended", func() bool { return !slices.Contains(placeOf(partition).Replicas, leaving) })
+			h.awaitCommits(100)
+		})
+	})
+}
+
+func TestCommandsShowAndAbortATransaction(t *testing.T) {
+	t.Parallel()
+	c := newElastic(t, 1)
+	address := withKafka(c.nodes[0])
+	c.nodes[0].start()
+	c.command(0, "stream create s", 0, "")
+	c.command(0, "topic create s queue 1", 0, "")
+	send := func(value string, options ...kgo.Opt) *kgo.Client {
+		k, err := kgo.NewClient(append(options, kgo.SeedBrokers(address))...)
+		check(t, err)
+		if t.Cleanup(k.Close); len(options) > 0 {
+			check(t, k.BeginTransaction())
+		}
+		check(t, k.ProduceSync(t.Context(), &kgo.Record{Topic: "s.queue", Value: []byte(value)}).FirstErr())
+		return k
+	}
+	stuck := send("never", kgo.TransactionalID("stuck"), kgo.TransactionTimeout(time.Hour))
+	send("later")
+	const read = "consume s.queue --from start --to end"
+	c.command(0, read, 0, `Later messages wait for the open transaction of "stuck"`)
+	c.command(0, "transaction list -o json", 0, `"held_messages":2`)
+	c.command(0, "transaction abort other --yes", 1, "no open transaction")
+	c.command(0, "transaction abort stuck --yes", 0, "Aborted")
+	if err := stuck.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
+		t.Error("the aborted transaction commits")
+	}
+	c.eventually(0, read, "later")
+	if out, _ := c.run(0, read); strings.Contains(out, "never") || strings.Contains(out, "wait") {
+		t.Error(out)
 	}
 }
