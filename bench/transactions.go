@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -67,7 +68,7 @@ func (s *transactionServer) run(ctx context.Context, j job) (load, error) {
 			return load{}, err
 		}
 		defer c.Close()
-		producers[i] = &transactionalProducer{c, j, i * j.batch, make([]byte, messageSize)}
+		producers[i] = &transactionalProducer{c, j, i * j.batch, make([]byte, messageSize), map[int32]kgo.Offset{}}
 		rand.Read(producers[i].value)
 	}
 	if err := commitAll(ctx, producers, j.partitions/j.batch); err != nil { // Each gets its producer id and its connections.
@@ -83,12 +84,11 @@ func (s *transactionServer) run(ctx context.Context, j job) (load, error) {
 
 // timeReads measures from the call that commits, because galgo responds to it only when the records can be read.
 func (s *transactionServer) timeReads(ctx context.Context, p *transactionalProducer) (load, error) {
-	c, err := s.events.dial(kgo.ConsumeTopics(eventTopic(p.job)), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(time.Now().UnixMilli()+1)))
+	c, err := s.events.dial(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{eventTopic(p.job): maps.Clone(p.ends)}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return load{}, err
 	}
 	defer c.Close()
-	time.Sleep(2 * time.Millisecond) // The records must be newer than that time.
 	var times []float64
 	for range p.job.count {
 		if err := p.write(ctx); err != nil {
@@ -114,6 +114,7 @@ type transactionalProducer struct {
 	job   job
 	next  int // partition
 	value []byte
+	ends  map[int32]kgo.Offset // after its last record in each partition
 }
 
 // write begins a transaction, and sends one record to each of the next partitions.
@@ -126,7 +127,11 @@ func (p *transactionalProducer) write(ctx context.Context) error {
 		records[i] = &kgo.Record{Partition: int32(p.next % p.job.partitions), Value: p.value}
 		p.next++
 	}
-	return p.ProduceSync(ctx, records...).FirstErr()
+	err := p.ProduceSync(ctx, records...).FirstErr()
+	for _, r := range records {
+		p.ends[r.Partition] = kgo.NewOffset().At(r.Offset + 1)
+	}
+	return err
 }
 
 // commitAll lets each producer commit a number of transactions.
