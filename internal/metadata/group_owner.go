@@ -39,23 +39,16 @@ func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 
 // IsGroupReservedForOthers reports whether a user may not create a group, because ACLs give its name only to other users.
 // A user who has had the group before them keeps it.
-func (v *View) IsGroupReservedForOthers(who Actor, name string) bool {
-	return v.s.users.exists(who) && v.s.isGroupReservedForOthers(who.User, name)
-}
-
-func (s *state) isGroupReservedForOthers(user uint32, name string) bool {
-	if !s.principals.isReserved(ACLOnGroup, name) {
-		return false
-	}
-	u, _ := s.users.get(user)
-	if a := authorizerOf(s); a.HasGroupACL(u.Actor(), name) || a.AllowsEverywhere(u.Actor(), RuleGetTopic) {
+func (a authorizer) IsGroupReservedForOthers(who Actor, name string) bool {
+	s := a.s
+	if !s.principals.isReserved(ACLOnGroup, name) || a.HasGroupACL(who, name) || a.AllowsEverywhere(who, RuleGetTopic) {
 		return false
 	}
 	if parts := s.groups.Subscriptions(name); len(parts) > 0 {
-		return !slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return s.mayUseGroup(user, g) })
+		return !slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return s.users.exists(who) && s.mayUseGroup(who.User, g) })
 	}
 	k, ok := s.coordinated.get(name)
-	return !ok || k.account.creator != u.Born
+	return !ok || k.account.creator != who.Born
 }
 
 func (g *ConsumerGroup) madeByCoordinator() bool {

@@ -13,14 +13,14 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	switch {
+	switch u, _ := s.users.get(c.user); {
 	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
 		return outdated()
 	case s.groups.names.has(groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
-	case s.isGroupReservedForOthers(c.user, req.Name):
+	case authorizerOf(s).IsGroupReservedForOthers(u.Actor(), req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:
 		return rejected(fullCode(schema.OperationCreateConsumerGroup))
