@@ -21,11 +21,13 @@ type authority struct {
 	file             string
 	pool             *x509.CertPool
 	certificate, key string // files of the servers
+	ca               *x509.Certificate
+	caKey            *ecdsa.PrivateKey
 }
 
 // newAuthority makes both certificates and writes them into dir.
 func newAuthority(dir string) (*authority, error) {
-	a := &authority{filepath.Join(dir, "authority.pem"), x509.NewCertPool(), filepath.Join(dir, "server.pem"), filepath.Join(dir, "server.key")}
+	a := &authority{file: filepath.Join(dir, "authority.pem"), pool: x509.NewCertPool(), certificate: filepath.Join(dir, "server.pem"), key: filepath.Join(dir, "server.key")}
 	ca := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "galgo tests"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
@@ -66,5 +68,26 @@ func newAuthority(dir string) (*authority, error) {
 			a.pool.AppendCertsFromPEM(text)
 		}
 	}
+	a.ca, a.caKey = ca, caKey
 	return a, nil
+}
+
+// clientCertificate returns a new key and its certificate for a user, as one PEM text.
+func (a *authority) clientCertificate(user string) ([]byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
+		Subject: pkix.Name{CommonName: user}, NotBefore: a.ca.NotBefore, NotAfter: a.ca.NotAfter,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}, a.ca, &key.PublicKey, a.caKey)
+	if err != nil {
+		return nil, err
+	}
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return nil, err
+	}
+	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...), nil
 }

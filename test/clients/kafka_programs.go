@@ -19,7 +19,7 @@ import (
 // programScenario runs programs of Apache Kafka against a new cluster.
 type programScenario struct {
 	name      string
-	nodes     int
+	nodes     int  // 0 if play starts the cluster
 	anonymous bool // the programs do not sign in
 	play      func(*programRun)
 }
@@ -35,6 +35,7 @@ var programScenarios = []programScenario{
 	{"count", 3, true, runCount},
 	{"source", 3, true, runExactSource},
 	{"flink", 3, true, runFlink},
+	{"sign-in", 0, false, runSignIn},
 }
 
 var (
@@ -102,6 +103,7 @@ func runPrograms(ctx context.Context, names []string, keep string) error {
 // the scenario's goroutine may call them.
 type programRun struct {
 	name      string
+	runner    *runner
 	ctx       context.Context
 	cancel    context.CancelCauseFunc
 	dir       string // for data and logs
@@ -116,7 +118,7 @@ const programScenarioMax = 20 * time.Minute
 func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *published) error {
 	ctx, stop := context.WithTimeout(ctx, programScenarioMax+*faultsFor)
 	defer stop()
-	p := &programRun{name: s.name, classpath: kafka.dir + "/target/classes:" + kafka.dir + "/target/dependency/*"}
+	p := &programRun{name: s.name, runner: r, classpath: kafka.dir + "/target/classes:" + kafka.dir + "/target/dependency/*"}
 	p.ctx, p.cancel = context.WithCancelCause(ctx)
 	defer p.cancel(nil)
 	ended := make(chan struct{})
@@ -129,10 +131,10 @@ func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *pub
 		if s.anonymous {
 			settings = append(settings, "GALGO_KAFKA_ANONYMOUS_USER=iggy")
 		}
-		p.cluster, err = startCluster(p.ctx, r.galgo, p.dir, s.nodes, "sasl", r.authority, settings...)
-		p.check(err)
-		p.cleanup(p.cluster.end)
-		p.galgo = p.dialGalgo()
+		if s.nodes > 0 {
+			p.startCluster(s.nodes, "sasl", settings...)
+			p.galgo = p.dialGalgo()
+		}
 		s.play(p)
 	}()
 	<-ended
@@ -141,6 +143,13 @@ func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *pub
 		f()
 	}
 	return err
+}
+
+func (p *programRun) startCluster(nodes int, transport string, settings ...string) {
+	var err error
+	p.cluster, err = startCluster(p.ctx, p.runner.galgo, p.dir, nodes, transport, p.runner.authority, settings...)
+	p.check(err)
+	p.cleanup(p.cluster.end)
 }
 
 func (p *programRun) cleanup(f func()) { p.cleanups = append(p.cleanups, f) }
