@@ -1,0 +1,71 @@
+package transactions
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/await"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+)
+
+// slowPartitions is a node whose partitions take no end until they are available.
+type slowPartitions struct {
+	*brokertest.Node
+	available atomic.Bool
+}
+
+func (n *slowPartitions) Metadata(req metadata.Request, done func(metadata.Response)) {
+	n.Post(func() {
+		out := n.Apply(metadata.Input{Operation: req.Operation, Body: req.Body})
+		done(metadata.Response{Outcome: metadata.OutcomeReply, Op: n.CommitOp(), Body: out.Body})
+	})
+}
+
+func (n *slowPartitions) Write(_ backend.Op, _ partition.OffsetRequest, done func(partition.OffsetReply)) {
+	reply := partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
+	if n.available.Load() {
+		reply.Code = galgo.CodeOK
+	}
+	n.Post(func() { done(reply) })
+}
+
+func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
+	n := &slowPartitions{Node: brokertest.NewNode(t)}
+	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	n.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
+	n.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 1})
+	var partitions []uint64
+	for p := range n.View().AllPartitions() {
+		partitions = append(partitions, p.Group)
+	}
+	root, _ := n.View().User(galgo.NumericID(metadata.RootUser))
+	waiter := await.NewWaiter(clock.System{}, time.Hour, func() bool { return false }, nil)
+	waiter.Begin()
+	c := New(Config{Backend: n, Clock: clock.System{}, Random: func() uint64 { return 2 }}).NewCall(t.Context(), &waiter, root.Actor(), "a")
+
+	producer, _ := c.Init(metadata.NoProducer, time.Hour)
+	first, _ := c.Add(producer, partitions)
+	connection := new(Connection)
+	connection.Added(first.Begun)
+	if _, refusal := c.End(producer, true, connection); refusal != 0 {
+		t.Fatal(refusal)
+	}
+	if _, refusal := c.Add(producer, partitions); refusal != Busy {
+		t.Fatalf("before the partition has the end: %q", refusal)
+	}
+	n.available.Store(true)
+	next, refusal := c.Add(producer, partitions)
+	for refusal == Busy {
+		next, refusal = c.Add(producer, partitions)
+	}
+	if refusal != 0 || next.Begun <= first.Begun {
+		t.Fatalf("after %+v: %+v, %q", first, next, refusal)
+	}
+}
