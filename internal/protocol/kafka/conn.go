@@ -114,7 +114,9 @@ func (c *connection) respondAll() {
 	for r := range c.queue {
 		response := c.finish(r)
 		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: r.conn.Begun(), Code: r.outcome})
-		if r.closeReason != nil {
+		if refusal, ok := errors.AsType[refusedLogin](r.closeReason); ok {
+			c.reportLogin(r, refusal.Error())
+		} else if r.closeReason != nil {
 			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.closeReason))
 		}
 		var err error

@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -40,6 +41,23 @@ type login struct {
 	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
 	throttled   time.Duration   // the waits for the quota since the last login
 	session     *broker.Session // nil until the user is known
+	name        string          // of the user, as the client has given it
+	reported    bool            // its refusal is logged
+}
+
+// refusedLogin is the reason to close a connection whose credentials are wrong or have ended.
+type refusedLogin struct{ error }
+
+// reportLogin logs a refusal once. It names only a user who exists, because any other name may be a password.
+func (c *connection) reportLogin(r *request, reason string) {
+	attrs := []slog.Attr{slog.String("reason", reason), slog.String("client_id", fmt.Sprintf("%.100s", r.clientID))}
+	if u, known := r.conn.View().User(galgo.NamedID(c.login.name)); known {
+		attrs = append(attrs, slog.String("user", u.Name))
+	}
+	if !c.login.reported {
+		c.conn.Warn("Kafka client refused: its login has failed or ended", attrs...)
+	}
+	c.login.reported = true
 }
 
 // throttledGraceMax bounds how long a login outlasts its token, because the requests that were sent in time, and the next
@@ -108,7 +126,7 @@ func (c *connection) signInWithoutSASL(r *request) (refuse func(*request) kmsg.R
 func closing(why error) func(*request) kmsg.Response {
 	return func(r *request) kmsg.Response {
 		r.outcome = galgo.CodeUnauthenticated
-		r.hangUp(why)
+		r.hangUp(refusedLogin{why})
 		return nil
 	}
 }
@@ -196,7 +214,7 @@ func (s saslResult) respond(r *request) kmsg.Response {
 
 func refuseLogin(r *request, e *kerr.Error, text string) kmsg.Response {
 	r.outcome = galgo.CodeInvalidCredentials
-	r.hangUp(errors.New(text))
+	r.hangUp(refusedLogin{errors.New(text)})
 	if r.bare {
 		return nil
 	}

@@ -3,7 +3,6 @@ package kafka
 import (
 	"crypto/rand"
 	"errors"
-	"log/slog"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,6 +38,7 @@ func signInByPlain(r *request, message string) kmsg.Response {
 	if err != nil {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
 	}
+	r.link.login.name = strings.Clone(name) // The message has the password too.
 	result := saslResult{wrong: `wrong user name or password; an access token goes with the user name "` + tokenName + `"`}
 	if name == tokenName { // a user may have this name too
 		result.who, result.no = r.conn.Auth().Bearer(r.ctx, secret)
@@ -56,6 +56,7 @@ func signInBySCRAM(m auth.SCRAMMechanism) saslStep {
 		if err != nil {
 			return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
 		}
+		r.link.login.name = exchange.User
 		keys, no := r.conn.Auth().ChallengeSCRAM(r.ctx, m, exchange.User)
 		if no.Refused() {
 			return saslResult{no: no}.respond(r)
@@ -104,7 +105,7 @@ func signInByBearer(r *request, message string) kmsg.Response {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, why)
 	}
 	r.outcome = galgo.CodeInvalidCredentials
-	r.conn.Warn("Kafka client refused: its token for OAUTHBEARER is not accepted", slog.String("reason", why))
+	r.link.reportLogin(r, "the token for OAUTHBEARER is not accepted: "+why)
 	return challenge(r, sasl.BearerRefusal, func(r *request, _ string) kmsg.Response { return refuseLogin(r, kerr.SaslAuthenticationFailed, why) })
 }
 
