@@ -346,7 +346,7 @@ func TestCommandsShowAndAbortATransaction(t *testing.T) {
 	const read = "consume s.queue --from start --to end"
 	c.command(0, read, 0, `Later messages wait for the open transaction of "stuck"`)
 	c.command(0, "transaction list -o json", 0, `"held_messages":2`)
-	c.command(0, "transaction abort other --yes", 1, "no open transaction")
+	c.command(0, "transaction abort other --yes", 3, "no open transaction")
 	c.command(0, "transaction abort stuck --yes", 0, "Aborted")
 	if err := stuck.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
 		t.Error("the aborted transaction commits")

@@ -174,3 +174,14 @@ test('clients and audit records are those of all nodes, and a node that is missi
   await nodes[2].kill();
   await tab.sees('Node node-c does not respond');
 });
+
+test('the ACLs and quotas of a user are shown as text', async (t) => {
+  await node.galgo('user', 'create', 'kafka-app', 'secret');
+  const tab = await visit(t, '#/users');
+  // Only Kafka's protocol sets these, and it is turned off here.
+  const principal = { acls: ['Read on topic prefix "<b>shop."'], producer_byte_rate: 5000 };
+  const user = { ...(await node.ask('GET', '/v1/users/kafka-app')), ...principal };
+  await tab.page.route('**/v1/users/kafka-app*', (route) => route.fulfill({ json: user }));
+  await tab.page.getByRole('link', { name: 'kafka-app' }).click();
+  for (const text of ['None, apart from its ACLs', principal.acls[0], 'Send at most 4.9 KiB a second']) await tab.sees(text);
+});

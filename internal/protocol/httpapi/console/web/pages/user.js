@@ -46,7 +46,8 @@ function Rights({ user }) {
  * @param {{user: User}} props
  */
 function Principal({ user }) {
-  const quota = (/** @type {string} */ verb, /** @type {number | undefined} */ rate) => (rate ? [`${verb} at most ${size(rate)} a second at each node`] : []);
+  const quota = (/** @type {string} */ verb, /** @type {number | undefined} */ rate) =>
+    rate ? [`${verb} at most ${size(rate)} a second at each node`] : [];
   const rows = [...quota('Send', user.producer_byte_rate), ...quota('Read', user.consumer_byte_rate), ...(user.acls ?? [])];
   /** @type {Column<string>[]} */
   const columns = [["Set with Kafka's tools", label, 'wraps']];
@@ -98,7 +99,7 @@ export function UserPage({ me, path }) {
     <div class="halves">
       <${Rights} user=${user} />
       ${user.can.tokens ? html`<${Tokens} user=${user} />` : !user.root && html`<${MissingRight} to="see the tokens of this user" right="manage_users" />`}
-    </div>
-    <${Principal} user=${user} />`;
+      <${Principal} user=${user} />
+    </div>`;
   return html`<${Loaded} result=${useData({ path }, ['metadata'])}>${page}<//>`;
 }
