@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"path"
 	"slices"
 	"strings"
 
@@ -23,11 +24,19 @@ func (s *nemesis) flipBit() bool {
 		return false
 	}
 	bit := uint(s.rng.IntN(8))
+	n.markerUnsynced = n.markerUnsynced || isInLastDurableWrite(n.disk, name, off)
 	n.disk.FlipBit(name, off, bit)
 	n.corrupt, n.had = true, held
 	n.lossy = n.lossy || isSegment(name) // It may look like a torn write; see world.heads.
 	s.w.logf("bit %d of byte %d of %s of n%d flips", bit, off, name, n.id)
 	return true
+}
+
+// isInLastDurableWrite reports whether a byte is in a WAL, and no durable sync marker covers it.
+func isInLastDurableWrite(d *memdisk.Disk, name string, off int64) bool {
+	return strings.Contains(name, "wal/") && !slices.ContainsFunc(syncedRecords(d.Durable(), path.Dir(name)), func(r wal.Item) bool {
+		return r.File == name && r.At.Offset <= off && off < r.At.Offset+r.Size
+	})
 }
 
 // byteOf picks a random byte of a disk, in half of the cases from a WAL. In a WAL it chooses only
@@ -56,7 +65,7 @@ func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 
 // syncedByte picks a random byte of syncedRecords.
 func (s *nemesis) syncedByte(n *node, dir string) (name string, off int64, ok bool) {
-	records := syncedRecords(n, dir)
+	records := syncedRecords(n.disk, dir)
 	if len(records) == 0 {
 		return "", 0, false
 	}
@@ -68,10 +77,10 @@ func (s *nemesis) syncedByte(n *node, dir string) (name string, off int64, ok bo
 }
 
 // syncedRecords returns the records of a WAL that a sync marker covers.
-func syncedRecords(n *node, dir string) []wal.Item {
+func syncedRecords(d *memdisk.Disk, dir string) []wal.Item {
 	var records []wal.Item
 	var synced wal.Position
-	_ = wal.Inspect(n.disk, dir, nil, func(i wal.Item) error {
+	_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {
 		if i.Record && i.Problem == nil {
 			records = append(records, wal.Item{File: i.File, At: i.At, Size: i.Size})
 			if synced.Less(i.Synced) {
@@ -159,7 +168,7 @@ func (k *checks) startedCorrupt(n *node) {
 			}
 		}
 	}
-	n.had = nil // From now on a view change may truncate these ops.
+	n.had, n.markerUnsynced = nil, false // From now on a view change may truncate these ops.
 }
 
 // corruptStaged sometimes flips a bit in a chunk of a checkpoint that was just received from a

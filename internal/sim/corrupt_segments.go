@@ -255,7 +255,7 @@ func (a *segmentAtlas) corruptRunningLog() {
 		return
 	}
 	dir := pick(a.rng, logDirs(w.plan.config.System.Shards)...)
-	for _, r := range syncedRecords(n, dir) {
+	for _, r := range syncedRecords(n.disk, dir) {
 		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in the record's header
 	}
 	a.touched[n.id] = true

@@ -50,7 +50,7 @@ type extent struct {
 func (s *nemesis) written(n *node) (extent, bool) {
 	if oneIn(s.damageRand, 2) {
 		dirs := logDirs(s.w.plan.config.System.Shards)
-		if records := syncedRecords(n, dirs[s.damageRand.IntN(len(dirs))]); len(records) > 0 {
+		if records := syncedRecords(n.disk, dirs[s.damageRand.IntN(len(dirs))]); len(records) > 0 {
 			r := records[s.damageRand.IntN(len(records))]
 			s.w.cover.LogsRotten++
 			return extent{r.File, r.At.Offset, r.Size}, true

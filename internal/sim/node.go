@@ -76,6 +76,8 @@ type node struct {
 	lags    bool  // its disk is slow, except for the WAL
 	failing error // why the node itself decided to stop
 	faulted bool  // disk faults were injected in this process
+	// markerUnsynced is set if only an unsynced marker tells a corrupt WAL record from a torn write.
+	markerUnsynced bool
 	// lossy is set if unsynced data may have been lost, by a power loss, a failed sync or
 	// corruption.
 	lossy         bool
@@ -384,7 +386,9 @@ func (n *node) die(how ending) {
 	n.tap.dead = true
 	if how == endPower {
 		n.w.cover.PowerLosses++
-		n.lossy = true
+		if n.lossy = true; n.markerUnsynced {
+			n.had = nil
+		}
 		n.disk = n.disk.PowerLoss(n.rngs[nodeCrash])
 	} else {
 		n.w.cover.Kills++
