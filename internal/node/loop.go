@@ -88,10 +88,10 @@ func (l *loop) runQueue(ctx context.Context, index int) error {
 			return nil
 		case <-q.wake:
 		}
-		if sched.Queue(index) == sched.QueueSegments {
-			// Responses seldom wait for segment writes. The loop wakes this goroutine last, so Go
-			// would run it first, and its system calls would keep the connections' writers off the
-			// CPU.
+		if which := sched.Queue(index); which == sched.QueueSegments || which == sched.QueueLog {
+			// The loop wakes this goroutine last, so Go would run it first, and its system calls would
+			// keep the connections' writers off the CPU. Responses seldom wait for segment writes, and
+			// prepares that leave before the log's sync let the backups sync at the same time.
 			runtime.Gosched()
 		}
 		batch := q.take(spare)
