@@ -122,6 +122,9 @@ func call[R any](t *transactor, what string, serve func(context.Context, *broker
 	}
 	request(t.client, what, func(ctx context.Context, conn *broker.Conn) response {
 		result, refusal := serve(ctx, conn, broker.Transaction(ctx, conn, &broker.Session{Actor: t.actor}, t.name))
+		if refusal == transactions.Unauthorized && !conn.View().Bootstrapped() { // The program has its user from the model, and could not have logged in yet.
+			refusal = transactions.Unavailable
+		}
 		return response{result, refusal}
 	}, func(r response, f attemptResult) {
 		t.w.logf("%v: %s of %q at n%d: %+v, refusal %d, outcome %d", t, what, t.name, t.node.id, r.result, r.refusal, f)
