@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"iter"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker/await"
@@ -26,6 +27,7 @@ type Query struct {
 	strict bool // see RequireComplete
 	// ownOnly makes Holds and totalsOf skip the partitions on other nodes.
 	ownOnly bool
+	ratesAt time.Time // All rates of a query end at one time, so that equal traffic gives equal rates.
 }
 
 // Query starts a read of the metadata. It returns CodeTransientNotAccepted if the metadata of this

@@ -87,13 +87,16 @@ func (b *Broker) SampleRates() {
 // For a topic with partitions on other nodes, it is also false for two intervals after the first call.
 func (q *Query) Rate(t *metadata.Topic) (_ Rate, ok bool) {
 	b := q.conn.broker
-	b.rates.asked.Store(new(b.clock.Now()))
+	if q.ratesAt.IsZero() {
+		q.ratesAt = b.clock.Now()
+		b.rates.asked.Store(new(q.ratesAt))
+	}
 	sample := b.rates.older.Load()
 	if sample == nil {
 		return Rate{}, false
 	}
 	is := totalsOf(q, t)
-	return rateBetween(sample.topics[identityOf(t)], is, b.clock.Now().Sub(sample.time)) // A newer topic began at zero.
+	return rateBetween(sample.topics[identityOf(t)], is, q.ratesAt.Sub(sample.time)) // A newer topic began at zero.
 }
 
 func rateBetween(was, is topicTotals, elapsed time.Duration) (_ Rate, ok bool) {

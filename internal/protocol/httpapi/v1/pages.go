@@ -77,11 +77,28 @@ func list[T any](r *request, member string, of broker.Level, row func(*broker.Qu
 	return r.JSON(http.StatusOK, map[string]any{member: rows})
 }
 
+// ranking orders a list.
+type ranking struct {
+	of func(*broker.Query, broker.Entry) uint64
+	// decays means that all ranks fall with time. A page then starts below the present rank of the cursor's row, because every
+	// row of the last page is soon below the rank that the cursor has recorded.
+	decays bool
+}
+
 // listRanked responds with one page, the highest rank first. It ranks every entry, but builds only the rows of the page.
-func listRanked[T any](r *request, member string, of broker.Level, row func(*broker.Query, broker.Entry) T, rank func(*broker.Query, broker.Entry) uint64) error {
+func listRanked[T any](r *request, member string, of broker.Level, row func(*broker.Query, broker.Entry) T, rank ranking) error {
 	p, err := r.page(of, true)
 	if err != nil {
 		return err
+	}
+	continues := p.after != pageCursor{}
+	if continues && rank.decays {
+		for e := range p.entries {
+			if e.Path() == p.after.Path {
+				p.after.Lag = rank.of(p.Query, e)
+				break
+			}
+		}
 	}
 	type ranked struct {
 		broker.Entry
@@ -89,9 +106,9 @@ func listRanked[T any](r *request, member string, of broker.Level, row func(*bro
 	}
 	var top []ranked // with one entry beyond the page, which shows that there is another
 	for e := range p.entries {
-		place := pageCursor{e.Path(), rank(p.Query, e)}
+		place := pageCursor{e.Path(), rank.of(p.Query, e)}
 		at, _ := slices.BinarySearchFunc(top, place, func(t ranked, c pageCursor) int { return byRank(t.place, c) })
-		if at <= p.limit && (p.after == pageCursor{} || byRank(place, p.after) > 0) {
+		if at <= p.limit && (!continues || place.Path != p.after.Path && byRank(place, p.after) > 0) {
 			top = slices.Insert(top[:min(len(top), p.limit)], at, ranked{e, place})
 		}
 	}

@@ -101,12 +101,12 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 func listTopics(r *request) error {
 	switch r.query.Get("sort") {
 	case "size":
-		return listRanked(r, "topics", broker.LevelTopic, topicRow, func(q *broker.Query, e broker.Entry) uint64 { return q.RoughSize(e.Topic) })
+		return listRanked(r, "topics", broker.LevelTopic, topicRow, ranking{of: func(q *broker.Query, e broker.Entry) uint64 { return q.RoughSize(e.Topic) }})
 	case "rate":
-		return listRanked(r, "topics", broker.LevelTopic, topicRow, func(q *broker.Query, e broker.Entry) uint64 {
+		return listRanked(r, "topics", broker.LevelTopic, topicRow, ranking{decays: true, of: func(q *broker.Query, e broker.Entry) uint64 {
 			rate, _ := q.Rate(e.Topic)
 			return uint64(rate.Messages * 1000)
-		})
+		}})
 	}
 	return list(r, "topics", broker.LevelTopic, topicRow)
 }

@@ -55,6 +55,33 @@ func TestTopicsAreFoundByFullNameAndSortedBySizeAndRate(t *testing.T) {
 	n.Do("GET /v1/topics?q=s.idle", "").Want(200, `"full_name":"s.idle"`, `"rate":{"messages":0,"bytes":0}`)
 }
 
+// The rates of topics that get no more messages fall between two pages.
+func TestPagesOfFallingRatesRepeatNoTopic(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		createTopic(n, name, 1)
+		n.Do("POST /v1/streams/s/topics/"+name+"/payloads", strings.Repeat("1\n", 1000), lines).Want(200)
+	}
+	type page struct {
+		Topics []struct {
+			Name string
+			Rate struct{ Messages float64 }
+		}
+		Cursor string
+	}
+	get := func(cursor string) (p page) {
+		n.Do("GET /v1/topics?sort=rate&limit=2&cursor="+cursor, "").Want(200).Into(&p)
+		return p
+	}
+	first := get("")
+	for was := first.Topics[0].Rate.Messages; was > 0 && get("").Topics[0].Rate.Messages >= was; {
+		time.Sleep(10 * time.Millisecond)
+	}
+	second := get(first.Cursor)
+	equal(t, "two pages", first.Topics[0].Name+first.Topics[1].Name+second.Topics[0].Name+second.Topics[1].Name, "abcd")
+}
+
 func TestOverviewHasAllNodesAndNamesWhatItIsAbout(t *testing.T) {
 	t.Parallel()
 	nodes := apitest.StartCluster(t)
