@@ -35,9 +35,8 @@ func (p growthPlan) zoneOf(id membership.NodeID) string {
 
 // drawGrowth lets the cluster change in one seed of six, or if the options ask for that. It returns them without growName.
 func (p *plan) drawGrowth(o Options) Options {
-	rng, named := stream(o.Seed, partGrowth), slices.Contains(o.Faults, growName)
 	drawn := oneIn(stream(o.Seed, partGrowth+2), 6) && o.Replicas == 0 && len(o.Faults) == 0 && !o.Shuffle && !p.isSpread()
-	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == growName })
+	rng, named := stream(o.Seed, partGrowth), o.takeFault(growName)
 	if p.founders = p.replicas; !named && !drawn {
 		return o
 	}

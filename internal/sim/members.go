@@ -29,10 +29,9 @@ const spreadName = "spread"
 // drawSpread spreads the partitions in one seed of eight, and then replaces the size of the cluster. It returns the
 // options without spreadName.
 func (p *plan) drawSpread(o Options) Options {
-	rng, named := stream(o.Seed, partSpread), slices.Contains(o.Faults, spreadName)
+	rng := stream(o.Seed, partSpread)
 	drawn := oneIn(rng, 8) && o.Replicas == 0 && len(o.Faults) == 0
-	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == spreadName })
-	if !drawn && !named || o.Replicas == 1 || o.Replicas == 2 {
+	if named := o.takeFault(spreadName); !drawn && !named || o.Replicas == 1 || o.Replicas == 2 {
 		return o
 	}
 	p.replicas = cmp.Or(o.Replicas, pick(rng, 4, 4, 4, 5, 5, 5, 6, 7, 8, 9))

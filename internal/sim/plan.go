@@ -126,11 +126,22 @@ func FaultNames() []string {
 	return append(names, spreadName, growName, transactionsName)
 }
 
+// takeFault removes a name from the faults, and reports whether it was among them.
+func (o *Options) takeFault(name string) bool {
+	named := slices.Contains(o.Faults, name)
+	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(other string) bool { return other == name })
+	return named
+}
+
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
-	rng, transacts := stream(o.Seed, partPlan), slices.Contains(o.Faults, transactionsName)
-	o.Faults = slices.DeleteFunc(slices.Clone(o.Faults), func(name string) bool { return name == transactionsName })
+	rng, transacts := stream(o.Seed, partPlan), o.takeFault(transactionsName)
+	for _, f := range []fault{faultFork, faultRestore} {
+		if transacts && slices.Contains(o.Faults, string(f)) {
+			return plan{}, fmt.Errorf("the fault %s cannot be combined with %s; name only one of them", f, transactionsName)
+		}
+	}
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
 		clients:  2 + rng.IntN(6),

@@ -170,4 +170,7 @@ func TestOptionsThatAreRefused(t *testing.T) {
 	if _, err := Run(Options{Seed: 1, Faults: []string{"gremlins"}}); err == nil || !strings.Contains(err.Error(), "gremlins") {
 		t.Errorf("unknown fault: %v", err)
 	}
+	if _, err := Run(Options{Seed: 1, Faults: []string{transactionsName, "fork"}}); err == nil || !strings.Contains(err.Error(), "cannot be combined") {
+		t.Errorf("transactions with fork: %v", err)
+	}
 }
