@@ -38,7 +38,7 @@ func (a Authenticator) ChallengeSCRAM(ctx context.Context, m auth.SCRAMMechanism
 	return c, Refusal{}
 }
 
-// CheckSCRAM checks the client's proof. Wrong ones are throttled.
+// CheckSCRAM checks the client's proof. After wrong ones, all attempts for that name from that source are throttled.
 func (a Authenticator) CheckSCRAM(ctx context.Context, c *SCRAMChallenge, authMessage string, proof []byte) (Identity, Refusal) {
 	throttle, attempt := a.service.throttle, newLogin(limits.SourceOf(a.client.Address), c.name)
 	leave, ok := throttle.enter(ctx, attempt, scramAttemptsPerGap)
