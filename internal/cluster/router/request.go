@@ -29,6 +29,9 @@ type request[T any] struct {
 	done           func(T)
 	// An idempotent request is deduplicated by the log, so it is retried if its response is lost.
 	idempotent bool
+	// A direct request goes to the primary that the group's statistics name. Any other is first tried on this node, which is
+	// where clients send most. Only a request without a client can be direct.
+	direct bool
 
 	queue          *queue
 	arrival        uint64
@@ -41,6 +44,11 @@ func (req *request[T]) start() {
 	req.arrival = req.router.arrivals.Add(1)
 	if (req.client == galgo.ClientID{}) {
 		req.queue = req.router.queueOfOne(req.group, req)
+		if req.direct {
+			if stats, _ := req.router.Stats(req.group); stats.Primary.Known {
+				req.queue.to = stats.Primary.Node
+			}
+		}
 	} else {
 		req.router.enqueue(queueKey{req.client, req.group}, req, &req.queue)
 	}

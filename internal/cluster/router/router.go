@@ -211,6 +211,7 @@ func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(par
 	seen := r.View().Op()
 	fwd := &request[partition.OffsetReply]{
 		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: writeSubjects[op], idempotent: op.Idempotent(),
+		direct: op == backend.EndTransaction,
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendOffset(appendAttempt(nil, r.process, attempt), &req, seen), nil
 		},
