@@ -96,6 +96,7 @@ type PollRequest struct {
 	Strategy    galgo.PollingStrategy
 	Below       uint64 // See partition.PollRequest.
 	Uncommitted bool   // See partition.PollRequest.
+	Committing  bool   // See partition.PollRequest. A node without the partition ignores it.
 	Count       uint32
 	Bytes       int             // The limit on the size of the batches. 0 means the size of a frame.
 	Plan        *partition.Plan // The node fills it in, and owns it until done is called.

@@ -403,7 +403,10 @@ func (e *Engine) poll(req backend.PollRequest, done func(backend.PollReply)) {
 }
 
 func partitionPoll(req backend.PollRequest) partition.PollRequest {
-	return partition.PollRequest{Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below, Uncommitted: req.Uncommitted}
+	return partition.PollRequest{
+		Kind: req.Kind, Key: req.Key, Strategy: req.Strategy, Count: req.Count, Bytes: req.Bytes, Below: req.Below,
+		Uncommitted: req.Uncommitted, Committing: req.Committing,
+	}
 }
 
 // Watch implements backend.Backend.

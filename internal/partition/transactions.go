@@ -87,12 +87,18 @@ type TransactionState struct {
 // Used reports whether the partition has ever had a transaction.
 func (s *TransactionState) Used() bool { return s.Decided > 0 || len(s.Open)+len(s.Aborted) > 0 }
 
+// unended is an OpenTransaction in a Machine.
+type unended struct {
+	OpenTransaction
+	committing bool // see Machine.NoteCommit; not a part of the replicated state
+}
+
 // Transactions is the part of a Machine that follows transactions.
 type Transactions struct {
 	log     *messageLog
 	decided uint64
-	open    []*OpenTransaction // by their first offsets
-	byBegun map[uint64]*OpenTransaction
+	open    []*unended // by their first offsets
+	byBegun map[uint64]*unended
 	aborted Ranges
 	ranges  int // of the open ones
 }
@@ -124,9 +130,9 @@ func (t *Transactions) add(begun uint64, r segment.Range) {
 	o := t.byBegun[begun]
 	if o == nil {
 		if t.byBegun == nil {
-			t.byBegun = map[uint64]*OpenTransaction{}
+			t.byBegun = map[uint64]*unended{}
 		}
-		o = &OpenTransaction{Begun: begun}
+		o = &unended{OpenTransaction: OpenTransaction{Begun: begun}}
 		t.open, t.byBegun[begun] = append(t.open, o), o
 	} else if last := &o.Offsets[len(o.Offsets)-1]; last.To == r.From {
 		last.To = r.To
@@ -134,6 +140,16 @@ func (t *Transactions) add(begun uint64, r segment.Range) {
 	}
 	o.Offsets = append(o.Offsets, r)
 	t.ranges++
+}
+
+// NoteCommit records that the metadata has committed a transaction whose end this replica has not applied. That outcome is
+// final, and the applied messages are durable, so a poll with PollRequest.Committing need not wait for the end to be replicated.
+func (m *Machine) NoteCommit(begun uint64) {
+	if o := m.Transactions.byBegun[begun]; o != nil && !o.committing {
+		o.committing = true
+		m.arrived++ // This wakes the readers that wait at the stable offset.
+		m.publish()
+	}
 }
 
 // end applies the end of a transaction, and reports whether the partition had messages of it.
@@ -186,14 +202,25 @@ func (t *Transactions) purge() { *t = Transactions{log: t.log, decided: t.decide
 
 // ends returns the offset after the last message that a reader of committed messages may get, and what follows it. Unless
 // that end is the first offset of the partition, there is a message just before it.
-func (t *Transactions) ends() (end uint64, _ Beyond) {
+func (t *Transactions) ends() (end uint64, _ Beyond) { return t.endsBefore(t.open) }
+
+// endsWithCommitting is like ends, but counts the transactions of Machine.NoteCommit as ended.
+func (t *Transactions) endsWithCommitting() (end uint64, _ Beyond) {
+	open := t.open
+	for len(open) > 0 && open[0].committing {
+		open = open[1:]
+	}
+	return t.endsBefore(open)
+}
+
+func (t *Transactions) endsBefore(open []*unended) (end uint64, _ Beyond) {
 	next := t.log.store.Next()
-	if len(t.open)+len(t.aborted) == 0 {
+	if len(open)+len(t.aborted) == 0 {
 		return next, Beyond{}
 	}
 	stable, first := next, t.log.first()
-	if len(t.open) > 0 {
-		stable = max(t.open[0].Offsets[0].From, first)
+	if len(open) > 0 {
+		stable = max(open[0].Offsets[0].From, first)
 	}
 	end = max(t.aborted.SkipBack(stable), first)
 	return end, Beyond{Aborted: stable - end, Unstable: next - stable}

@@ -116,3 +116,42 @@ func TestGoldenTransactionState(t *testing.T) {
 		t.Errorf("the checkpoint does not decode to the same state: %v", err)
 	}
 }
+
+func TestACommitIsReadBeforeItsEnd(t *testing.T) {
+	r := transactionRig(t)
+	r.sendIn(1, 1, 8)
+	r.sendIn(2, 1, 8)
+	r.sendIn(3, 1, 8)
+	r.sendIn(4, 1, 8)
+	r.apply(endOf(2, false))
+	want := func(when, offsets string, committing uint64) {
+		t.Helper()
+		messages, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromFirst(), Count: 10, Committing: true})
+		r.must(err)
+		var got []uint64
+		for _, m := range messages {
+			got = append(got, m.offset)
+		}
+		if s := r.m.Stats().Snapshot(); fmt.Sprint(got) != offsets || s.Committing != committing {
+			t.Errorf("%s: the poll has %v and Committing is %d, want %s and %d", when, got, s.Committing, offsets, committing)
+		}
+	}
+	before, arrived := r.m.State(), r.m.Stats().Snapshot().Arrived
+	r.m.NoteCommit(3)
+	want("behind an open transaction", "[]", 0)
+	r.m.NoteCommit(1)
+	want("around an aborted transaction", "[0 2]", 3)
+	if got := r.polledOffsets(galgo.FromFirst(), 10); got != "[]" {
+		t.Errorf("a poll without Committing has %s", got)
+	}
+	if d := before.Difference(r.m.State()); d != "" {
+		t.Errorf("the replicated state has changed: %s", d)
+	}
+	if r.m.Stats().Snapshot().Arrived == arrived {
+		t.Error("nothing wakes the readers")
+	}
+	r.apply(endOf(1, true))
+	want("after the first end", "[0 2]", 1)
+	r.apply(endOf(3, true))
+	want("after both ends", "[0 2]", 0)
+}

@@ -169,14 +169,17 @@ func (g *groupModel) isAborted(op vsr.Op, offset uint64) bool {
 }
 
 // readableEnd returns the offset after the last message that a reader of committed messages may get as of an op.
-func (g *groupModel) readableEnd(op vsr.Op) (end uint64) {
+func (g *groupModel) readableEnd(op vsr.Op) uint64 { return g.readableEndWith(op, nil) }
+
+// readableEndWith is readableEnd if the committed ones of the open transactions count as ended.
+func (g *groupModel) readableEndWith(op vsr.Op, committed map[uint64]bool) (end uint64) {
 	sends, next := g.at(op)
 	if !g.transactional {
 		return next
 	}
 	for i := range sends {
 		open, aborted := g.fate(op, &sends[i])
-		if open {
+		if open && !committed[sends[i].begun] {
 			break
 		}
 		if !aborted {

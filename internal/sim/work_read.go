@@ -36,16 +36,20 @@ func (c *client) pollOf(g *metadata.Partition) {
 	if q.strategy.Kind == galgo.PollLast && (w.plan.work.compaction.keys > 0 || w.plan.work.transactions.producers > 0) {
 		q.below = c.rng.Uint64N(w.model.group(q.group).next + 1)
 	}
-	q.uncommitted = w.plan.work.transactions.producers > 0 && oneIn(c.rng, 4)
+	if w.plan.work.transactions.producers > 0 {
+		isolation := c.rng.IntN(4)
+		q.uncommitted, q.committing = isolation == 0, isolation >= 2
+	}
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.process = n.process
 		served := n.beginRead(q.group)
 		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Below: q.below, Plan: q.plan,
-			Uncommitted: q.uncommitted,
+			Uncommitted: q.uncommitted, Committing: q.committing,
 		}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
 				q.op, q.remote = served()
+				q.checkCommitting()
 			}
 			done(r)
 		})
@@ -94,7 +98,23 @@ type pollCheck struct {
 	repeated bool   // it is a retry after corruption was found
 	resumeAt uint64 // unless 0, the response was full and ended before this offset
 
-	uncommitted bool
+	uncommitted, committing bool
+}
+
+// checkCommitting checks the end of a plan that may include transactions whose end the replica has not applied. The metadata
+// must have committed those when the plan is made.
+func (q *pollCheck) checkCommitting() {
+	if !q.committing {
+		return
+	}
+	w := q.n.w
+	g := w.model.group(q.group)
+	switch least, most := g.readableEnd(q.op), g.readableEndWith(q.op, w.model.transactions.committed); {
+	case q.plan.End < least || q.plan.End > most:
+		w.fail("hidden", "a poll of group %d at node %d ends at offset %d, want %d to %d as of op %d", q.group, q.n.id, q.plan.End, least, most, q.op)
+	case q.plan.End > least:
+		w.cover.PollsOfCommitting++
+	}
 }
 
 // from returns the offset that the polling strategy selects. next is the offset after the last
@@ -121,7 +141,9 @@ func (q *pollCheck) from(next uint64) uint64 {
 
 // end returns the offset before which the response must end.
 func (q *pollCheck) end(next uint64) uint64 {
-	if !q.uncommitted {
+	if q.committing {
+		next = q.plan.End // checkCommitting has checked it.
+	} else if !q.uncommitted {
 		next = q.n.w.model.group(q.group).readableEnd(q.op)
 	}
 	return min(cmp.Or(q.below, next), next)

@@ -26,6 +26,8 @@ type Log struct {
 	PassThrough compression.Codecs
 	// Uncommitted makes reads include the messages of open and aborted transactions.
 	Uncommitted bool
+	// Committing makes reads include committed transactions whose end is not replicated yet; see partition.PollRequest.
+	Committing bool
 }
 
 // OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
@@ -65,6 +67,15 @@ func (l *Log) Group() uint64 { return l.partition.Group }
 // Base returns the offset of the first message since the last purge.
 func (l *Log) Base() uint64 { return l.partition.EpochBase() }
 
+// KnownSpan returns the offsets as of Stats. It needs no read, but may count aborted offsets as messages.
+func (l *Log) KnownSpan() Span {
+	s := &l.Stats
+	if !l.Committing || s.Committing == 0 {
+		return Span{s.Generation, s.FirstOffset, s.EndOffset, s.Beyond}
+	}
+	return Span{s.Generation, s.FirstOffset, s.StableOffset() + s.Committing, partition.Beyond{Unstable: s.Beyond.Unstable - s.Committing}}
+}
+
 // Resume returns the offset from which a fetch of the given offset reads.
 //
 // An offset from before a purge, or from a partition that was deleted and created again, resumes at Base: an
@@ -90,7 +101,8 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 	if from.Kind == galgo.PollFromOffset {
 		from.Value -= min(from.Value, base)
 	}
-	span, code := f.scan(ctx, p, backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted}, l.PassThrough, func(m *Messages) {
+	request := backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, Committing: l.Committing}
+	span, code := f.scan(ctx, p, request, l.PassThrough, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
 			m.First, m.Last, m.Earliest = m.First+base, m.Last+base, m.plan.First+base
 			use(m)
@@ -112,7 +124,8 @@ func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
 	})
 }
 
-// ReadBarrier makes the next read include every message that any node has returned from the partition.
+// ReadBarrier makes the next read include every message that any node has returned from the partition. If an earlier primary
+// has returned one because of Log.Committing, the read may still find its transaction open.
 func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) galgo.Code {
 	return f.writeLog(ctx, backend.ReadBarrier, l, 0)
 }

@@ -151,8 +151,8 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 			p.nearer = f.nearer(&p.log, f.rack)
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Stats
-			p.log.Uncommitted = f.uncommitted
-			p.has = offsetsOf(fetch.Span{First: stats.FirstOffset, End: stats.EndOffset, Beyond: stats.Beyond}, f.uncommitted)
+			p.log.Uncommitted, p.log.Committing = f.uncommitted, true
+			p.has = offsetsOf(p.log.KnownSpan(), f.uncommitted)
 			if p.nearer < 0 && p.hasNewRecords() {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
