@@ -259,7 +259,7 @@ func (c *catalog) Streams() iter.Seq[*Stream] {
 // StreamsFrom yields streams in the order of their names, beginning at a name.
 func (c *catalog) StreamsFrom(name string) iter.Seq[*Stream] {
 	return func(yield func(*Stream) bool) {
-		c.streamNames.m.Ascend(name, func(_ string, id uint32) bool {
+		c.streamNames.from(name)(func(id uint32) bool {
 			s, _ := c.streams.get(id)
 			return yield(s)
 		})

@@ -27,10 +27,3 @@ func (ut *userTable) ScanTokens(user uint32, name string) iter.Seq[*Token] {
 
 // ScanClients yields the client table from a slot on.
 func (ct *clientTable) ScanClients(slot uint32) iter.Seq[*Client] { return ct.from(slot) }
-
-// from yields the values of the keys from first on, in order.
-func (c cow[K, V]) from(first K) iter.Seq[V] {
-	return func(yield func(V) bool) {
-		c.m.Ascend(first, func(_ K, v V) bool { return yield(v) })
-	}
-}

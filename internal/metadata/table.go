@@ -27,7 +27,7 @@ func newTable[K cmp.Ordered, V record]() table[K, V] { return table[K, V]{cow: n
 func (t *table[K, V]) copied() table[K, V] { return table[K, V]{t.cow.copied(), t.bytes, t.writes} }
 
 func (t *table[K, V]) set(key K, value V) {
-	old, replaced := t.m.Set(key, value)
+	old, replaced := valueOf[V](t.m.Set(key, value))
 	t.noteWrite(key, old)
 	t.bytes += value.size()
 	if replaced {
@@ -36,7 +36,7 @@ func (t *table[K, V]) set(key K, value V) {
 }
 
 func (t *table[K, V]) delete(key K) {
-	if old, ok := t.m.Delete(key); ok {
+	if old, ok := valueOf[V](t.m.Delete(key)); ok {
 		t.noteWrite(key, old)
 		t.bytes -= old.size()
 	}
