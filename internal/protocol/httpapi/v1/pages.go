@@ -80,8 +80,8 @@ func list[T any](r *request, member string, of broker.Level, row func(*broker.Qu
 // ranking orders a list.
 type ranking struct {
 	of func(*broker.Query, broker.Entry) uint64
-	// decays means that all ranks fall with time. A page then starts below the present rank of the cursor's row, because every
-	// row of the last page is soon below the rank that the cursor has recorded.
+	// decays means that the ranks of idle entries fall with time. The cursor then falls with its row, because the rows of the
+	// last page would soon be below it. It does not fall to 0, which would skip all entries that are still active.
 	decays bool
 }
 
@@ -95,7 +95,7 @@ func listRanked[T any](r *request, member string, of broker.Level, row func(*bro
 	if continues && rank.decays {
 		for e := range p.entries {
 			if e.Path() == p.after.Path {
-				p.after.Lag = rank.of(p.Query, e)
+				p.after.Lag = min(p.after.Lag, cmp.Or(rank.of(p.Query, e), p.after.Lag))
 				break
 			}
 		}

@@ -57,7 +57,6 @@ func TestTopicsAreFoundByFullNameAndSortedBySizeAndRate(t *testing.T) {
 
 // The rates of topics that get no more messages fall between two pages.
 func TestPagesOfFallingRatesRepeatNoTopic(t *testing.T) {
-	t.Parallel()
 	n := start(t)
 	for _, name := range []string{"a", "b", "c", "d"} {
 		createTopic(n, name, 1)
