@@ -45,7 +45,7 @@ func (req *request[T]) start() {
 	if (req.client == galgo.ClientID{}) {
 		req.queue = req.router.queueOfOne(req.group, req)
 		if req.direct {
-			if stats, _ := req.router.Stats(req.group); stats.Primary.Known {
+			if stats, _ := req.router.Stats(req.group); stats.Primary.Known && !stats.Behind && req.router.connectivity.Responsive(stats.Primary.Node) {
 				req.queue.to = stats.Primary.Node
 			}
 		}

@@ -34,7 +34,10 @@ type fakeNode struct {
 	stale   bool
 	slow    bool // Reached fails: ops of other nodes are not applied in time
 	view    *metadata.View
+	stats   partition.Snapshot
 }
+
+func (n *fakeNode) Stats(uint64) (partition.Snapshot, bool) { return n.stats, true }
 
 func (n *fakeNode) Current() bool { return !n.stale }
 
@@ -261,6 +264,31 @@ func TestOffsetOnAnotherNode(t *testing.T) {
 	r.Write(backend.Fence, partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, OwnerEpoch: 9}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 9 || v.Code != accepted || here.told[6] != 9 || len(here.stored) > 1 {
 		t.Errorf("claim: answered %+v, told %v, stored %v", v, here.told, here.stored)
+	}
+}
+
+func TestTheEndOfATransactionGoesToTheKnownPrimary(t *testing.T) {
+	primary := partition.Primary{Node: 2, Known: true}
+	for _, c := range []struct {
+		name   string
+		stats  partition.Snapshot
+		silent bool
+		want   membership.NodeID // A lookup finds node 1.
+	}{
+		{"known", partition.Snapshot{Primary: primary}, false, 2},
+		{"unknown", partition.Snapshot{Primary: partition.Primary{Node: 2}}, false, 1},
+		{"old statistics", partition.Snapshot{Primary: primary, Behind: true}, false, 1},
+		{"silent", partition.Snapshot{Primary: primary}, true, 1},
+	} {
+		r, peers, n := withHeldPeers(1)
+		n.stats = c.stats
+		r.connectivity.(*fakeConnectivity).silent.Store(c.silent)
+		r.Write(backend.EndTransaction, partition.OffsetRequest{Group: 5}, func(partition.OffsetReply) {})
+		h := <-peers.asked
+		if h.to != c.want {
+			t.Errorf("%s: the end goes to node %d, want %d", c.name, h.to, c.want)
+		}
+		h.answer(appendOffsetReply(nil, &partition.OffsetReply{}), nil)
 	}
 }
 
