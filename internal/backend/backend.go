@@ -89,18 +89,18 @@ type PollRequest struct {
 	Group uint64
 	Kind  galgo.ConsumerKind
 	// PassThrough is that of the plan's Decompression. A node without the partition needs it before the read.
-	PassThrough compression.Codecs
-	Key         uint32
-	Member      galgo.ClientID // The member that polls, for a consumer group.
-	OwnerEpoch  uint64         // The generation of the group since which the member owns the partition.
-	Strategy    galgo.PollingStrategy
-	Below       uint64 // See partition.PollRequest.
-	Uncommitted bool   // See partition.PollRequest.
-	Committing  bool   // See partition.PollRequest. A node without the partition ignores it.
-	Count       uint32
-	Bytes       int             // The limit on the size of the batches. 0 means the size of a frame.
-	Plan        *partition.Plan // The node fills it in, and owns it until done is called.
-	Handle      any             // Copied from the reply, for Polled.
+	PassThrough  compression.Codecs
+	Key          uint32
+	Member       galgo.ClientID // The member that polls, for a consumer group.
+	OwnerEpoch   uint64         // The generation of the group since which the member owns the partition.
+	Strategy     galgo.PollingStrategy
+	Below        uint64 // See partition.PollRequest.
+	Uncommitted  bool   // See partition.PollRequest.
+	EarlyCommits bool   // See partition.PollRequest. A node without the partition ignores it.
+	Count        uint32
+	Bytes        int             // The limit on the size of the batches. 0 means the size of a frame.
+	Plan         *partition.Plan // The node fills it in, and owns it until done is called.
+	Handle       any             // Copied from the reply, for Polled.
 	// Suspect is the batch at which the previous plan could not be read. The node repairs it from its peers before it
 	// plans the read again. If the repair fails, the new plan ends before the batch.
 	Suspect *partition.Position

@@ -40,9 +40,9 @@ type PollRequest struct {
 	Below   uint64 // unless 0, PollLast selects the last messages below this offset
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
-	// Committing includes the transactions of Machine.NoteCommit. Other replicas may not show those yet, so it is only for
+	// EarlyCommits includes the transactions of Machine.NoteCommit. Other replicas may not show those yet, so it is only for
 	// readers that name their offset, and accept an end below it.
-	Committing bool
+	EarlyCommits bool
 }
 
 // Poll fills p with the locations of the requested committed messages. It does no I/O; Plan.Read does, and should run
@@ -51,8 +51,8 @@ type PollRequest struct {
 func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	q := segment.Query{First: m.log.first(), Count: req.Count, Bytes: req.Bytes, Lenient: req.Lenient}
 	end, beyond := m.Transactions.ends()
-	if req.Committing {
-		end, beyond = m.Transactions.endsWithCommitting()
+	if req.EarlyCommits {
+		end, beyond = m.Transactions.earlyEnds()
 	}
 	if !req.Uncommitted {
 		q.Hidden, q.Withheld = m.Transactions.aborted, beyond.Total()

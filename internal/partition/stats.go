@@ -13,7 +13,7 @@ type Stats struct {
 	size, messages, segments  atomic.Uint64
 	end, first                atomic.Uint64
 	stable, next              atomic.Uint64 // 0 until the partition has a transaction
-	stableWithCommitting      atomic.Uint64
+	earlyStable               atomic.Uint64
 	oldestOpen, ranges        atomic.Uint64
 	abortedBefore             atomic.Uint64
 	cleanedBelow, cleanedAt   atomic.Uint64
@@ -97,8 +97,8 @@ type Snapshot struct {
 	Ranges     uint64 // see Transactions.Ranges; 0 if Remote
 	// AbortedBefore counts the aborted offsets that directly precede FirstOffset. A reader among them has lost nothing.
 	AbortedBefore uint64
-	// Committing counts the offsets from the stable one on that a poll with PollRequest.Committing passes; 0 if Remote.
-	Committing uint64
+	// EarlyOffsets is the number of offsets past the stable one that a poll with PollRequest.EarlyCommits may read; 0 if Remote.
+	EarlyOffsets uint64
 
 	Generation uint64     // of the last purge
 	Offsets    uint64     // number of stored offsets, of single consumers and groups
@@ -138,7 +138,7 @@ func (s *Stats) Snapshot() Snapshot {
 	}
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	stable := snapshot.StableOffset()
-	snapshot.Committing = min(max(s.stableWithCommitting.Load(), stable)-stable, snapshot.Beyond.Unstable)
+	snapshot.EarlyOffsets = min(max(s.earlyStable.Load(), stable)-stable, snapshot.Beyond.Unstable)
 	primary := s.primary.Load()
 	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
 	if s.usage != nil {
@@ -162,8 +162,8 @@ func (m *Machine) publish() {
 	if t := &m.Transactions; t.Ranges() > 0 || s.next.Load() > 0 {
 		s.next.Store(end + beyond.Total())
 		s.stable.Store(end + beyond.Aborted)
-		_, undecided := t.endsWithCommitting()
-		s.stableWithCommitting.Store(m.NextOffset() - undecided.Unstable)
+		_, early := t.earlyEnds()
+		s.earlyStable.Store(m.NextOffset() - early.Unstable)
 		s.oldestOpen.Store(t.oldest())
 		s.abortedBefore.Store(t.abortedBefore())
 		s.ranges.Store(uint64(t.Ranges()))

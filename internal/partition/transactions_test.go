@@ -124,16 +124,18 @@ func TestACommitIsReadBeforeItsEnd(t *testing.T) {
 	r.sendIn(3, 1, 8)
 	r.sendIn(4, 1, 8)
 	r.apply(endOf(2, false))
-	want := func(when, offsets string, committing uint64) {
+	want := func(when, offsets string, early uint64) {
 		t.Helper()
-		messages, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromFirst(), Count: 10, Committing: true})
-		r.must(err)
 		var got []uint64
-		for _, m := range messages {
-			got = append(got, m.offset)
+		for from := uint64(0); ; from = got[len(got)-1] + 1 { // The rig takes a gap within one reply for a fault.
+			messages, err := pollMachine(r.m, PollRequest{Strategy: galgo.FromOffset(from), Count: 1, EarlyCommits: true})
+			if r.must(err); len(messages) == 0 {
+				break
+			}
+			got = append(got, messages[0].offset)
 		}
-		if s := r.m.Stats().Snapshot(); fmt.Sprint(got) != offsets || s.Committing != committing {
-			t.Errorf("%s: the poll has %v and Committing is %d, want %s and %d", when, got, s.Committing, offsets, committing)
+		if s := r.m.Stats().Snapshot(); fmt.Sprint(got) != offsets || s.EarlyOffsets != early {
+			t.Errorf("%s: the poll has %v and EarlyOffsets is %d, want %s and %d", when, got, s.EarlyOffsets, offsets, early)
 		}
 	}
 	before, arrived := r.m.State(), r.m.Stats().Snapshot().Arrived
@@ -142,7 +144,7 @@ func TestACommitIsReadBeforeItsEnd(t *testing.T) {
 	r.m.NoteCommit(1)
 	want("around an aborted transaction", "[0 2]", 3)
 	if got := r.polledOffsets(galgo.FromFirst(), 10); got != "[]" {
-		t.Errorf("a poll without Committing has %s", got)
+		t.Errorf("a poll without EarlyCommits has %s", got)
 	}
 	if d := before.Difference(r.m.State()); d != "" {
 		t.Errorf("the replicated state has changed: %s", d)

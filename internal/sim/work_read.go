@@ -37,19 +37,18 @@ func (c *client) pollOf(g *metadata.Partition) {
 		q.below = c.rng.Uint64N(w.model.group(q.group).next + 1)
 	}
 	if w.plan.work.transactions.producers > 0 {
-		isolation := c.rng.IntN(4)
-		q.uncommitted, q.committing = isolation == 0, isolation >= 2
+		q.uncommitted, q.earlyCommits = oneIn(c.rng, 4), q.count%2 == 0
 	}
 	try(c, "poll", func(e *engine.Engine, done func(backend.PollReply)) {
 		q.process = n.process
 		served := n.beginRead(q.group)
 		e.Poll(backend.PollRequest{
 			Group: g.Group, Kind: q.consumer.kind, Key: q.consumer.key, Strategy: q.strategy, Count: q.count, Bytes: q.bytes, Below: q.below, Plan: q.plan,
-			Uncommitted: q.uncommitted, Committing: q.committing,
+			Uncommitted: q.uncommitted, EarlyCommits: q.earlyCommits,
 		}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
 				q.op, q.remote = served()
-				q.checkCommitting()
+				q.checkEarlyCommits()
 			}
 			done(r)
 		})
@@ -98,13 +97,13 @@ type pollCheck struct {
 	repeated bool   // it is a retry after corruption was found
 	resumeAt uint64 // unless 0, the response was full and ended before this offset
 
-	uncommitted, committing bool
+	uncommitted, earlyCommits bool
 }
 
-// checkCommitting checks the end of a plan that may include transactions whose end the replica has not applied. The metadata
+// checkEarlyCommits checks the end of a plan that may include transactions whose end the replica has not applied. The metadata
 // must have committed those when the plan is made.
-func (q *pollCheck) checkCommitting() {
-	if !q.committing {
+func (q *pollCheck) checkEarlyCommits() {
+	if !q.earlyCommits {
 		return
 	}
 	w := q.n.w
@@ -113,7 +112,15 @@ func (q *pollCheck) checkCommitting() {
 	case q.plan.End < least || q.plan.End > most:
 		w.fail("hidden", "a poll of group %d at node %d ends at offset %d, want %d to %d as of op %d", q.group, q.n.id, q.plan.End, least, most, q.op)
 	case q.plan.End > least:
-		w.cover.PollsOfCommitting++
+		w.cover.EarlyCommitsRead++
+	}
+	if _, next := g.at(q.op); q.plan.End+q.plan.Beyond.Total() != next {
+		w.fail("polls", "a poll of group %d at node %d ends at offset %d before %+v, but the next offset is %d", q.group, q.n.id, q.plan.End, q.plan.Beyond, next)
+	}
+	for offset := q.plan.End; offset < q.plan.End+q.plan.Beyond.Aborted; offset++ {
+		if g.has(q.op, offset) && !g.isAborted(q.op, offset) {
+			w.fail("polls", "a poll of group %d at node %d passes offset %d, which is not aborted as of op %d", q.group, q.n.id, offset, q.op)
+		}
 	}
 }
 
@@ -141,9 +148,11 @@ func (q *pollCheck) from(next uint64) uint64 {
 
 // end returns the offset before which the response must end.
 func (q *pollCheck) end(next uint64) uint64 {
-	if q.committing {
-		next = q.plan.End // checkCommitting has checked it.
-	} else if !q.uncommitted {
+	switch {
+	case q.uncommitted:
+	case q.earlyCommits:
+		next = q.plan.End // checkEarlyCommits has checked it.
+	default:
 		next = q.n.w.model.group(q.group).readableEnd(q.op)
 	}
 	return min(cmp.Or(q.below, next), next)

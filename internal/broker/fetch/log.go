@@ -26,8 +26,8 @@ type Log struct {
 	PassThrough compression.Codecs
 	// Uncommitted makes reads include the messages of open and aborted transactions.
 	Uncommitted bool
-	// Committing makes reads include committed transactions whose end is not replicated yet; see partition.PollRequest.
-	Committing bool
+	// EarlyCommits makes reads include committed transactions whose end is not replicated yet; see partition.PollRequest.
+	EarlyCommits bool
 }
 
 // OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
@@ -70,10 +70,10 @@ func (l *Log) Base() uint64 { return l.partition.EpochBase() }
 // KnownSpan returns the offsets as of Stats. It needs no read, but may count aborted offsets as messages.
 func (l *Log) KnownSpan() Span {
 	s := &l.Stats
-	if !l.Committing || s.Committing == 0 {
+	if !l.EarlyCommits || s.EarlyOffsets == 0 {
 		return Span{s.Generation, s.FirstOffset, s.EndOffset, s.Beyond}
 	}
-	return Span{s.Generation, s.FirstOffset, s.StableOffset() + s.Committing, partition.Beyond{Unstable: s.Beyond.Unstable - s.Committing}}
+	return Span{s.Generation, s.FirstOffset, s.StableOffset() + s.EarlyOffsets, partition.Beyond{Unstable: s.Beyond.Unstable - s.EarlyOffsets}}
 }
 
 // Resume returns the offset from which a fetch of the given offset reads.
@@ -101,7 +101,7 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 	if from.Kind == galgo.PollFromOffset {
 		from.Value -= min(from.Value, base)
 	}
-	request := backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, Committing: l.Committing}
+	request := backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits}
 	span, code := f.scan(ctx, p, request, l.PassThrough, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
 			m.First, m.Last, m.Earliest = m.First+base, m.Last+base, m.plan.First+base
@@ -124,8 +124,7 @@ func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
 	})
 }
 
-// ReadBarrier makes the next read include every message that any node has returned from the partition. If an earlier primary
-// has returned one because of Log.Committing, the read may still find its transaction open.
+// ReadBarrier makes the next read include every message that any node has returned from the partition; see backend.ReadBarrier.
 func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) galgo.Code {
 	return f.writeLog(ctx, backend.ReadBarrier, l, 0)
 }
@@ -191,7 +190,8 @@ func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadl
 			return false
 		}
 		sum += now.Arrived - arrived[i]
-		if was := &logs[i].Stats; sum >= bytes || was.Beyond.Unstable > 0 && now.StableOffset()+logs[i].Base() > was.StableOffset() {
+		was := logs[i].KnownSpan()
+		if stable := logs[i].Base() + now.StableOffset() + now.EarlyOffsets; sum >= bytes || was.Beyond.Unstable > 0 && stable > was.StableOffset() {
 			return true
 		}
 		watch(i, now.Arrived)

@@ -151,7 +151,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 			p.nearer = f.nearer(&p.log, f.rack)
 			w.offset = p.log.Resume(w.offset)
 			stats := &p.log.Stats
-			p.log.Uncommitted, p.log.Committing = f.uncommitted, true
+			p.log.Uncommitted, p.log.EarlyCommits = f.uncommitted, true
 			p.has = offsetsOf(p.log.KnownSpan(), f.uncommitted)
 			if p.nearer < 0 && p.hasNewRecords() {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))

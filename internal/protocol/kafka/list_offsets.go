@@ -52,9 +52,10 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 		return notFound, errorCode
 	}
 	read := r.span
-	// A client that reads up to this end offset must get all acknowledged records, and all that a fetch has returned. The end
-	// counts only replicated ends of transactions, so that it never goes back after a failover.
-	if l.Stats.Committing > 0 || !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) {
+	// A client that reads up to this end offset must get all acknowledged records, and all that a fetch has returned. The offset
+	// leaves out early commits, so that it never goes back after a failover, and has to wait for them.
+	awaitsCommit := l.Stats.EarlyOffsets > 0 && !uncommitted && time != listStart && time != listLocalStart
+	if awaitsCommit || !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) {
 		read = r.confirmedSpan
 	}
 	span, errorCode := read(&l)

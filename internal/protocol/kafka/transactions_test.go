@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +21,8 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/memdisk"
 )
 
 // transactor sends the requests of one transactional producer to partition 1 of the crew's topic, which begins empty.
@@ -171,6 +174,45 @@ func TestReadersGetOnlyCommittedMessages(t *testing.T) {
 		ends, _ := admin.ListEndOffsets(c.t.Context(), crewTopic)
 		c.is([]int64{stable[crewTopic][1].Offset, ends[crewTopic][1].Offset}, "[4 5]")
 	})
+}
+
+// heldSyncs delays the syncs of the partitions' log while it is locked.
+type heldSyncs struct{ sync.RWMutex }
+
+func (*heldSyncs) SyncBegins() {}
+
+func (h *heldSyncs) SyncEnded(name string, _ bool, _ time.Duration) {
+	if strings.HasPrefix(name, "shards/") {
+		h.RLock()
+		defer h.RUnlock()
+	}
+}
+
+func TestACommitIsFetchedBeforeItsEndIsDurable(t *testing.T) {
+	t.Parallel()
+	syncs := new(heldSyncs)
+	c := newCrew(t, kafkatest.StartOn(t, disk.Observed(memdisk.New(memdisk.Options{}), syncs)))
+	x := c.transactor("a", 2, time.Minute)
+	x.write("a0")
+	consumer := c.Dial()
+	waiting := consumer.Send(&kmsg.FetchRequest{Version: 11, MinBytes: 2, MaxWaitMillis: 60_000, MaxBytes: 1 << 20, IsolationLevel: 1, SessionEpoch: -1,
+		Topics: []kmsg.FetchRequestTopic{{Topic: crewTopic, Partitions: []kmsg.FetchRequestTopicPartition{{Partition: 1, PartitionMaxBytes: 1 << 20}}}}})
+	c.is(c.fetched(1, 0), "[0/1]")
+
+	syncs.Lock()
+	release := sync.OnceFunc(syncs.Unlock)
+	defer release()
+	committed := c.Dial().Send(x.endRequest(true))
+	if p := waiting().(*kmsg.FetchResponse).Topics[0].Partitions[0]; len(p.RecordBatches) == 0 || p.LastStableOffset != 1 {
+		t.Errorf("the waiting fetch gets %d bytes and the stable offset %d", len(p.RecordBatches), p.LastStableOffset)
+	}
+	c.is(c.fetched(1, 0), "[a0 1/1]")
+	c.is(c.polled(galgo.FromFirst(), 9), "[0]")
+	listed := consumer.Send(&kmsg.ListOffsetsRequest{Version: 7, IsolationLevel: 1,
+		Topics: []kmsg.ListOffsetsRequestTopic{{Topic: crewTopic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: 1, Timestamp: -1}}}}})
+	c.code(committed().(*kmsg.EndTxnResponse).ErrorCode, nil) // It gives up waiting for the partition.
+	release()
+	c.is(listed().(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset, "1")
 }
 
 func TestEndsAreRetriedAndProducersFenced(t *testing.T) {

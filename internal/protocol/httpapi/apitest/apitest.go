@@ -17,6 +17,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/freeport"
 	"galgo/internal/node"
+	"galgo/internal/storage/disk"
 )
 
 // Node is a running node, as one user sees it.
@@ -33,11 +34,17 @@ type Node struct {
 // Start runs a single node until the test ends. Root has the well-known name and password.
 func Start(t testing.TB, change ...func(*config.Config)) *Node {
 	t.Helper()
-	return launch(t, change)().SignIn(auth.WellKnown, auth.WellKnown)
+	return StartOn(t, nil, change...)
+}
+
+// StartOn is Start with a disk of the caller, or with a temporary directory if that is nil.
+func StartOn(t testing.TB, d disk.Disk, change ...func(*config.Config)) *Node {
+	t.Helper()
+	return launch(t, d, change)().SignIn(auth.WellKnown, auth.WellKnown)
 }
 
 // Launch is Start without a login, for a node that plain HTTP cannot reach.
-func Launch(t testing.TB, change ...func(*config.Config)) *Node { return launch(t, change)() }
+func Launch(t testing.TB, change ...func(*config.Config)) *Node { return launch(t, nil, change)() }
 
 // StartCluster runs three nodes until the test ends. All carry the token of one login.
 func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
@@ -54,7 +61,7 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 	var starting []func() *Node
 	for i := range members {
 		member := func(c *config.Config) { c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, members, i }
-		starting = append(starting, launch(t, append([]func(*config.Config){member}, change...)))
+		starting = append(starting, launch(t, nil, append([]func(*config.Config){member}, change...)))
 	}
 	nodes := []*Node{starting[0]().SignIn(auth.WellKnown, auth.WellKnown)}
 	for _, ready := range starting[1:] {
@@ -64,7 +71,7 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 }
 
 // launch starts a node, and returns a function that waits until it serves.
-func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
+func launch(t testing.TB, d disk.Disk, changes []func(*config.Config)) func() *Node {
 	c := config.Default()
 	c.System.Path = t.TempDir()
 	c.TakeFreePorts()
@@ -80,7 +87,7 @@ func launch(t testing.TB, changes []func(*config.Config)) func() *Node {
 	running.Go(func() {
 		defer close(ready)
 		log := slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
-		if err := node.Run(ctx, node.Options{Config: c, Log: log, Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
+		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
 			t.Errorf("the node ended: %v", err)
 		}
 	})

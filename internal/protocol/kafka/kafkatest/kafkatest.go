@@ -18,6 +18,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/freeport"
 	"galgo/internal/protocol/httpapi/apitest"
+	"galgo/internal/storage/disk"
 )
 
 // Node is a running node. Clients without SASL act as root.
@@ -35,7 +36,13 @@ func wrap(t testing.TB, n *apitest.Node) *Node { return &Node{n, n.Node.Bound().
 // Start runs a single node until the test ends.
 func Start(t testing.TB, change ...func(*config.Config)) *Node {
 	t.Helper()
-	return wrap(t, apitest.Start(t, slices.Insert(change, 0, asRoot)...))
+	return StartOn(t, nil, change...)
+}
+
+// StartOn is Start with a disk of the caller; see apitest.StartOn.
+func StartOn(t testing.TB, d disk.Disk, change ...func(*config.Config)) *Node {
+	t.Helper()
+	return wrap(t, apitest.StartOn(t, d, slices.Insert(change, 0, asRoot)...))
 }
 
 // StartCluster runs three nodes until the test ends. The index of each is its id.
