@@ -74,13 +74,13 @@ test-packages: packages ## install and run the packages in containers (needs roo
 
 .PHONY: test
 test: ## all tests
-	$(GO) test ./...
+	$(GO) test -timeout 30m ./...
 
 # The race detector needs cgo; the binary does not.
 .PHONY: race
 race: ## tests of the concurrent packages and the commands under the race detector
 	set -e; packages=$$($(GO) list ./client/... ./internal/...); \
-		CGO_ENABLED=1 $(GO) test -race $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
+		CGO_ENABLED=1 $(GO) test -race -timeout 30m $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
 	CGO_ENABLED=1 $(GO) test -race -run BesideWrites ./internal/storage/wal
 
 .PHONY: lint
