@@ -40,7 +40,7 @@ type PollRequest struct {
 	Below   uint64 // unless 0, PollLast selects the last messages below this offset
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
-	// EarlyCommits includes the transactions of Machine.NoteCommit. Other replicas may not show those yet, so it is only for
+	// EarlyCommits includes the transactions of NoteCommit. Other replicas may not show those yet, so it is only for
 	// readers that name their offset, and accept an end below it.
 	EarlyCommits bool
 }

@@ -90,7 +90,7 @@ func (s *TransactionState) Used() bool { return s.Decided > 0 || len(s.Open)+len
 // unended is an OpenTransaction in a Machine.
 type unended struct {
 	OpenTransaction
-	committed bool // see Machine.NoteCommit; not a part of the replicated state
+	committed bool // see NoteCommit; not a part of the replicated state
 }
 
 // Transactions is the part of a Machine that follows transactions.
@@ -144,7 +144,7 @@ func (t *Transactions) add(begun uint64, r segment.Range) {
 
 // NoteCommit records that the metadata has committed a transaction whose end this replica has not applied. That outcome is
 // final, and the applied messages are durable, so a poll with PollRequest.EarlyCommits need not wait for the end to be replicated.
-func (m *Machine) NoteCommit(begun uint64) {
+func NoteCommit(m *Machine, begun uint64) {
 	if o := m.Transactions.byBegun[begun]; o != nil && !o.committed {
 		o.committed = true
 		m.arrived++ // This wakes the readers that wait at the stable offset.
@@ -204,7 +204,7 @@ func (t *Transactions) purge() { *t = Transactions{log: t.log, decided: t.decide
 // that end is the first offset of the partition, there is a message just before it.
 func (t *Transactions) ends() (end uint64, _ Beyond) { return t.endsBefore(t.open) }
 
-// earlyEnds is like ends, but counts the transactions of Machine.NoteCommit as ended.
+// earlyEnds is like ends, but counts the transactions of NoteCommit as ended.
 func (t *Transactions) earlyEnds() (end uint64, _ Beyond) {
 	open := t.open
 	for len(open) > 0 && open[0].committed {

@@ -137,10 +137,8 @@ func (o *Options) takeFault(name string) bool {
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	rng, transacts := stream(o.Seed, partPlan), o.takeFault(transactionsName)
-	for _, f := range []fault{faultFork, faultRestore} {
-		if transacts && slices.Contains(o.Faults, string(f)) {
-			return plan{}, fmt.Errorf("the fault %s cannot be combined with %s; name only one of them", f, transactionsName)
-		}
+	if transacts && slices.ContainsFunc(o.Faults, excludesTransactions) {
+		return plan{}, fmt.Errorf("the faults %s and %s cannot be combined with %s; leave out one or the other", faultFork, faultRestore, transactionsName)
 	}
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),

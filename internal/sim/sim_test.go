@@ -86,6 +86,7 @@ func TestSeeds(t *testing.T) {
 		}
 		o := Options{Seed: seed}
 		if seed >= ciSeeds {
+			t.Logf("seed %d is played for %v", seed, missed(&sum))
 			o.Faults = rareFaults[int(seed)%len(rareFaults)]
 		}
 		r := run(t, o)

@@ -22,6 +22,10 @@ const partTransactions part = 1 << 52
 // transactionsName is the name among the faults that gives every run transactions.
 const transactionsName = "transactions"
 
+func excludesTransactions(name string) bool {
+	return fault(name) == faultFork || fault(name) == faultRestore
+}
+
 // transactionPlan adds transactional producers to a run.
 type transactionPlan struct {
 	producers int // 0: the run has no transactions

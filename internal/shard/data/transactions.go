@@ -74,7 +74,7 @@ func EndTransaction(d *Shard, req partition.OffsetRequest, _ Allowed, done func(
 
 func (t *transactions) enqueueEnd(g *dataGroup, end partition.TransactionEnd, done func(*vsr.Prepare, partition.Result), refuse func(galgo.Code)) {
 	if end.Committed {
-		g.machine.NoteCommit(end.Begun)
+		partition.NoteCommit(g.machine, end.Begun)
 	}
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
