@@ -10,8 +10,10 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 // The ports are below the ephemeral port range (32768 to 60999 on Linux,
@@ -45,13 +47,26 @@ func Take(n int) (ports []int, err error) {
 				return nil, err
 			}
 		}
-		if l, err := net.Listen("tcp", Loopback(owned.next)); err == nil {
-			l.Close()
+		if isFree(owned.next) {
 			ports = append(ports, owned.next)
 		}
 		owned.next++
 	}
 	return ports, nil
+}
+
+// isFree listens on a port for a moment. No process may be forked meanwhile, because its copy of the socket would keep the
+// port in use until it executes its program. On some other systems package net takes the lock itself, and could deadlock.
+func isFree(port int) bool {
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
+	l, err := net.Listen("tcp", Loopback(port))
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 func takeBlock() error {

@@ -2,11 +2,14 @@ package freeport
 
 import (
 	"bufio"
+	"context"
 	"net"
 	"os"
 	"os/exec"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -102,5 +105,32 @@ func TestPortsInUseArePassedOver(t *testing.T) {
 	next, err := Take(1)
 	if err != nil || next[0] == used {
 		t.Errorf("given %v, %v, where %d is in use", next, err, used)
+	}
+}
+
+// A child process has a copy of every socket until it executes its program.
+func TestAPortIsFreeWhileProcessesStart(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("Take prevents this only on Linux")
+	}
+	var starting sync.WaitGroup
+	defer starting.Wait()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	starting.Go(func() {
+		for ctx.Err() == nil {
+			exec.Command(os.DevNull).Run() // It forks, and then fails.
+		}
+	})
+	for range 20 * blockSize {
+		ports, err := Take(1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		l, err := net.Listen("tcp", Loopback(ports[0]))
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.Close()
 	}
 }
