@@ -41,8 +41,8 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 	handshakeTimeout = cmp.Or(handshakeTimeout, DefaultHandshakeTimeout)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stopped := context.AfterFunc(ctx, func() { l.Stop() })
-	defer stopped()
+	stopped := make(chan struct{}) // Accept fails before Stop has released the port, so Serve waits for Stop itself.
+	context.AfterFunc(ctx, func() { l.Stop(); close(stopped) })
 	served := b.Serve()
 	defer served()
 
@@ -71,7 +71,7 @@ func Serve(ctx context.Context, l transport.Listener, b *broker.Broker, handshak
 		})
 	})
 	cancel()
-	l.Stop()
+	<-stopped
 	connections.Wait()
 	l.Close()
 	return err
