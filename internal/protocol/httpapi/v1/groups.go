@@ -1,7 +1,6 @@
 package v1
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -55,8 +54,6 @@ type group struct {
 	Members    []member         `json:"members,omitzero"`
 	Partitions []groupPartition `json:"partitions,omitzero"`
 	Can        rights           `json:"can"`
-
-	rank pageCursor
 }
 
 type member struct {
@@ -79,7 +76,7 @@ type groupPartition struct {
 func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
-		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest), rank: pageCursor{e.Path(), l.Messages},
+		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
 		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // a user who can see a group may delete it
 	}
@@ -95,29 +92,15 @@ func listGroups(r *request) error {
 	if err != nil {
 		return err
 	}
-	rows := r.furthestBehind(ctx, p.Query, p.entries, p.after, p.limit+1)
-	if len(rows) > p.limit {
-		return r.JSON(http.StatusOK, map[string]any{"groups": rows[:p.limit], "cursor": rows[p.limit-1].rank})
-	}
-	return r.JSON(http.StatusOK, map[string]any{"groups": rows})
+	return respondRanked(r, "groups", r.furthestBehind(ctx, p.Query, p.entries, p.after, p.limit+1), p.limit)
 }
 
 // furthestBehind returns the n groups with the most lag, of those that rank after a cursor.
-func (a *api) furthestBehind(ctx context.Context, q *broker.Query, all iter.Seq[broker.Entry], after pageCursor, n int) []group {
-	rows := []group{}
-	for e := range all {
+func (a *api) furthestBehind(ctx context.Context, q *broker.Query, all iter.Seq[broker.Entry], after pageCursor, n int) []ranked[group] {
+	return highest(all, after, n, func(e broker.Entry) (uint64, func() group) {
 		l := q.Lag(ctx, a.lags, e)
-		rank := pageCursor{e.Path(), l.Messages}
-		at, _ := slices.BinarySearchFunc(rows, rank, func(g group, c pageCursor) int { return byLag(g.rank, c) })
-		if at < n && (after == pageCursor{} || byLag(rank, after) > 0) {
-			rows = slices.Insert(rows[:min(len(rows), n-1)], at, groupRow(q, e, l))
-		}
-	}
-	return rows
-}
-
-func byLag(a, b pageCursor) int {
-	return cmp.Or(cmp.Compare(b.Lag, a.Lag), cmp.Compare(a.Stream, b.Stream), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Group, b.Group))
+		return l.Messages, func() group { return groupRow(q, e, l) }
+	})
 }
 
 func getGroup(r *request) error {

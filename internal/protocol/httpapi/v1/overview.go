@@ -98,8 +98,12 @@ func getOverview(r *request) error {
 			"streams": s.StreamsCount, "topics": s.TopicsCount, "partitions": s.PartitionsCount, "groups": s.ConsumerGroupsCount,
 			"messages": s.MessagesCount, "size": s.MessagesSize, "clients": s.ClientsCount,
 		},
-		Behind: slices.DeleteFunc(r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown), func(g group) bool { return g.rank.Lag == 0 }),
-		self:   self.Name,
+		Behind: []group{}, self: self.Name,
+	}
+	for _, g := range r.furthestBehind(ctx, q, groups, pageCursor{}, groupsShown) {
+		if g.place.Lag > 0 {
+			o.Behind = append(o.Behind, g.row())
+		}
 	}
 	if !complete {
 		o.report(severityWarning, "partitions_unavailable", subject{}, "the nodes of some partitions do not respond, and the totals leave those out",

@@ -91,8 +91,7 @@ func listRanked[T any](r *request, member string, of broker.Level, row func(*bro
 	if err != nil {
 		return err
 	}
-	continues := p.after != pageCursor{}
-	if continues && rank.decays {
+	if rank.decays && p.after != (pageCursor{}) {
 		for e := range p.entries {
 			if e.Path() == p.after.Path {
 				p.after.Lag = min(p.after.Lag, cmp.Or(rank.of(p.Query, e), p.after.Lag))
@@ -100,24 +99,39 @@ func listRanked[T any](r *request, member string, of broker.Level, row func(*bro
 			}
 		}
 	}
-	type ranked struct {
-		broker.Entry
-		place pageCursor
-	}
-	var top []ranked // with one entry beyond the page, which shows that there is another
-	for e := range p.entries {
-		place := pageCursor{e.Path(), rank.of(p.Query, e)}
-		at, _ := slices.BinarySearchFunc(top, place, func(t ranked, c pageCursor) int { return byRank(t.place, c) })
-		if at <= p.limit && (!continues || place.Path != p.after.Path && byRank(place, p.after) > 0) {
-			top = slices.Insert(top[:min(len(top), p.limit)], at, ranked{e, place})
+	top := highest(p.entries, p.after, p.limit+1, func(e broker.Entry) (uint64, func() T) {
+		return rank.of(p.Query, e), func() T { return row(p.Query, e) }
+	})
+	return respondRanked(r, member, top, p.limit)
+}
+
+// ranked is an entry of a ranked list, whose row is built only if it is shown.
+type ranked[T any] struct {
+	place pageCursor
+	row   func() T
+}
+
+// highest returns the n entries with the highest ranks after a cursor. The cursor's own entry is left out, even if its rank has fallen.
+func highest[T any](all iter.Seq[broker.Entry], after pageCursor, n int, measure func(broker.Entry) (rank uint64, row func() T)) (top []ranked[T]) {
+	for e := range all {
+		rank, row := measure(e)
+		place := pageCursor{e.Path(), rank}
+		at, _ := slices.BinarySearchFunc(top, place, func(t ranked[T], c pageCursor) int { return byRank(t.place, c) })
+		if at < n && (after == pageCursor{} || place.Path != after.Path && byRank(place, after) > 0) {
+			top = slices.Insert(top[:min(len(top), n-1)], at, ranked[T]{place, row})
 		}
 	}
+	return top
+}
+
+// respondRanked responds with the first entries of top. An entry beyond the limit shows that there is another page.
+func respondRanked[T any](r *request, member string, top []ranked[T], limit int) error {
 	rows := []T{}
-	for _, t := range top[:min(len(top), p.limit)] {
-		rows = append(rows, row(p.Query, t.Entry))
+	for _, t := range top[:min(len(top), limit)] {
+		rows = append(rows, t.row())
 	}
-	if len(top) > p.limit {
-		return r.JSON(http.StatusOK, map[string]any{member: rows, "cursor": top[p.limit-1].place})
+	if len(top) > limit {
+		return r.JSON(http.StatusOK, map[string]any{member: rows, "cursor": top[limit-1].place})
 	}
 	return r.JSON(http.StatusOK, map[string]any{member: rows})
 }
