@@ -16,7 +16,7 @@ const (
 	// is beyond the end of the partition.
 	DeleteRecords
 	// ReadBarrier changes nothing. After CodeOK, reads of this node include everything that any
-	// node had returned for the partition before the call. Only a transaction that a former primary had
+	// node had returned for the partition before the call. Only a transaction that a primary had
 	// returned because of PollRequest.EarlyCommits may still be open.
 	ReadBarrier
 	// EndTransaction applies req.End. It has no user, because a decided transaction must end whatever the permissions are.

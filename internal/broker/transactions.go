@@ -23,6 +23,11 @@ func AwaitTransactions(ctx context.Context, c *Conn) bool {
 	return c.broker.transactions.Barrier(ctx, &c.waiter)
 }
 
+// AwaitCommits is transactions.Service.AwaitCommits for the request that the connection is serving, with retries.
+func AwaitCommits(ctx context.Context, c *Conn, group uint64) galgo.Code {
+	return c.Retry(ctx, func() galgo.Code { return c.broker.transactions.AwaitCommits(ctx, &c.waiter, group) })
+}
+
 // AbortTransaction aborts the open transaction of an id for an operator; see transactions.Call.Abort.
 func AbortTransaction(ctx context.Context, c *Conn, s *Session, id string, begun uint64) transactions.Refusal {
 	refusal := Transaction(ctx, c, s, id).Abort(begun)

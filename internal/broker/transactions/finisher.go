@@ -41,12 +41,16 @@ func newFinisher(b backend.Backend, c clock.Clock) *finisher {
 	return &finisher{backend: b, clock: c, running: map[uint64]*finishing{}}
 }
 
+func endOf(t *metadata.Transaction) partition.TransactionEnd {
+	return partition.TransactionEnd{Begun: t.Begun, Decided: t.Decided, Committed: t.Committed}
+}
+
 // start sends the end of a decided transaction to its partitions, unless that is under way. The channel is closed when all have it.
 func (f *finisher) start(t *metadata.Transaction) <-chan struct{} {
 	f.mu.Lock()
 	job, running := f.running[t.Begun]
 	if !running {
-		job = &finishing{partition.TransactionEnd{Begun: t.Begun, Decided: t.Decided, Committed: t.Committed}, len(t.Partitions), make(chan struct{})}
+		job = &finishing{endOf(t), len(t.Partitions), make(chan struct{})}
 		f.running[t.Begun] = job
 	}
 	f.mu.Unlock()

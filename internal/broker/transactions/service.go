@@ -266,3 +266,22 @@ func (c Call) Abort(begun uint64) Refusal {
 	}
 	return refusal
 }
+
+// AwaitCommits returns when a partition has the end of every transaction that was committed before the call. It sends
+// those ends itself, because the node that was sending them may have failed.
+func (s *Service) AwaitCommits(ctx context.Context, w *await.Waiter, group uint64) galgo.Code {
+	b := s.cfg.Backend
+	if !await.True(ctx, w, b.Fresh) {
+		return galgo.CodeTransientNotAccepted
+	}
+	for t := range b.View().AllUnfinished() {
+		if !t.Committed || !t.Includes(group) {
+			continue
+		}
+		request := partition.OffsetRequest{Group: group, End: endOf(t)}
+		if reply, ok := await.Call(ctx, w, func(done func(partition.OffsetReply)) { b.Write(backend.EndTransaction, request, done) }, nil); !ok || reply.Code != galgo.CodeOK {
+			return galgo.CodeTransientNotAccepted
+		}
+	}
+	return galgo.CodeOK
+}

@@ -36,20 +36,22 @@ func (n *slowPartitions) Write(_ backend.Op, _ partition.OffsetRequest, done fun
 	n.Post(func() { done(reply) })
 }
 
-func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
+func newSlowPartitions(t *testing.T) (_ *slowPartitions, _ Call, partitions []uint64) {
 	n := &slowPartitions{Node: brokertest.NewNode(t)}
 	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	n.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	n.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 1})
-	var partitions []uint64
 	for p := range n.View().AllPartitions() {
 		partitions = append(partitions, p.Group)
 	}
 	root, _ := n.View().User(galgo.NumericID(metadata.RootUser))
 	waiter := await.NewWaiter(clock.System{}, time.Hour, func() bool { return false }, nil)
 	waiter.Begin()
-	c := New(Config{Backend: n, Clock: clock.System{}, Random: func() uint64 { return 2 }}).NewCall(t.Context(), &waiter, root.Actor(), "a")
+	return n, New(Config{Backend: n, Clock: clock.System{}, Random: func() uint64 { return 2 }}).NewCall(t.Context(), &waiter, root.Actor(), "a"), partitions
+}
 
+func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
+	n, c, partitions := newSlowPartitions(t)
 	producer, _ := c.Init(metadata.NoProducer, time.Hour)
 	first, _ := c.Add(producer, partitions)
 	connection := new(Connection)
@@ -67,5 +69,24 @@ func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
 	}
 	if refusal != 0 || next.Begun <= first.Begun {
 		t.Fatalf("after %+v: %+v, %q", first, next, refusal)
+	}
+}
+
+// A primary may have served the commit and failed, so that no replica knows of it.
+func TestAwaitCommitsWaitsOnlyForCommitsInItsPartition(t *testing.T) {
+	n, c, partitions := newSlowPartitions(t)
+	await := func(group uint64) galgo.Code { return c.service.AwaitCommits(t.Context(), c.waiter, group) }
+	producer, _ := c.Init(metadata.NoProducer, time.Hour)
+	c.Add(producer, partitions)
+	if code := await(partitions[0]); code != galgo.CodeOK {
+		t.Fatalf("with an open transaction: %v", code)
+	}
+	c.End(producer, true, nil)
+	if own, other := await(partitions[0]), await(partitions[0]+1); own != galgo.CodeTransientNotAccepted || other != galgo.CodeOK {
+		t.Fatalf("before the partition has the end: %v, and in another partition: %v", own, other)
+	}
+	n.available.Store(true)
+	if code := await(partitions[0]); code != galgo.CodeOK {
+		t.Fatalf("when the partition takes the end: %v", code)
 	}
 }

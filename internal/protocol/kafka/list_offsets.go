@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 )
 
@@ -52,13 +53,16 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 		return notFound, errorCode
 	}
 	read := r.span
-	// A client that reads up to this end offset must get all acknowledged records, and all that a fetch has returned. The offset
-	// leaves out early commits, so that it never goes back after a failover, and has to wait for them.
-	awaitsCommit := l.Stats.EarlyOffsets > 0 && !uncommitted && time != listStart && time != listLocalStart
-	if awaitsCommit || !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) {
+	if !r.conn.Fetcher().IsPrimary(r.ctx, &l.Log) { // A client that reads up to the end offset must get all acknowledged records.
 		read = r.confirmedSpan
 	}
 	span, errorCode := read(&l)
+	// A fetch may have returned a commit whose end this replica lacks, and the stable offset must not be below those records.
+	if errorCode == 0 && span.Beyond.Unstable > 0 && !uncommitted && time != listStart && time != listLocalStart {
+		if errorCode = r.readCode(broker.AwaitCommits(r.ctx, r.conn, l.Group())); errorCode == 0 {
+			span, errorCode = read(&l)
+		}
+	}
 	switch {
 	case errorCode != 0, time == listTieredEnd:
 		return notFound, errorCode

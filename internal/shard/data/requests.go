@@ -299,9 +299,9 @@ func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done
 }
 
 // Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
-// that any replica had served before. A single node needs one only while it serves a commit early.
+// that any replica had served before. A single node needs none.
 func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	if g := d.groups.byID[vsr.GroupID(req.Group)]; !d.cfg.InCluster() && (g == nil || g.machine.Stats().Snapshot().EarlyOffsets == 0) {
+	if !d.cfg.InCluster() {
 		done(partition.OffsetReply{})
 		return
 	}
