@@ -50,7 +50,7 @@ func TestEncryptedSegments(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"crash at every call": TestCrashAtEveryCall, "crash during recovery": TestCrashDuringRecovery, "faults": TestFaultsOfTheDisk,
 		"remove": TestRemoveAtEveryCall, "refusals": TestRefusals, "polls": TestPollsEveryStart, "histories": TestRandomHistories,
-		"purge": TestPurgeRestartsAtOffsetZero,
+		"purge": TestPurgeRestartsAtOffsetZero, "aborted block": TestPollOfABlockThatBeginsAtAnAbortedOffset,
 	} {
 		t.Run(name, test)
 	}

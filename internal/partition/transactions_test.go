@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/compression"
 )
 
 func transactionRig(t *testing.T) *rig {
@@ -78,6 +79,25 @@ func TestPollsPassALongAbort(t *testing.T) {
 		if got := r.polledOffsets(c.from, 2); got != c.want {
 			t.Errorf("from %v: got %s, want %s", c.from, got, c.want)
 		}
+	}
+}
+
+// The block covers the aborted offsets, and has only the committed messages after them.
+func TestPollOfABlockThatBeginsAtAnAbortedOffset(t *testing.T) {
+	r := transactionRig(t)
+	r.sendIn(1, 2, 8)
+	r.send(2, 8)
+	committed := r.log[len(r.log)-1]
+	r.apply(endOf(1, false))
+	r.sealEarly(0)
+	var k compression.BlockBuilder
+	k.Add(committed.Body, func(uint32) bool { return true })
+	block, err := k.Finish(testPartition, 0, 4, committed.Timestamp)
+	r.must(err)
+	r.mustApply(Entry{Operation: OpRewritten, Offset: r.mustApply(rewriteOf(0, 3)), Body: block})
+	r.must(r.write(true))
+	if got := r.polledOffsets(galgo.FromFirst(), 9); got != "[2 3]" {
+		t.Errorf("got %s", got)
 	}
 }
 

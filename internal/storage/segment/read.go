@@ -263,12 +263,12 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		if !p.wants(&head) {
 			continue // it need not be decrypted
 		}
+		if b, err = w.decrypt(b); err != nil {
+			return false, err
+		}
 		if r.Count == 0 && p.hidden.Has(head.base) && !batch.Batch(b).IsBlock() { // An aborted transaction can be of any size.
 			p.want = target{value: p.hidden.Skip(head.base)}
 			return p.readSpan(i, r)
-		}
-		if b, err = w.decrypt(b); err != nil {
-			return false, err
 		}
 		if full, err := r.add(p, b, &head); full || err != nil {
 			return full, err
