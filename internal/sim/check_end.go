@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
@@ -98,6 +99,9 @@ func (w *world) finish() {
 	if w.retainsLog() && !w.runUntil(convergeTimeout, func() bool { return !w.retainsLog() }) {
 		w.fail("transfer", "a node keeps its log for a peer that has long stopped requesting it")
 	}
+	if w.writesDirectly() { // A write that began on a slow disk may still keep the files of a removed replica.
+		w.runUntil(convergeTimeout, func() bool { return !w.writesDirectly() })
+	}
 	for until := w.now + 3*second; w.now < until && w.step(); {
 		continue // Let the nodes remove obsolete and spare files.
 	}
@@ -116,6 +120,15 @@ func (w *world) finish() {
 	if w.failure == nil {
 		w.readAll()
 	}
+}
+
+// writesDirectly reports whether a node has a direct write in flight.
+func (w *world) writesDirectly() bool {
+	return slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return slices.ContainsFunc(n.loops, func(l *loop) bool {
+			return slices.ContainsFunc(l.queues[sched.QueueDirectWrite:sched.QueueDirectSync], func(q ioQueue) bool { return q.busy })
+		})
+	})
 }
 
 // retainsLog reports whether a replica keeps log below its checkpoint for a peer.
