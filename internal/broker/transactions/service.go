@@ -12,6 +12,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -267,21 +268,39 @@ func (c Call) Abort(begun uint64) Refusal {
 	return refusal
 }
 
-// AwaitCommits returns when a partition has the end of every transaction that was committed before the call. It sends
-// those ends itself, because the node that was sending them may have failed.
+// AwaitCommits returns when a partition has the ends of the commits that a reader may have got, as far as this node's metadata
+// has them. It sends those ends itself, because the node that was sending them may have failed.
 func (s *Service) AwaitCommits(ctx context.Context, w *await.Waiter, group uint64) galgo.Code {
 	b := s.cfg.Backend
-	if !await.True(ctx, w, b.Fresh) {
-		return galgo.CodeTransientNotAccepted
+	view := b.View()
+	stats, _ := b.Stats(group)
+	if oldest, ok := view.Unfinished(stats.OldestOpen); ok && oldest.Decided == 0 { // No reader has passed it.
+		return galgo.CodeOK
 	}
-	for t := range b.View().AllUnfinished() {
-		if !t.Committed || !t.Includes(group) {
-			continue
-		}
-		request := partition.OffsetRequest{Group: group, End: endOf(t)}
-		if reply, ok := await.Call(ctx, w, func(done func(partition.OffsetReply)) { b.Write(backend.EndTransaction, request, done) }, nil); !ok || reply.Code != galgo.CodeOK {
-			return galgo.CodeTransientNotAccepted
+	var ends []partition.TransactionEnd
+	for t := range view.AllUnfinished() {
+		if t.Committed && t.Includes(group) {
+			ends = append(ends, endOf(t))
 		}
 	}
-	return galgo.CodeOK
+	if len(ends) == 0 || await.True(ctx, w, func(done func(bool)) { writeEnds(b, group, ends, done) }) {
+		return galgo.CodeOK
+	}
+	return galgo.CodeTransientNotAccepted
+}
+
+// writeEnds writes ends to a partition concurrently, and reports whether it has taken all.
+func writeEnds(b backend.Backend, group uint64, ends []partition.TransactionEnd, done func(bool)) {
+	var replies atomic.Int64
+	var failed atomic.Bool
+	for _, end := range ends {
+		b.Write(backend.EndTransaction, partition.OffsetRequest{Group: group, End: end}, func(r partition.OffsetReply) {
+			if r.Code != galgo.CodeOK {
+				failed.Store(true)
+			}
+			if replies.Add(1) == int64(len(ends)) {
+				done(!failed.Load())
+			}
+		})
+	}
 }

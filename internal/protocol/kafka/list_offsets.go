@@ -59,7 +59,11 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 	span, errorCode := read(&l)
 	// A fetch may have returned a commit whose end this replica lacks, and the stable offset must not be below those records.
 	if errorCode == 0 && span.Beyond.Unstable > 0 && !uncommitted && time != listStart && time != listLocalStart {
-		if errorCode = r.readCode(broker.AwaitCommits(r.ctx, r.conn, l.Group())); errorCode == 0 {
+		code := galgo.CodeTransientNotAccepted
+		if r.refresh() {
+			code = broker.AwaitCommits(r.ctx, r.conn, l.Group())
+		}
+		if errorCode = r.readCode(code); errorCode == 0 {
 			span, errorCode = read(&l)
 		}
 	}
