@@ -12,12 +12,6 @@ import (
 	"galgo/internal/node/host"
 )
 
-// GCPercent is the GOGC of a server. Most garbage is received batches of about 1 MB. While the heap
-// is small, collecting them costs more than it saves; once it is large, the memory limit applies.
-// At 100, durable produce requests are 20 % slower; at 200 the server uses 5 % more CPU; 400 uses
-// 20 % more memory and is no faster.
-const GCPercent = 300
-
 // tuneGC sets GOGC and the memory limit of the process, unless the environment sets them. allowed is how
 // much memory it may use, 0 if that is not known.
 func tuneGC(c config.Config, allowed int64, environ []string) {

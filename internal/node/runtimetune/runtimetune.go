@@ -20,11 +20,14 @@ import (
 func Start(ctx context.Context, c config.Config, allowed int64, environ []string, log *slog.Logger) (stop func()) {
 	tuneGC(c, allowed, environ)
 	tuneProcs(environ)
+	ctx, cancel := context.WithCancel(ctx)
+	if !isSet(environ, "GOGC") {
+		paceCollections(ctx)
+	}
 	if isSet(environ, "GOMEMLIMIT") {
-		return func() {}
+		return cancel
 	}
 	w := memoryWatch{config: c, root: os.DirFS("/"), allowed: allowed, log: log}
-	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { w.run(ctx) })
 	return func() { cancel(); watching.Wait() }
