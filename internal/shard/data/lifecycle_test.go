@@ -26,8 +26,8 @@ func TestRemovedGroupsAreForgotten(t *testing.T) {
 			t.Fatalf("group %d: answer %v, want %v", id, *response, want)
 		}
 	}
-	if d.memory.holders.Len() != 0 || d.memory.bytes != 0 || len(d.groups.active) != 0 || d.log.Stats().Groups != 0 {
+	if d.memory.all.holders.Len() != 0 || d.memory.all.bytes != 0 || len(d.groups.active) != 0 || d.log.Stats().Groups != 0 {
 		t.Errorf("%d groups hold %d bytes, %d are active, the log knows %d; want none",
-			d.memory.holders.Len(), d.memory.bytes, len(d.groups.active), d.log.Stats().Groups)
+			d.memory.all.holders.Len(), d.memory.all.bytes, len(d.groups.active), d.log.Stats().Groups)
 	}
 }

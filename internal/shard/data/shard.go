@@ -81,7 +81,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
 	d.direct = &directWrites{env: e, bodies: bodies}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
-	d.memory = &tailCache{env: e, segments: d.segments, limit: cfg.TailsBytes}
+	d.memory = newTailCache(e, d.segments, cfg)
 	d.ckpt = &checkpointer{
 		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, inCluster: cfg.InCluster(),
 		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize,

@@ -12,7 +12,7 @@ import (
 
 // Stats returns the current statistics of the shard, except for the statuses of its groups.
 func (d *Shard) Stats() shard.Stats {
-	f := shard.Stats{Events: d.host.Events(), Findings: d.findings.Snapshot(), CheckpointFailures: d.ckpt.backoff.Failures(), Tails: d.memory.bytes, TailsLimit: d.cfg.TailsBytes}
+	f := shard.Stats{Events: d.host.Events(), Findings: d.findings.Snapshot(), CheckpointFailures: d.ckpt.backoff.Failures(), Tails: d.memory.all.bytes, TailsLimit: d.cfg.TailsBytes}
 	f.Scrub = shard.ScrubStats{Begun: d.scrub.began > 0, Ended: d.scrub.ended, Bytes: d.scrub.bytes}
 	f.Cleaner = d.cleaner.snapshot()
 	f.LogBytes, f.LogLive = d.log.Usage()

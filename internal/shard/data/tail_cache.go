@@ -2,54 +2,82 @@ package data
 
 import "container/list"
 
+// cachedTails limits the batches that stay in memory after they are written, to this multiple of Config.TailBytes. The
+// page cache has the others, and memory that is kept longer only leaves the CPU caches.
+const cachedTails = 8
+
 // tailCache limits the total size of the tails of a shard. A tail holds the newest batches of a
 // partition in memory for polls, and thousands of them add up.
 type tailCache struct {
 	*env
 	segments *segmentWriter
-	limit    int64 // Config.TailsBytes
 
-	bytes   int64     // total size of the tails
-	holders list.List // the *dataGroup values with a tail, least recently written first
+	all     tailBytes // limited by Config.TailsBytes
+	written tailBytes // the part that is in segments too
+}
+
+// tailBytes adds up bytes of the tails.
+type tailBytes struct {
+	bytes, limit int64
+	holders      list.List // the *dataGroup values with any, least recently grown first
 }
 
 // tailUsage is the tailCache's state for one group.
-type tailUsage struct {
+type tailUsage struct{ all, written tailShare }
+
+// tailShare is the part of a tailBytes that one group has.
+type tailShare struct {
 	bytes   int64         // as last measured
-	element *list.Element // in tailCache.holders; nil while the tail is empty
+	element *list.Element // in tailBytes.holders; nil while bytes is 0
+}
+
+func newTailCache(e *env, segments *segmentWriter, cfg *Config) *tailCache {
+	tc := &tailCache{env: e, segments: segments}
+	tc.all.limit, tc.written.limit = cfg.TailsBytes, cfg.TailsBytes
+	if cfg.TailBytes > 0 {
+		tc.written.limit = cachedTails * int64(cfg.TailBytes)
+	}
+	return tc
+}
+
+func (t *tailBytes) set(g *dataGroup, share *tailShare, now int64) {
+	switch {
+	case now == 0 && share.element != nil:
+		t.holders.Remove(share.element)
+		share.element = nil
+	case now > 0 && share.element == nil:
+		share.element = t.holders.PushBack(g)
+	case now > share.bytes:
+		t.holders.MoveToBack(share.element)
+	}
+	t.bytes, share.bytes = t.bytes+now-share.bytes, now
 }
 
 // measure updates the recorded size of a group's tail.
 func (tc *tailCache) measure(g *dataGroup) {
-	now := int64(g.machine.Stats().Snapshot().Resident)
-	grown := now > g.memory.bytes
-	tc.bytes += now - g.memory.bytes
-	g.memory.bytes = now
-	switch {
-	case now == 0:
-		tc.remove(g)
-	case g.memory.element == nil:
-		g.memory.element = tc.holders.PushBack(g)
-	case grown:
-		tc.holders.MoveToBack(g.memory.element)
-	}
+	resident, unwritten, _ := g.machine.Store().Usage().Load()
+	tc.all.set(g, &g.memory.all, int64(resident))
+	tc.written.set(g, &g.memory.written, int64(resident-unwritten))
 }
 
 // remove stops counting a group.
 func (tc *tailCache) remove(g *dataGroup) {
-	tc.bytes -= g.memory.bytes
-	if g.memory.element != nil {
-		tc.holders.Remove(g.memory.element)
-	}
-	g.memory = tailUsage{}
+	tc.all.set(g, &g.memory.all, 0)
+	tc.written.set(g, &g.memory.written, 0)
 }
 
-// evict empties tails until their total is within the limit, starting with the least recently
+// evict empties tails until their totals are within the limits, starting with the least recently
 // written. Batches that are not in a segment yet are written first, and a later call evicts them.
 // Their bytes already count as freed, so that no more tails are emptied than necessary.
 func (tc *tailCache) evict() {
+	for e := tc.written.holders.Front(); e != nil && tc.written.bytes > tc.written.limit; {
+		g := e.Value.(*dataGroup)
+		e = e.Next()
+		g.machine.Store().Evict(int(g.memory.all.bytes - (tc.written.bytes - tc.written.limit)))
+		tc.measure(g)
+	}
 	leaving := int64(0)
-	for e := tc.holders.Front(); e != nil && tc.bytes-leaving > tc.limit; {
+	for e := tc.all.holders.Front(); e != nil && tc.all.bytes-leaving > tc.all.limit; {
 		g := e.Value.(*dataGroup)
 		e = e.Next()
 		if g.pause == 0 {
@@ -58,7 +86,7 @@ func (tc *tailCache) evict() {
 		g.machine.Store().Evict(0)
 		tc.measure(g)
 		if g.pause == 0 {
-			leaving += g.memory.bytes
+			leaving += g.memory.all.bytes
 		}
 	}
 }

@@ -22,8 +22,8 @@ func TestMemoryIsTakenFromTheIdle(t *testing.T) {
 		drive(d, exec)
 	}
 	for id, held := range map[vsr.GroupID]bool{1: true, 2: false, 3: true, 4: true} {
-		if got := d.groups.byID[id].memory.bytes > 0; got != held {
-			t.Errorf("group %d holds %d bytes in memory; want any: %v", id, d.groups.byID[id].memory.bytes, held)
+		if got := d.groups.byID[id].memory.all.bytes > 0; got != held {
+			t.Errorf("group %d holds %d bytes in memory; want any: %v", id, d.groups.byID[id].memory.all.bytes, held)
 		}
 	}
 }
@@ -53,7 +53,24 @@ func TestMemoryIsBoundedWhileSegmentsAreRefused(t *testing.T) {
 		d.Tick()
 	}
 	drive(d, exec)
-	if d.memory.bytes > d.cfg.TailsBytes {
-		t.Errorf("%d bytes in memory with a disk that writes, the bound is %d", d.memory.bytes, d.cfg.TailsBytes)
+	if d.memory.all.bytes > d.cfg.TailsBytes {
+		t.Errorf("%d bytes in memory with a disk that writes, the bound is %d", d.memory.all.bytes, d.cfg.TailsBytes)
+	}
+}
+
+// Written batches are only a cache, so many partitions share the memory of a few.
+func TestWrittenBatchesHaveTheirOwnLimit(t *testing.T) {
+	const size, partitions = 100 << 10, 3 * cachedTails
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) { c.TailBytes = size + size/2 })
+	for id := vsr.GroupID(1); id <= partitions; id++ {
+		s := spec(id)
+		s.MessagesToSave = 1
+		d.Create(s)
+		d.store(id, size)
+		drive(d, exec)
+	}
+	oldest, newest := d.groups.byID[1].memory.all.bytes, d.groups.byID[partitions].memory.all.bytes
+	if all := d.memory.all.bytes; all > int64(cachedTails*d.cfg.TailBytes) || all < cachedTails*size || oldest > 0 || newest == 0 {
+		t.Errorf("%d bytes are in memory: %d of the oldest partition, and %d of the newest", all, oldest, newest)
 	}
 }
