@@ -1,6 +1,8 @@
 package batch
 
 import (
+	"bytes"
+
 	"github.com/zeebo/xxh3"
 )
 
@@ -10,7 +12,8 @@ type Encoding uint8
 const (
 	// EncodingFrames is the frames of the batch, unchanged.
 	EncodingFrames Encoding = 1
-	// EncodingRecords is the records of a Kafka record batch, which package record converts to frames.
+	// EncodingRecords is the records of a Kafka record batch, which package record converts to frames. Their codec
+	// may be 0, which compresses nothing.
 	EncodingRecords Encoding = 2
 	// EncodingBlock is the messages that compaction has kept of several batches; see package compression.
 	EncodingBlock Encoding = 3
@@ -85,7 +88,8 @@ func (b Batch) Compressed() (Compressed, []byte) {
 
 // NewCompressed returns a compressed batch as a producer would send it. origin is its origin timestamp.
 func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint32) Batch {
-	b := append(make(Batch, CompressedHeaderSize, CompressedHeaderSize+len(compressed)), compressed...)
+	var header [CompressedHeaderSize]byte
+	b := Batch(bytes.Join([][]byte{header[:], compressed}, nil)) // Unlike make, it does not clear the memory first.
 	h := b[HeaderSize:]
 	le.PutUint64(h[8:], c.Seed)
 	le.PutUint64(h[16:], uint64(c.BaseTime))

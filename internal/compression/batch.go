@@ -54,6 +54,10 @@ func (p *Pool) Append(dst []byte, b batch.Batch, want Selection) (_ []byte, mess
 // cut, read must fail and leave no result unless it has found all that it wants; it is then called again with the whole
 // body. That is cached if read has used it only in part.
 func (p *Pool) withBody(b batch.Batch, group, offset uint64, read func(body) (inPart bool, err error)) (err error) {
+	if c, records := b.Compressed(); c.Encoding == batch.EncodingRecords && Codec(c.Codec) == None {
+		_, err = read(bodyOf(b, records))
+		return err
+	}
 	if p == nil {
 		plain, err := decompress(nil, b)
 		if err == nil {
@@ -111,7 +115,7 @@ func appendSelected(dst []byte, b batch.Batch, y body, want Selection) (_ []byte
 func decompress(buffer []byte, b batch.Batch) (plain []byte, err error) {
 	c, body := b.Compressed()
 	switch codec, size := Codec(c.Codec), int(c.PlainSize); {
-	case codec == None && b.IsBlock():
+	case codec == None && c.Encoding != batch.EncodingFrames:
 		plain = append(buffer, body...)
 	case codec == None || codec > Zstd:
 		return nil, fmt.Errorf("there is no codec %d", codec)

@@ -40,8 +40,8 @@ func Named(name string) (_ Codec, ok bool) {
 // Codecs is a set of codecs.
 type Codecs uint8
 
-// All is the set of all codecs that compress.
-const All Codecs = 1<<Gzip | 1<<Snappy | 1<<LZ4 | 1<<Zstd
+// All is the set of all codecs.
+const All Codecs = 1<<None | 1<<Gzip | 1<<Snappy | 1<<LZ4 | 1<<Zstd
 
 // Only returns the set that has only c.
 func (c Codec) Only() Codecs { return 1 << c }

@@ -31,6 +31,10 @@ func (r *Encoded) AppendHeaders(b []byte, timed bool) []byte {
 // MeasureHeaders returns how many bytes AppendHeaders would append without a timestamp. It needs no
 // memory for them, which matters because empty headers grow to some 30 times their size.
 func (r *Encoded) MeasureHeaders() int {
+	if h := r.headers.rest; len(h) == 1 && h[0] == 0 && r.Value != nil && fits(r.Key) { // the usual record
+		r.headers.rest = nil
+		return entryOverhead + len(nameKey) + len(r.Key)
+	}
 	w := Writer{measuring: true}
 	r.writeHeaders(&w, false)
 	return w.size
@@ -165,6 +169,14 @@ func (c *cursor) int64() int64 {
 // int32 refuses a number that is padded to more than five bytes, as Kafka does. Consumers may get
 // the records unchanged, and Java's fail on it.
 func (c *cursor) int32() int64 {
+	if b := c.rest; len(b) >= 2 && b[0]&b[1] < 0x80 { // Nearly all numbers have one byte or two.
+		u, n := uint64(b[0]), 1
+		if u >= 0x80 {
+			u, n = u&0x7f|uint64(b[1])<<7, 2
+		}
+		c.rest = b[n:]
+		return int64(u>>1) ^ -int64(u&1)
+	}
 	before := len(c.rest)
 	v := c.int64()
 	c.bad = c.bad || before-len(c.rest) > binary.MaxVarintLen32

@@ -19,7 +19,7 @@ func (w *world) compresses(serial uint64) bool {
 	return w.plan.work.compression && serial%3 > 0 && w.model.metadata.View().Level() >= schema.Level3
 }
 
-// compressed returns a batch as the node that receives it would compress it. Kafka's producers send records.
+// compressed returns a batch as the node that receives it would compress it. Kafka's producers send records, with a codec or without.
 func (s *sendRecord) compressed(b batch.Batch) batch.Batch {
 	if s.sequence == nil {
 		return (*compression.Pool)(nil).Compress(b, simulatedCodec)
@@ -34,10 +34,14 @@ func (s *sendRecord) compressed(b batch.Batch) batch.Batch {
 		r = append(r, 0)
 		records = append(binary.AppendVarint(records, int64(len(r))), r...)
 	}
+	codec, stored := compression.None, records
+	if s.serial%2 == 0 {
+		codec, stored = simulatedCodec, simulatedCodec.Compress(nil, records)
+	}
 	return batch.NewCompressed(batch.Compressed{
-		Encoding: batch.EncodingRecords, Codec: uint8(simulatedCodec), PlainSize: uint32(len(records)), PolledSize: uint32(len(b)),
+		Encoding: batch.EncodingRecords, Codec: uint8(codec), PlainSize: uint32(len(records)), PolledSize: uint32(len(b)),
 		Seed: s.serial, BaseTime: 1, MaxTime: 1,
-	}, simulatedCodec.Compress(nil, records), 1000, s.count)
+	}, stored, 1000, s.count)
 }
 
 // decompressed returns a committed batch as a poll does. It fails the run unless OpRaise precedes a compressed one.

@@ -135,10 +135,14 @@ func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.Po
 }
 
 // scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages,
-// and must not keep them. Batches of records with a codec in passThrough stay compressed.
+// and needs Messages.Keep to keep them. Batches of records with a codec in passThrough stay compressed.
 func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (Span, galgo.Code) {
 	m := newMessages(f.service.cfg.Memory, 0)
-	defer m.release()
+	defer func() {
+		if !m.kept {
+			m.release()
+		}
+	}()
 	request.Group, request.Kind, request.Plan = p.Group, galgo.ConsumerSingle, &m.plan
 	code, err := f.read(ctx, &request, nil, partition.Decompression{PassThrough: passThrough}, m)
 	if err != nil {
@@ -150,10 +154,11 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 	if m.plan.Generation < p.PurgeGeneration { // These messages are purged, and new ones will reuse their offsets.
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
+	span := Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
 	if m.Count > 0 {
 		use(m)
 	}
-	return Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}, galgo.CodeOK
+	return span, galgo.CodeOK
 }
 
 // read gets a plan from the backend and reads its messages. It plans again if a file was deleted in between, or if a

@@ -95,7 +95,7 @@ func (l *Log) Resume(offset int64) int64 {
 }
 
 // ReadLog reads at most count messages, and at most the given number of bytes unless the first message is larger. use
-// is called if there are messages, and must not keep them. The caller reserves the memory.
+// is called if there are messages, and needs Messages.Keep to keep them. The caller reserves the memory.
 func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
 	p, base := l.partition, l.Base()
 	if from.Kind == galgo.PollFromOffset {

@@ -19,6 +19,7 @@ type Messages struct {
 
 	plan      partition.Plan
 	abandoned bool // the backend may still write the plan, so this value must not be reused
+	kept      bool // see Keep
 	pool      *limits.MemoryPool
 	charge    int64
 	copies    int64 // of each byte that the charge covers
@@ -39,6 +40,14 @@ func newMessages(pool *limits.MemoryPool, charge int64) *Messages {
 // Generation returns the purge generation to which the offsets of the messages belong.
 func (m *Messages) Generation() uint64 { return m.plan.Generation }
 
+// Keep makes the bytes to which the caller refers stay valid after ReadLog has returned. The caller then calls Release.
+// Keep drops the chunks and the plan, which may refer to far more memory than the caller accounts for.
+func (m *Messages) Keep() {
+	m.kept = true
+	clear(m.Chunks)
+	m.plan.Reset()
+}
+
 func (m *Messages) release() {
 	m.pool.Release(m.charge)
 	if m.abandoned {
@@ -46,7 +55,7 @@ func (m *Messages) release() {
 	}
 	clear(m.Chunks)
 	m.plan.Reset()
-	m.pool, m.charge = nil, 0
+	m.pool, m.charge, m.kept = nil, 0, false
 	freeMessages.Put(m)
 }
 

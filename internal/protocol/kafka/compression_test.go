@@ -2,12 +2,15 @@ package kafka_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/client"
@@ -110,5 +113,33 @@ func TestFetchOfAnUnexpectedlyLargeMessageReadsAgain(t *testing.T) {
 	}
 	if got := readRecords(t, n, 1); len(got[0].Value) != 12<<20 {
 		t.Errorf("the record has %d bytes", len(got[0].Value))
+	}
+}
+
+// Large batches are written from where they were read, and the others are copied between them.
+func TestUncompressedBatchesComeBackAsTheyCame(t *testing.T) {
+	t.Parallel()
+	for name, tail := range map[string]config.ByteSize{"from memory": 4 << 20, "from files": 64 << 10} {
+		c := withTopic(kafkatest.Start(t, func(cfg *config.Config) { cfg.Partition.TailBytes = tail }), 3).Dial()
+		var sent [3][]byte
+		for i, count := range []int{600, 2, 20, 3, 700, 4, 2, 600, 5, 30} {
+			all := make([]kmsg.Record, count)
+			for j := range all {
+				all[j] = kmsg.Record{Key: []byte("k"), Value: event(1000*i + j)}
+			}
+			b := batchOf(all...)
+			binary.BigEndian.PutUint64(b, uint64(mustProduce(t, c, int32(i%3), b)))
+			binary.BigEndian.PutUint32(b[12:], math.MaxUint32) // the leader epoch
+			sent[i%3] = append(sent[i%3], b...)
+		}
+		for _, version := range []int16{4, 11, 12} {
+			q := fetchOf(0, 1, 0)
+			q.Version = version
+			for i, p := range c.Ask(q).(*kmsg.FetchResponse).Topics[0].Partitions {
+				if !bytes.Equal(p.RecordBatches, sent[i]) {
+					t.Errorf("%s, version %d: partition %d has %d other bytes than the %d that were sent; error %d", name, version, i, len(p.RecordBatches), len(sent[i]), p.ErrorCode)
+				}
+			}
+		}
 	}
 }

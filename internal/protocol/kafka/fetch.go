@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"math"
+	"net"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ const (
 	// throughput.
 	fetchBytesMax = 8 << 20
 	fetchWaitMax  = time.Minute
-	// fetchCopies is the number of copies of a response's data in memory: as read, as records, and
+	// fetchCopies is the most copies of a response's data in memory: as read, as records, and
 	// in the frame.
 	fetchCopies   = 3
 	fetchZstdFrom = 10
@@ -56,8 +57,9 @@ type fetched struct {
 	log      partitionLog
 	code     int16
 	has      offsets
-	nearer   int32 // the replica that the consumer should read instead, or -1
-	from, to int   // the range of its records in the buffer
+	nearer   int32            // the replica that the consumer should read instead, or -1
+	from, to int              // the range of its records in the buffer
+	shared   []records.Shared // those of its records that are not in the buffer
 }
 
 // fetching is a fetch in progress. It reads all its partitions. If they yield less than MinBytes,
@@ -76,6 +78,7 @@ type fetching struct {
 // fetchResult is the result of one pass over the partitions.
 type fetchResult struct {
 	*fetchBuffer // nil while nothing was read
+	shared       sharedRecords
 	charge       int64
 	remaining    int // bytes that may still be read
 	messages     int
@@ -107,7 +110,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	r.conn.Begin()
 	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, uncommitted: q.IsolationLevel != readCommitted, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
 	r.afterwards(f.release)
-	r.encoded = f.keepFrame
+	r.encoded = func(frame []byte) (net.Buffers, int) { return f.keepFrame(frame, q.IsFlexible()) }
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
 	for f.readAll(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.readAll(all, last) {
@@ -117,7 +120,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	response.ThrottleMillis = int32(quotas.Charge(who, metadata.Consume, f.stored).Milliseconds())
 	for i := range f.parts {
 		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
-			f.appendPartition(response, p)
+			f.appendPartition(response, p, q.IsFlexible())
 		}
 	}
 	response.SessionID = session.end(f.parts)
@@ -179,7 +182,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 	if f.fetchBuffer == nil {
 		f.keep(0)
 	} else {
-		f.keep(int64(len(f.bytes)) * (fetchCopies - 1))
+		f.keep(int64(len(f.bytes))*(fetchCopies-1) + f.shared.held)
 	}
 }
 
@@ -203,12 +206,13 @@ func (f *fetching) keep(bytes int64) {
 	f.charge = bytes
 }
 
-// keepFrame frees all but the frame of the response, which the client may leave unread for a long time.
-func (f *fetching) keepFrame(size int) {
+// keepFrame returns the pieces of the response and their memory. It frees all else, because the client may leave it unread for a long time.
+func (f *fetching) keepFrame(frame []byte, flexible bool) (_ net.Buffers, held int) {
 	f.recycleBuffer()
 	if f.charge > 0 {
-		f.keep(int64(size))
+		f.keep(int64(len(frame)) + f.shared.held)
 	}
+	return f.shared.expand(frame, flexible), len(frame) + int(f.shared.held)
 }
 
 // noteStarved makes the next fetch start at the first partition whose records did not fit. A fetch
@@ -263,7 +267,9 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	found := false
 	span, code := f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *fetch.Messages) {
 		switch found = true; {
-		case uint64(p.offset) < m.Earliest, m.Bytes > limit && f.messages > 0: // the first record, or the first compressed batch, may have any size
+		case uint64(p.offset) < m.Earliest:
+		case m.Bytes > limit && f.messages > 0: // Only the first record or batch may have any size.
+			f.remaining = 0 // The next partitions probably have such batches too, and each would be read for nothing.
 		case m.Bytes > limit && f.awaited == 0 && !f.extend(m.Bytes):
 			f.lacking = m.Bytes
 		default:
@@ -301,7 +307,12 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	f.takeBuffer()
 	style := p.log.style()
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
+	memory, before := max(m.Trim(), m.Bytes), len(f.encoder.Shared)
+	style.Share = memory <= (fetchCopies-1)*m.Bytes // A read buffer may be far larger than its messages.
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
+	if p.shared = f.encoder.Shared[before:]; len(p.shared) > 0 {
+		f.shared.keep(m, memory+len(longer)-len(f.bytes))
+	}
 	p.from, p.to = len(f.bytes), len(longer)
 	f.bytes, f.plain = longer, f.plain+plain
 	f.messages, f.stored, f.remaining = f.messages+int(m.Count), f.stored+m.Bytes, f.remaining-m.Bytes
@@ -327,25 +338,28 @@ func (f *fetching) await(bytes int, deadline time.Time) bool {
 
 func (f *fetching) release() {
 	f.recycleBuffer()
+	f.shared.release()
 	f.keep(0)
 	f.fetchResult = fetchResult{}
 }
 
 func (f *fetching) recycleBuffer() {
 	if b := f.fetchBuffer; b != nil && cap(b.bytes) <= pooledMax {
-		b.bytes = b.bytes[:0]
+		b.bytes, b.encoder.Shared = b.bytes[:0], nil
 		fetchBuffers.Put(b)
 	}
 	f.fetchBuffer = nil
 }
 
 // appendPartition adds a partition to the response.
-func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched) {
+func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched, flexible bool) {
 	a := kmsg.NewFetchResponseTopicPartition()
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.high, p.has.stable
 	a.PreferredReadReplica, p.reported = p.nearer, p.has
-	if p.to > p.from {
+	if len(p.shared) > 0 {
+		a.RecordBatches = f.shared.add(f.bytes[:p.to], p.from, p.shared, flexible)
+	} else if p.to > p.from {
 		a.RecordBatches = f.bytes[p.from:p.to]
 	}
 	if n := len(response.Topics); n == 0 || response.Topics[n-1].Topic != p.topic || response.Topics[n-1].TopicID != p.id {

@@ -68,8 +68,9 @@ func TestFetchWaits(t *testing.T) {
 
 func TestFetchSession(t *testing.T) {
 	c := withTopic(kafkatest.Start(t), 2).Dial()
-	mustProduce(t, c, 0, plainBatch(1, 1))
-	mustProduce(t, c, 1, plainBatch(1, 1))
+	for i := range int32(4) {
+		mustProduce(t, c, i%2, plainBatch(1))
+	}
 	q := fetchOf(0, 0)
 	q.SessionEpoch, q.MaxBytes = 0, 0
 	next := func(want string) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -241,9 +242,9 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 		defer recycleResponseBuffer(buffer)
 	}
 	if r.encoded != nil {
-		r.encoded(len(frame))
+		return c.writeFrame(r.encoded(frame))
 	}
-	return c.writeFrame(frame)
+	return c.writeFrame(net.Buffers{frame}, len(frame))
 }
 
 func recycleResponseBuffer(buffer *[]byte) {
@@ -252,17 +253,38 @@ func recycleResponseBuffer(buffer *[]byte) {
 	}
 }
 
-func (c *connection) writeFrame(frame []byte) error {
+func (c *connection) writeFrame(pieces net.Buffers, held int) error {
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
-	c.stalls.begin(len(frame))
-	defer c.stalls.end(len(frame))
-	for piece := range slices.Chunk(frame, limits.WritePiece) {
-		if _, err := c.socket.Write(piece); err != nil {
+	c.stalls.begin(held)
+	defer c.stalls.end(held)
+	for left := totalSize(pieces); left > 0; left -= limits.WritePiece {
+		var first net.Buffers
+		n := min(left, limits.WritePiece)
+		first, pieces = cutPieces(pieces, n)
+		if err := c.socket.WriteFrames(&first); err != nil {
 			return err
 		}
-		c.stalls.moved(len(piece))
+		c.stalls.moved(n)
 	}
 	return nil
+}
+
+// cutPieces divides pieces after n bytes, which they must have.
+func cutPieces(pieces net.Buffers, n int) (first, rest net.Buffers) {
+	i := 0
+	for ; n > len(pieces[i]); i++ {
+		n -= len(pieces[i])
+	}
+	first = append(pieces[:i:i], pieces[i][:n])
+	pieces[i] = pieces[i][n:]
+	return first, pieces[i:]
+}
+
+func totalSize(pieces net.Buffers) (n int) {
+	for _, piece := range pieces {
+		n += len(piece)
+	}
+	return n
 }
 
 // encode writes a response frame into an empty buffer. It returns nil if a field is longer than the

@@ -79,7 +79,9 @@ func TestStalledRequestsGiveWayToOthers(t *testing.T) {
 // A client without a fetch session may name its partitions in the same order each time.
 func TestBusyPartitionDoesNotStarveTheNext(t *testing.T) {
 	c := withTopic(kafkatest.Start(t), 2).Dial()
-	mustProduce(t, c, 0, sizedBatch(10, 1000))
+	for range 10 {
+		mustProduce(t, c, 0, sizedBatch(1, 1000))
+	}
 	mustProduce(t, c, 1, sizedBatch(1, 1000))
 	var got []string
 	for offset := range int64(2) {

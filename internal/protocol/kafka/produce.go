@@ -19,6 +19,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/permission"
 	"galgo/internal/protocol/iggy/wire"
@@ -128,6 +129,7 @@ func (d *delivery) start(ctx context.Context, redirects *redirector, n partition
 		err = d.checkSize(&p, len(raw))
 	}
 	p.Bounds, p.StoredCodec = d.log.bounds(time.Now().UnixMilli()), broker.StoredCodec(r.conn.View(), d.log.topic, p.Codec)
+	p.Frames = r.conn.View().Level() < schema.Level3
 	var charge int64
 	if err == nil {
 		b.Records, charge, err = r.convert(ctx, p)

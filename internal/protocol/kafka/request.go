@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,7 +32,7 @@ type request struct {
 	body             kmsg.Request // its byte slices point into the frame: see newFrame
 	frame            *[]byte      // set if the frame is from framePools
 	finish           func() kmsg.Response
-	encoded          func(size int) // if set, it is called when the response has been copied into a frame of this size
+	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory
 	cleanups         []func()
 	closeReason      error // if set, the connection closes after this request for this reason
 	charged          bool  // the request has reserved memory from the server's pools

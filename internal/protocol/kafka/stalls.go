@@ -21,7 +21,7 @@ func newStalls(c *connection) stalls {
 	}
 }
 
-// begin starts a wait for the client. response is the size of the response in bytes.
+// begin starts a wait for the client. response is the memory that the response takes, in bytes.
 func (s *stalls) begin(response int) {
 	slack := min(response, limits.WritePiece)
 	s.requestMemory.Begin(0, slack)

@@ -102,6 +102,16 @@ func (r *Reply) reset() {
 	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used, r.passed = 0, 0, 0, 0, 0, 0, 0
 }
 
+// Trim frees the read buffers that the chunks do not use, and returns the size of the others.
+func (r *Reply) Trim() (bytes int) {
+	clear(r.buffers[r.used:])
+	r.buffers = r.buffers[:r.used]
+	for _, b := range r.buffers {
+		bytes += cap(b)
+	}
+	return bytes
+}
+
 // buffer returns n bytes that stay untouched until the reply is reused.
 func (r *Reply) buffer(n int) []byte {
 	for i := r.used; i < len(r.buffers); i++ {
@@ -256,6 +266,10 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		}
 	}
 	for {
+		// A batch that passes through cannot be divided, so it would be read and verified for nothing.
+		if r.Count > 0 && p.Decompression.PassThrough != 0 && w.nextLength() > uint64(max(p.bytes-r.Bytes, 0)) {
+			return true, nil
+		}
 		b, head, err := w.record()
 		if err != nil || b == nil {
 			return false, err

@@ -62,6 +62,15 @@ func (w *walker) record() ([]byte, recordHead, error) {
 	return b, head, nil
 }
 
+// nextLength returns the unverified length of the next record, or 0 if its header has not been read.
+func (w *walker) nextLength() uint64 {
+	if w.pos < w.at || w.pos+batch.HeaderSize > w.at+uint64(len(w.window)) {
+		return 0
+	}
+	head, _ := peekRecord(w.window[w.pos-w.at:])
+	return head.length
+}
+
 // check verifies the checksums of a record. It does not decrypt it.
 func (w *walker) check(b []byte) error {
 	if w.encryptor != nil {

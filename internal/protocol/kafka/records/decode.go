@@ -17,14 +17,18 @@ const (
 	spanMax = math.MaxUint32 / 1000
 )
 
+// uncompressedMax is the size up to which uncompressed records are stored as they came. It is Kafka's default limit for a batch.
+// Larger batches become frames, which a read can divide.
+const uncompressedMax = 1 << 20
+
 // Decoder converts produced records to a batch in two steps, Measure and Build, so that the caller
 // can wait for memory in between. It is reusable.
 type Decoder struct {
 	from           Produced // its records are decompressed
-	size           int      // of the batch without compression
+	size           int      // of the batch as frames
 	oldest, newest int64    // ms: the range of timestamps that this batch's frames store
 	maxTime        int64
-	compressed     []byte // the records as they are stored, unless Produced.StoredCodec is compression.None
+	stored         []byte // the records as they are stored; nil if they become frames
 
 	plain, scratch []byte
 }
@@ -32,8 +36,8 @@ type Decoder struct {
 // Measure validates all records and returns the size of the batch that Build will allocate. Without
 // compression, the batch must not exceed limit.
 func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
-	portable := false
-	if d.compressed = p.records; p.Codec != compression.None {
+	portable := true
+	if d.stored = p.records; p.Codec != compression.None {
 		d.plain, portable, err = p.Codec.DecompressProduced(d.plain[:0], p.records, limit)
 		switch {
 		case errors.Is(err, compression.ErrTooLarge) && p.Count == 1:
@@ -46,16 +50,21 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 		p.records = d.plain
 	}
 	d.from = p
-	if err := d.measureRecords(limit); err != nil || d.from.StoredCodec == compression.None {
-		return d.size, err
+	if err := d.measureRecords(limit); err != nil {
+		return 0, err
 	}
-	if p.StoredCodec != p.Codec || !portable {
+	switch {
+	case d.stored == nil:
+	case p.StoredCodec == compression.None:
+		if d.stored = p.records; p.Frames || len(p.records) > uncompressedMax {
+			d.stored = nil
+		}
+	case p.StoredCodec != p.Codec || !portable:
 		d.scratch = p.StoredCodec.Compress(d.scratch[:0], p.records)
-		d.compressed = d.scratch
+		d.stored = d.scratch
 	}
-	if size = batch.CompressedHeaderSize + len(d.compressed); size > d.size { // so a stored batch never exceeds the limit
-		d.from.StoredCodec = compression.None
-		return d.size, nil
+	if size = batch.CompressedHeaderSize + len(d.stored); d.stored == nil || size > d.size { // so a stored batch never exceeds the limit
+		d.stored, size = nil, d.size
 	}
 	return size, nil
 }
@@ -104,7 +113,7 @@ func (d *Decoder) measureRecord(r *record.Encoded, index int32, limit int) error
 		d.oldest, d.newest = min(d.oldest, r.Time), max(d.newest, r.Time)
 	}
 	if r.Attributes != 0 { // Python's clients read this byte as a varint, so they must not get it.
-		d.from.StoredCodec = compression.None
+		d.stored = nil
 	}
 	d.size += size
 	return d.from.Bounds.check(r, index, d.from.Codec)
@@ -117,11 +126,11 @@ func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 		d.oldest, d.newest = now, now
 	}
 	p, origin := &d.from, uint64(d.oldest)*1000
-	if p.StoredCodec != compression.None {
+	if d.stored != nil {
 		return batch.NewCompressed(batch.Compressed{
 			Encoding: batch.EncodingRecords, Codec: uint8(p.StoredCodec), PlainSize: uint32(len(p.records)), PolledSize: uint32(d.size),
 			Seed: seed, BaseTime: p.baseTime, MaxTime: d.maxTime, Span: uint32(d.newest - d.oldest),
-		}, d.compressed, origin, uint32(p.Count))
+		}, d.stored, origin, uint32(p.Count))
 	}
 	converter := record.Converter{Seed: seed, Codec: uint8(p.Codec), Oldest: d.oldest, Newest: d.newest}
 	b, all := make([]byte, batch.HeaderSize, d.size), record.NewScanner(p.records, p.baseTime)
@@ -135,7 +144,7 @@ func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
 
 // Reset drops the references to the records, and the buffers of a large batch.
 func (d *Decoder) Reset() {
-	d.from, d.compressed = Produced{}, nil
+	d.from, d.stored = Produced{}, nil
 	if max(cap(d.plain), cap(d.scratch)) > compression.SmallMax {
 		d.plain, d.scratch = nil, nil
 	}

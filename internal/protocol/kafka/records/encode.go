@@ -17,6 +17,7 @@ type Style struct {
 	AsProduced bool  // each batch keeps the codec that its producer used, instead of Codec
 	AppendTime bool  // records have the server's time, not the producer's
 	Base       int64 // is added to all offsets
+	Share      bool  // records that are stored as Kafka encodes them may go to Encoder.Shared instead of being copied
 
 	control bool
 }
@@ -24,8 +25,19 @@ type Style struct {
 // joinBelow is the size up to which stored batches are merged before compression.
 const joinBelow = 64 << 10
 
+// shareFrom is the size from which a copy costs more than another piece in a write.
+const shareFrom = 4 << 10
+
+// Shared is a part of a chunk that belongs at a position of an Encoder's output.
+type Shared struct {
+	At      int
+	Records []byte
+}
+
 // Encoder converts the chunks of a poll to Kafka record batches. It is reusable.
 type Encoder struct {
+	Shared []Shared // in order; the caller empties it
+
 	record  record.Record
 	scratch []byte
 
@@ -34,13 +46,13 @@ type Encoder struct {
 	baseTime, maxTime int64
 }
 
-// Append appends record batches with all messages of the chunks. plain is their size without compression; for
-// a batch that is stored compressed, it is the size of its messages.
+// Append appends record batches with all messages of the chunks. plain is their size without compression.
 func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plain int) {
 	for len(chunks) > 0 {
 		start, s := len(b), style
 		if batch.Batch(chunks[0]).IsCompressed() {
-			plain += batch.Batch(chunks[0]).PolledSize()
+			c, _ := batch.Batch(chunks[0]).Compressed()
+			plain += headerSize + int(c.PlainSize)
 			b, chunks = e.appendCompressed(b, chunks[0], s), chunks[1:]
 			continue
 		}
@@ -58,7 +70,7 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 			e.scratch = s.Codec.Compress(e.scratch[:0], b[start+headerSize:])
 			b = append(b[:start+headerSize], e.scratch...)
 		}
-		e.writeHeader(b[start:], s)
+		e.writeHeader(b[start:], nil, s)
 	}
 	return b, plain
 }
@@ -71,7 +83,7 @@ func (e *Encoder) AppendControl(b []byte, offset, time int64) []byte {
 	e.record = record.Record{Key: []byte(version + commit)}
 	e.base, e.last, e.count, e.baseTime, e.maxTime = offset, offset, 1, time, time
 	b = e.appendRecord(append(b, make([]byte, headerSize)...), 0, []byte(version+coordinatorEpoch))
-	e.writeHeader(b[start:], Style{control: true})
+	e.writeHeader(b[start:], nil, Style{control: true})
 	return b
 }
 
@@ -92,7 +104,7 @@ func producedWith(f batch.Frame) compression.Codec {
 	return compression.None
 }
 
-// appendCompressed appends a batch whose records are stored compressed, and gives it only a new header.
+// appendCompressed appends a batch that is stored as records, and gives it only a new header.
 func (e *Encoder) appendCompressed(b []byte, stored batch.Batch, s Style) []byte {
 	c, compressed := stored.Compressed()
 	e.base, e.count, e.baseTime, e.maxTime = s.Base+int64(stored.BaseOffset()), int64(stored.MessageCount()), c.BaseTime, c.MaxTime
@@ -101,8 +113,12 @@ func (e *Encoder) appendCompressed(b []byte, stored batch.Batch, s Style) []byte
 		e.maxTime = int64(stored.BaseTimestamp() / 1000)
 	}
 	start := len(b)
-	b = append(append(b, make([]byte, headerSize)...), compressed...)
-	e.writeHeader(b[start:], s)
+	b = append(b, make([]byte, headerSize)...)
+	e.writeHeader(b[start:], compressed, s)
+	if !s.Share || len(compressed) < shareFrom {
+		return append(b, compressed...)
+	}
+	e.Shared = append(e.Shared, Shared{len(b), compressed})
 	return b
 }
 
@@ -164,9 +180,9 @@ func (e *Encoder) appendRecord(b []byte, timeDelta int64, value []byte) []byte {
 	return b
 }
 
-// writeHeader writes the header of a record batch. Leader epoch, producer id, producer epoch and
+// writeHeader writes the header of a record batch that consists of b and rest. Leader epoch, producer id, producer epoch and
 // sequence are -1: galgo has no leader epochs, and segments do not store the producer.
-func (e *Encoder) writeHeader(b []byte, s Style) {
+func (e *Encoder) writeHeader(b, rest []byte, s Style) {
 	attributes := uint16(s.Codec)
 	if s.AppendTime {
 		attributes |= appendTimeBit
@@ -175,7 +191,7 @@ func (e *Encoder) writeHeader(b []byte, s Style) {
 		attributes |= transactionalBit | controlBit
 	}
 	be.PutUint64(b, uint64(e.base))
-	be.PutUint32(b[atLength:], uint32(len(b)-atLeaderEpoch))
+	be.PutUint32(b[atLength:], uint32(len(b)+len(rest)-atLeaderEpoch))
 	be.PutUint32(b[atLeaderEpoch:], math.MaxUint32)
 	b[atMagic] = magic
 	be.PutUint16(b[atAttributes:], attributes)
@@ -186,7 +202,7 @@ func (e *Encoder) writeHeader(b []byte, s Style) {
 	be.PutUint16(b[atEpoch:], math.MaxUint16)
 	be.PutUint32(b[atSequence:], math.MaxUint32)
 	be.PutUint32(b[atCount:], uint32(e.count))
-	be.PutUint32(b[atCRC:], crc32.Checksum(b[atAttributes:], castagnoli))
+	be.PutUint32(b[atCRC:], crc32.Update(crc32.Checksum(b[atAttributes:], castagnoli), castagnoli, rest))
 }
 
 func appendBytes(b, data []byte) []byte {

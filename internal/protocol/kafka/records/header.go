@@ -85,6 +85,7 @@ type Produced struct {
 	// The caller sets these for Decoder.Measure.
 	Bounds      Bounds
 	StoredCodec compression.Codec
+	Frames      bool // uncompressed records must become frames, because the cluster's level has no other form
 
 	baseTime int64
 	records  []byte

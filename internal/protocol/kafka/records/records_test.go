@@ -50,11 +50,16 @@ var odd = []kmsg.Record{
 	{TimestampDelta64: 1},
 }
 
-func store(d *Decoder, b []byte) (batch.Batch, error) { return storeWith(d, b, compression.None) }
+// store converts a batch to frames.
+func store(d *Decoder, b []byte) (batch.Batch, error) { return storeAs(d, b, compression.None, true) }
 
 func storeWith(d *Decoder, b []byte, c compression.Codec) (batch.Batch, error) {
+	return storeAs(d, b, c, false)
+}
+
+func storeAs(d *Decoder, b []byte, c compression.Codec, frames bool) (batch.Batch, error) {
 	p, err := Parse(b)
-	if p.StoredCodec = c; err == nil {
+	if p.StoredCodec, p.Frames = c, frames; err == nil {
 		_, err = d.Measure(p, testLimit)
 	}
 	if err != nil {
@@ -98,13 +103,15 @@ func decompressed(t *testing.T, b batch.Batch) batch.Batch {
 	return out
 }
 
-func TestCompressedRecordsAreStoredAndFetchedAsTheyCame(t *testing.T) {
+func TestRecordsAreStoredAndFetchedAsTheyCame(t *testing.T) {
 	many := slices.Repeat(odd, 200)
 	plain := encoded(many...)
-	for c := compression.Gzip; c <= compression.Zstd; c++ {
-		sent := c.Compress(nil, plain)
+	for c := compression.None; c <= compression.Zstd; c++ {
+		sent := plain
 		if c == compression.Snappy { // galgo itself would write a bare block
 			sent = xerial.Encode(nil, plain)
+		} else if c != compression.None {
+			sent = c.Compress(nil, plain)
 		}
 		stored, err := storeWith(new(Decoder), wrap(c, len(many), 0, sent), c)
 		if err != nil || len(stored) != batch.CompressedHeaderSize+len(sent) {
@@ -254,11 +261,9 @@ func FuzzProduced(f *testing.F) {
 		if again, err := store(d, fetched); err != nil || !bytes.Equal(again, stored) {
 			t.Fatalf("a copy differs: %v", err)
 		}
-		if c != 0 {
-			compressed, err := storeWith(d, wrap(compression.Codec(c), int(count), 0, b), compression.Codec(c))
-			if err != nil || !bytes.Equal(decompressed(t, compressed), stored) {
-				t.Fatalf("the batch has other messages if it is stored compressed: %v", err)
-			}
+		asRecords, err := storeWith(d, wrap(compression.Codec(c), int(count), 0, b), compression.Codec(c))
+		if err != nil || !bytes.Equal(decompressed(t, asRecords), stored) {
+			t.Fatalf("the batch has other messages if it is stored as it came: %v", err)
 		}
 	})
 }
