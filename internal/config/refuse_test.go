@@ -74,7 +74,7 @@ func TestBadValues(t *testing.T) {
 		{"reference's bool", env("IGGY_HEARTBEAT_ENABLED=yes"), []string{"IGGY_HEARTBEAT_ENABLED", "heartbeat.enabled"}},
 		{"count", env("GALGO_SYSTEM_SHARDS=-1"), []string{"system.shards", "whole number"}},
 		{"count too large", env("GALGO_LIMITS_CONNECTIONS=2147483648"), []string{"limits.connections", "at most 2147483647"}},
-		{"count too small", env("GALGO_SYSTEM_SHARDS=0"), []string{"GALGO_SYSTEM_SHARDS", "system.shards = \"0\"", "1 to 1024"}},
+		{"count too small", env("GALGO_LIMITS_LOGIN_CONCURRENCY=0"), []string{"GALGO_LIMITS_LOGIN_CONCURRENCY", "limits.login_concurrency = \"0\"", "1 to 256"}},
 		{"size", env("GALGO_WAL_LIMIT=1 parsec"), []string{"wal.limit", "MiB"}},
 		{"duration", env("GALGO_HEARTBEAT_INTERVAL=30"), []string{"heartbeat.interval", "units"}},
 		{"duration too short", env("GALGO_SYSTEM_LOGGING_RETENTION=1ms"), []string{"system.logging.retention", "1s"}},
@@ -145,7 +145,7 @@ func TestLargeFileIsRefused(t *testing.T) {
 func TestAllProblemsAtOnce(t *testing.T) {
 	_, _, err := Load(LoadInput{
 		File: writeFile(t, "nonsense = 1\n[system.segment]\nsize = '1 GiB'\n[wal]\nlimit = 'big'\n"),
-		Env:  []string{"GALGO_SYSTEM_SHARDS=0", "GALGO_HTTP_TLS_ENABLED=true", "GALGO_TYPO=1"},
+		Env:  []string{"GALGO_SYSTEM_SHARDS=2000", "GALGO_HTTP_TLS_ENABLED=true", "GALGO_TYPO=1"},
 		Set:  []string{"partition.durability=never"},
 	})
 	wantText(t, err, "nonsense", "segment_size", "wal.limit", "system.shards", "http.tls.enabled", "GALGO_TYPO", "partition.durability")

@@ -143,7 +143,7 @@ type Options struct {
 	Fail func(error)
 	Note func(string, ...any)
 
-	repaired []corruption.Finding // set by RepairFromCopies
+	repaired []corruption.Finding // before the shards are opened
 }
 
 // Open formats an empty disk, or recovers what is on it. The caller starts the event loops
@@ -174,7 +174,10 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 	if !e.meta.BehindGroups() { // The logs may need the space.
 		err = e.sweepGroups(d, o, false)
 	}
-	for i := 0; i < c.System.Shards && err == nil; i++ {
+	if err == nil {
+		o.Config.System.Shards, err = fitShards(e, d, cluster, &o)
+	}
+	for i := 0; i < o.Config.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
 	}
 	if err == nil && !e.meta.BehindGroups() && e.View().Level() >= schema.Level4 {
@@ -200,7 +203,7 @@ func (o *Options) format() datadir.Config {
 	c := o.Config
 	format := datadir.Config{
 		Identity:  superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: uint8(o.Node), ReplicaCount: o.founders(), MemberID: o.MemberID, CreatedAt: o.Clock.Now()},
-		InCluster: o.inCluster(), Shards: c.System.Shards, WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
+		InCluster: o.inCluster(), Shards: c.System.Shards, DefaultShards: o.defaultShards(), WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
 	}
 	binary.LittleEndian.PutUint64(format.Identity.Node[:], o.Random())
 	binary.LittleEndian.PutUint64(format.Identity.Node[8:], o.Random())

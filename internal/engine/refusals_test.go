@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
@@ -368,24 +367,15 @@ func TestStartsThatMustWork(t *testing.T) {
 	}
 }
 
-// A configuration that does not fit the directory is refused, and the disk is not changed.
+// Another cluster's configuration is refused, and the disk is not changed.
 func TestConfigurationMustFitTheDirectory(t *testing.T) {
-	for name, change := range map[string]func(*config.Config){
-		"another cluster name": func(c *config.Config) { c.Cluster.Name = "renamed" },
-		"more shards":          func(c *config.Config) { c.System.Shards = 2 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			d := stoppedDisk(t)
-			before := d.Clone()
-			c := worldConfig()
-			change(&c)
-			_, err := open(t, d, c, 2, 2_000_000)
-			if !errors.Is(err, superblock.ErrIdentityForeign) && !errors.Is(err, datadir.ErrShardsChanged) {
-				t.Fatalf("got %v", err)
-			}
-			if diff := memdisk.Diff(before, d); diff != "" {
-				t.Errorf("the refusal changed the disk: %s", diff)
-			}
-		})
+	d, c := stoppedDisk(t), worldConfig()
+	before := d.Clone()
+	c.Cluster.Name = "renamed"
+	if _, err := open(t, d, c, 2, 2_000_000); !errors.Is(err, superblock.ErrIdentityForeign) {
+		t.Fatalf("got %v", err)
+	}
+	if diff := memdisk.Diff(before, d); diff != "" {
+		t.Errorf("the refusal changed the disk: %s", diff)
 	}
 }

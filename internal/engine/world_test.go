@@ -63,7 +63,7 @@ func (w *world) Now() uint64 { w.now += 7; return w.now }
 // worldConfig keeps logs and segments small, so that a short run rolls them.
 func worldConfig() config.Config {
 	c := config.Default()
-	c.WAL.FileSize = 64 << 10
+	c.System.Shards, c.WAL.FileSize = 1, 64<<10
 	c.WAL.Limit = 1 << 40 // checkpoints only when the test asks for one
 	c.Metadata.JournalSlots = 1 << 20
 	c.Metadata.CheckpointBytes = 1 << 40

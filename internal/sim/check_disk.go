@@ -31,12 +31,12 @@ func isSegment(name string) bool {
 // errNoState means that the WAL has no state record of the group.
 var errNoState = errors.New("the WAL has no state record of the group")
 
-// durableState reads the view and log_view of a group from a disk.
-func (w *world) durableState(d *memdisk.Disk, group vsr.GroupID) (vsr.State, error) {
-	s, err := stateRecord(d, logDirOf(group, w.plan.config.System.Shards), group)
+// durableState reads the view and log_view of a group from an image of the node's disk.
+func (n *node) durableState(d *memdisk.Disk, group vsr.GroupID) (vsr.State, error) {
+	s, err := stateRecord(d, logDirOf(group, n.shards), group)
 	if errors.Is(err, errNoState) {
 		// The first view of a group needs no record, because it follows from the group ID.
-		first := w.firstView(group)
+		first := n.w.firstView(group)
 		return vsr.State{View: first, LogView: first}, nil
 	}
 	return s, err

@@ -68,7 +68,7 @@ func (k *checks) isOnQuorum(group vsr.GroupID, a metadata.Assignment) {
 		n := k.w.nodes[m.Node]
 		if n.corrupt || m.ID < n.admission.memberID || n.admission.pending {
 			entered++
-		} else if s, err := k.w.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
+		} else if s, err := n.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
 			entered++
 		}
 	}

@@ -5,7 +5,6 @@ import (
 
 	"galgo/internal/membership"
 	"galgo/internal/replica"
-	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -213,7 +212,7 @@ func (k *checks) doubtful(n *node) bool {
 // doubtfulOf reports whether a disk image has a group in doubt (see vsr.State.Doubt). Without a
 // state record the group has its initial state, which may be in doubt.
 func (k *checks) doubtfulOf(n *node, image *memdisk.Disk, group vsr.GroupID) bool {
-	s, err := stateRecord(image, logDirOf(group, k.w.plan.config.System.Shards), group)
+	s, err := stateRecord(image, logDirOf(group, n.shards), group)
 	if errors.Is(err, errNoState) {
 		return n.doubting[group]
 	}
@@ -254,7 +253,7 @@ func (k *checks) isDurable(n *node, m *membership.Frame) {
 	}
 	k.w.cover.GateReads++
 	image := n.disk.Durable()
-	d, err := k.w.durableState(image, m.Group)
+	d, err := n.durableState(image, m.Group)
 	if err != nil {
 		k.w.fail("gate", "node %d sends %s, but a power loss now would leave no state record of the group: %v", n.id, describe(m), err)
 		return
@@ -288,9 +287,9 @@ func (k *checks) replaced(n *node) {
 }
 
 // torn counts, for the coverage, the torn tails and direct writes that recovery is about to find.
-func (k *checks) torn(d disk.Disk) {
-	for _, dir := range logDirs(k.w.plan.config.System.Shards) {
-		_ = wal.Inspect(d, dir, nil, func(i wal.Item) error {
+func (k *checks) torn(n *node) {
+	for _, dir := range logDirs(n.shards) {
+		_ = wal.Inspect(n.disk, dir, nil, func(i wal.Item) error {
 			if i.Torn {
 				k.w.cover.TornTails++
 			}

@@ -17,6 +17,9 @@ import (
 // one.
 func hasCopy(name string) bool {
 	name = strings.TrimSuffix(name, disk.CopySuffix)
+	if strings.HasPrefix(name, layout.OldShards) || strings.HasPrefix(name, layout.NewShards) { // They may be incomplete.
+		return false
+	}
 	return name == layout.Identity || snapshot.IsName(path.Base(name)) || slices.Contains(superblock.Names(layout.Metadata), name)
 }
 

@@ -44,7 +44,7 @@ func isInLastDurableWrite(d *memdisk.Disk, name string, off int64) bool {
 // a torn write.
 func (s *nemesis) byteOf(n *node) (name string, off int64, ok bool) {
 	if oneIn(s.rng, 2) {
-		dirs := logDirs(s.w.plan.config.System.Shards)
+		dirs := logDirs(n.shards)
 		if name, off, ok = s.syncedByte(n, dirs[s.rng.IntN(len(dirs))]); ok {
 			s.w.cover.LogsRotten++
 			return name, off, true
@@ -113,7 +113,7 @@ func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 // like a torn write, and recovery truncates it.
 func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	held, doubtful := map[vsr.GroupID]vsr.Op{}, unsyncedDirectOps{}
-	for _, dir := range logDirs(w.plan.config.System.Shards) {
+	for _, dir := range logDirs(n.shards) {
 		damage := wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
 			if !i.Record || i.Problem != nil {
 				return nil

@@ -254,7 +254,7 @@ func (a *segmentAtlas) corruptRunningLog() {
 	if !w.plan.faults[faultDecay] || len(w.nodes) > 1 || n.corrupt || w.failure != nil {
 		return
 	}
-	dir := pick(a.rng, logDirs(w.plan.config.System.Shards)...)
+	dir := pick(a.rng, logDirs(n.shards)...)
 	for _, r := range syncedRecords(n.disk, dir) {
 		n.disk.FlipBit(r.File, r.At.Offset+a.rng.Int64N(64), 0) // in the record's header
 	}

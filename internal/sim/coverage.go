@@ -34,6 +34,7 @@ type Coverage struct {
 	DiedInSnapshot, DiedInSuperblock, DiedInPrune                     int // phases of the metadata's checkpoint
 	DiedInTable, DiedInFreeing                                        int // phases of the partitions' checkpoint
 	SegmentsMended, PollsMended, Forged                               int // segments repaired; polls that succeeded on a retry; forged batches
+	Reshards                                                          int // starts that changed the number of shards
 	TornTails                                                         int
 	Placed, Vouches                                                   int // WAL records of direct writes and of their syncs, found at starts
 	Reused                                                            int // files of dropped segments that were recycled

@@ -174,7 +174,7 @@ func (f *moveFaults) corruptReconfiguration(m move) bool {
 			return
 		}
 		durable := n.disk.Durable()
-		for _, dir := range logDirs(w.plan.config.System.Shards) {
+		for _, dir := range logDirs(n.shards) {
 			records := durableRecords(n, durable, dir)
 			for _, r := range records {
 				if e := (extent{r.File, r.At.Offset + r.Head, 1}); r.Group == m.group && r.Op == m.op && r.Body > 0 && w.nemesis.repairable(n, records, e) > 0 {

@@ -54,7 +54,7 @@ func (s *nemesis) beginHoles() {
 				return
 			}
 			durable := n.disk.Durable()
-			for _, dir := range logDirs(s.w.plan.config.System.Shards) {
+			for _, dir := range logDirs(n.shards) {
 				s.corruptLog(n, durableRecords(n, durable, dir))
 			}
 		}

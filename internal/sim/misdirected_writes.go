@@ -49,7 +49,7 @@ type extent struct {
 // or a few sectors of another file.
 func (s *nemesis) written(n *node) (extent, bool) {
 	if oneIn(s.damageRand, 2) {
-		dirs := logDirs(s.w.plan.config.System.Shards)
+		dirs := logDirs(n.shards)
 		if records := syncedRecords(n.disk, dirs[s.damageRand.IntN(len(dirs))]); len(records) > 0 {
 			r := records[s.damageRand.IntN(len(records))]
 			s.w.cover.LogsRotten++

@@ -64,6 +64,7 @@ type node struct {
 
 	keys     *cipher.Ring // nil if its disk is not encrypted
 	disk     *memdisk.Disk
+	shards   int // on that disk, as of the last start
 	tap      *tap
 	engine   *engine.Engine // nil while it is down
 	services                // Zero while it is down.
@@ -109,7 +110,7 @@ type node struct {
 }
 
 func (w *world) newNode(id membership.NodeID) *node {
-	n := &node{w: w, id: id, slow: 1, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
+	n := &node{w: w, id: id, slow: 1, shards: w.plan.config.System.Shards, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
 	for i := range n.rngs {
 		n.rngs[i] = stream(w.seed, ofNode(id, i))
 	}
@@ -203,7 +204,7 @@ func (n *node) start() {
 	n.failing, n.faulted, n.paused, n.held = nil, false, false, nil
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
-	w.checks.torn(n.disk)
+	w.checks.torn(n)
 	w.checks.copiesBeforeStart(n)
 	n.tap = &tap{w: w, node: n.id, d: n.disk, begun: map[extent]bool{}}
 	w.nemesis.faultsAtStart(n)
@@ -212,7 +213,7 @@ func (n *node) start() {
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	e, err := engine.Open(n.tap, engine.Options{
 		Members: members,
-		Keys:    n.keys, Config: p.config, Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
+		Keys:    n.keys, Config: w.reshards.configOf(n, fresh), Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, Ranges: p.work.transactions.ranges, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
@@ -233,6 +234,7 @@ func (n *node) start() {
 			w.checks.contacts.noted(n, msg)
 		},
 	})
+	w.reshards.opened(n)
 	if err != nil {
 		n.refused(err)
 		return

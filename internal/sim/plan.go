@@ -94,6 +94,7 @@ var allFaults = []fault{
 	faultSpoil, faultTail,
 	faultMute, faultFailover, faultRevoke,
 	faultBackup, faultRestore,
+	faultReshard,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -105,7 +106,7 @@ var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForeign}
 
 // drawnSeparately are the faults that each have a random stream and a probability of their own.
-var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup, faultRestore}
+var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup, faultRestore, faultReshard}
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
@@ -164,9 +165,7 @@ func draw(o Options) (plan, error) {
 	for _, f := range damages {
 		p.faults[f] = oneIn(damage, 3)
 	}
-	p.faults[faultDoubt] = !oneIn(stream(o.Seed, partDoubt), 3)
-	p.faults[faultMute] = oneIn(stream(o.Seed, partQuiescence+1), 3)
-	p.faults[faultRevoke] = oneIn(stream(o.Seed, partQuiescence+2), 16)
+	p.drawSingleFaults(o.Seed)
 	if o.Replicas > 0 {
 		p.replicas = o.Replicas
 	}
@@ -234,6 +233,14 @@ func draw(o Options) (plan, error) {
 	p.drawTransactions(o, transacts)
 	p.fitGrowth()
 	return p, nil
+}
+
+// drawSingleFaults draws the faults that have a random stream of their own, and no parameters.
+func (p *plan) drawSingleFaults(seed uint64) {
+	p.faults[faultDoubt] = !oneIn(stream(seed, partDoubt), 3)
+	p.faults[faultMute] = oneIn(stream(seed, partQuiescence+1), 3)
+	p.faults[faultRevoke] = oneIn(stream(seed, partQuiescence+2), 16)
+	p.faults[faultReshard] = oneIn(stream(seed, partReshards), 10)
 }
 
 // churn configures retention to drop segments, and checkpoints to free their files, all the time.

@@ -80,6 +80,7 @@ func play(o Options, traced bool) (*world, error) {
 func (w *world) assemble() {
 	w.memberships = map[vsr.GroupID]membership.List{}
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
+	w.reshards = reshards{w, stream(w.seed, partReshards+1)}
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
 	for i := range w.plan.replicas {
 		w.nodes = append(w.nodes, w.newNode(membership.NodeID(i)))

@@ -46,6 +46,7 @@ type world struct {
 	model        *model
 	checks       *checks
 	transfers    *transferCheck
+	reshards     reshards
 	backups      *backups // nil unless the run makes backups
 	growth       *growth
 	history      history

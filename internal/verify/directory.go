@@ -169,6 +169,9 @@ func (p *directory) checkSuperblock() {
 // countShards counts the shards of the directory. Their names must be 0, 1, 2 and so on.
 func (p *directory) countShards() {
 	entries, err := p.disk.List(layout.Shards)
+	if _, absent := p.disk.List(layout.OldShards); err != nil && absent == nil {
+		err = errors.New("a change of the number of shards was interrupted; start the node once to finish it")
+	}
 	if err != nil {
 		p.giveUp("%v", err)
 		return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io/fs"
 	"log/slog"
+	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -41,10 +42,11 @@ func memoryLimit(c config.Config, allowed int64) int64 {
 // what the runtime does not count: the executable, and the kernel's socket and file buffers.
 func heapLimit(allowed int64) int64 { return allowed - allowed/8 }
 
-// FitConfig sizes the request budget for the memory that the process may use. By default the budget
+// FitConfig records the CPUs, and sizes the request budget for the memory that the process may use. By default the budget
 // is half of the memory that remains after the partitions' in-memory tails, because completed
 // requests remain as garbage for a while.
 func FitConfig(c *config.Config, s *config.Sources, allowed int64) {
+	c.CPUs = min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // The second follows a CPU quota.
 	if allowed == 0 {
 		return
 	}

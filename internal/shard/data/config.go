@@ -8,6 +8,7 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 )
 
@@ -88,6 +89,14 @@ type Config struct {
 	Observe func(*vsr.Prepare) // called before each op is applied, including during recovery; may be nil
 	Fail    func(error)
 	Note    func(msg string, args ...any)
+}
+
+// logOptions returns the options for the log of a shard.
+func (c *Config) logOptions(shard uint32) wal.Options {
+	return wal.Options{
+		FileSize: c.WALFileSize, FilesSpare: c.WALSpare, Salt: c.Salt, Vault: c.Vault, Cluster: c.Cluster, Replica: uint8(c.Node), Shard: shard,
+		Repairable: c.RepairLogs,
+	}
 }
 
 // machineConfig returns the configuration of a partition's state machine.

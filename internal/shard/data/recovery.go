@@ -45,10 +45,7 @@ func OpenLog(cfg Config) (*Shard, error) {
 	if err := host.LoadVerdicts(); err != nil {
 		return nil, err
 	}
-	bodies, recovered, err := openBodyStore(&cfg, datadir.LogDir(cfg.Shard), wal.Options{
-		FileSize: cfg.WALFileSize, FilesSpare: cfg.WALSpare, Salt: cfg.Salt, Vault: cfg.Vault, Cluster: cfg.Cluster, Replica: uint8(cfg.Node), Shard: cfg.Shard,
-		Repairable: cfg.RepairLogs,
-	})
+	bodies, recovered, err := openBodyStore(&cfg, datadir.LogDir(cfg.Shard), cfg.logOptions(cfg.Shard))
 	if err != nil {
 		return nil, err
 	}

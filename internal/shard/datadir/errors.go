@@ -12,8 +12,8 @@ var (
 	ErrSuperblockLost = errors.New("the superblock is empty in a formatted data directory")
 	// ErrLogLost means that the directory is formatted, but one of its logs has no files.
 	ErrLogLost = errors.New("a write-ahead log is missing")
-	// ErrShardsChanged means that the configured number of shards differs from the one that the
-	// directory was formatted with.
+	// ErrShardsChanged means that the configured number of shards differs from that of the directory, and
+	// that the directory cannot be converted now.
 	ErrShardsChanged = errors.New("the number of shards cannot change")
 	// ErrCheckpointLost means that the checkpoint table that a log names is missing or has another
 	// checksum.

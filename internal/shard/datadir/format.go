@@ -1,10 +1,10 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"galgo/internal/replica"
@@ -20,10 +20,11 @@ import (
 type Config struct {
 	Identity superblock.Identity
 	// InCluster is set also for a cluster of one node that others may join.
-	InCluster   bool
-	Shards      int
-	WALFileSize int64
-	Salt        uint64
+	InCluster bool
+	// Shards is system.shards, which may be 0. A new directory then gets DefaultShards, or one.
+	Shards, DefaultShards int
+	WALFileSize           int64
+	Salt                  uint64
 	// Ring holds the encryption keys of the directory. It is nil if the directory is not encrypted.
 	Ring *cipher.Ring
 	// Replace says that this directory replaces a lost disk of the replica.
@@ -47,7 +48,23 @@ func Format(d disk.Disk, cfg Config) error {
 	if err := checkOwner(cfg, &id); err != nil {
 		return err
 	}
-	if err := checkFormatted(d, cfg); err != nil {
+	leftovers, err := finishReplacingShards(d)
+	if err != nil {
+		return err
+	}
+	shards, isRecorded, err := checkShards(d, cfg.Shards)
+	if err == nil {
+		err = checkLogs(d, shards)
+	}
+	if err == nil && leftovers {
+		err = removeReplacedShards(d)
+	}
+	if err == nil && !isRecorded {
+		if err = recordShards(d, layout.Shards, shards); errors.Is(err, disk.ErrNoSpace) { // The node must start, so that topics can be deleted.
+			err = nil
+		}
+	}
+	if err != nil {
 		return err
 	}
 	return writeCurrentKey(d, cfg, id)
@@ -103,6 +120,10 @@ func format(d disk.Disk, cfg Config) error {
 	if err := checkUnused(d, cfg); err != nil {
 		return err
 	}
+	if err := removeTree(d, layout.Shards); err != nil { // An earlier attempt may have made another number of them.
+		return fmt.Errorf("format: %w", err)
+	}
+	cfg.Shards = cmp.Or(cfg.Shards, cfg.DefaultShards, 1)
 	dirs := []string{layout.Metadata, layout.MetadataLog, layout.MetadataSnapshots, layout.Groups}
 	for i := range cfg.Shards {
 		dirs = append(dirs, LogDir(uint32(i)), layout.ShardCheckpoints(uint32(i)))
@@ -123,6 +144,9 @@ func format(d disk.Disk, cfg Config) error {
 		if err := createLog(d, cfg, s); err != nil {
 			return fmt.Errorf("format: %w", err)
 		}
+	}
+	if err := recordShards(d, layout.Shards, cfg.Shards); err != nil {
+		return fmt.Errorf("format: %w", err)
 	}
 	if cfg.Replace {
 		if err := writeDoubt(d, cfg); err != nil {
@@ -273,23 +297,10 @@ func logDirs(d disk.Disk) ([]string, error) {
 	return dirs, err
 }
 
-// checkFormatted refuses a formatted directory that has another number of shards or lacks a log.
-func checkFormatted(d disk.Disk, cfg Config) error {
-	names, err := disk.Names(d, layout.Shards)
-	if err != nil {
-		return err
-	}
-	found := 0
-	for _, n := range names {
-		if _, err := strconv.ParseUint(n, 10, 32); err == nil {
-			found++
-		}
-	}
-	if found != cfg.Shards {
-		return fmt.Errorf("%w: the data directory has %d shards, the configuration says %d; set system.shards to %d", ErrShardsChanged, found, cfg.Shards, found)
-	}
+// checkLogs refuses a formatted directory that lacks a log.
+func checkLogs(d disk.Disk, shards int) error {
 	dirs := []string{layout.MetadataLog}
-	for i := range cfg.Shards {
+	for i := range shards {
 		dirs = append(dirs, LogDir(uint32(i)))
 	}
 	for _, dir := range dirs {

@@ -20,8 +20,10 @@ const (
 	Metadata          = "metadata" // superblock, log and snapshots of the metadata group
 	MetadataLog       = Metadata + "/wal"
 	MetadataSnapshots = Metadata + "/snapshot"
-	Shards            = "shards" // a directory for each shard
-	Groups            = "groups" // a directory for each partition
+	Shards            = "shards"             // a directory for each shard
+	NewShards         = Shards + ".next"     // what Shards will be after a change of their number
+	OldShards         = Shards + ".replaced" // what it was before
+	Groups            = "groups"             // a directory for each partition
 )
 
 // Names lists the top-level files and directories that hold a node's state.
@@ -29,6 +31,9 @@ func Names() []string { return []string{Identity, Lock, Metadata, Shards, Groups
 
 // Shard is the directory of a shard.
 func Shard(i uint32) string { return fmt.Sprintf("%s/%d", Shards, i) }
+
+// ShardCountSuffix ends the name of an empty file in the directory of shard 0. The name begins with the number of shards.
+const ShardCountSuffix = ".count"
 
 // ShardLog is the directory of a shard's write-ahead log.
 func ShardLog(i uint32) string { return Shard(i) + "/wal" }

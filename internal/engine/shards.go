@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"fmt"
+	"math/rand/v2"
+
+	"galgo/internal/membership"
+	"galgo/internal/replica"
+	"galgo/internal/replica/corruption"
+	"galgo/internal/shard"
+	"galgo/internal/shard/data"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/disk/overlay"
+	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
+)
+
+const (
+	// cpusPerShard follows from the share of a shard's event loop in the CPU time of a node, which is at most a quarter.
+	// More shards than that would only make the writes to their logs smaller.
+	cpusPerShard     = 4
+	defaultShardsMax = 16
+	// diskPerShard, in multiples of wal.limit, keeps the logs of all shards to about a sixteenth of the disk.
+	diskPerShard = 40
+)
+
+// defaultShards returns the number of shards for a new directory, unless system.shards is set.
+func (o *Options) defaultShards() int {
+	n := min(o.Config.CPUs/cpusPerShard, defaultShardsMax)
+	if n > 1 && o.Free != nil {
+		if _, total, err := o.Free(); err == nil {
+			n = min(n, int(total/diskPerShard/uint64(o.Config.WAL.Limit)))
+		}
+	}
+	return max(n, 1)
+}
+
+// fitShards converts the directory if system.shards asks for another number of shards, and returns the number that it has.
+func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error) {
+	wanted := o.Config.System.Shards
+	found, err := datadir.CountShards(d)
+	if err != nil || wanted == 0 || wanted == found {
+		return found, err
+	}
+	if e.meta.BehindGroups() {
+		return 0, fmt.Errorf("%w until the log of the metadata is repaired; set system.shards to %d for one start", datadir.ErrShardsChanged, found)
+	}
+	o.Note("changing the number of shards; the node serves when their logs are copied, and may be stopped meanwhile", "from", found, "to", wanted)
+	cfg := data.Config{
+		Disk: d, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: cluster, WALFileSize: int64(o.Config.WAL.FileSize), Salt: o.Random(), Vault: o.vault,
+		Replication: replica.Replication{Node: o.Node, Founders: int(o.founders()), Rand: rand.New(rand.NewPCG(0, 0)), RepairLogs: o.inCluster()},
+		Pipeline:    vsr.PipelineCeiling, IsMemberIDIssued: e.View().IsMemberIDIssued, Fail: func(error) {}, Note: func(string, ...any) {},
+	}
+	if o.Network != nil {
+		cfg.Boot, cfg.Network, cfg.Peers = o.Boot, replica.Inert{}, func() membership.NodeSet { return membership.NodeSet{} }
+	}
+	for i := range found {
+		if err := tryRecovery(cfg, i, e.specs(e.View(), i, found), e.View().GroupsIssued()); err != nil {
+			return 0, err
+		}
+	}
+	cfg.Shards = uint32(wanted)
+	repaired, err := data.Reshard(cfg, found)
+	log := corruption.NewTracker(o.Note)
+	for _, f := range repaired {
+		log.Repaired(f)
+	}
+	o.repaired = append(o.repaired, repaired...)
+	return wanted, err
+}
+
+// tryRecovery recovers a shard without changing the disk. One that a start refuses must not be converted, because the remedy
+// is to restore its files.
+func tryRecovery(cfg data.Config, index int, specs []shard.GroupSpec, issued uint64) error {
+	cfg.Disk, cfg.Shard = overlay.New(cfg.Disk), uint32(index)
+	cfg.Files = segment.NewFileCache(cfg.Disk, 1)
+	defer cfg.Files.Close()
+	recovered, err := data.Open(cfg, specs, issued)
+	if err != nil {
+		return err
+	}
+	return recovered.Close()
+}
