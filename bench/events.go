@@ -23,37 +23,49 @@ var eventLoads = []job{
 
 var codecs = map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
 
+const unsyncedKafka = "Kafka without a sync, galgo with"
+
+// galgo fills each file of its log with zeros once, and then reuses it, so its warm-up goes through the whole log.
+// Kafka's is for Java's JIT compiler, and creates the topic of the offsets.
+var (
+	eventWarmUp = job{kind: consume, clients: 1, count: 2_000_000, partitions: 256, codec: "none"}
+	kafkaWarmUp = job{kind: consume, clients: 1, count: 1_000_000, partitions: 4, codec: "lz4"}
+)
+
 // eventStage compares galgo with Apache Kafka at the defaults of both. Its rows are numbered from first.
 func eventStage(nodes, first int) stage {
-	const beside = "Kafka without a sync, galgo with"
-	// galgo fills each file of its log with zeros once, and then reuses it, so its warm-up goes through the whole log.
-	// Kafka's is for Java's JIT compiler, and creates the topic of the offsets.
-	warm := job{kind: consume, clients: 1, count: 2_000_000, partitions: 256, codec: "none"}
-	warmed := job{kind: consume, clients: 1, count: 1_000_000, partitions: 4, codec: "lz4"}
 	s := stage{
 		name: fmt.Sprint("events, nodes: ", nodes), ours: withEvents(galgoForKafka(nodes)), theirs: withEvents(kafkaNodes(nodes, "")),
-		warm: warm, warmed: warmed, needs: []string{kafkaJars},
+		warm: eventWarmUp, warmed: kafkaWarmUp, needs: []string{kafkaJars},
 	}
 	for i, send := range eventLoads {
-		id, read := fmt.Sprint("E", first+i), send
-		read.kind = consume
-		s.rows = append(s.rows,
-			row{id: id + "p", what: fmt.Sprintf("kgo produces keyed JSON, codec %s, %d partitions, nodes: %d", send.codec, send.partitions, nodes), beside: beside, target: 1, ours: send, theirs: []job{send}},
-			row{id: id + "c", what: "a group consumes " + id + "p", beside: "Kafka", target: 1, ours: read, theirs: []job{read}})
+		s.rows = append(s.rows, eventRows(fmt.Sprint("E", first+i), send, fmt.Sprint("nodes: ", nodes))...)
 	}
+	s.rows = append(s.rows, latencyRows(nodes)...)
 	return s
 }
 
-// eventCosts returns the derived rows of the E rows.
+// eventRows returns the rows in which a load is produced and then consumed.
+func eventRows(id string, send job, where string) []row {
+	read := send
+	read.kind = consume
+	return []row{
+		{id: id + "p", what: fmt.Sprintf("kgo produces keyed JSON, codec %s, %d partitions, %s", send.codec, send.partitions, where), beside: unsyncedKafka, must: 1.2, target: 2, ours: send, theirs: []job{send}},
+		{id: id + "c", what: "a group consumes " + id + "p", beside: "Kafka", must: 1, target: 2, ours: read, theirs: []job{read}},
+	}
+}
+
+// eventCosts returns the derived rows of the E rows, of which the last is that with TLS.
 func eventCosts() (rows []derivedRow) {
 	megabytes := func(v float64) string { return fmt.Sprintf("%.0f MB", v/1e6) }
-	for i := range 2 * len(eventLoads) {
+	for i := range 2*len(eventLoads) + 1 {
 		id := fmt.Sprint("E", i+1)
 		rows = append(rows,
 			derivedRow{id + "s", id + "p", "stored bytes of " + id + "p", 0, 1.2, func(s sample) float64 { return s.stored }, megabytes, true},
 			derivedRow{id + "w", id + "p", "written bytes of " + id + "p", 0, 2.2, func(s sample) float64 { return s.written }, megabytes, true},
-			derivedRow{id + "u", id + "p", "CPU seconds a GB of the servers in " + id + "p", 0, 1, cost, processor, true},
-			derivedRow{id + "v", id + "c", "CPU seconds a GB of the servers in " + id + "c", 0, 1, cost, processor, true})
+			derivedRow{id + "u", id + "p", "CPU seconds a GB of the servers in " + id + "p", 0.8, 0.4, cost, processor, true},
+			derivedRow{id + "v", id + "c", "CPU seconds a GB of the servers in " + id + "c", 1.5, 1, cost, processor, true},
+			derivedRow{id + "m", id + "p", "peak memory of a server in " + id + "p", 0.5, 0.25, peakOf, mebibytes, true})
 	}
 	return rows
 }
@@ -90,10 +102,10 @@ func withEvents(start starter) starter {
 	}
 }
 
-func eventTopic(j job) string { return fmt.Sprint(j.codec, "-", j.partitions) }
+func eventTopic(j job) string { return fmt.Sprint(j.codec, "-", j.partitions, "-", j.rate) }
 
 func (e *eventServer) dial(options ...kgo.Opt) (*kgo.Client, error) {
-	return kgo.NewClient(append(options, kgo.SeedBrokers(e.addresses...), kgo.MetadataMinAge(100*time.Millisecond))...)
+	return kgo.NewClient(append(options, kgo.SeedBrokers(e.addresses...), kgo.MetadataMinAge(100*time.Millisecond), kgo.DialTLSConfig(e.tls))...)
 }
 
 // prepare creates the topic, and fills it for a consumer.
@@ -126,8 +138,11 @@ func (e *eventServer) create(ctx context.Context, j job) error {
 }
 
 func (e *eventServer) run(ctx context.Context, j job) (load, error) {
-	if j.kind == publish {
+	switch j.kind {
+	case publish:
 		return e.produce(ctx, j)
+	case sendToRead:
+		return e.timeReads(ctx, j)
 	}
 	if err := e.prepare(ctx, j); err != nil { // The warm-up is not prepared.
 		return load{}, err
@@ -135,8 +150,12 @@ func (e *eventServer) run(ctx context.Context, j job) (load, error) {
 	return e.consume(ctx, j)
 }
 
+func (e *eventServer) producer(j job) (*kgo.Client, error) {
+	return e.dial(kgo.DefaultProduceTopic(eventTopic(j)), kgo.ProducerBatchCompression(codecs[j.codec]), kgo.ProducerLinger(5*time.Millisecond), kgo.MaxBufferedRecords(50_000))
+}
+
 func (e *eventServer) produce(ctx context.Context, j job) (l load, _ error) {
-	c, err := e.dial(kgo.DefaultProduceTopic(eventTopic(j)), kgo.ProducerBatchCompression(codecs[j.codec]), kgo.ProducerLinger(5*time.Millisecond), kgo.MaxBufferedRecords(50_000))
+	c, err := e.producer(j)
 	if err != nil {
 		return l, err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"os"
@@ -62,12 +63,13 @@ func kafkaStages() []stage {
 type kafkaServer struct {
 	all       []*process
 	addresses []string
-	jars      string // the class path
+	tls       *tls.Config // of its clients; nil for none
+	jars      string      // the class path
 	topics    int
 	stored    stored
 }
 
-func galgoForKafka(n int) starter {
+func galgoForKafka(n int, more ...string) starter {
 	return func(ctx context.Context, o *options, dir string) (system, error) {
 		ports, err := freeport.Take(n)
 		if err != nil {
@@ -80,7 +82,7 @@ func galgoForKafka(n int) starter {
 				settings = append(settings, fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_KAFKA=%d", i, port))
 			}
 		}
-		g, err := galgoNodes(n, settings...)(ctx, o, dir)
+		g, err := galgoNodes(n, append(settings, more...)...)(ctx, o, dir)
 		if err != nil {
 			return nil, err
 		}

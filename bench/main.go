@@ -23,7 +23,7 @@ import (
 // options are the command line.
 type options struct {
 	bin, galgo, dir string
-	rows            string
+	rows, chart     string
 	pairs           int
 	scale           float64
 	foreign         float64
@@ -33,7 +33,7 @@ type options struct {
 }
 
 func (o *options) register(fs *flag.FlagSet) {
-	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd, etcd-benchmark and, for the R rows, iggy-server and iggy-bench; for K3 to K7 and the E rows, kafka/*.jar")
+	fs.StringVar(&o.bin, "bin", "", "directory of nats-server, nats, etcd, etcd-benchmark and, for the R rows, iggy-server and iggy-bench; for K3 to K7 and the E, L and T rows, kafka/*.jar")
 	fs.StringVar(&o.galgo, "galgo", "", "the galgo binary (default: galgo in -bin)")
 	fs.StringVar(&o.dir, "dir", "", "directory for the data, emptied in the end; where it lies is the disk that is measured")
 	fs.StringVar(&o.rows, "rows", "", "rows to run, separated by commas (default: all); a prefix stands for all that begin with it")
@@ -42,6 +42,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.Float64Var(&o.foreign, "foreign", 0.10, "share of the machine that others may use during a run before its pair is dropped")
 	fs.DurationVar(&o.quiet, "quiet", 10*time.Second, "how long to wait before a run until others use less than 12 % of the machine")
 	fs.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
+	fs.StringVar(&o.chart, "chart", "", "file for an SVG chart of latency against load, from the L rows")
 	fs.BoolVar(&o.bare, "bare", false, "run the bare program in each pair, too, and say how much of what it reaches galgo does")
 	fs.BoolVar(&o.supply, "supply", true, "give each job memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")
@@ -98,7 +99,14 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	err = b.all(ctx, chosen)
 	// Results from before an error are valid, so they are printed.
 	b.report(out, chosen)
-	return err
+	if o.chart == "" {
+		return err
+	}
+	curves := b.curves(chosen)
+	if len(curves) == 0 {
+		return errors.Join(err, errors.New("-chart: no L row was measured; add L to -rows"))
+	}
+	return errors.Join(err, os.WriteFile(o.chart, []byte(chart(curves)), 0o644))
 }
 
 // runnable keeps the stages whose optional programs are in bin, and says which rows it leaves out.

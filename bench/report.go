@@ -261,7 +261,7 @@ func mebibytes(v float64) string {
 // figure formats a rate, or a time if less is better.
 func figure(r row, v float64) string {
 	switch {
-	case r.ours.kind == halfLoad, r.ours.kind == commitToRead:
+	case r.ours.kind == halfLoad, r.ours.kind == commitToRead, r.ours.kind == sendToRead:
 		return millis(1000*v) + " ms"
 	case r.less:
 		return fmt.Sprintf("%.2f s", v)

@@ -34,6 +34,7 @@ type job struct {
 	limit       int    // bytes a second at half load; 0: half of what this system reaches
 	partitions  int    // of the topic, for events
 	codec       string // of the producer, for events
+	rate        int    // records a second, for sendToRead
 }
 
 const messageSize = 1024
@@ -123,7 +124,7 @@ func stages() []stage {
 		recoveryStage(), growingStage(), steadyStage(), monitoringStage(), scrubStage(), comparisonStage(),
 		iggyBulk("R1", "R4", 1, 1_000_000), iggyBulk("R2", "R5", 8, 1_600_000), iggySingle(), iggyHalfLoad(),
 	}
-	all = append(append(all, kafkaStages()...), eventStage(1, 1), eventStage(3, 1+len(eventLoads)), transactionStage())
+	all = append(append(all, kafkaStages()...), eventStage(1, 1), eventStage(3, 1+len(eventLoads)), tlsStage(), transactionStage())
 	for i := range all {
 		for j := range all[i].rows {
 			r := &all[i].rows[j]

@@ -20,7 +20,6 @@ const (
 
 // transactionStage compares transactions with Apache Kafka's, at the defaults of both.
 func transactionStage() stage {
-	const beside = "Kafka without a sync, galgo with"
 	of := func(k kind, clients, count int) job {
 		return job{kind: k, clients: clients, batch: 4, count: count, partitions: 16, codec: "transactions"}
 	}
@@ -29,9 +28,9 @@ func transactionStage() stage {
 	return stage{
 		name: "transactions", ours: withTransactions(galgoForKafka(3)), theirs: withTransactions(kafkaNodes(3, "")), warm: warm, warmed: warm, needs: []string{kafkaJars},
 		rows: []row{
-			{id: "T1", what: "transactions of 1 KiB in each of 4 partitions, 1 producer, three nodes", beside: beside, must: 2, target: 2, ours: one, theirs: []job{one}},
-			{id: "T2", what: "the load of T1 with 32 producers", beside: beside, must: 2, target: 2, ours: many, theirs: []job{many}},
-			{id: "T3", what: "median time from the commit of T1 to a read_committed consumer", beside: beside, must: 0.5, target: 0.5, less: true, ours: read, theirs: []job{read}},
+			{id: "T1", what: "transactions of 1 KiB in each of 4 partitions, 1 producer, three nodes", beside: unsyncedKafka, must: 2, target: 2, ours: one, theirs: []job{one}},
+			{id: "T2", what: "the load of T1 with 32 producers", beside: unsyncedKafka, must: 2, target: 2, ours: many, theirs: []job{many}},
+			{id: "T3", what: "median time from the commit of T1 to a read_committed consumer", beside: unsyncedKafka, must: 0.5, target: 0.5, less: true, ours: read, theirs: []job{read}},
 		},
 	}
 }
