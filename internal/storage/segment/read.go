@@ -266,10 +266,6 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		}
 	}
 	for {
-		// A batch that passes through cannot be divided, so it would be read and verified for nothing.
-		if r.Count > 0 && p.Decompression.PassThrough != 0 && w.nextLength() > uint64(max(p.bytes-r.Bytes, 0)) {
-			return true, nil
-		}
 		b, head, err := w.record()
 		if err != nil || b == nil {
 			return false, err
@@ -286,6 +282,10 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		}
 		if full, err := r.add(p, b, &head); full || err != nil {
 			return full, err
+		}
+		// The next batch probably passes through too. It could not be divided, and would be read and verified for nothing.
+		if r.Count > 0 && batch.Batch(b).IsCompressed() && p.passesThrough(b) && w.nextLength() > uint64(max(p.bytes-r.Bytes, 0)) {
+			return true, nil
 		}
 	}
 }
