@@ -49,6 +49,7 @@ func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error
 	o.Note("changing the number of shards; the node serves when their logs are copied, and may be stopped meanwhile", "from", found, "to", wanted)
 	cfg := data.Config{
 		Disk: d, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: cluster, WALFileSize: int64(o.Config.WAL.FileSize), Salt: o.Random(), Vault: o.vault,
+		DirectFrom: directFrom(o.Config.Partition), Producers: o.Producers, Ranges: o.Ranges,
 		Replication: replica.Replication{Node: o.Node, Founders: int(o.founders()), Rand: rand.New(rand.NewPCG(0, 0)), RepairLogs: o.inCluster()},
 		Pipeline:    vsr.PipelineCeiling, IsMemberIDIssued: e.View().IsMemberIDIssued, Fail: func(error) {}, Note: func(string, ...any) {},
 	}
