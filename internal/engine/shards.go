@@ -62,7 +62,10 @@ func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error
 		}
 	}
 	cfg.Shards = uint32(wanted)
-	repaired, err := data.Reshard(cfg, found)
+	repaired, err := data.Reshard(cfg, found, func(id vsr.GroupID) bool {
+		_, has := e.spec(e.View(), uint64(id))
+		return has
+	})
 	log := corruption.NewTracker(o.Note)
 	for _, f := range repaired {
 		log.Repaired(f)

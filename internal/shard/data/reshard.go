@@ -28,9 +28,10 @@ const reshardWrite = 4 << 20
 //
 // Segments do not belong to a shard, so only this moves for each group: its row in the checkpoint table, its state
 // record, the ops after its checkpoint, its corrupt ranges, and its small files. The new shards recover what the old ones
-// would have. Reshard returns what it has repaired in the old logs.
-func Reshard(cfg Config, from int) ([]corruption.Finding, error) {
-	r := resharder{cfg: cfg, rows: make([][]tableRow, cfg.Shards), scrubs: make([]scrubProgress, cfg.Shards)}
+// would have. has reports whether the node has a replica of a group. Recovery forgets the log of any other, and nothing
+// would repair it, so it is not read. Reshard returns what it has repaired in the old logs.
+func Reshard(cfg Config, from int, has func(vsr.GroupID) bool) ([]corruption.Finding, error) {
+	r := resharder{cfg: cfg, has: has, rows: make([][]tableRow, cfg.Shards), scrubs: make([]scrubProgress, cfg.Shards)}
 	err := datadir.ReplaceShards(cfg.Disk, int(cfg.Shards), func() (err error) {
 		defer func() { err = errors.Join(err, r.close()) }()
 		err = r.createLogs()
@@ -50,6 +51,7 @@ func Reshard(cfg Config, from int) ([]corruption.Finding, error) {
 
 // resharder writes the new shards.
 type resharder struct {
+	has      func(vsr.GroupID) bool
 	cfg      Config
 	logs     []*wal.Log
 	rows     [][]tableRow
@@ -101,7 +103,7 @@ func (r *resharder) copyShard(shard uint32) (err error) {
 		r.rows[r.shardOf(id)] = append(r.rows[r.shardOf(id)], rows[id])
 	}
 	for _, g := range found.Groups {
-		if g.Group == pairingGroup {
+		if g.Group == pairingGroup || !r.has(g.Group) {
 			continue
 		}
 		if err := r.copyGroup(log, g, rows[g.Group]); err != nil {

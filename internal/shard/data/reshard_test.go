@@ -8,6 +8,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"
+	"galgo/internal/vsr"
 )
 
 func TestVerdictsTransfersAndCorruptRangesMoveWithTheirGroups(t *testing.T) {
@@ -25,7 +26,7 @@ func TestVerdictsTransfersAndCorruptRangesMoveWithTheirGroups(t *testing.T) {
 
 	cfg := *d.cfg
 	cfg.Shards = 3
-	if _, err := Reshard(cfg, 1); err != nil {
+	if _, err := Reshard(cfg, 1, func(vsr.GroupID) bool { return true }); err != nil {
 		t.Fatal(err)
 	}
 	disk = disk.PowerLoss(nil)
