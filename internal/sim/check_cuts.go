@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"slices"
 
 	"galgo/internal/backup"
 	"galgo/internal/batch"
@@ -27,6 +28,7 @@ type checkedReplicas struct {
 	n       *node
 	process int
 	marks   int            // calls of Mark
+	marked  bool           // the last of them has named a group
 	holds   int            // calls of Hold and Release
 	held    []replica.Head // reported for the current hold
 
@@ -48,6 +50,17 @@ func (c *cutCheck) replicasOf(n *node) backup.Replicas {
 
 // hasCut reports whether a node is uploading a cut.
 func (c *cutCheck) hasCut(n *node) bool { return len(c.nodes[n.id].pinned) > 0 }
+
+// awaitUnpinned checks that no node keeps files for a backup that has ended. A node that was not told of the end keeps them
+// until its lease expires.
+func (c *cutCheck) awaitUnpinned() {
+	unpinned := func() bool {
+		return !slices.ContainsFunc(c.nodes, func(r *checkedReplicas) bool { return r != nil && r.marked && r.n.process == r.process })
+	}
+	if !unpinned() && !c.w.runUntil(convergeTimeout, unpinned) {
+		c.w.fail("cut", "a node keeps its files for a backup that has long ended")
+	}
+}
 
 // changed follows the status of a replica.
 func (c *cutCheck) changed(n *node, s *replica.Status) {
@@ -94,7 +107,7 @@ func (r *checkedReplicas) Mark(heads []replica.Head, done func()) {
 	for _, p := range r.pinned {
 		r.checkPinned(p)
 	}
-	r.marks, r.pinned, r.inQuestion = r.marks+1, nil, map[vsr.GroupID]bool{}
+	r.marks, r.marked, r.pinned, r.inQuestion = r.marks+1, len(heads) > 0, nil, map[vsr.GroupID]bool{}
 	for _, s := range r.n.w.statuses(r.n) {
 		r.inQuestion[s.Group], r.installs[s.Group] = !s.Verdict.Sound(), s.Transferring
 	}

@@ -99,6 +99,9 @@ func (w *world) finish() {
 	if w.retainsLog() && !w.runUntil(convergeTimeout, func() bool { return !w.retainsLog() }) {
 		w.fail("transfer", "a node keeps its log for a peer that has long stopped requesting it")
 	}
+	if w.backups != nil {
+		w.backups.cuts.awaitUnpinned()
+	}
 	if w.writesDirectly() { // A write that began on a slow disk may still keep the files of a removed replica.
 		w.runUntil(convergeTimeout, func() bool { return !w.writesDirectly() })
 	}
