@@ -23,6 +23,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 )
 
 // busyCluster is three nodes with a topic, and a producer of single messages that never pauses for long.
@@ -216,6 +217,11 @@ func TestTransferIsThrottledAndResumed(t *testing.T) {
 	if _, err := s.dial().SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("x")}}); err != nil {
 		t.Errorf("a send at the node that is catching up: %v", err)
 	}
+	at := s.dial()
+	until(t, "the level is raised, below which a stop removes the staged files", func() bool {
+		l, _ := at.Level(t.Context())
+		return l.Level >= int(schema.Level3)
+	})
 	before := seen
 	s.stop()
 	s.start()

@@ -231,7 +231,7 @@ func (f *fetch) planned(t *segment.Transfer, err error) {
 		return
 	}
 	f.fr.count(f.g, shard.TransferCounts{NoSpace: -counted.NoSpace})
-	f.transfer = t
+	f.transfer, f.g.install.transfer = t, t
 	if c := f.g.catchUp; !c.planned {
 		c.planned = true
 		for _, in := range t.Staged {

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -148,6 +149,26 @@ func TestFetchRemovesTheStagingOfAnEarlierRelease(t *testing.T) {
 	r.fetch()
 	if r.cfg.Disk.(*memdisk.Disk).Bytes(old.DataFile()) != nil {
 		t.Error("it is kept")
+	}
+}
+
+// The links of a node that stops may break before its event loop ends, and the jobs that are queued then do not run.
+func TestStopKeepsWhatAnEndedFetchHasStaged(t *testing.T) {
+	r := newFetchRig(t)
+	r.offer, r.bytes = sourceOf(t, slices.Repeat([]int{vsr.ChunkMax / 4}, 16)...)
+	r.beforeJob = func() {
+		if r.cfg.Transfers.Status().Done > 0 {
+			r.LinkDown(1)
+			r.exec.jobs = []func(){func() {}}
+		}
+	}
+	r.fetch()
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	want := fmt.Sprintf(".log.0-%d.staged", r.cfg.Transfers.Status().Done)
+	if names := r.cfg.Disk.(*memdisk.Disk).Names(); !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, want) }) {
+		t.Errorf("none of %v ends with %s", names, want)
 	}
 }
 

@@ -249,7 +249,7 @@ func (fr *fetcher) stop(f *fetch) {
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
 	if t := f.transfer; t != nil {
-		f.g.stage(fr.env, t.Close, func(error) {}) // the next fetch requests what was not synced
+		f.g.stage(fr.env, t.Close, func(error) { f.g.install.transfer = nil }) // the next fetch requests what was not synced
 	}
 }
 
@@ -312,7 +312,7 @@ func (fr *fetcher) afterRetries(n int, f func()) {
 // complete hands a fetch whose segments are all staged to the VSR core, which has it installed.
 func (fr *fetcher) complete(f *fetch) {
 	c := f.g.catchUp
-	f.transfer = nil // it has no open file
+	f.transfer, f.g.install.transfer = nil, nil // it has no open file
 	fr.stop(f)
 	c.fetched, c.failures, c.rejections = f.ckpt, 0, 0
 	f.g.replica.Core().TransferStored(f.offer, f.offer.Size)
@@ -333,18 +333,16 @@ func (fr *fetcher) endCatchUp(g *dataGroup) {
 	fr.catching--
 }
 
-// close keeps the progress of the running fetches when the node stops. It blocks.
+// close keeps the progress of the fetches when the node stops. It blocks.
 //
 // While the node may be downgraded, it removes the files of the transfers instead, except those that a start
 // needs to complete an installation. An earlier release would neither use nor remove them, and they may
 // take the room that its own transfer needs.
 func (fr *fetcher) close() (err error) {
-	for _, f := range fr.running {
-		if f.transfer != nil {
-			err = errors.Join(err, f.transfer.Close())
-		}
-	}
 	for _, g := range fr.groups.sorted {
+		if t := g.install.transfer; t != nil {
+			err = errors.Join(err, t.Close())
+		}
 		if k := &g.install; (k.leftovers || k.jobs > 0) && !k.active && k.unsaved == 0 && fr.cfg.MayDowngrade != nil && fr.cfg.MayDowngrade() {
 			err = errors.Join(err, g.discardJob(fr.cfg)())
 		}

@@ -32,6 +32,8 @@ type groupInstall struct {
 	// caught up.
 	leftovers bool
 	jobs      int // queued or running on the group's staging queue
+	// transfer is that of the last fetch, until it is closed. A node that stops does not run the queued job that would close it.
+	transfer *segment.Transfer
 }
 
 type installation struct {

@@ -159,12 +159,15 @@ func TestStartWithACorruptCheckpointOfAPeer(t *testing.T) {
 }
 
 // sourceOfOne is a checkpoint of a group with two messages, as a peer sends it.
-func sourceOfOne(t *testing.T) (vsr.Offer, []byte) {
+func sourceOfOne(t *testing.T) (vsr.Offer, []byte) { return sourceOf(t, 10, 20) }
+
+func sourceOf(t *testing.T, sizes ...int) (vsr.Offer, []byte) {
 	t.Helper()
 	d, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
 	d.Create(spec(1))
-	stored(t, d, exec, 1, 10)
-	stored(t, d, exec, 1, 20)
+	for _, size := range sizes {
+		stored(t, d, exec, 1, size)
+	}
 	if err := checkpointed(t, d, exec); err != nil {
 		t.Fatal(err)
 	}
