@@ -60,10 +60,13 @@ func recycledLog(t *testing.T) (*memdisk.Disk, *Log, *history, *prepares) {
 	h.release(l, 1, op1)
 	h.release(l, 2, op2)
 	must(t, l.Reclaim())
+	old := d.Bytes(l.spares[0].name)
 	for l.Stats().Files == 1 {
 		must(t, h.write(l, true, p.next(1, 60)))
 	}
 	must(t, l.Mark())
+	must(t, l.cur.f.WriteAt(old[l.end:], l.end)) // as in the releases that did not fill the last block with zeros
+	must(t, l.cur.f.Sync())
 	behind := d.Bytes(l.cur.name)[l.end:]
 	if l.end > blockSize+2*disk.Sector || bytes.Count(behind, []byte("grwl")) < 5 {
 		t.Fatalf("the current file ends at %d, %d old records behind", l.end, bytes.Count(behind, []byte("grwl")))

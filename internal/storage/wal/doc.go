@@ -15,6 +15,8 @@
 //
 //   - Each write is padded to whole sectors. A sector with acknowledged bytes is never written again,
 //     except to repair it, so a torn write cannot harm earlier records.
+//   - A write that enters a new block of 4096 bytes fills the rest of it with zeros, which the next
+//     write replaces.
 //   - Each record holds the checksum of the previous record, also across files, so that a stale
 //     record cannot pass for the successor of a newer one.
 //   - Each record holds a sync marker (the field "synced"): the position up to which the log was

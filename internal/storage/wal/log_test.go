@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -208,6 +209,23 @@ func TestLargeRecord(t *testing.T) {
 	}
 	if _, err := h.recoverAndCheck(after.Kill(), h.durable, nil); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// A write leaves no part of a block unwritten that the page cache may lack, because the kernel would read it first.
+func TestWriteFillsItsLastBlock(t *testing.T) {
+	d, o := memdisk.New(memdisk.Options{}), testOptions()
+	o.FileSize = 16 * blockSize
+	l, _, err := Open(d, testDir, o)
+	must(t, err)
+	must(t, l.cur.f.WriteAt(bytes.Repeat([]byte{1}, int(o.FileSize-l.end)), l.end))
+	p := newPrepares()
+	for _, size := range []int{5000, 1, 3000, 1, 9000} {
+		must(t, l.Write([]Record{p.next(1, size)}, true))
+		behind := d.Bytes(l.cur.name)[l.end:]
+		if got, want := bytes.IndexByte(behind, 1), int(roundUp(l.end, blockSize)-l.end); got != want {
+			t.Errorf("after a body of %d bytes the log ends at %d, and %d bytes after that are written; want %d", size, l.end, got, want)
+		}
 	}
 }
 

@@ -312,7 +312,7 @@ func (l *Log) writeSpan(u *unfinished) error {
 // encode fills scratch, bufs and locations, and advances end and chain past the records. Each
 // record gets the given sync marker. The last one is padded to the end of a sector.
 func (l *Log) encode(recs []Record, synced Position) {
-	b := &l.batch
+	b, start := &l.batch, l.end
 	b.bufs = b.bufs[:0]
 	b.scratch = grown(b.scratch[:0], l.scratchBytes(recs))
 	done := 0 // bytes of scratch that are in bufs
@@ -333,9 +333,14 @@ func (l *Log) encode(recs []Record, synced Position) {
 		l.end += size
 	}
 	b.bufs = append(b.bufs, b.scratch[done:])
+	if end := min(roundUp(l.end, blockSize), l.cur.size); end > l.end && roundUp(start, blockSize) < l.end {
+		// The kernel reads a block from the device before it changes a part of it, unless the page cache has it. The
+		// block in which a write begins is cached, but that in which it ends was last used a whole cycle of the log ago.
+		b.bufs = append(b.bufs, zeros[:end-l.end])
+	}
 }
 
-var zeros [padMax]byte
+var zeros [blockSize]byte
 
 // scratchBytes returns the capacity that scratch needs for these records: it must not be
 // reallocated while bufs point into it.
