@@ -42,6 +42,10 @@ type tail struct {
 	unwrittenMessages uint64
 }
 
+// keptItems limits the unused slots for batches that a store keeps for later. The garbage collector scans them, and a
+// burst leaves thousands in each partition.
+const keptItems = 64
+
 func (t *tail) live() []tailBatch { return t.items[t.head:] }
 
 // served returns the batches that polls get from the tail.
@@ -128,7 +132,9 @@ func (t *tail) pop() {
 	*r = tailBatch{}
 	t.head++
 	t.first++
-	if t.len() == 0 {
+	if n := t.len(); cap(t.items) > keptItems && n <= cap(t.items)/8 {
+		t.items, t.head = append(make([]tailBatch, 0, 2*n), t.live()...), 0
+	} else if n == 0 {
 		t.items, t.head = t.items[:0], 0
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sort"
 	"sync/atomic"
 
+	"galgo/internal/batch"
 	"galgo/internal/storage/disk"
 )
 
@@ -118,7 +119,8 @@ func (j *WriteJob) collect(st *Store, limit int) {
 // addUnwritten adds unwritten batches of a tail, and returns the number of the first that it leaves. It passes over
 // those of dropped segments.
 func (j *WriteJob) addUnwritten(t *tail, limit int) (end uint64) {
-	size := 0
+	size, most := 0, min(len(t.unwritten()), limit/batch.HeaderSize)
+	j.bufs, j.unverified = slices.Grow(j.bufs, most), slices.Grow(j.unverified, most)
 	for i, r := range t.unwritten() {
 		if r.seg.gone.Load() {
 			continue
@@ -357,6 +359,9 @@ func (st *Store) written(j *WriteJob, complete bool) {
 	clear(j.bufs)
 	clear(j.unverified)
 	clear(j.chunks)
+	if cap(j.bufs) > keptItems {
+		j.bufs, j.unverified = nil, nil
+	}
 }
 
 func (st *Store) chunkWritten(c *chunk) {
