@@ -304,6 +304,35 @@ func TestRollingUpgrade(t *testing.T) {
 	r.killAndVerify(t)
 }
 
+// The earlier release opens a directory whose number of shards this one has changed, with ops in the logs and in checkpoints.
+func TestDowngradeAfterAChangeOfShards(t *testing.T) {
+	if earlierRelease == "" {
+		t.Skip("needs TEST_EARLIER_RELEASE; see make upgrade")
+	}
+	t.Parallel()
+	for _, size := range directoriesOfLevel2 {
+		r := newRelease(t, size)
+		restart := func(program, shards string, end func(*server)) {
+			for _, s := range r.fleet {
+				if s.cmd != nil {
+					end(s)
+				}
+				s.binary, s.env = program, append(s.env, "GALGO_SYSTEM_SHARDS="+shards, "IGGY_CLUSTER_LEVEL_MAX=2")
+			}
+			r.start()
+		}
+		restart(earlierRelease, "2", nil)
+		r.fill("saved")
+		restart("", "2", func(s *server) { s.stop() })
+		r.fill("logged")
+		restart("", "3", (*server).kill)
+		restart(earlierRelease, "3", (*server).kill)
+		r.wantFilled("saved")
+		r.wantFilled("logged")
+		r.killAndVerify(t)
+	}
+}
+
 // status runs galgo cluster status.
 func (r *release) status() (output string, status int) {
 	return run(r.t, os.Environ(), "--tcp-server-address", r.fleet[0].address, "--username", "iggy", "--password", "iggy", "cluster", "status")

@@ -58,7 +58,7 @@ const (
 	offEncoding = HeaderSize + 40
 )
 
-// IsCompressed reports whether the batch is stored compressed.
+// IsCompressed reports whether the batch has the format of compressed batches. So have Kafka's records without a codec.
 func (b Batch) IsCompressed() bool { return len(b) >= CompressedHeaderSize && b[offEncoding] != 0 }
 
 // IsBlock reports whether the batch has EncodingBlock.

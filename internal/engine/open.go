@@ -175,7 +175,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		err = e.sweepGroups(d, o, false)
 	}
 	if err == nil {
-		o.Config.System.Shards, err = fitShards(e, d, cluster, &o)
+		o.Config.System.Shards, err = convertShards(e, d, cluster, &o)
 	}
 	for i := 0; i < o.Config.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)

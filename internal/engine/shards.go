@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// cpusPerShard follows from the share of a shard's event loop in the CPU time of a node, which is at most a quarter.
-	// More shards than that would only make the writes to their logs smaller.
+	// cpusPerShard follows from the share of a shard's event loop in the CPU time of a node, which is up to a quarter
+	// unless a cluster gets many small batches. More shards make the writes to their logs smaller, and need more syncs.
 	cpusPerShard     = 4
 	defaultShardsMax = 16
 	// diskPerShard, in multiples of wal.limit, keeps the logs of all shards to about a sixteenth of the disk.
@@ -36,8 +36,8 @@ func (o *Options) defaultShards() int {
 	return max(n, 1)
 }
 
-// fitShards converts the directory if system.shards asks for another number of shards, and returns the number that it has.
-func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error) {
+// convertShards converts the directory if system.shards asks for another number of shards, and returns the number that it has.
+func convertShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error) {
 	wanted := o.Config.System.Shards
 	found, err := datadir.CountShards(d)
 	if err != nil || wanted == 0 || wanted == found {
@@ -47,17 +47,16 @@ func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error
 		return 0, fmt.Errorf("%w until the log of the metadata is repaired; set system.shards to %d for one start", datadir.ErrShardsChanged, found)
 	}
 	o.Note("changing the number of shards; the node serves when their logs are copied, and may be stopped meanwhile", "from", found, "to", wanted)
-	cfg := data.Config{
-		Disk: d, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: cluster, WALFileSize: int64(o.Config.WAL.FileSize), Salt: o.Random(), Vault: o.vault,
-		DirectFrom: directFrom(o.Config.Partition), Producers: o.Producers, Ranges: o.Ranges,
+	cfg := data.Offline(data.Config{
+		Disk: d, Cluster: cluster, WALFileSize: int64(o.Config.WAL.FileSize), Salt: o.Random(), Vault: o.vault,
+		DirectFrom: directFrom(o.Config.Partition), Producers: o.Producers, Ranges: o.Ranges, IsMemberIDIssued: e.View().IsMemberIDIssued,
 		Replication: replica.Replication{Node: o.Node, Founders: int(o.founders()), Rand: rand.New(rand.NewPCG(0, 0)), RepairLogs: o.inCluster()},
-		Pipeline:    vsr.PipelineCeiling, IsMemberIDIssued: e.View().IsMemberIDIssued, Fail: func(error) {}, Note: func(string, ...any) {},
-	}
+	})
 	if o.Network != nil {
 		cfg.Boot, cfg.Network, cfg.Peers = o.Boot, replica.Inert{}, func() membership.NodeSet { return membership.NodeSet{} }
 	}
 	for i := range found {
-		if err := tryRecovery(cfg, i, e.specs(e.View(), i, found), e.View().GroupsIssued()); err != nil {
+		if err := dryRunRecovery(cfg, i, e.specs(e.View(), i, found), e.View().GroupsIssued()); err != nil {
 			return 0, err
 		}
 	}
@@ -74,9 +73,9 @@ func fitShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, error
 	return wanted, err
 }
 
-// tryRecovery recovers a shard without changing the disk. One that a start refuses must not be converted, because the remedy
+// dryRunRecovery recovers a shard without changing the disk. One that a start refuses must not be converted, because the remedy
 // is to restore its files.
-func tryRecovery(cfg data.Config, index int, specs []shard.GroupSpec, issued uint64) error {
+func dryRunRecovery(cfg data.Config, index int, specs []shard.GroupSpec, issued uint64) error {
 	cfg.Disk, cfg.Shard = overlay.New(cfg.Disk), uint32(index)
 	cfg.Files = segment.NewFileCache(cfg.Disk, 1)
 	defer cfg.Files.Close()

@@ -298,10 +298,9 @@ func (p *directory) openShard(i int, view *metadata.View) error {
 			specs = append(specs, s)
 		}
 	}
-	data, err := data.Open(data.Config{
-		Disk: p.disk, Vault: p.vault, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: p.id.Cluster, Shard: uint32(i), Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
-		Files: p.files, Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
-	}, specs, view.GroupsIssued())
+	data, err := data.Open(data.Offline(data.Config{
+		Disk: p.disk, Vault: p.vault, Cluster: p.id.Cluster, Shard: uint32(i), Replication: p.replication(), Files: p.files, Observe: p.observe,
+	}), specs, view.GroupsIssued())
 	if err != nil {
 		return err
 	}

@@ -110,3 +110,10 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 		},
 	}
 }
+
+// Offline completes the configuration of a shard that is only recovered, and never runs.
+func Offline(c Config) Config {
+	c.Clock, c.Executor, c.Pipeline = replica.Inert{}, replica.Inert{}, vsr.PipelineCeiling
+	c.Fail, c.Note = func(error) {}, func(string, ...any) {}
+	return c
+}

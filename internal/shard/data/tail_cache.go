@@ -12,12 +12,12 @@ type tailCache struct {
 	*env
 	segments *segmentWriter
 
-	all     tailBytes // limited by Config.TailsBytes
-	written tailBytes // the part that is in segments too
+	all     tailTotal // limited by Config.TailsBytes
+	written tailTotal // the part that is in segments too
 }
 
-// tailBytes adds up bytes of the tails.
-type tailBytes struct {
+// tailTotal adds up bytes of the tails.
+type tailTotal struct {
 	bytes, limit int64
 	holders      list.List // the *dataGroup values with any, least recently grown first
 }
@@ -25,10 +25,10 @@ type tailBytes struct {
 // tailUsage is the tailCache's state for one group.
 type tailUsage struct{ all, written tailShare }
 
-// tailShare is the part of a tailBytes that one group has.
+// tailShare is the part of a tailTotal that one group has.
 type tailShare struct {
 	bytes   int64         // as last measured
-	element *list.Element // in tailBytes.holders; nil while bytes is 0
+	element *list.Element // in tailTotal.holders; nil while bytes is 0
 }
 
 func newTailCache(e *env, segments *segmentWriter, cfg *Config) *tailCache {
@@ -40,7 +40,7 @@ func newTailCache(e *env, segments *segmentWriter, cfg *Config) *tailCache {
 	return tc
 }
 
-func (t *tailBytes) set(g *dataGroup, share *tailShare, now int64) {
+func (t *tailTotal) set(g *dataGroup, share *tailShare, now int64) {
 	switch {
 	case now == 0 && share.element != nil:
 		t.holders.Remove(share.element)
