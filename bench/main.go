@@ -30,6 +30,7 @@ type options struct {
 	quiet           time.Duration
 	markdown, list  bool
 	bare, supply    bool
+	alone           bool
 }
 
 func (o *options) register(fs *flag.FlagSet) {
@@ -45,6 +46,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.chart, "chart", "", "file for an SVG chart of latency against load, from the L rows")
 	fs.BoolVar(&o.bare, "bare", false, "run the bare program in each pair, too, and say how much of what it reaches galgo does")
 	fs.BoolVar(&o.supply, "supply", true, "give each job memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
+	fs.BoolVar(&o.alone, "alone", false, "run only galgo, for example to profile it")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")
 }
 
@@ -94,8 +96,11 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	chosen = runnable(chosen, o.bin, talk)
 	b := &bench{options: o, talk: talk, results: map[string]*result{}}
+	if o.alone {
+		return b.withoutPeers(ctx, chosen, out)
+	}
+	chosen = runnable(chosen, o.bin, talk)
 	err = b.all(ctx, chosen)
 	// Results from before an error are valid, so they are printed.
 	b.report(out, chosen)

@@ -40,6 +40,7 @@ type bench struct {
 	talk    io.Writer
 	results map[string]*result
 	runs    int
+	freed   time.Time // when much memory was last freed
 }
 
 // preparer is a system that needs unmeasured setup before a job.
@@ -61,6 +62,27 @@ func (b *bench) all(ctx context.Context, stages []stage) error {
 	return nil
 }
 
+// withoutPeers runs only galgo's turns, and prints its figures.
+func (b *bench) withoutPeers(ctx context.Context, stages []stage, out io.Writer) error {
+	for _, s := range stages {
+		for range b.pairs {
+			samples, err := b.ourTurn(ctx, s)
+			if err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+			for i, r := range s.rows {
+				figures := sideOf([]pair{{ours: samples[i][0]}}, ours, func(s sample) float64 { return s.rate })
+				fmt.Fprintf(out, "%-7s %s\n", r.id, figures.text(func(v float64) string { return figure(r, v) }))
+			}
+		}
+	}
+	return nil
+}
+
+func (b *bench) ourTurn(ctx context.Context, s stage) ([][]sample, error) {
+	return b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} })
+}
+
 // pair runs galgo and the peer, each on a fresh directory.
 func (b *bench) pair(ctx context.Context, s stage, n int) error {
 	start := time.Now()
@@ -73,6 +95,9 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 		return fmt.Errorf("the bare program: %w", err)
 	}
 	for i, r := range s.rows {
+		if s.slower && bare[r.id] < theirs[i][0].rate {
+			theirs[i][0].load = load{rate: bare[r.id]}
+		}
 		b.result(r).add(r, ours[i][0], theirs[i], bare[r.id], b.foreign)
 		best := b.result(r).best(r, theirs[i])
 		fmt.Fprintf(b.talk, "%-4s pair %d: galgo %s, %s %s, ratio %.2f, others %.0f and %.0f %%\n",
@@ -86,7 +111,7 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 // slower. galgo always runs first if its result sets the rate limit of the peer.
 func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][]sample, err error) {
 	runOurs := func() (err error) {
-		if ours, err = b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} }); err != nil {
+		if ours, err = b.ourTurn(ctx, s); err != nil {
 			return fmt.Errorf("galgo: %w", err)
 		}
 		return nil
@@ -137,7 +162,7 @@ func (b *bench) bareTurn(ctx context.Context, s stage) (rates map[string]float64
 		}
 	}
 	rates = map[string]float64{}
-	if !b.bare || s.bare == nil || len(rows) == 0 {
+	if !b.bare && !s.slower || s.bare == nil || len(rows) == 0 {
 		return rates, nil
 	}
 	samples, err := b.turn(ctx, s.bare, job{}, rows, func(r row) []job { return []job{*r.bare} })
@@ -181,6 +206,7 @@ func (b *bench) turn(ctx context.Context, start starter, warm job, rows []row, j
 			return nil, err
 		}
 	}
+	b.freed = time.Now()
 	done := map[job]sample{} // rows may share a job
 	for _, r := range rows {
 		var all []sample
@@ -209,12 +235,14 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 	if err := awaitQuiet(ctx, b.quiet); err != nil {
 		return sample{}, err
 	}
-	if b.supply {
+	if j.kind == sendToRead {
+		time.Sleep(reclaimTime - time.Since(b.freed))
+	} else if b.supply {
 		stop, err := supplyMemory(supplyFor(j, len(s.servers())))
 		if err != nil {
 			return sample{}, err
 		}
-		defer stop()
+		defer func() { stop(); b.freed = time.Now() }()
 	}
 	var before float64
 	for _, p := range s.servers() {

@@ -18,6 +18,10 @@ const (
 	supplyPause = 10 * time.Millisecond
 )
 
+// reclaimTime is how long the host needs to take back freed pages. Its virtual disk stalls for up to 100 ms meanwhile, which would
+// decide the p99 of a server that syncs. So jobs that measure latency wait this long, and get no supply.
+const reclaimTime = 4 * time.Second
+
 // supplyFor returns how many bytes of new memory a job may need on the given number of servers.
 // Small messages are stored in both the WAL and a segment, and take more space than their payload.
 func supplyFor(j job, servers int) int64 {

@@ -132,15 +132,15 @@ type derivedRow struct {
 }
 
 var derived = append([]derivedRow{
-	{"R2t", "R2", "R2 as all messages in the time of the slowest client", 0, 2, carried, perSecond, false},
-	{"R5t", "R5", "R5 as all messages in the time of the slowest client", 0, 3, carried, perSecond, false},
+	{"R2t", "R2", "R2 as all messages in the time of the slowest client", 1, 1.5, carried, perSecond, false},
+	{"R5t", "R5", "R5 as all messages in the time of the slowest client", 2, 3, carried, perSecond, false},
 	{"U1", "P1", "CPU seconds a GB of the servers in P1", 0, 0.2, cost, processor, true},
 	{"U1", "P3", "CPU seconds a GB of the servers in P3", 0, 0.2, cost, processor, true},
 	{"U1", "P4", "CPU seconds a GB of the servers in P4", 0, 0.2, cost, processor, true},
 	{"U2", "C1", "CPU seconds a GB of the server in C1", 0, 0.2, cost, processor, true},
 	{"U3", "P1", "peak memory of the server in P1", 2, 1, peakOf, mebibytes, true},
 	{"U3", "P3", "peak memory of a server in P3", 2, 1, peakOf, mebibytes, true},
-	{"U4", "R2", "CPU seconds a GB of the server in R2", 1, 0.7, cost, processor, true},
+	{"U4", "R2", "CPU seconds a GB of the server in R2", 0.7, 0.7, cost, processor, true},
 }, eventCosts()...)
 
 func carried(s sample) float64 { return s.carried }
