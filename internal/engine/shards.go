@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 
 	"galgo/internal/membership"
@@ -17,9 +18,9 @@ import (
 )
 
 const (
-	// cpusPerShard follows from the share of a shard's event loop in the CPU time of a node, which is up to a quarter
+	// CPUsPerShard follows from the share of a shard's event loop in the CPU time of a node, which is up to a quarter
 	// unless a cluster gets many small batches. More shards make the writes to their logs smaller, and need more syncs.
-	cpusPerShard     = 4
+	CPUsPerShard     = 4
 	defaultShardsMax = 16
 	// diskPerShard, in multiples of wal.limit, keeps the logs of all shards to about a sixteenth of the disk.
 	diskPerShard = 40
@@ -27,13 +28,15 @@ const (
 
 // defaultShards returns the number of shards for a new directory, unless system.shards is set.
 func (o *Options) defaultShards() int {
-	n := min(o.Config.CPUs/cpusPerShard, defaultShardsMax)
+	n := min(o.Config.CPUs/CPUsPerShard, defaultShardsMax)
 	if n > 1 && o.Free != nil {
 		if _, total, err := o.Free(); err == nil {
 			n = min(n, int(total/diskPerShard/uint64(o.Config.WAL.Limit)))
 		}
 	}
-	return max(n, 1)
+	// Groups go to shards, and their primaries to three or five nodes, by the remainder of the same number. With three
+	// shards, all primaries of a node would be in one.
+	return 1 << (bits.Len(uint(max(n, 1))) - 1)
 }
 
 // convertShards converts the directory if system.shards asks for another number of shards, and returns the number that it has.

@@ -160,6 +160,7 @@ func (c *cluster) chooseNodes(v *metadata.View, topics []metadata.NewPartitions)
 func (c *cluster) linkOptions() peer.Options {
 	cfg := &c.node.cfg.Cluster
 	o := peer.Options{Cluster: engine.ClusterID(cfg.Name), ClusterName: cfg.Name, Nodes: make([]peer.Node, len(cfg.Nodes)), TLS: c.tls, Log: c.node.log}
+	o.BulkChannels = max(c.node.cfg.System.Shards, c.node.cfg.CPUs/engine.CPUsPerShard) // The directory is not open yet.
 	for _, n := range cfg.Nodes {
 		o.Nodes[n.ReplicaID] = peer.Node{Name: n.Name, Address: n.PeerAddress()}
 	}

@@ -139,7 +139,8 @@ func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, dialer, 
 // logRefusal logs a refused connection once for each reason and source address, because a refused
 // peer keeps redialing.
 func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
-	if errors.Is(err, io.EOF) || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
+	gone := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) // The dialer has ended, or logs its reason.
+	if gone || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
 		return
 	}
 	l.log.Warn("refused a connection from another node; compare the cluster settings and releases of both nodes", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
@@ -171,7 +172,11 @@ type incoming struct {
 }
 
 func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming {
-	return &incoming{link: k, channel: channel, boot: boot, conn: conn, window: newWindow(unhandledMax), requests: newWindow(requestBytesMax)}
+	unhandled := unhandledMax
+	if channel > Bulk {
+		unhandled /= bulkChannelsMax
+	}
+	return &incoming{link: k, channel: channel, boot: boot, conn: conn, window: newWindow(unhandled), requests: newWindow(requestBytesMax)}
 }
 
 // close closes the connection, even while the reader is blocked on the window. After it returns, no
@@ -259,7 +264,7 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		switch {
 		case err != nil:
 			return err
-		case f.From() != in.link.id || f.To() != l.o.Self || bulky(m.Kind) != (in.channel == Bulk):
+		case f.From() != in.link.id || f.To() != l.o.Self || bulky(m.Kind) != (in.channel >= Bulk):
 			return fmt.Errorf("%w: wrong sender, recipient or channel: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
 		case in.joined && m.Boot > in.boot: // The group would drop all later frames of the peer.
 			return fmt.Errorf("%w: %v with boot number %d on a connection with boot number %d", ErrRecord, m.Kind, m.Boot, in.boot)

@@ -37,7 +37,7 @@ func (r *restarted) takeChannels(t *testing.T, boot uint64) (conns []net.Conn) {
 	t.Helper()
 	b := mustNew(t, options(1, "10.0.0.1:1", "10.0.0.2:1"))
 	b.SetState(boot, boot-1, Joined)
-	for range channels {
+	for range Bulk + 1 {
 		conn := <-r.peer.conns
 		if _, err := b.acceptorHandshake(conn); err != nil {
 			t.Fatal(err)

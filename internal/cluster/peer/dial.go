@@ -45,7 +45,11 @@ type outgoing struct {
 }
 
 func newOutgoing(k *link, channel Channel) *outgoing {
-	return &outgoing{link: k, channel: channel, queue: newQueue(&k.links.queued), retry: make(chan struct{}, 1)}
+	q := newQueue(&k.links.queued)
+	if channel >= Bulk {
+		q.prepareBytes = &k.prepares
+	}
+	return &outgoing{link: k, channel: channel, queue: q, retry: make(chan struct{}, 1)}
 }
 
 // run keeps the channel connected whenever the link has a peer, until ctx ends.
@@ -69,7 +73,7 @@ func (o *outgoing) run(ctx context.Context) {
 
 func (o *outgoing) keepConnected(ctx context.Context) {
 	pause := backoffMin
-	for ctx.Err() == nil {
+	for o.awaitDue(ctx) {
 		conn, process, err := o.connect(ctx)
 		o.refused.Store(errors.Is(err, syscall.ECONNREFUSED))
 		if err == nil {
@@ -79,7 +83,7 @@ func (o *outgoing) keepConnected(ctx context.Context) {
 				pause, o.logged = backoffMin, ""
 			}
 		}
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && o.isDue() {
 			o.logFailure(err)
 		}
 		if !o.wait(ctx, pause) {

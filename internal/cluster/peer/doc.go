@@ -2,11 +2,11 @@
 // messages (frames of package vsr), and requests from one node to another with their responses.
 // [Links] is the entry point.
 //
-// Every node dials every other node twice, once for each [Channel]. After the handshake it writes
+// Every node dials every other node once for each [Channel]. After the handshake it writes
 // only to connections that it dialed, and reads only from connections that it accepted, so it never
 // has to choose between duplicate connections. The control channel carries small messages, such as
 // votes and acknowledgements. The bulk channel carries messages with bodies, which therefore cannot
-// delay the small ones.
+// delay the small ones. A node with many CPUs dials up to three more bulk channels; see [Options.BulkChannels].
 //
 // The handshake negotiates the protocol version and checks that both nodes have the same cluster ID
 // and membership. With a shared secret, each node proves that it knows the secret; with TLS, the

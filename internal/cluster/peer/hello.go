@@ -20,7 +20,7 @@ const (
 	VersionBundles = 3
 	// VersionQuiesce adds the kinds of frames above hash, such as those that quiesce idle groups.
 	VersionQuiesce = 4
-	// VersionNodes adds the introduction to the handshake, the request to join, and the frames of learners.
+	// VersionNodes adds the introduction to the handshake, the request to join, the frames of learners, and more bulk channels.
 	VersionNodes = 5
 	VersionMax   = VersionNodes
 )
@@ -42,18 +42,29 @@ func (p Phase) String() string {
 	return [...]string{"empty", "formatted", "joined", "unknown"}[min(p, phases)]
 }
 
-// Channel is one of the two connections from a node to a peer.
+// Channel is one of the connections from a node to a peer.
 type Channel uint8
 
 // The channels. Control carries small messages, and Bulk carries messages with bodies.
 const (
 	Control Channel = iota
 	Bulk
-	channels
+	channels = Bulk + bulkChannelsMax
 )
 
+// bulkChannelsMax limits Options.BulkChannels. Those after Bulk need VersionNodes, and carry only prepares of partitions.
+const bulkChannelsMax = 4
+
 // String returns the name of the channel.
-func (l Channel) String() string { return [...]string{"control", "bulk", "unknown"}[min(l, channels)] }
+func (l Channel) String() string {
+	switch l {
+	case Control:
+		return "control"
+	case Bulk:
+		return "bulk"
+	}
+	return fmt.Sprint("bulk ", uint8(l))
+}
 
 // handshakeMagic starts the first message of each side.
 const handshakeMagic = "GALGOLNK"

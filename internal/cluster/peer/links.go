@@ -39,6 +39,10 @@ type Options struct {
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
 	TLS              *TLS // Nil disables TLS. TLS requires a Secret.
+	// BulkChannels is the number of connections to each peer over which the prepares of the partitions are spread, because
+	// a connection is read by one CPU. It is rounded to 1, 2 or 4: primaries rotate over three
+	// nodes, so with 3 all groups that a node leads would share one.
+	BulkChannels int
 	// Dial connects to an address. Nil means TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	Log  *slog.Logger
@@ -103,6 +107,9 @@ func New(o Options, h Handler) (*Links, error) {
 	k, err := newKeys(o.Secret, o.Previous)
 	if err != nil {
 		return nil, err
+	}
+	if o.BulkChannels = max(o.BulkChannels, 1); o.BulkChannels > 2 {
+		o.BulkChannels = bulkChannelsMax
 	}
 	if o.Dial == nil {
 		o.Dial, o.lookup = dialTCP, net.DefaultResolver.LookupHost
@@ -170,19 +177,24 @@ func (l *Links) Send(f membership.Frame) {
 	if int(f.To()) >= len(l.peers) || l.peers[f.To()] == nil {
 		return
 	}
-	channel, r := route(&f.Message)
-	l.peers[f.To()].out[channel].queue.put(frameEntry(f.Message), r)
+	out := l.peers[f.To()].out
+	channel, r := route(&f.Message, l.o.BulkChannels)
+	if channel > Bulk && !out[channel].queue.isOpen() { // The peer may run an earlier release.
+		channel = Bulk
+	}
+	out[channel].queue.put(frameEntry(f.Message), r)
 }
 
-// route returns the channel and the priority of a message.
-func route(m *vsr.Message) (Channel, priority) {
+// route returns the channel and the priority of a message. The prepares of a group share a channel, and so stay in order
+// except when that opens or breaks.
+func route(m *vsr.Message, bulkChannels int) (Channel, priority) {
 	switch {
 	case !bulky(m.Kind):
 		return Control, priorityConsensus
 	case m.Group == vsr.MetadataGroup && (m.Kind == vsr.MessagePrepare || m.Kind == vsr.MessageRepairPrepare || m.Kind == vsr.MessageCommitted):
 		return Bulk, priorityMetadata
 	case m.Kind == vsr.MessagePrepare:
-		return Bulk, priorityConsensus
+		return Bulk + Channel(uint64(m.Group)%uint64(bulkChannels)), priorityConsensus
 	}
 	return Bulk, priorityRepair
 }
@@ -237,7 +249,9 @@ func (l *Links) Status(replica membership.NodeID) Status {
 type link struct {
 	links *Links
 	id    membership.NodeID
-	out   [channels]*outgoing
+	out   []*outgoing // by channel
+
+	prepares atomic.Int64 // See queue.prepareBytes.
 
 	// Links.nodes guards these fields.
 	peer   Member // Its address is the one that it has announced, or else the stored one.
@@ -270,8 +284,8 @@ var errReplaced = errors.New("peer: the node has restarted")
 
 func newLink(l *Links, id membership.NodeID) *link {
 	k := &link{links: l, id: id}
-	for channel := range channels {
-		k.out[channel] = newOutgoing(k, channel)
+	for channel := range Bulk + Channel(l.o.BulkChannels) {
+		k.out = append(k.out, newOutgoing(k, channel))
 	}
 	return k
 }
@@ -301,11 +315,11 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 		k.phase = phase
 	}
 	k.process = in.boot
-	cut := k.closeEarlierProcesses()
+	lost := k.closeEarlierProcesses()
 	var old []*incoming
 	for channel, c := range k.in {
 		if c != nil && (Channel(channel) == in.channel || c.boot != in.boot) {
-			old = append(old, c)
+			old, lost = append(old, c), lost || c.channel <= Bulk
 			k.in[channel] = nil
 		}
 	}
@@ -314,7 +328,7 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 	for _, c := range old {
 		c.close()
 	}
-	if len(old) > 0 || cut {
+	if lost {
 		// Responses may have been lost with the old connection, or with a dead process whose
 		// connections still look open.
 		k.links.calls.failAll(k.id)
@@ -380,6 +394,11 @@ func (k *link) disconnected(in *incoming) {
 // accepted records that the peer has accepted a connection from this node.
 func (k *link) accepted(channel Channel) {
 	k.setAccepted(channel, true)
+	if channel == Control {
+		for _, o := range k.out[Bulk+1:] {
+			o.retryNow()
+		}
+	}
 	k.links.handler.StatusChanged(k.id)
 }
 
@@ -400,10 +419,12 @@ func (k *link) setAccepted(channel Channel, acceptedUs bool) {
 	}
 }
 
-// broken fails the pending requests to the peer. If the control channel broke, it also calls
+// broken fails the pending requests to the peer, if the channel carries any. If the control channel broke, it also calls
 // Handler.LinkDown.
 func (k *link) broken(channel Channel) {
-	k.links.calls.failAll(k.id)
+	if channel <= Bulk {
+		k.links.calls.failAll(k.id)
+	}
 	if channel == Control {
 		k.links.handler.LinkDown(k.id)
 	}

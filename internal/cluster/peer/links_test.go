@@ -149,19 +149,11 @@ func pair(t *testing.T, change func(*Options)) (a, b node) {
 	return a, b
 }
 
-// await waits until both channels to a peer take frames.
+// await waits until all channels to a peer take frames.
 func (n node) await(t *testing.T, peer membership.NodeID) {
 	t.Helper()
 	n.holds(t, fmt.Sprintf("connected to %d", peer), func() bool {
-		for _, o := range n.peers[peer].out {
-			o.queue.mu.Lock()
-			open := o.queue.open
-			o.queue.mu.Unlock()
-			if !open {
-				return false
-			}
-		}
-		return n.Status(peer).Connected
+		return !slices.ContainsFunc(n.peers[peer].out, func(o *outgoing) bool { return !o.queue.isOpen() }) && n.Status(peer).Connected
 	})
 }
 
@@ -277,6 +269,59 @@ func TestResponsesThatNobodyWaitsFor(t *testing.T) {
 	}
 	if _, ok := c.begin(1, 1, nil); ok {
 		t.Error("requests are not bounded")
+	}
+}
+
+// prepareFrame returns a prepare from node 0 to node 1.
+func prepareFrame(group vsr.GroupID, op vsr.Op) membership.Frame {
+	p := &vsr.Prepare{Header: vsr.Header{Group: group, Op: op}, Body: []byte{1}}
+	p.Finalize()
+	return membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, Group: group, To: 1, Op: op, Identity: p.Identity, Prepare: p}}
+}
+
+// Each bulk channel has its own reader: while one is stopped, the others deliver the prepares of their groups, in order.
+func TestBulkChannelsAreIndependent(t *testing.T) {
+	a, b := pair(t, func(o *Options) { o.BulkChannels = 3 })
+	var stopped *incoming
+	b.holds(t, "the channel is accepted", func() bool {
+		b.peers[0].mu.Lock()
+		defer b.peers[0].mu.Unlock()
+		stopped = b.peers[0].in[Bulk+1]
+		return stopped != nil
+	})
+	const groups, ops = 2 * bulkChannelsMax, 50
+	stopped.delivering.Lock()
+	resume := sync.OnceFunc(stopped.delivering.Unlock)
+	defer resume()
+	for op := range vsr.Op(ops) {
+		for group := range vsr.GroupID(groups) {
+			a.Send(prepareFrame(group+1, op+1))
+		}
+	}
+	b.holds(t, "the other channels have delivered", func() bool { return len(b.frames) == (groups-2)*ops })
+	resume()
+	b.holds(t, "all have delivered", func() bool { return len(b.frames) == groups*ops })
+	last := map[vsr.GroupID]vsr.Op{}
+	for _, m := range b.frames {
+		if last[m.Group]++; m.Op != last[m.Group] {
+			t.Fatalf("group %d has op %d, want %d", m.Group, m.Op, last[m.Group])
+		}
+	}
+}
+
+func TestBulkChannelsShareTheLimitOnPrepares(t *testing.T) {
+	o := options(0, "a:1", "b:1")
+	o.BulkChannels = bulkChannelsMax
+	n := mustNew(t, o)
+	for _, out := range n.peers[1].out {
+		out.queue.reopen(true)
+	}
+	body := make([]byte, 1<<20)
+	for group := range vsr.GroupID(400) {
+		n.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, Group: group + 1, To: 1, Prepare: &vsr.Prepare{Body: body}}})
+	}
+	if got := n.queued.Load(); got > queueBytesMax || got < queueBytesMax/2 {
+		t.Errorf("%d bytes are queued, want nearly %d", got, queueBytesMax)
 	}
 }
 

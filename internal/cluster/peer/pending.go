@@ -11,7 +11,7 @@ import (
 // Limits on the connections that have not finished the handshake.
 const (
 	unknownSourcesMax = 64 // From all addresses at which no node has been seen.
-	sourceMax         = 16 // From one address, even if a node has been seen there.
+	sourceMax         = 24 // From one address, even if a node has been seen there.
 )
 
 // pendingHandshakes limits the accepted connections that have not finished the handshake. It always

@@ -86,10 +86,12 @@ type queue struct {
 	open      bool
 	wake      chan struct{} // Signaled when an entry is added.
 	nodeBytes *atomic.Int64 // Bytes in all queues of the node.
+	// prepareBytes are those with priorityConsensus. The bulk channels of a peer share them, and so their limit.
+	prepareBytes *atomic.Int64
 }
 
 func newQueue(nodeBytes *atomic.Int64) *queue {
-	return &queue{wake: make(chan struct{}, 1), nodeBytes: nodeBytes}
+	return &queue{wake: make(chan struct{}, 1), nodeBytes: nodeBytes, prepareBytes: new(atomic.Int64)}
 }
 
 // put queues an entry. It returns false if there is no connection or the queue is full.
@@ -97,11 +99,21 @@ func (q *queue) put(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	n, bytes := q.waiting[r].len(), q.bytes[r]+e.size
+	if r == priorityConsensus {
+		bytes = int(q.prepareBytes.Load()) + e.size
+	}
 	if !q.open || n > 0 && (n >= countMax(r) || bytes > queueBytesMax || bytes > queueBytesMin && q.nodeBytes.Load() >= nodeBytesMax) {
 		return false
 	}
 	q.add(e, r)
 	return true
+}
+
+// isOpen reports whether there is a connection.
+func (q *queue) isOpen() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.open
 }
 
 // force queues an entry regardless of the limits. The caller must limit such entries itself. It returns
@@ -117,11 +129,19 @@ func (q *queue) force(e entry, r priority) bool {
 
 func (q *queue) add(e entry, r priority) {
 	q.waiting[r].push(e)
-	q.bytes[r] += e.size
-	q.nodeBytes.Add(int64(e.size))
+	q.count(r, e.size)
 	select {
 	case q.wake <- struct{}{}:
 	default:
+	}
+}
+
+// count adds to the queued bytes of a priority.
+func (q *queue) count(r priority, bytes int) {
+	q.bytes[r] += bytes
+	q.nodeBytes.Add(int64(bytes))
+	if r == priorityConsensus {
+		q.prepareBytes.Add(int64(bytes))
 	}
 }
 
@@ -171,8 +191,7 @@ func (q *queue) move(batch []entry, r priority, count int) []entry {
 		batch = append(batch, e)
 	}
 	if size > 0 {
-		q.bytes[r] -= size
-		q.nodeBytes.Add(-int64(size))
+		q.count(r, -size)
 	}
 	return batch
 }
@@ -181,6 +200,8 @@ func (q *queue) move(batch []entry, r priority, count int) []entry {
 func (q *queue) reopen(open bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.nodeBytes.Add(-int64(q.bytesBefore(priorities)))
-	q.open, q.waiting, q.bytes, q.overtaken = open, [priorities]ring{}, [priorities]int{}, [priorities]int{}
+	for r := range priorities {
+		q.count(r, -q.bytes[r])
+	}
+	q.open, q.waiting, q.overtaken = open, [priorities]ring{}, [priorities]int{}
 }

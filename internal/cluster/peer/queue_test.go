@@ -170,7 +170,7 @@ func TestMetadataOvertakesTheBacklogOfPartitions(t *testing.T) {
 	q.reopen(true)
 	put := func(group vsr.GroupID, kind vsr.MessageKind) {
 		m := vsr.Message{Group: group, Kind: kind, Prepare: &vsr.Prepare{Body: make([]byte, batchBytesMax)}}
-		_, r := route(&m)
+		_, r := route(&m, 1)
 		q.put(frameEntry(m), r)
 	}
 	for range 8 {

@@ -114,7 +114,7 @@ func sumOf(head, body []byte) uint64 {
 	return h.Sum64()
 }
 
-// bulky reports whether messages of a kind have a body. Exactly those use the bulk channel.
+// bulky reports whether messages of a kind have a body. Exactly those use the bulk channels.
 func bulky(k vsr.MessageKind) bool {
 	return k == vsr.MessagePrepare || k == vsr.MessageRepairPrepare || k == vsr.MessageChunk || k == vsr.MessageCopy || k == vsr.MessageCommitted
 }

@@ -1,6 +1,10 @@
 package peer
 
-import "galgo/internal/vsr"
+import (
+	"context"
+
+	"galgo/internal/vsr"
+)
 
 // lastKinds has the highest kind of frame of each earlier version of the protocol.
 var lastKinds = [VersionMax]vsr.MessageKind{
@@ -18,4 +22,22 @@ func (k *link) setVersion(version uint16) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.version = version
+}
+
+// isDue reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
+// whether the peer knows them.
+func (o *outgoing) isDue() bool {
+	s := o.link.links.Status(o.link.id)
+	return o.channel <= Bulk || s.Accepted && s.Version >= VersionNodes
+}
+
+// awaitDue returns false if ctx ends.
+func (o *outgoing) awaitDue(ctx context.Context) bool {
+	for ctx.Err() == nil && !o.isDue() {
+		select {
+		case <-ctx.Done():
+		case <-o.retry:
+		}
+	}
+	return ctx.Err() == nil
 }

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"net"
+	"slices"
 	"testing"
 
 	"galgo/internal/membership"
@@ -31,19 +32,25 @@ func acceptAsVersion1(t *testing.T, conn net.Conn) hello {
 // A node of version 1 ends the connection at a kind of frame that it does not know.
 func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
-	defer lb.Close()
-	a := run(t, options(0, la.Addr().String(), lb.Addr().String()), la)
+	o := options(0, la.Addr().String(), lb.Addr().String())
+	o.BulkChannels = 2
+	a := run(t, o, la)
 	b := mustNew(t, options(1, la.Addr().String(), lb.Addr().String()))
 	if a.Status(1).Version != 0 {
 		t.Error("a peer that was never met has a version")
 	}
-	for range channels {
+	var accepted []net.Conn
+	for range Bulk + 1 {
 		conn, err := lb.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+		accepted = append(accepted, conn)
 		h := acceptAsVersion1(t, conn)
+		if h.channel > Bulk {
+			t.Errorf("channel %v is dialed", h.channel)
+		}
 		go newIncoming(b.peers[0], h.channel, h.boot, conn).read()
 	}
 	b.holds(t, "the known frames arrive", func() bool {
@@ -51,9 +58,17 @@ func TestOlderPeerGetsNoNewFrames(t *testing.T) {
 		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageSuspect, To: 1}})
 		return len(b.frames) > 2
 	})
+	b.holds(t, "a prepare of the second bulk channel arrives on the first", func() bool {
+		a.Send(prepareFrame(1, 1))
+		return slices.ContainsFunc(b.frames, func(m vsr.Message) bool { return m.Kind == vsr.MessagePrepare })
+	})
 	if a.Status(1).Version != 1 {
 		t.Error("a peer of version 1 is not known as such")
 	}
-	b.begin(t, listen(t, "127.0.0.1:0"))
+	b.begin(t, lb)
 	a.holds(t, "the upgrade is noticed", func() bool { return a.Status(1).Version == VersionMax })
+	for _, conn := range accepted {
+		conn.Close()
+	}
+	a.await(t, 1)
 }
