@@ -11,6 +11,19 @@ import (
 	"galgo/internal/memnet"
 )
 
+func TestShardsWhoseLogsMayFillTheDiskGetAWarning(t *testing.T) {
+	for shards, warns := range map[int]bool{1: false, 32: true} {
+		c := runConfig()
+		c.System.Path, c.System.Shards, c.WAL.Limit = t.TempDir(), shards, 1<<40
+		ctx, stop := context.WithCancel(t.Context())
+		var log strings.Builder
+		err := Run(ctx, Options{Config: c, Log: slog.New(slog.NewTextHandler(&log, nil)), Ready: func(*Node) { stop() }})
+		if stop(); err != nil || strings.Contains(log.String(), "lower system.shards") != warns {
+			t.Errorf("%d shards: %v\n%s", shards, err, &log)
+		}
+	}
+}
+
 func TestTheOverviewHasWarningsButNotTheGeneratedPassword(t *testing.T) {
 	c := runConfig()
 	c.System.Path, c.Root = t.TempDir(), config.Root{}

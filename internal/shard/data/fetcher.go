@@ -249,7 +249,7 @@ func (fr *fetcher) stop(f *fetch) {
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
 	if t := f.transfer; t != nil {
-		f.g.stage(fr.env, t.Close, func(error) { f.g.install.transfer = nil }) // the next fetch requests what was not synced
+		f.g.stage(fr.env, t.Close, func(error) { f.g.install.transfer = nil }) // The next fetch plans after this, and requests what was not synced.
 	}
 }
 
