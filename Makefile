@@ -11,6 +11,9 @@ ARCHES ?= amd64 arm64
 MAINTAINER ?= The galgo maintainers
 TEST_PACKAGES ?= optional
 MUTATE ?= -record
+# Packages are optimised with this CPU profile, or not with PGO=off. As default.pgo it would make every test compile all code twice.
+PGO ?= cmd/galgo/release.pgo
+PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 # The same KEY chooses the same sample of mutations and clients.
 KEY ?= $(or $(call git,rev-parse HEAD),none)
 
@@ -58,13 +61,21 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 		{ echo 'packages cannot have the version "$(VERSION)": give one like VERSION=1.2.3 or VERSION=1.2.3-rc.1' >&2; exit 1; }
 	rm -rf bin/packages bin/manual
 	set -e; for arch in $(ARCHES); do \
-		GOOS=linux GOARCH=$$arch $(RELEASE_GO) build -trimpath -buildvcs=false -ldflags '-s -w $(STAMP)' \
+		GOOS=linux GOARCH=$$arch $(RELEASE_GO) build -trimpath -buildvcs=false -pgo=$(PGO) -ldflags '-s -w $(STAMP)' \
 			-o bin/packages/galgo_$(VERSION)_linux_$$arch ./cmd/galgo; \
 	done
 	$(RELEASE_GO) run -trimpath ./internal/cli/manual -dir bin/manual -time $(SOURCE_DATE_EPOCH)
 	$(RELEASE_GO) -C tools/pack run -trimpath . -root ../.. -dir bin/packages -manual bin/manual \
 		-version $(VERSION) -commit '$(COMMIT)' -time $(SOURCE_DATE_EPOCH) -maintainer "$(MAINTAINER)" $(ARCHES)
 	@ls bin/packages/*
+
+# A profile has the path of its binary, so that is built outside the clone.
+.PHONY: profile
+profile: ## renew the CPU profile with which packages are optimised
+	set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
+	$(RELEASE_GO) build -trimpath -o $$dir/galgo ./test/profiled; \
+	PROFILE_DIR=$$dir $(RELEASE_GO) -C bench run -trimpath . -alone -pairs 1 -quiet 0s -rows $(PROFILE_ROWS) -bin $$dir -dir ../bin/profile-data; \
+	$(RELEASE_GO) tool pprof -proto -output $(PGO) $$dir/*.pprof
 
 .PHONY: test-packages
 test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
@@ -151,7 +162,7 @@ upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade,
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
 		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestPodsAreUpgradedAndScaled$$' -v
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$' -v
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

@@ -198,6 +198,7 @@ var table = map[string]row{
 	"test/clients": {internal: own(". client freeport markdown"), external: []string{franz, jose},
 		why: "it runs published clients and Kafka's programs against the binary, issues their tokens, and checks the result with galgo's client and franz-go"},
 	"internal/markdown": {why: "it reads pages of the manual"},
+	"test/profiled":     {internal: own("cli config"), why: "it is the program with a profiler"},
 	"test/corespeed": {internal: own("vsr storage/wal storage/disk"), external: []string{xsys},
 		why: "it measures the consensus core alone; x/sys reads the CPU time"},
 }
