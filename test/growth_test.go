@@ -3,9 +3,12 @@
 package test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -191,9 +194,24 @@ func TestCommandsForNodes(t *testing.T) {
 		t.Errorf("the new node has %+v, %v; want the rate limit", transfers, err)
 	}
 	c.command(3, "cluster moves", 0, "galgo cluster balance resume")
-	c.command(2, "cluster balance resume", 0, "")
 
-	c.command(0, "node remove n0 --wait --timeout 5s", 0, "has left")
+	// The command that waits loses the address that it was given, and later the node that it has removed.
+	var link valve
+	removal := exec.CommandContext(t.Context(), binary, "-a", startProxy(t, f[0].address, &link, &link), "-u", "iggy", "-p", "iggy",
+		"node", "remove", "n0", "--wait", "--timeout", "10s")
+	stderr, err := removal.StderrPipe()
+	check(t, err)
+	check(t, removal.Start())
+	progress := bufio.NewReader(stderr)
+	if line, err := progress.ReadString('\n'); !strings.Contains(line, "n0 still has") {
+		t.Fatalf("galgo node remove printed %q, %v", line, err)
+	}
+	link.set(false)
+	c.command(2, "cluster balance resume", 0, "")
+	rest, _ := io.ReadAll(progress)
+	if err := removal.Wait(); err != nil || !strings.Contains(string(rest), "has left") {
+		t.Fatalf("galgo node remove: %v\n%s", err, rest)
+	}
 	endsWith(f[0], `node "n0" was removed`)
 	refusesToStart(f[0], `node "n0" was removed`)
 	f[2].kill()

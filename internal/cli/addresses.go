@@ -29,6 +29,11 @@ func withPorts(list, port string) string {
 	return strings.Join(all, ",")
 }
 
+// portOf returns the port at which a node serves a transport, or 0 if it does not.
+func portOf(n client.ClusterNode, t client.Transport) uint16 {
+	return map[client.Transport]uint16{client.TCP: n.TCP, client.QUIC: n.QUIC, client.WebSocket: n.WebSocket}[t]
+}
+
 // areLoopback reports whether all addresses of a list are on this machine.
 func areLoopback(list string) bool {
 	return !slices.ContainsFunc(strings.Split(list, ","), func(address string) bool { return !isLoopback(address) })

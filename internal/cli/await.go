@@ -3,6 +3,10 @@ package cli
 import (
 	"context"
 	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"galgo/client"
@@ -25,13 +29,20 @@ type clusterWork struct {
 	hint string
 }
 
-// run starts the work and waits for it, across lost connections and restarts.
+// run starts the work and waits for it, across lost connections and restarts. If the given nodes go away, as one that is
+// being removed does, it asks the others.
 func (w clusterWork) run(ctx context.Context, e *env) error {
 	login, err := e.login()
 	if err != nil {
 		return err
 	}
-	if err := e.withLogin(ctx, login, w.start); err != nil || w.check == nil {
+	err = e.withLogin(ctx, login, func(ctx context.Context, c *client.Client) error {
+		if w.check != nil {
+			e.globals.advertised = otherAddresses(ctx, e, c)
+		}
+		return w.start(ctx, c)
+	})
+	if err != nil || w.check == nil {
 		return err
 	}
 	responded, printed, away := time.Now(), time.Now(), false
@@ -70,4 +81,19 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 		}
 		clock.Sleep(ctx, clock.System{}, awaitInterval)
 	}
+}
+
+// otherAddresses returns the advertised addresses of the healthy nodes of a cluster, without those that the user has given.
+func otherAddresses(ctx context.Context, e *env, c *client.Client) (addresses []string) {
+	m, _ := c.ClusterMetadata(ctx) // Without it, the command waits at the given addresses.
+	t, _ := e.transport()          // The connection has shown that it is valid.
+	given := strings.Split(e.serverAddress(), ",")
+	for _, n := range m.Nodes {
+		port := portOf(n, t)
+		address := net.JoinHostPort(n.Address, strconv.Itoa(int(port)))
+		if len(m.Nodes) > 1 && port != 0 && n.Status == client.NodeHealthy && !slices.Contains(given, address) {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
 }

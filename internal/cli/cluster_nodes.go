@@ -93,7 +93,8 @@ type drain struct {
 	empty bool // The last list has shown a node that only awaits its removal.
 }
 
-// progress returns "" once the nodes have left. If the connection ends when only that is left, it was to the node itself.
+// progress returns "" once the nodes have left. If the connection ends when only that is left, it was to the node itself,
+// and the addresses of the others may be out of reach.
 func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) {
 	list, err := c.Admin().Nodes(ctx)
 	if d.empty && (isStalled(err) || errors.Is(err, client.ErrDisconnected)) {

@@ -33,8 +33,9 @@ type globals struct {
 	token          string
 	timeout        time.Duration
 	transportFlags transportFlags
-	firstAddress   int  // The nodes at the addresses before it are catching up.
-	anyNode        bool // The command needs only the membership; see dialFirst.
+	firstAddress   int      // The nodes at the addresses before it are catching up.
+	anyNode        bool     // The command needs only the membership; see dialFirst.
+	advertised     []string // addresses of the nodes, which are tried after the given ones
 }
 
 func (g *globals) outputFlags(fs *flagSet) {
@@ -106,10 +107,10 @@ func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, 
 		c, err := dialFirst(limited, addresses, append(opts, client.WithConnectTimeout(e.globals.timeout)))
 		return c, e.explainConnect(ctx, err)
 	}
-	opts = append([]client.Option{
-		client.WithAddresses(addresses[1:]...),
-		client.WithConnectTimeout(e.globals.timeout / time.Duration(len(addresses))), // so that an unresponsive address leaves time for the others
-	}, opts...)
+	// An unresponsive address must leave time for the others. The advertised ones count as one, because there may be a hundred.
+	connectTimeout := e.globals.timeout / time.Duration(len(addresses)+min(len(e.globals.advertised), 1))
+	others := slices.Concat(addresses[1:], e.globals.advertised)
+	opts = append([]client.Option{client.WithAddresses(others...), client.WithConnectTimeout(connectTimeout)}, opts...)
 	c, err := client.Dial(limited, addresses[0], opts...)
 	return c, e.explainConnect(ctx, err)
 }

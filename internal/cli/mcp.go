@@ -124,7 +124,7 @@ func (e *env) locateHTTP(ctx context.Context, by credentials, t client.Transport
 func httpAddress(nodes []client.ClusterNode, t client.Transport, address string) (_ string, ok bool) {
 	host, port, _ := net.SplitHostPort(address)
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n client.ClusterNode) bool {
-		return fmt.Sprint(map[client.Transport]uint16{client.TCP: n.TCP, client.QUIC: n.QUIC, client.WebSocket: n.WebSocket}[t]) != port
+		return fmt.Sprint(portOf(n, t)) != port
 	})
 	if len(nodes) == 0 {
 		return "", false
