@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"galgo/internal/config"
 	"galgo/internal/storage/disk"
 )
 
@@ -47,15 +46,3 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 }
 
 func (n *Node) fullDisk() string { return "the disk of " + n.cfg.System.Path + " is full" }
-
-// warnOfLargeLogs warns if the logs of several shards may take half of the disk. With its freed files, each takes twice wal.limit.
-func warnOfLargeLogs(n *Node) {
-	shards := len(n.engine.Drivers()) - 1 // The other one is the metadata's.
-	if n.owned == nil || shards == 1 {
-		return
-	}
-	logs := 2 * config.ByteSize(shards) * n.cfg.WAL.Limit
-	if _, total, err := n.owned.Free(); err == nil && total > 0 && uint64(logs) > total/2 {
-		n.log.Warn("the logs of the shards may take over half of the disk; lower system.shards or wal.limit", "shards", shards, "logs", logs, "disk", config.ByteSize(total))
-	}
-}

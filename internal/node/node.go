@@ -214,7 +214,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
-	warnOfLargeLogs(n)
+	shardLayoutOf(n).warn(n.log)
 	n.health.serves.Store(true)
 	if ready != nil {
 		ready(n)
