@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -352,6 +353,10 @@ func (s *scanner) search(f *file, from int64, visit func(frame) bool) error {
 // none, it returns how much of b was searched.
 func findFrame(b []byte, file uint64) (int64, bool) {
 	i := 0
+	// Every start searches the zeros after the end of the log, so bytes without a magic number are skipped in bulk.
+	if len(b) >= frameSize && bytes.IndexByte(b, frameMagic&0xff) < 0 {
+		i = (len(b) - frameSize) / alignment * alignment
+	}
 	for ; i+frameSize <= len(b); i += alignment {
 		if looksLikeFrame(b[i:], file) {
 			return int64(i), true
