@@ -46,8 +46,8 @@ type Config struct {
 	// that the transfers to this one have requested or hold in memory. A single node needs neither.
 	Transfers      *shard.TransferMeter
 	TransferWindow int
-	// Free returns the free and the total bytes of the disk. It is called off the event loop, and may
-	// be nil.
+	// Free returns the free and the total bytes of the disk. It is called off the event loop or during
+	// recovery, and may be nil.
 	Free func() (free, total uint64, err error)
 	// MayDowngrade reports whether a release that ignores staged files may open the directory next. It may be nil.
 	MayDowngrade func() bool
@@ -89,6 +89,8 @@ type Config struct {
 	Observe func(*vsr.Prepare) // called before each op is applied, including during recovery; may be nil
 	Fail    func(error)
 	Note    func(msg string, args ...any)
+
+	offline bool // set by Offline
 }
 
 // logOptions returns the options for the log of a shard.
@@ -114,6 +116,6 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 // Offline completes the configuration of a shard that is only recovered, and never runs.
 func Offline(c Config) Config {
 	c.Clock, c.Executor, c.Pipeline = replica.Inert{}, replica.Inert{}, vsr.PipelineCeiling
-	c.Fail, c.Note = func(error) {}, func(string, ...any) {}
+	c.Fail, c.Note, c.offline = func(error) {}, func(string, ...any) {}, true
 	return c
 }

@@ -57,7 +57,7 @@ func OpenLog(cfg Config) (*Shard, error) {
 	d := newShard(&cfg, host, bodies)
 	d.ckpt.number = number
 	d.scrub.files = d.newFileScrubber(recovered)
-	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows}
+	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows, replayed: replayWriter{segments: d.segments, cfg: &cfg}}
 	for _, f := range replica.RestoredHeaders(recovered) {
 		d.findings.Repaired(f)
 	}
@@ -72,6 +72,8 @@ type recovery struct {
 	bodies *bodyStore
 	found  *wal.Recovered
 	rows   map[vsr.GroupID]tableRow
+
+	replayed replayWriter
 }
 
 // Recover rebuilds the groups of a shard that OpenLog has returned, each from its checkpoint and
@@ -186,7 +188,13 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 	}
 	r, err := replica.ReplayLog(replica.ReplayConfig{
 		Log: d.log, Dir: dir, Group: s.ID, Self: self, Membership: members, Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
-	}, func(p *vsr.Prepare) { d.apply(g, p) })
+	}, func(p *vsr.Prepare) {
+		d.apply(g, p)
+		d.recovery.replayed.afterOp(g)
+	})
+	if err == nil {
+		err = d.recovery.replayed.afterGroup(g)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,60 @@
+package data
+
+import (
+	"testing"
+
+	"galgo/internal/shard"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr"
+)
+
+// A start must not need the memory of all batches since the checkpoint, or a node in a small container might never start again.
+func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
+	const size, batches, tails = 1 << 20, 24, 2 << 20
+	for name, c := range map[string]struct {
+		groups, directFrom int
+		free               uint64
+		bounded            bool
+	}{
+		"through the log":                      {1, 0, 1 << 40, true},
+		"direct writes behind the first batch": {1, 1000, 1 << 40, true},
+		"small partitions":                     {12, 0, 1 << 40, true},
+		"a disk that is nearly full":           {1, 0, 32 << 20, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			configure := func(cfg *Config) {
+				cfg.DirectFrom, cfg.WALFileSize, cfg.TailsBytes = c.directFrom, 32<<20, tails
+				cfg.Free = func() (free, total uint64, _ error) { return c.free, 1 << 40, nil }
+			}
+			d := memdisk.New(memdisk.Options{})
+			data, exec := newData(t, d, configure)
+			var specs []shard.GroupSpec
+			for id := range vsr.GroupID(c.groups) {
+				s := spec(id + 1)
+				s.SegmentSize = 10 * size
+				specs = append(specs, s)
+				data.Create(s)
+				for range batches / c.groups {
+					stored(t, data, exec, s.ID, size)
+				}
+			}
+			for range 2 {
+				d = d.PowerLoss(nil)
+				cfg := dataConfig(t, d, &manual{})
+				configure(&cfg)
+				data, err := Open(cfg, specs, 1<<20)
+				if err != nil {
+					t.Fatal(err)
+				}
+				resident := int64(0)
+				for _, s := range specs {
+					wantMessages(t, data, s.ID, uint64(batches/c.groups))
+					resident += residentBytes(data.groups.byID[s.ID])
+				}
+				if bounded := resident <= tails+unwrittenMax; bounded != c.bounded || data.groups.byID[1].saved.head.Op > 0 {
+					t.Fatalf("%d bytes are in memory after the replay from op %d; want a bound: %v", resident, data.groups.byID[1].saved.head.Op, c.bounded)
+				}
+			}
+		})
+	}
+}
