@@ -12,6 +12,9 @@ import (
 
 // BenchmarkTenTimes gives one node a job, and another one ten times that job. It reports how many times as much that takes
 // of time, of the node's CPU time, of its peak memory, and of time for the start after a kill.
+//
+// The small job is the mean of ten nodes, whose files stay. A single one would be over within the noise of the machine,
+// and would fit into recently used pages of memory, which are several times faster on a virtual machine.
 func BenchmarkTenTimes(b *testing.B) {
 	for _, job := range []struct {
 		name string
@@ -29,12 +32,20 @@ func BenchmarkTenTimes(b *testing.B) {
 			s.start()
 			figures[3] = time.Since(began).Seconds()
 			s.kill()
+			return figures
+		}
+		mean := func(b *testing.B, size, runs int) (figures [4]float64) {
+			for range runs {
+				for i, v := range measure(b, size) {
+					figures[i] += v / float64(runs)
+				}
+			}
 			b.Logf("%d %s: %.2f s, %.2f s of CPU, %.0f MiB, a start of %.2f s", size, job.name, figures[0], figures[1], figures[2], figures[3])
 			return figures
 		}
 		b.Run(job.name, func(b *testing.B) {
 			for b.Loop() {
-				small, large := measure(b, job.size), measure(b, 10*job.size)
+				small, large := mean(b, job.size, 10), mean(b, 10*job.size, 1)
 				for i, unit := range []string{"x-time", "x-CPU", "x-memory", "x-start"} {
 					b.ReportMetric(large[i]/small[i], unit)
 				}
