@@ -24,6 +24,7 @@ import (
 type options struct {
 	bin, galgo, dir string
 	rows, chart     string
+	perf            string
 	pairs           int
 	scale           float64
 	foreign         float64
@@ -47,6 +48,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.BoolVar(&o.bare, "bare", false, "run the bare program in each pair, too, and say how much of what it reaches galgo does")
 	fs.BoolVar(&o.supply, "supply", true, "give each job memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
 	fs.BoolVar(&o.alone, "alone", false, "run only galgo, for example to profile it")
+	fs.StringVar(&o.perf, "perf", "", "with -alone: directory for a profile of the whole machine during each row, made with perf record")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")
 }
 
@@ -56,6 +58,9 @@ func (o *options) check() error {
 	}
 	if o.pairs < 1 || o.scale <= 0 {
 		return fmt.Errorf("-pairs %d and -scale %v: want at least 1 pair and a scale above 0", o.pairs, o.scale)
+	}
+	if o.perf != "" && !o.alone {
+		return errors.New("-perf needs -alone, because a profile slows the system down")
 	}
 	return nil
 }

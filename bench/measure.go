@@ -213,7 +213,7 @@ func (b *bench) turn(ctx context.Context, start starter, warm job, rows []row, j
 		for _, j := range jobs(r) {
 			one, ok := done[j]
 			if !ok {
-				if one, err = b.measure(ctx, s, j.scaled(b.scale)); err != nil {
+				if one, err = b.measure(ctx, s, r.id, j.scaled(b.scale)); err != nil {
 					return nil, fmt.Errorf("%s: %w", r.id, err)
 				}
 				done[j] = one
@@ -226,7 +226,7 @@ func (b *bench) turn(ctx context.Context, start starter, warm job, rows []row, j
 }
 
 // measure waits for a quiet machine, runs a job, and measures its cost.
-func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
+func (b *bench) measure(ctx context.Context, s system, row string, j job) (sample, error) {
 	if p, ok := s.(preparer); ok {
 		if err := p.prepare(ctx, j); err != nil {
 			return sample{}, err
@@ -243,6 +243,13 @@ func (b *bench) measure(ctx context.Context, s system, j job) (sample, error) {
 			return sample{}, err
 		}
 		defer func() { stop(); b.freed = time.Now() }()
+	}
+	if b.perf != "" {
+		stop, err := startProfile(ctx, filepath.Join(b.perf, row+".data"), b.talk)
+		if err != nil {
+			return sample{}, err
+		}
+		defer stop()
 	}
 	var before float64
 	for _, p := range s.servers() {
