@@ -28,7 +28,7 @@ import (
 var manyNodes, manyPartitions = fromEnv("GALGO_VIRTUAL_NODES", 7), fromEnv("GALGO_VIRTUAL_PARTITIONS", 200)
 
 // One node grows to many, whose partitions survive the loss of one, and one more gets its share. With -v the test
-// prints the figures of docs/benchmarks.md.
+// prints the figures of docs/measurements.md.
 func TestManyNodesInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &manyNodeCluster{virtual: &virtual{t: t, net: memnet.New(250 * time.Microsecond), began: time.Now()}}

@@ -128,8 +128,8 @@ func headings(text string) map[string]bool {
 	return found
 }
 
-// benchmarkRow matches a row of results: its id, then load, galgo, peer and ratio.
-var benchmarkRow = regexp.MustCompile(`(?m)^\| ([A-Z]\d\w*) \|[^|]+\| ([^|]+) \| ([^|]+) \| ([\d.]+)[^|]*\|$`)
+// benchmarkRow matches a row of results: its id, then load, galgo, peer and ratio, which may be bold.
+var benchmarkRow = regexp.MustCompile(`(?m)^\| ([A-Z]\d[\w-]*) \|[^|]+\| ([^|]+) \| ([^|]+) \| \**([\d.]+)[^|]*\|`)
 
 // TestREADMEHasTheFiguresOfTheBenchmarks keeps the README from quoting an earlier measurement.
 func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
@@ -150,7 +150,7 @@ func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
 	measured := map[string]string{}
 	_, rows := rowsOf("docs/benchmarks.md")
 	for _, row := range rows {
-		if measured[row[1]] == "" { // the U rows repeat their ids
+		if measured[row[1]] == "" { // the profiles repeat the ids
 			measured[row[1]] = figures(row)
 		}
 	}
