@@ -57,7 +57,8 @@ func OpenLog(cfg Config) (*Shard, error) {
 	d := newShard(&cfg, host, bodies)
 	d.ckpt.number = number
 	d.scrub.files = d.newFileScrubber(recovered)
-	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows, replayed: replayWriter{segments: d.segments, cfg: &cfg}}
+	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows}
+	d.recovery.replayWriter = replayWriter{segments: d.segments, memory: d.memory, cfg: &cfg}
 	for _, f := range replica.RestoredHeaders(recovered) {
 		d.findings.Repaired(f)
 	}
@@ -73,7 +74,7 @@ type recovery struct {
 	found  *wal.Recovered
 	rows   map[vsr.GroupID]tableRow
 
-	replayed replayWriter
+	replayWriter replayWriter
 }
 
 // Recover rebuilds the groups of a shard that OpenLog has returned, each from its checkpoint and
@@ -82,6 +83,9 @@ type recovery struct {
 // After an error the node must stop.
 func (d *Shard) Recover(specs []shard.GroupSpec, issued uint64) error {
 	if err := d.recover(datadir.LogDir(d.cfg.Shard), specs, d.recovery.found, vsr.GroupID(issued)); err != nil {
+		for _, g := range d.groups.sorted {
+			d.memory.remove(g)
+		}
 		d.groups.clear() // the last group may be only partly created
 		d.direct.recent, d.resumer.backlog = nil, nil
 		return err
@@ -190,10 +194,10 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 		Log: d.log, Dir: dir, Group: s.ID, Self: self, Membership: members, Checkpoint: row.head, KeepHoles: d.cfg.RepairLogs, CorruptFile: corruptFile,
 	}, func(p *vsr.Prepare) {
 		d.apply(g, p)
-		d.recovery.replayed.afterOp(g)
+		d.recovery.replayWriter.afterOp(g)
 	})
 	if err == nil {
-		err = d.recovery.replayed.afterGroup(g)
+		err = d.recovery.replayWriter.afterGroup(g)
 	}
 	if err != nil {
 		return err

@@ -11,52 +11,43 @@ import (
 // an unwritten batch. Its methods block.
 type replayWriter struct {
 	segments *segmentWriter
+	memory   *tailCache
 	cfg      *Config
 
-	resident int64 // bytes in the tails of the groups that have been replayed
 	// err ends the writes. Unless a sync has failed, the batches stay in memory, and the running shard retries and reports.
 	err error
 }
 
 func (w *replayWriter) afterOp(g *dataGroup) {
-	if g.machine.Store().Unwritten() > unwrittenMax {
+	if int64(g.machine.Store().Unwritten()) > min(unwrittenMax, w.memory.all.limit) {
 		w.write(g)
 	}
 }
 
 // afterGroup returns an error if a sync has failed.
 func (w *replayWriter) afterGroup(g *dataGroup) error {
-	if w.resident+residentBytes(g) > w.cfg.TailsBytes+unwrittenMax {
+	if w.memory.measure(g); w.memory.all.bytes > w.memory.all.limit {
 		w.write(g)
 		g.machine.Store().Evict(0)
+		w.memory.measure(g)
 	}
-	w.resident += residentBytes(g)
 	if errors.Is(w.err, segment.ErrSync) {
 		return w.err
 	}
 	return nil
 }
 
-func residentBytes(g *dataGroup) int64 {
-	resident, _, _ := g.machine.Store().Usage().Load()
-	return int64(resident)
-}
-
 // write need not wait as segmentWriter.runAnchored does, because replayed ops are durable in the WAL.
 func (w *replayWriter) write(g *dataGroup) {
-	store := g.machine.Store()
-	if w.cfg.offline || w.segments.atFileLimit() || w.segments.host.LoadedVerdict(g.spec.ID).NeedsReplacement() {
+	if w.cfg.offline || w.segments.host.LoadedVerdict(g.spec.ID).NeedsReplacement() {
 		return
 	}
-	for w.err == nil && store.Unwritten() > 0 && w.leavesSpace(store.Unwritten()) {
-		j := store.NextWrite(true)
-		if j == nil {
-			break
-		}
-		w.err = j.Run()
-		store.WriteDone(j, w.err)
+	store := g.machine.Store()
+	for w.err == nil && store.Unwritten() > 0 && store.WriteDue(true) && w.leavesSpace(store.Unwritten()) {
+		job, done := w.segments.beginWrite(g, true)
+		w.err = job()
+		done(w.err)
 	}
-	w.segments.countUnsynced(g, max(g.unsynced, store.Usage().Unsynced()))
 }
 
 // leavesSpace reports whether the shards that start later can still create a file for their WAL after a write.

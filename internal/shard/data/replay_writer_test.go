@@ -13,13 +13,15 @@ func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
 	const size, batches, tails = 1 << 20, 24, 2 << 20
 	for name, c := range map[string]struct {
 		groups, directFrom int
+		unsyncedMax        int
 		free               uint64
 		bounded            bool
 	}{
-		"through the log":                      {1, 0, 1 << 40, true},
-		"direct writes behind the first batch": {1, 1000, 1 << 40, true},
-		"small partitions":                     {12, 0, 1 << 40, true},
-		"a disk that is nearly full":           {1, 0, 32 << 20, false},
+		"through the log":                      {1, 0, 0, 1 << 40, true},
+		"direct writes behind the first batch": {1, 1000, 0, 1 << 40, true},
+		"small partitions":                     {12, 0, 0, 1 << 40, true},
+		"more partitions than open files":      {12, 0, 1, 1 << 40, true},
+		"a disk that is nearly full":           {1, 0, 0, 32 << 20, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			configure := func(cfg *Config) {
@@ -42,6 +44,7 @@ func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
 				d = d.PowerLoss(nil)
 				cfg := dataConfig(t, d, &manual{})
 				configure(&cfg)
+				cfg.UnsyncedMax = c.unsyncedMax
 				data, err := Open(cfg, specs, 1<<20)
 				if err != nil {
 					t.Fatal(err)
@@ -49,9 +52,13 @@ func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
 				resident := int64(0)
 				for _, s := range specs {
 					wantMessages(t, data, s.ID, uint64(batches/c.groups))
-					resident += residentBytes(data.groups.byID[s.ID])
+					bytes, _, _ := data.groups.byID[s.ID].machine.Store().Usage().Load()
+					resident += int64(bytes)
 				}
-				if bounded := resident <= tails+unwrittenMax; bounded != c.bounded || data.groups.byID[1].saved.head.Op > 0 {
+				if open := data.segments.unsynced.Load(); c.unsyncedMax > 0 && open > int64(unsyncedFactor*c.unsyncedMax) {
+					t.Errorf("%d segments have unsynced writes after the replay", open)
+				}
+				if bounded := resident <= tails; bounded != c.bounded || data.groups.byID[1].saved.head.Op > 0 {
 					t.Fatalf("%d bytes are in memory after the replay from op %d; want a bound: %v", resident, data.groups.byID[1].saved.head.Op, c.bounded)
 				}
 			}

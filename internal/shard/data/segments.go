@@ -47,32 +47,36 @@ func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
 const unsyncedFactor = 2
 
 // write starts the next segment write of a group if one is due or forced.
+func (sw *segmentWriter) write(g *dataGroup, force bool) {
+	if g.replica.Verdict().NeedsReplacement() || !g.machine.Store().WriteDue(force) { // a wrong state may give wrong positions in the segment
+		return
+	}
+	job, done := sw.beginWrite(g, force)
+	sw.runAnchored(g, job, done)
+}
+
+// beginWrite returns the job of a write that is due, and the function that takes its result.
 //
 // A checkpoint syncs few groups at a time, so thousands of busy partitions can open files faster than it closes them.
 // At the limit, each write therefore syncs and closes the files of its group. That slows down the groups that need
 // files, and the node does not run out of them.
-func (sw *segmentWriter) write(g *dataGroup, force bool) {
-	store := g.machine.Store()
-	if g.replica.Verdict().NeedsReplacement() || !store.WriteDue(force) { // a wrong state may give wrong positions in the segment
-		return
-	}
-	syncs := sw.atFileLimit()
+func (sw *segmentWriter) beginWrite(g *dataGroup, force bool) (job func() error, done func(error)) {
+	store, syncs := g.machine.Store(), sw.atFileLimit()
 	sw.countUnsynced(g, max(g.unsynced, 1))
 	if syncs {
 		j := store.BeginSync()
-		sw.runAnchored(g, j.Run, func(err error) {
+		return j.Run, func(err error) {
 			if store.SyncDone(j, err); err == nil {
 				sw.countUnsynced(g, 0)
 			}
-		})
-		return
+		}
 	}
 	j := store.NextWrite(force)
-	sw.runAnchored(g, j.Run, func(err error) {
+	return j.Run, func(err error) {
 		if store.WriteDone(j, err); !g.gone {
 			sw.countUnsynced(g, max(g.unsynced, store.Usage().Unsynced()))
 		}
-	})
+	}
 }
 
 // atFileLimit reports whether the segments with unsynced writes keep as many files open as they may.
