@@ -1,8 +1,11 @@
 package config
 
 import (
+	"cmp"
+	"errors"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -160,6 +163,9 @@ func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) 
 	}
 	p := k.at(&l.cfg)
 	if err := assign(p); err != nil {
+		if errors.Is(err, errBadCount) { // The key may accept fewer numbers than its type.
+			err = errWant(intWant + " from " + cmp.Or(k.min, "0") + " to " + cmp.Or(k.max, strconv.Itoa(intMax)))
+		}
 		l.fail(ErrInvalid, k.name, k.mask(shown), source.Where, err.Error())
 		return
 	}

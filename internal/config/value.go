@@ -20,6 +20,8 @@ const (
 	intWant    = "want a whole number"
 )
 
+var errBadCount = errWant(intWant + " from 0 to " + strconv.Itoa(intMax))
+
 // setText parses text, such as a variable, a flag or a default from the table, and stores it in the
 // value that p points to. After an error the value is unchanged.
 func setText(p any, text string) error {
@@ -148,7 +150,7 @@ func parseBool(text string) (bool, error) {
 func parseInt(text string) (int, error) {
 	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
 	if err != nil || n > intMax {
-		return 0, errWant(intWant + " of at most " + strconv.Itoa(intMax))
+		return 0, errBadCount
 	}
 	return int(n), nil
 }
