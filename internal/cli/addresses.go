@@ -3,6 +3,7 @@ package cli
 import (
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 
 	"galgo/client"
@@ -32,6 +33,11 @@ func withPorts(list, port string) string {
 // portOf returns the port at which a node serves a transport, or 0 if it does not.
 func portOf(n client.ClusterNode, t client.Transport) uint16 {
 	return map[client.Transport]uint16{client.TCP: n.TCP, client.QUIC: n.QUIC, client.WebSocket: n.WebSocket}[t]
+}
+
+// advertisedAddress returns the address at which a node says that it serves a transport.
+func advertisedAddress(n client.ClusterNode, t client.Transport) string {
+	return net.JoinHostPort(n.Address, strconv.Itoa(int(portOf(n, t))))
 }
 
 // areLoopback reports whether all addresses of a list are on this machine.

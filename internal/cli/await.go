@@ -3,9 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -89,9 +87,8 @@ func otherAddresses(ctx context.Context, e *env, c *client.Client) (addresses []
 	t, _ := e.transport()          // The connection has shown that it is valid.
 	given := strings.Split(e.serverAddress(), ",")
 	for _, n := range m.Nodes {
-		port := portOf(n, t)
-		address := net.JoinHostPort(n.Address, strconv.Itoa(int(port)))
-		if len(m.Nodes) > 1 && port != 0 && n.Status == client.NodeHealthy && !slices.Contains(given, address) {
+		address := advertisedAddress(n, t)
+		if len(m.Nodes) > 1 && portOf(n, t) != 0 && n.Status == client.NodeHealthy && !slices.Contains(given, address) {
 			addresses = append(addresses, address)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -146,7 +145,7 @@ func (e *env) clusterNodes(ctx context.Context, c *client.Client) ([]nodeStatus,
 	options, err := e.nodeOptions()
 	statuses := make([]nodeStatus, len(m.Nodes))
 	for i, n := range m.Nodes {
-		statuses[i].Name, statuses[i].Address = n.Name, net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP)))
+		statuses[i].Name, statuses[i].Address = n.Name, advertisedAddress(n, client.TCP)
 		statuses[i].unreachable = n.Status == client.NodeUnreachable
 	}
 	return statuses, options, err

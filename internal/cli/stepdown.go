@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 
 	"galgo/client"
 )
@@ -81,7 +79,7 @@ func addressOf(m client.ClusterMetadata, name string) (string, error) {
 	var names []string
 	for _, n := range m.Nodes {
 		if n.Name == name {
-			return net.JoinHostPort(n.Address, strconv.Itoa(int(n.TCP))), nil
+			return advertisedAddress(n, client.TCP), nil
 		}
 		names = append(names, n.Name)
 	}
