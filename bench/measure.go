@@ -95,7 +95,7 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 		return fmt.Errorf("the bare program: %w", err)
 	}
 	for i, r := range s.rows {
-		if s.slower && bare[r.id] < theirs[i][0].rate {
+		if s.cappedByBare && bare[r.id] < theirs[i][0].rate {
 			theirs[i][0].load = load{rate: bare[r.id]}
 		}
 		b.result(r).add(r, ours[i][0], theirs[i], bare[r.id], b.foreign)
@@ -162,7 +162,7 @@ func (b *bench) bareTurn(ctx context.Context, s stage) (rates map[string]float64
 		}
 	}
 	rates = map[string]float64{}
-	if !b.bare && !s.slower || s.bare == nil || len(rows) == 0 {
+	if !b.bare && !s.cappedByBare || s.bare == nil || len(rows) == 0 {
 		return rates, nil
 	}
 	samples, err := b.turn(ctx, s.bare, job{}, rows, func(r row) []job { return []job{*r.bare} })

@@ -80,15 +80,15 @@ type row struct {
 
 // stage is galgo and one compared system, with the table rows that are measured on them.
 type stage struct {
-	name   string
-	ours   starter
-	theirs starter
-	bare   starter  // nil: none
-	slower bool     // the peer's rate is that of the bare program, if that is lower
-	warm   job      // run first, and not measured
-	warmed job      // the same for the peer
-	needs  []string // programs in -bin without which the stage is skipped
-	rows   []row
+	name         string
+	ours         starter
+	theirs       starter
+	bare         starter  // nil: none
+	cappedByBare bool     // the peer's rate is that of the bare program, if that is lower
+	warm         job      // run first, and not measured
+	warmed       job      // the same for the peer
+	needs        []string // programs in -bin without which the stage is skipped
+	rows         []row
 }
 
 // ways returns a job for each mode of the peer's tool.
@@ -258,7 +258,7 @@ func recoveryStage() stage {
 func growingStage() stage {
 	j := sends(1, 4, 1000, 800_000, false)
 	return stage{
-		name: "a growing file", ours: galgoNodes(1), theirs: startDisk, bare: bareNodes(1, true), slower: true, warm: sends(1, 4, 1000, 700_000, false),
+		name: "a growing file", ours: galgoNodes(1), theirs: startDisk, bare: bareNodes(1, true), cappedByBare: true, warm: sends(1, 4, 1000, 700_000, false),
 		rows: []row{{id: "D1", what: "the load of P2", beside: "the slower of the bare program and synced writes into a growing file", must: 0.85, target: 0.95,
 			ours: j, theirs: []job{j}}},
 	}
@@ -268,7 +268,7 @@ func steadyStage() stage {
 	j := sends(1, 4, 1000, 2_000_000, false) // several checkpoints: each frees the files of dropped segments
 	j.kind = steady
 	return stage{
-		name: "steady state", ours: galgoNodes(1, "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=100ms"), theirs: startDisk, bare: bareNodes(1, true), slower: true,
+		name: "steady state", ours: galgoNodes(1, "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=100ms"), theirs: startDisk, bare: bareNodes(1, true), cappedByBare: true,
 		rows: []row{{id: "D2", what: "the load of P2 while retention removes segments", beside: "the slower of the bare program and synced writes into a written file", must: 0.8, target: 0.95,
 			ours: j, theirs: []job{j}}},
 	}

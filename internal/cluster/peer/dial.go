@@ -73,7 +73,7 @@ func (o *outgoing) run(ctx context.Context) {
 
 func (o *outgoing) keepConnected(ctx context.Context) {
 	pause := backoffMin
-	for o.awaitDue(ctx) {
+	for o.awaitWanted(ctx) {
 		conn, process, err := o.connect(ctx)
 		o.refused.Store(errors.Is(err, syscall.ECONNREFUSED))
 		if err == nil {
@@ -83,7 +83,7 @@ func (o *outgoing) keepConnected(ctx context.Context) {
 				pause, o.logged = backoffMin, ""
 			}
 		}
-		if ctx.Err() == nil && o.isDue() {
+		if ctx.Err() == nil && o.isWanted() {
 			o.logFailure(err)
 		}
 		if !o.wait(ctx, pause) {

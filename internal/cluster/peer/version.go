@@ -24,16 +24,16 @@ func (k *link) setVersion(version uint16) {
 	k.version = version
 }
 
-// isDue reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
+// isWanted reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
 // whether the peer knows them.
-func (o *outgoing) isDue() bool {
+func (o *outgoing) isWanted() bool {
 	s := o.link.links.Status(o.link.id)
 	return o.channel <= Bulk || s.Accepted && s.Version >= VersionNodes
 }
 
-// awaitDue returns false if ctx ends.
-func (o *outgoing) awaitDue(ctx context.Context) bool {
-	for ctx.Err() == nil && !o.isDue() {
+// awaitWanted returns false if ctx ends.
+func (o *outgoing) awaitWanted(ctx context.Context) bool {
+	for ctx.Err() == nil && !o.isWanted() {
 		select {
 		case <-ctx.Done():
 		case <-o.retry:

@@ -34,8 +34,8 @@ func TestClientWithoutABetterWayIsServed(t *testing.T) {
 	_, different := balanced.other(2)
 	var r refusals
 	start := time.Now()
-	got := fmt.Sprint(same, different, r.isDue(1, start, refusalMemory), r.isDue(1, start.Add(time.Second), refusalMemory), r.isDue(1, start.Add(refusalTime), refusalMemory),
-		r.isDue(2, start.Add(refusalTime), refusalMemory), r.isDue(1, start.Add(2*refusalMemory), refusalMemory))
+	got := fmt.Sprint(same, different, r.shouldRefuse(1, start, refusalMemory), r.shouldRefuse(1, start.Add(time.Second), refusalMemory), r.shouldRefuse(1, start.Add(refusalTime), refusalMemory),
+		r.shouldRefuse(2, start.Add(refusalTime), refusalMemory), r.shouldRefuse(1, start.Add(2*refusalMemory), refusalMemory))
 	if want := "false true true true false true true"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -25,8 +25,8 @@ const (
 // refusals are the partitions on other nodes that a connection has asked for. Requests use them one at a time.
 type refusals map[uint64]struct{ first, last time.Time }
 
-// isDue records a request for a partition, and reports whether to refuse it. It counts as the first after a pause of memory.
-func (all *refusals) isDue(group uint64, now time.Time, memory time.Duration) bool {
+// shouldRefuse records a request for a partition, and reports whether to refuse it. It counts as the first after a pause of memory.
+func (all *refusals) shouldRefuse(group uint64, now time.Time, memory time.Duration) bool {
 	if _, known := (*all)[group]; *all == nil || !known && len(*all) == refusalsMax {
 		*all = refusals{}
 	}
@@ -70,7 +70,7 @@ func (d *redirector) refuses(l *partitionLog) bool {
 	}
 	for _, id := range set.Nodes {
 		if _, ok := c.other(id); ok {
-			return d.link.refusals.isDue(l.Group(), time.Now(), refusalMemory)
+			return d.link.refusals.shouldRefuse(l.Group(), time.Now(), refusalMemory)
 		}
 	}
 	return false
@@ -90,7 +90,7 @@ func (d *redirector) nearer(l *partitionLog, rack string) int32 {
 	for _, id := range set.Future() {
 		if n, ok := c.other(id); ok && n.zone == rack && set.InSync.Has(id) {
 			// A consumer that keeps coming back cannot reach it. One that can returns when its choice expires.
-			if !d.link.refusals.isDue(l.Group(), time.Now(), refusalTime) {
+			if !d.link.refusals.shouldRefuse(l.Group(), time.Now(), refusalTime) {
 				return -1
 			}
 			return n.id

@@ -353,7 +353,7 @@ func (s *scanner) search(f *file, from int64, visit func(frame) bool) error {
 // none, it returns how much of b was searched.
 func findFrame(b []byte, file uint64) (int64, bool) {
 	i := 0
-	// Every start searches the zeros after the end of the log, so bytes without a magic number are skipped in bulk.
+	// Every start searches the zeros after the end of the log, so b is skipped at once if it lacks the first byte of the magic number.
 	if len(b) >= frameSize && bytes.IndexByte(b, frameMagic&0xff) < 0 {
 		i = (len(b) - frameSize) / alignment * alignment
 	}
