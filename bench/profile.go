@@ -17,7 +17,11 @@ func startProfile(ctx context.Context, file string, stderr io.Writer) (stop func
 	cmd.Stderr = stderr
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr, os.MkdirAll(filepath.Dir(file), 0o755), cmd.Start()); err != nil {
+	err := errors.Join(inErr, outErr, os.MkdirAll(filepath.Dir(file), 0o755))
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("-perf: start perf record: %w", err)
 	}
 	stop = func() {
