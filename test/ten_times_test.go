@@ -84,6 +84,7 @@ func openConnections(b *testing.B, s *server, connections int) {
 	})
 }
 
+// storeAndRead reads from the disk. Otherwise the small job would read from the page cache, and the large one might not.
 func storeAndRead(b *testing.B, s *server, mebibytes int) {
 	c := s.dial()
 	defer c.Close()
@@ -96,6 +97,7 @@ func storeAndRead(b *testing.B, s *server, mebibytes int) {
 		_, err := c.SendMessages(b.Context(), stream, topic, galgo.ToPartition(0), messages)
 		check(b, err)
 	}
+	dropCaches(b, []*server{s})
 	for next := 0; next < mebibytes*len(messages); {
 		polled, err := c.Poll(b.Context(), client.PollRequest{Stream: stream, Topic: topic, Strategy: galgo.FromOffset(uint64(next)), Count: 1024})
 		check(b, err)
