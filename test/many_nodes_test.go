@@ -50,6 +50,7 @@ func TestManyNodesInVirtualTime(t *testing.T) {
 		}
 		m.measureMetadata()
 		m.addOne()
+		m.awaitEvenPrimaries()
 		m.measureFailover()
 	})
 }
@@ -217,6 +218,19 @@ func (m *manyNodeCluster) addOne() {
 			m.t.Errorf("%s has got %d replicas, which only the new node needs", n.Name, after.Nodes[i].Replicas-n.Replicas)
 		}
 	}
+}
+
+// awaitEvenPrimaries waits until no node is further from the mean than twice what the allocator tolerates between two nodes.
+func (m *manyNodeCluster) awaitEvenPrimaries() {
+	share := manyPartitions / len(m.nodes)
+	tolerated, counts := 2*max(share/10, 2), make([]int, len(m.nodes))
+	m.await("the primaries are even", func() bool {
+		for i, n := range m.settle().Nodes {
+			counts[i] = n.Primaries
+		}
+		return slices.Min(counts) >= share-tolerated && slices.Max(counts) <= share+tolerated
+	})
+	m.t.Logf("the nodes lead %d to %d partitions", slices.Min(counts), slices.Max(counts))
 }
 
 // measureFailover kills a node, and sends to all partitions that it has led.

@@ -48,14 +48,14 @@ func (r Membership) ReplicaMap(view *metadata.View) ReplicaMap {
 func (m ReplicaMap) Of(group uint64) ReplicaSet {
 	if m.view.Level() < schema.Level4 {
 		all := membership.All(m.founders)
-		return ReplicaSet{Nodes: PreferredFirst(all, group), InSync: all.Set().Intersect(m.keepUp)}
+		return ReplicaSet{Nodes: all.PreferredFirst(vsr.GroupID(group)), InSync: all.Set().Intersect(m.keepUp)}
 	}
 	a, _ := m.view.Assignment(group)
 	future := a.Recorded
 	if a.Reassigning() && !a.Cancelled {
 		future = a.Wanted
 	}
-	s := ReplicaSet{Nodes: PreferredFirst(future, group), Adding: future.Set().Minus(a.Recorded.Set()), Removing: a.Nodes().Minus(future.Set())}
+	s := ReplicaSet{Nodes: future.PreferredFirst(vsr.GroupID(group)), Adding: future.Set().Minus(a.Recorded.Set()), Removing: a.Nodes().Minus(future.Set())}
 	s.Nodes = slices.AppendSeq(s.Nodes, s.Removing.Nodes())
 	for member := range a.Recorded.All() {
 		// A member with a lower id was on a disk that has been replaced.
@@ -64,31 +64,6 @@ func (m ReplicaMap) Of(group uint64) ReplicaSet {
 		}
 	}
 	return s
-}
-
-// preferredIndex returns the replica index of the member that is the primary of a group while all are healthy.
-func preferredIndex(group uint64, members int) int {
-	for first := range vsr.Ranking(vsr.GroupID(group), members) {
-		return int(first)
-	}
-	return 0
-}
-
-// PreferredFirst returns the nodes of a list of members, rotated so that the preferred primary is the first. Kafka's tools
-// compare that one with the leader to see whether a cluster is balanced.
-func PreferredFirst(members membership.List, group uint64) []membership.NodeID {
-	nodes := make([]membership.NodeID, members.Len())
-	first := preferredIndex(group, len(nodes))
-	for i := range nodes {
-		nodes[i] = members.Node(uint8((first + i) % len(nodes)))
-	}
-	return nodes
-}
-
-// ByReplicaIndex is the inverse of PreferredFirst.
-func ByReplicaIndex(nodes []membership.NodeID, group uint64) []membership.NodeID {
-	at := len(nodes) - preferredIndex(group, len(nodes))
-	return slices.Concat(nodes[at:], nodes[:at])
 }
 
 // Mover carries out what an operator wants for single partitions. See resize.Service.

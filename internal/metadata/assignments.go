@@ -25,7 +25,11 @@ type Assignment struct {
 }
 
 // ReplicaCounts says how many groups, including the metadata, name a node in each list. A member that stays is in both.
-type ReplicaCounts struct{ Recorded, Wanted int }
+type ReplicaCounts struct {
+	Recorded, Wanted int
+	// Preferred counts the partitions whose recorded members have the node as their preferred primary.
+	Preferred int
+}
 
 // recordedEpoch is an epoch of four bytes, followed by its membership.List. That halves the size of an entry in the tree.
 type recordedEpoch string
@@ -71,13 +75,13 @@ func wantedKey(node uint8, group uint64) string {
 func (at *assignmentTable) used() bool { return at.founders.Len() > 0 }
 
 // found makes the first nodes the members of all the groups that exist.
-func (at *assignmentTable) found(nodes, groups int) {
-	founders := make([]vsr.Member, nodes)
-	for i := range founders {
-		founders[i].Node = uint8(i)
-	}
-	at.founders = membership.ListOf(founders...)
-	at.count(at.founders, ReplicaCounts{Recorded: groups})
+func (at *assignmentTable) found(nodes int, c *catalog) {
+	at.founders = membership.All(nodes)
+	at.count(at.founders, ReplicaCounts{Recorded: 1 + c.partitions.len()})
+	c.partitions.all(func(_ partitionKey, p *Partition) bool {
+		at.countPreferred(p.Group, at.founders, 1)
+		return true
+	})
 }
 
 func (at *assignmentTable) newMemberID() uint64 {
@@ -102,9 +106,19 @@ func (at *assignmentTable) CountReassignments() int { return at.open.len() }
 
 func (at *assignmentTable) count(members membership.List, add ReplicaCounts) {
 	for m := range members.All() {
-		c := at.ReplicasOn(membership.NodeID(m.Node))
-		at.counts.set(membership.NodeID(m.Node), ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted})
+		at.countOn(membership.NodeID(m.Node), add)
 	}
+}
+
+func (at *assignmentTable) countPreferred(group uint64, members membership.List, add int) {
+	if group != metadataGroup {
+		at.countOn(members.Preferred(vsr.GroupID(group)), ReplicaCounts{Preferred: add})
+	}
+}
+
+func (at *assignmentTable) countOn(node membership.NodeID, add ReplicaCounts) {
+	c := at.ReplicasOn(node)
+	at.counts.set(node, ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted, c.Preferred + add.Preferred})
 }
 
 // assignmentOf returns the assignment of a group that exists.
@@ -122,11 +136,14 @@ func (at *assignmentTable) assignmentOf(group, incarnation uint64) Assignment {
 func (at *assignmentTable) addGroup(group uint64, epoch vsr.Epoch, members membership.List) {
 	at.recorded.set(group, recordedEpoch(members.Append(le.AppendUint32(nil, uint32(epoch)))))
 	at.count(members, ReplicaCounts{Recorded: 1})
+	at.countPreferred(group, members, 1)
 }
 
 // dropGroup forgets the members and the reassignment of a group.
 func (at *assignmentTable) dropGroup(group uint64) {
-	at.count(at.assignmentOf(group, 0).Recorded, ReplicaCounts{Recorded: -1})
+	members := at.assignmentOf(group, 0).Recorded
+	at.count(members, ReplicaCounts{Recorded: -1})
+	at.countPreferred(group, members, -1)
 	at.recorded.delete(group)
 	at.setReassignment(group, reassignment{})
 }

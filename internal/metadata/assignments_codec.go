@@ -197,7 +197,7 @@ func decodeMembership(s *state, r *reader) {
 	if founders < 1 || founders > vsr.ReplicasMax || s.level < schema.Level4 {
 		r.fail(ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, s.level, vsr.ReplicasMax, schema.Level4)
 	}
-	at.found(founders, 1+s.catalog.partitions.len())
+	at.found(founders, &s.catalog)
 	at.lastMemberID = r.u64()
 
 	d := membershipDecoder{s, r, map[uint64]replicaKey{}}

@@ -72,9 +72,12 @@ func (m *membershipModel) knows(nodes []membership.NodeID) bool {
 }
 
 func (m *membershipModel) counts(node membership.NodeID) (c ReplicaCounts) {
-	for _, g := range m.groups {
+	for id, g := range m.groups {
 		if namesNode(g.recorded, node) {
 			c.Recorded++
+		}
+		if id != 0 && g.recorded[id%uint64(len(g.recorded))].Node == uint8(node) {
+			c.Preferred++
 		}
 		if namesNode(g.wanted, node) {
 			c.Wanted++

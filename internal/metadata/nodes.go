@@ -183,7 +183,7 @@ func (e nodeEditor) found(founders []NodeInfo) []Change {
 	for _, info := range founders {
 		e.nodes.putNode(Node{NodeInfo: info, State: NodeActive, AdmittedOp: e.applied})
 	}
-	e.assignments.found(len(founders), 1+e.catalog.partitions.len())
+	e.assignments.found(len(founders), &e.catalog)
 	e.keepReplicas(len(founders))
 	return []Change{{Kind: NodesChanged}}
 }

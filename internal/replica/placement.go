@@ -67,9 +67,8 @@ func (g *Group[R]) Evacuate(to membership.NodeSet) bool {
 
 // Prefer hands the role of primary to the first node of the group's ranking, if that can take over now.
 func (g *Group[R]) Prefer() {
-	for first := range g.members.Ranking(g.id) {
-		g.Evacuate(membership.SetOf(first))
-		return
+	if g.members.Len() > 0 {
+		g.Evacuate(membership.SetOf(g.members.Preferred(g.id)))
 	}
 }
 

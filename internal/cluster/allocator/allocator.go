@@ -1,5 +1,6 @@
-// Package allocator decides which nodes have the replicas of each consensus group. It is a pure function of the metadata
-// and of the nodes' reports, which the primary of the metadata runs. Package balancer moves only primaries.
+// Package allocator decides which nodes have the replicas of each consensus group, and which of them is the preferred
+// primary. It is a pure function of the metadata and of the nodes' reports, which the primary of the metadata runs. Package
+// balancer moves the primaries to the preferred nodes.
 //
 // [Decide] requests reassignments in the order of their [Cause]. It keeps these guards:
 //
@@ -52,8 +53,8 @@ type Limits struct {
 	Rest time.Duration
 	// Full is the used fraction of a disk above which replicas leave it.
 	Full float64
-	// Uneven is the tolerated difference between two nodes, as a fraction of the mean of their replicas or bytes. The
-	// mean of the bytes counts as at least UnevenBytesMin.
+	// Uneven is the tolerated difference between two nodes, as a fraction of the mean of their replicas, bytes or primaries.
+	// The mean of the bytes counts as at least UnevenBytesMin.
 	Uneven         float64
 	UnevenBytesMin uint64
 	// Copies is the number of copies into a node, and out of it, from which no further one begins. A group below CopyBytes
@@ -98,7 +99,7 @@ const (
 	CauseCount          // It has too few or too many members.
 	CauseZones          // Too many of its members are in one zone.
 	CauseFull           // The disk of a member is full.
-	CauseUneven         // The node of a member has more replicas or bytes than another.
+	CauseUneven         // The node of a member has more replicas, bytes or primaries than another.
 	CausePinned         // An operator has chosen its nodes.
 )
 
@@ -169,6 +170,7 @@ func Decide(v *metadata.View, in Input) Decision {
 	r.relieveFullDisks()
 	if !r.outage && !r.backlog {
 		r.even()
+		r.evenPrimaries()
 	}
 	r.reviewNodes()
 	return r.Decision

@@ -11,7 +11,8 @@ import (
 
 // ChooseNodes is a metadata.ChooseNodes. It takes different zones first, then the nodes with the fewest replicas of the
 // topic, then those with the lowest load. A node that is down, joining or full is chosen only if the others, or their
-// zones, do not suffice. It returns nil if too few nodes are not draining.
+// zones, do not suffice. It returns nil if too few nodes are not draining. The order of the chosen nodes spreads the
+// preferred primaries.
 //
 // It does not call Input.Group, and visits only the partitions of these topics.
 func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (all [][]membership.NodeID) {
@@ -24,47 +25,57 @@ func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (
 	}
 	c := newCluster(v, &in)
 	for _, n := range c.nodes {
-		n.load = load{float64(n.Used), float64(v.ReplicasOn(n.ID).Recorded)}
+		counts := v.ReplicasOn(n.ID)
+		n.load, n.primaries = load{float64(n.Used), float64(counts.Recorded)}, counts.Preferred
 	}
 	c.measure()
-	preferred := filter(c.staying, func(n *node) bool { return n.ready() && n.fits(0, in.Limits.Full) })
+	suitable := filter(c.staying, func(n *node) bool { return n.ready() && n.fits(0, in.Limits.Full) })
 	up := filter(c.staying, func(n *node) bool { return n.Up })
 	for _, t := range topics {
 		topic, ofTopic := topicOf(v, t)
 		size := roundSize(in.Replicas(topic, len(c.staying)))
+		var members [][]membership.NodeID
 		for range t.Count {
 			// Ties that always fell the same way would make a few fixed sets of nodes, and a repair could use only one.
-			seed := v.GroupsIssued() + uint64(len(all))
+			seed := v.GroupsIssued() + uint64(len(all)+len(members))
 			order := func(a, b *node) int {
-				return cmp.Or(ofTopic[a.ID]-ofTopic[b.ID], c.byLevel(a, b), cmp.Compare(scatter(seed, a), scatter(seed, b)))
+				return cmp.Or(ofTopic.replicas[a.ID]-ofTopic.replicas[b.ID], c.byLevel(a, b), cmp.Compare(scatter(seed, a), scatter(seed, b)))
 			}
 			var chosen []*node
-			for _, candidates := range [][]*node{preferred, up, c.staying} {
+			for _, candidates := range [][]*node{suitable, up, c.staying} {
 				chosen = c.extend(chosen, size, candidates, order)
 			}
 			if len(chosen) < size {
 				return nil
 			}
 			for _, n := range chosen {
-				ofTopic[n.ID]++
+				ofTopic.replicas[n.ID]++
 				n.load[replicas]++
 			}
-			all = append(all, idsOf(chosen))
+			members = append(members, idsOf(chosen))
 		}
+		// Ops in the pipeline may shift the ids. That rotates the preferred primary of each partition to its next member.
+		first := vsr.GroupID(v.GroupsIssued()) + vsr.GroupID(len(all)) + 1
+		all = append(all, c.orderNew(first, members, ofTopic.primaries)...)
 	}
 	return all
 }
 
-// topicOf returns the topic with its future options, and how many of its replicas each node has.
-func topicOf(v *metadata.View, t metadata.NewPartitions) (topic *metadata.Topic, counts [metadata.NodesMax]int) {
+// topicCounts says how many replicas and preferred primaries of one topic each node has.
+type topicCounts struct{ replicas, primaries [metadata.NodesMax]int }
+
+// topicOf returns the topic with its future options, and its counts.
+func topicOf(v *metadata.View, t metadata.NewPartitions) (topic *metadata.Topic, counts topicCounts) {
 	topic = new(metadata.Topic)
 	if t.Topic != nil {
 		*topic = *t.Topic
 		for p := range v.Partitions(topic) {
 			a, _ := v.Assignment(p.Group)
-			for m := range futureMembers(a).All() {
-				counts[m.Node]++
+			members := futureMembers(a)
+			for m := range members.All() {
+				counts.replicas[m.Node]++
 			}
+			counts.primaries[members.Preferred(vsr.GroupID(p.Group))]++
 		}
 	}
 	topic.Options = t.Options

@@ -22,6 +22,9 @@ type node struct {
 	stable  bool    // It has been up for Limits.Up.
 	weight  float64 // its capacity, relative to the mean
 	load    load
+	// primaries counts the partitions that have it as their preferred primary. They cost CPU and network, so its weight
+	// does not apply.
+	primaries int
 
 	arriving, leaving   uint64   // bytes
 	copiesIn, copiesOut float64  // under way; see Limits.Copies
@@ -152,7 +155,7 @@ func filter(nodes []*node, keep func(*node) bool) []*node {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !keep(n) })
 }
 
-// idsOf returns the ids in ascending order. The ranking of the primaries rotates with the group, which spreads them.
+// idsOf returns the ids in ascending order.
 func idsOf(nodes []*node) []membership.NodeID {
 	ids := make([]membership.NodeID, len(nodes))
 	for i, n := range nodes {

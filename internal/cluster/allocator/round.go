@@ -58,6 +58,7 @@ func (r *round) addPartition(g *group) {
 			n.partitions = append(n.partitions, g)
 		}
 	}
+	r.byID[futureMembers(g.Assignment).Preferred(vsr.GroupID(g.Group))].primaries++
 	if g.Reassigning() && !g.Cancelled {
 		r.account(g, r.holders(g.Wanted))
 	}
@@ -116,10 +117,12 @@ func (r *round) opIsFull() bool           { return len(r.Requests) == metadata.R
 
 func (r *round) request(g *group, wanted []*node, cause Cause) {
 	g.requested = true
-	r.Requests = append(r.Requests, Request{g.Entry(idsOf(wanted)...), cause})
+	members := idsOf(wanted)
 	if !g.isMetadata() {
 		r.account(g, wanted)
+		members = r.orderMoved(g, wanted)
 	}
+	r.Requests = append(r.Requests, Request{g.Entry(members...), cause})
 }
 
 func (r *round) reviewReassignments() {

@@ -9,8 +9,10 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // SubjectElect is that of a request whose body has a u64 for each of up to electionsMax partitions. The receiver hands
@@ -59,6 +61,7 @@ func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []err
 
 func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove) (metadata.ReassignEntry, error) {
 	a, ok := v.Assignment(m.Group)
+	group := vsr.GroupID(m.Group)
 	switch {
 	case !ok:
 		return metadata.ReassignEntry{}, errDeleted
@@ -67,7 +70,7 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 	case m.Step != metadata.ReassignPin:
 		return a.Entry(), nil
 	case a.Reassigning() && isHeadedFor(v, m): // a repeated request, whose entry changes nothing
-		return a.Entry(backend.ByReplicaIndex(backend.PreferredFirst(a.Wanted, a.Group), a.Group)...), nil
+		return a.Entry(membership.ByReplicaIndex(a.Wanted.PreferredFirst(group), group)...), nil
 	case a.Reassigning():
 		return metadata.ReassignEntry{}, errMoving
 	}
@@ -75,7 +78,7 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 	if err != nil {
 		return metadata.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
 	}
-	return a.Entry(backend.ByReplicaIndex(nodes, m.Group)...), nil
+	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
 }
 
 // isHeadedFor reports whether an operator has pinned a partition to members that begin with the nodes of a move.
@@ -85,7 +88,7 @@ func isHeadedFor(v *metadata.View, m backend.PartitionMove) bool {
 	if a.Reassigning() {
 		members = a.Wanted
 	}
-	nodes := backend.PreferredFirst(members, m.Group)
+	nodes := members.PreferredFirst(vsr.GroupID(m.Group))
 	return v.IsPinned(m.Group) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
 }
 
