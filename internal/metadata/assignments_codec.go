@@ -197,6 +197,9 @@ func decodeMembership(s *state, r *reader) {
 	if founders < 1 || founders > vsr.ReplicasMax || s.level < schema.Level4 {
 		r.fail(ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, s.level, vsr.ReplicasMax, schema.Level4)
 	}
+	if r.err != nil {
+		return
+	}
 	at.found(founders, &s.catalog)
 	at.lastMemberID = r.u64()
 
@@ -249,7 +252,9 @@ func (d membershipDecoder) recorded(a Assignment) {
 	if epoch == 0 && (a.Group == metadataGroup || slices.ContainsFunc(members.Slice(), func(m vsr.Member) bool { return m.ID == 0 })) {
 		d.r.fail(ErrCorrupt, "group %d is older than the level, but has stored members in epoch 0", a.Group)
 	}
-	d.checkMembers(a.Group, members)
+	if d.checkMembers(a.Group, members); d.r.err != nil {
+		return
+	}
 	d.s.assignments.dropGroup(a.Group)
 	d.s.assignments.addGroup(a.Group, epoch, members)
 }

@@ -173,6 +173,7 @@ func TestInvalidMembershipSections(t *testing.T) {
 		{"id 2 was not given", members(1, 1, one(0, 2))},
 		{"id 4 was not given", wanted(1, one(1, 4))},
 		{"stored members in epoch 0", members(1, 0, one(0, 0))},
+		{"0 members", func(s *state) { s.assignments.recorded.set(1, "\x01\x00\x00\x00") }},
 		{"4 members", members(1, 1, membership.All(4))},
 		{"2 members", wanted(1, two)},
 		{"cannot go from", wanted(1, one(0, 0))},
