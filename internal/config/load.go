@@ -1,11 +1,9 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -164,7 +162,7 @@ func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) 
 	p := k.at(&l.cfg)
 	if err := assign(p); err != nil {
 		if errors.Is(err, errBadCount) { // The key may accept fewer numbers than its type.
-			err = errWant(intWant + " from " + cmp.Or(k.min, "0") + " to " + cmp.Or(k.max, strconv.Itoa(intMax)))
+			err = wantCount(k.min, k.max)
 		}
 		l.fail(ErrInvalid, k.name, k.mask(shown), source.Where, err.Error())
 		return

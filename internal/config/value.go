@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -20,7 +21,12 @@ const (
 	intWant    = "want a whole number"
 )
 
-var errBadCount = errWant(intWant + " from 0 to " + strconv.Itoa(intMax))
+var errBadCount = wantCount("", "")
+
+// wantCount is the error for a text that is no count. An empty bound stands for that of the type.
+func wantCount(least, most string) error {
+	return errWant(intWant + " from " + cmp.Or(least, "0") + " to " + cmp.Or(most, strconv.Itoa(intMax)))
+}
 
 // setText parses text, such as a variable, a flag or a default from the table, and stores it in the
 // value that p points to. After an error the value is unchanged.
