@@ -73,7 +73,7 @@ func (o *outgoing) run(ctx context.Context) {
 
 func (o *outgoing) keepConnected(ctx context.Context) {
 	pause := backoffMin
-	for o.awaitWanted(ctx) {
+	for o.awaitShouldConnect(ctx) {
 		conn, process, err := o.connect(ctx)
 		o.refused.Store(errors.Is(err, syscall.ECONNREFUSED))
 		if err == nil {
@@ -83,7 +83,7 @@ func (o *outgoing) keepConnected(ctx context.Context) {
 				pause, o.logged = backoffMin, ""
 			}
 		}
-		if ctx.Err() == nil && o.isWanted() {
+		if ctx.Err() == nil && o.shouldConnect() {
 			o.logFailure(err)
 		}
 		if !o.wait(ctx, pause) {

@@ -24,16 +24,16 @@ func (k *link) setVersion(version uint16) {
 	k.version = version
 }
 
-// isWanted reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
+// shouldConnect reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
 // whether the peer knows them.
-func (o *outgoing) isWanted() bool {
+func (o *outgoing) shouldConnect() bool {
 	s := o.link.links.Status(o.link.id)
 	return o.channel <= Bulk || s.Accepted && s.Version >= VersionNodes
 }
 
-// awaitWanted returns false if ctx ends.
-func (o *outgoing) awaitWanted(ctx context.Context) bool {
-	for ctx.Err() == nil && !o.isWanted() {
+// awaitShouldConnect waits until shouldConnect holds. It returns false if ctx ends.
+func (o *outgoing) awaitShouldConnect(ctx context.Context) bool {
+	for ctx.Err() == nil && !o.shouldConnect() {
 		select {
 		case <-ctx.Done():
 		case <-o.retry:

@@ -6,9 +6,9 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// replayWriter writes segments while a start replays the WAL, so that the start keeps to the memory of a running shard; see
-// unwrittenMax. Otherwise all batches since the checkpoint would be in memory at once, including the direct writes behind
-// an unwritten batch. Its methods block.
+// replayWriter writes segments while a start replays the WAL, so that the start keeps to the limits of a running shard:
+// unwrittenMax for a group, and that of the tail cache for all. Otherwise all batches since the checkpoint would be in
+// memory at once, including the direct writes behind an unwritten batch. Its methods block.
 type replayWriter struct {
 	segments *segmentWriter
 	memory   *tailCache
