@@ -76,7 +76,7 @@ type Move struct {
 	Group       uint64   `json:"group"`           // 0 is the metadata
 	Topic       string   `json:"topic,omitempty"` // its full name, if the caller may see it
 	Partition   uint32   `json:"partition"`
-	From        []string `json:"from"`
+	From        []string `json:"from"`            // The preferred primary is the first, also in To.
 	To          []string `json:"to"`              // empty while the state is waiting
 	State       string   `json:"state"`           // waiting, planned, running or cancelled
 	BytesLeft   uint64   `json:"bytes_left"`      // of all new replicas

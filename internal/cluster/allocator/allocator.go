@@ -93,18 +93,19 @@ func roundSize(replicas int) int { return schema.ReplicasPossible(replicas + 1) 
 type Cause uint8
 
 const (
-	CauseNone     Cause = iota
-	CauseLost           // The disk of a member was replaced, or its node has been down for too long.
-	CauseDraining       // The node of a member is draining.
-	CauseCount          // It has too few or too many members.
-	CauseZones          // Too many of its members are in one zone.
-	CauseFull           // The disk of a member is full.
-	CauseUneven         // The node of a member has more replicas, bytes or primaries than another.
-	CausePinned         // An operator has chosen its nodes.
+	CauseNone      Cause = iota
+	CauseLost            // The disk of a member was replaced, or its node has been down for too long.
+	CauseDraining        // The node of a member is draining.
+	CauseCount           // It has too few or too many members.
+	CauseZones           // Too many of its members are in one zone.
+	CauseFull            // The disk of a member is full.
+	CauseUneven          // The node of a member has more replicas or bytes than another.
+	CausePrimaries       // Its preferred primary has more primaries than another member.
+	CausePinned          // An operator has chosen its nodes.
 )
 
 func (c Cause) String() string {
-	return [...]string{"none", "lost replica", "draining node", "number of replicas", "zones", "full disk", "uneven load", "an operator's move"}[c]
+	return [...]string{"none", "lost replica", "draining node", "number of replicas", "zones", "full disk", "uneven load", "uneven primaries", "an operator's move"}[c]
 }
 
 // Wait says what a group or a node waits for. It completes the sentence "it waits for".

@@ -436,9 +436,10 @@ func TestTopicSpreadsBeforeTheLoadCounts(t *testing.T) {
 }
 
 func TestNewPartitionsHaveManySetsOfNodes(t *testing.T) {
-	w, sets := newWorld(t, unzoned(9)...), map[string]bool{}
+	w, sets := newWorld(t, unzoned(9)...), map[membership.NodeSet]bool{}
+	w.differSlightly()
 	for _, nodes := range w.in.ChooseNodes(w.m.View(), []metadata.NewPartitions{{Count: 90}}) {
-		sets[fmt.Sprint(nodes)] = true
+		sets[membership.SetOf(nodes...)] = true
 	}
 	if len(sets) < 30 {
 		t.Errorf("90 partitions have %d sets of nodes", len(sets))

@@ -35,11 +35,17 @@ func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (
 		topic, ofTopic := topicOf(v, t)
 		size := roundSize(in.Replicas(topic, len(c.staying)))
 		var members [][]membership.NodeID
-		for range t.Count {
+		for i := range t.Count {
 			// Ties that always fell the same way would make a few fixed sets of nodes, and a repair could use only one.
 			seed := v.GroupsIssued() + uint64(len(all)+len(members))
+			// Loads are rarely equal, so they would have that effect too. They only need to decide who gets the remainder.
+			isRemainder := t.Count-i <= len(c.staying)
 			order := func(a, b *node) int {
-				return cmp.Or(ofTopic.replicas[a.ID]-ofTopic.replicas[b.ID], c.byLevel(a, b), cmp.Compare(scatter(seed, a), scatter(seed, b)))
+				byLoad := 0
+				if isRemainder {
+					byLoad = c.byLevel(a, b)
+				}
+				return cmp.Or(ofTopic.replicas[a.ID]-ofTopic.replicas[b.ID], byLoad, cmp.Compare(scatter(seed, a), scatter(seed, b)))
 			}
 			var chosen []*node
 			for _, candidates := range [][]*node{suitable, up, c.staying} {

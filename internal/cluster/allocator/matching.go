@@ -19,7 +19,7 @@ type matching struct {
 }
 
 func (m *matching) compare(a, b *node) int {
-	return cmp.Or(m.ofTopic[a.ID]-m.ofTopic[b.ID], byPrimaries(a, b))
+	return cmp.Or(m.ofTopic[a.ID]-m.ofTopic[b.ID], a.primaries-b.primaries)
 }
 
 // add chooses the primary of a partition, and may change earlier choices. A breadth-first search finds the node with the fewest

@@ -1,6 +1,7 @@
 package allocator
 
 import (
+	"cmp"
 	"slices"
 
 	"galgo/internal/membership"
@@ -15,20 +16,6 @@ import (
 func preferring(primary membership.NodeID, nodes []membership.NodeID, group vsr.GroupID) []membership.NodeID {
 	at := slices.Index(nodes, primary)
 	return membership.ByReplicaIndex(slices.Concat(nodes[at:], nodes[:at]), group)
-}
-
-// orderMoved returns the order for the wanted members of a partition. The member with the fewest primaries of other
-// partitions becomes the preferred one, and the current one wins a tie.
-func (r *round) orderMoved(g *group, wanted []*node) []membership.NodeID {
-	group := vsr.GroupID(g.Group)
-	current := r.byID[g.Recorded.Preferred(group)]
-	current.primaries--
-	primary := slices.MinFunc(wanted, byPrimaries)
-	if slices.Contains(wanted, current) && current.primaries == primary.primaries {
-		primary = current
-	}
-	primary.primaries++
-	return preferring(primary.ID, idsOf(wanted), group)
 }
 
 // orderNew returns the order for the members of new partitions of one topic, whose groups count up from first. The nodes
@@ -48,36 +35,68 @@ func (c *cluster) orderNew(first vsr.GroupID, members [][]membership.NodeID, ofT
 	return members
 }
 
-// unevenPrimariesMin is a difference between the primaries of two nodes that is always tolerated, so that deleting a few
-// partitions moves no others.
+// topicOnNode is the key of round.topicPrimaries.
+type topicOnNode struct {
+	topic *metadata.Topic
+	node  *node
+}
+
+func (r *round) countPrimary(g *group, primary *node, add int) {
+	primary.primaries += add
+	r.topicPrimaries[topicOnNode{g.topic, primary}] += add
+}
+
+// orderMoved returns the order for the wanted members of a partition. The preferred primary is the member with the fewest
+// other primaries of the topic, and then of all topics. The current one wins a tie.
+func (r *round) orderMoved(g *group, wanted []*node) []membership.NodeID {
+	compare := func(a, b *node) int {
+		return cmp.Or(r.topicPrimaries[topicOnNode{g.topic, a}]-r.topicPrimaries[topicOnNode{g.topic, b}], a.primaries-b.primaries)
+	}
+	current := r.preferredOf(g)
+	r.countPrimary(g, current, -1)
+	primary := slices.MinFunc(wanted, compare)
+	if slices.Contains(wanted, current) && compare(current, primary) == 0 {
+		primary = current
+	}
+	r.countPrimary(g, primary, 1)
+	return preferring(primary.ID, idsOf(wanted), vsr.GroupID(g.Group))
+}
+
+func (r *round) preferredOf(g *group) *node {
+	return r.byID[futureMembers(g.Assignment).Preferred(vsr.GroupID(g.Group))]
+}
+
+// unevenPrimariesMin is a difference between the primaries of two nodes that is always tolerated, so that deleting or moving
+// a few partitions moves no others.
 const unevenPrimariesMin = 2
 
-// evenPrimaries reorders the members of partitions whose preferred primary has many more than another member. That copies
-// nothing. It waits for all other moves, because those choose their primaries too.
+// evenPrimaries reorders the members of partitions whose preferred primary has many more primaries than another member, of
+// the topic or in total. That copies nothing. It waits for all other moves, because those choose their primaries too.
+//
+// Each move lowers the sum of the squares of the topic's counts, or keeps it and lowers that of the totals. So the moves end.
 func (r *round) evenPrimaries() {
-	ready := filter(r.nodes, (*node).ready)
-	if len(ready) == 0 || len(r.Requests) > 0 || r.view.CountReassignments() > 0 {
+	ready := len(filter(r.nodes, (*node).ready))
+	if ready == 0 || len(r.Requests) > 0 || r.view.CountReassignments() > 0 {
 		return
 	}
-	tolerated := max(int(r.Limits.Uneven*float64(len(r.groups)-1)/float64(len(ready))), unevenPrimariesMin)
-	exceeds := func(source *node, others []*node) bool {
-		return source.primaries-slices.MinFunc(others, byPrimaries).primaries > tolerated
+	tolerated := func(partitions int) int {
+		return max(int(r.Limits.Uneven*float64(partitions)/float64(ready)), unevenPrimariesMin)
 	}
-	slices.SortStableFunc(ready, func(a, b *node) int { return byPrimaries(b, a) })
-	for _, source := range ready {
-		for g := range source.candidates(r.view.Op()) {
-			if r.opIsFull() || !exceeds(source, ready) {
-				break
-			}
-			if g.requested || g.Disputed || g.Recorded.Preferred(vsr.GroupID(g.Group)) != source.ID || r.view.IsPinned(g.Group) {
-				continue
-			}
-			members := filter(r.holders(g.Recorded), (*node).ready)
-			if size := g.Recorded.Len(); size == roundSize(size) && len(members) == size && exceeds(source, members) {
-				r.request(g, members, CauseUneven)
-			}
+	var buffer [5]*node
+	for i := 0; i < len(r.groups) && !r.opIsFull(); i++ {
+		g := &r.groups[i]
+		members, size := r.appendHolders(buffer[:0], g.Recorded), g.Recorded.Len()
+		if g.isMetadata() || g.Disputed || size != roundSize(size) || len(members) < size ||
+			slices.ContainsFunc(members, func(n *node) bool { return !n.ready() }) {
+			continue
+		}
+		source := r.preferredOf(g)
+		helps := func(target *node) bool {
+			ofTopic := r.topicPrimaries[topicOnNode{g.topic, source}] - r.topicPrimaries[topicOnNode{g.topic, target}]
+			return ofTopic > tolerated(int(g.topic.Partitions)) || ofTopic > 0 && source.primaries-target.primaries > tolerated(len(r.groups)-1)
+		}
+		if slices.ContainsFunc(members, helps) && !r.view.IsPinned(g.Group) {
+			r.request(g, members, CausePrimaries)
 		}
 	}
 }
-
-func byPrimaries(a, b *node) int { return a.primaries - b.primaries }

@@ -97,9 +97,56 @@ func unevenWorld(t *testing.T, partitions int) (w *world, groups []uint64) {
 
 func TestPrimariesEvenOutWithoutCopies(t *testing.T) {
 	w, _ := unevenWorld(t, 30)
+	requested := w.decide().Requests[0]
+	if running := w.decide().WaitingGroups[0]; requested.Cause != CausePrimaries || running.Cause != CausePrimaries {
+		t.Errorf("the cause of a move is %q, and %q while it runs", requested.Cause, running.Cause)
+	}
 	w.converge()
 	if counts := w.primaries(); spread(counts) > unevenPrimariesMin || w.copied > 0 || w.requests > 20 {
 		t.Errorf("the nodes have %d primaries after %d moves, which have copied %d bytes", counts, w.requests, w.copied)
+	}
+}
+
+func TestEveningTheTotalsKeepsATopicEven(t *testing.T) {
+	w, _ := unevenWorld(t, 30)
+	topic := w.create(24, each(gib))
+	if w.converge(); spread(w.primaries(topic...)) > 0 {
+		t.Errorf("the nodes have %d primaries of the topic", w.primaries(topic...))
+	}
+}
+
+func TestTopicsEvenOutWhileTheTotalsAreEven(t *testing.T) {
+	w := newWorld(t, unzoned(3)...)
+	topics := [][]uint64{w.create(12, each(gib)), w.create(12, each(gib)), w.create(12, each(gib))}
+	op := metadata.ReassignOp{Step: metadata.ReassignRequest}
+	for i, groups := range topics {
+		for _, group := range groups {
+			nodes := []membership.NodeID{membership.NodeID(i), membership.NodeID(i+1) % 3, membership.NodeID(i+2) % 3}
+			op.Groups = append(op.Groups, w.assignment(group).Entry(membership.ByReplicaIndex(nodes, vsr.GroupID(group))...))
+		}
+	}
+	w.apply(schema.OperationReassign, op.Encode())
+	w.converge()
+	for _, groups := range topics {
+		if counts := w.primaries(groups...); spread(counts) > unevenPrimariesMin {
+			t.Errorf("the nodes have %d primaries of a topic", counts)
+		}
+	}
+}
+
+func TestSurvivorsShareThePrimariesOfANode(t *testing.T) {
+	const nodes, led = 6, 100
+	w := newWorld(t, unzoned(nodes)...)
+	w.differSlightly()
+	var inherited [nodes][nodes]int
+	for _, group := range w.create(nodes*led, each(0)) {
+		ranking := slices.Collect(w.assignment(group).Recorded.Ranking(vsr.GroupID(group)))
+		inherited[ranking[0]][ranking[1]]++
+	}
+	for node, counts := range inherited {
+		if slices.Max(counts[:]) > 2*led/(nodes-1) {
+			t.Errorf("the primaries of node %d go to %d", node, counts)
+		}
 	}
 }
 

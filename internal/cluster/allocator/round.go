@@ -12,8 +12,9 @@ import (
 type group struct {
 	metadata.Assignment
 	GroupReport
-	size      int  // the number of members that it should have, before it is rounded
-	requested bool // in this round
+	topic     *metadata.Topic // nil for the metadata
+	size      int             // the number of members that it should have, before it is rounded
+	requested bool            // in this round
 }
 
 func (g *group) isMetadata() bool { return g.Group == uint64(vsr.MetadataGroup) }
@@ -23,23 +24,26 @@ type round struct {
 	*cluster
 	Decision
 	groups []group
-	outage bool
+	// topicPrimaries is like node.primaries, for each topic.
+	topicPrimaries map[topicOnNode]int
+	outage         bool
 	// backlog is set if an urgent reassignment waits for other copies, with which evening the load would compete.
 	backlog bool
 }
 
 func newRound(v *metadata.View, in *Input) *round {
-	r := &round{cluster: newCluster(v, in)}
+	r := &round{cluster: newCluster(v, in), topicPrimaries: map[topicOnNode]int{}}
 	r.outage = r.inOutage()
-	sizes := []int{schema.ReplicasPossible(len(r.staying))} // in the order of View.Assignments
+	sizes, topics := []int{schema.ReplicasPossible(len(r.staying))}, []*metadata.Topic{nil} // in the order of View.Assignments
 	for s := range v.Streams() {
 		for t := range v.Topics(s) {
 			sizes = append(sizes, slices.Repeat([]int{in.Replicas(t, len(r.staying))}, int(t.Partitions))...)
+			topics = append(topics, slices.Repeat([]*metadata.Topic{t}, int(t.Partitions))...)
 		}
 	}
 	r.groups = make([]group, 0, len(sizes))
 	for a := range v.Assignments() {
-		r.groups = append(r.groups, group{Assignment: a, GroupReport: in.Group(a.Group), size: sizes[len(r.groups)]})
+		r.groups = append(r.groups, group{Assignment: a, GroupReport: in.Group(a.Group), topic: topics[len(r.groups)], size: sizes[len(r.groups)]})
 		if g := &r.groups[len(r.groups)-1]; !g.isMetadata() { // Every node has the metadata, so its voters are no load.
 			r.addPartition(g)
 		}
@@ -58,7 +62,7 @@ func (r *round) addPartition(g *group) {
 			n.partitions = append(n.partitions, g)
 		}
 	}
-	r.byID[futureMembers(g.Assignment).Preferred(vsr.GroupID(g.Group))].primaries++
+	r.countPrimary(g, r.preferredOf(g), 1)
 	if g.Reassigning() && !g.Cancelled {
 		r.account(g, r.holders(g.Wanted))
 	}
@@ -155,6 +159,8 @@ func (r *round) causeOfReassignment(g *group) Cause {
 		return CausePinned
 	case cause != CauseNone:
 		return cause
+	case g.Wanted.Set() == g.Recorded.Set():
+		return CausePrimaries
 	case slices.ContainsFunc(r.holders(g.Recorded), leavesFullDisk):
 		return CauseFull
 	}

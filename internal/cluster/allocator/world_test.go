@@ -143,6 +143,14 @@ func (w *world) setUp(up bool, ids ...membership.NodeID) {
 	}
 }
 
+// differSlightly gives each disk another use, as real ones have.
+func (w *world) differSlightly() {
+	for n := range w.m.View().Nodes() {
+		w.foreign[n.ID] = 4096 * uint64(n.ID)
+	}
+	w.decide()
+}
+
 func (w *world) pass(d time.Duration) { w.in.Now = w.in.Now.Add(d) }
 
 func (w *world) assignment(group uint64) metadata.Assignment {

@@ -192,7 +192,7 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 	}
 	list.Moves, list.Stalled = append(append([]backend.Move{}, stalled...), others...), len(stalled)
 	list.Total, list.Moves = len(list.Moves), list.Moves[:min(len(list.Moves), groupsListed)]
-	add := func(group uint64, to membership.NodeSet, state string, cause allocator.Cause, waitsFor string) {
+	add := func(group uint64, to membership.List, state string, cause allocator.Cause, waitsFor string) {
 		a, _ := c.view.Assignment(group)
 		if a.Reassigning() {
 			return
@@ -201,8 +201,8 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 		if list.Total <= groupsListed {
 			size := in.Group(group).Bytes
 			list.Moves = append(list.Moves, backend.Move{
-				Group: group, From: c.names(a.Recorded.Set()), To: c.names(to), State: state, Cause: cause.String(), WaitsFor: waitsFor,
-				Bytes: size, BytesLeft: size * uint64(to.Minus(a.Recorded.Set()).Len()),
+				Group: group, From: c.memberNames(a.Recorded, group), To: c.memberNames(to, group), State: state, Cause: cause.String(), WaitsFor: waitsFor,
+				Bytes: size, BytesLeft: size * uint64(to.Set().Minus(a.Recorded.Set()).Len()),
 			})
 		}
 	}
@@ -211,10 +211,10 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 		next = "galgo cluster balance resume"
 	}
 	for _, r := range d.Requests {
-		add(r.Group, membership.SetOf(r.Nodes...), backend.MovePlanned, r.Cause, next)
+		add(r.Group, membership.NewList(r.Nodes...), backend.MovePlanned, r.Cause, next)
 	}
 	for _, w := range d.WaitingGroups {
-		add(w.Group, membership.NodeSet{}, backend.MoveWaiting, w.Cause, string(w.For))
+		add(w.Group, membership.List{}, backend.MoveWaiting, w.Cause, string(w.For))
 	}
 	for a := range s.assignments(c.view) {
 		if a.Group != uint64(vsr.MetadataGroup) && c.isUnderReplicated(a) {
@@ -229,7 +229,7 @@ func (c *replicaStates) running(a metadata.Assignment, in *allocator.Input, wait
 	report := in.Group(a.Group)
 	idle := in.Now.Sub(report.Progress)
 	m := backend.Move{
-		Group: a.Group, From: c.names(a.Recorded.Set()), To: c.names(a.Wanted.Set()), State: backend.MoveRunning, Bytes: report.Bytes,
+		Group: a.Group, From: c.memberNames(a.Recorded, a.Group), To: c.memberNames(a.Wanted, a.Group), State: backend.MoveRunning, Bytes: report.Bytes,
 		Stalled: idle >= in.Limits.Stall, IdleSeconds: uint64(idle.Seconds()), Cause: wait.Cause.String(), WaitsFor: c.obstacle(a, report),
 	}
 	m.BytesLeft, _ = c.bytesLeft(a, report.Bytes)

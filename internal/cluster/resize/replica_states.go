@@ -83,6 +83,15 @@ func (c *replicaStates) names(nodes membership.NodeSet) []string {
 	return names
 }
 
+// memberNames begins with the preferred primary of a partition, because a move may change only that.
+func (c *replicaStates) memberNames(members membership.List, group uint64) []string {
+	names := []string{}
+	for _, id := range members.PreferredFirst(vsr.GroupID(group)) {
+		names = append(names, c.name(id))
+	}
+	return names
+}
+
 // hasEntered reports whether a group is in the epoch after the recorded one.
 func (c *replicaStates) hasEntered(a metadata.Assignment) bool {
 	for id := range a.Nodes().Nodes() {

@@ -184,9 +184,9 @@ func (s *Service) noteMoves(v *metadata.View, requests []allocator.Request, now 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range requests {
-		a, _ := v.Assignment(r.Group)
-		if added := membership.SetOf(r.Nodes...).Minus(a.Recorded.Set()); r.Cause >= allocator.CauseFull && !added.Empty() {
-			s.moved[r.Group] = move{now, s.moved[r.Group].to.Union(added)}
+		if r.Cause == allocator.CauseFull || r.Cause == allocator.CauseUneven {
+			a, _ := v.Assignment(r.Group)
+			s.moved[r.Group] = move{now, s.moved[r.Group].to.Union(membership.SetOf(r.Nodes...).Minus(a.Recorded.Set()))}
 		}
 	}
 }
