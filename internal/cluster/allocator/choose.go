@@ -10,9 +10,9 @@ import (
 )
 
 // ChooseNodes is a metadata.ChooseNodes. It takes different zones first, then the nodes with the fewest replicas of the
-// topic, then those with the lowest load. A node that is down, joining or full is chosen only if the others, or their
-// zones, do not suffice. It returns nil if too few nodes are not draining. The order of the chosen nodes spreads the
-// preferred primaries.
+// topic, and for its last partitions then those with the lowest load. A node that is down, joining or full is chosen only
+// if the others, or their zones, do not suffice. It returns nil if too few nodes are not draining. The order of the chosen
+// nodes spreads the preferred primaries.
 //
 // It does not call Input.Group, and visits only the partitions of these topics.
 func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (all [][]membership.NodeID) {

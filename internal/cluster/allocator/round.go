@@ -121,8 +121,10 @@ func (r *round) opIsFull() bool           { return len(r.Requests) == metadata.R
 
 func (r *round) request(g *group, wanted []*node, cause Cause) {
 	g.requested = true
-	members := idsOf(wanted)
-	if !g.isMetadata() {
+	var members []membership.NodeID
+	if g.isMetadata() {
+		members = idsOf(wanted)
+	} else {
 		r.account(g, wanted)
 		members = r.orderMoved(g, wanted)
 	}
