@@ -224,8 +224,8 @@ func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
 	case slices.ContainsFunc(objects, func(name string) bool { return store.deleted[name] }):
 		// The backup can expire between the check of its objects and the op that begins the restore.
-	case !store.spoilsReads && c.unmounted == c.w.cover.StoresEmpty:
-		c.w.fail("restore", "restore %d fails, although the store has always had its backup: %s", r.Number, r.Failure)
+	case !store.spoilsReads && c.w.cover.StoresEmpty-c.unmounted < 2: // A second loss of the mount can hide an object from both reads.
+		c.w.fail("restore", "restore %d fails, although the store has its backup: %s", r.Number, r.Failure)
 	}
 }
 

@@ -79,9 +79,11 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byte, err error) {
 	for retry := (backoff{}); ; {
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
-			blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+			blocks, err = readConfirmingAbsence(ctx, e.source.Series, func() ([][]byte, error) {
+				return e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+			})
 		}
-		if err = explainMissing(ctx, e.source.Series, err); err == nil || archive.IsPermanent(err) {
+		if err == nil || archive.IsPermanent(err) {
 			return blocks, err
 		}
 		if ctx.Err() != nil || !r.pause(ctx, &retry, err) {
@@ -90,17 +92,19 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 	}
 }
 
-// explainMissing returns the error of a read. That of a missing object is not permanent if the store has no backup of the
-// series at all, as a directory whose mount has gone: the newest backup never expires.
-func explainMissing(ctx context.Context, s *archive.Series, missing error) error {
-	if !errors.Is(missing, objstore.ErrNotFound) {
-		return missing
+// readConfirmingAbsence calls read, and reports a missing object only if it is still missing after the store has listed a
+// backup of the series. The newest backup never expires, so a store without any is a directory that is not mounted, and
+// that error is not permanent.
+func readConfirmingAbsence[T any](ctx context.Context, s *archive.Series, read func() (T, error)) (T, error) {
+	result, err := read()
+	if !errors.Is(err, objstore.ErrNotFound) {
+		return result, err
 	}
 	switch manifests, err := s.List(ctx, archive.Manifests); {
 	case err != nil:
-		return err
+		return result, err
 	case len(manifests) == 0:
-		return fmt.Errorf("the store has no backup of series %v any more; if it is a directory, check that it is mounted", s.ID())
+		return result, fmt.Errorf("the store has no backup of series %v any more; if it is a directory, check that it is mounted", s.ID())
 	}
-	return missing
+	return read() // The mount may have returned between the first read and the list.
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -177,6 +178,26 @@ func TestImportWaitsForStoreAndDisk(t *testing.T) {
 			c.wantMessages(g[0], h.messages)
 		})
 	}
+}
+
+// remounted is a store whose mount returns just before a list.
+type remounted struct{ *memstore.Store }
+
+func (s remounted) List(ctx context.Context, dir string) ([]objstore.Entry, error) {
+	s.SetFaults(memstore.Faults{})
+	return s.Store.List(ctx, dir)
+}
+
+func TestImportOutlastsAMountThatReturnsAfterARead(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		c, g := newEngines(t, 1, 1, nil)
+		h := newHistory(t, 0, 0).sent(3, 10)
+		series, err := archive.Open(t.Context(), remounted{h.store}, 1, nil)
+		h.must(err)
+		h.store.SetFaults(memstore.Faults{Empty: true})
+		c.mustFinish(c.runOn(0, Task{Group: g[0], From: &Source{Series: series, Partition: &h.Partition}}))
+		c.wantMessages(g[0], h.messages)
+	})
 }
 
 func TestImportFailsForGood(t *testing.T) {

@@ -139,9 +139,8 @@ func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (p
 	if err != nil {
 		return false, fmt.Errorf("%v: %w; every node needs the same store settings, and a directory must be one shared mount", store, err)
 	}
-	t, err := readTimeline(ctx, store, series, source)
+	t, err := readConfirmingAbsence(ctx, series, func() (timeline, error) { return readTimeline(ctx, store, series, source) })
 	if err != nil {
-		err = explainMissing(ctx, series, err)
 		return archive.IsPermanent(err), err
 	}
 	w.plan, err = newPlan(t, source, w.o.Metadata.View())
