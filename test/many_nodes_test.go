@@ -31,17 +31,7 @@ var manyNodes, manyPartitions = fromEnv("GALGO_VIRTUAL_NODES", 7), fromEnv("GALG
 // prints the figures of docs/measurements.md.
 func TestManyNodesInVirtualTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &manyNodeCluster{virtual: &virtual{t: t, net: memnet.New(250 * time.Microsecond), began: time.Now()}}
-		defer m.endAll()
-		m.join()
-		m.serves(0)
-		m.admin = m.dial(0)
-		defer m.admin.Close()
-		m.await("the level is raised", func() bool { return m.admin.Admin().UpgradeCluster(t.Context()) == nil })
-		for range manyNodes - 1 {
-			m.join()
-		}
-		m.settle()
+		m := newManyNodeCluster(t, manyNodes)
 		empty := m.measureRest("without partitions")
 		createPartitions(t, m.admin, manyPartitions)
 		sendToEvery(t, m.admin, manyPartitions, 1)
@@ -60,6 +50,22 @@ type manyNodeCluster struct {
 	*virtual
 	admin *client.Client
 	sent  []*traffic // by node
+}
+
+// newManyNodeCluster returns when all nodes are active.
+func newManyNodeCluster(t *testing.T, nodes int) *manyNodeCluster {
+	m := &manyNodeCluster{virtual: &virtual{t: t, net: memnet.New(250 * time.Microsecond), began: time.Now()}}
+	t.Cleanup(m.endAll)
+	m.join()
+	m.serves(0)
+	m.admin = m.dial(0)
+	t.Cleanup(func() { m.admin.Close() })
+	m.await("the level is raised", func() bool { return m.admin.Admin().UpgradeCluster(t.Context()) == nil })
+	for range nodes - 1 {
+		m.join()
+	}
+	m.settle()
+	return m
 }
 
 // traffic is what a node has sent to the others.

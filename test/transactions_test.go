@@ -318,7 +318,14 @@ func TestTransactionsWhilePartitionsMove(t *testing.T) {
 			partition := round % queuePartitions
 			leaving := cmp.Or(placeOf(partition).Primary, "n0")
 			others := slices.DeleteFunc([]string{"n0", "n1", "n2", "n3"}, func(name string) bool { return name == leaving })
-			check(t, admin.Admin().MovePartition(t.Context(), client.PartitionMove{Stream: stream, Topic: topic, Partition: uint32(partition), Nodes: others}))
+			until(t, "the move has begun", func() bool {
+				err := admin.Admin().MovePartition(t.Context(), client.PartitionMove{Stream: stream, Topic: topic, Partition: uint32(partition), Nodes: others})
+				if code, _ := galgo.CodeOf(err); code == galgo.CodeLifecycleBusy { // On a slow machine, the cluster's own move outlasts the server's wait.
+					return false
+				}
+				check(t, err)
+				return true
+			})
 			until(t, "the move has ended", func() bool { return !slices.Contains(placeOf(partition).Replicas, leaving) })
 			h.awaitCommits(100)
 		})

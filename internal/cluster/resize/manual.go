@@ -3,10 +3,13 @@ package resize
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
+	"time"
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/membership"
@@ -22,13 +25,53 @@ const SubjectElect uint8 = 40
 const electionsMax = 1000
 
 var (
-	errMoving    = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved already; wait for that, or cancel it")
+	errMoving    = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved already, and galgo cluster moves says why; wait for that, or cancel it")
 	errNotMoving = galgo.Errorf(galgo.CodeResourceNotFound, "the partition is not being moved")
 	errDeleted   = galgo.Errorf(galgo.CodePartitionNotFound, "the partition has been deleted")
 )
 
-// Move implements backend.Mover.
+// moveWaitMax is how long a request waits for the end of a reassignment that no operator has asked for.
+const moveWaitMax = 5 * time.Second
+
+// Move implements backend.Mover. An operator cannot know when the allocator begins a reassignment, and those with little
+// or nothing to copy end at once. So a request that meets one is retried after it.
 func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []error {
+	errs := s.tryMoves(ctx, moves)
+	for deadline := s.o.Clock.Now().Add(moveWaitMax); s.o.Clock.Now().Before(deadline); {
+		var indexes []int
+		var refused []backend.PartitionMove
+		for i, m := range moves {
+			if errors.Is(errs[i], errMoving) && !s.o.Engine.View().IsPinned(m.Group) {
+				indexes, refused = append(indexes, i), append(refused, m)
+			}
+		}
+		if len(refused) == 0 || !s.awaitReassignments(ctx, refused, deadline) {
+			break
+		}
+		for i, err := range s.tryMoves(ctx, refused) {
+			errs[indexes[i]] = err
+		}
+	}
+	return errs
+}
+
+// awaitReassignments waits until none of the partitions has a reassignment, or until the deadline. It returns false if ctx
+// has ended.
+func (s *Service) awaitReassignments(ctx context.Context, of []backend.PartitionMove, deadline time.Time) bool {
+	isReassigning := func(m backend.PartitionMove) bool {
+		a, _ := s.o.Engine.View().Assignment(m.Group)
+		return a.Reassigning()
+	}
+	for clock.Sleep(ctx, s.o.Clock, s.o.Interval/recordsPerInterval) {
+		if !slices.ContainsFunc(of, isReassigning) || !s.o.Clock.Now().Before(deadline) {
+			return true
+		}
+	}
+	return false
+}
+
+// tryMoves returns errMoving for each partition that is on its way to other nodes.
+func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) []error {
 	v, in, _ := s.survey(ctx)
 	if v.Level() < schema.Level4 {
 		return slices.Repeat([]error{galgo.Errorf(galgo.CodeFeatureUnavailable, "partitions move only from level %d on; run galgo cluster upgrade", schema.Level4)}, len(moves))
