@@ -59,9 +59,11 @@ test('the overview shows zones, a draining node and its moves, and resumes them'
   await tab.sees(/node-b leader healthy \S+ west 2 .*No replica has to move/);
 
   // A move counts as stalled only after ten minutes.
-  const moves = { ...(await second.ask('GET', '/v1/cluster/moves')), stalled: 2 };
+  const reorder = { group: 7, from: ['a', 'b', 'c'], to: ['b', 'c', 'a'], state: 'running', bytes_left: 0, waits_for: 'its members' };
+  const moves = { ...(await second.ask('GET', '/v1/cluster/moves')), stalled: 2, moves: [reorder] };
   await tab.page.route(/v1\/cluster\/moves/, (route) => route.fulfill({ json: moves }));
   await tab.sees(/^(?!.*All is well).*No progress in 2 moves/);
+  await tab.sees(/Group 7 a as primary b as primary running/);
 });
 
 // A headless browser never hides a tab, so the page is told what a browser would tell it.

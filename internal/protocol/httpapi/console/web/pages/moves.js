@@ -44,8 +44,15 @@ const subject = ({ group, topic, partition }) => {
   return topic ? `${label(topic)}, partition ${partition}` : `Group ${group}`;
 };
 
-/** @type {(names: string[], without: string[]) => string} */
-const others = (names, without) => label(names.filter((name) => !without.includes(name)).join(', ')) || '–';
+/**
+ * Returns the nodes that only the first list has. If both have the same nodes, only the preferred primary moves.
+ * @type {(names: string[], without: string[]) => string}
+ */
+const others = (names, without) => {
+  const only = names.filter((name) => !without.includes(name));
+  if (only.length > 0) return label(only.join(', '));
+  return names.length === without.length ? `${label(names[0])} as primary` : '–';
+};
 
 /** @param {Move} move */
 const state = ({ state, stalled, idle_seconds: idle }) =>
