@@ -62,7 +62,7 @@ func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (
 		}
 		// Ops in the pipeline may shift the ids. That rotates the preferred primary of each partition to its next member.
 		first := vsr.GroupID(v.GroupsIssued()) + vsr.GroupID(len(all)) + 1
-		all = append(all, c.orderNew(first, members, ofTopic.primaries)...)
+		all = append(all, c.choosePrimaries(first, members, ofTopic.primaries)...)
 	}
 	return all
 }

@@ -12,15 +12,15 @@ import (
 // The preferred primary of a group follows from its id and the order of its members. So the allocator spreads the
 // primaries by choosing that order. The ids alone spread them only if every node has every partition.
 
-// preferring rotates the nodes of a group so that one of them is its preferred primary.
-func preferring(primary membership.NodeID, nodes []membership.NodeID, group vsr.GroupID) []membership.NodeID {
+// withPreferredPrimary rotates the nodes of a group so that one of them is its preferred primary.
+func withPreferredPrimary(primary membership.NodeID, nodes []membership.NodeID, group vsr.GroupID) []membership.NodeID {
 	at := slices.Index(nodes, primary)
 	return membership.ByReplicaIndex(slices.Concat(nodes[at:], nodes[:at]), group)
 }
 
-// orderNew returns the order for the members of new partitions of one topic, whose groups count up from first. The nodes
+// choosePrimaries returns the order for the members of new partitions of one topic, whose groups count up from first. The nodes
 // get primaries of the topic as evenly as the members allow, and the rest goes to those with the fewest of all topics.
-func (c *cluster) orderNew(first vsr.GroupID, members [][]membership.NodeID, ofTopic [metadata.NodesMax]int) [][]membership.NodeID {
+func (c *cluster) choosePrimaries(first vsr.GroupID, members [][]membership.NodeID, ofTopic [metadata.NodesMax]int) [][]membership.NodeID {
 	m := matching{byID: &c.byID, members: members, ofTopic: ofTopic}
 	for p, nodes := range members {
 		// Ties keep the order of the ids. If every node has every partition, that shares out the primaries of a failed node best.
@@ -29,7 +29,7 @@ func (c *cluster) orderNew(first vsr.GroupID, members [][]membership.NodeID, ofT
 	}
 	for primary, partitions := range m.led {
 		for _, p := range partitions {
-			members[p] = preferring(membership.NodeID(primary), members[p], first+vsr.GroupID(p))
+			members[p] = withPreferredPrimary(membership.NodeID(primary), members[p], first+vsr.GroupID(p))
 		}
 	}
 	return members
@@ -46,9 +46,9 @@ func (r *round) countPrimary(g *group, primary *node, add int) {
 	r.topicPrimaries[topicOnNode{g.topic, primary}] += add
 }
 
-// orderMoved returns the order for the wanted members of a partition. The preferred primary is the member with the fewest
+// choosePrimary returns the order for the wanted members of a partition. The preferred primary is the member with the fewest
 // other primaries of the topic, and then of all topics. The current one wins a tie.
-func (r *round) orderMoved(g *group, wanted []*node) []membership.NodeID {
+func (r *round) choosePrimary(g *group, wanted []*node) []membership.NodeID {
 	compare := func(a, b *node) int {
 		return cmp.Or(r.topicPrimaries[topicOnNode{g.topic, a}]-r.topicPrimaries[topicOnNode{g.topic, b}], a.primaries-b.primaries)
 	}
@@ -59,7 +59,7 @@ func (r *round) orderMoved(g *group, wanted []*node) []membership.NodeID {
 		primary = current
 	}
 	r.countPrimary(g, primary, 1)
-	return preferring(primary.ID, idsOf(wanted), vsr.GroupID(g.Group))
+	return withPreferredPrimary(primary.ID, idsOf(wanted), vsr.GroupID(g.Group))
 }
 
 func (r *round) preferredOf(g *group) *node {

@@ -126,7 +126,7 @@ func (r *round) request(g *group, wanted []*node, cause Cause) {
 		members = idsOf(wanted)
 	} else {
 		r.account(g, wanted)
-		members = r.orderMoved(g, wanted)
+		members = r.choosePrimary(g, wanted)
 	}
 	r.Requests = append(r.Requests, Request{g.Entry(members...), cause})
 }
