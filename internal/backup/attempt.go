@@ -112,21 +112,33 @@ func (a *attempt) fillRandom(b []byte) {
 	}
 }
 
-// loadBase reads the index from which extents are taken over, unless this process has written it.
-func (a *attempt) loadBase(ctx context.Context) (err error) {
-	if a.base.stored, err = a.series.StoredPacks(ctx); err != nil || a.base.Index != nil {
-		return err
+// errBaseLacksPack makes loadBase list the packs again, before the attempt does without one.
+var errBaseLacksPack = fmt.Errorf("a pack of the previous backup: %w", objstore.ErrNotFound)
+
+// loadBase lists the packs, and reads the index from which extents are taken over, unless this process has written it.
+func (a *attempt) loadBase(ctx context.Context) error {
+	if a.base.Index == nil && a.records.Base == (metadata.BackupObject{}) {
+		a.base.Index = &archive.Index{}
 	}
-	a.base.Index = &archive.Index{}
-	if a.records.Base == (metadata.BackupObject{}) {
+	err := a.series.ConfirmAbsence(ctx, func() (err error) {
+		if a.base.stored, err = a.series.StoredPacks(ctx); err == nil && a.base.Index == nil {
+			a.base.Index, err = a.series.ReadIndex(ctx, archive.Object(a.records.Base))
+		}
+		if err != nil {
+			return err
+		}
+		for e := range a.base.Extents() {
+			if !a.base.stored[e.Pack] {
+				return errBaseLacksPack
+			}
+		}
 		return nil
-	}
-	x, err := a.series.ReadIndex(ctx, archive.Object(a.records.Base))
+	})
 	switch {
-	case err == nil:
-		a.base.Index = x
-	case archive.IsPermanent(err):
+	case errors.Is(err, errBaseLacksPack): // The plan uploads its messages again.
+	case a.base.Index == nil && archive.IsPermanent(err):
 		a.Log.Warn("cannot read the index of the previous backup; uploading everything again", "err", err)
+		a.base.Index = &archive.Index{}
 	default:
 		return err
 	}

@@ -29,6 +29,14 @@ func (s *scrubber) scrub(ctx context.Context, series *archive.Series, from base,
 		if s.cursor = pack.Random + 1; !from.stored[pack] || slices.Contains(s.unreadable, pack) {
 			continue
 		}
+		if series.ReadPack(ctx, pack) == nil {
+			continue
+		}
+		// Later backups do without an unreadable pack, even if no replica has its messages. So an outage must not count.
+		if series.CheckMarker(ctx) != nil {
+			s.cursor = pack.Random
+			break
+		}
 		err := series.ReadPack(ctx, pack)
 		if err != nil && ctx.Err() == nil {
 			log.Error("cannot read an object of the backups; uploading its messages again. galgo backup verify --all --read shows the backups that need it", "err", err)

@@ -66,7 +66,7 @@ func (c *restoreCheck) begins(r *metadata.Restore) {
 		return b.check.backups[archive.ID{Series: archive.SeriesID(r.Series), Number: number}]
 	}
 	c.from, c.earlier, c.groups, c.streams, c.unmounted = backup(r.Backup), backup(r.Earlier), nil, nil, c.w.cover.StoresEmpty
-	if b.store.out {
+	if b.store.unmounted != (refusedWrites{}) {
 		c.unmounted--
 	}
 	switch {

@@ -44,7 +44,11 @@ func List(ctx context.Context, c clock.Clock, store objstore.Store) (all []Manif
 	group, ctx := clock.NewGroup(ctx, c, manifestReaders)
 	for i, id := range ids {
 		group.Go(func() error {
-			if manifests[i], errs[i] = ReadManifest(ctx, store, id); IsPermanent(errs[i]) {
+			errs[i] = (&Series{store: store, id: id.Series}).ConfirmAbsence(ctx, func() (err error) {
+				manifests[i], err = ReadManifest(ctx, store, id)
+				return err
+			})
+			if IsPermanent(errs[i]) {
 				return nil
 			}
 			return errs[i]

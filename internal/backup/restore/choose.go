@@ -130,6 +130,9 @@ func explainTooLate(newest *archive.Manifest, at time.Time, own archive.SeriesID
 func withoutAbandoned(ctx context.Context, store objstore.Store, series []archive.Manifest) ([]archive.Manifest, error) {
 	newest := series[len(series)-1].ID
 	indexes, err := archive.ListObjects(ctx, store, newest.Series, archive.Indexes)
+	if err == nil && len(indexes) == 0 {
+		err = notFoundf("%v has no index of series %v; if it is a directory, check that it is mounted", store, newest.Series)
+	}
 	stored := make(map[archive.Object]bool)
 	for _, index := range indexes {
 		stored[index.Object] = true

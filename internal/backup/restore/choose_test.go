@@ -12,6 +12,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/storage/objstore/storetest"
 )
 
 func TestChoiceOfBackups(t *testing.T) {
@@ -54,6 +55,18 @@ func TestChoiceOfBackups(t *testing.T) {
 	want(backend.RestoreRequest{At: at(35)}, 0, "5h0m0s earlier. With --backup 0000000000000001-3 and")
 	want(backend.RestoreRequest{At: at(35)}, 1, "run galgo backup create")
 	want(backend.RestoreRequest{At: at(30)}, 0, "[1: 0..3 at 30]")
+	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
+		unmounted.Store = store
+		unmounted.Begin()
+		list, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{At: at(25)}, 0)
+		if err != nil {
+			if !strings.Contains(err.Error(), "mounted") {
+				t.Error(err)
+			}
+		} else if s := list.choices[0].apply(metadata.RestoreSource{}); s.Earlier != 2 || s.Backup != 3 {
+			t.Errorf("it chooses the backups %d and %d", s.Earlier, s.Backup)
+		}
+	})
 
 	add(2, 40)
 	want(backend.RestoreRequest{}, 2, "several clusters")

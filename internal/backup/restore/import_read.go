@@ -2,13 +2,10 @@ package restore
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
-	"galgo/internal/storage/objstore"
 )
 
 // readsMax bounds the extents that one partition reads ahead. A quiet partition has a small one for each backup.
@@ -79,8 +76,9 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byte, err error) {
 	for retry := (backoff{}); ; {
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
-			blocks, err = readConfirmingAbsence(ctx, e.source.Series, func() ([][]byte, error) {
-				return e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+			err = e.source.Series.ConfirmAbsence(ctx, func() (err error) {
+				blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+				return err
 			})
 		}
 		if err == nil || archive.IsPermanent(err) {
@@ -90,21 +88,4 @@ func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byt
 			return nil, context.Cause(ctx)
 		}
 	}
-}
-
-// readConfirmingAbsence calls read, and reports a missing object only if it is still missing after the store has listed a
-// backup of the series. The newest backup never expires, so a store without any is a directory that is not mounted, and
-// that error is not permanent.
-func readConfirmingAbsence[T any](ctx context.Context, s *archive.Series, read func() (T, error)) (T, error) {
-	result, err := read()
-	if !errors.Is(err, objstore.ErrNotFound) {
-		return result, err
-	}
-	switch manifests, err := s.List(ctx, archive.Manifests); {
-	case err != nil:
-		return result, err
-	case len(manifests) == 0:
-		return result, fmt.Errorf("the store has no backup of series %v any more; if it is a directory, check that it is mounted", s.ID())
-	}
-	return read() // The mount may have returned between the first read and the list.
 }

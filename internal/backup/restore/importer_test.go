@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -18,6 +17,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/storage/objstore/storetest"
 )
 
 // mixedHistory has about 10 MiB in every form that a partition can have.
@@ -180,23 +180,18 @@ func TestImportWaitsForStoreAndDisk(t *testing.T) {
 	}
 }
 
-// remounted is a store whose mount returns just before a list.
-type remounted struct{ *memstore.Store }
-
-func (s remounted) List(ctx context.Context, dir string) ([]objstore.Entry, error) {
-	s.SetFaults(memstore.Faults{})
-	return s.Store.List(ctx, dir)
-}
-
-func TestImportOutlastsAMountThatReturnsAfterARead(t *testing.T) {
-	inVirtualTime(t, func(t *testing.T) {
-		c, g := newEngines(t, 1, 1, nil)
-		h := newHistory(t, 0, 0).sent(3, 10)
-		series, err := archive.Open(t.Context(), remounted{h.store}, 1, nil)
-		h.must(err)
-		h.store.SetFaults(memstore.Faults{Empty: true})
-		c.mustFinish(c.runOn(0, Task{Group: g[0], From: &Source{Series: series, Partition: &h.Partition}}))
-		c.wantMessages(g[0], h.messages)
+func TestImportOutlastsALostMount(t *testing.T) {
+	storetest.WithEachUnmount(t, 4, func(t *testing.T, store *storetest.Unmounted) {
+		inVirtualTime(t, func(t *testing.T) {
+			c, g := newEngines(t, 1, 1, nil)
+			h := newHistory(t, 0, 0).sent(3, 10)
+			store.Store = h.store
+			series, err := archive.Open(t.Context(), store, 1, nil)
+			h.must(err)
+			store.Begin()
+			c.mustFinish(c.runOn(0, Task{Group: g[0], From: &Source{Series: series, Partition: &h.Partition}}))
+			c.wantMessages(g[0], h.messages)
+		})
 	})
 }
 

@@ -139,7 +139,11 @@ func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (p
 	if err != nil {
 		return false, fmt.Errorf("%v: %w; every node needs the same store settings, and a directory must be one shared mount", store, err)
 	}
-	t, err := readConfirmingAbsence(ctx, series, func() (timeline, error) { return readTimeline(ctx, store, series, source) })
+	var t timeline
+	err = series.ConfirmAbsence(ctx, func() (err error) {
+		t, err = readTimeline(ctx, store, series, source)
+		return err
+	})
 	if err != nil {
 		return archive.IsPermanent(err), err
 	}
