@@ -37,6 +37,9 @@ const moveWaitMax = 5 * time.Second
 // or nothing to copy end at once. So a request that meets one is retried after it.
 func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []error {
 	errs := s.tryMoves(ctx, moves)
+	if slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Replicas > 0 }) {
+		return errs // Until the caller has raised the topic's number, the allocator would take the new replicas away again.
+	}
 	for deadline := s.o.Clock.Now().Add(moveWaitMax); s.o.Clock.Now().Before(deadline); {
 		var indexes []int
 		var refused []backend.PartitionMove
