@@ -3,11 +3,15 @@
 package test
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo"
 	"galgo/client"
@@ -74,4 +78,54 @@ func (m *manyNodeCluster) awaitReassignment(stream, topic galgo.Identifier, from
 	}
 	m.t.Fatal("the cluster has moved no partition within a virtual minute")
 	return 0
+}
+
+// The allocator would even out the primaries with just those partitions for which the plan has changed nothing.
+func TestKafkaPlanPinsThePartitionsThatStay(t *testing.T) {
+	t.Parallel()
+	const partitions = 6
+	c, ctx := newElastic(t, 3), t.Context()
+	var addresses []string
+	for i := range c.nodes {
+		addresses = append(addresses, withKafka(c.link(i)))
+	}
+	c.nodes[0].start()
+	c.eventually(0, "cluster upgrade", "level 4")
+	startWith(c.nodes[1], "--join", c.peers[0])
+	startWith(c.nodes[2], "--join", c.peers[0])
+	admin := c.nodes[0].dial()
+	stream, topic := createTopic(t, admin, partitions)
+	c.settles(admin, 3, 3, 3*partitions)
+	k, err := kgo.NewClient(kgo.SeedBrokers(addresses...))
+	check(t, err)
+	defer k.Close()
+	placed := func() []client.PartitionReplicas {
+		r, err := admin.Admin().TopicReplicas(ctx, stream, topic)
+		check(t, err)
+		return r.Partitions
+	}
+
+	first, plan := placed()[0].Replicas, kadm.AlterPartitionAssignmentsReq{}
+	var ids []int32
+	for _, name := range first {
+		ids = append(ids, int32(name[1]-'0'))
+	}
+	send := func() {
+		responses, err := kadm.NewClient(k).AlterPartitionAssignments(ctx, plan)
+		check(t, cmp.Or(err, responses.Error()))
+	}
+	plan.Assign("s.t", 0, ids)
+	if send(); placed()[0].Pinned {
+		t.Error("a plan that moves nothing has pinned the partition")
+	}
+	for p := range int32(partitions) {
+		plan.Assign("s.t", p, ids)
+	}
+	send()
+	c.settles(admin, 3, 3, 3*partitions)
+	for i, p := range placed() {
+		if !p.Pinned || !slices.Equal(p.Replicas, first) {
+			t.Errorf("partition %d has %+v, want it pinned to %v", i, p, first)
+		}
+	}
 }
