@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -120,8 +121,10 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	if a.base.Index == nil && a.records.Base == (metadata.BackupObject{}) {
 		a.base.Index = &archive.Index{}
 	}
-	err := a.series.ConfirmAbsence(ctx, func() (err error) {
-		if a.base.stored, err = a.series.StoredPacks(ctx); err == nil && a.base.Index == nil {
+	err := a.series.ConfirmAbsence(ctx, func() error {
+		listed, err := a.series.StoredPacks(ctx)
+		maps.Copy(listed, a.base.stored) // The mount may have been gone during either list.
+		if a.base.stored = listed; err == nil && a.base.Index == nil {
 			a.base.Index, err = a.series.ReadIndex(ctx, archive.Object(a.records.Base))
 		}
 		if err != nil {

@@ -42,6 +42,20 @@ func rereading(read func() error) (err error) {
 	return err
 }
 
+// confirmAbsence returns objstore.ErrNotFound only if read does so twice, and checkMount passes after each. A directory that is
+// not mounted lacks every object, and its mount may return between any two requests.
+func confirmAbsence(read, checkMount func() error) (err error) {
+	for range 2 {
+		if err = read(); !errors.Is(err, objstore.ErrNotFound) {
+			return err
+		}
+		if err := checkMount(); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
 // named adds the name of an object to an error that lacks it.
 func named(name string, err error) error {
 	if err == nil || strings.Contains(err.Error(), name) {

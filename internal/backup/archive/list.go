@@ -44,7 +44,7 @@ func List(ctx context.Context, c clock.Clock, store objstore.Store) (all []Manif
 	group, ctx := clock.NewGroup(ctx, c, manifestReaders)
 	for i, id := range ids {
 		group.Go(func() error {
-			errs[i] = (&Series{store: store, id: id.Series}).ConfirmAbsence(ctx, func() (err error) {
+			errs[i] = confirmAbsenceIn(ctx, store, func() (err error) {
 				manifests[i], err = ReadManifest(ctx, store, id)
 				return err
 			})
@@ -90,13 +90,30 @@ func listIDs(ctx context.Context, store objstore.Store) (ids []ID, _ error) {
 		if !ok || !entry.Dir {
 			continue
 		}
-		manifests, err := ListObjects(ctx, store, series, Manifests)
-		if err != nil {
+		err := confirmAbsenceIn(ctx, store, func() error {
+			manifests, err := ListObjects(ctx, store, series, Manifests)
+			if err == nil && len(manifests) == 0 {
+				return objstore.ErrNotFound
+			}
+			for _, o := range manifests {
+				ids = append(ids, ID{series, o.Number})
+			}
+			return err
+		})
+		if err != nil && !errors.Is(err, objstore.ErrNotFound) {
 			return nil, err
-		}
-		for _, o := range manifests {
-			ids = append(ids, ID{series, o.Number})
 		}
 	}
 	return ids, nil
+}
+
+// confirmAbsenceIn is like Series.ConfirmAbsence, but needs no marker, which a series lacks while it is copied or deleted.
+func confirmAbsenceIn(ctx context.Context, store objstore.Store, read func() error) error {
+	return confirmAbsence(read, func() error {
+		top, err := store.List(ctx, "")
+		if err == nil && len(top) == 0 {
+			return fmt.Errorf("%v has become empty; if it is a directory, check that it is mounted", store)
+		}
+		return err
+	})
 }

@@ -69,20 +69,15 @@ func (s *Series) CheckMarker(ctx context.Context) error {
 	return readDocument(ctx, s.store, s.path(markerName), new(marker))
 }
 
-// ConfirmAbsence calls read, and returns objstore.ErrNotFound only if that occurs twice, each time before the store shows the
-// marker. A directory that is not mounted lacks every object, and its mount may return between any two requests.
-func (s *Series) ConfirmAbsence(ctx context.Context, read func() error) (err error) {
-	for range 2 {
-		if err = read(); !errors.Is(err, objstore.ErrNotFound) {
-			return err
-		}
-		if err := s.CheckMarker(ctx); errors.Is(err, objstore.ErrNotFound) {
+// ConfirmAbsence calls read, and returns objstore.ErrNotFound only if the object is missing while the store has the marker.
+func (s *Series) ConfirmAbsence(ctx context.Context, read func() error) error {
+	return confirmAbsence(read, func() error {
+		err := s.CheckMarker(ctx)
+		if errors.Is(err, objstore.ErrNotFound) {
 			return fmt.Errorf("the store no longer has series %v; if it is a directory, check that it is mounted", s.id)
-		} else if err != nil {
-			return err
 		}
-	}
-	return err
+		return err
+	})
 }
 
 func (s *Series) openKey(ctx context.Context, keys *cipher.Ring) error {

@@ -69,6 +69,14 @@ func TestChoiceOfBackups(t *testing.T) {
 	})
 
 	add(2, 40)
+	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
+		unmounted.Store = store
+		unmounted.Begin()
+		_, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{}, 0)
+		if text := fmt.Sprint(err); !strings.Contains(text, "mounted") && !strings.Contains(text, "several clusters") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+	})
 	want(backend.RestoreRequest{}, 2, "several clusters")
 	want(backend.RestoreRequest{Backup: "1"}, 0, "several clusters")
 	want(backend.RestoreRequest{Backup: "2"}, 2, "[1: 0..2 at 20]")

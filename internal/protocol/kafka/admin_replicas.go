@@ -37,16 +37,14 @@ type reassignments struct {
 	named     map[uint64]bool
 	moves     []backend.PartitionMove
 	results   []*kmsg.AlterPartitionAssignmentsResponseTopicPartition // of the moves
-	topics    []topicMoves
+	raises    []raise
 }
 
-// topicMoves is a topic with its moves, from first to end. Those that name more nodes than it has replicas raise that
-// number, because that is how Kafka's users change the replication factor.
-type topicMoves struct {
+// raise is a topic with its moves, from first to end. Those that name more nodes than it has replicas raise that number,
+// because that is how Kafka's users change the replication factor.
+type raise struct {
 	topic      broker.Entry
 	first, end int
-	// met pins the partitions that have the requested nodes already.
-	met []backend.PartitionMove
 }
 
 // alterReassignments moves partitions from level 4 on. Programs that declare a replication factor send an assignment at
@@ -59,27 +57,16 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	for _, item := range q.Topics {
 		response.Topics = append(response.Topics, all.addTopic(&item))
 	}
-	if len(all.moves) == 0 {
-		return response
-	}
-	query := r.conn.QueryNode(r.ctx, r.session)
-	defer query.Done()
-	for i, err := range broker.ReplicasOf(query).Move(all.moves) {
-		d := r.moveError(err)
-		all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
-	}
-	// A plan for a topic also covers the partitions that it leaves where they are. The allocator would move just those to
-	// even out the others. They have their nodes, so a refusal is no error for the client.
-	var met []backend.PartitionMove
-	for _, t := range all.topics {
-		if begun, replicas := all.outcomeOf(t); replicas > 0 {
-			all.raiseFactor(t, replicas)
-		} else if begun {
-			met = append(met, t.met...)
+	if len(all.moves) > 0 {
+		query := r.conn.QueryNode(r.ctx, r.session)
+		defer query.Done()
+		for i, err := range broker.ReplicasOf(query).Move(all.moves) {
+			d := r.moveError(err)
+			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
 		}
 	}
-	if met = slices.DeleteFunc(met, func(m backend.PartitionMove) bool { return all.named[m.Group] }); len(met) > 0 {
-		broker.ReplicasOf(query).Move(met)
+	for _, topic := range all.raises {
+		all.raiseFactor(topic)
 	}
 	return response
 }
@@ -87,8 +74,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
 	e, refusal := all.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
-	placed, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, false, false
-	moves := topicMoves{topic: e, first: len(all.moves)}
+	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
 		var nodes []membership.NodeID
@@ -102,9 +88,6 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
 			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
 		case nodes != nil && slices.Equal(nodes, set.Future()):
-			if !all.conn.View().IsPinned(p.Group) {
-				moves.met = append(moves.met, backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes})
-			}
 		case !placed:
 			ignored = true
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
@@ -125,8 +108,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; galgo topic update --set replicas=N lowers their number",
 			slog.String("topic", item.Topic))
 	}
-	moves.end = len(all.moves)
-	all.topics = append(all.topics, moves)
+	all.raises = append(all.raises, raise{e, first, len(all.moves)})
 	return t
 }
 
@@ -177,20 +159,19 @@ func (all *reassignments) check(ids []int32, set *backend.ReplicaSet, placed boo
 	return nodes, apiError{}
 }
 
-// outcomeOf reports whether a move of a topic has begun, and the number of replicas to which those raise it, or 0.
-func (all *reassignments) outcomeOf(t topicMoves) (begun bool, replicas int) {
-	for i := t.first; i < t.end; i++ {
-		if m := all.moves[i]; m.Step == metadata.ReassignPin && all.results[i].ErrorCode == 0 {
-			begun, replicas = true, max(replicas, m.Replicas)
-		}
-	}
-	return begun, replicas
-}
-
 // raiseFactor follows the moves, so that a refused one changes no topic. If it fails, the allocator takes the new replicas
 // away again.
-func (all *reassignments) raiseFactor(r topicMoves, replicas int) {
-	t, results := r.topic.Topic, all.results[r.first:r.end]
+func (all *reassignments) raiseFactor(r raise) {
+	replicas, results := 0, all.results[r.first:r.end]
+	for i, m := range all.moves[r.first:r.end] {
+		if results[i].ErrorCode == 0 {
+			replicas = max(replicas, m.Replicas)
+		}
+	}
+	if replicas == 0 {
+		return
+	}
+	t := r.topic.Topic
 	d := all.brokerError(all.change(schema.OperationAlterTopic, t.Altered(t.Options.WithReplicas(replicas), 0)), r.topic.FullName())
 	for i, m := range all.moves[r.first:r.end] {
 		if m.Replicas > 0 && results[i].ErrorCode == 0 {
