@@ -32,7 +32,7 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 	case err != nil:
 		return err
 	case len(owners) == 0:
-		return errors.New("the store shows no owner of the series; if it is a directory, check that it is mounted")
+		return errors.New("the store shows no owner of the series; " + archive.MountAdvice)
 	}
 	// The last owner stays whatever its age, because it is what stops a copy of the cluster.
 	owners = slices.DeleteFunc(owners[:len(owners)-1], func(o archive.Object) bool { return !isForgotten(o, c.records) })

@@ -19,6 +19,9 @@ var (
 const RepairAdvice = "Later backups share a corrupt object until it is gone: move it out of the store, and run galgo backup create, " +
 	"which uploads again what the cluster still has. For other messages, galgo backup verify --all --read finds a sound backup"
 
+// MountAdvice ends an error about a store that looks empty.
+const MountAdvice = "if it is a directory, check that it is mounted"
+
 // IsPermanent reports whether an error of this package is about the backup itself, so that waiting for the store
 // does not help.
 func IsPermanent(err error) bool {

@@ -112,7 +112,7 @@ func confirmAbsenceIn(ctx context.Context, store objstore.Store, read func() err
 	return confirmAbsence(read, func() error {
 		top, err := store.List(ctx, "")
 		if err == nil && len(top) == 0 {
-			return fmt.Errorf("%v has become empty; if it is a directory, check that it is mounted", store)
+			return fmt.Errorf("%v has become empty; %s", store, MountAdvice)
 		}
 		return err
 	})

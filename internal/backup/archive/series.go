@@ -74,7 +74,7 @@ func (s *Series) ConfirmAbsence(ctx context.Context, read func() error) error {
 	return confirmAbsence(read, func() error {
 		err := s.CheckMarker(ctx)
 		if errors.Is(err, objstore.ErrNotFound) {
-			return fmt.Errorf("the store no longer has series %v; if it is a directory, check that it is mounted", s.id)
+			return fmt.Errorf("the store no longer has series %v; %s", s.id, MountAdvice)
 		}
 		return err
 	})

@@ -131,7 +131,7 @@ func withoutAbandoned(ctx context.Context, store objstore.Store, series []archiv
 	newest := series[len(series)-1].ID
 	indexes, err := archive.ListObjects(ctx, store, newest.Series, archive.Indexes)
 	if err == nil && len(indexes) == 0 {
-		err = notFoundf("%v has no index of series %v; if it is a directory, check that it is mounted", store, newest.Series)
+		err = notFoundf("%v has no index of series %v; %s", store, newest.Series, archive.MountAdvice)
 	}
 	stored := make(map[archive.Object]bool)
 	for _, index := range indexes {

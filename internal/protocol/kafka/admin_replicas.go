@@ -75,7 +75,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	e, refusal := all.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
 	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
-	var met []metAssignment
+	var unchanged []unchangedAssignment
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
 		var nodes []membership.NodeID
@@ -89,7 +89,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
 			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
 		case nodes != nil && slices.Equal(nodes, set.Future()):
-			met = append(met, metAssignment{p, nodes, &t.Partitions[i]})
+			unchanged = append(unchanged, unchangedAssignment{p, nodes, &t.Partitions[i]})
 		case !placed:
 			ignored = true
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
@@ -103,7 +103,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		t.Partitions[i] = kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text}
 	}
 	if slices.ContainsFunc(all.moves[first:], func(m backend.PartitionMove) bool { return m.Step == metadata.ReassignPin }) {
-		all.pin(e, met)
+		all.pinUnchanged(e, unchanged)
 	}
 	if ignored {
 		all.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition below level 4 and with two founders; see galgo cluster upgrade",
@@ -117,17 +117,17 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	return t
 }
 
-// metAssignment asks for the nodes that a partition has already.
-type metAssignment struct {
+// unchangedAssignment asks for the nodes that a partition has already.
+type unchangedAssignment struct {
 	partition *metadata.Partition
 	nodes     []membership.NodeID
 	result    *kmsg.AlterPartitionAssignmentsResponseTopicPartition
 }
 
-// pin adds the partitions that stay where they are while others of their topic move. Otherwise the allocator would move just
-// those, to even out the load. One that has yet to get the topic's number of replicas is left to the allocator.
-func (all *reassignments) pin(e broker.Entry, met []metAssignment) {
-	for _, m := range met {
+// pinUnchanged adds the partitions that stay where they are while others of their topic move. Otherwise the allocator would
+// move just those, to even out the load. One that has yet to get the topic's number of replicas is left to the allocator.
+func (all *reassignments) pinUnchanged(e broker.Entry, unchanged []unchangedAssignment) {
+	for _, m := range unchanged {
 		if group := m.partition.Group; !all.named[group] && !all.conn.View().IsPinned(group) && len(m.nodes) == all.rules.Of(&e.Topic.Options) {
 			all.addMove(e, m.partition, m.nodes, m.result) // It refuses only more nodes than the topic has replicas.
 		}
