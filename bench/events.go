@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
 )
 
 // eventLoads are the loads of the E rows: keyed JSON over many partitions.
@@ -25,18 +27,11 @@ var codecs = map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "lz4":
 
 const unsyncedKafka = "Kafka without a sync, galgo with"
 
-// galgo fills each file of its log with zeros once, and then reuses it, so its warm-up goes through the whole log.
-// Kafka's is for Java's JIT compiler, and creates the topic of the offsets.
-var (
-	eventWarmUp = job{kind: consume, clients: 1, count: 2_000_000, partitions: 256, codec: "none"}
-	kafkaWarmUp = job{kind: consume, clients: 1, count: 1_000_000, partitions: 4, codec: "lz4"}
-)
-
 // eventStage compares galgo with Apache Kafka at the defaults of both. Its rows are numbered from first.
 func eventStage(nodes, first int) stage {
 	s := stage{
 		name: fmt.Sprint("events, nodes: ", nodes), ours: withEvents(galgoForKafka(nodes)), theirs: withEvents(kafkaNodes(nodes, "")),
-		warm: eventWarmUp, warmed: kafkaWarmUp, needs: []string{kafkaJars},
+		needs: []string{kafkaJars},
 	}
 	for i, send := range eventLoads {
 		s.rows = append(s.rows, eventRows(fmt.Sprint("E", first+i), send, fmt.Sprint("nodes: ", nodes))...)
@@ -89,7 +84,14 @@ var events = sync.OnceValue(func() (all []kgo.Record) {
 type eventServer struct {
 	*kafkaServer
 	dir    string
-	filled map[string]float64 // bytes of payload, by topic
+	round  int
+	unread map[string]*backlog // by topic
+}
+
+// backlog is what the group of a topic has yet to read.
+type backlog struct {
+	records int
+	bytes   float64 // of payload
 }
 
 func withEvents(start starter) starter {
@@ -98,11 +100,44 @@ func withEvents(start starter) starter {
 		if err != nil {
 			return nil, err
 		}
-		return &eventServer{s.(*kafkaServer), dir, map[string]float64{}}, nil
+		return &eventServer{kafkaServer: s.(*kafkaServer), dir: dir, unread: map[string]*backlog{}}, nil
 	}
 }
 
-func eventTopic(j job) string { return fmt.Sprint(j.codec, "-", j.partitions, "-", j.rate) }
+// topic names the topic of a job. The E rows append to theirs in each round, so that the number of partitions stays the
+// same. An L row reads from the start, and so needs a new one.
+func (e *eventServer) topic(j job) string {
+	if j.kind == sendToRead {
+		return fmt.Sprint("latency-", j.rate, "-", e.round)
+	}
+	return fmt.Sprint(j.codec, "-", j.partitions)
+}
+
+// endRound writes back the segments and drops them from the page cache. Otherwise galgo's syncs would wait for Kafka's
+// dirty pages, and later rounds would have to reclaim memory.
+func (e *eventServer) endRound() (err error) {
+	e.round++
+	unix.Sync()
+	e.eachSegment(func(path string, _ int64) {
+		if f, gone := os.Open(path); gone == nil {
+			err = errors.Join(err, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED), f.Close())
+		}
+	})
+	return err
+}
+
+// eachSegment visits the segment files of all nodes, except those that a server removes meanwhile.
+func (e *eventServer) eachSegment(visit func(path string, size int64)) {
+	filepath.WalkDir(e.dir, func(path string, d fs.DirEntry, _ error) error {
+		if filepath.Ext(path) != ".log" || filepath.Dir(path) == e.dir { // The output of the servers is there.
+			return nil
+		}
+		if info, err := d.Info(); err == nil {
+			visit(path, info.Size())
+		}
+		return nil
+	})
+}
 
 func (e *eventServer) dial(options ...kgo.Opt) (*kgo.Client, error) {
 	return kgo.NewClient(append(options, kgo.SeedBrokers(e.addresses...), kgo.MetadataMinAge(100*time.Millisecond), kgo.DialTLSConfig(e.tls))...)
@@ -110,13 +145,16 @@ func (e *eventServer) dial(options ...kgo.Opt) (*kgo.Client, error) {
 
 // prepare creates the topic, and fills it for a consumer.
 func (e *eventServer) prepare(ctx context.Context, j job) error {
-	if e.filled[eventTopic(j)] > 0 {
+	if e.unread[e.topic(j)] == nil {
+		if err := e.create(ctx, j); err != nil {
+			return err
+		}
+		e.unread[e.topic(j)] = &backlog{records: j.partitions}
+	}
+	if j.kind != consume || e.unread[e.topic(j)].bytes > 0 {
 		return nil
 	}
-	err := e.create(ctx, j)
-	if err == nil && j.kind == consume {
-		_, err = e.produce(ctx, j)
-	}
+	_, err := e.produce(ctx, j)
 	return err
 }
 
@@ -127,12 +165,12 @@ func (e *eventServer) create(ctx context.Context, j job) error {
 		return err
 	}
 	defer c.Close()
-	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(j.partitions), int16(len(e.all)), nil, eventTopic(j)); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(ctx, int32(j.partitions), int16(len(e.all)), nil, e.topic(j)); err != nil {
 		return err
 	}
 	var empty []*kgo.Record
 	for p := range j.partitions {
-		empty = append(empty, &kgo.Record{Topic: eventTopic(j), Partition: int32(p)})
+		empty = append(empty, &kgo.Record{Topic: e.topic(j), Partition: int32(p)})
 	}
 	return c.ProduceSync(ctx, empty...).FirstErr()
 }
@@ -144,14 +182,11 @@ func (e *eventServer) run(ctx context.Context, j job) (load, error) {
 	case sendToRead:
 		return e.timeReads(ctx, j)
 	}
-	if err := e.prepare(ctx, j); err != nil { // The warm-up is not prepared.
-		return load{}, err
-	}
 	return e.consume(ctx, j)
 }
 
 func (e *eventServer) producer(j job) (*kgo.Client, error) {
-	return e.dial(kgo.DefaultProduceTopic(eventTopic(j)), kgo.ProducerBatchCompression(codecs[j.codec]), kgo.ProducerLinger(5*time.Millisecond), kgo.MaxBufferedRecords(50_000))
+	return e.dial(kgo.DefaultProduceTopic(e.topic(j)), kgo.ProducerBatchCompression(codecs[j.codec]), kgo.ProducerLinger(5*time.Millisecond), kgo.MaxBufferedRecords(50_000))
 }
 
 func (e *eventServer) produce(ctx context.Context, j job) (l load, _ error) {
@@ -174,7 +209,10 @@ func (e *eventServer) produce(ctx context.Context, j job) (l load, _ error) {
 	if err := errors.Join(c.Flush(ctx), all.Err()); err != nil {
 		return l, err
 	}
-	l.rate, e.filled[eventTopic(j)] = float64(j.count)/time.Since(start).Seconds(), l.bytes
+	l.rate = float64(j.count) / time.Since(start).Seconds()
+	unread := e.unread[e.topic(j)]
+	unread.records += j.count
+	unread.bytes += l.bytes
 	stored, written, err := e.diskUse(ctx, admin)
 	l.stored, l.written = stored-storedBefore, written-writtenBefore
 	return l, err
@@ -186,26 +224,18 @@ func (e *eventServer) diskUse(ctx context.Context, admin *kadm.Client) (stored, 
 	nodes, err := admin.DescribeAllLogDirs(ctx, nil)
 	nodes.Each(func(d kadm.DescribedLogDir) { stored += float64(d.Size()) })
 	lacking := stored
-	filepath.WalkDir(e.dir, func(path string, d fs.DirEntry, _ error) error {
-		if filepath.Ext(path) != ".log" || filepath.Dir(path) == e.dir { // The output of the servers is there.
-			return nil
-		}
-		if info, err := d.Info(); err == nil {
-			lacking -= float64(info.Size())
-		}
-		return nil
-	})
+	e.eachSegment(func(_ string, size int64) { lacking -= float64(size) })
 	for _, p := range e.all {
 		written += p.written()
 	}
 	return stored, written + max(lacking, 0), err
 }
 
-// consume reads a topic as a new group. The time that the group takes to form is not counted.
+// consume reads the backlog of a topic in a group. The time that the group takes to form is not counted.
 func (e *eventServer) consume(ctx context.Context, j job) (load, error) {
 	assigned := make(chan time.Time, 1)
 	note := sync.OnceFunc(func() { assigned <- time.Now() })
-	c, err := e.dial(kgo.ConsumeTopics(eventTopic(j)), kgo.ConsumerGroup(eventTopic(j)), kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, got map[string][]int32) {
+	c, err := e.dial(kgo.ConsumeTopics(e.topic(j)), kgo.ConsumerGroup(e.topic(j)), kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, got map[string][]int32) {
 		if len(got) > 0 {
 			note()
 		}
@@ -214,11 +244,14 @@ func (e *eventServer) consume(ctx context.Context, j job) (load, error) {
 		return load{}, err
 	}
 	defer c.Close()
-	for n := 0; n < j.count+j.partitions; {
+	unread := e.unread[e.topic(j)]
+	for n := 0; n < unread.records; {
 		fetches := c.PollFetches(ctx)
 		if n += fetches.NumRecords(); fetches.Err() != nil {
 			return load{}, fetches.Err()
 		}
 	}
-	return load{rate: float64(j.count) / time.Since(<-assigned).Seconds(), bytes: e.filled[eventTopic(j)]}, nil
+	l := load{rate: float64(j.count) / time.Since(<-assigned).Seconds(), bytes: unread.bytes}
+	*unread = backlog{}
+	return l, c.CommitUncommittedOffsets(ctx)
 }

@@ -40,8 +40,8 @@ func scriptedPair(t *testing.T, rows string, scale float64) (table, calls string
 	file := filepath.Join(t.TempDir(), "calls")
 	s := &chosen[0]
 	s.ours, s.theirs, s.warm, s.warmed = scripted(t, file, 100_000, 4), scripted(t, file, 400_000, 10), job{}, job{}
-	b := &bench{options: options{dir: t.TempDir(), scale: scale, foreign: 100}, talk: io.Discard, results: map[string]*result{}}
-	err = b.pair(t.Context(), *s, 0)
+	b := &bench{options: options{dir: t.TempDir(), pairs: 1, scale: scale, foreign: 100}, talk: io.Discard, results: map[string]*result{}}
+	err = b.all(t.Context(), chosen[:1])
 	text, _ := os.ReadFile(file)
 	return markdown(b.lines(chosen)), string(text), err
 }

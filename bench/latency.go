@@ -40,7 +40,7 @@ func (e *eventServer) timeReads(ctx context.Context, j job) (load, error) {
 		return load{}, err
 	}
 	defer producer.Close()
-	consumer, err := e.dial(kgo.ConsumeTopics(eventTopic(j)))
+	consumer, err := e.dial(kgo.ConsumeTopics(e.topic(j)))
 	if err != nil {
 		return load{}, err
 	}

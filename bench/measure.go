@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -48,49 +47,33 @@ type preparer interface {
 	prepare(ctx context.Context, j job) error
 }
 
-// stageLimit is the timeout for running all jobs of a stage on one system.
-const stageLimit = 10 * time.Minute
-
 func (b *bench) all(ctx context.Context, stages []stage) error {
-	for _, s := range stages {
-		for n := range b.pairs {
-			if err := b.pair(ctx, s, n); err != nil {
-				return fmt.Errorf("%s, pair %d: %w", s.name, n+1, err)
-			}
-		}
-	}
-	return nil
+	return b.eachPair(stages, func(m match, n int) error { return b.pair(ctx, m, n) })
 }
 
 // withoutPeers runs only galgo's turns, and prints its figures.
 func (b *bench) withoutPeers(ctx context.Context, stages []stage, out io.Writer) error {
-	for _, s := range stages {
-		for range b.pairs {
-			samples, err := b.ourTurn(ctx, s)
-			if err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
-			}
-			for i, r := range s.rows {
-				figures := sideOf([]pair{{ours: samples[i][0]}}, ours, func(s sample) float64 { return s.rate })
-				fmt.Fprintf(out, "%-7s %s\n", r.id, figures.text(func(v float64) string { return figure(r, v) }))
-			}
+	return b.eachPair(stages, func(m match, _ int) error {
+		samples, err := m.ourTurn(ctx)
+		if err != nil {
+			return err
 		}
-	}
-	return nil
+		for i, r := range m.rows {
+			figures := sideOf([]pair{{ours: samples[i][0]}}, ours, func(s sample) float64 { return s.rate })
+			fmt.Fprintf(out, "%-7s %s\n", r.id, figures.text(func(v float64) string { return figure(r, v) }))
+		}
+		return nil
+	})
 }
 
-func (b *bench) ourTurn(ctx context.Context, s stage) ([][]sample, error) {
-	return b.turn(ctx, s.ours, s.warm, s.rows, func(r row) []job { return []job{r.ours} })
-}
-
-// pair runs galgo and the peer, each on a fresh directory.
-func (b *bench) pair(ctx context.Context, s stage, n int) error {
+// pair gives galgo and the peer a turn each.
+func (b *bench) pair(ctx context.Context, s match, n int) error {
 	start := time.Now()
 	ours, theirs, err := b.bothTurns(ctx, s, n)
 	if err != nil {
 		return err
 	}
-	bare, err := b.bareTurn(ctx, s)
+	bare, err := b.bareTurn(ctx, s.stage)
 	if err != nil {
 		return fmt.Errorf("the bare program: %w", err)
 	}
@@ -109,16 +92,16 @@ func (b *bench) pair(ctx context.Context, s stage, n int) error {
 
 // bothTurns runs galgo and the peer. The order alternates between pairs, because the first system can be a tenth
 // slower. galgo always runs first if its result sets the rate limit of the peer.
-func (b *bench) bothTurns(ctx context.Context, s stage, n int) (ours, theirs [][]sample, err error) {
+func (b *bench) bothTurns(ctx context.Context, s match, n int) (ours, theirs [][]sample, err error) {
 	runOurs := func() (err error) {
-		if ours, err = b.ourTurn(ctx, s); err != nil {
+		if ours, err = s.ourTurn(ctx); err != nil {
 			return fmt.Errorf("galgo: %w", err)
 		}
 		return nil
 	}
 	runTheirs := func() (err error) {
-		jobs := b.peerJobs(s, n, ours)
-		if theirs, err = b.turn(ctx, s.theirs, s.warmed, s.rows, func(r row) []job { return jobs[r.id] }); err != nil {
+		jobs := b.peerJobs(s.stage, n, ours)
+		if theirs, err = s.peer.turn(ctx, s.rows, func(r row) []job { return jobs[r.id] }); err != nil {
 			return fmt.Errorf("the compared system: %w", err)
 		}
 		return nil
@@ -165,7 +148,8 @@ func (b *bench) bareTurn(ctx context.Context, s stage) (rates map[string]float64
 	if !b.bare && !s.cappedByBare || s.bare == nil || len(rows) == 0 {
 		return rates, nil
 	}
-	samples, err := b.turn(ctx, s.bare, job{}, rows, func(r row) []job { return []job{*r.bare} })
+	bare := contender{bench: b, start: s.bare}
+	samples, err := bare.turn(ctx, rows, func(r row) []job { return []job{*r.bare} })
 	for i := range samples {
 		rates[rows[i].id] = samples[i][0].rate
 	}
@@ -177,52 +161,6 @@ func (b *bench) result(r row) *result {
 		b.results[r.id] = &result{}
 	}
 	return b.results[r.id]
-}
-
-// turn runs the jobs of all rows on one system.
-func (b *bench) turn(ctx context.Context, start starter, warm job, rows []row, jobs func(row) []job) (samples [][]sample, err error) {
-	ctx, cancel := context.WithTimeout(ctx, stageLimit)
-	defer cancel()
-	b.runs++
-	dir := filepath.Join(b.dir, fmt.Sprint("run-", b.runs))
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
-	}
-	if dir, err = filepath.Abs(dir); err != nil {
-		return nil, err
-	}
-	s, err := start(ctx, &b.options, dir)
-	if err != nil {
-		return nil, err // the directory stays, with the logs of the servers
-	}
-	defer func() {
-		s.stop()
-		if err == nil {
-			err = removeAll(dir)
-		}
-	}()
-	if warm.kind != "" {
-		if _, err := s.run(ctx, warm.scaled(b.scale)); err != nil {
-			return nil, err
-		}
-	}
-	b.freed = time.Now()
-	done := map[job]sample{} // rows may share a job
-	for _, r := range rows {
-		var all []sample
-		for _, j := range jobs(r) {
-			one, ok := done[j]
-			if !ok {
-				if one, err = b.measure(ctx, s, r.id, j.scaled(b.scale)); err != nil {
-					return nil, fmt.Errorf("%s: %w", r.id, err)
-				}
-				done[j] = one
-			}
-			all = append(all, one)
-		}
-		samples = append(samples, all)
-	}
-	return samples, nil
 }
 
 // measure waits for a quiet machine, runs a job, and measures its cost.

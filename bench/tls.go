@@ -28,7 +28,7 @@ func tlsStage() stage {
 	})
 	theirs := withTLS(func(file string) starter { return kafkaNodes(1, fmt.Sprintf(kafkaTLS, file)) })
 	return stage{
-		name: "events with TLS", ours: withEvents(ours), theirs: withEvents(theirs), warm: eventWarmUp, warmed: kafkaWarmUp, needs: []string{kafkaJars},
+		name: "events with TLS", ours: withEvents(ours), theirs: withEvents(theirs), needs: []string{kafkaJars},
 		rows: eventRows(fmt.Sprint("E", 2*len(eventLoads)+1), eventLoads[0], "one node, TLS"),
 	}
 }

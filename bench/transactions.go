@@ -62,7 +62,7 @@ func (s *transactionServer) run(ctx context.Context, j job) (load, error) {
 	}
 	producers := make([]*transactionalProducer, j.clients)
 	for i := range producers {
-		c, err := s.events.dial(kgo.TransactionalID(fmt.Sprint("producer-", i)), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic(eventTopic(j)))
+		c, err := s.events.dial(kgo.TransactionalID(fmt.Sprint("producer-", i)), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic(s.events.topic(j)))
 		if err != nil {
 			return load{}, err
 		}
@@ -83,7 +83,7 @@ func (s *transactionServer) run(ctx context.Context, j job) (load, error) {
 
 // timeReads measures from the call that commits, because galgo responds to it only when the records can be read.
 func (s *transactionServer) timeReads(ctx context.Context, p *transactionalProducer) (load, error) {
-	c, err := s.events.dial(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{eventTopic(p.job): maps.Clone(p.ends)}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	c, err := s.events.dial(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.events.topic(p.job): maps.Clone(p.ends)}), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if err != nil {
 		return load{}, err
 	}
