@@ -5,28 +5,36 @@ import "slices"
 // pageSize is the unit, in bytes, that copies of a file share until one writes.
 const pageSize = 4096
 
-// token identifies the blob that may change a page in place.
-type token struct{ _ byte }
-
 type page struct {
-	owner *token
-	data  [pageSize]byte
+	data   *[pageSize]byte // nil for zeros
+	shared bool            // Another blob may have the same data, so it must not be written.
 }
 
-// blob is the content of a file: zeros cost nothing, and a copy shares its
+// blob is the content of a file: holes cost nothing, and a copy shares its
 // pages until one of the two writes. Invariant: bytes of pages above size are 0.
 type blob struct {
 	size  int64
-	pages []*page // nil is a page of zeros
-	owner *token
+	pages []page
 }
 
-func newBlob() *blob { return &blob{owner: new(token)} }
+func newBlob() *blob { return &blob{} }
 
 // share returns a copy-on-write copy.
 func (b *blob) share() *blob {
-	b.owner = new(token)
-	return &blob{size: b.size, pages: slices.Clone(b.pages), owner: new(token)}
+	for i := range b.pages {
+		b.pages[i].shared = true
+	}
+	return &blob{size: b.size, pages: slices.Clone(b.pages)}
+}
+
+// shareEqualPages lets two blobs keep only one of each pair of equal pages between two offsets. It leaves out a page
+// that ends above to, which the next append would have to copy again.
+func shareEqualPages(a, b *blob, from, to int64) {
+	for i := from / pageSize; i < min(to, a.size, b.size)/pageSize; i++ {
+		if x, y := a.pages[i].data, b.pages[i].data; x != nil && y != nil && *x == *y {
+			a.pages[i], b.pages[i] = page{x, true}, page{x, true}
+		}
+	}
 }
 
 // read fills p from off on, with zeros above the end.
@@ -34,7 +42,7 @@ func (b *blob) read(p []byte, off int64) {
 	for len(p) > 0 {
 		i, at := int(off/pageSize), int(off%pageSize)
 		n := min(len(p), pageSize-at)
-		if i < len(b.pages) && b.pages[i] != nil {
+		if i < len(b.pages) && b.pages[i].data != nil {
 			copy(p[:n], b.pages[i].data[at:])
 		} else {
 			clear(p[:n])
@@ -50,20 +58,20 @@ func (b *blob) write(p []byte, off int64) {
 	}
 	for len(p) > 0 {
 		i, at := int(off/pageSize), int(off%pageSize)
-		n := copy(b.own(i).data[at:], p)
+		n := copy(b.own(i)[at:], p)
 		p, off = p[n:], off+int64(n)
 	}
 }
 
 // own returns page i ready to be written in place.
-func (b *blob) own(i int) *page {
+func (b *blob) own(i int) *[pageSize]byte {
 	switch pg := b.pages[i]; {
-	case pg == nil:
-		b.pages[i] = &page{owner: b.owner}
-	case pg.owner != b.owner:
-		b.pages[i] = &page{owner: b.owner, data: pg.data}
+	case pg.data == nil:
+		b.pages[i] = page{data: new([pageSize]byte)}
+	case pg.shared:
+		b.pages[i] = page{data: (*[pageSize]byte)(slices.Clone(pg.data[:]))}
 	}
-	return b.pages[i]
+	return b.pages[i].data
 }
 
 // resize cuts the blob or fills it with zeros.
@@ -72,10 +80,10 @@ func (b *blob) resize(size int64) {
 	if want < len(b.pages) {
 		b.pages = slices.Delete(b.pages, want, len(b.pages))
 	} else {
-		b.pages = append(b.pages, make([]*page, want-len(b.pages))...)
+		b.pages = append(b.pages, make([]page, want-len(b.pages))...)
 	}
-	if tail := int(size % pageSize); size < b.size && tail != 0 && b.pages[want-1] != nil {
-		clear(b.own(want - 1).data[tail:])
+	if tail := int(size % pageSize); size < b.size && tail != 0 && b.pages[want-1].data != nil {
+		clear(b.own(want - 1)[tail:])
 	}
 	b.size = size
 }
@@ -91,7 +99,7 @@ func (b *blob) bytes() []byte {
 func firstDifference(a, b *blob) int64 {
 	var x, y [pageSize]byte
 	for i := range max(len(a.pages), len(b.pages)) {
-		if i < len(a.pages) && i < len(b.pages) && a.pages[i] == b.pages[i] {
+		if i < len(a.pages) && i < len(b.pages) && a.pages[i].data == b.pages[i].data {
 			continue
 		}
 		off := int64(i) * pageSize

@@ -70,6 +70,7 @@ func (n *node) write(c change) {
 func (n *node) sync() {
 	for _, c := range n.pending {
 		c.apply(n.platter)
+		shareEqualPages(n.cache, n.platter, c.off, c.off+int64(len(c.data))) // This halves the memory of a simulation.
 	}
 	n.pending = nil
 }
