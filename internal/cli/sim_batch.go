@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/node/runtimetune"
 	"galgo/internal/sim"
 )
 
@@ -97,7 +96,6 @@ func (b *simBatch) runWorker(ctx context.Context, from, to uint64) (next uint64)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, self, b.flags.workerArgs(from, to)...)
-	cmd.Env = append([]string{fmt.Sprint("GOGC=", runtimetune.GCPercent)}, os.Environ()...) // a run keeps little and allocates much
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.StdoutPipe()

@@ -17,6 +17,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -401,6 +402,7 @@ func TestNodeFarBehindTakesCheckpoints(t *testing.T) {
 // A node takes checkpoints from its peers and loses power at each of its disk calls in turn. After
 // the next start it has everything.
 func TestTransferCutAtEachDiskCall(t *testing.T) {
+	testenv.Long(t)
 	cfg := worldConfig()
 	cfg.WAL.FileSize = 8 << 10
 	base := newCluster(t, 3, cfg)

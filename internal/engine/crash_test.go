@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 type diskMaker func() *memdisk.Disk
@@ -29,7 +30,7 @@ const mixtures = 3
 //   - a start purges the partitions whose purge had reached only the log of the metadata
 func TestPowerLossAtEachDiskCall(t *testing.T) {
 	want := expected(t, healthy)
-	for k := 1; ; k += stride {
+	for k := 1; ; k += stride * testenv.Stride(t) {
 		d := memdisk.New(memdisk.Options{CrashAt: k, Rand: rand.New(rand.NewPCG(uint64(k), 2))})
 		acknowledged := life(t, d)
 		for mixture := range mixtures {
@@ -52,7 +53,7 @@ func TestPowerLossAtEachDiskCall(t *testing.T) {
 //     part
 func TestKillAtEachDiskCall(t *testing.T) {
 	want := expected(t, healthy)
-	for k := 1; ; k += stride {
+	for k := 1; ; k += stride * testenv.Stride(t) {
 		d := memdisk.New(memdisk.Options{CrashAt: k, Rand: rand.New(rand.NewPCG(uint64(k), 3))})
 		acknowledged := life(t, d)
 		survives(t, d.Kill(), want, acknowledged, k)

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -176,6 +177,7 @@ func TestGroupsAreMadeOnce(t *testing.T) {
 // loss. Messages acknowledged after the purge survive, the purge is not applied to them again, and
 // after the next checkpoint no file from before the purge is left.
 func TestPurgeCutAtEachDiskCall(t *testing.T) {
+	testenv.Long(t)
 	life := func(d *memdisk.Disk) (purged bool, acked []string) {
 		w, err := open(t, d, worldConfig(), 1, 1_000_000)
 		if err != nil {
@@ -294,6 +296,7 @@ func TestPurgeIsNotAnsweredAgainBeforeItHappens(t *testing.T) {
 //
 // It fails if the files are removed while a job of the group is running.
 func TestDeleteWhileRolling(t *testing.T) {
+	testenv.Long(t)
 	d := healthy()
 	w, c := openWithTopic(t, d, 1)
 	s := newSender(w)

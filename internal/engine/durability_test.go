@@ -17,6 +17,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 )
 
 // A topic with durability memory may lose acknowledged messages in a power loss, but only from the
@@ -26,6 +27,7 @@ import (
 // It fails if a segment is written before the log has synced the first op of the group, or the
 // first op above its last checkpoint.
 func TestMemoryTopicSurvivesPowerLossAnywhere(t *testing.T) {
+	testenv.Long(t)
 	c := worldConfig()
 	c.Partition.Durability = config.DurabilityMemory
 	fresh := healthy()

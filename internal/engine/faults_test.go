@@ -16,6 +16,7 @@ import (
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
+	"galgo/internal/testenv"
 )
 
 // refusals are the errors by which a start or a poll may say that something is damaged or missing.
@@ -40,6 +41,7 @@ func refused(err error) bool {
 // is lost. Afterwards either everything acknowledged is there, or the start or a poll names what
 // is damaged. Nothing is missing silently.
 func TestEachFaultIsSurvivedOrNamed(t *testing.T) {
+	testenv.Long(t)
 	classes := map[string]memdisk.Class{
 		"failed call": memdisk.Fail, "no space": memdisk.NoSpace, "short write": memdisk.ShortWrite,
 		"failed sync": memdisk.SyncFailure, "lost write": memdisk.LostWrite, "misdirected write": memdisk.MisdirectedWrite,
@@ -174,7 +176,7 @@ func TestReportedFaultsAreSurvived(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for k := 1; ; k++ {
+			for k := 1; ; k += testenv.Stride(t) {
 				d := healthy()
 				d.Inject(memdisk.Fault{Class: class, At: k, Keep: 512, KeepCache: k%2 == 0})
 				acknowledged := lifeWithFaults(t, d)
@@ -195,6 +197,7 @@ func TestReportedFaultsAreSurvived(t *testing.T) {
 // the script is acknowledged. If power is lost while the disk is full, nothing acknowledged is lost, although
 // the next starts find it full too.
 func TestFullDiskThatCopiesOnWrite(t *testing.T) {
+	testenv.Long(t)
 	want := expected(t, healthy)
 	for k := 1; ; k += 2 {
 		what, rng := fmt.Sprint("full from call ", k), rand.New(rand.NewPCG(uint64(k), 8))

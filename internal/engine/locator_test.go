@@ -58,3 +58,24 @@ func TestReadsStayMonotonicWhenAReplicaMoves(t *testing.T) {
 		t.Errorf("the new replica has %+v, and expects op %d; want op %d", s, d.PartitionStats(id).Expected.Load(), read.Applied+5)
 	}
 }
+
+// Another node may still take a learner for a member. The simulator seldom sends it a read just then.
+func TestALearnerServesNoOtherNode(t *testing.T) {
+	c := newCluster(t, 3, worldConfig())
+	admin, groupOf := c.begin()
+	c.createTopic(admin, "t")
+	group := groupOf("t", 0)
+	c.send(group, "a")
+	c.all(group, 1)
+
+	e := c.nodes[2].engine
+	d := e.data[e.shardOf(group)]
+	for _, learner := range []bool{false, true} {
+		d.PartitionStats(vsr.GroupID(group)).Learner.Store(learner)
+		read := backend.Read{What: backend.ReadOldest, Value: 1}
+		read.Group = group
+		if served := e.Locator.serve(d, &read, false).Outcome == backend.ReadServed; served == learner {
+			t.Errorf("learner %t: served %t", learner, served)
+		}
+	}
+}

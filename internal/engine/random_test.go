@@ -16,6 +16,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 var (
@@ -29,7 +30,7 @@ var (
 // exactly one answer, unless its node was killed. go test -run TestRandomLives -seeds 5000 runs
 // many.
 func TestRandomLives(t *testing.T) {
-	from, to := uint64(1), uint64(*seedsFlag)
+	from, to := testenv.Seed(), testenv.Seed()+testenv.Rounds(t, uint64(*seedsFlag))-1
 	if *seedFlag != 0 {
 		from, to = *seedFlag, *seedFlag
 	}

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/testenv"
 )
 
 // everyCall has the tests of sealed nodes inject a fault at each disk call instead of one in
@@ -71,6 +72,7 @@ func TestSealedNode(t *testing.T) {
 // Checkpoints travel between nodes that encrypt under different keys, and one that does not
 // encrypt.
 func TestSealedAndClearNodesTogether(t *testing.T) {
+	testenv.Long(t)
 	sealed(t)
 	for name, test := range map[string]func(*testing.T){
 		"replicate": TestThreeNodesReplicate, "far behind": TestNodeFarBehindTakesCheckpoints, "cut": TestTransferCutAtEachDiskCall,

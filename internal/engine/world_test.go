@@ -46,6 +46,8 @@ func (l *inlineLoop) Go(lane sched.Queue, job func() error, done func(error)) {
 
 // world runs the engine of one node on one goroutine, in virtual time.
 type world struct {
+	drivers []Driver // of engine, which would allocate them at each step
+
 	t      testing.TB
 	disk   disk.Disk
 	rng    *rand.Rand
@@ -111,7 +113,12 @@ func start(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) 
 	return w, nil
 }
 
-func (w *world) driver(i int) Driver { return w.engine.Drivers()[i] }
+func (w *world) driver(i int) Driver {
+	if w.drivers == nil {
+		w.drivers = w.engine.Drivers()
+	}
+	return w.drivers[i]
+}
 
 // settle runs the node until nothing is left to do, or it has failed.
 func (w *world) settle() {

@@ -8,7 +8,9 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 func streamIDs(v *View) (ids []uint32) {
@@ -231,7 +233,7 @@ func TestPartitionIDsRunOut(t *testing.T) {
 	r.createTopic(0, "t", 1)
 	full := *r.topic(id(0), id(0))
 	full.Partitions = PartitionsMax - 1 // their records are not needed here
-	r.change(func(s *state) { s.catalog.topics.set(full.key(), &full) })
+	r.change(func(s *state) { cow.Set(&s.catalog.topics, full.key(), &full) })
 	for _, count := range []uint32{2, 1000} {
 		_, out, err := r.root(schema.OperationCreatePartitions, partitionsBody(id(0), id(0), count))
 		if got, _ := galgo.CodeOf(err); got != galgo.CodePartitionIDSpaceExhausted || len(out.Changes) != 0 {
@@ -389,7 +391,7 @@ func TestConsumerGroupIDsRunOut(t *testing.T) {
 	r.createTopic(0, "t", 1)
 	full := *r.topic(id(0), id(0))
 	full.NextConsumerGroup = ConsumerGroupsMax - 1
-	r.change(func(s *state) { s.catalog.topics.set(full.key(), &full) })
+	r.change(func(s *state) { cow.Set(&s.catalog.topics, full.key(), &full) })
 	r.createGroup(0, 0, "last")
 	restored(t, r.m)
 	r.wantCode(galgo.CodeError, schema.OperationCreateConsumerGroup, createGroupBody(id(0), id(0), "g"))
@@ -453,7 +455,7 @@ func TestPermittedUserMayAct(t *testing.T) {
 	}
 	r.wantCodeAs(user, galgo.CodeUnauthorized, schema.OperationCreateTopic, createTopicBody(id(1), "t", 1))
 	r.wantCodeAs(user, galgo.CodeUnauthorized, schema.OperationDeleteStream, deleteStreamBody(id(0)))
-	r.change(func(s *state) { s.users.delete(1) })
+	r.change(func(s *state) { cow.Delete(&s.users.records, 1) })
 	r.wantCodeAs(user, galgo.CodeUnauthorized, schema.OperationCreateTopic, createTopicBody(id(0), "u", 1))
 }
 
@@ -549,6 +551,7 @@ func TestCorruptionPanicsWithTheOp(t *testing.T) {
 }
 
 func TestTopicIDsRunOut(t *testing.T) {
+	testenv.Long(t)
 	t.Run("level 2", func(t *testing.T) { topicIDsRunOut(t, newRig(t), 4096) })
 	t.Run("level 3", func(t *testing.T) { topicIDsRunOut(t, newRig(t).raise(), 131_072) })
 }
@@ -580,7 +583,7 @@ func TestStreamIDsRunOut(t *testing.T) {
 	r.change(func(s *state) {
 		one := &Stream{} // names and records are not needed here
 		for n := range uint32(StreamsMax) {
-			s.catalog.streams.set(n, one)
+			cow.Set(&s.catalog.streams, n, one)
 		}
 	})
 	s := r.sessions[clientID(1)]
@@ -591,7 +594,7 @@ func TestStreamIDsRunOut(t *testing.T) {
 	if code, _, _ := schema.SplitResult(create("s").Body); code != galgo.CodeTooManyStreams {
 		t.Errorf("stream %d answers %v, want %v", StreamsMax+1, code, galgo.CodeTooManyStreams)
 	}
-	r.change(func(s *state) { s.catalog.streams.delete(1<<19 + 1) })
+	r.change(func(s *state) { cow.Delete(&s.catalog.streams, 1<<19+1) })
 	if code, payload, _ := schema.SplitResult(create("s").Body); code != galgo.CodeOK || le.Uint32(payload) != 1<<19+1 {
 		t.Errorf("the stream in the gap answers %v, %x", code, payload)
 	}
@@ -602,5 +605,22 @@ func BenchmarkCreateStreamWithView(b *testing.B) {
 	for n := 0; b.Loop(); n++ {
 		r.must(schema.OperationCreateStream, createStreamBody(fmt.Sprint("s", n%StreamsMax)))
 		r.m.View()
+	}
+}
+
+// Each request of a client makes these lookups.
+func BenchmarkLookUpAPartition(b *testing.B) {
+	r := newRig(b)
+	r.createStream("shop")
+	for i := range 100 {
+		r.createTopic(0, fmt.Sprint("orders-", i), 16)
+	}
+	v := r.m.View()
+	for b.Loop() {
+		t, err := v.Topic(name("shop"), name("orders-42"))
+		if err != nil {
+			b.Fatal(err)
+		}
+		v.PartitionAt(0, t.ID, 7)
 	}
 }

@@ -11,7 +11,9 @@ import (
 	"pgregory.net/rapid"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 // checkGroup checks what holds for every group after every op: as long as there are members, each
@@ -443,7 +445,7 @@ func TestMembersDoNotOutliveTheTopic(t *testing.T) {
 
 func TestMemberRefusals(t *testing.T) {
 	member := func(s *state, i int) *Member {
-		g, _ := s.groups.get(topicKey(0).group(0))
+		g, _ := cow.Get(s.groups.records, topicKey(0).group(0))
 		return &g.Members[i]
 	}
 	for name, change := range map[string]func(*state){
@@ -545,6 +547,7 @@ func TestBusyIsLookedForOnlyForWhoMayJoin(t *testing.T) {
 // The time of a join grows with the number of partitions, not with its square: else 100,000 partitions
 // would take every replica a minute.
 func TestJoinOfManyPartitions(t *testing.T) {
+	testenv.Long(t)
 	for _, busy := range []bool{false, true} {
 		g := &ConsumerGroup{}
 		g.add(clientID(1))

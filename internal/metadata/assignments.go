@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -48,23 +49,23 @@ type assignmentTable struct {
 	founders membership.List
 	// lastMemberID is the highest member id that has been given out.
 	lastMemberID uint64
-	recorded     table[uint64, recordedEpoch]
-	open         table[uint64, reassignment]
-	pinned       cow[uint64, struct{}]
+	recorded     cow.Map[uint64, recordedEpoch]
+	open         cow.Map[uint64, reassignment]
+	pinned       cow.Map[uint64, struct{}]
 
-	counts   cow[membership.NodeID, ReplicaCounts]
-	wantedBy cow[string, uint64] // the groups whose reassignment is not cancelled, by wantedKey
+	counts   cow.Map[membership.NodeID, ReplicaCounts]
+	wantedBy cow.Map[string, uint64] // the groups whose reassignment is not cancelled, by wantedKey
 }
 
 func newAssignmentTable() assignmentTable {
 	return assignmentTable{
-		recorded: newTable[uint64, recordedEpoch](), open: newTable[uint64, reassignment](), pinned: newCow[uint64, struct{}](),
-		counts: newCow[membership.NodeID, ReplicaCounts](), wantedBy: newCow[string, uint64](),
+		recorded: newTable[uint64, recordedEpoch](), open: newTable[uint64, reassignment](), pinned: cow.New[uint64, struct{}](),
+		counts: cow.New[membership.NodeID, ReplicaCounts](), wantedBy: cow.New[string, uint64](),
 	}
 }
 
 func (at *assignmentTable) copied() assignmentTable {
-	return assignmentTable{at.founders, at.lastMemberID, at.recorded.copied(), at.open.copied(), at.pinned.copied(), at.counts.copied(), at.wantedBy.copied()}
+	return assignmentTable{at.founders, at.lastMemberID, cow.Clone(at.recorded), cow.Clone(at.open), cow.Clone(at.pinned), cow.Clone(at.counts), cow.Clone(at.wantedBy)}
 }
 
 func wantedKey(node uint8, group uint64) string {
@@ -77,8 +78,8 @@ func (at *assignmentTable) used() bool { return at.founders.Len() > 0 }
 // found makes the first nodes the members of all the groups that exist.
 func (at *assignmentTable) found(nodes int, c *catalog) {
 	at.founders = membership.All(nodes)
-	at.count(at.founders, ReplicaCounts{Recorded: 1 + c.partitions.len()})
-	c.partitions.all(func(_ partitionKey, p *Partition) bool {
+	at.count(at.founders, ReplicaCounts{Recorded: 1 + cow.Len(c.partitions)})
+	cow.Each(c.partitions, func(_ partitionKey, p *Partition) bool {
 		at.countPreferred(p.Group, at.founders, 1)
 		return true
 	})
@@ -97,12 +98,12 @@ func (at *assignmentTable) IsMemberIDIssued(id uint64) bool {
 
 // ReplicasOn counts the groups that name a node, even for a former disk.
 func (at *assignmentTable) ReplicasOn(node membership.NodeID) ReplicaCounts {
-	c, _ := at.counts.get(node)
+	c, _ := cow.Get(at.counts, node)
 	return c
 }
 
 // CountReassignments returns the length of View.Reassignments.
-func (at *assignmentTable) CountReassignments() int { return at.open.len() }
+func (at *assignmentTable) CountReassignments() int { return cow.Len(at.open) }
 
 func (at *assignmentTable) count(members membership.List, add ReplicaCounts) {
 	for m := range members.All() {
@@ -118,23 +119,23 @@ func (at *assignmentTable) countPreferred(group uint64, members membership.List,
 
 func (at *assignmentTable) countOn(node membership.NodeID, add ReplicaCounts) {
 	c := at.ReplicasOn(node)
-	at.counts.set(node, ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted, c.Preferred + add.Preferred})
+	cow.Set(&at.counts, node, ReplicaCounts{c.Recorded + add.Recorded, c.Wanted + add.Wanted, c.Preferred + add.Preferred})
 }
 
 // assignmentOf returns the assignment of a group that exists.
 func (at *assignmentTable) assignmentOf(group, incarnation uint64) Assignment {
 	a := Assignment{group, incarnation, membership.Assignment{Recorded: at.founders}}
-	if r, ok := at.recorded.get(group); ok {
+	if r, ok := cow.Get(at.recorded, group); ok {
 		a.Epoch, a.Recorded = r.epoch(), r.members()
 	}
-	open, _ := at.open.get(group)
+	open, _ := cow.Get(at.open, group)
 	a.Wanted, a.Cancelled = open.wanted, open.cancelled
 	return a
 }
 
 // addGroup stores the members of a group that is new, or has been dropped.
 func (at *assignmentTable) addGroup(group uint64, epoch vsr.Epoch, members membership.List) {
-	at.recorded.set(group, recordedEpoch(members.Append(le.AppendUint32(nil, uint32(epoch)))))
+	cow.Set(&at.recorded, group, recordedEpoch(members.Append(le.AppendUint32(nil, uint32(epoch)))))
 	at.count(members, ReplicaCounts{Recorded: 1})
 	at.countPreferred(group, members, 1)
 }
@@ -144,7 +145,7 @@ func (at *assignmentTable) dropGroup(group uint64) {
 	members := at.assignmentOf(group, 0).Recorded
 	at.count(members, ReplicaCounts{Recorded: -1})
 	at.countPreferred(group, members, -1)
-	at.recorded.delete(group)
+	cow.Delete(&at.recorded, group)
 	at.setReassignment(group, reassignment{})
 }
 
@@ -158,20 +159,20 @@ func (at *assignmentTable) dropRemoved(removed []Change) {
 
 // setReassignment replaces the reassignment of a group. The zero value ends it.
 func (at *assignmentTable) setReassignment(group uint64, r reassignment) {
-	old, _ := at.open.get(group)
-	at.open.delete(group)
+	old, _ := cow.Get(at.open, group)
+	cow.Delete(&at.open, group)
 	at.count(old.wanted, ReplicaCounts{Wanted: -1})
 	for m := range old.wanted.All() {
-		at.wantedBy.delete(wantedKey(m.Node, group))
+		cow.Delete(&at.wantedBy, wantedKey(m.Node, group))
 	}
 	if r.wanted.Len() == 0 {
 		return
 	}
-	at.open.set(group, r)
+	cow.Set(&at.open, group, r)
 	at.count(r.wanted, ReplicaCounts{Wanted: 1})
 	for m := range r.wanted.All() {
 		if !r.cancelled {
-			at.wantedBy.set(wantedKey(m.Node, group), group)
+			cow.Set(&at.wantedBy, wantedKey(m.Node, group), group)
 		}
 	}
 }
@@ -184,7 +185,7 @@ func (v *View) Assignment(group uint64) (Assignment, bool) { return reassigner{&
 func (v *View) Assignments() iter.Seq[Assignment] {
 	return func(yield func(Assignment) bool) {
 		if at := &v.s.assignments; at.used() && yield(at.assignmentOf(metadataGroup, 0)) {
-			v.s.catalog.partitions.all(func(_ partitionKey, p *Partition) bool { return yield(at.assignmentOf(p.Group, p.CreatedRevision)) })
+			cow.Each(v.s.catalog.partitions, func(_ partitionKey, p *Partition) bool { return yield(at.assignmentOf(p.Group, p.CreatedRevision)) })
 		}
 	}
 }
@@ -192,7 +193,7 @@ func (v *View) Assignments() iter.Seq[Assignment] {
 // Reassignments yields the assignments that have wanted members, by group. It visits no others.
 func (v *View) Reassignments() iter.Seq[Assignment] {
 	return func(yield func(Assignment) bool) {
-		v.s.assignments.open.all(func(group uint64, _ reassignment) bool {
+		cow.Each(v.s.assignments.open, func(group uint64, _ reassignment) bool {
 			a, _ := v.Assignment(group)
 			return yield(a)
 		})
@@ -321,7 +322,7 @@ func (s reassigner) cancel(a Assignment) bool {
 // they may have no quorum without it.
 func (s reassigner) cancelAllThatWant(node membership.NodeID) (changes []Change) {
 	from, to := wantedKey(uint8(node), 0), wantedKey(uint8(node)+1, 0)
-	for _, group := range slices.Collect(s.assignments.wantedBy.values(from, to)) {
+	for _, group := range slices.Collect(cow.Values(s.assignments.wantedBy, from, to)) {
 		a, _ := s.find(group)
 		s.cancel(a)
 		changes = append(changes, s.changeOf(group))

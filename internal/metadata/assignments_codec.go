@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -158,7 +159,7 @@ func membershipSize(s *state) int {
 	if !s.assignments.used() {
 		return 0
 	}
-	return 2 + 4*4 + 1 + 8 + s.nodes.byID.bytes + s.nodes.removed.bytes + s.assignments.recorded.bytes + s.assignments.open.bytes + s.assignments.pinsSize()
+	return 2 + 4*4 + 1 + 8 + s.nodes.byID.Bytes + s.nodes.removed.Bytes + s.assignments.recorded.Bytes + s.assignments.open.Bytes + s.assignments.pinsSize()
 }
 
 // appendMembership appends
@@ -178,13 +179,13 @@ func membershipSize(s *state) int {
 func appendMembership(s *state, b []byte) []byte {
 	at := &s.assignments
 	b = le.AppendUint64(append(s.nodes.appendNodes(b), uint8(at.founders.Len())), at.lastMemberID)
-	b = le.AppendUint32(b, uint32(at.recorded.len()))
-	at.recorded.all(func(group uint64, r recordedEpoch) bool {
+	b = le.AppendUint32(b, uint32(cow.Len(at.recorded)))
+	cow.Each(at.recorded, func(group uint64, r recordedEpoch) bool {
 		b = appendMembers(le.AppendUint32(le.AppendUint64(b, group), uint32(r.epoch())), r.members())
 		return true
 	})
-	b = le.AppendUint32(b, uint32(at.open.len()))
-	at.open.all(func(group uint64, r reassignment) bool {
+	b = le.AppendUint32(b, uint32(cow.Len(at.open)))
+	cow.Each(at.open, func(group uint64, r reassignment) bool {
 		b = appendMembers(appendBool(le.AppendUint64(b, group), r.cancelled), r.wanted)
 		return true
 	})
@@ -210,7 +211,7 @@ func decodeMembership(s *state, r *reader) {
 	d.eachGroup(d.recorded)
 	d.eachGroup(d.reassignment)
 	for m := range at.founders.All() {
-		if at.ReplicasOn(membership.NodeID(m.Node)).Recorded > 0 && !s.nodes.byID.has(uint32(m.Node)) {
+		if at.ReplicasOn(membership.NodeID(m.Node)).Recorded > 0 && !cow.Has(s.nodes.byID, uint32(m.Node)) {
 			r.fail(ErrCorrupt, "the founder %d is a member, but no node", m.Node)
 		}
 	}
@@ -276,7 +277,7 @@ func (d membershipDecoder) checkMembers(group uint64, members membership.List) {
 		key := replicaKey{group, m.Node}
 		owner, taken := d.owners[m.ID]
 		switch {
-		case !d.s.nodes.byID.has(uint32(m.Node)):
+		case !cow.Has(d.s.nodes.byID, uint32(m.Node)):
 			d.r.fail(ErrCorrupt, "group %d has a member on the unknown node %d", group, m.Node)
 		case m.ID > at.lastMemberID || m.ID == 0 && int(m.Node) >= at.founders.Len() || m.ID > 0 && taken && owner != key:
 			d.r.fail(ErrCorrupt, "the member id %d was not given to node %d in group %d", m.ID, m.Node, group)

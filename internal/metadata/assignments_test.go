@@ -163,7 +163,7 @@ func TestReplacedDiskCancelsTheReassignmentsThatWantIt(t *testing.T) {
 func TestFullStateTakesNoRequests(t *testing.T) {
 	r := clusterRig(t)
 	r.requestMove(1, 3)
-	r.change(func(s *state) { s.catalog.streams.bytes += StateMax })
+	r.change(func(s *state) { s.catalog.streams.Bytes += StateMax })
 	out := r.apply(Input{Operation: schema.OperationReassign, Body: ReassignOp{ReassignRequest, []ReassignEntry{r.assignment(2).Entry(3)}}.Encode()})
 	if recorded := r.reassign(ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted)); len(out.Changes) > 0 || len(recorded) != 1 {
 		t.Errorf("a request has the changes %v, and a record changes the groups %d; want only the record to apply", out.Changes, recorded)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/topicname"
 )
 
@@ -40,21 +41,21 @@ func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	if user == RootUser {
 		return true
 	}
-	u, ok := a.s.users.get(user)
+	u, ok := cow.Get(a.s.users.records, user)
 	if ok && permits(u.Permissions, rule.broadened(), stream, topic) {
 		return true
 	}
 	needed := ruleACLs[rule]
-	if !ok || a.s.principals.byName.len() == 0 || needed.operations == 0 {
+	if !ok || cow.Len(a.s.principals.byName) == 0 || needed.operations == 0 {
 		return false
 	}
 	name := ACLCluster
 	if needed.resource == ACLOnTopic {
-		t, exists := a.s.catalog.topics.get(keyOfTopic(stream, topic))
+		t, exists := cow.Get(a.s.catalog.topics, keyOfTopic(stream, topic))
 		if topic == anyTopic || !exists {
 			return false
 		}
-		owner, _ := a.s.catalog.streams.get(stream)
+		owner, _ := cow.Get(a.s.catalog.streams, stream)
 		name = topicname.Of(owner.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))
 	}
 	return a.granted(user, needed.resource, name)&needed.operations != 0
@@ -62,7 +63,7 @@ func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
 
 // acls returns the ACLs of a user, and those of all users.
 func (a authorizer) acls(user uint32) (lists [2]aclList) {
-	if u, ok := a.s.users.get(user); ok {
+	if u, ok := cow.Get(a.s.users.records, user); ok {
 		return [2]aclList{a.s.principals.Principal(u.Name).ACLs, a.s.principals.Principal(Wildcard).ACLs}
 	}
 	return lists
@@ -104,8 +105,8 @@ func (a authorizer) mayCreateStream(user uint32, stream string) bool {
 
 // mayRenameTopic requires an ACL on both names. Otherwise a user could put its messages under a name that others expect to read.
 func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
-	u, _ := a.s.users.get(user)
-	owner, _ := a.s.catalog.streams.get(t.Stream)
+	u, _ := cow.Get(a.s.users.records, user)
+	owner, _ := cow.Get(a.s.catalog.streams, t.Stream)
 	return a.allows(user, RuleManageTopic, t.Stream, t.ID) && (user == RootUser || permits(u.Permissions, RuleManageTopic, t.Stream, t.ID) ||
 		a.granted(user, ACLOnTopic, topicname.Join(owner.Name, name))&(1<<ACLAll) != 0)
 }
@@ -167,13 +168,13 @@ func (a authorizer) WouldAllow(who Actor, rule Rule, stream, topic string) bool 
 
 // AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones.
 func (a authorizer) AllowsEverywhere(who Actor, rule Rule) bool {
-	u, ok := a.s.users.get(who.User)
+	u, ok := cow.Get(a.s.users.records, who.User)
 	return ok && a.s.users.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
 }
 
 // AllowsSomewhere reports whether the user passes a rule on any topic, which need not exist.
 func (a authorizer) AllowsSomewhere(who Actor, rule Rule) bool {
-	u, ok := a.s.users.get(who.User)
+	u, ok := cow.Get(a.s.users.records, who.User)
 	inStream := func(s galgo.StreamPermissions) bool {
 		return a.Allows(who, rule, s.StreamID, 0) ||
 			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return a.Allows(who, rule, s.StreamID, t.TopicID) })

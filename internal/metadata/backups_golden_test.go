@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -94,7 +95,7 @@ func sectionsRig(t testing.TB) *rig {
 	s.restore.last = Restore{
 		Phase: RestoreImporting, Number: 1, Token: 2, Started: 3, Ended: 4, Batches: 5, UsersSkipped: 6, DelayedNode: "n", Delay: "d", Failure: "f", RestoreSource: goldenSource,
 	}
-	s.restore.paused.set(keyOfTopic(3, 2), struct{}{})
+	cow.Set(&s.restore.paused, keyOfTopic(3, 2), struct{}{})
 	return r
 }
 

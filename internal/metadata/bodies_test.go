@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -78,10 +79,10 @@ func (r *rig) addUser(id uint32, p *galgo.Permissions) {
 // addToken puts a token of a user into the state, as if an op had made it.
 func (r *rig) addToken(user uint32, name string, hash TokenHash, op, expiresAt uint64) {
 	r.change(func(s *state) {
-		old, _ := s.users.get(user)
+		old, _ := cow.Get(s.users.records, user)
 		u := *old
 		u.Tokens++
-		s.users.set(user, &u)
+		cow.Set(&s.users.records, user, &u)
 		s.users.putToken(&Token{User: user, Name: name, Hash: hash, Op: op, ExpiresAt: expiresAt})
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -15,7 +16,7 @@ func TestConsumerGroupsOfATopicAreBounded(t *testing.T) {
 	r.change(func(s *state) {
 		full := *r.topic(id(0), id(0))
 		full.ConsumerGroups = ConsumerGroupsAtOnceMax
-		s.catalog.topics.set(full.key(), &full)
+		cow.Set(&s.catalog.topics, full.key(), &full)
 	})
 	r.wantCode(galgo.CodeInvalidOptionValue, schema.OperationCreateConsumerGroup, createGroupBody(id(0), id(0), "more"))
 	r.must(schema.OperationDeleteConsumerGroup, groupBody(0))
@@ -47,7 +48,7 @@ func TestMembershipsOfAClientAreBounded(t *testing.T) {
 	if err := r.joinAs(clientID(1), MembershipsMax); err != nil {
 		t.Errorf("after it has left one: %v", err)
 	}
-	g, _ := r.m.s.groups.get(keyOfTopic(0, 0).group(0))
+	g, _ := cow.Get(r.m.s.groups.records, keyOfTopic(0, 0).group(0))
 	more := g.copied()
 	more.add(clientID(1))
 	more.assignRoundRobin(1)
@@ -76,7 +77,7 @@ func TestPartitionsOfGroupsDoNotOutgrowACheckpoint(t *testing.T) {
 
 // leaveSpace pretends that the state is n bytes below its limit.
 func (r *rig) leaveSpace(n int) {
-	r.change(func(s *state) { s.users.bytes += StateMax - n - s.size() })
+	r.change(func(s *state) { s.users.records.Bytes += StateMax - n - s.size() })
 }
 
 func TestJoinDoesNotOutgrowACheckpoint(t *testing.T) {
@@ -84,7 +85,7 @@ func TestJoinDoesNotOutgrowACheckpoint(t *testing.T) {
 	r.change(func(s *state) {
 		topic := *r.topic(id(0), id(0))
 		topic.Partitions = PartitionsMax
-		s.catalog.topics.set(topic.key(), &topic)
+		cow.Set(&s.catalog.topics, topic.key(), &topic)
 	})
 	r.leaveSpace(growthMax + 1)
 	err := r.joinAs(clientID(1), 0)

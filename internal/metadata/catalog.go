@@ -6,20 +6,21 @@ import (
 	"sort"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
 // catalog holds the streams, topics and partitions, with their indexes.
 type catalog struct {
-	streams    table[uint32, *Stream]
-	topics     table[topicKey, *Topic]
-	partitions table[partitionKey, *Partition]
+	streams    cow.Map[uint32, *Stream]
+	topics     cow.Map[topicKey, *Topic]
+	partitions cow.Map[partitionKey, *Partition]
 	// nextGroup is the id of the next partition's consensus group. It starts at 1, and ids are never reused.
 	nextGroup uint64
 
-	streamNames cow[string, uint32]
-	topicNames  cow[string, uint32]       // by topicName
-	byGroup     cow[uint64, partitionKey] // by the id of the consensus group
+	streamNames cow.Map[string, uint32]
+	topicNames  cow.Map[string, uint32]       // by topicName
+	byGroup     cow.Map[uint64, partitionKey] // by the id of the consensus group
 }
 
 func newCatalog() catalog {
@@ -28,50 +29,50 @@ func newCatalog() catalog {
 		topics:      newTable[topicKey, *Topic](),
 		partitions:  newTable[partitionKey, *Partition](),
 		nextGroup:   1,
-		streamNames: newCow[string, uint32](),
-		topicNames:  newCow[string, uint32](),
-		byGroup:     newCow[uint64, partitionKey](),
+		streamNames: cow.New[string, uint32](),
+		topicNames:  cow.New[string, uint32](),
+		byGroup:     cow.New[uint64, partitionKey](),
 	}
 }
 
 func (c *catalog) copied() catalog {
 	return catalog{
-		c.streams.copied(), c.topics.copied(), c.partitions.copied(), c.nextGroup,
-		c.streamNames.copied(), c.topicNames.copied(), c.byGroup.copied(),
+		cow.Clone(c.streams), cow.Clone(c.topics), cow.Clone(c.partitions), c.nextGroup,
+		cow.Clone(c.streamNames), cow.Clone(c.topicNames), cow.Clone(c.byGroup),
 	}
 }
 
 // size is the number of bytes that the catalog takes in a snapshot at the given feature level.
 func (c *catalog) size(level schema.Level) int {
-	n := c.streams.bytes + c.topics.bytes + c.partitions.bytes
+	n := c.streams.Bytes + c.topics.Bytes + c.partitions.Bytes
 	if level >= schema.Level3 {
-		n += 4 * (c.topics.len() + c.partitions.len()) // offset epochs
+		n += 4 * (cow.Len(c.topics) + cow.Len(c.partitions)) // offset epochs
 	}
 	return n
 }
 
 // putStream stores a new or changed stream, which may have been renamed.
 func (c *catalog) putStream(s *Stream) {
-	if old, ok := c.streams.get(s.ID); ok && old.Name != s.Name {
-		c.streamNames.delete(old.Name)
+	if old, ok := cow.Get(c.streams, s.ID); ok && old.Name != s.Name {
+		cow.Delete(&c.streamNames, old.Name)
 	}
-	c.streams.set(s.ID, s)
-	c.streamNames.set(s.Name, s.ID)
+	cow.Set(&c.streams, s.ID, s)
+	cow.Set(&c.streamNames, s.Name, s.ID)
 }
 
 // removeStream removes a stream whose topics have been removed.
 func (c *catalog) removeStream(s *Stream) {
-	c.streams.delete(s.ID)
-	c.streamNames.delete(s.Name)
+	cow.Delete(&c.streams, s.ID)
+	cow.Delete(&c.streamNames, s.Name)
 }
 
 // putTopic stores a new or changed topic, which may have been renamed.
 func (c *catalog) putTopic(t *Topic) {
-	if old, ok := c.topics.get(t.key()); ok && old.Name != t.Name {
-		c.topicNames.delete(topicName(old.Stream, old.Name))
+	if old, ok := cow.Get(c.topics, t.key()); ok && old.Name != t.Name {
+		cow.Delete(&c.topicNames, topicName(old.Stream, old.Name))
 	}
-	c.topics.set(t.key(), t)
-	c.topicNames.set(topicName(t.Stream, t.Name), t.ID)
+	cow.Set(&c.topics, t.key(), t)
+	cow.Set(&c.topicNames, topicName(t.Stream, t.Name), t.ID)
 }
 
 // removeTopic removes a topic and its partitions, and appends a change for each partition. The caller
@@ -81,8 +82,8 @@ func (c *catalog) removeTopic(t *Topic, changes []Change) []Change {
 		c.removePartition(p)
 		changes = append(changes, p.change(GroupRemoved))
 	}
-	c.topics.delete(t.key())
-	c.topicNames.delete(topicName(t.Stream, t.Name))
+	cow.Delete(&c.topics, t.key())
+	cow.Delete(&c.topicNames, topicName(t.Stream, t.Name))
 	return changes
 }
 
@@ -94,7 +95,7 @@ func (c *catalog) purge(t *Topic, level schema.Level, changes []Change) []Change
 		p.PurgeGeneration++
 		p.OffsetEpoch = old.nextEpoch(level)
 		p.DeletedBelow, p.DeletedUntil = 0, 0
-		c.partitions.set(p.key(), &p)
+		cow.Set(&c.partitions, p.key(), &p)
 		changes = append(changes, p.change(GroupPurged))
 	}
 	return changes
@@ -102,21 +103,23 @@ func (c *catalog) purge(t *Topic, level schema.Level, changes []Change) []Change
 
 // Topics yields the topics of a stream, by id.
 func (c *catalog) Topics(s *Stream) iter.Seq[*Topic] {
-	return c.topics.values(topicsOf(s.ID))
+	from, to := topicsOf(s.ID)
+	return cow.Values(c.topics, from, to)
 }
 
 // Partitions yields the partitions of a topic, by id.
 func (c *catalog) Partitions(t *Topic) iter.Seq[*Partition] {
-	return c.partitions.values(t.key().partitions())
+	from, to := t.key().partitions()
+	return cow.Values(c.partitions, from, to)
 }
 
 // Stream finds a stream by number or name.
 func (c *catalog) Stream(id galgo.Identifier) (*Stream, bool) {
-	n, ok := resolve(id, func() (uint32, bool) { return c.streamNames.get(id.Name) })
+	n, ok := resolve(id, func() (uint32, bool) { return cow.Get(c.streamNames, id.Name) })
 	if !ok {
 		return nil, false
 	}
-	return c.streams.get(n)
+	return cow.Get(c.streams, n)
 }
 
 // topic finds a topic. The code is CodeOK, CodeStreamIDNotFound or CodeTopicIDNotFound.
@@ -132,30 +135,30 @@ func (c *catalog) topic(stream, id galgo.Identifier) (*Topic, galgo.Code) {
 }
 
 func (c *catalog) topicIn(stream uint32, id galgo.Identifier) (*Topic, bool) {
-	n, ok := resolve(id, func() (uint32, bool) { return c.topicNames.get(topicName(stream, id.Name)) })
+	n, ok := resolve(id, func() (uint32, bool) { return cow.Get(c.topicNames, topicName(stream, id.Name)) })
 	if !ok || n >= TopicsMax {
 		return nil, false
 	}
-	return c.topics.get(keyOfTopic(stream, n))
+	return cow.Get(c.topics, keyOfTopic(stream, n))
 }
 
 func (c *catalog) Partition(t *Topic, id uint32) (*Partition, bool) {
 	if id >= t.Partitions {
 		return nil, false
 	}
-	return c.partitions.get(t.key().partition(id))
+	return cow.Get(c.partitions, t.key().partition(id))
 }
 
 func (c *catalog) PartitionOf(group uint64) (*Partition, bool) {
-	key, ok := c.byGroup.get(group)
+	key, ok := cow.Get(c.byGroup, group)
 	if !ok {
 		return nil, false
 	}
-	return c.partitions.get(key)
+	return cow.Get(c.partitions, key)
 }
 
 func (c *catalog) TopicOfGroup(g *ConsumerGroup) *Topic {
-	t, _ := c.topics.get(keyOfTopic(g.Stream, g.Topic))
+	t, _ := cow.Get(c.topics, keyOfTopic(g.Stream, g.Topic))
 	return t
 }
 
@@ -163,9 +166,9 @@ func (c *catalog) TopicOfGroup(g *ConsumerGroup) *Topic {
 // topic limit.
 func (c *catalog) lowestFreeTopic(stream *Stream) uint32 {
 	from, _ := topicsOf(stream.ID)
-	first := sort.Search(c.topics.len(), func(i int) bool { key, _, _ := c.topics.at(i); return key >= from })
+	first := sort.Search(cow.Len(c.topics), func(i int) bool { key, _, _ := cow.At(c.topics, i); return key >= from })
 	// The stream's i-th topic has the id i if and only if no lower id is free.
-	return uint32(sort.Search(int(stream.Topics), func(i int) bool { key, _, _ := c.topics.at(first + i); return key.topic() != uint32(i) }))
+	return uint32(sort.Search(int(stream.Topics), func(i int) bool { key, _, _ := cow.At(c.topics, first+i); return key.topic() != uint32(i) }))
 }
 
 // addPartitions appends count partitions to the topic, each with a new group id. The caller has
@@ -179,8 +182,8 @@ func (c *catalog) addPartitions(t *Topic, count uint32, timestamp, revision uint
 		}
 		c.nextGroup++
 		t.Partitions++
-		c.partitions.set(p.key(), p)
-		c.byGroup.set(p.Group, p.key())
+		cow.Set(&c.partitions, p.key(), p)
+		cow.Set(&c.byGroup, p.Group, p.key())
 		changes = append(changes, p.change(GroupCreated))
 	}
 	return changes
@@ -192,7 +195,7 @@ func (c *catalog) dropPartitions(t *Topic, count uint32, level schema.Level) []C
 	changes := make([]Change, 0, count)
 	for range count {
 		t.Partitions--
-		p, _ := c.partitions.get(t.key().partition(t.Partitions))
+		p, _ := cow.Get(c.partitions, t.key().partition(t.Partitions))
 		c.removePartition(p)
 		t.OffsetEpoch = max(t.OffsetEpoch, p.nextEpoch(level))
 		changes = append(changes, p.change(GroupRemoved))
@@ -201,13 +204,13 @@ func (c *catalog) dropPartitions(t *Topic, count uint32, level schema.Level) []C
 }
 
 func (c *catalog) removePartition(p *Partition) {
-	c.partitions.delete(p.key())
-	c.byGroup.delete(p.Group)
+	cow.Delete(&c.partitions, p.key())
+	cow.Delete(&c.byGroup, p.Group)
 }
 
 func (c *catalog) withoutDangling(p *galgo.Permissions) (streams []galgo.StreamPermissions) {
 	for _, in := range p.Streams {
-		if !c.streams.has(in.StreamID) {
+		if !cow.Has(c.streams, in.StreamID) {
 			continue
 		}
 		in.Topics = slices.DeleteFunc(slices.Clone(in.Topics), func(t galgo.TopicPermissions) bool {
@@ -237,12 +240,12 @@ func (c *catalog) PartitionAt(stream, topic, id uint32) (*Partition, bool) {
 	if topic >= TopicsMax || id >= PartitionsMax {
 		return nil, false
 	}
-	return c.partitions.get(keyOfTopic(stream, topic).partition(id))
+	return cow.Get(c.partitions, keyOfTopic(stream, topic).partition(id))
 }
 
 // TopicOf finds the topic of a partition.
 func (c *catalog) TopicOf(p *Partition) (*Topic, bool) {
-	return c.topics.get(keyOfTopic(p.Stream, p.Topic))
+	return cow.Get(c.topics, keyOfTopic(p.Stream, p.Topic))
 }
 
 // GroupsIssued returns the highest consensus group id ever assigned to a partition, or 0. A file or
@@ -252,15 +255,15 @@ func (c *catalog) GroupsIssued() uint64 { return c.nextGroup - 1 }
 // Streams yields all streams, by id.
 func (c *catalog) Streams() iter.Seq[*Stream] {
 	return func(yield func(*Stream) bool) {
-		c.streams.all(func(_ uint32, s *Stream) bool { return yield(s) })
+		cow.Each(c.streams, func(_ uint32, s *Stream) bool { return yield(s) })
 	}
 }
 
 // StreamsFrom yields streams in the order of their names, beginning at a name.
 func (c *catalog) StreamsFrom(name string) iter.Seq[*Stream] {
 	return func(yield func(*Stream) bool) {
-		c.streamNames.from(name)(func(id uint32) bool {
-			s, _ := c.streams.get(id)
+		cow.From(c.streamNames, name)(func(id uint32) bool {
+			s, _ := cow.Get(c.streams, id)
 			return yield(s)
 		})
 	}
@@ -269,8 +272,8 @@ func (c *catalog) StreamsFrom(name string) iter.Seq[*Stream] {
 // TopicsFrom yields the topics of a stream in the order of their names, beginning at a name.
 func (c *catalog) TopicsFrom(s *Stream, name string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		c.topicNames.between(topicName(s.ID, name), topicName(s.ID+1, ""), func(_ string, id uint32) bool {
-			t, _ := c.topics.get(keyOfTopic(s.ID, id))
+		cow.Between(c.topicNames, topicName(s.ID, name), topicName(s.ID+1, ""), func(_ string, id uint32) bool {
+			t, _ := cow.Get(c.topics, keyOfTopic(s.ID, id))
 			return yield(t)
 		})
 	}
@@ -279,6 +282,6 @@ func (c *catalog) TopicsFrom(s *Stream, name string) iter.Seq[*Topic] {
 // AllPartitions yields every partition, by stream, topic and id.
 func (c *catalog) AllPartitions() iter.Seq[*Partition] {
 	return func(yield func(*Partition) bool) {
-		c.partitions.all(func(_ partitionKey, p *Partition) bool { return yield(p) })
+		cow.Each(c.partitions, func(_ partitionKey, p *Partition) bool { return yield(p) })
 	}
 }

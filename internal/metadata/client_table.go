@@ -6,35 +6,36 @@ import (
 
 	"galgo"
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
 // clientTable is the client table of Viewstamped Replication: one session for each client id, with the
 // latest replies, so that a retried request runs at most once. It is keyed by slot.
 type clientTable struct {
-	table[uint32, *Client]
+	records cow.Map[uint32, *Client]
 
-	slots    cow[string, uint32] // by client id
-	attached cow[string, uint32] // slots of the sessions that have a connection, by attachedKey
-	shared   cow[uint64, uint32] // slots of the shared sessions, by session number
+	slots    cow.Map[string, uint32] // by client id
+	attached cow.Map[string, uint32] // slots of the sessions that have a connection, by attachedKey
+	shared   cow.Map[uint64, uint32] // slots of the shared sessions, by session number
 	// detachedShared counts the shared sessions that are detached. Unlike other detached sessions, they are alive.
 	detachedShared int
 }
 
 func newClientTable() clientTable {
-	return clientTable{newTable[uint32, *Client](), newCow[string, uint32](), newCow[string, uint32](), newCow[uint64, uint32](), 0}
+	return clientTable{newTable[uint32, *Client](), cow.New[string, uint32](), cow.New[string, uint32](), cow.New[uint64, uint32](), 0}
 }
 
 func (ct *clientTable) copied() clientTable {
-	return clientTable{ct.table.copied(), ct.slots.copied(), ct.attached.copied(), ct.shared.copied(), ct.detachedShared}
+	return clientTable{cow.Clone(ct.records), cow.Clone(ct.slots), cow.Clone(ct.attached), cow.Clone(ct.shared), ct.detachedShared}
 }
 
 // remove removes a session. Use state.removeClient, which also ends its group memberships.
 func (ct *clientTable) remove(c *Client) {
-	ct.delete(c.Slot)
-	ct.slots.delete(string(c.ID[:]))
-	ct.attached.delete(c.attachedKey())
-	ct.shared.delete(c.Epoch)
+	cow.Delete(&ct.records, c.Slot)
+	cow.Delete(&ct.slots, string(c.ID[:]))
+	cow.Delete(&ct.attached, c.attachedKey())
+	cow.Delete(&ct.shared, c.Epoch)
 	ct.countDetachedShared(c, -1)
 }
 
@@ -45,7 +46,7 @@ func (ct *clientTable) countDetachedShared(c *Client, n int) {
 }
 
 // alive counts the sessions that a client may still use.
-func (ct *clientTable) alive() int { return ct.attached.len() + ct.detachedShared }
+func (ct *clientTable) alive() int { return cow.Len(ct.attached) + ct.detachedShared }
 
 // detach records that a session has lost its connection at an op.
 func (ct *clientTable) detach(c *Client, op uint64) {
@@ -58,11 +59,11 @@ func (ct *clientTable) detach(c *Client, op uint64) {
 }
 
 func (ct *clientTable) Client(id galgo.ClientID) (*Client, bool) {
-	slot, ok := ct.slots.get(string(id[:]))
+	slot, ok := cow.Get(ct.slots, string(id[:]))
 	if !ok {
 		return nil, false
 	}
-	return ct.get(slot)
+	return cow.Get(ct.records, slot)
 }
 
 // CheckRequest looks up a request in the client table: first its session, then its number, then its
@@ -84,18 +85,18 @@ func (ct *clientTable) CheckRequest(id galgo.ClientID, session, request uint64, 
 }
 
 func (ct *clientTable) put(c *Client) {
-	if old, ok := ct.get(c.Slot); ok {
-		ct.attached.delete(old.attachedKey())
+	if old, ok := cow.Get(ct.records, c.Slot); ok {
+		cow.Delete(&ct.attached, old.attachedKey())
 		ct.countDetachedShared(old, -1)
 	}
 	ct.countDetachedShared(c, 1)
-	ct.set(c.Slot, c)
-	ct.slots.set(string(c.ID[:]), c.Slot)
+	cow.Set(&ct.records, c.Slot, c)
+	cow.Set(&ct.slots, string(c.ID[:]), c.Slot)
 	if !c.Detached {
-		ct.attached.set(c.attachedKey(), c.Slot)
+		cow.Set(&ct.attached, c.attachedKey(), c.Slot)
 	}
 	if c.IsShared() {
-		ct.shared.set(c.Epoch, c.Slot)
+		cow.Set(&ct.shared, c.Epoch, c.Slot)
 	}
 }
 
@@ -122,8 +123,8 @@ func (ct *clientTable) commitReply(id galgo.ClientID, r Reply) {
 // boot is 0.
 func (ct *clientTable) attachedAt(node membership.NodeID, boot uint64, f func(*Client) bool) {
 	to := Home{node, boot}.key() + "\xff\xff\xff\xff\xff"
-	ct.attached.between(Home{node, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
-		c, _ := ct.get(slot)
+	cow.Between(ct.attached, Home{node, min(boot, 1)}.key(), to, func(_ string, slot uint32) bool {
+		c, _ := cow.Get(ct.records, slot)
 		return f(c)
 	})
 }
@@ -133,8 +134,8 @@ func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 	if n == 1 {
 		return []*Client{ct.fairVictim(level)}
 	}
-	table := make([]*Client, 0, ct.len())
-	ct.all(func(_ uint32, c *Client) bool { table = append(table, c); return true })
+	table := make([]*Client, 0, cow.Len(ct.records))
+	cow.Each(ct.records, func(_ uint32, c *Client) bool { table = append(table, c); return true })
 	slices.SortFunc(table, evictionOrder)
 	return table[:n]
 }
@@ -143,11 +144,11 @@ func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 // alive, it picks one of a user with the most sessions, so that a user who opens too many
 // evicts only their own.
 func (ct *clientTable) fairVictim(level schema.Level) *Client {
-	if level < schema.Level3 || ct.alive() < ct.len() {
+	if level < schema.Level3 || ct.alive() < cow.Len(ct.records) {
 		return ct.victim(func(*Client) bool { return true })
 	}
 	sessions, most := map[uint32]int{}, 0
-	ct.all(func(_ uint32, c *Client) bool {
+	cow.Each(ct.records, func(_ uint32, c *Client) bool {
 		sessions[c.User]++
 		most = max(most, sessions[c.User])
 		return true
@@ -158,7 +159,7 @@ func (ct *clientTable) fairVictim(level schema.Level) *Client {
 // victim returns the first eligible entry in the order of eviction, without sorting the table.
 func (ct *clientTable) victim(eligible func(*Client) bool) *Client {
 	var v *Client
-	ct.all(func(_ uint32, c *Client) bool {
+	cow.Each(ct.records, func(_ uint32, c *Client) bool {
 		if (v == nil || evictionOrder(c, v) < 0) && eligible(c) {
 			v = c
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -183,7 +184,7 @@ func (s *state) removeClient(c *Client) {
 // evictDownTo removes entries until at most limit are left, and returns their clients. The choice
 // depends on the table alone: if it depended on the connections of a node, replicas would differ.
 func (s *state) evictDownTo(limit int) []galgo.ClientID {
-	excess := s.clients.len() - limit
+	excess := cow.Len(s.clients.records) - limit
 	if excess <= 0 {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -81,7 +82,7 @@ func TestRegisterOfAnotherUser(t *testing.T) {
 		t.Errorf("login of a user that is not there ends as %v, want %v", got, LoginNoUser)
 	}
 	r.change(func(s *state) {
-		u, _ := s.users.get(3)
+		u, _ := cow.Get(s.users.records, 3)
 		u.Active = false
 	})
 	if got := r.login(clientID(9), 3).Login; got != LoginNoUser {

@@ -3,6 +3,8 @@ package metadata
 import (
 	"cmp"
 	"slices"
+
+	"galgo/internal/metadata/cow"
 )
 
 // Limits of coordinated groups. Like the limits in limits.go, they affect the result of Apply and
@@ -167,7 +169,7 @@ func (k *Subscription) copied() *Subscription {
 // expires them after a week. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	p, ok := v.s.catalog.PartitionOf(partition)
-	if !ok || v.s.coordinated.len() == 0 {
+	if !ok || cow.Len(v.s.coordinated.records) == 0 {
 		return 0
 	}
 	t, _ := v.TopicOf(p)

@@ -3,6 +3,7 @@ package metadata
 import (
 	"encoding/binary"
 
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -55,16 +56,16 @@ const accountSize = 8 + 8 + 8 + 1
 // groupQuota indexes the accounts of all groups.
 type groupQuota struct {
 	total    uint64
-	byUser   cow[uint64, uint64]   // charges by account.payer
-	expiring cow[string, struct{}] // by expiryOrder
+	byUser   cow.Map[uint64, uint64]   // charges by account.payer
+	expiring cow.Map[string, struct{}] // by expiryOrder
 }
 
 func newGroupQuota() groupQuota {
-	return groupQuota{byUser: newCow[uint64, uint64](), expiring: newCow[string, struct{}]()}
+	return groupQuota{byUser: cow.New[uint64, uint64](), expiring: cow.New[string, struct{}]()}
 }
 
 func (q *groupQuota) copied() groupQuota {
-	return groupQuota{q.total, q.byUser.copied(), q.expiring.copied()}
+	return groupQuota{q.total, cow.Clone(q.byUser), cow.Clone(q.expiring)}
 }
 
 // expiryOrder sorts groups by their kind of expiry, then by their last use.
@@ -78,11 +79,11 @@ func (q *groupQuota) add(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	charged, _ := q.byUser.get(k.account.payer)
-	q.byUser.set(k.account.payer, charged+k.account.charge)
+	charged, _ := cow.Get(q.byUser, k.account.payer)
+	cow.Set(&q.byUser, k.account.payer, charged+k.account.charge)
 	q.total += k.account.charge
 	if k.account.expiry != expiresNever {
-		q.expiring.set(expiryOrder(k), struct{}{})
+		cow.Set(&q.expiring, expiryOrder(k), struct{}{})
 	}
 }
 
@@ -90,13 +91,13 @@ func (q *groupQuota) remove(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	if charged, _ := q.byUser.get(k.account.payer); charged > k.account.charge {
-		q.byUser.set(k.account.payer, charged-k.account.charge)
+	if charged, _ := cow.Get(q.byUser, k.account.payer); charged > k.account.charge {
+		cow.Set(&q.byUser, k.account.payer, charged-k.account.charge)
 	} else {
-		q.byUser.delete(k.account.payer)
+		cow.Delete(&q.byUser, k.account.payer)
 	}
 	q.total -= k.account.charge
-	q.expiring.delete(expiryOrder(k))
+	cow.Delete(&q.expiring, expiryOrder(k))
 }
 
 // admits reports whether a write may change a group from before to after. before is nil for a new group.
@@ -104,7 +105,7 @@ func (q *groupQuota) admits(before, after *CoordinatedGroup) bool {
 	if after == nil || after.account.charge == 0 || before != nil && after.account.charge <= before.account.charge {
 		return true
 	}
-	charged, _ := q.byUser.get(after.account.payer)
+	charged, _ := cow.Get(q.byUser, after.account.payer)
 	if before == nil {
 		return charged <= q.free()
 	}
@@ -116,13 +117,13 @@ func (q *groupQuota) free() uint64 { return quotaBytes - min(q.total, quotaBytes
 // usage returns the highest quota charge of any user, and the charge at which that user could
 // create no more groups.
 func (q *groupQuota) usage() (used, most uint64) {
-	q.byUser.all(func(_, charged uint64) bool { used = max(used, charged); return true })
+	cow.Each(q.byUser, func(_, charged uint64) bool { used = max(used, charged); return true })
 	return used, (used + q.free()) / 2
 }
 
 // oldest returns the least recently used group with the given kind of expiry.
 func (q *groupQuota) oldest(expiry expiryKind) (name string, ok bool) {
-	q.expiring.between(string(byte(expiry)), string(byte(expiry+1)), func(key string, _ struct{}) bool {
+	cow.Between(q.expiring, string(byte(expiry)), string(byte(expiry+1)), func(key string, _ struct{}) bool {
 		name, ok = key[expiryOrderPrefix:], true
 		return false
 	})
@@ -150,7 +151,7 @@ func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 // rechargeIfEmpty updates the account of a group that has lost its last topic, so that it expires
 // early.
 func (s *state) rechargeIfEmpty(name string) {
-	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
+	if k, ok := cow.Get(s.coordinated.records, name); ok && s.groups.isEmpty(k) {
 		s.putCoordinated(new(*k))
 	}
 }
@@ -159,7 +160,7 @@ func (s *state) rechargeIfEmpty(name string) {
 // more groups than Level2 allowed.
 func (s *state) sweepExpired() {
 	for range sweepMax {
-		if !s.expire(expiresEmpty) && (s.coordinated.len() <= coordinatedGroupsMaxLevel2 || !s.expire(expiresWithOffsets)) {
+		if !s.expire(expiresEmpty) && (cow.Len(s.coordinated.records) <= coordinatedGroupsMaxLevel2 || !s.expire(expiresWithOffsets)) {
 			return
 		}
 	}
@@ -172,7 +173,7 @@ func (s *state) expire(expiry expiryKind) bool {
 	if !ok {
 		return false
 	}
-	k, _ := s.coordinated.get(name)
+	k, _ := cow.Get(s.coordinated.records, name)
 	kept := uint64(offsetsRetention)
 	if expiry == expiresEmpty {
 		kept = emptyGroupRetention
@@ -194,7 +195,7 @@ func (s *state) expire(expiry expiryKind) bool {
 // feature level is raised to Level3.
 func (s *state) upgradeCoordinatedGroups() {
 	var all []CoordinatedGroup
-	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })
+	cow.Each(s.coordinated.records, func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })
 	for _, k := range all {
 		s.groups.recordOwners(&k)
 		k.account.creator, k.account.payer = k.By.Born, k.By.Born

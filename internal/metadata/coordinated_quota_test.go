@@ -2,13 +2,16 @@ package metadata
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 var pollsAll = galgo.GlobalPermissions{PollMessages: true}
@@ -19,7 +22,7 @@ func (r *rig) poller(name string) Actor {
 
 // writeAs runs a write of a user on the present version of the group.
 func (r *rig) writeAs(by Actor, w GroupWrite) galgo.Code {
-	if k, ok := r.m.s.coordinated.get(w.Name); ok {
+	if k, ok := cow.Get(r.m.s.coordinated.records, w.Name); ok {
 		w.After = k.Version
 	}
 	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}).Body)
@@ -47,6 +50,7 @@ func joined(name string, by Actor) GroupWrite {
 }
 
 func TestForgottenGroupsShutOutOnlyTheirUser(t *testing.T) {
+	testenv.Long(t)
 	r := coordinatedRig(t).raise()
 	careless, other := r.poller("careless"), r.poller("other")
 	made := 0
@@ -65,7 +69,7 @@ func TestForgottenGroupsShutOutOnlyTheirUser(t *testing.T) {
 	}
 	r.op += offsetsRetention / 1000
 	r.mustWriteAs(careless, GroupWrite{Name: "a week later", Commits: commitAt(1)})
-	if groups := r.m.s.coordinated; groups.has("0") || !groups.has("7") || !groups.has("100") {
+	if groups := r.m.s.coordinated; cow.Has(groups.records, "0") || !cow.Has(groups.records, "7") || !cow.Has(groups.records, "100") {
 		t.Error("only the oldest groups without members are to go")
 	}
 }
@@ -95,8 +99,8 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
 	r.op += 2 * offsetsRetention / 1000
 	r.write(galgo.CodeOK, GroupWrite{Name: "new"})
-	if groups := r.m.s.coordinated; !groups.has("offsets") || groups.has("bare") || groups.has("lost its topic") {
-		t.Errorf("%q stay; while there are few groups, only those without offsets are to go", groups.m.Keys())
+	if groups := r.m.s.coordinated; !cow.Has(groups.records, "offsets") || cow.Has(groups.records, "bare") || cow.Has(groups.records, "lost its topic") {
+		t.Errorf("%v stay; while there are few groups, only those without offsets are to go", entriesOf(groups.records))
 	}
 }
 
@@ -115,7 +119,7 @@ func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 	r.mustWriteAs(root, GroupWrite{Name: "g", Rebalance: &Rebalance{}})
 	r.mustWriteAs(root, GroupWrite{Name: "g", Commits: commitAt(2)})
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(3)})
-	if k, _ := r.m.s.coordinated.get("g"); k.account.creator != ann.Born {
+	if k, _ := cow.Get(r.m.s.coordinated.records, "g"); k.account.creator != ann.Born {
 		t.Errorf("the creator was born at %d; ann at %d and root at %d", k.account.creator, ann.Born, root.Born)
 	}
 }
@@ -239,7 +243,7 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 }
 
 func indexes(s *state) string {
-	return fmt.Sprint(s.coordinated.quota.total, s.coordinated.quota.byUser.m.Values(), s.coordinated.quota.expiring.m.Keys(), s.groups.coordinatorMade.m.Values())
+	return fmt.Sprint(s.coordinated.quota.total, entriesOf(s.coordinated.quota.byUser), entriesOf(s.coordinated.quota.expiring), entriesOf(s.groups.coordinatorMade))
 }
 
 func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {
@@ -265,4 +269,10 @@ func TestGrowthIsChargedToWhoCausesIt(t *testing.T) {
 	if code := r.writeAs(eve, GroupWrite{Name: "eve's", Commits: commitAt(1)}); code != GroupStateFull {
 		t.Error(code)
 	}
+}
+
+func entriesOf[K cmp.Ordered, V any](m cow.Map[K, V]) map[K]V {
+	entries := map[K]V{}
+	cow.Each(m, func(k K, v V) bool { entries[k] = v; return true })
+	return entries
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -44,8 +45,8 @@ const subscriptionSizeLevel3 = 12 - 8 + 12
 //	 4+n      members  as appendSubscribers says
 //	   4      offsets  count; each, ascending, as appendCommittedOffset says
 func (s *state) appendCoordinatedGroups(b []byte) []byte {
-	b = le.AppendUint32(b, uint32(s.coordinated.len()))
-	s.coordinated.all(func(name string, k *CoordinatedGroup) bool {
+	b = le.AppendUint32(b, uint32(cow.Len(s.coordinated.records)))
+	cow.Each(s.coordinated.records, func(name string, k *CoordinatedGroup) bool {
 		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
 		b = appendRebalance(b, &k.Rebalance)
 		if s.level >= schema.Level3 {
@@ -108,7 +109,7 @@ func (s *state) decodeSubscriptions(r *reader, name string) {
 		} else {
 			stream, topic, id, owner = r.u32(), r.u32(), r.u32(), Actor{r.u32(), r.u64()}
 		}
-		g, ok := s.groups.get(keyOfTopic(stream, topic).group(id))
+		g, ok := cow.Get(s.groups.records, keyOfTopic(stream, topic).group(id))
 		if !ok || g.Topic != topic || g.Name != name || g.key() <= before {
 			r.fail(ErrCorrupt, "coordinated group %q names consumer group %d of topic %d of stream %d, which is missing, has another name or is out of order", name, id, topic, stream)
 			return
@@ -215,7 +216,7 @@ func (s *state) coordinatedSize() int {
 	if s.version() == stateVersion {
 		return 0
 	}
-	return 4 + s.coordinated.bytes
+	return 4 + s.coordinated.records.Bytes
 }
 
 func (k *CoordinatedGroup) size() int {

@@ -1,12 +1,16 @@
 package metadata
 
-import "iter"
+import (
+	"iter"
+
+	"galgo/internal/metadata/cow"
+)
 
 // coordinatedTable holds the coordinated groups by name, and their quota. The members and offsets that a
 // group has in each topic are in the groupTable.
 type coordinatedTable struct {
-	table[string, *CoordinatedGroup]
-	quota groupQuota
+	records cow.Map[string, *CoordinatedGroup]
+	quota   groupQuota
 }
 
 func newCoordinatedTable() coordinatedTable {
@@ -14,31 +18,31 @@ func newCoordinatedTable() coordinatedTable {
 }
 
 func (ct *coordinatedTable) copied() coordinatedTable {
-	return coordinatedTable{ct.table.copied(), ct.quota.copied()}
+	return coordinatedTable{cow.Clone(ct.records), ct.quota.copied()}
 }
 
 // put stores a new or changed group, and charges its account to the quota.
 func (ct *coordinatedTable) put(k *CoordinatedGroup) {
 	ct.remove(k.Name)
-	ct.set(k.Name, k)
+	cow.Set(&ct.records, k.Name, k)
 	ct.quota.add(k)
 }
 
 func (ct *coordinatedTable) remove(name string) {
-	if k, ok := ct.get(name); ok {
+	if k, ok := cow.Get(ct.records, name); ok {
 		ct.quota.remove(k)
-		ct.delete(name)
+		cow.Delete(&ct.records, name)
 	}
 }
 
 // CoordinatedGroup finds a group by its name.
 func (ct *coordinatedTable) CoordinatedGroup(name string) (*CoordinatedGroup, bool) {
-	return ct.get(name)
+	return cow.Get(ct.records, name)
 }
 
 // CoordinatedGroups yields all coordinated groups, by name.
 func (ct *coordinatedTable) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
 	return func(yield func(*CoordinatedGroup) bool) {
-		ct.all(func(_ string, k *CoordinatedGroup) bool { return yield(k) })
+		cow.Each(ct.records, func(_ string, k *CoordinatedGroup) bool { return yield(k) })
 	}
 }

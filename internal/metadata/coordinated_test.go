@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -131,10 +132,10 @@ func TestCoordinatedGroupTakesCommitsOfOwnersOnly(t *testing.T) {
 
 func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 	for name, fill := range map[string]func(*state){
-		"bytes": func(s *state) { s.users.bytes += coordinatedStateMax - s.size() },
+		"bytes": func(s *state) { s.users.records.Bytes += coordinatedStateMax - s.size() },
 		"groups": func(s *state) {
-			for i := s.coordinated.len(); i < coordinatedGroupsMaxLevel2; i++ {
-				s.coordinated.set(fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
+			for i := cow.Len(s.coordinated.records); i < coordinatedGroupsMaxLevel2; i++ {
+				cow.Set(&s.coordinated.records, fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
 			}
 		},
 	} {
@@ -148,7 +149,7 @@ func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Rebalance: new(Rebalance)}) // is not about this topic
 			r.wantUnread(9)
 			r.write(galgo.CodeOK, GroupWrite{Name: "one", Commits: commitAt(20)})
-			if all := r.m.s.coordinated; !all.has("old") || all.has("bare") {
+			if all := r.m.s.coordinated; !cow.Has(all.records, "old") || cow.Has(all.records, "bare") {
 				t.Fatal("while there is room, only groups without offsets are to go")
 			}
 			r.change(fill)

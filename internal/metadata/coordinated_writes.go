@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -28,9 +29,9 @@ func (m *Machine) onGroupWrite(in *Input) Output {
 		bound += coordinatedReserve
 	}
 	s := &m.s
-	before, _ := s.coordinated.get(w.Name)
+	before, _ := cow.Get(s.coordinated.records, w.Name)
 	withinQuota := func() bool {
-		after, _ := s.coordinated.get(w.Name)
+		after, _ := cow.Get(s.coordinated.records, w.Name)
 		return s.coordinated.quota.admits(before, after)
 	}
 	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.users.actorOf(in.User)) })
@@ -47,7 +48,7 @@ func (m *Machine) onMemberCommit(in *Input) Output {
 func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func() result) Output {
 	s, before := &m.s, m.s.copied()
 	res := run()
-	for s.coordinated.len() > s.limits().coordinatedGroups || s.size() > max(bound, before.size()) || !withinQuota() {
+	for cow.Len(s.coordinated.records) > s.limits().coordinatedGroups || s.size() > max(bound, before.size()) || !withinQuota() {
 		if !s.evictCoordinated() {
 			m.s, res = before, rejected(GroupStateFull)
 			break
@@ -58,7 +59,7 @@ func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func()
 
 func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	k := CoordinatedGroup{Name: w.Name}
-	old, exists := s.coordinated.get(w.Name)
+	old, exists := cow.Get(s.coordinated.records, w.Name)
 	if exists {
 		k = *old
 	}
@@ -126,7 +127,7 @@ func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 // groupIn finds or creates the consumer group in a partition's topic. It returns nil if the topic
 // has too many groups.
 func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
-	t, _ := e.s.catalog.topics.get(keyOfTopic(p.Stream, p.Topic))
+	t, _ := cow.Get(e.s.catalog.topics, keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
 		g = e.s.addConsumerGroup(t, e.name)
@@ -158,7 +159,7 @@ func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	if !ok || p.PurgeGeneration != a.Purges || e.s.restore.hasPartition(&e.s.catalog, a.Topic) {
 		return changes
 	}
-	g, ok := e.s.groups.get(keyOfTopic(p.Stream, p.Topic).group(a.Group))
+	g, ok := cow.Get(e.s.groups.records, keyOfTopic(p.Stream, p.Topic).group(a.Group))
 	if !ok || g.Name != e.name || g.Generation != a.Generation || len(g.Members) > 0 || e.of(g).Origin != OriginExisting {
 		return changes
 	}
@@ -203,9 +204,9 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 
 func (e *subscriptionEdit) finish() {
 	for _, key := range slices.Sorted(maps.Keys(e.subscriptions)) {
-		g, _ := e.s.groups.get(key)
+		g, _ := cow.Get(e.s.groups.records, key)
 		k := e.subscriptions[key]
-		e.s.groups.unused.delete(key)
+		cow.Delete(&e.s.groups.unused, key)
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
 			e.s.groups.setSubscription(g, nil)
@@ -220,7 +221,7 @@ func (e *subscriptionEdit) finish() {
 // removeSubscribers removes all members of a group and fences its coordinator. The members then
 // rejoin and fetch their offsets again.
 func (s *state) removeSubscribers(name string) {
-	k, _ := s.coordinated.get(name)
+	k, _ := cow.Get(s.coordinated.records, name)
 	e := subscriptionEdit{s, name, map[groupKey]*Subscription{}}
 	e.setSubscribers(nil, Actor{})
 	e.finish()
@@ -248,7 +249,7 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 	if !ok || p.PurgeGeneration != c.Purges {
 		return galgo.CodeInvalidOffset
 	}
-	g, ok := s.groups.get(keyOfTopic(p.Stream, p.Topic).group(c.Group))
+	g, ok := cow.Get(s.groups.records, keyOfTopic(p.Stream, p.Topic).group(c.Group))
 	switch {
 	case !ok, !g.KeepsOffsets(), !g.Owns(c.Member, p.ID), len(g.Subscription.Members) > 0:
 		return galgo.CodeResourceNotFound
@@ -277,14 +278,14 @@ func (s *state) removeCoordinated(name string) {
 
 // removeIfEmpty removes a coordinated group that has neither members nor subscriptions.
 func (s *state) removeIfEmpty(name string) {
-	if k, ok := s.coordinated.get(name); ok && s.groups.isEmpty(k) {
+	if k, ok := cow.Get(s.coordinated.records, name); ok && s.groups.isEmpty(k) {
 		s.coordinated.remove(name)
 	}
 }
 
 func (s *state) sweepEmptyGroups() {
 	var old []string
-	s.coordinated.all(func(name string, k *CoordinatedGroup) bool {
+	cow.Each(s.coordinated.records, func(name string, k *CoordinatedGroup) bool {
 		if k.Used+emptyGroupRetention <= s.timestamp {
 			old = append(old, name)
 		}
@@ -302,7 +303,7 @@ func (s *state) evictCoordinated() bool {
 		return s.expire(expiresEmpty) || s.expire(expiresWithOffsets)
 	}
 	var oldest *CoordinatedGroup
-	s.coordinated.all(func(_ string, k *CoordinatedGroup) bool {
+	cow.Each(s.coordinated.records, func(_ string, k *CoordinatedGroup) bool {
 		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {
 			oldest = k
 		}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"math"
 
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -33,7 +34,7 @@ func (s *state) encodeCreatedOps() (b []byte) {
 			b = le.AppendUint64(le.AppendUint32(le.AppendUint32(b, stream), topic), op)
 		}
 	}
-	s.catalog.streams.all(func(_ uint32, stream *Stream) bool {
+	cow.Each(s.catalog.streams, func(_ uint32, stream *Stream) bool {
 		for t := range s.catalog.Topics(stream) {
 			add(stream.ID, t.ID, t.CreatedOp)
 		}
@@ -62,7 +63,7 @@ func (s *state) decodeCreatedOps(r *reader) {
 }
 
 func (c *catalog) setCreatedOp(streamID, topicID uint32, op uint64) (found bool) {
-	stream, found := c.streams.get(streamID)
+	stream, found := cow.Get(c.streams, streamID)
 	if found && topicID == streamItself {
 		changed := *stream
 		changed.CreatedOp = op
@@ -72,7 +73,7 @@ func (c *catalog) setCreatedOp(streamID, topicID uint32, op uint64) (found bool)
 	if !found || topicID >= 1<<topicBits {
 		return false
 	}
-	topic, found := c.topics.get(keyOfTopic(streamID, topicID))
+	topic, found := cow.Get(c.topics, keyOfTopic(streamID, topicID))
 	if found {
 		changed := *topic
 		changed.CreatedOp = op

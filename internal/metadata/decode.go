@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -104,7 +105,7 @@ func (s *state) decodeUsers(r *reader) {
 		if u.ID == RootUser && !u.Active {
 			r.fail(ErrCorrupt, "root is not active")
 		}
-		if !s.users.names.insert(u.Name, u.ID) {
+		if !cow.Insert(&s.users.names, u.Name, u.ID) {
 			r.fail(ErrCorrupt, "user name %q occurs twice", u.Name)
 		}
 		if r.err != nil {
@@ -114,7 +115,7 @@ func (s *state) decodeUsers(r *reader) {
 		s.users.decodeTokens(r, u, s.applied)
 		before = u.ID
 	}
-	if r.err == nil && s.rooted != s.users.has(RootUser) {
+	if r.err == nil && s.rooted != cow.Has(s.users.records, RootUser) {
 		r.fail(ErrCorrupt, "bootstrapped is %t, which does not match whether the root user exists", s.rooted)
 	}
 }
@@ -144,7 +145,7 @@ func (s *state) decodeStreams(r *reader) {
 		}
 		stream.Name = r.name(1, NameMax)
 		stream.CreatedAt = r.u64()
-		if !s.catalog.streamNames.insert(stream.Name, stream.ID) {
+		if !cow.Insert(&s.catalog.streamNames, stream.Name, stream.ID) {
 			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
 		stream.Topics = r.count(uint64(s.limits().topics), topicSizeMin)
@@ -162,7 +163,7 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 	for i := range stream.Topics {
 		t := r.topic(stream.ID, s.limits().topics)
 		r.ascending("topic", i, t.ID, before)
-		if !s.catalog.topicNames.insert(topicName(stream.ID, t.Name), t.ID) {
+		if !cow.Insert(&s.catalog.topicNames, topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
 		t.OffsetEpoch = r.epoch(s.level)
@@ -208,13 +209,13 @@ func (s *state) decodePartitions(r *reader, t *Topic) {
 		if p.CreatedRevision > s.revision {
 			r.fail(ErrCorrupt, "consensus group %d was created at revision %d, after the current revision %d", p.Group, p.CreatedRevision, s.revision)
 		}
-		if !s.catalog.byGroup.insert(p.Group, p.key()) {
+		if !cow.Insert(&s.catalog.byGroup, p.Group, p.key()) {
 			r.fail(ErrCorrupt, "consensus group %d has two partitions", p.Group)
 		}
 		if r.err != nil {
 			return
 		}
-		s.catalog.partitions.set(p.key(), p)
+		cow.Set(&s.catalog.partitions, p.key(), p)
 	}
 }
 
@@ -234,7 +235,7 @@ func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 		g.Name = r.name(1, NameMax)
 		g.Generation = r.u64()
 		g.Members = r.members(t)
-		if !s.groups.names.insert(groupName(t.key(), g.Name), g.ID) {
+		if !cow.Insert(&s.groups.names, groupName(t.key(), g.Name), g.ID) {
 			r.fail(ErrCorrupt, "consumer group name %q occurs twice", g.Name)
 		}
 		if r.err != nil {
@@ -256,13 +257,13 @@ func (s *state) decodeClients(b []byte) error {
 			r.fail(ErrDuplicateSlot, "%d", c.Slot)
 		}
 		r.ascending("slot", i, c.Slot, before)
-		if s.clients.slots.has(string(c.ID[:])) {
+		if cow.Has(s.clients.slots, string(c.ID[:])) {
 			r.fail(ErrDuplicateClient, "%s", c.ID)
 		}
 		if c.LatestCommit > s.applied {
 			r.fail(ErrCorrupt, "client %s committed op %d, after the last applied op %d", c.ID, c.LatestCommit, s.applied)
 		}
-		if u, ok := s.users.get(c.User); !ok || u.Born >= c.Born || !u.holds(c.Epoch) {
+		if u, ok := cow.Get(s.users.records, c.User); !ok || u.Born >= c.Born || !u.holds(c.Epoch) {
 			r.fail(ErrCorrupt, "client %s has a session of user %d, op %d, who does not exist or no longer has that session", c.ID, c.User, c.Epoch)
 		}
 		if r.err != nil {

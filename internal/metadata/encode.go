@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -73,10 +74,10 @@ func (v *View) EncodeState() []byte {
 	b = le.AppendUint64(b, s.catalog.nextGroup)
 	b = appendBool(b, s.rooted)
 	b = s.settings.append(b)
-	b = le.AppendUint32(b, uint32(s.users.len()))
-	s.users.all(func(_ uint32, u *User) bool { b = s.users.appendTokens(appendUser(b, u), u); return true })
-	b = le.AppendUint32(b, uint32(s.catalog.streams.len()))
-	s.catalog.streams.all(func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
+	b = le.AppendUint32(b, uint32(cow.Len(s.users.records)))
+	cow.Each(s.users.records, func(_ uint32, u *User) bool { b = s.users.appendTokens(appendUser(b, u), u); return true })
+	b = le.AppendUint32(b, uint32(cow.Len(s.catalog.streams)))
+	cow.Each(s.catalog.streams, func(_ uint32, stream *Stream) bool { b = s.appendStream(b, stream); return true })
 	if s.version() != stateVersion {
 		b = s.appendCoordinatedGroups(b)
 	}
@@ -96,7 +97,7 @@ func (s *state) version() uint8 {
 	switch {
 	case s.level >= schema.Level3:
 		return stateVersionLevel
-	case s.coordinated.len() > 0:
+	case cow.Len(s.coordinated.records) > 0:
 		return stateVersionCoordinated
 	}
 	return stateVersion
@@ -223,11 +224,11 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 //	                     in the order in which the state lists groups, members and their partitions
 func (v *View) EncodeClients() []byte {
 	b := []byte{clientsVersion}
-	if v.s.clients.shared.len() > 0 {
+	if cow.Len(v.s.clients.shared) > 0 {
 		b[0] = clientsVersionShared
 	}
-	b = le.AppendUint32(b, uint32(v.s.clients.len()))
-	v.s.clients.all(func(_ uint32, c *Client) bool { b = c.append(b); return true })
+	b = le.AppendUint32(b, uint32(cow.Len(v.s.clients.records)))
+	cow.Each(v.s.clients.records, func(_ uint32, c *Client) bool { b = c.append(b); return true })
 	return v.s.appendShared(b)
 }
 

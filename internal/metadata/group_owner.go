@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -33,7 +34,7 @@ func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 	if s.level < schema.Level3 || !g.madeByCoordinator() || !authorizerOf(s).allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
-	u, _ := s.users.get(user)
+	u, _ := cow.Get(s.users.records, user)
 	return g.Subscription.Owner == u.Actor() || !s.hasOwner(g) && !s.principals.isReserved(ACLOnGroup, g.Name)
 }
 
@@ -47,7 +48,7 @@ func (a authorizer) IsGroupReservedForOthers(who Actor, name string) bool {
 	if parts := s.groups.Subscriptions(name); len(parts) > 0 {
 		return !slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return s.users.exists(who) && s.mayUseGroup(who.User, g) })
 	}
-	k, ok := s.coordinated.get(name)
+	k, ok := cow.Get(s.coordinated.records, name)
 	return !ok || k.account.creator != who.Born
 }
 
@@ -59,7 +60,7 @@ func (g *ConsumerGroup) madeByCoordinator() bool {
 // deleted or may no longer poll, or the group is abandoned, so that a group name is never blocked
 // for ever.
 func (s *state) hasOwner(g *ConsumerGroup) bool {
-	u, ok := s.users.get(g.Subscription.Owner.User)
+	u, ok := cow.Get(s.users.records, g.Subscription.Owner.User)
 	return ok && u.Born == g.Subscription.Owner.Born && authorizerOf(s).allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
 }
 
@@ -84,7 +85,7 @@ func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
 // those users must not lock out the group's creator, whose application may only have been
 // restarting.
 func (v *View) MayReclaimGroup(who Actor, name string) bool {
-	k, ok := v.s.coordinated.get(name)
+	k, ok := cow.Get(v.s.coordinated.records, name)
 	if !ok || v.s.level < schema.Level3 {
 		return false
 	}

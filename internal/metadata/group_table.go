@@ -5,61 +5,62 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
 // groupTable holds the consumer groups of all topics, with their members and subscriptions.
 type groupTable struct {
-	table[groupKey, *ConsumerGroup]
+	records cow.Map[groupKey, *ConsumerGroup]
 
-	names           cow[string, uint32]     // by groupName
-	memberships     cow[string, groupKey]   // by membershipKey
-	revoking        cow[groupKey, struct{}] // the groups that have a revoked partition
-	subscriptions   cow[string, groupKey]   // the groups that have a Subscription, by subscriptionKey
-	coordinatorMade cow[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
-	unused          cow[groupKey, struct{}] // see View.IsUnusedCopy
-	owned           int                     // the partitions that have an owner, summed over all groups
+	names           cow.Map[string, uint32]     // by groupName
+	memberships     cow.Map[string, groupKey]   // by membershipKey
+	revoking        cow.Map[groupKey, struct{}] // the groups that have a revoked partition
+	subscriptions   cow.Map[string, groupKey]   // the groups that have a Subscription, by subscriptionKey
+	coordinatorMade cow.Map[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
+	unused          cow.Map[groupKey, struct{}] // see View.IsUnusedCopy
+	owned           int                         // the partitions that have an owner, summed over all groups
 }
 
 func newGroupTable() groupTable {
 	return groupTable{
-		table:           newTable[groupKey, *ConsumerGroup](),
-		names:           newCow[string, uint32](),
-		memberships:     newCow[string, groupKey](),
-		revoking:        newCow[groupKey, struct{}](),
-		subscriptions:   newCow[string, groupKey](),
-		coordinatorMade: newCow[topicKey, uint32](),
-		unused:          newCow[groupKey, struct{}](),
+		records:         newTable[groupKey, *ConsumerGroup](),
+		names:           cow.New[string, uint32](),
+		memberships:     cow.New[string, groupKey](),
+		revoking:        cow.New[groupKey, struct{}](),
+		subscriptions:   cow.New[string, groupKey](),
+		coordinatorMade: cow.New[topicKey, uint32](),
+		unused:          cow.New[groupKey, struct{}](),
 	}
 }
 
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
-		gt.table.copied(), gt.names.copied(), gt.memberships.copied(),
-		gt.revoking.copied(), gt.subscriptions.copied(), gt.coordinatorMade.copied(), gt.unused.copied(), gt.owned,
+		cow.Clone(gt.records), cow.Clone(gt.names), cow.Clone(gt.memberships),
+		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned,
 	}
 }
 
 // add stores a new group.
 func (gt *groupTable) add(g *ConsumerGroup) {
 	gt.put(g)
-	gt.names.set(groupName(g.topicKey(), g.Name), g.ID)
+	cow.Set(&gt.names, groupName(g.topicKey(), g.Name), g.ID)
 }
 
 // remove removes a group with its memberships and its subscription. The caller updates the group count of the topic.
 func (gt *groupTable) remove(g *ConsumerGroup) {
 	for i := range g.Members {
-		gt.memberships.delete(membershipKey(g.Members[i].Client, g.key()))
+		cow.Delete(&gt.memberships, membershipKey(g.Members[i].Client, g.key()))
 	}
-	gt.delete(g.key())
+	cow.Delete(&gt.records, g.key())
 	gt.owned -= len(g.owners)
-	gt.revoking.delete(g.key())
-	gt.subscriptions.delete(subscriptionKey(g))
-	gt.unused.delete(g.key())
+	cow.Delete(&gt.revoking, g.key())
+	cow.Delete(&gt.subscriptions, subscriptionKey(g))
+	cow.Delete(&gt.unused, g.key())
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
 	}
-	gt.names.delete(groupName(g.topicKey(), g.Name))
+	cow.Delete(&gt.names, groupName(g.topicKey(), g.Name))
 }
 
 // join adds a client to a group and rebalances its partitions. busy reports the partitions that must be revoked before they move.
@@ -68,8 +69,8 @@ func (gt *groupTable) join(old *ConsumerGroup, id galgo.ClientID, partitions uin
 	g.add(id)
 	g.rebalance(partitions, now, busy)
 	gt.put(g)
-	gt.memberships.set(membershipKey(id, g.key()), g.key())
-	gt.unused.delete(g.key())
+	cow.Set(&gt.memberships, membershipKey(id, g.key()), g.key())
+	cow.Delete(&gt.unused, g.key())
 }
 
 // leave removes members from a group and reassigns all partitions to the remaining members.
@@ -83,21 +84,22 @@ func (gt *groupTable) leave(old *ConsumerGroup, partitions uint32, gone ...galgo
 	g.assignRoundRobin(partitions)
 	gt.put(g)
 	for _, id := range gone {
-		gt.memberships.delete(membershipKey(id, g.key()))
+		cow.Delete(&gt.memberships, membershipKey(id, g.key()))
 	}
 }
 
 // ConsumerGroups yields the consumer groups of a topic, by id.
 func (gt *groupTable) ConsumerGroups(t *Topic) iter.Seq[*ConsumerGroup] {
-	return gt.values(t.key().groups())
+	from, to := t.key().groups()
+	return cow.Values(gt.records, from, to)
 }
 
 // Memberships yields the consumer groups that a client is a member of, by stream, topic and id.
 func (gt *groupTable) Memberships(id galgo.ClientID) iter.Seq[*ConsumerGroup] {
 	return func(yield func(*ConsumerGroup) bool) {
 		from := string(id[:])
-		gt.memberships.between(from, from+afterGroupKeys, func(_ string, k groupKey) bool {
-			g, _ := gt.get(k)
+		cow.Between(gt.memberships, from, from+afterGroupKeys, func(_ string, k groupKey) bool {
+			g, _ := cow.Get(gt.records, k)
 			return yield(g)
 		})
 	}
@@ -119,27 +121,27 @@ func (gt *groupTable) reassign(t *Topic, level schema.Level) {
 }
 
 func (gt *groupTable) ConsumerGroup(t *Topic, id galgo.Identifier) (*ConsumerGroup, bool) {
-	n, ok := resolve(id, func() (uint32, bool) { return gt.names.get(groupName(t.key(), id.Name)) })
+	n, ok := resolve(id, func() (uint32, bool) { return cow.Get(gt.names, groupName(t.key(), id.Name)) })
 	if !ok {
 		return nil, false
 	}
-	return gt.get(t.key().group(n))
+	return cow.Get(gt.records, t.key().group(n))
 }
 
 // put stores a group and updates the indexes, except for memberships, which the caller
 // updates.
 func (gt *groupTable) put(g *ConsumerGroup) {
-	old, _ := gt.get(g.key())
+	old, _ := cow.Get(gt.records, g.key())
 	g.index(old)
 	gt.owned += len(g.owners)
 	if old != nil {
 		gt.owned -= len(old.owners)
 	}
-	gt.set(g.key(), g)
+	cow.Set(&gt.records, g.key(), g)
 	if g.revoking() {
-		gt.revoking.set(g.key(), struct{}{})
+		cow.Set(&gt.revoking, g.key(), struct{}{})
 	} else {
-		gt.revoking.delete(g.key())
+		cow.Delete(&gt.revoking, g.key())
 	}
 }
 
@@ -148,21 +150,21 @@ func (gt *groupTable) limitedCount(t *Topic, level schema.Level) uint32 {
 	if level < schema.Level3 {
 		return t.ConsumerGroups
 	}
-	made, _ := gt.coordinatorMade.get(t.key())
+	made, _ := cow.Get(gt.coordinatorMade, t.key())
 	return t.ConsumerGroups - made
 }
 
 func (gt *groupTable) countCoordinatorMade(topic topicKey, delta int) {
-	before, _ := gt.coordinatorMade.get(topic)
+	before, _ := cow.Get(gt.coordinatorMade, topic)
 	if after := int(before) + delta; after > 0 {
-		gt.coordinatorMade.set(topic, uint32(after))
+		cow.Set(&gt.coordinatorMade, topic, uint32(after))
 	} else {
-		gt.coordinatorMade.delete(topic)
+		cow.Delete(&gt.coordinatorMade, topic)
 	}
 }
 
 func (gt *groupTable) isMember(id galgo.ClientID, g *ConsumerGroup) bool {
-	return gt.memberships.has(membershipKey(id, g.key()))
+	return cow.Has(gt.memberships, membershipKey(id, g.key()))
 }
 
 // membershipCount counts the consumer groups that a client is a member of.
@@ -180,8 +182,8 @@ func (gt *groupTable) Subscriptions(name string) (list []*ConsumerGroup) {
 
 func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool) {
 	from := string(appendName(nil, name))
-	gt.subscriptions.between(from, from+"\x01", func(_ string, k groupKey) bool {
-		g, _ := gt.get(k)
+	cow.Between(gt.subscriptions, from, from+"\x01", func(_ string, k groupKey) bool {
+		g, _ := cow.Get(gt.records, k)
 		return f(g)
 	})
 }
@@ -190,14 +192,14 @@ func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool)
 func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
 	g := *old
 	g.Subscription = k
-	gt.set(g.key(), &g)
+	cow.Set(&gt.records, g.key(), &g)
 	if g.madeByCoordinator() && !old.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), 1)
 	}
 	if k == nil {
-		gt.subscriptions.delete(subscriptionKey(&g))
+		cow.Delete(&gt.subscriptions, subscriptionKey(&g))
 	} else {
-		gt.subscriptions.set(subscriptionKey(&g), g.key())
+		cow.Set(&gt.subscriptions, subscriptionKey(&g), g.key())
 	}
 }
 
@@ -245,7 +247,7 @@ func (gt *groupTable) ConsumerGroupAt(stream, topic, group uint32) (*ConsumerGro
 	if topic >= TopicsMax {
 		return nil, false
 	}
-	return gt.get(keyOfTopic(stream, topic).group(group))
+	return cow.Get(gt.records, keyOfTopic(stream, topic).group(group))
 }
 
 // ConsumerGroupsFrom yields the consumer groups of a topic in the order of their names, beginning at a name.
@@ -254,8 +256,8 @@ func (gt *groupTable) ConsumerGroupsFrom(t *Topic, name string) iter.Seq[*Consum
 		if t.ConsumerGroups == 0 {
 			return
 		}
-		gt.names.between(groupName(t.key(), name), groupName(t.key()+1, ""), func(_ string, id uint32) bool {
-			g, _ := gt.get(t.key().group(id))
+		cow.Between(gt.names, groupName(t.key(), name), groupName(t.key()+1, ""), func(_ string, id uint32) bool {
+			g, _ := cow.Get(gt.records, t.key().group(id))
 			return yield(g)
 		})
 	}
@@ -264,19 +266,19 @@ func (gt *groupTable) ConsumerGroupsFrom(t *Topic, name string) iter.Seq[*Consum
 // AllConsumerGroups yields every consumer group, by stream, topic and id.
 func (gt *groupTable) AllConsumerGroups() iter.Seq[*ConsumerGroup] {
 	return func(yield func(*ConsumerGroup) bool) {
-		gt.all(func(_ groupKey, g *ConsumerGroup) bool { return yield(g) })
+		cow.Each(gt.records, func(_ groupKey, g *ConsumerGroup) bool { return yield(g) })
 	}
 }
 
 // IsRevoking reports whether any consumer group has a revoked partition.
-func (gt *groupTable) IsRevoking() bool { return gt.revoking.len() > 0 }
+func (gt *groupTable) IsRevoking() bool { return cow.Len(gt.revoking) > 0 }
 
 // Revoking yields the consumer groups that have revoked partitions, by stream, topic and id, beginning
 // with the given one.
 func (gt *groupTable) Revoking(stream, topic, group uint32) iter.Seq[*ConsumerGroup] {
 	return func(yield func(*ConsumerGroup) bool) {
-		gt.revoking.between(keyOfTopic(stream, topic).group(group), afterGroupKeys, func(k groupKey, _ struct{}) bool {
-			g, _ := gt.get(k)
+		cow.Between(gt.revoking, keyOfTopic(stream, topic).group(group), afterGroupKeys, func(k groupKey, _ struct{}) bool {
+			g, _ := cow.Get(gt.records, k)
 			return yield(g)
 		})
 	}

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -13,12 +14,12 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	switch u, _ := s.users.get(c.user); {
+	switch u, _ := cow.Get(s.users.records, c.user); {
 	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
 		return outdated()
-	case s.groups.names.has(groupName(old.key(), req.Name)):
+	case cow.Has(s.groups.names, groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
 	case authorizerOf(s).IsGroupReservedForOthers(u.Actor(), req.Name):
 		return rejected(galgo.CodeUnauthorized)
@@ -63,7 +64,7 @@ func (s *state) dropConsumerGroup(g *ConsumerGroup) {
 	t.ConsumerGroups--
 	s.catalog.putTopic(&t)
 	s.groups.remove(g)
-	if s.transactions.pending.len() > 0 { // They would be committed in the next group of this name, whoever owns it.
+	if cow.Len(s.transactions.pending) > 0 { // They would be committed in the next group of this name, whoever owns it.
 		for p := range s.catalog.Partitions(&t) {
 			s.transactions.supersede(p.Group, g.Name, s.applied)
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -98,5 +99,5 @@ func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0
 	}
-	return 1 + len(s.id) + s.coordinated.len()*accountSize + s.groups.subscriptions.len()*subscriptionSizeLevel3
+	return 1 + len(s.id) + cow.Len(s.coordinated.records)*accountSize + cow.Len(s.groups.subscriptions)*subscriptionSizeLevel3
 }

@@ -252,7 +252,7 @@ func (m *Machine) onRequest(in *Input) Output {
 	}
 	out := Output{Verdict: verdict, Body: reply.Body(), Ended: res.ended, Changes: res.changes}
 	if !slices.Contains(res.ended, in.Client) { // a user who deletes their own account has no session left
-		reply.body = res.cached(reply.body, ClientTableMax-m.s.clients.bytes)
+		reply.body = res.cached(reply.body, ClientTableMax-m.s.clients.records.Bytes)
 		m.s.clients.commitReply(in.Client, reply)
 	}
 	return out

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -96,7 +97,7 @@ func (a authorizer) credentialHolder(caller uint32, id galgo.Identifier) (*User,
 }
 
 func (a authorizer) covers(user uint32, p *galgo.Permissions) bool {
-	u, ok := a.s.users.get(user)
+	u, ok := cow.Get(a.s.users.records, user)
 	return user == RootUser || ok && Covers(u.Permissions, p)
 }
 

@@ -1,6 +1,9 @@
 package metadata
 
-import "galgo"
+import (
+	"galgo"
+	"galgo/internal/metadata/cow"
+)
 
 // appendMember appends
 //
@@ -107,18 +110,18 @@ func (r *reader) targets(members []Member) {
 // checkMembers checks that every member has a connected or shared session, because no event would ever remove
 // any other member. It also builds the index of memberships.
 func (s *state) checkMembers(r *reader) {
-	s.groups.all(func(k groupKey, g *ConsumerGroup) bool {
+	cow.Each(s.groups.records, func(k groupKey, g *ConsumerGroup) bool {
 		for i := range g.Members {
 			id := g.Members[i].Client
 			if c, ok := s.clients.Client(id); !ok || c.isDisconnected() {
 				r.fail(ErrCorrupt, "client %s is a member of consumer group %q without a session", id, g.Name)
 				return false
 			}
-			s.groups.memberships.set(membershipKey(id, k), k)
+			cow.Set(&s.groups.memberships, membershipKey(id, k), k)
 		}
 		return true
 	})
-	s.clients.all(func(_ uint32, c *Client) bool {
+	cow.Each(s.clients.records, func(_ uint32, c *Client) bool {
 		if n := s.groups.membershipCount(c.ID); n > MembershipsMax {
 			r.fail(ErrCorrupt, "client %s is a member of %d consumer groups, at most %d", c.ID, n, MembershipsMax)
 		}

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -187,7 +188,7 @@ func (s *state) leaveAll(gone ...galgo.ClientID) {
 		}
 	}
 	for _, k := range keys {
-		g, _ := s.groups.get(k)
+		g, _ := cow.Get(s.groups.records, k)
 		s.groups.leave(g, s.catalog.TopicOfGroup(g).Partitions, from[k]...)
 	}
 	if len(keys) > 0 {
@@ -199,7 +200,7 @@ func (s *state) leaveAll(gone ...galgo.ClientID) {
 // dropped in the meantime.
 func (m *Machine) onCompleteRevocations(in *Input) Output {
 	c := decoded(in, DecodeCompletion)
-	old, ok := m.s.groups.get(keyOfTopic(c.Stream, c.Topic).group(c.Group))
+	old, ok := cow.Get(m.s.groups.records, keyOfTopic(c.Stream, c.Topic).group(c.Group))
 	if !ok {
 		return Output{Body: schema.AppendResultOK(nil)}
 	}
@@ -208,7 +209,7 @@ func (m *Machine) onCompleteRevocations(in *Input) Output {
 	if g.Generation == old.Generation {
 		return Output{Body: schema.AppendResultOK(nil)}
 	}
-	t, _ := m.s.catalog.topics.get(keyOfTopic(c.Stream, c.Topic))
+	t, _ := cow.Get(m.s.catalog.topics, keyOfTopic(c.Stream, c.Topic))
 	g.evenOut(t.Partitions, in.Timestamp)
 	m.s.groups.put(g)
 	m.s.revision++

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -165,7 +166,7 @@ func TestInvalidMembershipSections(t *testing.T) {
 		{"was admitted at op", node(func(n *Node) { n.AdmittedOp = 99 })},
 		{"is in use", node(func(n *Node) { n.Disk = testDisk(1) })},
 		{"id 5 was not given", node(func(n *Node) { n.FirstMemberID = 5 })},
-		{"is a member, but no node", func(s *state) { members(2, 0, one(1, 2))(s); s.nodes.byID.delete(0) }},
+		{"is a member, but no node", func(s *state) { members(2, 0, one(1, 2))(s); cow.Delete(&s.nodes.byID, 0) }},
 		{"is missing", members(9, 1, one(0, 0))},
 		{"is missing", wanted(9, one(0, 0))},
 		{"unknown node", members(1, 1, one(7, 1))},
@@ -173,7 +174,7 @@ func TestInvalidMembershipSections(t *testing.T) {
 		{"id 2 was not given", members(1, 1, one(0, 2))},
 		{"id 4 was not given", wanted(1, one(1, 4))},
 		{"stored members in epoch 0", members(1, 0, one(0, 0))},
-		{"0 members", func(s *state) { s.assignments.recorded.set(1, "\x01\x00\x00\x00") }},
+		{"0 members", func(s *state) { cow.Set(&s.assignments.recorded, 1, "\x01\x00\x00\x00") }},
 		{"4 members", members(1, 1, membership.All(4))},
 		{"2 members", wanted(1, two)},
 		{"cannot go from", wanted(1, one(0, 0))},

@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -259,6 +260,7 @@ func (r *membershipRun) checkMemberIDs(v *View, group uint64, replicas []modelRe
 }
 
 func TestMembershipAgainstAModel(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := &membershipRun{rig: newRig(t), rng: rand.New(rand.NewPCG(seed, 0)), owners: map[uint64]string{}}

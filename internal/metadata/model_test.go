@@ -300,7 +300,7 @@ func (p *pair) check(t *rapid.T) {
 	if got, want := v.s.size(), len(v.EncodeState()); got != want {
 		t.Fatalf("the state takes %d bytes, and counts %d", want, got)
 	}
-	if got, want := 5+v.s.clients.bytes, len(v.EncodeClients()); got != want {
+	if got, want := 5+v.s.clients.records.Bytes, len(v.EncodeClients()); got != want {
 		t.Fatalf("the client table takes %d bytes, and counts %d", want, got)
 	}
 	if got, want := dumpView(v), p.o.dump(); got != want {

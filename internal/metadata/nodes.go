@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -82,18 +83,18 @@ func (d RemovedDisk) Refusal() error {
 
 // nodeTable holds the nodes. It is empty below schema.Level4, and small enough to need no index.
 type nodeTable struct {
-	byID    table[uint32, *Node]
-	removed table[uint64, RemovedDisk] // by the op that removed it
+	byID    cow.Map[uint32, *Node]
+	removed cow.Map[uint64, RemovedDisk] // by the op that removed it
 }
 
 func newNodeTable() nodeTable {
 	return nodeTable{newTable[uint32, *Node](), newTable[uint64, RemovedDisk]()}
 }
 
-func (nt *nodeTable) copied() nodeTable { return nodeTable{nt.byID.copied(), nt.removed.copied()} }
+func (nt *nodeTable) copied() nodeTable { return nodeTable{cow.Clone(nt.byID), cow.Clone(nt.removed)} }
 
 // Nodes yields the nodes, by id.
-func (nt *nodeTable) Nodes() iter.Seq[*Node] { return nt.byID.values(0, NodesMax) }
+func (nt *nodeTable) Nodes() iter.Seq[*Node] { return cow.Values(nt.byID, 0, NodesMax) }
 
 // Staying returns the number of nodes that are not draining.
 func (nt *nodeTable) Staying() (count int) {
@@ -106,7 +107,7 @@ func (nt *nodeTable) Staying() (count int) {
 }
 
 // Node finds a node by its id.
-func (nt *nodeTable) Node(id membership.NodeID) (*Node, bool) { return nt.byID.get(uint32(id)) }
+func (nt *nodeTable) Node(id membership.NodeID) (*Node, bool) { return cow.Get(nt.byID, uint32(id)) }
 
 // NodeNamed finds a node by its name.
 func (nt *nodeTable) NodeNamed(name string) (*Node, bool) {
@@ -129,7 +130,7 @@ func (nt *nodeTable) findNode(matches func(*Node) bool) (*Node, bool) {
 
 // RemovedDisk finds one of the disks that were removed or replaced last.
 func (nt *nodeTable) RemovedDisk(disk DiskID) (RemovedDisk, bool) {
-	for d := range nt.removed.values(0, math.MaxUint64) {
+	for d := range cow.Values(nt.removed, 0, math.MaxUint64) {
 		if d.Disk == disk {
 			return d, true
 		}
@@ -138,16 +139,16 @@ func (nt *nodeTable) RemovedDisk(disk DiskID) (RemovedDisk, bool) {
 }
 
 func (nt *nodeTable) hasAll(ids []membership.NodeID) bool {
-	return !slices.ContainsFunc(ids, func(id membership.NodeID) bool { return !nt.byID.has(uint32(id)) })
+	return !slices.ContainsFunc(ids, func(id membership.NodeID) bool { return !cow.Has(nt.byID, uint32(id)) })
 }
 
-func (nt *nodeTable) putNode(n Node) { nt.byID.set(uint32(n.ID), &n) }
+func (nt *nodeTable) putNode(n Node) { cow.Set(&nt.byID, uint32(n.ID), &n) }
 
 func (nt *nodeTable) rememberRemoved(d RemovedDisk) {
-	nt.removed.set(d.Op, d)
-	if nt.removed.len() > removedDisksMax {
-		oldest, _, _ := nt.removed.at(0)
-		nt.removed.delete(oldest)
+	cow.Set(&nt.removed, d.Op, d)
+	if cow.Len(nt.removed) > removedDisksMax {
+		oldest, _, _ := cow.At(nt.removed, 0)
+		cow.Delete(&nt.removed, oldest)
 	}
 }
 
@@ -230,7 +231,7 @@ func (e nodeEditor) checkAdmission(o *NodeOp) error {
 		return galgo.Errorf(CodeNodeConflict, "the data directory belongs to node %q, not to %q; use that name, or an empty directory", owner.Name, o.Name)
 	case nameTaken && !hasOwner && !o.Replace && !former.IsLost():
 		return galgo.Errorf(CodeNodeConflict, "node %q is in the cluster with another data directory; mount that one, or use --replace if it is lost", o.Name)
-	case !nameTaken && e.nodes.byID.len() >= NodesMax:
+	case !nameTaken && cow.Len(e.nodes.byID) >= NodesMax:
 		return galgo.Errorf(CodeNodeConflict, "node %q cannot join, because the cluster has %d nodes, which is the limit; remove one first", o.Name, NodesMax)
 	}
 	return nil
@@ -251,7 +252,7 @@ func (e nodeEditor) apply(o *NodeOp) []Change {
 		n.State = o.State
 		e.nodes.putNode(n)
 	case o.Step == NodeRemove && known:
-		e.nodes.byID.delete(uint32(old.ID))
+		cow.Delete(&e.nodes.byID, uint32(old.ID))
 		e.nodes.rememberRemoved(RemovedDisk{Disk: old.Disk, Name: old.Name, Op: e.applied})
 	default:
 		return nil
@@ -270,7 +271,7 @@ func (e nodeEditor) admit(info NodeInfo) []Change {
 		e.nodes.rememberRemoved(RemovedDisk{Disk: former.Disk, Name: former.Name, Op: e.applied, Replaced: true})
 		changes = append(changes, reassigner(e).cancelAllThatWant(n.ID)...)
 	} else {
-		n.ID = membership.NodeID(lowestFree(e.nodes.byID.cow))
+		n.ID = membership.NodeID(cow.LowestFree(e.nodes.byID))
 	}
 	e.nodes.putNode(n)
 	return changes

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/vsr"
 )
 
@@ -155,8 +156,8 @@ func (d RemovedDisk) size() int { return removedDiskSizeMin + len(d.Name) }
 //	   8    op
 //	   1    reason           0 removed, 1 replaced, 2 lost
 func (nt *nodeTable) appendNodes(b []byte) []byte {
-	b = le.AppendUint32(appendList(b, slices.Collect(nt.Nodes()), appendNode), uint32(nt.removed.len()))
-	nt.removed.all(func(_ uint64, d RemovedDisk) bool {
+	b = le.AppendUint32(appendList(b, slices.Collect(nt.Nodes()), appendNode), uint32(cow.Len(nt.removed)))
+	cow.Each(nt.removed, func(_ uint64, d RemovedDisk) bool {
 		b = append(le.AppendUint64(appendName(append(b, d.Disk[:]...), d.Name), d.Op), d.reason())
 		return true
 	})

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -13,7 +14,7 @@ const LimitPartitions = "partitions"
 // (LimitPartitions), and returns false if the operation would exceed it. For a bundle it rejects
 // only the parts that would exceed it, and returns the new body.
 func (v *View) AdmitPartitions(op schema.Operation, body []byte, limit int) (_ []byte, ok bool) {
-	free := limit - v.s.catalog.partitions.len()
+	free := limit - cow.Len(v.s.catalog.partitions)
 	if op != schema.OperationBundle {
 		return body, v.addedPartitions(op, body) <= max(free, 0)
 	}

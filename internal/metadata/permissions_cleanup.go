@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -45,7 +46,7 @@ func (c *catalog) checkGranted(p *galgo.Permissions, existingOnly bool) galgo.Co
 		return galgo.CodeOK
 	}
 	for _, in := range p.Streams {
-		if !c.streams.has(in.StreamID) {
+		if !cow.Has(c.streams, in.StreamID) {
 			return galgo.CodeStreamIDNotFound
 		}
 		for _, t := range in.Topics {

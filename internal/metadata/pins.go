@@ -1,12 +1,16 @@
 package metadata
 
-import "math"
+import (
+	"math"
+
+	"galgo/internal/metadata/cow"
+)
 
 // An operator who chooses the nodes of a partition pins it, so that the allocator does not move it back to even out the
 // load. Any other reassignment of the group, and a cancellation, ends the pin.
 
 // IsPinned reports whether an operator has chosen the members that a group has or should get.
-func (at *assignmentTable) IsPinned(group uint64) bool { return at.pinned.has(group) }
+func (at *assignmentTable) IsPinned(group uint64) bool { return cow.Has(at.pinned, group) }
 
 // setPinned reports whether it has changed anything.
 func (at *assignmentTable) setPinned(group uint64, pinned bool) bool {
@@ -14,9 +18,9 @@ func (at *assignmentTable) setPinned(group uint64, pinned bool) bool {
 	case at.IsPinned(group) == pinned:
 		return false
 	case pinned:
-		at.pinned.set(group, struct{}{})
+		cow.Set(&at.pinned, group, struct{}{})
 	default:
-		at.pinned.delete(group)
+		cow.Delete(&at.pinned, group)
 	}
 	return true
 }
@@ -32,10 +36,10 @@ func (s reassigner) pin(a Assignment, e *ReassignEntry) bool {
 
 // pinsSize is the number of bytes that the section of appendPins adds to a snapshot.
 func (at *assignmentTable) pinsSize() int {
-	if at.pinned.len() == 0 {
+	if cow.Len(at.pinned) == 0 {
 		return 0
 	}
-	return 1 + 4 + 8*at.pinned.len()
+	return 1 + 4 + 8*cow.Len(at.pinned)
 }
 
 // appendPins appends
@@ -44,8 +48,8 @@ func (at *assignmentTable) pinsSize() int {
 //	   4  pinned   count; each, ascending:
 //	   8    group  of a partition
 func appendPins(s *state, b []byte) []byte {
-	b = le.AppendUint32(b, uint32(s.assignments.pinned.len()))
-	s.assignments.pinned.all(func(group uint64, _ struct{}) bool {
+	b = le.AppendUint32(b, uint32(cow.Len(s.assignments.pinned)))
+	cow.Each(s.assignments.pinned, func(group uint64, _ struct{}) bool {
 		b = le.AppendUint64(b, group)
 		return true
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -54,28 +55,28 @@ func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.ACLs) ==
 
 // principalTable holds the principals that are not empty.
 type principalTable struct {
-	byName   table[string, *Principal]
-	reserved cow[string, int] // the number of ACLs, by their reservationKey
+	byName   cow.Map[string, *Principal]
+	reserved cow.Map[string, int] // the number of ACLs, by their reservationKey
 }
 
 func newPrincipalTable() principalTable {
-	return principalTable{newTable[string, *Principal](), newCow[string, int]()}
+	return principalTable{newTable[string, *Principal](), cow.New[string, int]()}
 }
 
 func (pt *principalTable) copied() principalTable {
-	return principalTable{pt.byName.copied(), pt.reserved.copied()}
+	return principalTable{cow.Clone(pt.byName), cow.Clone(pt.reserved)}
 }
 
 func (pt *principalTable) put(p *Principal) {
 	if pt.remove(p.Name); !p.isEmpty() {
-		pt.byName.set(p.Name, p)
+		cow.Set(&pt.byName, p.Name, p)
 		pt.countReservations(p, 1)
 	}
 }
 
 func (pt *principalTable) remove(name string) {
-	if old, ok := pt.byName.get(name); ok {
-		pt.byName.delete(name)
+	if old, ok := cow.Get(pt.byName, name); ok {
+		cow.Delete(&pt.byName, name)
 		pt.countReservations(old, -1)
 	}
 }
@@ -86,10 +87,10 @@ func (pt *principalTable) countReservations(p *Principal, sign int) {
 			continue
 		}
 		key := reservationKey(a.Resource, a.Prefixed, a.Name)
-		if n, _ := pt.reserved.get(key); n+sign > 0 {
-			pt.reserved.set(key, n+sign)
+		if n, _ := cow.Get(pt.reserved, key); n+sign > 0 {
+			cow.Set(&pt.reserved, key, n+sign)
 		} else {
-			pt.reserved.delete(key)
+			cow.Delete(&pt.reserved, key)
 		}
 	}
 }
@@ -100,23 +101,23 @@ func reservationKey(resource ACLResource, prefixed bool, name string) string {
 
 // isReserved reports whether an ACL gives a group or a transactional id to some user, so that others may not take it first.
 func (pt *principalTable) isReserved(resource ACLResource, name string) bool {
-	if pt.reserved.len() == 0 {
+	if cow.Len(pt.reserved) == 0 {
 		return false
 	}
 	key := reservationKey(resource, true, name)
 	for cut := range len(name) {
-		if pt.reserved.has(key[:len(key)-cut]) {
+		if cow.Has(pt.reserved, key[:len(key)-cut]) {
 			return true
 		}
 	}
-	return pt.reserved.has(reservationKey(resource, false, name))
+	return cow.Has(pt.reserved, reservationKey(resource, false, name))
 }
 
 var noPrincipal Principal
 
 // Principal returns an empty principal if nothing is stored under the name.
 func (pt *principalTable) Principal(name string) *Principal {
-	if p, ok := pt.byName.get(name); ok {
+	if p, ok := cow.Get(pt.byName, name); ok {
 		return p
 	}
 	return &noPrincipal
@@ -125,16 +126,16 @@ func (pt *principalTable) Principal(name string) *Principal {
 // Principals yields the principals by name.
 func (pt *principalTable) Principals() iter.Seq[*Principal] {
 	return func(yield func(*Principal) bool) {
-		pt.byName.all(func(_ string, p *Principal) bool { return yield(p) })
+		cow.Each(pt.byName, func(_ string, p *Principal) bool { return yield(p) })
 	}
 }
 
 // Rate returns the quota of a user, or else the default for all users.
 func (v *View) Rate(user uint32, d Direction) uint64 {
-	if v.s.principals.byName.len() == 0 {
+	if cow.Len(v.s.principals.byName) == 0 {
 		return 0
 	}
-	if u, ok := v.s.users.get(user); ok {
+	if u, ok := cow.Get(v.s.users.records, user); ok {
 		if own := v.Principal(u.Name).Rates[d]; own > 0 {
 			return own
 		}
@@ -216,7 +217,7 @@ func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
 
 // rename adds the ACLs and quotas of a user to those of its new name, so that the next user of the old one inherits nothing.
 func (pt *principalTable) rename(from, to string) galgo.Code {
-	old, ok := pt.byName.get(from)
+	old, ok := cow.Get(pt.byName, from)
 	if !ok || from == to {
 		return galgo.CodeOK
 	}
@@ -250,10 +251,10 @@ func (pt *principalTable) mostACLs() (most int) {
 
 // principalsSize is the number of bytes that the section of appendPrincipals adds to a snapshot.
 func principalsSize(s *state) int {
-	if s.principals.byName.len() == 0 {
+	if cow.Len(s.principals.byName) == 0 {
 		return 0
 	}
-	return 1 + 1 + 4 + s.principals.byName.bytes
+	return 1 + 1 + 4 + s.principals.byName.Bytes
 }
 
 // appendPrincipals appends

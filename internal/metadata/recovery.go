@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -24,7 +25,7 @@ func (n *Node) IsLost() bool { return strings.HasPrefix(string(n.Disk[:]), lostD
 
 // LostNode finds a disk that a recovery has removed, by the name of its node.
 func (nt *nodeTable) LostNode(name string) (RemovedDisk, bool) {
-	for d := range nt.removed.values(0, math.MaxUint64) {
+	for d := range cow.Values(nt.removed, 0, math.MaxUint64) {
 		if d.Lost && d.Name == name {
 			return d, true
 		}
@@ -100,12 +101,12 @@ type recoverer struct{ *state }
 
 // raiseGenerations gives all members new owner epochs, because the partitions may have seen later ones than the metadata.
 func (e recoverer) raiseGenerations(jump uint64) {
-	e.catalog.topics.all(func(_ topicKey, t *Topic) bool {
+	cow.Each(e.catalog.topics, func(_ topicKey, t *Topic) bool {
 		for _, old := range slices.Collect(e.groups.ConsumerGroups(t)) {
 			g := old.copied()
 			g.Generation += jump
 			g.index(nil)
-			e.groups.set(g.key(), g)
+			cow.Set(&e.groups.records, g.key(), g)
 		}
 		return true
 	})
@@ -121,7 +122,7 @@ func (e recoverer) catchUp(k KnownGroup) {
 	if p := *old; k.PurgeGeneration > p.PurgeGeneration {
 		p.OffsetEpoch += uint32(k.PurgeGeneration - p.PurgeGeneration)
 		p.PurgeGeneration, p.DeletedBelow, p.DeletedUntil = k.PurgeGeneration, 0, 0
-		e.catalog.partitions.set(p.key(), &p)
+		cow.Set(&e.catalog.partitions, p.key(), &p)
 		e.lowerOffsets(&p, 0)
 	}
 }
@@ -130,7 +131,7 @@ func (e recoverer) catchUp(k KnownGroup) {
 func (e recoverer) end(p Partition, f ForcedGroup) (lowered uint64) {
 	if p.DeletedBelow > f.NextOffset {
 		p.DeletedBelow = f.NextOffset
-		e.catalog.partitions.set(p.key(), &p)
+		cow.Set(&e.catalog.partitions, p.key(), &p)
 	}
 	return e.lowerOffsets(&p, f.NextOffset)
 }
@@ -165,8 +166,8 @@ func (e recoverer) empty(g EmptiedGroup) {
 	e.assignments.dropGroup(old.Group)
 	e.assignments.setPinned(old.Group, false)
 	e.catalog.removePartition(old)
-	e.catalog.partitions.set(p.key(), p)
-	e.catalog.byGroup.set(p.Group, p.key())
+	cow.Set(&e.catalog.partitions, p.key(), p)
+	cow.Set(&e.catalog.byGroup, p.Group, p.key())
 	e.assignments.addPlaced([]Change{p.change(GroupCreated)}, topicPlacement{{g.Node}})
 	e.lowerOffsets(p, 0)
 }
@@ -179,7 +180,7 @@ func (e recoverer) removeLost(lost membership.NodeSet) {
 		op++
 		e.nodes.rememberRemoved(RemovedDisk{Disk: old.Disk, Name: old.Name, Op: op, Lost: true})
 		if e.assignments.ReplicasOn(id) == (ReplicaCounts{}) {
-			e.nodes.byID.delete(uint32(id))
+			cow.Delete(&e.nodes.byID, uint32(id))
 			continue
 		}
 		n := Node{NodeInfo: NodeInfo{ID: id, Name: old.Name, Zone: old.Zone}, State: NodeDraining, AdmittedOp: op, FirstMemberID: e.assignments.newMemberID()}

@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/membership"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -45,7 +46,7 @@ func (v *View) IsSpread() bool {
 		if voters.Has(n.ID) {
 			partitions--
 		}
-		if partitions < v.s.catalog.partitions.len() {
+		if partitions < cow.Len(v.s.catalog.partitions) {
 			return true
 		}
 	}
@@ -63,7 +64,7 @@ func (e nodeEditor) keepReplicas(founders int) {
 		return
 	}
 	var topics []Topic
-	e.catalog.topics.all(func(_ topicKey, t *Topic) bool {
+	cow.Each(e.catalog.topics, func(_ topicKey, t *Topic) bool {
 		if !t.Options.Explicit(galgo.OptionReplicas) {
 			topics = append(topics, *t)
 		}

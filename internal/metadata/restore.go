@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -85,52 +86,54 @@ func (r *Restore) Cancellable() bool {
 type restoreTable struct {
 	last Restore
 	// These exist only if the running restore completes.
-	streams, users cow[uint32, struct{}]
-	topics         cow[topicKey, struct{}]
+	streams, users cow.Map[uint32, struct{}]
+	topics         cow.Map[topicKey, struct{}]
 	// paused holds the restored topics whose retention waits for the operator. An old backup of a topic with a short
 	// expiry would otherwise be deleted at once.
-	paused cow[topicKey, struct{}]
+	paused cow.Map[topicKey, struct{}]
 }
 
 func newRestoreTable() restoreTable {
-	return restoreTable{Restore{}, newCow[uint32, struct{}](), newCow[uint32, struct{}](), newCow[topicKey, struct{}](), newCow[topicKey, struct{}]()}
+	return restoreTable{Restore{}, cow.New[uint32, struct{}](), cow.New[uint32, struct{}](), cow.New[topicKey, struct{}](), cow.New[topicKey, struct{}]()}
 }
 
 func (rt *restoreTable) copied() restoreTable {
-	return restoreTable{rt.last, rt.streams.copied(), rt.users.copied(), rt.topics.copied(), rt.paused.copied()}
+	return restoreTable{rt.last, cow.Clone(rt.streams), cow.Clone(rt.users), cow.Clone(rt.topics), cow.Clone(rt.paused)}
 }
 
 // size is the number of bytes that the marks take in a snapshot.
 func (rt *restoreTable) size() int {
-	return 8 * (rt.streams.len() + rt.users.len() + rt.topics.len() + rt.paused.len())
+	return 8 * (cow.Len(rt.streams) + cow.Len(rt.users) + cow.Len(rt.topics) + cow.Len(rt.paused))
 }
 
 // forgetTopic removes the marks of a deleted topic, because its id is reused.
 func (rt *restoreTable) forgetTopic(t *Topic) {
-	rt.topics.delete(t.key())
-	rt.paused.delete(t.key())
+	cow.Delete(&rt.topics, t.key())
+	cow.Delete(&rt.paused, t.key())
 }
 
 // has reports whether a topic is being restored.
-func (rt *restoreTable) has(t *Topic) bool { return rt.topics.has(t.key()) }
+func (rt *restoreTable) has(t *Topic) bool { return cow.Has(rt.topics, t.key()) }
 
 // hasPartition is has for the topic of a partition's consensus group.
 func (rt *restoreTable) hasPartition(c *catalog, group uint64) bool {
-	if rt.topics.len() == 0 {
+	if cow.Len(rt.topics) == 0 {
 		return false
 	}
 	p, ok := c.PartitionOf(group)
-	return ok && rt.topics.has(keyOfTopic(p.Stream, p.Topic))
+	return ok && cow.Has(rt.topics, keyOfTopic(p.Stream, p.Topic))
 }
 
 // hasConsumerGroup is has for the topic of a consumer group.
-func (rt *restoreTable) hasConsumerGroup(g *ConsumerGroup) bool { return rt.topics.has(g.topicKey()) }
+func (rt *restoreTable) hasConsumerGroup(g *ConsumerGroup) bool {
+	return cow.Has(rt.topics, g.topicKey())
+}
 
 // touches reports whether a stream or one of its topics is being restored.
 func (rt *restoreTable) touches(s *Stream) bool {
 	from, to := topicsOf(s.ID)
-	last, _, ok := rt.topics.before(to)
-	return ok && last >= from || rt.streams.has(s.ID)
+	last, _, ok := cow.Before(rt.topics, to)
+	return ok && last >= from || cow.Has(rt.streams, s.ID)
 }
 
 // Restore returns the running restore, or else the last one.
@@ -154,12 +157,12 @@ func (v *View) IsRestoringGroup(group uint64) bool {
 
 // IsUnusedCopy reports whether a consumer group was restored into a topic with another name, and nobody has joined or
 // committed there since. The programs of the group read the original, so its lag in the copy says nothing about them.
-func (v *View) IsUnusedCopy(g *ConsumerGroup) bool { return v.s.groups.unused.has(g.key()) }
+func (v *View) IsUnusedCopy(g *ConsumerGroup) bool { return cow.Has(v.s.groups.unused, g.key()) }
 
 // IsRetentionPaused reports whether a topic is exempt from retention and compaction, because it is being restored or
 // the operator has not resumed them since.
 func (v *View) IsRetentionPaused(t *Topic) bool {
-	return v.s.restore.has(t) || v.s.restore.paused.has(t.key())
+	return v.s.restore.has(t) || cow.Has(v.s.restore.paused, t.key())
 }
 
 // RestoringTopics yields the topics that are being restored, by stream and id.
@@ -170,13 +173,13 @@ func (v *View) PausedTopics() iter.Seq[*Topic] { return v.topicsAt(v.s.restore.p
 
 // CountRestored returns the lengths of RestoringTopics and PausedTopics.
 func (v *View) CountRestored() (restoring, paused int) {
-	return v.s.restore.topics.len(), v.s.restore.paused.len()
+	return cow.Len(v.s.restore.topics), cow.Len(v.s.restore.paused)
 }
 
-func (v *View) topicsAt(keys cow[topicKey, struct{}]) iter.Seq[*Topic] {
+func (v *View) topicsAt(keys cow.Map[topicKey, struct{}]) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		keys.all(func(key topicKey, _ struct{}) bool {
-			t, _ := v.s.catalog.topics.get(key)
+		cow.Each(keys, func(key topicKey, _ struct{}) bool {
+			t, _ := cow.Get(v.s.catalog.topics, key)
 			return yield(t)
 		})
 	}
@@ -255,10 +258,10 @@ func (s restorer) checkBegin(o *RestoreOp) error {
 		return galgo.Errorf(CodeRestoring, "another restore is running; galgo restore status shows it, and galgo restore cancel ends it")
 	case o.Number != r.Number+1 || !s.rooted:
 		return errRestoreOutdated
-	case o.Source.Whole() && s.catalog.streams.len() > 0:
-		_, first, _ := s.catalog.streams.at(0)
+	case o.Source.Whole() && cow.Len(s.catalog.streams) > 0:
+		_, first, _ := cow.At(s.catalog.streams, 0)
 		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "a whole restore needs a cluster without streams, and this one has %d, such as %q; "+
-			"restore a part with --stream or --topic, or use an empty cluster", s.catalog.streams.len(), first.Name)
+			"restore a part with --stream or --topic, or use an empty cluster", cow.Len(s.catalog.streams), first.Name)
 	}
 	return nil
 }
@@ -267,9 +270,9 @@ func (s restorer) checkBegin(o *RestoreOp) error {
 func (s restorer) openRestored() {
 	rt := newRestoreTable()
 	rt.last, rt.paused = s.restore.last, s.restore.paused
-	s.restore.topics.all(func(key topicKey, _ struct{}) bool {
-		if t, _ := s.catalog.topics.get(key); deletesMessages(&t.Options) {
-			rt.paused.set(key, struct{}{})
+	cow.Each(s.restore.topics, func(key topicKey, _ struct{}) bool {
+		if t, _ := cow.Get(s.catalog.topics, key); deletesMessages(&t.Options) {
+			cow.Set(&rt.paused, key, struct{}{})
 		}
 		return true
 	})
@@ -286,11 +289,11 @@ func deletesMessages(o *schema.TopicOptions) bool {
 // resumeRetention resumes it for one topic, for the topics of a stream if topic is empty, or for all if both are.
 func (s restorer) resumeRetention(stream, topic string) {
 	if stream == "" {
-		s.restore.paused = newCow[topicKey, struct{}]()
+		s.restore.paused = cow.New[topicKey, struct{}]()
 	} else if owner, ok := s.catalog.Stream(galgo.NamedID(stream)); ok {
 		for t := range s.catalog.Topics(owner) {
 			if topic == "" || t.Name == topic {
-				s.restore.paused.delete(t.key())
+				cow.Delete(&s.restore.paused, t.key())
 			}
 		}
 	}
@@ -302,15 +305,15 @@ func (s restorer) removeRestored() (res result) {
 	rt := &s.restore
 	s.principals.removeRestored(rt.last.Number)
 	for work := 0; work+len(res.changes) < RestoreBatchMax; work++ {
-		if id, _, ok := rt.users.at(0); ok {
-			u, _ := s.users.get(id)
+		if id, _, ok := cow.At(rt.users, 0); ok {
+			u, _ := cow.Get(s.users.records, id)
 			res.ended = slices.Concat(res.ended, removeUser(s.state, u))
-		} else if key, _, ok := rt.topics.at(0); ok {
-			t, _ := s.catalog.topics.get(key)
+		} else if key, _, ok := cow.At(rt.topics, 0); ok {
+			t, _ := cow.Get(s.catalog.topics, key)
 			res.changes = dropTopic(s.state, t, res.changes)
-		} else if id, _, ok := rt.streams.at(0); ok {
-			rt.streams.delete(id)
-			if stream, _ := s.catalog.streams.get(id); stream.Topics == 0 {
+		} else if id, _, ok := cow.At(rt.streams, 0); ok {
+			cow.Delete(&rt.streams, id)
+			if stream, _ := cow.Get(s.catalog.streams, id); stream.Topics == 0 {
 				dropStream(s.state, stream)
 			}
 		} else {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -115,20 +116,20 @@ func exceeds(code galgo.Code, limit string, most int) error {
 
 func (s restorer) addRestoredStream(e RestoredStream) error {
 	source := &s.restore.last.RestoreSource
-	switch exists := s.catalog.streamNames.has(e.Name); {
+	switch exists := cow.Has(s.catalog.streamNames, e.Name); {
 	case exists && source.Topic != "":
 		return nil
 	case exists:
 		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "stream %q exists, and a restore overwrites nothing; choose another name with --as, or restore a topic with --topic", e.Name)
-	case s.catalog.streams.len() >= StreamsMax:
+	case cow.Len(s.catalog.streams) >= StreamsMax:
 		return exceeds(galgo.CodeTooManyStreams, LimitStreams, StreamsMax)
 	case !source.Whole():
-		e.ID = lowestFree(s.catalog.streams.cow)
-	case s.catalog.streams.has(e.ID):
+		e.ID = cow.LowestFree(s.catalog.streams)
+	case cow.Has(s.catalog.streams, e.ID):
 		return galgo.Errorf(galgo.CodeStreamNameAlreadyExists, "a client has created a stream with the id %d, which stream %q needs; stop the client and delete that stream", e.ID, e.Name)
 	}
 	s.catalog.putStream(&Stream{ID: e.ID, Name: e.Name, CreatedAt: s.timestamp, CreatedOp: s.applied})
-	s.restore.streams.set(e.ID, struct{}{})
+	cow.Set(&s.restore.streams, e.ID, struct{}{})
 	return nil
 }
 
@@ -166,7 +167,7 @@ func (s restorer) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 	source := &s.restore.last.RestoreSource
 	t := &Topic{Stream: stream.ID, ID: e.ID, Name: e.Name, CreatedAt: s.timestamp, CreatedOp: s.applied, NextConsumerGroup: e.NextConsumerGroup, Options: e.Options}
 	switch {
-	case s.catalog.topicNames.has(topicName(stream.ID, e.Name)):
+	case cow.Has(s.catalog.topicNames, topicName(stream.ID, e.Name)):
 		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "topic %q exists in stream %q, and a restore overwrites nothing; choose another name with --as", e.Name, stream.Name)
 	case !source.Whole() && s.isReserved(stream.Name, e.Name):
 		return galgo.Errorf(galgo.CodeInvalidTopicName, "the name %q is reserved in stream %q; choose another with --as", e.Name, stream.Name)
@@ -174,13 +175,13 @@ func (s restorer) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 		return exceeds(galgo.CodeTooManyTopics, LimitTopicsPerStream, TopicsMax)
 	case source.Topic != "":
 		t.ID = s.catalog.lowestFreeTopic(&stream)
-	case s.catalog.topics.has(t.key()):
+	case cow.Has(s.catalog.topics, t.key()):
 		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "a client has created a topic with the id %d in stream %q, which topic %q needs; stop the client and delete that stream", e.ID, stream.Name, e.Name)
 	}
 	stream.Topics++
 	s.catalog.putStream(&stream)
 	s.catalog.putTopic(t)
-	s.restore.topics.set(t.key(), struct{}{})
+	cow.Set(&s.restore.topics, t.key(), struct{}{})
 	return nil
 }
 
@@ -194,12 +195,12 @@ func (s restorer) restoringTopic(stream, name string) (Topic, bool) {
 }
 
 func (s restorer) addRestoredUser(e *RestoredUser) error {
-	if s.users.names.has(e.Name) {
+	if cow.Has(s.users.names, e.Name) {
 		s.restore.last.UsersSkipped++
 		return nil
 	}
 	id := e.ID
-	for spare := e.SpareID; s.users.has(id); spare++ {
+	for spare := e.SpareID; cow.Has(s.users.records, id); spare++ {
 		id = spare
 	}
 	if id >= UsersMax {
@@ -209,14 +210,14 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 		ID: id, Name: e.Name, CreatedAt: e.CreatedAt, Born: s.applied,
 		PasswordHash: e.PasswordHash, PasswordOp: s.applied, Active: e.Active, Permissions: e.Permissions,
 	})
-	s.restore.users.set(id, struct{}{})
+	cow.Set(&s.restore.users, id, struct{}{})
 	return nil
 }
 
 func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
-	id, isUser := s.users.names.get(c.Name)
-	old, exists := s.principals.byName.get(c.Name)
-	if isUser && !s.restore.users.has(id) || exists && old.restore != s.restore.last.Number {
+	id, isUser := cow.Get(s.users.names, c.Name)
+	old, exists := cow.Get(s.principals.byName, c.Name)
+	if isUser && !cow.Has(s.restore.users, id) || exists && old.restore != s.restore.last.Number {
 		return nil
 	}
 	if code := s.principals.apply(c); code != galgo.CodeOK {
@@ -231,7 +232,7 @@ func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
 
 func (s restorer) addRestoredToken(e *RestoredToken) error {
 	old, ok := s.users.User(galgo.NamedID(e.User))
-	if !ok || !s.restore.users.has(old.ID) || s.users.tokens.has(keyOfToken(old.ID, e.Name)) || s.users.tokenHashes.has(string(e.Hash[:])) {
+	if !ok || !cow.Has(s.restore.users, old.ID) || cow.Has(s.users.tokens, keyOfToken(old.ID, e.Name)) || cow.Has(s.users.tokenHashes, string(e.Hash[:])) {
 		return nil
 	}
 	if _, taken := s.users.TokenAt(old.ID, s.applied); taken || old.Born == s.applied {
@@ -266,7 +267,7 @@ func (s restorer) addRestoredGroups(groups []RestoredGroup) error {
 	for _, name := range slices.Sorted(maps.Keys(subscribed)) {
 		e := subscribed[name]
 		k := CoordinatedGroup{Name: name, Version: s.applied, account: account{creator: s.actorNamed(e.Creator).Born, payer: s.actorNamed(e.Payer).Born}}
-		if old, ok := s.coordinated.get(name); ok { // It keeps its version, so that its coordinator is not fenced.
+		if old, ok := cow.Get(s.coordinated.records, name); ok { // It keeps its version, so that its coordinator is not fenced.
 			k = *old
 		}
 		k.Used = s.timestamp
@@ -279,9 +280,9 @@ func (s restorer) addRestoredGroups(groups []RestoredGroup) error {
 }
 
 func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
-	g, exists := s.groups.get(t.key().group(e.ID))
+	g, exists := cow.Get(s.groups.records, t.key().group(e.ID))
 	if exists && (g.Name != e.Name || !g.KeepsOffsets() || g.Subscription.Origin != e.Origin) ||
-		!exists && (uint64(e.ID) >= t.NextConsumerGroup || s.groups.names.has(groupName(t.key(), e.Name))) {
+		!exists && (uint64(e.ID) >= t.NextConsumerGroup || cow.Has(s.groups.names, groupName(t.key(), e.Name))) {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "consumer group %q with the id %d does not fit into topic %q", e.Name, e.ID, t.Name)
 	}
 	if !exists {
@@ -290,7 +291,7 @@ func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 		s.catalog.putTopic(t)
 		s.groups.add(g)
 		if e.Unused {
-			s.groups.unused.set(g.key(), struct{}{})
+			cow.Set(&s.groups.unused, g.key(), struct{}{})
 		}
 	}
 	if e.Origin != OriginExisting {
@@ -313,7 +314,7 @@ func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 
 // actorNamed returns the zero Actor if there is no such user.
 func (s restorer) actorNamed(name string) Actor {
-	if id, ok := s.users.names.get(name); ok {
+	if id, ok := cow.Get(s.users.names, name); ok {
 		return s.users.actorOf(id)
 	}
 	return Actor{}

@@ -2,6 +2,8 @@ package metadata
 
 import (
 	"math"
+
+	"galgo/internal/metadata/cow"
 )
 
 // RestoreURLMax limits RestoreSource.URL, in bytes.
@@ -196,11 +198,12 @@ func decodeRestore(s *state, r *reader) {
 		Phase: RestorePhase(r.u8()), Number: r.u64(), Token: r.u64(), Started: r.u64(), Ended: r.u64(), Batches: r.u64(), UsersSkipped: r.u64(),
 		DelayedNode: r.name(0, NameMax), Delay: r.reason(), Failure: r.reason(), RestoreSource: r.restoreSource(),
 	}
-	readMarks(r, rt.streams, s.catalog.streams.has)
-	readMarks(r, rt.users, func(id uint32) bool { return id != RootUser && s.users.has(id) })
-	readMarks(r, rt.topics, s.catalog.topics.has)
-	readMarks(r, rt.paused, s.catalog.topics.has)
-	marks := rt.streams.len() + rt.users.len() + rt.topics.len()
+	isTopic := func(key topicKey) bool { return cow.Has(s.catalog.topics, key) }
+	readMarks(r, &rt.streams, func(id uint32) bool { return cow.Has(s.catalog.streams, id) })
+	readMarks(r, &rt.users, func(id uint32) bool { return id != RootUser && cow.Has(s.users.records, id) })
+	readMarks(r, &rt.topics, isTopic)
+	readMarks(r, &rt.paused, isTopic)
+	marks := cow.Len(rt.streams) + cow.Len(rt.users) + cow.Len(rt.topics)
 	if phase := rt.last.Phase; phase < RestoreCreating || phase > RestoreCancelled || marks > 0 && !rt.last.Running() {
 		r.fail(ErrCorrupt, "a restore in phase %d has %d unfinished objects: the phase is unknown or allows none", phase, marks)
 	}
@@ -213,8 +216,8 @@ func decodeRestore(s *state, r *reader) {
 //	   8    topic  stream<<17 | id, big endian
 //	   4    group  big endian
 func appendUnusedCopies(s *state, b []byte) []byte {
-	b = le.AppendUint32(b, uint32(s.groups.unused.len()))
-	s.groups.unused.all(func(key groupKey, _ struct{}) bool { b = append(b, key...); return true })
+	b = le.AppendUint32(b, uint32(cow.Len(s.groups.unused)))
+	cow.Each(s.groups.unused, func(key groupKey, _ struct{}) bool { b = append(b, key...); return true })
 	return b
 }
 
@@ -222,11 +225,11 @@ func decodeUnusedCopies(s *state, r *reader) {
 	var before groupKey
 	for range r.count(math.MaxUint32, groupKeySize) {
 		key := groupKey(r.bytes(groupKeySize))
-		if key <= before || !s.groups.has(key) {
+		if key <= before || !cow.Has(s.groups.records, key) {
 			r.fail(ErrCorrupt, "the unused consumer group %x is missing or out of order", key)
 			return
 		}
-		s.groups.unused.set(key, struct{}{})
+		cow.Set(&s.groups.unused, key, struct{}{})
 		before = key
 	}
 }
@@ -235,13 +238,13 @@ type markKey interface {
 	~uint32 | ~uint64
 }
 
-func appendMarks[K markKey](b []byte, marks cow[K, struct{}]) []byte {
-	b = le.AppendUint32(b, uint32(marks.len()))
-	marks.all(func(key K, _ struct{}) bool { b = le.AppendUint64(b, uint64(key)); return true })
+func appendMarks[K markKey](b []byte, marks cow.Map[K, struct{}]) []byte {
+	b = le.AppendUint32(b, uint32(cow.Len(marks)))
+	cow.Each(marks, func(key K, _ struct{}) bool { b = le.AppendUint64(b, uint64(key)); return true })
 	return b
 }
 
-func readMarks[K markKey](r *reader, marks cow[K, struct{}], exists func(K) bool) {
+func readMarks[K markKey](r *reader, marks *cow.Map[K, struct{}], exists func(K) bool) {
 	var before uint64
 	for i := range r.count(math.MaxUint32, 8) {
 		key := r.u64()
@@ -249,7 +252,7 @@ func readMarks[K markKey](r *reader, marks cow[K, struct{}], exists func(K) bool
 			r.fail(ErrCorrupt, "the restore names object %d, which is missing or out of order", key)
 			return
 		}
-		marks.set(K(key), struct{}{})
+		cow.Set(marks, K(key), struct{}{})
 		before = key
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -66,7 +67,7 @@ func (r *rig) login(id galgo.ClientID, user uint32) Output {
 
 // password is the credential of a user that is there; else one that does not hold.
 func (r *rig) password(user uint32) Credential {
-	if u, ok := r.m.s.users.get(user); ok {
+	if u, ok := cow.Get(r.m.s.users.records, user); ok {
 		return PasswordOf(u)
 	}
 	return Credential{Kind: CredentialPassword}
@@ -188,6 +189,6 @@ func restored(t testing.TB, m *Machine) *Machine {
 // Clients yields the client table, by slot.
 func (v *View) Clients() iter.Seq[*Client] {
 	return func(yield func(*Client) bool) {
-		v.s.clients.all(func(_ uint32, c *Client) bool { return yield(c) })
+		cow.Each(v.s.clients.records, func(_ uint32, c *Client) bool { return yield(c) })
 	}
 }

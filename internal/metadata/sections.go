@@ -1,5 +1,7 @@
 package metadata
 
+import "galgo/internal/metadata/cow"
+
 // A snapshot of version 5 has sections between the coordinated groups and the created ops, so that a feature which a
 // cluster does not use takes no space and needs no version of its own.
 //
@@ -17,11 +19,11 @@ type section struct {
 var sections = []section{
 	{1, func(s *state) bool { return s.backups.used() }, (*state).appendBackups, (*state).decodeBackups},
 	{2, func(s *state) bool { return s.restore.last.Number > 0 }, appendRestore, decodeRestore},
-	{3, func(s *state) bool { return s.groups.unused.len() > 0 }, appendUnusedCopies, decodeUnusedCopies},
+	{3, func(s *state) bool { return cow.Len(s.groups.unused) > 0 }, appendUnusedCopies, decodeUnusedCopies},
 	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
 	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
-	{6, func(s *state) bool { return s.assignments.pinned.len() > 0 }, appendPins, decodePins},
-	{7, func(s *state) bool { return s.principals.byName.len() > 0 }, appendPrincipals, decodePrincipals},
+	{6, func(s *state) bool { return cow.Len(s.assignments.pinned) > 0 }, appendPins, decodePins},
+	{7, func(s *state) bool { return cow.Len(s.principals.byName) > 0 }, appendPrincipals, decodePrincipals},
 	{8, func(s *state) bool { return s.transactions.totalBytes() > 0 }, appendTransactions, decodeTransactions},
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -47,7 +48,7 @@ func (l Login) String() string {
 // It checks that the credential is still current, because it may have changed since the broker
 // verified it.
 func (s *state) checkRegister(id galgo.ClientID, user uint32, by Credential, now uint64) Login {
-	u, ok := s.users.get(user)
+	u, ok := cow.Get(s.users.records, user)
 	switch {
 	case by.Kind == CredentialToken:
 		if t, held := s.users.TokenAt(user, by.Op); !held || t.expiredAt(now) {
@@ -88,7 +89,7 @@ func (m *Machine) onRegister(in *Input) Output {
 		m.s.leaveAll(c.ID) // memberships end with the former session
 	} else {
 		ended = m.s.evictDownTo(int(m.s.settings.ClientsMax) - 1)
-		c.Slot = lowestFree(m.s.clients.cow)
+		c.Slot = cow.LowestFree(m.s.clients.records)
 	}
 	c.Epoch, c.LatestCommit, c.Home = in.Op, in.Op, by.Home
 	c.Replies = withReply(withoutRegister(c.Replies), reply)

@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -45,19 +46,19 @@ func (c *Client) isDisconnected() bool { return c.Detached && !c.IsShared() }
 // SharedSessions yields the shared sessions, oldest first.
 func (ct *clientTable) SharedSessions() iter.Seq[*Client] {
 	return func(yield func(*Client) bool) {
-		ct.shared.all(func(_ uint64, slot uint32) bool {
-			c, _ := ct.get(slot)
+		cow.Each(ct.shared, func(_ uint64, slot uint32) bool {
+			c, _ := cow.Get(ct.records, slot)
 			return yield(c)
 		})
 	}
 }
 
 // HasSharedSessions reports whether any session is shared.
-func (ct *clientTable) HasSharedSessions() bool { return ct.shared.len() > 0 }
+func (ct *clientTable) HasSharedSessions() bool { return cow.Len(ct.shared) > 0 }
 
 // SharedSessionEnded reports whether a shared session has ended. It is false for one that is newer than the view.
 func (v *View) SharedSessionEnded(session uint64) bool {
-	return session <= v.s.applied && !v.s.clients.shared.has(session)
+	return session <= v.s.applied && !cow.Has(v.s.clients.shared, session)
 }
 
 // endSharedSessions removes the shared sessions that match, and returns their clients.
@@ -145,20 +146,20 @@ func (m *Machine) onReportSessions(in *Input) Output {
 }
 
 func (ct *clientTable) sharedSession(session uint64) (*Client, bool) {
-	slot, ok := ct.shared.get(session)
+	slot, ok := cow.Get(ct.shared, session)
 	if !ok {
 		return nil, false
 	}
-	return ct.get(slot)
+	return cow.Get(ct.records, slot)
 }
 
 // appendShared appends the section that version 2 of the client table adds.
 func (s *state) appendShared(b []byte) []byte {
 	ct := &s.clients
-	if ct.shared.len() == 0 {
+	if cow.Len(ct.shared) == 0 {
 		return b
 	}
-	b = le.AppendUint32(b, uint32(ct.shared.len()))
+	b = le.AppendUint32(b, uint32(cow.Len(ct.shared)))
 	for c := range ct.SharedSessions() {
 		b = append(le.AppendUint32(b, c.Slot), c.Sharing.Secret[:]...)
 		b = le.AppendUint64(le.AppendUint64(b, c.Sharing.Token), c.Sharing.DetachedAt)
@@ -173,7 +174,7 @@ func (s *state) appendShared(b []byte) []byte {
 // at every node, so they must not depend on when a replica has loaded a snapshot.
 func (s *state) sharedOwnerships() iter.Seq2[*ConsumerGroup, uint32] {
 	return func(yield func(*ConsumerGroup, uint32) bool) {
-		s.groups.all(func(_ groupKey, g *ConsumerGroup) bool {
+		cow.Each(s.groups.records, func(_ groupKey, g *ConsumerGroup) bool {
 			for i := range g.Members {
 				if c, ok := s.clients.Client(g.Members[i].Client); !ok || !c.IsShared() {
 					continue
@@ -191,13 +192,13 @@ func (s *state) sharedOwnerships() iter.Seq2[*ConsumerGroup, uint32] {
 
 // decodeShared reads the output of appendShared.
 func (s *state) decodeShared(r *reader) {
-	n, before := r.count(uint64(s.clients.len()), sharingSize), uint64(0)
+	n, before := r.count(uint64(cow.Len(s.clients.records)), sharingSize), uint64(0)
 	if r.err == nil && (n == 0 || s.level < schema.Level3) {
 		r.fail(ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
 	}
 	for range n {
 		slot, sharing := r.u32(), Sharing{Secret: r.secret(), Token: r.u64(), DetachedAt: r.u64()}
-		old, ok := s.clients.get(slot)
+		old, ok := cow.Get(s.clients.records, slot)
 		if r.err != nil {
 			return
 		}

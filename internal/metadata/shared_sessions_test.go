@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -106,8 +107,8 @@ func TestSweepOfTheTokensOfADeletedUser(t *testing.T) {
 	r.must(schema.OperationCreateToken, NewToken{Name: "long", Hash: TokenHash{2}}.Append(nil))
 	r.must(schema.OperationDeleteUser, schema.UserRequest{User: galgo.NamedID("ann")}.Append(nil))
 	r.apply(Input{Operation: schema.OperationSweepTokens})
-	if m := restored(t, r.m); m.s.users.tokens.len() != 1 {
-		t.Errorf("%d tokens are left, want that of root", m.s.users.tokens.len())
+	if m := restored(t, r.m); cow.Len(m.s.users.tokens) != 1 {
+		t.Errorf("%d tokens are left, want that of root", cow.Len(m.s.users.tokens))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -173,11 +174,11 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 func changedClient(t *testing.T, f func(*Client)) (stateBytes, clients []byte) {
 	r := goldenRig(t)
 	r.change(func(s *state) {
-		old, _ := s.clients.get(0)
+		old, _ := cow.Get(s.clients.records, 0)
 		c := *old
 		c.Replies = slices.Clone(old.Replies)
 		f(&c)
-		s.clients.set(0, &c)
+		cow.Set(&s.clients.records, 0, &c)
 	})
 	return r.m.View().EncodeState(), r.m.View().EncodeClients()
 }
@@ -240,19 +241,22 @@ func TestTableLargerThanTheSetting(t *testing.T) {
 }
 
 func TestStateRefusals(t *testing.T) {
-	stream := func(s *state, id uint32) *Stream { e, _ := s.catalog.streams.get(id); return e }
-	topic := func(s *state, id uint32) *Topic { e, _ := s.catalog.topics.get(keyOfTopic(0, id)); return e }
-	partition := func(s *state) *Partition { e, _ := s.catalog.partitions.get(0); return e }
-	group := func(s *state) *ConsumerGroup { e, _ := s.groups.get(topicKey(0).group(0)); return e }
-	user := func(s *state, id uint32) *User { e, _ := s.users.get(id); return e }
-	token := func(s *state, name string) *Token { e, _ := s.users.tokens.get(keyOfToken(RootUser, name)); return e }
+	stream := func(s *state, id uint32) *Stream { e, _ := cow.Get(s.catalog.streams, id); return e }
+	topic := func(s *state, id uint32) *Topic { e, _ := cow.Get(s.catalog.topics, keyOfTopic(0, id)); return e }
+	partition := func(s *state) *Partition { e, _ := cow.Get(s.catalog.partitions, 0); return e }
+	group := func(s *state) *ConsumerGroup { e, _ := cow.Get(s.groups.records, topicKey(0).group(0)); return e }
+	user := func(s *state, id uint32) *User { e, _ := cow.Get(s.users.records, id); return e }
+	token := func(s *state, name string) *Token {
+		e, _ := cow.Get(s.users.tokens, keyOfToken(RootUser, name))
+		return e
+	}
 	for _, tt := range []struct {
 		name   string
 		change func(*state)
 	}{
-		{"no root", func(s *state) { s.users.delete(RootUser) }},
+		{"no root", func(s *state) { cow.Delete(&s.users.records, RootUser) }},
 		{"root before bootstrap", func(s *state) { s.rooted = false; s.settings = Settings{} }},
-		{"settings before bootstrap", func(s *state) { s.rooted = false; s.users.delete(0); s.users.delete(3) }},
+		{"settings before bootstrap", func(s *state) { s.rooted = false; cow.Delete(&s.users.records, 0); cow.Delete(&s.users.records, 3) }},
 		{"users not sorted", func(s *state) { user(s, 0).ID = 9 }},
 		{"user name taken", func(s *state) { user(s, 3).Name = "iggy" }},
 		{"user name short", func(s *state) { user(s, 3).Name = "ab" }},
@@ -263,9 +267,9 @@ func TestStateRefusals(t *testing.T) {
 		{"user before bootstrap", func(s *state) {
 			s.rooted = false
 			s.settings = Settings{}
-			s.users.delete(0)
-			s.clients.delete(0)
-			s.clients.delete(1)
+			cow.Delete(&s.users.records, 0)
+			cow.Delete(&s.clients.records, 0)
+			cow.Delete(&s.clients.records, 1)
 		}},
 		{"root inactive", func(s *state) { user(s, 0).Active = false }},
 		{"sessions of the future", func(s *state) { user(s, 3).SessionsFrom = s.applied + 1 }},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -16,12 +17,12 @@ func (m *Machine) createStream(c call, req schema.CreateStreamRequest) result {
 	switch {
 	case !authorizerOf(s).mayCreateStream(c.user, req.Name):
 		return rejected(galgo.CodeUnauthorized)
-	case s.catalog.streamNames.has(req.Name):
+	case cow.Has(s.catalog.streamNames, req.Name):
 		return rejected(galgo.CodeStreamNameAlreadyExists)
-	case s.catalog.streams.len() >= StreamsMax:
+	case cow.Len(s.catalog.streams) >= StreamsMax:
 		return rejected(galgo.CodeTooManyStreams)
 	}
-	stream := &Stream{ID: lowestFree(s.catalog.streams.cow), Name: req.Name, CreatedAt: c.timestamp, CreatedOp: s.createdOp()}
+	stream := &Stream{ID: cow.LowestFree(s.catalog.streams), Name: req.Name, CreatedAt: c.timestamp, CreatedOp: s.createdOp()}
 	s.catalog.putStream(stream)
 	return result{payload: StreamInfo(stream).Append(nil)}
 }
@@ -38,10 +39,10 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if s.restore.touches(old) {
 		return rejected(CodeRestoring)
 	}
-	if owner, taken := s.catalog.streamNames.get(req.Name); taken && owner != old.ID {
+	if owner, taken := cow.Get(s.catalog.streamNames, req.Name); taken && owner != old.ID {
 		return rejected(galgo.CodeStreamNameAlreadyExists)
 	}
-	if req.Name != old.Name && s.isReserved(req.Name, OffsetsTopic) && s.catalog.topicNames.has(topicName(old.ID, OffsetsTopic)) {
+	if req.Name != old.Name && s.isReserved(req.Name, OffsetsTopic) && cow.Has(s.catalog.topicNames, topicName(old.ID, OffsetsTopic)) {
 		return rejected(galgo.CodeInvalidStreamName)
 	}
 	renamed := *old
@@ -67,7 +68,7 @@ func dropStream(s *state, stream *Stream) (changes []Change) {
 		changes = s.removeTopic(t, changes)
 	}
 	s.catalog.removeStream(stream)
-	s.restore.streams.delete(stream.ID)
+	cow.Delete(&s.restore.streams, stream.ID)
 	s.removePermissionsOn(stream.ID, anyTopic)
 	s.revision++
 	return changes

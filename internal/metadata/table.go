@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/codec"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -14,41 +15,16 @@ type record interface {
 	size() int
 }
 
-// table is a copy-on-write map of records that tracks their total size in a snapshot.
-type table[K cmp.Ordered, V record] struct {
-	cow[K, V]
-	bytes int
-	// writes is set only during Machine.ApplyWithDiff. A copy shares it, so that it survives a rollback.
-	writes *[]write[K, V]
-}
-
-func newTable[K cmp.Ordered, V record]() table[K, V] { return table[K, V]{cow: newCow[K, V]()} }
-
-func (t *table[K, V]) copied() table[K, V] { return table[K, V]{t.cow.copied(), t.bytes, t.writes} }
-
-func (t *table[K, V]) set(key K, value V) {
-	old, replaced := valueOf[V](t.m.Set(key, value))
-	t.noteWrite(key, old)
-	t.bytes += value.size()
-	if replaced {
-		t.bytes -= old.size()
-	}
-}
-
-func (t *table[K, V]) delete(key K) {
-	if old, ok := valueOf[V](t.m.Delete(key)); ok {
-		t.noteWrite(key, old)
-		t.bytes -= old.size()
-	}
-}
+// newTable returns a map of records that counts their total size in a snapshot.
+func newTable[K cmp.Ordered, V record]() cow.Map[K, V] { return cow.NewSized[K](V.size) }
 
 // stateSize is the encoded size in bytes of a state with no users and no streams.
 const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 
 // size returns the length in bytes of the state as EncodeState encodes it.
 func (s *state) size() int {
-	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
-		groupKeySize*s.groups.unused.len() + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s)
+	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
+		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s)
 }
 
 func (u *User) size() int {

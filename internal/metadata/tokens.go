@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -12,13 +13,13 @@ import (
 // stored, so a retry cannot get the same reply; it gets "already exists" instead.
 func (m *Machine) createToken(c call, user uint32, req NewToken) result {
 	s := &m.s
-	owner, _ := s.users.get(user)
+	owner, _ := cow.Get(s.users.records, user)
 	_, known := s.users.token(req.Hash)
 	expiresAt, inTime := expiryAt(c.timestamp, req.Expiry)
 	switch {
 	case owner.Tokens >= s.settings.TokensMax:
 		return rejected(galgo.CodePersonalAccessTokensLimitReached)
-	case s.users.tokens.has(keyOfToken(user, req.Name)) || known:
+	case cow.Has(s.users.tokens, keyOfToken(user, req.Name)) || known:
 		return rejected(galgo.CodePersonalAccessTokenAlreadyExists)
 	case !inTime:
 		return rejected(galgo.CodeInvalidPersonalAccessTokenExpiry)
@@ -41,7 +42,7 @@ func expiryAt(now, lifetime uint64) (at uint64, ok bool) {
 
 func (m *Machine) deleteToken(c call, user uint32, name string) result {
 	s := &m.s
-	t, ok := s.users.tokens.get(keyOfToken(user, name))
+	t, ok := cow.Get(s.users.tokens, keyOfToken(user, name))
 	if !ok {
 		return rejected(galgo.CodeResourceNotFound)
 	}

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -16,7 +17,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 	switch {
 	case !authorizerOf(s).mayCreateTopic(c.user, owner.Name, req.Name):
 		return rejected(galgo.CodeUnauthorized)
-	case s.catalog.topicNames.has(topicName(owner.ID, req.Name)):
+	case cow.Has(s.catalog.topicNames, topicName(owner.ID, req.Name)):
 		return rejected(galgo.CodeTopicNameAlreadyExists)
 	case s.isReserved(owner.Name, req.Name):
 		return rejected(galgo.CodeInvalidTopicName)
@@ -64,10 +65,10 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if name != nil {
 		t.Name = *name
 	}
-	if owner, taken := s.catalog.topicNames.get(topicName(old.Stream, t.Name)); taken && owner != old.ID {
+	if owner, taken := cow.Get(s.catalog.topicNames, topicName(old.Stream, t.Name)); taken && owner != old.ID {
 		return rejected(galgo.CodeTopicNameAlreadyExists)
 	}
-	if owner, _ := s.catalog.streams.get(old.Stream); t.Name != old.Name && s.isReserved(owner.Name, t.Name) {
+	if owner, _ := cow.Get(s.catalog.streams, old.Stream); t.Name != old.Name && s.isReserved(owner.Name, t.Name) {
 		return rejected(galgo.CodeInvalidTopicName)
 	}
 	var err error
@@ -91,7 +92,7 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 }
 
 func dropTopic(s *state, t *Topic, changes []Change) []Change {
-	owner, _ := s.catalog.streams.get(t.Stream)
+	owner, _ := cow.Get(s.catalog.streams, t.Stream)
 	stream := *owner
 	stream.Topics--
 	s.catalog.putStream(&stream)

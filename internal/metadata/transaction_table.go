@@ -5,6 +5,8 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"galgo/internal/metadata/cow"
 )
 
 // Limits of transactions. They affect the result of Apply.
@@ -117,46 +119,46 @@ func (p *pendingOffset) indexKey() string {
 
 // transactionTable holds the transactional ids, the unfinished transactions, and their offsets.
 type transactionTable struct {
-	ids          table[string, *TransactionalID]
-	unfinished   table[uint64, *Transaction] // by Begun
-	pending      table[string, *pendingOffset]
-	pendingIndex cow[string, *pendingOffset]
-	charged      cow[uint64, int] // bytes, by the Born of the owner
+	ids          cow.Map[string, *TransactionalID]
+	unfinished   cow.Map[uint64, *Transaction] // by Begun
+	pending      cow.Map[string, *pendingOffset]
+	pendingIndex cow.Map[string, *pendingOffset]
+	charged      cow.Map[uint64, int] // bytes, by the Born of the owner
 }
 
 func newTransactionTable() transactionTable {
 	return transactionTable{
-		newTable[string, *TransactionalID](), newTable[uint64, *Transaction](), newTable[string, *pendingOffset](), newCow[string, *pendingOffset](), newCow[uint64, int](),
+		newTable[string, *TransactionalID](), newTable[uint64, *Transaction](), newTable[string, *pendingOffset](), cow.New[string, *pendingOffset](), cow.New[uint64, int](),
 	}
 }
 
 func (tt *transactionTable) copied() transactionTable {
-	return transactionTable{tt.ids.copied(), tt.unfinished.copied(), tt.pending.copied(), tt.pendingIndex.copied(), tt.charged.copied()}
+	return transactionTable{cow.Clone(tt.ids), cow.Clone(tt.unfinished), cow.Clone(tt.pending), cow.Clone(tt.pendingIndex), cow.Clone(tt.charged)}
 }
 
 func (tt *transactionTable) totalBytes() int {
-	return tt.ids.bytes + tt.unfinished.bytes + tt.pending.bytes
+	return tt.ids.Bytes + tt.unfinished.Bytes + tt.pending.Bytes
 }
 
 func (tt *transactionTable) charge(owner Actor, bytes int) {
-	if before, _ := tt.charged.get(owner.Born); before+bytes > 0 {
-		tt.charged.set(owner.Born, before+bytes)
+	if before, _ := cow.Get(tt.charged, owner.Born); before+bytes > 0 {
+		cow.Set(&tt.charged, owner.Born, before+bytes)
 	} else {
-		tt.charged.delete(owner.Born)
+		cow.Delete(&tt.charged, owner.Born)
 	}
 }
 
 // TransactionBytes returns the bytes that the ids, transactions and pending offsets of a user take, and at how many that
 // user is refused more.
 func (tt *transactionTable) TransactionBytes(owner Actor) (used, most int) {
-	used, _ = tt.charged.get(owner.Born)
+	used, _ = cow.Get(tt.charged, owner.Born)
 	return used, (used + max(transactionBytes-tt.totalBytes(), 0)) / 2
 }
 
 func (tt *transactionTable) highestCharge() Limit {
 	var highest Actor
 	used := 0
-	tt.charged.all(func(born uint64, bytes int) bool {
+	cow.Each(tt.charged, func(born uint64, bytes int) bool {
 		if bytes > used {
 			highest.Born, used = born, bytes
 		}
@@ -167,59 +169,59 @@ func (tt *transactionTable) highestCharge() Limit {
 }
 
 func (tt *transactionTable) putID(id *TransactionalID) {
-	if old, ok := tt.ids.get(id.Name); !ok || old.Owner != id.Owner {
+	if old, ok := cow.Get(tt.ids, id.Name); !ok || old.Owner != id.Owner {
 		tt.removeID(id.Name)
 		tt.charge(id.Owner, id.size())
 	}
-	tt.ids.set(id.Name, id)
+	cow.Set(&tt.ids, id.Name, id)
 }
 
 func (tt *transactionTable) removeID(name string) {
-	if old, ok := tt.ids.get(name); ok {
+	if old, ok := cow.Get(tt.ids, name); ok {
 		tt.charge(old.Owner, -old.size())
-		tt.ids.delete(name)
+		cow.Delete(&tt.ids, name)
 	}
 }
 
 func (tt *transactionTable) putTransaction(t *Transaction) {
-	before := tt.unfinished.bytes
-	tt.unfinished.set(t.Begun, t)
-	tt.charge(t.Owner, tt.unfinished.bytes-before)
+	before := tt.unfinished.Bytes
+	cow.Set(&tt.unfinished, t.Begun, t)
+	tt.charge(t.Owner, tt.unfinished.Bytes-before)
 }
 
 // finish removes a decided transaction.
 func (tt *transactionTable) finish(begun uint64) {
-	if t, ok := tt.unfinished.get(begun); ok && t.Decided > 0 {
+	if t, ok := cow.Get(tt.unfinished, begun); ok && t.Decided > 0 {
 		tt.charge(t.Owner, -t.size())
-		tt.unfinished.delete(begun)
+		cow.Delete(&tt.unfinished, begun)
 	}
 }
 
 // putPending stores an offset of an open transaction.
 func (tt *transactionTable) putPending(p *pendingOffset) {
-	t, _ := tt.unfinished.get(p.begun)
-	before := tt.pending.bytes
-	tt.pending.set(p.key(), p)
-	tt.pendingIndex.set(p.indexKey(), p)
-	tt.charge(t.Owner, tt.pending.bytes-before)
+	t, _ := cow.Get(tt.unfinished, p.begun)
+	before := tt.pending.Bytes
+	cow.Set(&tt.pending, p.key(), p)
+	cow.Set(&tt.pendingIndex, p.indexKey(), p)
+	tt.charge(t.Owner, tt.pending.Bytes-before)
 }
 
 func (tt *transactionTable) removePending(p *pendingOffset) {
-	t, _ := tt.unfinished.get(p.begun)
-	tt.pending.delete(p.key())
-	tt.pendingIndex.delete(p.indexKey())
+	t, _ := cow.Get(tt.unfinished, p.begun)
+	cow.Delete(&tt.pending, p.key())
+	cow.Delete(&tt.pendingIndex, p.indexKey())
 	tt.charge(t.Owner, -p.size())
 }
 
 func (tt *transactionTable) pendingIn(partition uint64, group string) iter.Seq[*pendingOffset] {
 	prefix := pendingPrefix(partition, group)
-	return tt.pendingIndex.values(prefix, prefix+orderedKey(math.MaxUint64))
+	return cow.Values(tt.pendingIndex, prefix, prefix+orderedKey(math.MaxUint64))
 }
 
 // supersede drops the pending offsets of a group in a partition that were written up to an op. As in Kafka, the offset that
 // was written last wins, and not the one that was committed last.
 func (tt *transactionTable) supersede(partition uint64, group string, op uint64) {
-	if tt.pending.len() == 0 {
+	if cow.Len(tt.pending) == 0 {
 		return
 	}
 	for _, p := range slices.Collect(tt.pendingIn(partition, group)) {
@@ -239,7 +241,7 @@ func (tt *transactionTable) HasPendingOffset(partition uint64, group string) boo
 
 // pendingOf yields the offsets that an open transaction would commit.
 func (tt *transactionTable) pendingOf(begun uint64) iter.Seq[*pendingOffset] {
-	return tt.pending.values(orderedKey(begun), orderedKey(begun+1))
+	return cow.Values(tt.pending, orderedKey(begun), orderedKey(begun+1))
 }
 
 // PendingGroups returns the groups whose offsets an open transaction would commit, by name.
@@ -254,26 +256,26 @@ func (tt *transactionTable) PendingGroups(begun uint64) []string {
 
 // TransactionalID returns nil if there is no id of that name.
 func (tt *transactionTable) TransactionalID(name string) *TransactionalID {
-	id, _ := tt.ids.get(name)
+	id, _ := cow.Get(tt.ids, name)
 	return id
 }
 
 // CountTransactionalIDs returns the number of ids.
-func (tt *transactionTable) CountTransactionalIDs() int { return tt.ids.len() }
+func (tt *transactionTable) CountTransactionalIDs() int { return cow.Len(tt.ids) }
 
 // TransactionalIDs yields the ids by name.
 func (tt *transactionTable) TransactionalIDs() iter.Seq[*TransactionalID] {
 	return func(yield func(*TransactionalID) bool) {
-		tt.ids.all(func(_ string, id *TransactionalID) bool { return yield(id) })
+		cow.Each(tt.ids, func(_ string, id *TransactionalID) bool { return yield(id) })
 	}
 }
 
 // Unfinished finds a transaction by the op that began it.
 func (tt *transactionTable) Unfinished(begun uint64) (*Transaction, bool) {
-	return tt.unfinished.get(begun)
+	return cow.Get(tt.unfinished, begun)
 }
 
 // AllUnfinished yields the unfinished transactions, oldest first.
 func (tt *transactionTable) AllUnfinished() iter.Seq[*Transaction] {
-	return tt.unfinished.values(0, math.MaxUint64)
+	return cow.Values(tt.unfinished, 0, math.MaxUint64)
 }

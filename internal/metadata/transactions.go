@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 )
 
 // transactor applies schema.OperationTransaction. It checks no permissions: the broker has checked them on the version of
@@ -120,7 +121,7 @@ func (x transactor) add(id *TransactionalID, op *TransactionOp) TransactionOutco
 		return id.refuse(op.Producer)
 	}
 	tt := &x.transactions
-	last, unfinished := tt.unfinished.get(id.Begun)
+	last, unfinished := cow.Get(tt.unfinished, id.Begun)
 	t := Transaction{Begun: x.applied, BegunAt: x.timestamp, Name: id.Name, Owner: id.Owner, Producer: id.Producer}
 	grows := t.size()
 	if id.State == TransactionOpen {
@@ -199,10 +200,10 @@ func (x transactor) decide(id *TransactionalID, commit bool) {
 			tt.supersede(p.partition, p.group, p.op-1)
 		}
 	}
-	open, _ := tt.unfinished.get(id.Begun)
+	open, _ := cow.Get(tt.unfinished, id.Begun)
 	for _, name := range slices.Sorted(maps.Keys(edits)) {
 		edits[name].finish()
-		if k, ok := x.coordinated.get(name); ok { // If this exceeds the user's quota, their next write of a group is refused.
+		if k, ok := cow.Get(x.coordinated.records, name); ok { // If this exceeds the user's quota, their next write of a group is refused.
 			x.putCoordinatedAs(new(*k), open.Owner.Born)
 		}
 	}
@@ -235,7 +236,7 @@ func (x transactor) checkPending(c *Commit, group string) CommitResult {
 	if c.Transaction == 0 {
 		return CommitDone
 	}
-	t, ok := x.transactions.unfinished.get(c.Transaction)
+	t, ok := cow.Get(x.transactions.unfinished, c.Transaction)
 	switch {
 	case !ok || t.Decided > 0:
 		return CommitTransactionEnded

@@ -3,6 +3,8 @@ package metadata
 import (
 	"math"
 	"slices"
+
+	"galgo/internal/metadata/cow"
 )
 
 // TransactionOpKind is the type of a TransactionOp. Its numbers are stored.
@@ -187,7 +189,7 @@ func appendTransactions(s *state, b []byte) []byte {
 		b = appendProducer(appendOwner(appendName(appendUint64s(b, t.Begun, t.BegunAt, t.Decided), t.Name), t.Owner), t.Producer)
 		return appendList(appendBool(b, t.Committed), t.Partitions, le.AppendUint64)
 	})
-	return appendList(b, slices.Collect(tt.pending.values("", orderedKey(math.MaxUint64))), func(b []byte, p *pendingOffset) []byte {
+	return appendList(b, slices.Collect(cow.Values(tt.pending, "", orderedKey(math.MaxUint64))), func(b []byte, p *pendingOffset) []byte {
 		return appendCommittedOffset(appendName(appendUint64s(b, p.begun, p.op, p.partition, p.purges), p.group), p.offset)
 	})
 }
@@ -200,7 +202,7 @@ func decodeTransactions(s *state, r *reader) {
 	before := ""
 	for range r.count(transactionBytes, pendingOffsetSizeMin) {
 		p := &pendingOffset{begun: r.u64(), op: r.u64(), partition: r.u64(), purges: r.u64(), group: r.name(1, NameMax), offset: r.committedOffset()}
-		if t, ok := s.transactions.unfinished.get(p.begun); r.err != nil || !ok || t.Decided > 0 || p.key() <= before {
+		if t, ok := cow.Get(s.transactions.unfinished, p.begun); r.err != nil || !ok || t.Decided > 0 || p.key() <= before {
 			r.fail(ErrCorrupt, "a pending offset is out of order, or has no open transaction")
 			return
 		}

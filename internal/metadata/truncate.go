@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -62,6 +63,6 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	}
 	p := *old
 	p.DeletedBelow, p.DeletedUntil = max(p.DeletedBelow, req.Below), max(p.DeletedUntil, req.Until)
-	s.catalog.partitions.set(p.key(), &p)
+	cow.Set(&s.catalog.partitions, p.key(), &p)
 	return result{changes: []Change{p.change(GroupTruncated)}}
 }

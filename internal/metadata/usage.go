@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -30,8 +31,8 @@ type Limit struct {
 func (v *View) Limits() []Limit {
 	s := &v.s
 	var topics, groups uint32
-	s.catalog.streams.all(func(_ uint32, stream *Stream) bool { topics = max(topics, stream.Topics); return true })
-	s.catalog.topics.all(func(_ topicKey, t *Topic) bool {
+	cow.Each(s.catalog.streams, func(_ uint32, stream *Stream) bool { topics = max(topics, stream.Topics); return true })
+	cow.Each(s.catalog.topics, func(_ topicKey, t *Topic) bool {
 		if t.ConsumerGroups > groups {
 			groups = max(groups, s.groups.limitedCount(t, s.level))
 		}
@@ -40,17 +41,17 @@ func (v *View) Limits() []Limit {
 	quota := Limit{Name: LimitCoordinatedGroupBytes}
 	quota.Used, quota.Max = s.coordinated.quota.usage()
 	if s.level < schema.Level3 { // all users share a number of groups
-		quota.Used, quota.Max = uint64(s.coordinated.len())*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
+		quota.Used, quota.Max = uint64(cow.Len(s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	return []Limit{
-		{LimitStreams, uint64(s.catalog.streams.len()), StreamsMax},
+		{LimitStreams, uint64(cow.Len(s.catalog.streams)), StreamsMax},
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
 		{LimitGroupsPerTopic, uint64(groups), ConsumerGroupsAtOnceMax},
-		{LimitUsers, uint64(s.users.len()), UsersMax},
+		{LimitUsers, uint64(cow.Len(s.users.records)), UsersMax},
 		{LimitSessions, uint64(s.clients.alive()), uint64(s.settings.ClientsMax)},
 		{LimitStateBytes, uint64(s.size()), StateMax},
 		quota,
-		{LimitNodes, uint64(s.nodes.byID.len()), NodesMax},
+		{LimitNodes, uint64(cow.Len(s.nodes.byID)), NodesMax},
 		{LimitACLsPerUser, uint64(s.principals.mostACLs()), ACLsMax},
 		s.transactions.highestCharge(),
 	}

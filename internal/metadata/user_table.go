@@ -5,42 +5,43 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 )
 
 // userTable holds the users by id and their personal access tokens.
 type userTable struct {
-	table[uint32, *User]
-	tokens table[tokenKey, *Token]
+	records cow.Map[uint32, *User]
+	tokens  cow.Map[tokenKey, *Token]
 
-	names       cow[string, uint32]
-	tokenHashes cow[string, tokenKey]
-	expiries    cow[string, tokenKey] // tokens that expire, by expiryKey
+	names       cow.Map[string, uint32]
+	tokenHashes cow.Map[string, tokenKey]
+	expiries    cow.Map[string, tokenKey] // tokens that expire, by expiryKey
 }
 
 func newUserTable() userTable {
 	return userTable{
-		table:       newTable[uint32, *User](),
+		records:     newTable[uint32, *User](),
 		tokens:      newTable[tokenKey, *Token](),
-		names:       newCow[string, uint32](),
-		tokenHashes: newCow[string, tokenKey](),
-		expiries:    newCow[string, tokenKey](),
+		names:       cow.New[string, uint32](),
+		tokenHashes: cow.New[string, tokenKey](),
+		expiries:    cow.New[string, tokenKey](),
 	}
 }
 
 func (ut *userTable) copied() userTable {
-	return userTable{ut.table.copied(), ut.tokens.copied(), ut.names.copied(), ut.tokenHashes.copied(), ut.expiries.copied()}
+	return userTable{cow.Clone(ut.records), cow.Clone(ut.tokens), cow.Clone(ut.names), cow.Clone(ut.tokenHashes), cow.Clone(ut.expiries)}
 }
 
 // size is the number of bytes that users and tokens take in a snapshot.
-func (ut *userTable) size() int { return ut.bytes + ut.tokens.bytes }
+func (ut *userTable) size() int { return ut.records.Bytes + ut.tokens.Bytes }
 
 // put stores a new or changed user, who may have been renamed.
 func (ut *userTable) put(u *User) {
-	if old, ok := ut.get(u.ID); ok && old.Name != u.Name {
-		ut.names.delete(old.Name)
+	if old, ok := cow.Get(ut.records, u.ID); ok && old.Name != u.Name {
+		cow.Delete(&ut.names, old.Name)
 	}
-	ut.set(u.ID, u)
-	ut.names.set(u.Name, u.ID)
+	cow.Set(&ut.records, u.ID, u)
+	cow.Set(&ut.names, u.Name, u.ID)
 }
 
 // remove removes a user and the user's tokens.
@@ -48,21 +49,24 @@ func (ut *userTable) remove(u *User) {
 	for _, t := range slices.Collect(ut.Tokens(u)) {
 		ut.removeToken(t)
 	}
-	ut.delete(u.ID)
-	ut.names.delete(u.Name)
+	cow.Delete(&ut.records, u.ID)
+	cow.Delete(&ut.names, u.Name)
 }
 
 // Tokens yields the personal access tokens of a user, by name.
-func (ut *userTable) Tokens(u *User) iter.Seq[*Token] { return ut.tokens.values(tokensOf(u.ID)) }
+func (ut *userTable) Tokens(u *User) iter.Seq[*Token] {
+	from, to := tokensOf(u.ID)
+	return cow.Values(ut.tokens, from, to)
+}
 
 // sweepTokens removes up to TokensPerSweep tokens that have expired at the given time, in µs.
 func (ut *userTable) sweepTokens(now uint64) {
 	for range TokensPerSweep {
-		_, key, ok := ut.expiries.at(0)
+		_, key, ok := cow.At(ut.expiries, 0)
 		if !ok {
 			return
 		}
-		t, _ := ut.tokens.get(key)
+		t, _ := cow.Get(ut.tokens, key)
 		if !t.expiredAt(now) {
 			return
 		}
@@ -71,16 +75,16 @@ func (ut *userTable) sweepTokens(now uint64) {
 }
 
 func (ut *userTable) User(id galgo.Identifier) (*User, bool) {
-	n, ok := resolve(id, func() (uint32, bool) { return ut.names.get(id.Name) })
+	n, ok := resolve(id, func() (uint32, bool) { return cow.Get(ut.names, id.Name) })
 	if !ok {
 		return nil, false
 	}
-	return ut.get(n)
+	return cow.Get(ut.records, n)
 }
 
 // actorOf returns the Actor of a user, or the zero Actor if there is no such user.
 func (ut *userTable) actorOf(user uint32) Actor {
-	if u, ok := ut.get(user); ok {
+	if u, ok := cow.Get(ut.records, user); ok {
 		return u.Actor()
 	}
 	return Actor{}
@@ -90,13 +94,13 @@ func (ut *userTable) exists(who Actor) bool {
 	if who.User == RootUser {
 		return true
 	}
-	u, ok := ut.get(who.User)
+	u, ok := cow.Get(ut.records, who.User)
 	return ok && u.Born == who.Born && u.Active
 }
 
 // isDeleted tells a user who is gone from one who is only inactive.
 func (ut *userTable) isDeleted(who Actor) bool {
-	u, ok := ut.get(who.User)
+	u, ok := cow.Get(ut.records, who.User)
 	return who.User != RootUser && (!ok || u.Born != who.Born)
 }
 
@@ -104,7 +108,7 @@ func (ut *userTable) isDeleted(who Actor) bool {
 // change or deactivation has ended it. Root's sessions are valid even if this node has not applied
 // the Bootstrap yet.
 func (ut *userTable) Holds(who Actor, session uint64) bool {
-	u, ok := ut.get(who.User)
+	u, ok := cow.Get(ut.records, who.User)
 	if !ok {
 		return who.User == RootUser
 	}
@@ -115,7 +119,7 @@ func (ut *userTable) Holds(who Actor, session uint64) bool {
 // must not modify its argument, which is shared with views.
 func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.StreamPermissions) {
 	var changed []*User
-	ut.all(func(_ uint32, old *User) bool {
+	cow.Each(ut.records, func(_ uint32, old *User) bool {
 		if old.Permissions == nil {
 			return true
 		}
@@ -133,16 +137,17 @@ func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.Str
 
 // token finds a token by its hash, whether it has expired or not.
 func (ut *userTable) token(hash TokenHash) (*Token, bool) {
-	key, ok := ut.tokenHashes.get(string(hash[:]))
+	key, ok := cow.Get(ut.tokenHashes, string(hash[:]))
 	if !ok {
 		return nil, false
 	}
-	return ut.tokens.get(key)
+	return cow.Get(ut.tokens, key)
 }
 
 // TokenAt finds a user's token by the op that created it.
 func (ut *userTable) TokenAt(user uint32, op uint64) (*Token, bool) {
-	for t := range ut.tokens.values(tokensOf(user)) {
+	from, to := tokensOf(user)
+	for t := range cow.Values(ut.tokens, from, to) {
 		if t.Op == op {
 			return t, true
 		}
@@ -151,22 +156,22 @@ func (ut *userTable) TokenAt(user uint32, op uint64) (*Token, bool) {
 }
 
 func (ut *userTable) putToken(t *Token) {
-	ut.tokens.set(t.key(), t)
-	ut.tokenHashes.set(string(t.Hash[:]), t.key())
+	cow.Set(&ut.tokens, t.key(), t)
+	cow.Set(&ut.tokenHashes, string(t.Hash[:]), t.key())
 	if t.ExpiresAt != 0 {
-		ut.expiries.set(expiryKey(t), t.key())
+		cow.Set(&ut.expiries, expiryKey(t), t.key())
 	}
 }
 
 func (ut *userTable) removeToken(t *Token) {
-	ut.tokens.delete(t.key())
-	ut.tokenHashes.delete(string(t.Hash[:]))
-	ut.expiries.delete(expiryKey(t))
+	cow.Delete(&ut.tokens, t.key())
+	cow.Delete(&ut.tokenHashes, string(t.Hash[:]))
+	cow.Delete(&ut.expiries, expiryKey(t))
 }
 
 // revokeToken removes a token and updates its user's count.
 func (ut *userTable) revokeToken(t *Token) {
-	owner, _ := ut.get(t.User)
+	owner, _ := cow.Get(ut.records, t.User)
 	u := *owner
 	u.Tokens--
 	ut.put(&u)
@@ -210,13 +215,13 @@ func (ut *userTable) decodeTokens(r *reader, u *User, applied uint64) {
 // Users yields all users, by id.
 func (ut *userTable) Users() iter.Seq[*User] {
 	return func(yield func(*User) bool) {
-		ut.all(func(_ uint32, u *User) bool { return yield(u) })
+		cow.Each(ut.records, func(_ uint32, u *User) bool { return yield(u) })
 	}
 }
 
 // NextExpiry returns when the next token expires, in µs since the Unix epoch, or false if none does.
 func (ut *userTable) NextExpiry() (uint64, bool) {
-	key, _, ok := ut.expiries.at(0)
+	key, _, ok := cow.At(ut.expiries, 0)
 	if !ok {
 		return 0, false
 	}

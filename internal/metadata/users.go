@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -18,16 +19,16 @@ func (m *Machine) createUser(c call, req NewUser) result {
 		return outdated() // the permission was granted after the broker's check
 	case !usernameFits(req.Username):
 		return rejected(galgo.CodeInvalidUsername)
-	case s.users.names.has(req.Username):
+	case cow.Has(s.users.names, req.Username):
 		return rejected(galgo.CodeUserAlreadyExists)
-	case s.users.len() >= UsersMax:
+	case cow.Len(s.users.records) >= UsersMax:
 		return rejected(galgo.CodeUsersLimitReached)
 	}
 	if code := s.catalog.checkGranted(req.Permissions, req.ExistingOnly); code != galgo.CodeOK {
 		return rejected(code)
 	}
 	u := &User{
-		ID: lowestFree(s.users.cow), Name: req.Username, CreatedAt: c.timestamp, Born: c.op,
+		ID: cow.LowestFree(s.users.records), Name: req.Username, CreatedAt: c.timestamp, Born: c.op,
 		PasswordHash: req.PasswordHash, PasswordOp: c.op, Active: req.Active, Permissions: req.Permissions,
 	}
 	s.users.put(u)
@@ -46,7 +47,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 		if !usernameFits(u.Name) {
 			return rejected(galgo.CodeInvalidUsername)
 		}
-		if owner, taken := s.users.names.get(u.Name); taken && owner != u.ID {
+		if owner, taken := cow.Get(s.users.names, u.Name); taken && owner != u.ID {
 			return rejected(galgo.CodeUserAlreadyExists)
 		}
 	}
@@ -90,7 +91,7 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 func removeUser(s *state, u *User) (ended []galgo.ClientID) {
 	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
-	s.restore.users.delete(u.ID)
+	cow.Delete(&s.restore.users, u.ID)
 	return ended
 }
 
@@ -188,7 +189,7 @@ func (s *state) endSessions(u *User, c call) (ended []galgo.ClientID) {
 // client given as kept. It returns the removed clients, by slot.
 func (s *state) endSessionsOf(user uint32, kept galgo.ClientID) (ended []galgo.ClientID) {
 	var gone []*Client
-	s.clients.all(func(_ uint32, c *Client) bool {
+	cow.Each(s.clients.records, func(_ uint32, c *Client) bool {
 		if c.User == user && c.ID != kept {
 			gone = append(gone, c)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -323,7 +324,7 @@ func TestStateIsBounded(t *testing.T) {
 	r.createUser("ann", nil)
 	r.createStream("s")
 	r.createTopic(0, "t", 1)
-	r.change(func(s *state) { s.users.bytes += StateMax - s.size() })
+	r.change(func(s *state) { s.users.records.Bytes += StateMax - s.size() })
 	for _, tt := range []struct {
 		op   schema.Operation
 		body []byte
@@ -353,7 +354,7 @@ func TestStateIsBounded(t *testing.T) {
 func TestClientTableIsBounded(t *testing.T) {
 	r := newRig(t)
 	s := r.sessions[clientID(1)]
-	r.change(func(st *state) { st.clients.bytes += ClientTableMax - st.clients.bytes })
+	r.change(func(st *state) { st.clients.records.Bytes += ClientTableMax - st.clients.records.Bytes })
 	r.createStream("s")
 	v := r.m.View().CheckRequest(clientID(1), s.epoch, s.next-1, [16]byte{})
 	if code, _, err := schema.SplitResult(v.Reply.Body()); code != galgo.CodeRequestAlreadyApplied || err != nil {
@@ -567,9 +568,9 @@ func TestUserIDsAreThoseThatAreFree(t *testing.T) {
 func TestUserIDsRunOut(t *testing.T) {
 	r := newRig(t)
 	r.change(func(s *state) {
-		root, _ := s.users.get(0)
+		root, _ := cow.Get(s.users.records, 0)
 		for n := range uint32(UsersMax) {
-			s.users.set(n, root)
+			cow.Set(&s.users.records, n, root)
 		}
 	})
 	if _, _, err := r.root(schema.OperationCreateUser, newUserBody("ann", nil)); err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -62,12 +63,12 @@ type Counts struct {
 // Counts returns the counts in O(1).
 func (v *View) Counts() Counts {
 	return Counts{
-		Users:          uint32(v.s.users.len()),
-		Streams:        uint32(v.s.catalog.streams.len()),
-		Topics:         uint32(v.s.catalog.topics.len()),
-		Partitions:     uint32(v.s.catalog.partitions.len()),
-		ConsumerGroups: uint32(v.s.groups.len()),
-		Clients:        uint32(v.s.clients.len()),
+		Users:          uint32(cow.Len(v.s.users.records)),
+		Streams:        uint32(cow.Len(v.s.catalog.streams)),
+		Topics:         uint32(cow.Len(v.s.catalog.topics)),
+		Partitions:     uint32(cow.Len(v.s.catalog.partitions)),
+		ConsumerGroups: uint32(cow.Len(v.s.groups.records)),
+		Clients:        uint32(cow.Len(v.s.clients.records)),
 	}
 }
 
@@ -78,13 +79,13 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 	if !ok || t.expiredAt(v.s.timestamp) {
 		return nil, nil, false
 	}
-	u, ok := v.s.users.get(t.User)
+	u, ok := cow.Get(v.s.users.records, t.User)
 	return t, u, ok
 }
 
 // WasDeleted reports whether a token from an earlier view was deleted, and has not merely expired.
 func (v *View) WasDeleted(t *Token) bool {
-	return !v.s.users.tokenHashes.has(string(t.Hash[:])) && !t.expiredAt(v.s.timestamp)
+	return !cow.Has(v.s.users.tokenHashes, string(t.Hash[:])) && !t.expiredAt(v.s.timestamp)
 }
 
 // IsExpired reports whether a token has expired and has not been swept yet.

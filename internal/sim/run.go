@@ -15,6 +15,7 @@ type Options struct {
 	Faults   []string // see FaultNames; empty: chosen by the seed
 	Shuffle  bool     // each group orders its members differently; false: chosen by the seed
 	Trace    io.Writer
+	NoEvents bool // a failed run is not repeated for Result.Events
 }
 
 // Result is how a run ended.
@@ -38,7 +39,7 @@ func Run(o Options) (Result, error) {
 		return Result{}, err
 	}
 	r := w.result(o)
-	if r.Failure == nil || o.Trace != nil {
+	if r.Failure == nil || o.Trace != nil || o.NoEvents {
 		return r, nil
 	}
 	again, err := play(o, true)

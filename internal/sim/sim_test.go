@@ -1,19 +1,20 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"os"
-	"os/exec"
-	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
-// TestMain makes garbage collections rare, because simulated clusters allocate much and keep little.
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400)
+	TuneCollector()
 	m.Run()
 }
 
@@ -26,20 +27,19 @@ const ciSeedsMax = 250
 // rareFaults are those of these further seeds, in turn. They reach the scenarios that the drawn faults seldom leave time for.
 var rareFaults = [][]string{nil, {growName, "fork"}, {"fork", "ambush", "partition", "crash"}}
 
-// extraSeeds is how many more seeds are played that differ from commit to commit.
-const extraSeeds = 6
+// luckySeeds are the further seeds that last reached a missing counter, as the test logs them. They are tried first, which
+// only saves time.
+var luckySeeds = []uint64{103, 106, 112, 137, 156}
 
-// commitSeed is the first of the extra seeds. It follows from the commit; GALGO_SIM_SEED overrides it.
-func commitSeed() uint64 {
-	name := os.Getenv("GALGO_SIM_SEED")
-	if name == "" {
-		out, err := exec.Command("git", "rev-parse", "HEAD").Output()
-		if err != nil {
-			return 1_000_000
-		}
-		name = string(out)
+// TestChosenSeeds plays seeds that follow from TEST_SEED, or from any text in GALGO_SIM_SEED.
+func TestChosenSeeds(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	name := cmp.Or(os.Getenv("GALGO_SIM_SEED"), fmt.Sprint(testenv.Seed()))
+	first := 1_000_000 + uint64(crc32.ChecksumIEEE([]byte(name)))
+	for i := range uint64(6) {
+		run(t, Options{Seed: first + i})
 	}
-	return 1_000_000 + uint64(crc32.ChecksumIEEE([]byte(strings.TrimSpace(name))))
 }
 
 func run(t *testing.T, o Options) Result {
@@ -76,25 +76,40 @@ var pending = map[string]string{}
 // TestSeeds plays the seeds of the tests. Each counter of the coverage has to be above zero: what
 // no seed reaches is not tested.
 func TestSeeds(t *testing.T) {
-	if testing.Short() {
-		t.Skip("plays many runs")
-	}
+	testenv.Long(t)
+	t.Parallel()
+	var mu sync.Mutex
 	var sum Coverage
-	for seed := range uint64(ciSeedsMax) {
-		if seed >= ciSeeds && len(missed(&sum)) == 0 {
-			break // rare events may need more seeds
-		}
-		o := Options{Seed: seed}
-		if seed >= ciSeeds {
-			t.Logf("seed %d is played for %v", seed, missed(&sum))
-			o.Faults = rareFaults[int(seed)%len(rareFaults)]
-		}
+	play := func(t *testing.T, o Options) {
 		r := run(t, o)
+		mu.Lock()
+		defer mu.Unlock()
 		sum.Add(&r.Coverage)
 	}
-	first := commitSeed()
-	for seed := first; seed < first+extraSeeds; seed++ {
-		run(t, Options{Seed: seed})
+	if !t.Run("drawn", func(t *testing.T) {
+		for seed := range uint64(ciSeeds) {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				t.Parallel()
+				play(t, Options{Seed: seed})
+			})
+		}
+	}) {
+		return
+	}
+	further := slices.Clone(luckySeeds)
+	for seed := uint64(ciSeeds); seed < ciSeedsMax; seed++ {
+		if !slices.Contains(luckySeeds, seed) {
+			further = append(further, seed)
+		}
+	}
+	for _, seed := range further {
+		wanted := missed(&sum)
+		if len(wanted) == 0 {
+			break
+		}
+		if play(t, Options{Seed: seed, Faults: rareFaults[int(seed)%len(rareFaults)]}); len(missed(&sum)) < len(wanted) {
+			t.Logf("seed %d is lucky: it reaches some of %v", seed, wanted)
+		}
 	}
 	for _, name := range missed(&sum) {
 		t.Errorf("no seed reaches %s", name)
@@ -125,7 +140,8 @@ func TestPendingAreCounters(t *testing.T) {
 
 // TestSameSeedSameRun plays seeds twice: a run follows from its seed and nothing else.
 func TestSameSeedSameRun(t *testing.T) {
-	for seed := range uint64(12) {
+	t.Parallel()
+	for seed := range testenv.Rounds(t, uint64(12)) {
 		o := Options{Seed: seed, Steps: 6000}
 		a, b := run(t, o), run(t, o)
 		if a.Hash != b.Hash || a.Steps != b.Steps || a.Time != b.Time {
@@ -136,6 +152,8 @@ func TestSameSeedSameRun(t *testing.T) {
 
 // TestOneFaultAtATime plays each fault alone, on one node and on three.
 func TestOneFaultAtATime(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	for i, f := range allFaults {
 		for _, replicas := range []int{1, 3} {
 			if replicas == 1 && slices.Contains(betweenNodes, f) {
@@ -148,20 +166,24 @@ func TestOneFaultAtATime(t *testing.T) {
 
 // TestShuffledMembers plays clusters in which the replica index of a node differs from its id, and from group to group.
 func TestShuffledMembers(t *testing.T) {
-	for seed := range uint64(8) {
+	t.Parallel()
+	for seed := range testenv.Rounds(t, uint64(8)) {
 		run(t, Options{Seed: seed, Replicas: 3 + 2*int(seed%2), Steps: 12000, Shuffle: true})
 	}
 }
 
 // TestSpreadPartitions plays clusters whose nodes lack partitions, without faults and with backups. Few seeds draw those.
 func TestSpreadPartitions(t *testing.T) {
-	for seed, f := range []string{"none", "none", "backup", "restore"} {
+	t.Parallel()
+	for seed, f := range []string{"none", "none", "backup", "restore"}[:testenv.Rounds(t, 4)] {
 		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})
 	}
 }
 
 // TestGrowingClusters adds and removes nodes and moves groups, without other faults and with backups.
 func TestGrowingClusters(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	for seed, f := range []string{"none", "none", "backup", "restore"} {
 		run(t, Options{Seed: uint64(seed), Replicas: 3, Steps: 20000, Faults: []string{growName, f}})
 	}

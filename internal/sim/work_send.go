@@ -87,7 +87,7 @@ func (c *client) record(s *sendRecord) {
 		if oneIn(c.rng, p.big) {
 			size = c.rng.IntN(300 << 10)
 		}
-		s.sizes = append(s.sizes, max(size, payloadHead))
+		s.sizes = append(s.sizes, max(c.w.payloadWithinMemory(size), payloadHead))
 	}
 	s.drawKeys(p.compaction.keys)
 	s.compress = c.w.compresses(s.serial)

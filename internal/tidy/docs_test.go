@@ -82,6 +82,9 @@ func withoutCode(text string) string {
 	return span.ReplaceAllString(fence.ReplaceAllString(text, ""), "")
 }
 
+// headingsOf has the fragments of the pages that were linked so far.
+var headingsOf = map[string]map[string]bool{}
+
 // checkLink resolves a link from a file of the tree.
 func checkLink(from, target string) error {
 	u, err := url.Parse(target)
@@ -106,7 +109,10 @@ func checkLink(from, target string) error {
 	if err != nil {
 		return err
 	}
-	if !headings(string(text))[u.Fragment] {
+	if headingsOf[file] == nil {
+		headingsOf[file] = headings(string(text))
+	}
+	if !headingsOf[file][u.Fragment] {
 		return fmt.Errorf("%s has no heading #%s", file, u.Fragment)
 	}
 	return nil

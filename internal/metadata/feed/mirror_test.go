@@ -13,6 +13,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/testenv"
 )
 
 // mirror is a watcher's copy of the metadata, built only from encoded fields. Its keys are paths, so that a deletion
@@ -213,7 +214,7 @@ func (r *rig) step(rng *rand.Rand) {
 // snapshot.
 func TestStateAndRecordsGiveTheLaterState(t *testing.T) {
 	seen := map[string]bool{}
-	for seed := range uint64(20) {
+	for seed := range testenv.Rounds(t, uint64(20)) {
 		rng, r := rand.New(rand.NewPCG(seed, 0)), newRig(t, roomy)
 		for range 200 {
 			r.step(rng)

@@ -7,16 +7,14 @@ import (
 	"go/parser"
 	"go/token"
 	"maps"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 )
 
 // selectorEnv is the environment variable that selects one of the mutations of a combined binary by its number.
 // With 0 the binary runs galgo as it is.
-const selectorEnv = "GALGO_MUTATION"
+const selectorEnv = "TEST_MUTATION"
 
 // selectorFile is added to each package that has combined mutations.
 const selectorFile = `package %s
@@ -29,26 +27,20 @@ import (
 var selectedMutation, _ = strconv.Atoi(os.Getenv(%q))
 `
 
-// combine returns sources that contain many mutations, keyed by their path relative to root, and the number that selects
+// combine returns sources that contain many mutations, keyed by their path relative to the root, and the number that selects
 // each of these mutations. One build then serves them all, and a build takes longer than most searches.
 //
-// A function that a mutation changes gets a mutated copy, and begins by calling that copy if the mutation is selected. A
+// A function that a mutation changes begins with its mutated body, which runs instead if the mutation is selected. A
 // mutation that changes anything but the bodies of functions gets no number, and needs its own build.
-func combine(root string, list []mutation) (sources map[string][]byte, numbers map[string]int, err error) {
+func combine(originals *tree, list []mutant) (sources map[string][]byte, numbers map[string]int) {
 	files, numbers := map[string]*combinedFile{}, map[string]int{}
 	for i, m := range list {
-		changed, err := m.apply(root)
-		if err != nil || m.test != "" {
-			continue // Its trial reports the error, or builds the test.
-		}
 		copies, fits := map[string][]mutatedFunc{}, true
-		for name, text := range changed {
+		for name, mutated := range m.files {
 			if files[name] == nil {
-				if files[name], err = readCombinedFile(filepath.Join(root, name)); err != nil {
-					return nil, nil, err
-				}
+				files[name] = &combinedFile{source: originals.original(name)}
 			}
-			copies[name] = files[name].mutatedFuncs(text, i+1)
+			copies[name] = files[name].mutatedFuncs(mutated, i+1)
 			fits = fits && len(copies[name]) > 0
 		}
 		if fits {
@@ -63,7 +55,7 @@ func combine(root string, list []mutation) (sources map[string][]byte, numbers m
 		sources[name] = f.bytes()
 		sources[path.Join(path.Dir(name), "selected_mutation.go")] = fmt.Appendf(nil, selectorFile, f.tree.Name.Name, selectorEnv)
 	}
-	return sources, numbers, nil
+	return sources, numbers
 }
 
 // source is a parsed Go file.
@@ -83,35 +75,20 @@ func (s source) between(from, to token.Pos) string {
 	return string(s.text[s.offset(from):s.offset(to)])
 }
 
-// combinedFile is a file of galgo, and the mutated copies of its functions.
+// combinedFile is a file of galgo, and the mutated bodies of its functions.
 type combinedFile struct {
 	source
 	funcs []mutatedFunc
 }
 
 type mutatedFunc struct {
-	at   int    // the offset of the first statement of the original
-	call string // the statement to insert there
-	text string
+	at        int    // the offset of the first statement of the original
+	statement string // to insert there
 }
 
-func readCombinedFile(name string) (*combinedFile, error) {
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return nil, err
-	}
-	s, err := parse(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return &combinedFile{source: s}, nil
-}
-
-// mutatedFuncs returns the functions in which text differs from the file, or nil if calls of copies cannot express the
-// difference.
-func (f *combinedFile) mutatedFuncs(text []byte, number int) (funcs []mutatedFunc) {
-	mutated, err := parse(text)
-	if err != nil || len(mutated.tree.Decls) != len(f.tree.Decls) {
+// mutatedFuncs returns the functions in which mutated differs from the file, or nil if anything else differs.
+func (f *combinedFile) mutatedFuncs(mutated source, number int) (funcs []mutatedFunc) {
+	if len(mutated.tree.Decls) != len(f.tree.Decls) {
 		return nil
 	}
 	for i, before := range f.tree.Decls {
@@ -124,60 +101,45 @@ func (f *combinedFile) mutatedFuncs(text []byte, number int) (funcs []mutatedFun
 		if !wasFunc || !isFunc || f.between(a.Pos(), a.Body.Pos()) != mutated.between(b.Pos(), b.Body.Pos()) {
 			return nil
 		}
-		name := fmt.Sprintf("%s_mutation%d", a.Name.Name, number)
-		call, ok := forward(a, name)
-		if !ok {
-			return nil
-		}
 		funcs = append(funcs, mutatedFunc{
-			at:   f.offset(a.Body.Lbrace) + 1,
-			call: fmt.Sprintf("if selectedMutation == %d { %s };", number, call),
-			text: mutated.between(b.Pos(), b.Name.Pos()) + name + mutated.between(b.Name.End(), b.End()),
+			at:        f.offset(a.Body.Lbrace) + 1,
+			statement: fmt.Sprintf("if selectedMutation == %d { %s };", number, asLiteral(mutated, b)),
 		})
 	}
 	return funcs
 }
 
-// forward returns the statements with which a function leaves its work to another one with the same signature. It returns
-// false for a function with type parameters, or with a parameter that has no name.
-func forward(f *ast.FuncDecl, to string) (statements string, ok bool) {
-	args, ok := namesOf(f.Type.Params)
-	receiver, named := namesOf(f.Recv)
-	call := fmt.Sprintf("%s(%s)", strings.Join(append(receiver, to), "."), strings.Join(args, ", "))
-	if ok = ok && named && f.Type.TypeParams == nil; f.Type.Results == nil {
-		return call + "; return", ok
-	}
-	return "return " + call, ok
-}
-
-// namesOf returns parameters as the arguments of a call, and reports whether all have names.
-func namesOf(params *ast.FieldList) (names []string, ok bool) {
-	if params == nil {
-		return nil, true
-	}
-	for _, p := range params.List {
+// asLiteral returns statements that run the body of a function and return. In a function literal the body has its own
+// labels and results, and still sees the receiver and the type parameters. It gets the parameters as arguments, so that
+// := assigns to them as it does in the original.
+func asLiteral(s source, f *ast.FuncDecl) string {
+	var params, args []string
+	for _, p := range f.Type.Params.List {
 		for _, name := range p.Names {
-			names = append(names, name.Name)
-		}
-		if len(p.Names) == 0 || slices.Contains(names, "_") {
-			return nil, false
-		}
-		if _, variadic := p.Type.(*ast.Ellipsis); variadic {
-			names[len(names)-1] += "..."
+			if name.Name == "_" {
+				continue
+			}
+			params, args = append(params, name.Name+" "+s.between(p.Type.Pos(), p.Type.End())), append(args, name.Name)
+			if _, variadic := p.Type.(*ast.Ellipsis); variadic {
+				args[len(args)-1] += "..."
+			}
 		}
 	}
-	return names, true
+	call := fmt.Sprintf("func(%s)%s(%s)", strings.Join(params, ", "), s.between(f.Type.Params.End(), f.End()), strings.Join(args, ", "))
+	if f.Type.Results == nil {
+		return call + "; return"
+	}
+	return "return " + call
 }
 
-// bytes returns the file with its calls and copies. The original lines keep their numbers.
+// bytes returns the file with the mutated bodies.
 func (f *combinedFile) bytes() []byte {
-	calls, text := map[int]string{}, bytes.Clone(f.text)
+	statements, text := map[int]string{}, bytes.Clone(f.text)
 	for _, fn := range f.funcs {
-		calls[fn.at] += fn.call
-		text = append(text, "\n"+fn.text+"\n"...)
+		statements[fn.at] += fn.statement
 	}
-	for _, at := range slices.Backward(slices.Sorted(maps.Keys(calls))) {
-		text = slices.Insert(text, at, []byte(calls[at])...)
+	for _, at := range slices.Backward(slices.Sorted(maps.Keys(statements))) {
+		text = slices.Insert(text, at, []byte(statements[at])...)
 	}
 	return text
 }

@@ -3,47 +3,61 @@ package main
 import (
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
 )
 
-func TestCombineCopiesFunctionsAndLeavesOutTheRest(t *testing.T) {
-	const original = `package p
-const limit = 1
-func (c *counter) add(by ...int) { c.n += by[0] }
-func twice(n int) int { return 2 * n }
-func blank(_ int) int { return 7 }
-`
-	root := t.TempDir()
-	if err := os.WriteFile(filepath.Join(root, "p.go"), []byte(original), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	sources, numbers, err := combine(root, []mutation{
-		{name: "two functions", edits: []edit{{"p.go", "+=", "-="}, {"p.go", "2 * n", "n"}}},
-		{name: "a function and a constant", edits: []edit{{"p.go", "2 * n", "0"}, {"p.go", "= 1", "= 2"}}},
-		{name: "a signature", edits: []edit{{"p.go", "(n int)", "(n uint)"}}},
-		{name: "a parameter without a name", edits: []edit{{"p.go", "7", "8"}}},
-		{name: "the same function", edits: []edit{{"p.go", "2 * n", "3 * n"}}},
+func TestCombinedProgramRunsTheSelectedMutation(t *testing.T) {
+	originals := treeWith(t, `const limit = 1
+type counter struct{ n int }
+func (c *counter) add(by ...int) {
+	c.n += by[0]
+}
+func twice[T int | int64](n T) (result T) {
+	defer func() { result += limit }()
+	return 2 * n
+}
+func blank(_ int) int {
+	return 7
+}
+func main() {
+	var c counter
+	c.add(5)
+	print(c.n, " ", twice(10), " ", blank(0))
+}`)
+	double := func(put string) edit { return edit{".", "twice", "return 2 * n\n", put} }
+	mutants, err := originals.mutants([]mutation{
+		{name: "two functions", edits: []edit{{".", "counter.add", "c.n += by[0]\n", "c.n -= by[0]\n"}, double("return n\n")}},
+		{name: "a function and a constant", edits: []edit{double("return 0\n"), {".", "limit", "const limit = 1\n", "const limit = 2\n"}}},
+		{name: "a signature", edits: []edit{{".", "blank", "func blank(_ int) int {\n", "func blank(_ uint) int {\n"}}},
+		{name: "a parameter without a name", edits: []edit{{".", "blank", "return 7\n", "return 8\n"}}},
+		{name: "the same function", edits: []edit{double("return 3 * n\n")}},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := map[string]int{"two functions": 1, "the same function": 5}; !maps.Equal(numbers, want) {
+	sources, numbers := combine(originals, mutants)
+	if want := map[string]int{"two functions": 1, "a parameter without a name": 4, "the same function": 5}; !maps.Equal(numbers, want) {
 		t.Errorf("numbers %v, want %v", numbers, want)
 	}
-	const want = `package p
-const limit = 1
-func (c *counter) add(by ...int) {if selectedMutation == 1 { c.add_mutation1(by...); return }; c.n += by[0] }
-func twice(n int) int {if selectedMutation == 1 { return twice_mutation1(n) };if selectedMutation == 5 { return twice_mutation5(n) }; return 2 * n }
-func blank(_ int) int { return 7 }
-
-func (c *counter) add_mutation1(by ...int) { c.n -= by[0] }
-
-func twice_mutation1(n int) int { return n }
-
-func twice_mutation5(n int) int { return 3 * n }
-`
-	if got := string(sources["p.go"]); got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+	program := filepath.Join(t.TempDir(), "combined.exe")
+	build := exec.Command("go", "build", "-o", program)
+	for name, text := range sources {
+		name = filepath.Join(originals.root, name)
+		if err := os.WriteFile(name, text, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		build.Args = append(build.Args, name)
+	}
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for number, want := range map[int]string{0: "5 21 7", 1: "-5 11 7", 4: "5 21 8", 5: "5 31 7"} {
+		t.Setenv(selectorEnv, strconv.Itoa(number))
+		if got, err := exec.Command(program).CombinedOutput(); err != nil || string(got) != want {
+			t.Errorf("mutation %d prints %q, %v; want %q", number, got, err, want)
+		}
 	}
 }

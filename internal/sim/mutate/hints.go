@@ -7,9 +7,9 @@ import (
 )
 
 // hintsFile records the seed that last detected each mutation. The path is relative to the root of the repository.
-const hintsFile = "internal/sim/mutate/hints.txt"
+const hintsFile = ownDir + "/hints.txt"
 
-const hintsHeader = "# The seed that last detected each mutation, which is tried first. `make mutations` writes this file.\n"
+const hintsHeader = "# The seed that last detected each mutation, which is tried first. `make mutations MUTATE=-record` writes this file.\n"
 
 // A hint names the seed to try first. It only saves time: after a change to the simulator the seed may pass, and the
 // full search then follows.

@@ -1,12 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"embed"
 	"fmt"
 	"io/fs"
-	"os"
-	"path/filepath"
+	"path"
+	"slices"
 	"strings"
 )
 
@@ -17,10 +16,11 @@ type mutation struct {
 	faults string // the faults to inject, as in galgo sim --faults; if empty, each seed chooses its own
 	test   string // a package and a test in it that detects the mutation, if the simulator cannot
 	edits  []edit
+	list   string // the path of the file that defines it
 }
 
-// An edit replaces a text that occurs exactly once in a file.
-type edit struct{ file, find, put string }
+// An edit replaces lines that occur once in a declaration of the package in dir.
+type edit struct{ dir, declaration, find, put string }
 
 //go:embed mutations/*.txt
 var lists embed.FS
@@ -41,7 +41,10 @@ func allMutations() ([]mutation, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		all = append(all, list...)
+		for _, m := range list {
+			m.list = path.Join(ownDir, name)
+			all = append(all, m)
+		}
 	}
 	return all, checkList(all)
 }
@@ -52,37 +55,41 @@ func allMutations() ([]mutation, error) {
 //	rule <text>
 //	faults <name>,<name>  (optional: the faults that expose the mutation soonest)
 //	test <package> <name>  (optional: run this test instead of the simulator)
-//	file <path>
+//	in <directory> <function, Type.method, constant, variable or type>
 //	find
 //	<lines>
 //	put
 //	<lines>
 //	end
 //
-// with file..end as often as needed. Lines that begin with # between mutations, and
-// empty ones, are skipped. The text after "find" must occur in its file exactly once. Where
+// with in..end as often as needed. Lines that begin with # between mutations, and
+// empty ones, are skipped. The lines after "find" must occur in the declaration once; see tree.apply. Where
 // another rule would hide the difference, a mutation removes both.
 func parseList(text string) (list []mutation, err error) {
 	lines := strings.Split(text, "\n")
 	for n := 0; n < len(lines); n++ {
 		line := lines[n]
-		word, rest, _ := strings.Cut(line, " ")
+		keyword, rest, _ := strings.Cut(line, " ")
 		switch {
-		case line == "" || word == "#":
-		case word == "mutation":
+		case line == "" || keyword == "#":
+		case keyword == "mutation":
 			list = append(list, mutation{name: rest})
 		case len(list) == 0:
 			return nil, fmt.Errorf("line %d: %q before the first mutation", n+1, line)
-		case word == "rule":
+		case keyword == "rule":
 			list[len(list)-1].rule = rest
-		case word == "faults":
+		case keyword == "faults":
 			list[len(list)-1].faults = rest
-		case word == "test":
+		case keyword == "test":
 			list[len(list)-1].test = rest
-		case word == "file":
-			e := edit{file: rest}
+		case keyword == "in":
+			var e edit
+			e.dir, e.declaration, _ = strings.Cut(rest, " ")
 			if e.find, e.put, n, err = parseEdit(lines, n+1); err != nil {
 				return nil, err
+			}
+			if find := wordsOf(e.find); e.declaration == "" || len(find) == 0 || slices.EqualFunc(find, wordsOf(e.put), sameWord) {
+				return nil, fmt.Errorf("line %d: an edit needs a directory, a declaration, code to find, and other code to put", n+1)
 			}
 			m := &list[len(list)-1]
 			m.edits = append(m.edits, e)
@@ -95,7 +102,7 @@ func parseList(text string) (list []mutation, err error) {
 
 func parseEdit(lines []string, n int) (find, put string, end int, err error) {
 	if n >= len(lines) || lines[n] != "find" {
-		return "", "", 0, fmt.Errorf("line %d: want the keyword find after the file line", n+1)
+		return "", "", 0, fmt.Errorf("line %d: want the keyword find after the line with in", n+1)
 	}
 	to := &find
 	for n++; n < len(lines); n++ {
@@ -120,23 +127,4 @@ func checkList(list []mutation) error {
 		seen[m.name] = true
 	}
 	return nil
-}
-
-// apply returns the mutated files, keyed by their path relative to root.
-func (m *mutation) apply(root string) (map[string][]byte, error) {
-	changed := map[string][]byte{}
-	for _, e := range m.edits {
-		text, ok := changed[e.file]
-		if !ok {
-			var err error
-			if text, err = os.ReadFile(filepath.Join(root, e.file)); err != nil {
-				return nil, err
-			}
-		}
-		if n := bytes.Count(text, []byte(e.find)); n != 1 || e.find == e.put {
-			return nil, fmt.Errorf("mutation %s: its text occurs %d times in %s, want once", m.name, n, e.file)
-		}
-		changed[e.file] = bytes.Replace(text, []byte(e.find), []byte(e.put), 1)
-	}
-	return changed, nil
 }

@@ -2,9 +2,8 @@ package main
 
 import (
 	"maps"
+	"os"
 	"path/filepath"
-	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -15,16 +14,14 @@ func TestMutationsApply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i := range list {
-		if _, err := list[i].apply("../../.."); err != nil {
-			t.Error(err)
-		}
+	if _, err := newTree("../../..").mutants(list); err != nil {
+		t.Error(err)
 	}
 }
 
 func TestInvalidListsAreRejected(t *testing.T) {
-	const good = "mutation m\nrule r\nfile f\nfind\na\nput\nb\nend\n"
-	if list, err := parseList(good); err != nil || len(list) != 1 || list[0].edits[0] != (edit{"f", "a\n", "b\n"}) {
+	const good = "mutation m\nrule r\nin d f\nfind\na\nput\nb\nend\n"
+	if list, err := parseList(good); err != nil || len(list) != 1 || list[0].edits[0] != (edit{"d", "f", "a\n", "b\n"}) {
 		t.Fatal(list, err)
 	}
 	for name, text := range map[string]string{
@@ -34,6 +31,8 @@ func TestInvalidListsAreRejected(t *testing.T) {
 		"no edit":                 "mutation m\nrule r\n",
 		"no find":                 strings.Replace(good, "find\n", "", 1),
 		"no end":                  strings.Replace(good, "end\n", "", 1),
+		"no declaration":          strings.Replace(good, "in d f", "in d", 1),
+		"no change":               strings.Replace(good, "put\nb", "put\n\ta // b", 1),
 		"another word":            good + "word\n",
 	} {
 		if _, err := parseList(text); err == nil {
@@ -42,27 +41,38 @@ func TestInvalidListsAreRejected(t *testing.T) {
 	}
 }
 
-func TestSampleDependsOnlyOnTheKey(t *testing.T) {
-	all, err := allMutations()
-	if err != nil {
-		t.Fatal(err)
+func TestChangedFilesChooseTheMutations(t *testing.T) {
+	edits := []edit{{".", "f", "a()\n", ""}}
+	all := []mutation{
+		{name: "simulated", list: "one.txt", edits: edits},
+		{name: "tested", list: "two.txt", test: "./internal/node TestNode", edits: edits},
 	}
-	seen := map[string]bool{}
-	for key := range 200 {
-		o := options{sample: 20, key: strconv.Itoa(key)}
-		first, _ := choose(all, o)
-		second, _ := choose(all, o)
-		if len(first) != 20 || !reflect.DeepEqual(first, second) {
-			t.Fatalf("key %d chose %v and then %v", key, first, second)
+	sources := treeWith(t, "func f() {\na()\n}")
+	for changed, want := range map[string]string{
+		"":                                "",
+		"other.go\ninternal/node/node.go": "",
+		"internal/sim/sim_test.go":        "",
+		hintsFile:                         "",
+		"other.go\np.go":                  "simulated tested ",
+		"internal/sim/mutate/trial.go":    "simulated tested ",
+		"internal/sim/checks.go":          "simulated ",
+		"two.txt":                         "tested ",
+		"internal/node/rig_test.go":       "tested ",
+	} {
+		file := filepath.Join(t.TempDir(), "changed")
+		if err := os.WriteFile(file, []byte(changed), 0o644); err != nil {
+			t.Fatal(err)
 		}
-		for _, m := range first {
-			seen[m.name] = true
+		chosen, err := choose(all, sources, options{changed: file})
+		got := ""
+		for _, m := range chosen {
+			got += m.name + " "
+		}
+		if err != nil || got != want {
+			t.Errorf("%q chose %q, %v; want %q", changed, got, err, want)
 		}
 	}
-	if len(seen) != len(all) {
-		t.Errorf("the samples cover %d of %d mutations", len(seen), len(all))
-	}
-	if _, err := choose(all, options{only: "^$"}); err == nil {
+	if _, err := choose(all, sources, options{only: "^$"}); err == nil {
 		t.Error("a pattern that matches nothing was accepted")
 	}
 }

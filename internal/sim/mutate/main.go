@@ -6,15 +6,11 @@
 package main
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"regexp"
 	"runtime"
-	"slices"
 	"strconv"
 	"sync"
 )
@@ -22,8 +18,7 @@ import (
 // options are the flags of a run.
 type options struct {
 	only      string
-	sample    int
-	key       string
+	changed   string
 	seeds     int
 	jobs      int
 	out       string
@@ -34,8 +29,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.only, "only", "", "run the mutations whose name matches this regular expression")
-	flag.IntVar(&o.sample, "sample", 0, "run only this many mutations, chosen by -key; 0 runs all")
-	flag.StringVar(&o.key, "key", "", "any text, such as a commit hash; the same text chooses the same sample")
+	flag.StringVar(&o.changed, "changed", "", "a file with one path on each line: run the mutations whose rule, definition or checks are in those files")
 	flag.IntVar(&o.seeds, "seeds", 400, "the most seeds to run for each mutation")
 	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "how many processes run at a time")
 	flag.StringVar(&o.out, "out", "", "also write the table to this file, row by row")
@@ -62,7 +56,8 @@ func run(o options) error {
 	if err != nil {
 		return err
 	}
-	list, err := choose(all, o)
+	originals := newTree(".")
+	list, err := choose(all, originals, o)
 	if err != nil {
 		return err
 	}
@@ -70,22 +65,20 @@ func run(o options) error {
 	if err != nil {
 		return err
 	}
-	sources, numbers, err := combine(".", list)
-	if err != nil {
-		return err
-	}
+	sources, numbers := combine(originals, list)
+	fmt.Printf("%d of %d mutations, of which %d need their own build\n", len(list), len(all), len(list)-len(numbers))
 	shared, err := newOverlay(sources)
 	if err != nil {
 		return err
 	}
 	defer shared.remove()
-	combined, err := shared.compileSimulator()
-	if err != nil {
-		return err
-	}
+	unmutated := &control{unchanged: variant{overlay: shared}}
 	var trials []trial
 	for _, m := range list {
-		t := trial{mutation: m, options: o, combined: combined, number: numbers[m.name]}
+		if m.inexact {
+			fmt.Printf("the code of %q has changed, and the mutation has followed it; see that it still removes its rule\n", m.name)
+		}
+		t := trial{mutant: m, options: o, control: unmutated, variant: variant{shared, numbers[m.name]}}
 		t.hint, t.hinted = known[m.name]
 		trials = append(trials, t)
 	}
@@ -110,27 +103,6 @@ func run(o options) error {
 		}
 	}
 	return errors.Join(failures...)
-}
-
-// choose returns the mutations that -only and -sample select.
-func choose(all []mutation, o options) ([]mutation, error) {
-	wanted, err := regexp.Compile(o.only)
-	if err != nil {
-		return nil, fmt.Errorf("-only: %w", err)
-	}
-	list := slices.DeleteFunc(slices.Clone(all), func(m mutation) bool { return !wanted.MatchString(m.name) })
-	if len(list) == 0 {
-		return nil, fmt.Errorf("-only %q matches no mutation", o.only)
-	}
-	if o.sample <= 0 {
-		return list, nil
-	}
-	rank := func(m mutation) []byte {
-		sum := sha256.Sum256([]byte(o.key + "\x00" + m.name))
-		return sum[:]
-	}
-	slices.SortFunc(list, func(a, b mutation) int { return bytes.Compare(rank(a), rank(b)) })
-	return list[:min(o.sample, len(list))], nil
 }
 
 // tryAll tests several mutations at a time and sends each result when it is ready. Most mutations fail within a few

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,8 +21,6 @@ const (
 	chunk = 4
 	// chunkLimit limits the wall time of a process. A seed that hangs counts as failed.
 	chunkLimit = 20 * time.Minute
-	// garbagePercent makes garbage collections rare. The simulator and the compiler allocate much and keep little.
-	garbagePercent = 400
 )
 
 // play runs a range of seeds in order, and stops at the first failure.
@@ -33,11 +29,11 @@ func play(out io.Writer, seeds, faults string) error {
 	if _, err := fmt.Sscanf(seeds, "%d..%d", &from, &to); err != nil {
 		return fmt.Errorf("-play %q: want A..B: %w", seeds, err)
 	}
-	debug.SetGCPercent(garbagePercent)
+	sim.TuneCollector()
 	runtime.GOMAXPROCS(1) // the simulator has one goroutine, and other jobs need the other CPUs
 	for seed := from; seed <= to; seed++ {
 		fmt.Fprintf(out, "begins %d\n", seed)
-		r, err := sim.Run(sim.Options{Seed: seed, Faults: strings.FieldsFunc(faults, func(r rune) bool { return r == ',' })})
+		r, err := sim.Run(sim.Options{Seed: seed, NoEvents: true, Faults: strings.FieldsFunc(faults, func(r rune) bool { return r == ',' })})
 		if err != nil {
 			return err
 		}
@@ -51,9 +47,8 @@ func play(out io.Writer, seeds, faults string) error {
 
 // A simulator runs seeds in child processes, because a mutation may make them crash or hang.
 type simulator struct {
-	binary   string
-	mutation int // see selectorEnv
-	faults   string
+	variant
+	faults string
 }
 
 // search runs the seeds from 0 in chunks, with up to jobs processes at a time, and returns the lowest seed that fails.
@@ -80,10 +75,14 @@ var failedSeed = regexp.MustCompile(`(?m)^seed (\d+): (?:step \d+ at [0-9.]+: )?
 
 // playChunk runs seeds in one process, and returns the first that fails.
 func (s simulator) playChunk(from, to int) (detection, error) {
+	binary, err := s.compile("./"+ownDir, "build")
+	if err != nil {
+		return undetected, err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), chunkLimit)
 	defer cancel()
-	child := exec.CommandContext(ctx, s.binary, "-faults", s.faults, "-play", fmt.Sprintf("%d..%d", from, to))
-	child.Env = append(os.Environ(), selectorEnv+"="+strconv.Itoa(s.mutation))
+	child := exec.CommandContext(ctx, binary, "-faults", s.faults, "-play", fmt.Sprintf("%d..%d", from, to))
+	child.Env = s.environment()
 	text, err := child.CombinedOutput()
 	if _, failed := errors.AsType[*exec.ExitError](err); !failed {
 		return undetected, err
@@ -95,6 +94,9 @@ func (s simulator) playChunk(from, to int) (detection, error) {
 	seed := from
 	for line := range strings.Lines(string(text)) {
 		_, _ = fmt.Sscanf(line, "begins %d", &seed)
+	}
+	if ctx.Err() != nil && seed > from { // The seeds before it may have taken the time.
+		return s.playChunk(seed, to)
 	}
 	if ctx.Err() != nil {
 		return detection{seed: seed, check: fmt.Sprintf("the run did not end within %v", chunkLimit)}, nil

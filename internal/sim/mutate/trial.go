@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,13 +12,12 @@ import (
 
 // A trial searches for a seed that detects one mutation.
 type trial struct {
-	mutation
+	mutant
 	options
-	hint     hint
-	hinted   bool
-	combined string  // the path of the binary that all trials share
-	number   int     // selects the mutation in that binary; 0 if it needs its own
-	own      overlay // has only this mutation
+	hint    hint
+	hinted  bool
+	control *control
+	variant variant // has the mutation
 }
 
 // A detection is a failed seed and the check that failed.
@@ -49,17 +49,18 @@ func (t *trial) run() result {
 // detect runs the simulator and then the random schedules of the consensus core (see runSchedules),
 // or the reverse if the hint says so.
 func (t *trial) detect() (d detection, err error) {
-	changed, err := t.apply(".")
-	if err != nil {
-		return undetected, err
+	if t.variant.number == 0 { // It could not be combined with the others.
+		sources := map[string][]byte{}
+		for name, file := range t.files {
+			sources[name] = file.text
+		}
+		if t.variant.overlay, err = newOverlay(sources); err != nil {
+			return undetected, err
+		}
+		defer t.variant.remove()
 	}
-	if t.own, err = newOverlay(changed); err != nil {
-		return undetected, err
-	}
-	defer t.own.remove()
 	if t.buildOnly {
-		_, err := t.simulator()
-		return undetected, err
+		return undetected, t.variant.compileAll()
 	}
 	if t.test != "" {
 		return t.runTest()
@@ -76,21 +77,10 @@ func (t *trial) detect() (d detection, err error) {
 	return undetected, nil
 }
 
-// simulator returns a simulator that has the mutation, and builds one if necessary.
-func (t *trial) simulator() (s simulator, err error) {
-	s = simulator{binary: t.combined, mutation: t.number, faults: t.faults}
-	if t.number == 0 {
-		s.binary, err = t.own.compileSimulator()
-	}
-	return s, err
-}
-
-// simulate runs the hinted seed, and then all seeds from 0. A seed that fails must pass without the mutation, because
-// nothing else may have run it with the mutation's faults.
-func (t *trial) simulate() (detection, error) {
-	s, err := t.simulator()
-	d := undetected
-	if err == nil && t.hinted && !t.hint.core {
+// simulate runs the hinted seed, and then all seeds from 0.
+func (t *trial) simulate() (d detection, err error) {
+	s, d := simulator{t.variant, t.faults}, undetected
+	if t.hinted && !t.hint.core {
 		d, err = s.playChunk(t.hint.seed, t.hint.seed)
 	}
 	if err == nil && d.seed < 0 {
@@ -99,21 +89,17 @@ func (t *trial) simulate() (detection, error) {
 	if err != nil || d.seed < 0 {
 		return d, err
 	}
-	control, err := simulator{binary: t.combined, faults: t.faults}.playChunk(d.seed, d.seed)
-	if control.seed >= 0 {
-		err = fmt.Errorf("seed %d with the faults %q fails without the mutation too: %s", d.seed, t.faults, control.check)
-	}
-	return d, err
+	return d, t.control.checkSeed(d.seed, t.faults)
 }
 
 // runTest runs the test that a mutation names.
 func (t *trial) runTest() (detection, error) {
 	pkg, name, _ := strings.Cut(t.test, " ")
-	_, failed, err := t.own.test(pkg, "-test.run=^"+name+"$")
+	_, failed, err := t.variant.test(pkg, name)
 	if !failed {
 		return undetected, err
 	}
-	return detection{check: "unit test " + name}, nil
+	return detection{check: "unit test " + name}, t.control.checkTest(pkg, name)
 }
 
 // coreFactor is how many random schedules of the consensus core run for each simulator seed. A
@@ -128,20 +114,22 @@ var (
 // runSchedules runs the random schedules of the consensus core, if the mutation changes only internal/vsr.
 func (t *trial) runSchedules() (detection, error) {
 	for _, e := range t.edits {
-		if !strings.HasPrefix(e.file, "internal/vsr/") {
+		if e.dir != coreDir {
 			return undetected, nil
 		}
 	}
-	text, failed, err := t.own.test("./internal/vsr/vsrtest", "-test.run=^TestRandomSchedules$", "-seeds", strconv.Itoa(coreFactor*t.seeds))
+	const pkg, name = "./" + schedulesDir, "TestRandomSchedules"
+	allSeeds := fmt.Sprint("-seeds=", coreFactor*t.seeds)
+	text, failed, err := t.variant.test(pkg, name, allSeeds)
 	if !failed {
 		return undetected, err
 	}
 	if found := failedSchedule.FindSubmatch(text); found != nil {
 		seed, err := strconv.Atoi(string(found[1]))
-		return detection{seed, true, string(found[2])}, err
+		return detection{seed, true, string(found[2])}, errors.Join(err, t.control.checkTest(pkg, name, fmt.Sprint("-seed=", seed)))
 	}
 	if found := panicked.FindSubmatch(text); found != nil {
-		return detection{0, true, string(found[1])}, nil
+		return detection{0, true, string(found[1])}, t.control.checkTest(pkg, name, allSeeds)
 	}
 	return undetected, fmt.Errorf("the schedules of the core failed without naming a seed:\n%s", text)
 }

@@ -1,0 +1,74 @@
+// Package testenv has what the tests of all packages agree on: their seed, how much they do with -short, and how
+// many run at a time.
+package testenv
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+// Seed is the origin of all random choices of tests. It is 1, unless TEST_SEED has another.
+func Seed() uint64 {
+	text := cmp.Or(os.Getenv("TEST_SEED"), "1")
+	seed, err := strconv.ParseUint(text, 10, 31)
+	if err != nil || seed == 0 {
+		panic(fmt.Sprintf("TEST_SEED is %q; want a number from 1 to %d", text, 1<<31-1))
+	}
+	return seed
+}
+
+// ShortenedAttr is the attribute of a test that has done less because of -short. The gate runs those again in full.
+const ShortenedAttr = "shortened"
+
+// Short is testing.Short for a test that then does less.
+func Short(t testing.TB) bool {
+	if testing.Short() {
+		t.Attr(ShortenedAttr, "true")
+	}
+	return testing.Short()
+}
+
+// Long skips a test with -short. It is for tests that take seconds of CPU, or wait for long, and whose feature a quicker
+// test covers too.
+func Long(t testing.TB) {
+	t.Helper()
+	if Short(t) {
+		t.Skip("long; make test-all runs it")
+	}
+}
+
+// shortShare is the share of its cases that a test runs with -short. As a prime, it does not keep step with the
+// recurring calls of a disk.
+const shortShare = 11
+
+// Rounds returns how many of its seeds or repetitions a test runs.
+func Rounds[N int | uint64](t testing.TB, all N) N { return 1 + (all-1)/N(Stride(t)) }
+
+// Stride returns the step of a test that tries a fault at each of many points.
+func Stride(t testing.TB) int {
+	if Short(t) {
+		return shortShare
+	}
+	return 1
+}
+
+// parallelMax limits the tests that run at a time. On a machine with many CPUs they still share one disk.
+const parallelMax = 8
+
+// OverlapWaits runs more parallel tests at a time than there are CPUs. It is for the TestMain of a package whose tests
+// mostly wait for timers and syncs. A -parallel flag overrides it.
+func OverlapWaits() {
+	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return // Under the race detector they mostly compute, and more of them would only starve the timers of their nodes.
+	}
+	if err := flag.Set("test.parallel", strconv.Itoa(min(3*runtime.GOMAXPROCS(0), parallelMax))); err != nil {
+		panic(err)
+	}
+}
