@@ -13,10 +13,12 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // A single node cannot repair a batch. The other partitions are still backed up, and no restore hides what is missing.
 func TestACorruptBatchCostsOnlyItsPartition(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const messages, sound = 20, 5
 	store, address := directoryStore(t), freeAddress(t)

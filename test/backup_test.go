@@ -23,6 +23,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/testenv"
 )
 
 // testStore is the place of a test's backups.
@@ -240,6 +241,7 @@ func (p *pipeline) verify(c *client.Client, instant time.Time) []galgo.Record {
 // Three nodes make backups under load, and lose the node that uploads. Then the whole cluster is lost, and comes back
 // as one node and as five.
 func TestBackupUnderLoadRestoresIntoAnySize(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, open := range map[string]func(testing.TB) testStore{
 		"directory": directoryStore, "SeaweedFS": func(t testing.TB) testStore { return s3Store(storetest.SeaweedFS(t).Endpoint) },

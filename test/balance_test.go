@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // balanced is a cluster with a client at each node, which counts its primaries.
@@ -81,6 +82,7 @@ func (b *balanced) awaitEven() {
 // The survivors share the primaries of a killed node, and it gets its share back. With five nodes, two are killed in a
 // row. Only elections can have moved the primaries at first, because they stay where they are for an hour.
 func TestSurvivorsSharePrimaries(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {

@@ -14,10 +14,12 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // Goroutines of one client create and delete while nodes fail. A change that ran twice would be refused.
 func TestBundlesWhileNodesFail(t *testing.T) {
+	testenv.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t, 0, 3)
 		for i := range v.nodes {

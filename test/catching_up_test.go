@@ -12,10 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/testenv"
 )
 
 // While a node catches up, the others say so, it gives no wrong statistics, and readers go elsewhere.
 func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newCuttableOn(t, nil, 3, append(smallLogs, "GALGO_CLUSTER_TRANSFER_RATE=1 kB", "GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
 	c.start()
@@ -76,8 +78,12 @@ func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
 		t.Fatal(out)
 	}
 	until(t, "the node has caught up", shows(c.admin[0], "/metrics", `galgo_peer_catching_up{peer="n2"} 0`))
-	if out, status := cli(behind, "topic", "get", stream, topic); status != 0 || !strings.Contains(out, " 8001") {
-		t.Errorf("status %d\n%s", status, out)
-	}
+	until(t, "the node itself knows that", func() bool { // It may learn of the last commit after its peer.
+		out, status := cli(behind, "topic", "get", stream, topic)
+		if status == 0 && !strings.Contains(out, " 8001") || status != 0 && !strings.Contains(out, "This node is catching up") {
+			t.Fatalf("status %d\n%s", status, out)
+		}
+		return status == 0
+	})
 	b.killAndVerify(t)
 }

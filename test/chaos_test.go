@@ -21,6 +21,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli"
 	"galgo/internal/storage/disk"
+	"galgo/internal/testenv"
 )
 
 // Environment variables of TestChaos.
@@ -77,10 +78,8 @@ type fault struct {
 // all at once, and freeze; links are cut and slow; disks are full, slow, failing, corrupt or replaced. At
 // the end all faults stop, the nodes repair the corruption, and every node is compared with the acknowledgements.
 func TestChaos(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it takes half a minute")
-	}
 	seed, duration, clients := chaosInput(t)
 	t.Logf("%s=%d %s=%v %s=%d go test ./test -run TestChaos", chaosSeed, seed, chaosDuration, duration, chaosClients, clients)
 	c := newChaos(t, seed)
@@ -102,7 +101,7 @@ func TestChaos(t *testing.T) {
 
 func chaosInput(t *testing.T) (seed uint64, duration time.Duration, clients int) {
 	t.Helper()
-	seed, duration, clients = uint64(time.Now().UnixNano())%1_000_000, chaosDurationDefault, chaosClientsDefault
+	seed, duration, clients = testenv.Seed(), chaosDurationDefault, chaosClientsDefault
 	var err error
 	if text := os.Getenv(chaosSeed); text != "" {
 		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {

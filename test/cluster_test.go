@@ -17,6 +17,7 @@ import (
 	"galgo/client"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // fleet is the servers of a cluster, by replica id.
@@ -105,10 +106,10 @@ func leader(t testing.TB, c *client.Client) int {
 	return -1
 }
 
-// until waits until a condition holds.
+// until waits until a condition holds. It asks ever less often, because many conditions start a process that logs in.
 func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	for start := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
+	for start := time.Now(); !holds(); time.Sleep(min(5*time.Millisecond+time.Since(start)/4, 250*time.Millisecond)) {
 		if time.Since(start) > 2*time.Minute {
 			t.Fatalf("timed out waiting until %s", what)
 		}
@@ -276,6 +277,7 @@ func TestAnyNodeTakesAnyRequest(t *testing.T) {
 // A new user can sign in at any node at once. After a change of the password, every node accepts the
 // new one at once and refuses the old one.
 func TestAccountsHoldAtOnceAtAnyNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, "GALGO_LIMITS_LOGIN_SLOWDOWN=false")
 	f.start()
@@ -332,6 +334,7 @@ func TestCountsHaveWhatWasSent(t *testing.T) {
 
 // "galgo cluster status" succeeds when all nodes are up, and names one that is down.
 func TestClusterStatus(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()
@@ -369,6 +372,7 @@ func TestClusterStatus(t *testing.T) {
 
 // "galgo cluster step-down" works at any node, and clients under load see no error.
 func TestStepDownUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f, admin, l := underLoad(t, 3)
 	for i := range 6 {
@@ -431,6 +435,7 @@ func TestLostDiskIsReplaced(t *testing.T) {
 // A cluster of five works without two nodes, a backup and then the primary, and new clients can sign
 // in.
 func TestTwoOfFiveAreGone(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f, admin, l := underLoad(t, 5)
 	l.awaitMore(100)
@@ -461,6 +466,7 @@ func TestTwoOfFiveAreGone(t *testing.T) {
 
 // All nodes are killed at once, three times, and nothing that was acknowledged is lost.
 func TestAllNodesKilledAtOnce(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f, _, l := underLoad(t, 3)
 	for range 3 {

@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 func markedPayload(i int) string { return fmt.Sprintf("marked message %03d", i) }
@@ -70,6 +71,7 @@ func (f fleet) sendMarked(t *testing.T, from, to int) {
 // Each node has different corruption in both logs, in a segment and in its checkpoints. The cluster starts, serves
 // everything, and its directories are intact and equal afterwards.
 func TestCorruptFilesOnEachNode(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, "GALGO_WAL_FILE_SIZE=1MiB")
 	f.start()

@@ -5,10 +5,13 @@ package test
 import (
 	"strings"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
 // Every line of docs/day-of-the-fire.md runs as it stands.
 func TestDayOfTheFire(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash")
 	printed, err := readPage(t, "docs/day-of-the-fire.md").run(t, shellWithGalgo(t))

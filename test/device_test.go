@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"galgo/internal/auth"
 	"galgo/internal/cli"
 	"galgo/internal/config"
 	"galgo/internal/node"
@@ -92,5 +93,5 @@ func serveForgetful(ctx context.Context, in config.LoadInput, stderr io.Writer, 
 	if err != nil {
 		return err
 	}
-	return errors.Join(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), Version: cli.Version, Disk: d}), d.os.Close())
+	return errors.Join(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), PasswordCost: auth.CheapParams(), Version: cli.Version, Disk: d}), d.os.Close())
 }

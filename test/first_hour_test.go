@@ -11,10 +11,12 @@ import (
 	"testing"
 
 	"galgo/internal/markdown"
+	"galgo/internal/testenv"
 )
 
 // Every line of docs/first-hour.md runs, with an empty home directory and a network of its own.
 func TestFirstHour(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
 	p := readPage(t, "docs/first-hour.md")
@@ -55,6 +57,7 @@ func TestFirstHour(t *testing.T) {
 }
 
 func TestFirstHourDoesNotHangBesideTheServerOfTheREADME(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
 	p := slices.DeleteFunc(readPage(t, "docs/first-hour.md"), func(b markdown.Block) bool {

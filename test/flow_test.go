@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -67,6 +68,8 @@ func (c *cuttable) startFlows(admin *client.Client, node int, sasl bool) []*flow
 	flows := []*flow{c.newFlow(admin, "galgo").runGalgo(node), c.newFlow(admin, "franz-go").runFranz(sasl)}
 	if _, err := exec.LookPath("kcat"); err == nil {
 		flows = append(flows, c.newFlow(admin, "librdkafka").runKcat(sasl))
+	} else if t, ok := c.t.(*testing.T); ok {
+		t.Run("librdkafka", func(t *testing.T) { t.Skip(err) })
 	}
 	return flows
 }

@@ -14,6 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // crampedServer is a server whose data directory is on a small filesystem.
@@ -87,6 +88,7 @@ func bulkPayload(i int) []byte { return bytes.Repeat([]byte{byte(i)}, 300<<10) }
 // is stopped or killed and started on the full disk. It resumes when there is disk space, and has every
 // message once.
 func TestFullFilesystem(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	onEachFilesystem(t, func(t *testing.T, f *filesystem) {
 		const bulk = 40
@@ -145,6 +147,7 @@ func (s crampedServer) startFull() {
 // A node of a cluster waits for disk space: to create its directory at the first start, and to store its boot number at a
 // later one. The others serve meanwhile.
 func TestNodeStartsOnAFullFilesystem(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	onEachFilesystem(t, func(t *testing.T, f *filesystem) {
 		nodes := newFleet(t, 3)

@@ -15,6 +15,7 @@ import (
 	"galgo/client"
 	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // gaps measures the longest time between two acknowledgements of each producer.
@@ -65,6 +66,7 @@ const (
 // Producers wait at most gapOfAKill when a primary is killed. After all nodes lost power, a new client
 // waits at most gapOfARestart: replicas that have all restarted do not wait for each other.
 func TestGapsInVirtualTime(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(2) {
 		synctest.Test(t, func(t *testing.T) {
 			v := newVirtual(t, 4*seed, 3)

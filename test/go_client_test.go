@@ -15,6 +15,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // numbering sends the numbers from 0 with a Writer, and checks that the members of a group get those of each key in order.
@@ -107,6 +108,7 @@ func killInTurn(t *testing.T, f fleet) {
 }
 
 func TestWriterAndReadersOutliveKilledNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	t.Run("one", func(t *testing.T) { killInTurn(t, fleet{newServer(t)}) })
 	t.Run("three", func(t *testing.T) { killInTurn(t, newFleet(t, 3)) })

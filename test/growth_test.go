@@ -16,6 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // With these settings a new node gets replicas after a second, however full the disk of this machine is.
@@ -148,6 +149,7 @@ const elasticPartitions = 6
 
 // "galgo demo --scenario grow" checks itself that no message is lost, and that six disks have half of the data each.
 func TestDemoGrows(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	out, status := run(t, append(os.Environ(), "TMPDIR="+t.TempDir()), "demo", "--scenario", "grow", "--output", "json")
 	if status != 0 || !strings.Contains(out, `"killed_during_moves":3`) || !strings.Contains(out, `"disk_fractions":[0.`) {
@@ -157,6 +159,7 @@ func TestDemoGrows(t *testing.T) {
 
 // An operator makes a single node a cluster, steers its moves, and removes a live node and a dead one.
 func TestCommandsForNodes(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newElastic(t, 5)
 	f := c.nodes
@@ -245,6 +248,7 @@ func TestCommandsForNodes(t *testing.T) {
 // At level 4 the lost disk of a founder is replaced by the admission of a new one, and the founders need not list a node
 // that joins.
 func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, soonReady, anyDisk)
 	c := &elastic{t: t, nodes: f}

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"galgo/internal/testenv"
 )
 
 // httpFleet is a cluster as a client behind a load balancer sees it.
@@ -39,6 +41,7 @@ func (h *httpFleet) ask(node int, method, path, key, body string) (int, []byte) 
 // Nodes are killed in turn under sends over HTTP. A send with a key goes from node to node until two have acknowledged it; one
 // without is not retried. No message is stored twice, and none that was acknowledged is missing.
 func TestSendsOverHTTPWhileNodesAreKilled(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const topic, producers, each = "/v1/streams/s/topics/t", 8, 60 // fewer keys a round than a partition remembers
 	f, h := newFleet(t, 3), new(httpFleet)

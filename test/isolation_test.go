@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // linkCut is a way to cut links of a cluster of three. Its links are pairs of sender and receiver, counted from the
@@ -68,6 +69,7 @@ func (c *cuttable) httpStatus(url string) int {
 // The primary of the metadata, which coordinates the consumer groups and leads a third of the partitions, is cut off
 // from the others. Its clients still reach it. They must go on at the other nodes while the cut lasts.
 func TestClientsLeaveANodeThatIsCutOff(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for i, cut := range isolations {
 		t.Run(cut.name, func(t *testing.T) {
@@ -114,6 +116,7 @@ func TestOneLinkIsCut(t *testing.T) {
 
 // The other two nodes have stopped, so there is nowhere to go. The third keeps a request while they restart.
 func TestRequestOutlastsAStoppedMajority(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=8s")
 	f.start()

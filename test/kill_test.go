@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 const kills = 20
@@ -22,6 +23,7 @@ const kills = 20
 // idempotent, is stored exactly once and at the acknowledged offset if it was acknowledged, and at most
 // once if not.
 func TestKilledAgainAndAgain(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newServer(t)
 	s.start()

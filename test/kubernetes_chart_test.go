@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
 var updateManifests = flag.Bool("update-manifests", false, "write dist/kubernetes/galgo.yaml from the chart")
@@ -53,6 +55,7 @@ func TestChart(t *testing.T) {
 // An API server takes the manifests without an unknown field or a warning, also as an upgrade of the released chart.
 // Replacing a volume and changing the number of nodes restart no pod.
 func TestChartOnAnAPIServer(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_KUBERNETES", append([]string{"helm"}, apiServerPrograms...)...)
 	k := startAPIServer(t, &networkOrSkip(t, 0).clients)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"galgo/internal/testenv"
 )
 
 // podSecrets has line ends, as Secrets have that were made from files.
@@ -23,6 +25,7 @@ func podSecrets() map[string]map[string]string {
 // The pods of the plain manifests start before their names exist. One is deleted and comes back at another
 // address, one loses its volume, and no message is lost.
 func TestPods(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	manifests, err := os.ReadFile(plainManifests)
 	failOnAny(t, err)
@@ -78,6 +81,7 @@ func TestPods(t *testing.T) {
 // Pods with certificates and a key from Secrets, which know their replica by their host name alone. After a
 // renewal of certificate and authority, a pod that restarts joins those that kept running.
 func TestPodsOfTheChart(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_KUBERNETES", "helm")
 	for _, nodes := range []string{"1", "5"} {
@@ -121,6 +125,7 @@ func TestPodsOfTheChart(t *testing.T) {
 // An installation of the released chart is upgraded pod by pod, grows, shrinks below its founders, and gets one of them back.
 // make upgrade runs it with the released program too.
 func TestPodsAreUpgradedAndScaled(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_KUBERNETES", "helm")
 	const values = " --set-string env[0].name=GALGO_CLUSTER_REBALANCE_SETTLED,env[0].value=1s,env[1].name=GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX,env[1].value=100"

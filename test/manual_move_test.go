@@ -15,10 +15,12 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // An operator asks for a move just after the cluster has begun another one of the same partition.
 func TestManualMoveMeetsAnAutomaticOne(t *testing.T) {
+	testenv.Long(t)
 	for name, test := range map[string]struct {
 		nodes  int
 		stalls bool

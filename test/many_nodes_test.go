@@ -22,6 +22,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // The size of the cluster of TestManyNodesInVirtualTime.
@@ -30,6 +31,7 @@ var manyNodes, manyPartitions = fromEnv("GALGO_VIRTUAL_NODES", 7), fromEnv("GALG
 // One node grows to many, whose partitions survive the loss of one, and one more gets its share. With -v the test
 // prints the figures of docs/measurements.md.
 func TestManyNodesInVirtualTime(t *testing.T) {
+	testenv.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newManyNodeCluster(t, manyNodes)
 		empty := m.measureRest("without partitions")

@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // Bounds of a server's memory, in bytes: without partitions, and for each partition with a message.
@@ -24,8 +25,10 @@ const (
 // A server with thousands of partitions, each with a message, stays within the memory bounds, and so
 // does its orderly stop.
 func TestManyPartitionsStopInOrder(t *testing.T) {
+	testenv.Long(t)
 	const topics, partitions = 5, 1000
 	s := newServer(t)
+	s.binary = shippedBinary(t)
 	s.start()
 	ctx := context.Background()
 	c := s.dial()

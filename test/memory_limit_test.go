@@ -21,6 +21,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // memoryGroupHome returns the directory in which a control group for memory can be made, and what to
@@ -62,7 +63,7 @@ func startInMemory(t *testing.T, limit int) *server {
 	group := newMemoryGroup(t, limit)
 	s := newServer(t)
 	// The shell joins the group first, as the server reads its limit at the start.
-	cmd := exec.Command("sh", "-c", `echo $$ > "$1/cgroup.procs" && exec "$2" server`, "sh", group, binary)
+	cmd := exec.Command("sh", "-c", `echo $$ > "$1/cgroup.procs" && exec "$2" server`, "sh", group, shippedBinary(t))
 	cmd.Env = slices.DeleteFunc(s.environment(), func(v string) bool { return strings.HasPrefix(v, "GALGO_WAL_") })
 	s.output = new(bytes.Buffer)
 	cmd.Stderr, cmd.SysProcAttr = s.output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -100,6 +101,7 @@ func sendMebibytes(t *testing.T, c *client.Client, partition uint32, n int) erro
 
 // 32 producers, each with a partition of its own and 4 MiB in flight, send twice as much as the server may hold.
 func TestProducersInLittleMemory(t *testing.T) {
+	testenv.Long(t)
 	const producers, inFlight = 32, 4
 	s := startInMemory(t, 512<<20)
 	createTopic(t, s.dial(), producers)
@@ -118,6 +120,7 @@ func TestProducersInLittleMemory(t *testing.T) {
 
 // Ten connections poll 90 MB each and do not read the messages. The later ones get fewer.
 func TestPollersThatDoNotReadInLittleMemory(t *testing.T) {
+	testenv.Long(t)
 	const pollers = 10
 	s := startInMemory(t, 600<<20)
 	c := s.dial()

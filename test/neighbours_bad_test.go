@@ -80,12 +80,9 @@ func (h *neighbourhood) run(all []badNeighbour) {
 			})
 		}
 	}
-	for i, start := 0, time.Now(); i < len(all); time.Sleep(5 * time.Millisecond) {
-		switch {
-		case starting[i].Load() == 0:
-			i++
-		case time.Since(start) > 2*time.Minute:
-			h.t.Fatalf("%d bad neighbours of kind %d of %d were never served", starting[i].Load(), i+1, len(all))
+	for i := range all {
+		for left := starting[i].Load(); left > 0; left = starting[i].Load() {
+			until(h.t, fmt.Sprintf("one of %d bad neighbours of kind %d of %d is served", left, i+1, len(all)), func() bool { return starting[i].Load() < left })
 		}
 	}
 }

@@ -21,10 +21,12 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // All bad neighbours of neighbours_bad_test.go run at once, and well-behaved clients of each protocol get on with their work.
 func TestBadNeighbours(t *testing.T) {
+	testenv.Long(t)
 	h := startNeighbourhood(t)
 	h.roundTrips(40)
 	metrics, err := h.request(http.MethodGet, "/metrics", "")
@@ -76,6 +78,7 @@ func startNeighbourhood(t testing.TB) *neighbourhood {
 	h := &neighbourhood{web: freeAddress(t), kafka: freeAddress(t)}
 	h.server = newServer(t, "GALGO_SYSTEM_MEMORY_BUDGET=320 MiB", "GOMEMLIMIT=896MiB", "GALGO_LIMITS_CONNECTIONS=1024",
 		"GALGO_HTTP_ADDRESS="+h.web, "IGGY_KAFKA_ADDRESS="+h.kafka, "GALGO_WAL_FILE_SIZE=16 MiB", "GALGO_WAL_LIMIT=256 MiB")
+	h.binary = shippedBinary(t)
 	h.start()
 	bound := h.bound()
 	h.quic, h.webSocket = bound.QUIC, bound.WebSocket

@@ -27,41 +27,62 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
-	"strconv"
+	"reflect"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"galgo/client"
+	"galgo/internal/cli"
 	"galgo/internal/freeport"
+	"galgo/internal/testenv"
 )
 
+// binary is galgo with cheap password hashes, except in benchmarks.
 var binary string
 
-// parallelMax limits the tests that run at a time. On a machine with many CPUs they still share one disk.
-const parallelMax = 8
+// shippedBinary has the real cost of password hashes, for tests in which their time or memory matters.
+func shippedBinary(t testing.TB) string {
+	check(t, buildShipped())
+	return binary + "-shipped"
+}
+
+var buildShipped = sync.OnceValue(func() error { return buildGalgo(binary+"-shipped", false) })
+
+// buildGalgo has the flags of the Makefile, so that after make build only the link is left to do.
+func buildGalgo(path string, cheapHashes bool) error {
+	link := "-ldflags=-w"
+	if cheapHashes {
+		link += " -X " + reflect.TypeFor[cli.Program]().PkgPath() + ".cheapHashes=true"
+	}
+	build := exec.Command("go", "build", "-trimpath", "-gcflags=all=-dwarf=false", link, "-o", path, "../cmd/galgo")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOGC=400")
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("build galgo: %w\n%s", err, out)
+	}
+	return nil
+}
 
 func TestMain(m *testing.M) {
 	drainAndExit()
 	serveAndExit()
-	// Run more tests at a time than there are CPUs, because they mostly wait. A -parallel flag overrides this.
-	if err := flag.Set("test.parallel", strconv.Itoa(min(2*runtime.GOMAXPROCS(0), parallelMax))); err != nil {
-		panic(err)
+	testenv.OverlapWaits()
+	flag.Parse()
+	benchmarks := flag.Lookup("test.bench").Value.String() != ""
+	if !benchmarks {
+		os.Unsetenv("GOGC") // make test sets it, and servers must collect garbage as they do for users.
 	}
 	os.Exit(func() int {
 		dir, err := os.MkdirTemp("", "galgo-test-")
+		if err == nil {
+			defer os.RemoveAll(dir)
+			binary = filepath.Join(dir, "galgo")
+			err = buildGalgo(binary, !benchmarks)
+		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer os.RemoveAll(dir)
-		binary = filepath.Join(dir, "galgo")
-		build := exec.Command("go", "build", "-o", binary, "../cmd/galgo")
-		build.Env = append(os.Environ(), "CGO_ENABLED=0")
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "build galgo: %v\n%s", err, out)
 			return 1
 		}
 		return m.Run()

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // awaitRecovery restarts the survivors, and returns when the command can plan with them.
@@ -44,6 +45,7 @@ func recoverWithout(lost string, survivors ...*server) {
 
 // Two of three nodes are lost below level 4. The third goes on with all that it has, and the cluster grows again.
 func TestRecoveryOfTheMetadata(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, soonReady, anyDisk)
 	c := &elastic{t: t, nodes: f}

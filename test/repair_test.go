@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // The same segment is corrupted on each node, at a different message. Polls and the scrub repair it, and
@@ -64,6 +65,7 @@ func TestCorruptSegmentOnEachNode(t *testing.T) {
 
 // One of the four directories lacks the partition, and must neither vote on it nor get it.
 func TestOfflineRepairAtLevel4(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const messages, segment = 20, "groups/00000000000000000001/00000000000000000000.log"
 	c := newElastic(t, 4)

@@ -24,6 +24,7 @@ import (
 	"galgo/client"
 	"galgo/internal/codec"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // zoned is a cluster of five nodes in three zones, whose topic s.t has each partition on three of them.
@@ -40,6 +41,7 @@ var nodeZones = []string{"a", "b", "c", "a", "b"}
 const zonedPartitions = 6
 
 func TestMoreNodesHoldMore(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := startZoned(t)
 	for _, step := range []func(){c.createsTopics, c.tellsKafkaClients, c.tellsIggyClients, c.servesHTTP, c.movesByHand, c.routesOwnClient, c.changesReplicas} {

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // oneAndThree runs a test on a single node and on a cluster, with the topic of createTopic.
@@ -137,6 +138,7 @@ func TestRoutesFollowThePrimary(t *testing.T) {
 
 // The server dies together with one of two members. The other one binds again and keeps its membership.
 func TestMembersThatDiedWithTheServer(t *testing.T) {
+	testenv.Long(t)
 	oneAndThree(t, 4, func(t *testing.T, f fleet) {
 		group := schema.GroupRequest{Stream: streamS, Topic: topicT, Group: galgo.NamedID("g")}.Append(nil)
 		returning, dead := loginShared(f[0]), loginShared(f[0])

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // A node whose links are slower than the producer hands over its primaries. Once the links are fast again, it
 // catches up while the producer goes on.
 func TestSlowNodeLeadsNothingUntilItHasCaughtUp(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newCuttableOn(t, nil, 3, smallLogs...)
 	c.start()

@@ -22,6 +22,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 const queuePartitions = 4
@@ -71,6 +72,7 @@ func (h *queueHistory) connect(options ...kgo.Opt) *kgo.Client {
 // produce runs transactions until ctx ends. After an error it starts a new instance, as programs do. Its requests time out
 // soon, so that copies of them arrive late.
 func (h *queueHistory) produce(ctx context.Context, id int) {
+	rng := rand.New(rand.NewPCG(testenv.Seed(), uint64(id)))
 	options := []kgo.Opt{
 		kgo.TransactionalID(fmt.Sprint("producer-", id)), kgo.TransactionTimeout(5 * time.Second), kgo.RequestTimeoutOverhead(time.Second),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("s.queue"), kgo.ProducerLinger(0),
@@ -82,7 +84,7 @@ func (h *queueHistory) produce(ctx context.Context, id int) {
 		c := h.connect(options...)
 		var err error
 		for err == nil && ctx.Err() == nil {
-			err = h.transact(c)
+			err = h.transact(c, rng)
 		}
 		c.Close()
 		if err != nil {
@@ -93,25 +95,25 @@ func (h *queueHistory) produce(ctx context.Context, id int) {
 	}
 }
 
-func (h *queueHistory) transact(c *kgo.Client) error {
+func (h *queueHistory) transact(c *kgo.Client, rng *rand.Rand) error {
 	ctx, cancel := context.WithTimeout(h.t.Context(), 20*time.Second)
 	defer cancel()
 	if err := c.BeginTransaction(); err != nil {
 		return err
 	}
-	records := make([]*kgo.Record, 1+rand.IntN(6))
+	records := make([]*kgo.Record, 1+rng.IntN(6))
 	h.mu.Lock()
 	number := len(h.outcomes)
 	h.outcomes, h.sizes = append(h.outcomes, aborted), append(h.sizes, len(records))
 	h.mu.Unlock()
 	for i := range records {
-		records[i] = &kgo.Record{Partition: rand.Int32N(queuePartitions), Value: fmt.Append(nil, number, i)}
+		records[i] = &kgo.Record{Partition: rng.Int32N(queuePartitions), Value: fmt.Append(nil, number, i)}
 	}
-	if err := c.ProduceSync(ctx, records...).FirstErr(); err != nil || rand.IntN(5) == 0 {
+	if err := c.ProduceSync(ctx, records...).FirstErr(); err != nil || rng.IntN(5) == 0 {
 		return errors.Join(err, c.EndTransaction(ctx, kgo.TryAbort))
 	}
-	if h.record(number, unknown, records); rand.IntN(100) == 0 { // The program gives up at some point of its commit.
-		defer time.AfterFunc(rand.N(3*time.Millisecond), cancel).Stop()
+	if h.record(number, unknown, records); rng.IntN(100) == 0 { // The program gives up at some point of its commit.
+		defer time.AfterFunc(time.Duration(rng.IntN(3000))*time.Microsecond, cancel).Stop()
 	}
 	err := c.EndTransaction(ctx, kgo.TryCommit)
 	if err == nil {
@@ -203,7 +205,8 @@ func (h *queueHistory) awaitCommits(n int64) {
 
 // disturb kills, pauses or cuts off a node while transactions commit, and for long enough that requests time out.
 func (h *queueHistory) disturb(c *cuttable, round int) {
-	i := rand.IntN(len(c.fleet))
+	rng := rand.New(rand.NewPCG(testenv.Seed(), uint64(round)))
+	i := rng.IntN(len(c.fleet))
 	s, links := c.fleet[i], func(change func(from, to int)) {
 		for other := range c.fleet {
 			if other != i {
@@ -219,7 +222,7 @@ func (h *queueHistory) disturb(c *cuttable, round int) {
 	}
 	fault := faults[round%len(faults)]
 	fault.begin()
-	time.Sleep(time.Second + rand.N(3*time.Second))
+	time.Sleep(time.Second + time.Duration(rng.IntN(3000))*time.Millisecond)
 	fault.end()
 	h.awaitCommits(100)
 }
@@ -264,6 +267,7 @@ func inRounds(t *testing.T, round func(int)) {
 }
 
 func TestTransactionsUnderFaults(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	store := directoryStore(t)
 	c := newCuttableOn(t, nil, 3, store.onRequest("GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
@@ -295,6 +299,7 @@ func withKafka(s *server) string {
 
 // The cluster grows from one node to four under the load, and then each round moves a partition away from its primary.
 func TestTransactionsWhilePartitionsMove(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	c := newElastic(t, 4)
 	var addresses []string

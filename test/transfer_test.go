@@ -24,6 +24,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 // busyCluster is three nodes with a topic, and a producer of single messages that never pauses for long.
@@ -149,6 +150,7 @@ var smallLogs = []string{"GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_WAL_LIMIT=2 MiB"}
 // A node with a new disk catches up while a producer goes on, and writes the old messages once. After
 // a long absence, and after it has fallen behind while running, it fetches only what it has missed.
 func TestNodeCatchesUpUnderLoad(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const size, missed = 64 << 20, 8 << 20
 	b := newBusyCluster(t, 1, smallLogs...)
@@ -187,6 +189,7 @@ func TestNodeCatchesUpUnderLoad(t *testing.T) {
 // An operator sees a transfer, and changes its rate. The node forwards sends meanwhile. The transfer goes
 // on where it was after a restart of the node, and after the loss of either source.
 func TestTransferIsThrottledAndResumed(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const size = 32 << 20
 	b := newBusyCluster(t, 1, append(smallLogs, "GALGO_CLUSTER_TRANSFER_RATE=4 MiB")...)

@@ -20,6 +20,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/testenv"
 )
 
 // pemFiles writes a new certificate and its key, and replaces the last ones.
@@ -269,6 +270,7 @@ func TestCertificateIsExchangedWithoutARestart(t *testing.T) {
 
 // A server without a usable certificate, or whose port is in use, does not start.
 func TestListenersThatCannotBeOpened(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	s := newServer(t, "GALGO_TCP_TLS_ENABLED=true", "GALGO_TCP_TLS_CERT_FILE=/nowhere/cert.pem", "GALGO_TCP_TLS_KEY_FILE=/nowhere/key.pem", "GALGO_TCP_TLS_SELF_SIGNED=false")
 	out, status := run(t, s.environment(), "server")

@@ -20,6 +20,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 // earlierRelease is the binary of the release before this one, which `make upgrade` builds; "" if there is none.
@@ -182,6 +183,7 @@ var directoriesOfLevel2 = map[string]int{"single": 1, "cluster": 3}
 
 // The directories in testdata/level-2 are of commit 752f789, written by TestWriteDataOfTheEarlierRelease.
 func TestDataOfLevel2(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for name, size := range directoriesOfLevel2 {
 		t.Run(name, func(t *testing.T) {
@@ -232,6 +234,7 @@ func TestWriteDataOfTheEarlierRelease(t *testing.T) {
 // A cluster under load is upgraded node by node with its level held, downgraded, upgraded again, and raised. Without
 // the earlier release this one stands in for it, held at level 2.
 func TestRollingUpgrade(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const held = "GALGO_CLUSTER_LEVEL_MAX=2"
 	r := newRelease(t, 3)

@@ -18,10 +18,12 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/memnet"
 	"galgo/internal/node"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // The tests of this file run whole nodes and their clients in virtual time, on a network and disks in
@@ -29,7 +31,7 @@ import (
 // end differently. For runs that a seed reproduces exactly, use galgo sim.
 
 // virtualSeeds is the number of seeds that a test runs; virtualSeed is the first.
-var virtualSeeds, virtualSeed = fromEnv("GALGO_VIRTUAL_SEEDS", 3), fromEnv("GALGO_VIRTUAL_SEED", 1)
+var virtualSeeds, virtualSeed = fromEnv("GALGO_VIRTUAL_SEEDS", 3), fromEnv("GALGO_VIRTUAL_SEED", int(testenv.Seed()))
 
 func fromEnv(name string, otherwise int) int {
 	if n, err := strconv.Atoi(os.Getenv(name)); err == nil {
@@ -94,7 +96,7 @@ func (v *virtual) start(i int) {
 	ended, ready := make(chan error, 1), make(chan struct{})
 	n.stop, n.ended, n.ready = stop, ended, ready
 	o := node.Options{
-		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), Version: "1.0.0", Ready: func(*node.Node) { close(ready) },
+		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), PasswordCost: auth.CheapParams(), Version: "1.0.0", Ready: func(*node.Node) { close(ready) },
 	}
 	go func() { ended <- node.Run(ctx, o) }()
 }
@@ -300,6 +302,7 @@ func (g *group) leave() {
 // Clients of a cluster see pauses and no errors, whatever happens to nodes, disks and links. Every
 // acknowledged message is on every node, once and in order.
 func TestTroubleInVirtualTime(t *testing.T) {
+	testenv.Long(t)
 	for seed := virtualSeed; seed < virtualSeed+virtualSeeds; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { trouble(t, uint64(seed), []int{3, 3, 5, 1}[seed%4]) })
@@ -369,6 +372,7 @@ func trouble(t *testing.T, seed uint64, size int) {
 // A new token is valid on every node as soon as its creation is answered, and a deleted one on none as
 // soon as its deletion is, even on nodes that are behind. The same holds for passwords.
 func TestCredentialsOnEveryNodeAtOnce(t *testing.T) {
+	testenv.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		v := newVirtual(t, 1, 3)
 		for i := range v.nodes {

@@ -1,5 +1,6 @@
 // Package galgotest runs an in-process galgo node for tests of programs that use galgo. The node is
-// the real server, on a free loopback port, and its data is deleted when the test ends.
+// the real server, on a free loopback port, and its data is deleted when the test ends. It hashes
+// passwords at the lowest cost, so that logins are quick.
 package galgotest
 
 import (
@@ -13,6 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/topicname"
@@ -74,7 +76,7 @@ func run(dir string, log io.Writer) (addr string, stop func() error, err error) 
 	go func() {
 		ended <- node.Run(ctx, node.Options{
 			Config: c, Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})), Version: "0.0.0-test",
-			Ready: func(n *node.Node) { ready <- n.Addr().String() },
+			PasswordCost: auth.CheapParams(), Ready: func(n *node.Node) { ready <- n.Addr().String() },
 		})
 	}()
 	select {

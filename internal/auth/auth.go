@@ -48,6 +48,9 @@ type Params struct {
 // smallest setting that OWASP's password storage advice names for argon2id.
 func DefaultParams() Params { return Params{MemoryKiB: 19 * 1024, Passes: 2, Lanes: 1} }
 
+// CheapParams is the lowest cost, which protects nothing. It is for nodes that live only as long as a test.
+func CheapParams() Params { return Params{MemoryKiB: 8, Passes: 1, Lanes: 1} }
+
 // Validate returns an error that names the parameter that is out of range.
 func (p Params) Validate() error {
 	switch {

@@ -47,7 +47,7 @@ const readAheadMax = 2
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
-	hasher, err := auth.NewHasher(auth.HasherOptions{Params: brokertest.CheapParams})
+	hasher, err := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	if err != nil {
 		t.Fatal(err)
 	}

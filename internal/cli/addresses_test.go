@@ -30,6 +30,7 @@ func closedPort(t *testing.T) string {
 }
 
 func TestSeveralAddresses(t *testing.T) {
+	t.Parallel()
 	addr := galgotest.Start(t).Addr()
 	list := closedPort(t) + "," + addr
 	home := "GALGO_HOME=" + t.TempDir()
@@ -44,6 +45,7 @@ func TestSeveralAddresses(t *testing.T) {
 
 // A user who has set GALGO_ADDRESS may believe that it applies.
 func TestContextThatWinsIsNamed(t *testing.T) {
+	t.Parallel()
 	addr := galgotest.Start(t).Addr()
 	home := "GALGO_HOME=" + t.TempDir()
 	must(t, []string{home}, "context create prod -a "+addr)
@@ -82,6 +84,7 @@ func TestServerThatHangsUp(t *testing.T) {
 }
 
 func TestAnyTwoAddressesThatDifferAreNamed(t *testing.T) {
+	t.Parallel()
 	addr, other := galgotest.Start(t).Addr(), closedPort(t)
 	home := "GALGO_HOME=" + t.TempDir()
 	wantExit(t, []string{home, "GALGO_ADDRESS=" + other}, "ping -a "+addr, ExitOK, "Connecting to "+addr+", set by the command line; GALGO_ADDRESS is "+other)

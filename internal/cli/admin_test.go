@@ -12,6 +12,7 @@ import (
 )
 
 func TestPermissionsAndCredentialsOfAService(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create shop.orders")
 	must(t, environ, "topic create shop.secret")
@@ -43,6 +44,7 @@ func TestPermissionsAndCredentialsOfAService(t *testing.T) {
 }
 
 func TestAGroupInSeveralTopics(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
 		"topic create shop.a", "topic create shop.b 2", "group create shop.a workers", "group create shop.b workers",
@@ -70,6 +72,7 @@ func TestAGroupInSeveralTopics(t *testing.T) {
 }
 
 func TestAKafkaGroupMovesInAllItsTopics(t *testing.T) {
+	t.Parallel()
 	n := apitest.Start(t)
 	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + n.Node.Bound().TCP, "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy"}
 	var offsets kadm.Offsets
@@ -90,6 +93,7 @@ func TestAKafkaGroupMovesInAllItsTopics(t *testing.T) {
 }
 
 func TestAnEmptyUserDoesNotMeanTheCaller(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "token create own")
 	for _, line := range []string{"token create ci --user=", "token list --user=", "token delete own --user="} {
@@ -98,6 +102,7 @@ func TestAnEmptyUserDoesNotMeanTheCaller(t *testing.T) {
 }
 
 func TestAudit(t *testing.T) {
+	t.Parallel()
 	n := apitest.Start(t)
 	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + n.Node.Bound().TCP, "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy"}
 	must(t, environ, "user create app secret")
@@ -106,6 +111,7 @@ func TestAudit(t *testing.T) {
 }
 
 func TestSendingAndReadingTakeOnlyTheirOwnPermission(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create shop.orders 2")
 	must(t, environ, "user create writer secret -s shop.orders:send_messages")
@@ -120,6 +126,7 @@ func TestSendingAndReadingTakeOnlyTheirOwnPermission(t *testing.T) {
 }
 
 func TestAManagerOfUsersGrantsByName(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{"topic create shop.a", "topic create shop.b", "user create admin secret -g manage_users", "user create nobody secret"} {
 		must(t, environ, line)
@@ -133,6 +140,7 @@ func TestAManagerOfUsersGrantsByName(t *testing.T) {
 }
 
 func TestTailTakesOnlyThePermissionToPoll(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 2)
 	must(t, environ, "user create reader secret -s orders.events:poll_messages")
 	must(t, environ, "message send orders events -p 1 old")

@@ -61,6 +61,7 @@ func (n benchNode) stored(topic string) (each []uint64) {
 }
 
 func TestBenchSpreadsOverPartitions(t *testing.T) {
+	t.Parallel()
 	n := newBenchNode(t)
 	n.run("producer -c 1 --partitions 3 -b 10 -n 65", 1, 65)
 	if got := n.stored("bench"); !slices.Equal(got, []uint64{25, 20, 20}) {
@@ -74,6 +75,7 @@ func TestBenchSpreadsOverPartitions(t *testing.T) {
 }
 
 func TestBenchConsumersGetEachMessageOnce(t *testing.T) {
+	t.Parallel()
 	n := newBenchNode(t)
 	n.run("producer -c 1 --partitions 5 -b 10 -n 500", 1, 500)
 	for _, flags := range []string{"-c 2", "-c 9", "--group -c 1", "--group -c 3", "--group -c 9"} {
@@ -89,6 +91,7 @@ func TestBenchConsumersGetEachMessageOnce(t *testing.T) {
 
 // All runs use one topic: each must poll its own messages, and none of the runs before it.
 func TestBenchFromSendToPoll(t *testing.T) {
+	t.Parallel()
 	n := newBenchNode(t)
 	for i, line := range []string{
 		"both -c 3", "both -c 2 --balanced --in-flight 3", "both -c 4 --consumers 2 --balanced --group",
@@ -106,6 +109,7 @@ func TestBenchFromSendToPoll(t *testing.T) {
 }
 
 func TestBenchKeepsToItsRateLimit(t *testing.T) {
+	t.Parallel()
 	n := newBenchNode(t)
 	for _, c := range []struct {
 		kind string

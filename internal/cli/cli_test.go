@@ -162,6 +162,7 @@ func polledMessages() []byte {
 }
 
 func TestCommands(t *testing.T) {
+	t.Parallel()
 	lines := []string{
 		"me", "me -o json", "stats", "stats --output json", "client list", "client list -o json", "c g 7", "cluster metadata", "cl m -o json",
 		"options topic", "options topic -o json",
@@ -257,7 +258,12 @@ func TestExitStatus(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			s, environ := start(t)
 			s.Script(wire.CommandUpdateStream, tc.reply)
-			if r := run([]string{"stream", "update", "1", "x", "--timeout", "200ms"}, environ, ""); r.status != int(tc.want) {
+			args := []string{"stream", "update", "1", "x"}
+			if tc.name == "outcome unknown" || tc.name == "never accepted" { // These are retried until the timeout.
+				args = append(args, "--timeout", "3s")
+				t.Parallel()
+			}
+			if r := run(args, environ, ""); r.status != int(tc.want) {
 				t.Fatalf("exit %d, want %d: %s", r.status, tc.want, r.stderr)
 			}
 		})
@@ -295,6 +301,7 @@ func TestExitStatusWhenInterrupted(t *testing.T) {
 }
 
 func TestUsageErrors(t *testing.T) {
+	t.Parallel()
 	lines := []string{
 		"nonsense", "strem list", "stream nonsense", "stream create", "stream create a b", "me --nonsense", "stream get orders -x",
 		"me -o xml", "client get x", "options nothing", "message poll orders events 0", "message poll orders events 0 -f -l",

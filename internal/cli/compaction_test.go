@@ -49,6 +49,7 @@ func (x *copying) awaitPass(topic string) {
 }
 
 func TestExportOfACompactedTopicHasEveryKey(t *testing.T) {
+	t.Parallel()
 	x := newCompacted(t)
 	x.put("from", "a=0", "b=1", "c=2", "a=3", "a=4", "d=5", "e=6")
 	x.compact()
@@ -82,6 +83,7 @@ func TestExportOfACompactedTopicHasEveryKey(t *testing.T) {
 }
 
 func TestImportResumesInACompactedTopic(t *testing.T) {
+	t.Parallel()
 	x := newCompacted(t)
 	var lines []string
 	for i, key := range []string{"a", "b", "a", "a", "large", "c"} {
@@ -103,6 +105,7 @@ func TestImportResumesInACompactedTopic(t *testing.T) {
 }
 
 func TestCommandsPassGaps(t *testing.T) {
+	t.Parallel()
 	x := newCompacted(t)
 	want := func(line string, texts ...string) {
 		t.Helper()

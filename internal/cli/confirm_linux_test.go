@@ -65,6 +65,7 @@ func say(text string) func(io.Writer) {
 }
 
 func TestDeletingAsksAtATerminal(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
 		"stream create shop", "topic create shop invoices 5", "message send shop invoices -p 4 one two three",
@@ -103,6 +104,7 @@ func TestDeletingAsksAtATerminal(t *testing.T) {
 
 // An interrupt ends the prompt, and nothing is deleted.
 func TestInterruptedQuestion(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -9,6 +9,7 @@ import (
 )
 
 func TestConsumeDecodesWithFiles(t *testing.T) {
+	t.Parallel()
 	const data, consume = "../payload/testdata/", "consume s.%s --to end "
 	environ := startNode(t)
 	for _, format := range []string{"avro", "proto"} {
@@ -31,6 +32,7 @@ func TestConsumeDecodesWithFiles(t *testing.T) {
 }
 
 func TestConsumeNamesWhatItCannotDecode(t *testing.T) {
+	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); password != "s3cret" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -58,6 +60,7 @@ func TestConsumeNamesWhatItCannotDecode(t *testing.T) {
 }
 
 func TestConsumeDecodesKeys(t *testing.T) {
+	t.Parallel()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"schema":"\"long\""}`) }))
 	defer registry.Close()
 	environ := append(startNode(t), "GALGO_SCHEMA_REGISTRY="+registry.URL)

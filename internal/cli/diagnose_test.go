@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/clienttest"
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/protocol/iggy/wire"
@@ -18,7 +19,7 @@ import (
 func startWith(t *testing.T, change func(*node.Options)) string {
 	t.Helper()
 	ready := make(chan string, 1)
-	o := node.Options{Config: config.Default(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
+	o := node.Options{Config: config.Default(), PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
 	o.Config.System.Path, o.Config.WAL.FileSize = t.TempDir(), 1<<20
 	o.Config.Root = config.Root{Username: "iggy", Password: "iggy"}
 	o.Config.TakeFreePorts()
@@ -39,6 +40,7 @@ func startWith(t *testing.T, change func(*node.Options)) string {
 }
 
 func TestWrongSideOfTLSIsNamed(t *testing.T) {
+	t.Parallel()
 	plain := startWith(t, func(*node.Options) {})
 	secure := startWith(t, func(o *node.Options) { o.Config.TCP.TLS.Enabled = true })
 	for _, command := range []string{"me", "ping", "cluster status"} {

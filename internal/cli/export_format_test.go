@@ -23,6 +23,7 @@ func readExport(text string) (all []fingerprint, err error) {
 }
 
 func TestTruncatedExportIsDetected(t *testing.T) {
+	t.Parallel()
 	whole := strings.TrimSpace(readFile(t, "testdata/export-1.ndjson"))
 	for n := range len(whole) {
 		if _, err := readExport(whole[:n]); !errors.Is(err, errTruncated) {

@@ -131,6 +131,7 @@ func oddMessages() []galgo.Message {
 }
 
 func TestExportAndImportKeepEveryByte(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.pipe(x.must("topic export s from").stdout, "topic import s to", ExitOK, "")
 	x.fill(1, append(printableMessages(), oddMessages()...)...)
@@ -145,6 +146,7 @@ func TestExportAndImportKeepEveryByte(t *testing.T) {
 
 // The file is the export of an earlier release, and stays as it is.
 func TestExportOfVersion1(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.fill(1, append(printableMessages(), oddMessages()...)...)
 	x.must("topic import s to testdata/export-1.ndjson")
@@ -162,6 +164,7 @@ func cuts(text string) (all []string) {
 }
 
 func TestExportResumesAnywhere(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()
 	for _, cut := range cuts(whole) {
@@ -177,6 +180,7 @@ func TestExportResumesAnywhere(t *testing.T) {
 }
 
 func TestExportRefuses(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	lines := slices.Collect(strings.Lines(x.small()))
 	begun := lines[0] + lines[1]
@@ -200,6 +204,7 @@ func TestExportRefuses(t *testing.T) {
 }
 
 func TestRetentionDuringExportAndImport(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	large := galgo.Message{Payload: []byte(strings.Repeat("x", 1<<20))}
 	x.fill(0, large, galgo.Message{Payload: []byte("stays")})

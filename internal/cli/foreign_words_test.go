@@ -3,6 +3,7 @@ package cli
 import "testing"
 
 func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "user create svc secret-1")
 	for line, says := range map[string]string{

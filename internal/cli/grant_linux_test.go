@@ -8,6 +8,7 @@ import (
 )
 
 func TestChangingSinglePermissions(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{"stream create other", "stream create shop", "topic create shop orders 1", "user create ann secret -g r_srv"} {
 		must(t, environ, line)
@@ -53,6 +54,7 @@ func TestChangingSinglePermissions(t *testing.T) {
 }
 
 func TestTextsAreEscaped(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	const name = "a\x1b[2J\u009b\u202ez"
 	for _, args := range [][]string{

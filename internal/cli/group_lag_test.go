@@ -6,6 +6,7 @@ import (
 )
 
 func TestGroupLag(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 2)
 	must(t, environ, "group create orders events idle")
 	must(t, environ, "stream create other")

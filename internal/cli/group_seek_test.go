@@ -19,6 +19,7 @@ func nextOf(t *testing.T, environ []string) string {
 }
 
 func TestGroupSeek(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 3)
 	must(t, environ, "message send orders events -p 0 a b c d e")
 	must(t, environ, "message send orders events -p 1 x")
@@ -62,6 +63,7 @@ func TestGroupSeek(t *testing.T) {
 }
 
 func TestGroupSeekRefuses(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	cases := map[string]Exit{
 		"group seek orders events workers":                         ExitUsage,
@@ -83,6 +85,7 @@ func TestGroupSeekRefuses(t *testing.T) {
 }
 
 func TestOffsetsOfAGroupAreWrittenWithoutMembersOnly(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events -p 0 a b c")
 	must(t, environ, "offset set -k consumer-group workers orders events 0 0")
@@ -121,6 +124,7 @@ func readFile(t *testing.T, name string) string {
 }
 
 func TestGroupSeekWithTheGroupFirst(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events a b c")
 	for line, want := range map[string]string{"workers --to 1": "b", "workers orders events --to 2": "c"} {

@@ -31,6 +31,7 @@ func TestHumanReadableValuesRoundTrip(t *testing.T) {
 }
 
 func TestTablesHaveNoLongNumbers(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic update orders events events none 7 days -m 10GiB")
 	if r := run(strings.Fields("message send orders events"), environ, strings.Repeat("x", 2e6)); r.status != 0 {
@@ -47,6 +48,7 @@ func TestTablesHaveNoLongNumbers(t *testing.T) {
 }
 
 func TestTablesInAPipeSplitIntoColumns(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic update orders events events none 7 days -m 10GiB")
 	if r := run(strings.Fields("message send orders events"), environ, strings.Repeat("x\n", 1000)); r.status != 0 {

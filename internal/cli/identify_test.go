@@ -53,6 +53,7 @@ func TestParseID(t *testing.T) {
 
 // Digits that are the id of one object and the name of another must select neither.
 func TestDigitsThatNameTwoThings(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
 		"stream create shop", "stream create 0", "topic create shop invoices 1", "topic create shop 0 1",
@@ -105,6 +106,7 @@ func TestDigitsThatNameTwoUsers(t *testing.T) {
 
 // A user who may not read other users can still change itself by its id.
 func TestDigitsOfAUserWithoutPermissions(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "user create ann secret")
 	must(t, environ, "user password 1 secret better -u ann -p secret")
@@ -112,6 +114,7 @@ func TestDigitsOfAUserWithoutPermissions(t *testing.T) {
 
 // A name may begin with a prefix. It keeps working as long as it is unambiguous.
 func TestNamesThatBeginWithAPrefix(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{"stream create shop", "stream create name:shop", "stream create name:store", "stream create id:0", "stream create id:77"} {
 		must(t, environ, line)
@@ -129,6 +132,7 @@ func TestNamesThatBeginWithAPrefix(t *testing.T) {
 
 // Digits that are only an id or only a name need no prefix.
 func TestDigitsThatNameOneThing(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "stream create 2024")
 	must(t, environ, "topic create 2024 7 1")
@@ -143,6 +147,7 @@ func TestDigitsThatNameOneThing(t *testing.T) {
 
 // The error names the missing object, even if that is a parent of the requested one.
 func TestMissingThingsAreNamed(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
 	must(t, environ, "topic create shop invoices 1")
@@ -199,6 +204,7 @@ func TestMissingThingsAreNamed(t *testing.T) {
 }
 
 func TestDigitsThatNameTwoConsumers(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events a b")
 	must(t, environ, "offset set 7 orders events 0 0")

@@ -15,6 +15,7 @@ import (
 )
 
 func TestImportResumesAnywhere(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()
 	lines := slices.Collect(strings.Lines(whole))
@@ -33,6 +34,7 @@ func TestImportResumesAnywhere(t *testing.T) {
 }
 
 func TestImportRefuses(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.fill(0, printableMessages()...) // several batches
 	whole := x.small()
@@ -51,6 +53,7 @@ func TestImportRefuses(t *testing.T) {
 }
 
 func TestImportAmongOtherProducers(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()
 	lines := slices.Collect(strings.Lines(whole))
@@ -83,6 +86,7 @@ func (x *copying) awaitImported(n int) {
 }
 
 func TestImportTakesPollAndTail(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.fill(1, printableMessages()...)
 	x.pipe(x.must("message poll s from 1 --first -m 10 -o json").stdout, "topic import s to", ExitOK, "")
@@ -102,6 +106,7 @@ func TestImportTakesPollAndTail(t *testing.T) {
 }
 
 func TestTwoImportsAtOnceAreNoticed(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()
 	lines := slices.Collect(strings.Lines(whole))
@@ -148,6 +153,7 @@ func (f slowFile) Sync() error {
 
 // The server has the last batch of a killed import, but no poll shows it yet.
 func TestResumeWaitsForTheBatchInFlight(t *testing.T) {
+	t.Parallel()
 	files, err := disk.OpenOS(t.TempDir())
 	noError(t, err)
 	t.Cleanup(func() { files.Close() })

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
@@ -37,7 +38,7 @@ func fillWith(t *testing.T, keys config.Encryption, lines ...string) string {
 	ready, ended := make(chan net.Addr, 1), make(chan error, 1)
 	go func() {
 		ended <- node.Run(ctx, node.Options{
-			Config: c, Version: "0.0.0", Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
+			Config: c, PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
 			Ready: func(n *node.Node) { ready <- n.Addr() },
 		})
 	}()
@@ -68,6 +69,7 @@ var someWork = []string{
 }
 
 func TestInspect(t *testing.T) {
+	t.Parallel()
 	dir := fill(t, someWork...)
 	t.Run("sound", func(t *testing.T) { inspectSound(t, dir) })
 	t.Run("damaged", func(t *testing.T) { inspectDamaged(t, dir) })
@@ -185,6 +187,7 @@ func contents(t *testing.T, dir string) map[string]string {
 // galgo verify refuses the directory of a running server, does not change a directory, and reports
 // damage with the name of the file and by its exit status.
 func TestVerify(t *testing.T) {
+	t.Parallel()
 	dir := fill(t, someWork...)
 	before := contents(t, dir)
 	for _, format := range []string{"table", "json"} {
@@ -222,6 +225,7 @@ func TestVerify(t *testing.T) {
 // inspect prints which keys are in use. With a wrong key each item is a problem. verify needs the
 // keys.
 func TestInspectOfAnEncryptedDirectory(t *testing.T) {
+	t.Parallel()
 	const key, other = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=", "HxECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
 	dir := fillWith(t, config.Encryption{Enabled: true, Key: key}, someWork...)
 	file := filepath.Join(t.TempDir(), "disk.key")

@@ -10,6 +10,7 @@ import (
 )
 
 func TestKeysAreKept(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.must("topic create s keyed 1")
 	x.must("message send s keyed --message-key zoe hello")
@@ -25,6 +26,7 @@ func TestKeysAreKept(t *testing.T) {
 }
 
 func TestTombstonesAreSentShownAndCopied(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.must("topic create s keyed 1")
 	long := strings.Repeat("k", 150_000)

@@ -57,6 +57,7 @@ const (
 )
 
 func TestMCPOutlivesLoginsAndRestarts(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Take(3)
 	noError(t, err)
 	address := freeport.Loopback(ports[0])
@@ -71,6 +72,7 @@ func TestMCPOutlivesLoginsAndRestarts(t *testing.T) {
 }
 
 func TestMCPSendsOnceOverTLS(t *testing.T) {
+	t.Parallel()
 	n := apitest.Start(t)
 	n.Do("POST /v1/streams", `{"name": "s"}`).Want(201)
 	n.Do("POST /v1/streams/s/topics", `{"name": "t"}`).Want(201)
@@ -94,6 +96,7 @@ func TestMCPSendsOnceOverTLS(t *testing.T) {
 }
 
 func TestMCPKeepsCredentialsFromOthers(t *testing.T) {
+	t.Parallel()
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodGet || r.Header.Get("Authorization") != "" {
 			t.Errorf("another program got credentials at %s", r.URL)
@@ -112,6 +115,7 @@ func TestMCPKeepsCredentialsFromOthers(t *testing.T) {
 }
 
 func TestMCPPrefersItsVariablesToARememberedLogin(t *testing.T) {
+	t.Parallel()
 	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + apitest.Start(t).Node.Addr().String()}
 	wantExit(t, environ, "user create ann secret", ExitOK)
 	wantExit(t, environ, "login", ExitOK)

@@ -55,6 +55,7 @@ func describeKafkaRecord(r *kgo.Record) string {
 }
 
 func TestKafkaRecordsComeBackFromEveryExport(t *testing.T) {
+	t.Parallel()
 	n := kafkatest.Start(t)
 	token, err := n.Client().CreateToken(t.Context(), "test", 0)
 	noError(t, err)
@@ -95,6 +96,7 @@ func TestKafkaRecordsComeBackFromEveryExport(t *testing.T) {
 }
 
 func TestEveryPolledLineNamesItsPartition(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.small()
 	x.must("group create s from g")
@@ -103,6 +105,7 @@ func TestEveryPolledLineNamesItsPartition(t *testing.T) {
 }
 
 func TestImportPlacesAKeyAsItsFormAlwaysHas(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	key := "a"
 	for galgo.KeyPartition([]byte(key), 2) != 1 {
@@ -115,10 +118,12 @@ func TestImportPlacesAKeyAsItsFormAlwaysHas(t *testing.T) {
 }
 
 func TestImportOfABadLineDoesNotOnlyAdviseToResume(t *testing.T) {
+	t.Parallel()
 	newCopying(t).pipe(`{"text":"a"}`+"\n"+`{"txet":"b"}`, "topic import s to", ExitError, "once that is corrected, --resume")
 }
 
 func TestTailSearchesAsV1Does(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, `message send orders events other`)
 	must(t, environ, `message send orders events --key ada -H a=b {"name":"Zo\u00eb"}`)

@@ -80,7 +80,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 	}
 	tracer, stopTracing := tracing.Start(Version, logs.Logger())
 	defer stopTracing()
-	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, Version: Version, Opened: opened, Ready: ready}))
+	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, PasswordCost: passwordCost(), Version: Version, Opened: opened, Ready: ready}))
 }
 
 // logToFile also writes the log to its file, until closing is called.

@@ -112,6 +112,7 @@ func TestStopWhileTheDataDirectoryHangs(t *testing.T) {
 }
 
 func TestNobodyConnectsToTheProbeOfAnAddress(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Take(1)
 	if err != nil {
 		t.Fatal(err)

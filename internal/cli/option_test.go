@@ -20,6 +20,7 @@ func TestEveryOptionHasItsForms(t *testing.T) {
 
 // What a list prints of a topic makes another topic with the same options.
 func TestPrintedOptionsRoundTrip(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
 	for _, expiry := range []string{"never", "7 days", "1.5s", "90 min", "1152921504606846976µs"} {
@@ -58,6 +59,7 @@ func TestPrintedOptionsRoundTrip(t *testing.T) {
 }
 
 func TestRefusedOptionsAreNamed(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "stream create shop")
 	must(t, environ, "topic create shop invoices 1")
@@ -81,6 +83,7 @@ func TestRefusedOptionsAreNamed(t *testing.T) {
 }
 
 func TestCompactionOptions(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders table 1 --set compaction=true --set compaction_min_lag=1.5s --set tombstone_retention=0")
 	must(t, environ, "topic update orders table table --set compaction_max_lag=2h --set segment_age=never")

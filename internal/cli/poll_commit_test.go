@@ -32,6 +32,7 @@ var errFull = errors.New("the disk is full")
 func (fullDisk) Write([]byte) (int, error) { return 0, errFull }
 
 func TestOffsetIsStoredAfterTheOutput(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events -p 0 a b")
 	polls := map[string]string{"consumer": "message poll orders events 0 -n -a -m 9 -c c1", "group": "message poll orders events -g workers -a -m 9"}

@@ -23,6 +23,7 @@ func mustRun(t *testing.T, environ []string, stdin string, args ...string) resul
 }
 
 func TestProduceTakesFilesAsPeopleSaveThem(t *testing.T) {
+	t.Parallel()
 	environ, dir := startNode(t), t.TempDir()
 	for i, tt := range []struct {
 		file, content, flags, want, fails string
@@ -62,6 +63,7 @@ func TestProduceTakesFilesAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestProduceRefusesToWrapWholeMessages(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{"topic create s.a", "topic create s.b", "produce s.a x --key k"} {
 		must(t, environ, line)
@@ -76,6 +78,7 @@ func TestProduceRefusesToWrapWholeMessages(t *testing.T) {
 }
 
 func TestProduceWarnsOfKeysThatWillSurprise(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.plain")
 	must(t, environ, "topic create s.state --compact")
@@ -93,6 +96,7 @@ func TestProduceWarnsOfKeysThatWillSurprise(t *testing.T) {
 }
 
 func TestATombstoneTakesAnyKey(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.a --compact")
 	for _, key := range []string{"produce_test.go", "-"} {
@@ -104,6 +108,7 @@ func TestATombstoneTakesAnyKey(t *testing.T) {
 }
 
 func TestAnInterruptedProduceSaysWhatIsStored(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.a")
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -123,6 +128,7 @@ func TestAnInterruptedProduceSaysWhatIsStored(t *testing.T) {
 }
 
 func TestProduceKeepsTheOrderOfEachKey(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create shop.orders 4")
 	var input strings.Builder
@@ -147,6 +153,7 @@ func TestProduceKeepsTheOrderOfEachKey(t *testing.T) {
 }
 
 func TestConsumeFromAPlaceToAPlace(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
 		"topic create s.a 2", "topic create s.b", "topic create s.copy 2", "produce s.a m0 m1 m2 m3 --partition 0 -H trace=7 -H n:uint32:1",
@@ -204,6 +211,7 @@ type failingWriter struct{}
 func (failingWriter) Write([]byte) (int, error) { return 0, errors.New("the disk is full") }
 
 func TestAGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.a")
 	must(t, environ, "produce s.a m0 m1 m2 m3")
@@ -238,6 +246,7 @@ func TestAGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 }
 
 func TestAnInterruptEndsAMemberWhoseOutputIsBlocked(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.a")
 	must(t, environ, "produce s.a m0 m1")
@@ -261,6 +270,7 @@ func TestAnInterruptEndsAMemberWhoseOutputIsBlocked(t *testing.T) {
 }
 
 func TestProduceAndConsumeTakeOnlyTheirOwnPermission(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{
 		"topic create s.a 2", "user create writer secret-1 -s s.a:send_messages", "user create reader secret-2 -s s.a:poll_messages",

@@ -9,6 +9,7 @@ import (
 func instant() string { return time.Now().Format(time.RFC3339Nano) }
 
 func TestRestoreRefusesATimeAfterTheNewestBackup(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create shop.orders", "backup create", "produce shop.orders late")
 	line := "restore --topic shop.orders --as copy --at " + instant()
@@ -18,6 +19,7 @@ func TestRestoreRefusesATimeAfterTheNewestBackup(t *testing.T) {
 }
 
 func TestRestoreSaysWhatAPointInTimeLacks(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create shop.orders", "produce shop.orders one")
 	beforePurge := instant()
@@ -33,12 +35,14 @@ func TestRestoreSaysWhatAPointInTimeLacks(t *testing.T) {
 }
 
 func TestRestoreSaysWhatTheNewestBackupLacks(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create a.x", "backup create", "topic create opt.t", "backup create")
 	r.expect("restore --topic opt.typo", ExitNotFound, `-2 has no topic "typo" in stream "opt", and no earlier backup`)
 }
 
 func TestRestoreTakesAnEmptyTopicOnlyIfNoBackupHasMore(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create shop.orders", "topic create shop.unused", "produce shop.orders one", "backup create", "topic purge shop.orders --yes", "backup create")
 	r.expect("restore --topic shop.orders --as a", ExitError, "has no messages in the backup", "-2 restores it all the same", "messages in the older backup")
@@ -47,6 +51,7 @@ func TestRestoreTakesAnEmptyTopicOnlyIfNoBackupHasMore(t *testing.T) {
 }
 
 func TestRestoreOfAPartNamesTheOtherSeries(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	lost := startWithStore(t, store)
 	lost.all("topic create shop.orders", "topic create shop.other", "produce shop.orders one")

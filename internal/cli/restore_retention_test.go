@@ -10,6 +10,7 @@ import (
 
 // Two copies of a stream are restored. The one whose retention is resumed shows that the passes have run.
 func TestPausedRetentionNeitherExpiresNorCompacts(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	source := startWithStore(t, store, func(c *config.Config) { c.DataMaintenance.Messages.Enabled = false })
 	source.all("topic create shop.expiring --retention 1s", "topic create shop.compacted --set compaction=true --set compaction_dirty_ratio=0 --set segment_age=1s")

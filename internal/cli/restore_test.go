@@ -42,6 +42,7 @@ func (r *backupRig) all(lines ...string) {
 }
 
 func TestBackupsOfARunningNode(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	r := startWithStore(t, store, func(c *config.Config) { c.Backup.KeepLast, c.Backup.KeepDaily = 1, 0 })
 	r.all("topic create shop.orders", "produce shop.orders one")
@@ -69,6 +70,7 @@ func TestBackupsOfARunningNode(t *testing.T) {
 }
 
 func TestBackupsThatCannotBeMadeSayWhy(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, "")
 	r.expect("backup status", ExitOK, "Store none", "store.url is not set")
 	r.expect("backup create", ExitError, "store.url is not set", "file:///")
@@ -85,6 +87,7 @@ func TestBackupsThatCannotBeMadeSayWhy(t *testing.T) {
 }
 
 func TestRestoreOfParts(t *testing.T) {
+	t.Parallel()
 	r := startWithStore(t, t.TempDir())
 	r.all("topic create shop.orders --retention 7d", "produce shop.orders one")
 	between := time.Now().Format(time.RFC3339Nano)
@@ -133,6 +136,7 @@ func TestRestoreOfEverythingFromAPath(t *testing.T) {
 }
 
 func TestRestoreIsNoWayToGainPermissions(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders", "backup create", "user create ops secret")
@@ -165,6 +169,7 @@ func (w *cancelOn) Write(b []byte) (int, error) {
 }
 
 func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders")
@@ -190,6 +195,7 @@ func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
 }
 
 func TestRestoreIsAwaitedAcrossAnOutage(t *testing.T) {
+	t.Parallel()
 	s, environ := start(t)
 	result := func(v any) clienttest.Answer {
 		body, _ := json.Marshal(map[string]any{"result": v})

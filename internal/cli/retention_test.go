@@ -8,6 +8,7 @@ import (
 )
 
 func TestHeldRetentionIsExplained(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 -m 1MiB")
 	send := "message send orders small -p 0 " + strings.Repeat("m", 100<<10)
@@ -33,6 +34,7 @@ func TestHeldRetentionIsExplained(t *testing.T) {
 }
 
 func TestCompressionHasItsEffect(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 gzip")
 	must(t, environ, "message send orders small -p 0 "+strings.Repeat("m", 100<<10))
@@ -45,6 +47,7 @@ func TestCompressionHasItsEffect(t *testing.T) {
 }
 
 func TestSegmentDeleteCounts(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
 	for range 5 {

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/node"
+	"galgo/internal/testenv"
 )
 
 // payloads returns those of partition 0 of s/to.
@@ -22,6 +23,7 @@ func (x *copying) payloads() (all []string) {
 }
 
 func TestSendTakesLinesAsPeopleSaveThem(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.write("content")
 	for _, tc := range []struct{ stdin, args, note, want string }{
@@ -46,6 +48,7 @@ func TestSendTakesLinesAsPeopleSaveThem(t *testing.T) {
 }
 
 func TestSendTakesTheWordsOfOtherTools(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	long := strings.Repeat("x", 853)
 	x.must("message send s.to --partition 1 --key K -H a=b --header empty= -H error=" + long + " hi")
@@ -57,6 +60,8 @@ func TestSendTakesTheWordsOfOtherTools(t *testing.T) {
 }
 
 func TestSendAndImportHaveTheLimitOfTheServer(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	x := newCopying(t)
 	largest := strings.Repeat("x", messageMax-sizeInBatch(galgo.Message{}))
 	x.write(`{"text":"ok"}` + "\n" + `{"text":"x` + largest + `"}`)
@@ -81,6 +86,7 @@ func TestSendNamesALowerLimitOfTheServer(t *testing.T) {
 }
 
 func TestSendingAndReadingTakeOnlyTheirOwnRight(t *testing.T) {
+	t.Parallel()
 	x := newCopying(t)
 	x.must("stream update s orders")
 	x.must("topic update orders to events")

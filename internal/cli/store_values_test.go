@@ -9,6 +9,7 @@ import (
 )
 
 func TestMistypedSelectionsOfBackupsNameTheCause(t *testing.T) {
+	t.Parallel()
 	store := t.TempDir()
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders", "backup create")
@@ -23,6 +24,7 @@ func TestMistypedSelectionsOfBackupsNameTheCause(t *testing.T) {
 }
 
 func TestStoreCheckFindsWhatWouldDefeatTheNextBackup(t *testing.T) {
+	t.Parallel()
 	store, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders", "backup create")
@@ -34,6 +36,7 @@ func TestStoreCheckFindsWhatWouldDefeatTheNextBackup(t *testing.T) {
 }
 
 func TestCopyOfAllBackupsGoesOnPastADamagedOne(t *testing.T) {
+	t.Parallel()
 	store, target := t.TempDir(), t.TempDir()
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders", "backup create", "backup create")

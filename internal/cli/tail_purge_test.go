@@ -3,6 +3,7 @@ package cli
 import "testing"
 
 func TestTailOfAPartitionThatOutgrowsItsPurge(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events a")
 	f := startTail(t, environ, "-n 1")

@@ -56,6 +56,7 @@ func (f *follower) stop() {
 }
 
 func TestTail(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 3)
 	for i, message := range []string{"m0", "m1", "m2", "m3", "m4"} {
 		must(t, environ, "message send orders events -p "+string(rune('0'+i%3))+" "+message)
@@ -85,6 +86,7 @@ func TestTail(t *testing.T) {
 
 // What a tail without flags prints was sent after it began, and so after one of its lines.
 func TestTailBeginsWithNewMessages(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events old")
 	f := startTail(t, environ, "")
@@ -110,6 +112,7 @@ func TestTailBeginsWithNewMessages(t *testing.T) {
 }
 
 func TestTailAfterAPurge(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "message send orders events a b c")
 	f := startTail(t, environ, "-n 1")

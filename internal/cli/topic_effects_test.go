@@ -10,6 +10,7 @@ import (
 )
 
 func TestTopicMarksWhatHasNoEffect(t *testing.T) {
+	t.Parallel()
 	n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 2 }) // Compression needs level 3.
 	n.Topic("flat", 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1")
 	environ := []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_HOME=" + t.TempDir()}
@@ -30,6 +31,7 @@ func TestTopicMarksWhatHasNoEffect(t *testing.T) {
 }
 
 func TestOnePollThatHoldsSegmentsIsNamed(t *testing.T) {
+	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, "topic create orders small 1 --set segment_size=1MiB")
 	for range 5 {

@@ -18,6 +18,7 @@ func wantOutput(t *testing.T, environ []string, line string, texts ...string) {
 }
 
 func TestAFullNameWorksWhereverATopicIsNamed(t *testing.T) {
+	t.Parallel()
 	environ, file := startNode(t), filepath.Join(t.TempDir(), "export")
 	for _, line := range []string{
 		"topic create shop.orders", "topic create shop.copy 2", "partition create shop.orders 1", "message send shop.orders hello world --partition-id 0",
@@ -37,6 +38,7 @@ func TestAFullNameWorksWhereverATopicIsNamed(t *testing.T) {
 }
 
 func TestAStreamWithADotKeepsItsMeaning(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	for _, line := range []string{"topic create a.b", "stream create a.b", "topic create a.b c 1", "message send a.b c hello"} {
 		must(t, environ, line)
@@ -46,6 +48,7 @@ func TestAStreamWithADotKeepsItsMeaning(t *testing.T) {
 }
 
 func TestTopicOptionsInTheWordsOfOtherTools(t *testing.T) {
+	t.Parallel()
 	environ := startNode(t)
 	wantOutput(t, environ, "topic add s.a --partitions 3 --max-age 2h -o json", `"partitions_count":3`, `"message_expiry":"2h0m0s"`)
 	wantOutput(t, environ, "topic create s b 2 3 hours -o json", `"partitions_count":2`, `"message_expiry":"3h0m0s"`)

@@ -10,6 +10,7 @@ import (
 
 // Most clients read no more than 10 MB of an answer over QUIC.
 func TestLongPollOverQUIC(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Take(1)
 	noError(t, err)
 	quic := freeport.Loopback(ports[0])

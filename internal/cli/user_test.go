@@ -35,6 +35,7 @@ func scriptUsers(s *clienttest.Server) {
 }
 
 func TestUserCommands(t *testing.T) {
+	t.Parallel()
 	for _, line := range []string{
 		"user create ann secret -g r_str,p_msg -s 1:m_str#2:s_msg#3", "user list", "u l -o json", "user get ann", "user get 1 -o json",
 		"user delete ann", "user name ann eve", "user status 1 inactive", "user password ann secret better", "user permissions ann -g manage_users",

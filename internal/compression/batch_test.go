@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
+	"galgo/internal/testenv"
 )
 
 func textBatch(t testing.TB, count, size int) batch.Batch {
@@ -105,6 +106,7 @@ func TestSmallPollsDecompressABatchOnce(t *testing.T) {
 }
 
 func TestSmallPollsOfALargeBatchDecompressItFewTimes(t *testing.T) {
+	testenv.Long(t)
 	const count, size = 600, 20_000 // three times entryBytesMax
 	plain := textBatch(t, count, size)
 	var records []byte

@@ -11,6 +11,7 @@ import (
 )
 
 func TestAuditOfOffsets(t *testing.T) {
+	t.Parallel()
 	n, ctx := startAudited(t), t.Context()
 	consumer := func(name string) galgo.Consumer {
 		return galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NamedID(name)}

@@ -18,6 +18,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/observe/logging"
@@ -71,7 +72,7 @@ func startAudited(t *testing.T) *auditedNode {
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer close(ready)
-		if err := node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), Ready: func(n *node.Node) { ready <- n.Bound() }}); err != nil {
+		if err := node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), PasswordCost: auth.CheapParams(), Ready: func(n *node.Node) { ready <- n.Bound() }}); err != nil {
 			t.Error(err)
 		}
 	})
@@ -139,6 +140,7 @@ func (n *auditedNode) want(records ...string) {
 }
 
 func TestAuditOfChanges(t *testing.T) {
+	t.Parallel()
 	n, ctx := startAudited(t), t.Context()
 	token, err := n.root.CreateToken(ctx, "job", 0)
 	n.must(err)
@@ -172,6 +174,7 @@ func TestAuditOfChanges(t *testing.T) {
 
 // The client bundles the changes that wait while one is in flight. Parts of one bundle have the same op.
 func TestAuditOfEachPartOfABundle(t *testing.T) {
+	t.Parallel()
 	n := startAudited(t)
 	for round, bundled := 0, false; !bundled && !t.Failed(); round++ {
 		var creating sync.WaitGroup
@@ -191,6 +194,7 @@ func TestAuditOfEachPartOfABundle(t *testing.T) {
 }
 
 func TestAuditOfKafkaGroups(t *testing.T) {
+	t.Parallel()
 	n := startAudited(t)
 	commit := func(offset int64) kmsg.Request {
 		return &kmsg.OffsetCommitRequest{Group: "app", Generation: -1, Topics: []kmsg.OffsetCommitRequestTopic{

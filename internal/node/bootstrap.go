@@ -131,7 +131,7 @@ func retriable(err error) bool {
 // attempt may have an unknown outcome and a generated password is logged only once.
 func (n *Node) makeRoot(ctx context.Context, settings metadata.Settings) error {
 	if n.root == nil {
-		root, err := newRootUser(ctx, &n.cfg, n.backend.View().Level(), n.log)
+		root, err := newRootUser(ctx, &n.cfg, n.passwordCost, n.backend.View().Level(), n.log)
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/auth"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -63,6 +64,7 @@ func beginWith(t *testing.T, o Options, d *memdisk.Disk) *running {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &running{disk: d, stop: stop, ready: make(chan struct{}), ended: make(chan error, 1)}
 	o.Disk, o.Version, o.Ready = d, "1.0.0", func(n *Node) { p.node = n; close(p.ready) }
+	o.PasswordCost = auth.CheapParams()
 	go func() { p.ended <- Run(ctx, o) }()
 	t.Cleanup(func() {
 		stop()
@@ -148,6 +150,7 @@ func TestStopWhileTheOthersAreAwaited(t *testing.T) {
 //   - a formatted node begins only when all others have formatted their disks
 //   - a disk with data and without its file of lives is refused
 func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
+	t.Parallel()
 	c := members(t, 3)
 	disks := together(t, c)
 	formed := disks[0]

@@ -15,6 +15,7 @@ var noRoom = memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Foreve
 
 // A start on a full disk waits and says so. It can be stopped, and goes on when there is room.
 func TestStartWaitsForRoom(t *testing.T) {
+	t.Parallel()
 	d := memdisk.New(memdisk.Options{})
 	for _, room := range []bool{false, true, false, true} { // an empty disk, then one with data
 		d.Inject(noRoom)

@@ -46,6 +46,7 @@ func serveUntilTheEnd(t *testing.T, c config.Config, log slog.Handler) (current 
 }
 
 func TestATakenAddressForHTTPDoesNotStopTheStart(t *testing.T) {
+	t.Parallel()
 	ports, err := freeport.Take(1)
 	if err != nil {
 		t.Fatal(err)

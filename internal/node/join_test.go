@@ -115,6 +115,7 @@ func TestNodeIDsRunOut(t *testing.T) {
 }
 
 func TestJoinedNode(t *testing.T) {
+	t.Parallel()
 	c := strangers(t, 3)
 	founder := upgraded(t, c[0])
 	joined := begin(t, c[1], empty())
@@ -191,6 +192,7 @@ func TestFounderWithoutItsDisk(t *testing.T) {
 }
 
 func TestOnlyReplicaIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.nodes[0] = upgradedProcess(t, d.cfg[0])
 	d.start(1)
@@ -216,6 +218,7 @@ func TestOnlyReplicaIsNotReplaced(t *testing.T) {
 }
 
 func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
 	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
@@ -235,6 +238,7 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 
 // Two founders have acknowledged every write on two disks, and an upgrade must not change that.
 func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
+	t.Parallel()
 	cfg := members(t, 2)
 	joiner := strangers(t, 2)[1]
 	joiner.Cluster.Name, joiner.Cluster.Nodes[0].Name, joiner.Cluster.Join = cfg[0].Cluster.Name, "n2", []string{cfg[0].Cluster.Nodes[0].PeerAddress()}
@@ -268,6 +272,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 
 // A learner that restarted with a disputed state did not know the members of epoch 0, so nobody could confirm it.
 func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	for i := range d.cfg {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute
@@ -288,6 +293,7 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 // The record of an epoch waited five minutes for a new member, also after its node was removed, and began again at each
 // restart of the primary. Meanwhile the group had no spare copy.
 func TestNewMemberDiesAsItEnters(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, strangers(t, 3))
 	for i := range d.cfg {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute

@@ -39,6 +39,7 @@ func (idleLink) SessionEnded(schema.SessionEnd) {}
 
 // A commit of offset 99 arrives after a purge and 150 new messages. The consumer must still get all of them.
 func TestCommitFromBeforeAPurgeSkipsNothing(t *testing.T) {
+	t.Parallel()
 	stream, topic := galgo.NamedID("s"), galgo.NamedID("t")
 	consumer := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
 	for name, commit := range map[string]func(*testing.T, *broker.Conn, groups.Caller){

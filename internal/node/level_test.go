@@ -53,6 +53,7 @@ func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
 }
 
 func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
+	t.Parallel()
 	c := members(t, 3)
 	held := c[2]
 	held.Cluster.LevelMax = 2

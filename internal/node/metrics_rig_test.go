@@ -16,6 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
@@ -43,7 +44,7 @@ func watch(t *testing.T, nodes int, test func(w *watched)) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // for the timers of closed connections
-		test(&watched{t, memnet.New(time.Millisecond), Options{Config: c, Log: slog.New(slog.DiscardHandler)}})
+		test(&watched{t, memnet.New(time.Millisecond), Options{Config: c, PasswordCost: auth.CheapParams(), Log: slog.New(slog.DiscardHandler)}})
 	})
 }
 

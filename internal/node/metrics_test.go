@@ -16,6 +16,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 func TestMetricsOfClients(t *testing.T) {
@@ -115,6 +116,7 @@ func TestMetricsAtThePathOfAnotherRoute(t *testing.T) {
 }
 
 func TestMetricsOfManyTopics(t *testing.T) {
+	testenv.Long(t)
 	watch(t, 1, func(w *watched) {
 		w.options.Config.Admin.ShowNames = true
 		w.start(0, empty()).serves(w.T)

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
@@ -37,6 +38,8 @@ type Options struct {
 	Disk disk.Disk
 	// Network, if set, is used instead of the machine's network.
 	Network Network
+	// PasswordCost, if set, is the cost of new password hashes. Tests lower it; no setting does.
+	PasswordCost auth.Params
 	// Version is the server version that is reported to clients.
 	Version string
 	// Tracer, if set, is called for the requests of clients.
@@ -58,6 +61,8 @@ type Network interface {
 
 // Node is one running server.
 type Node struct {
+	passwordCost auth.Params // see Options
+
 	cfg     config.Config
 	network Network // nil for the machine's network
 	log     *slog.Logger
@@ -110,7 +115,7 @@ func randomUint64() uint64 {
 // Run returns at most shutdown_timeout after the shutdown began. Work that is stuck then keeps the
 // lock of the data directory, so the caller should exit the process.
 func Run(ctx context.Context, o Options) error {
-	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network}
+	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost}
 	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal

@@ -129,7 +129,7 @@ func (n *Node) makeBroker() error {
 	if n.files.connections < l.Connections {
 		n.log.Warn("lowered limits.connections, because the limit of open files (ulimit -n) is too low; raise it to allow more connections", "limits.connections", l.Connections, "connections", n.files.connections, "open files allowed", host.FilesAllowed())
 	}
-	hasher, err := auth.NewHasher(auth.HasherOptions{Concurrency: l.LoginConcurrency})
+	hasher, err := auth.NewHasher(auth.HasherOptions{Concurrency: l.LoginConcurrency, Params: n.passwordCost})
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -137,7 +138,7 @@ func (d *disaster) refuses(at int, r recovery.Request, want string) {
 
 func (d *disaster) dial(at int) *client.Client {
 	d.Helper()
-	c, err := client.Dial(d.Context(), d.nodes[at].node.Addr().String(), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute))
+	c, err := client.Dial(d.Context(), d.nodes[at].node.Addr().String(), client.WithPassword("iggy", "iggy"), client.WithRetryBudget(time.Minute), client.WithConnectTimeout(time.Minute))
 	d.must(nil, err)
 	d.Cleanup(func() { c.Close() })
 	return c
@@ -209,6 +210,7 @@ func twoOfFive(t *testing.T) *disaster {
 }
 
 func TestRecoveryOfFounders(t *testing.T) {
+	t.Parallel()
 	d := twoOfFive(t)
 	yes := recovery.Request{Lost: threeLost, Yes: true}
 	d.refuses(0, yes, "start the survivors with --await-recovery")
@@ -262,6 +264,7 @@ func TestRecoveryOfFounders(t *testing.T) {
 
 // The metadata keeps its only voter, and the partitions of the other node have no copy.
 func TestPartitionWithoutACopy(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	s := d.nodes[0].node.cluster.resize.Load()
@@ -304,6 +307,7 @@ func TestPartitionWithoutACopy(t *testing.T) {
 
 // The survivor has only learners: of the metadata, and of a partition whose reassignment waits for a third node.
 func TestRecoveryFromLearners(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	founder := d.nodes[0].node
@@ -342,6 +346,7 @@ func (d *disaster) applied(at int) vsr.Op {
 
 // Only the survivor has the op that creates a topic, so it has not created its replica. The op may have been acknowledged.
 func TestRecoveryKeepsUncommittedOps(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	for i := range d.cfg {
 		d.cfg[i].System.Encryption, d.cfg[i].Cluster.Timing.HeartbeatTimeout = config.Encryption{}, time.Minute
@@ -372,6 +377,7 @@ func TestRecoveryKeepsUncommittedOps(t *testing.T) {
 
 // Lost nodes that have only been cut off remove the survivor. It must not obey them.
 func TestLostNodeCannotExpelASurvivor(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
 	s := d.nodes[1].node.cluster.resize.Load()
@@ -406,6 +412,7 @@ func TestLostNodeCannotExpelASurvivor(t *testing.T) {
 
 // The partition has applied a purge that the surviving metadata lacks.
 func TestMetadataOlderThanAPurge(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
 	c := d.dial(0)
@@ -433,6 +440,7 @@ func TestMetadataOlderThanAPurge(t *testing.T) {
 }
 
 func TestRecoveryOfACorruptLog(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	for i := range d.cfg {
 		d.cfg[i].System.Encryption = config.Encryption{}
@@ -545,6 +553,7 @@ func (d *disaster) wantDirect(disks map[int]*memdisk.Disk, r recovery.Request, c
 }
 
 func TestInterruptedRecovery(t *testing.T) {
+	t.Parallel()
 	d := twoOfFive(t)
 	yes, cancel := recovery.Request{Lost: threeLost, Yes: true}, recovery.Request{Cancel: true, Yes: true}
 	want := d.wantDirect
@@ -556,7 +565,7 @@ func TestInterruptedRecovery(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range 2 {
 		expected, _ := d.inventory(i, whole[i])
-		for call := 1; ; call++ {
+		for call := 1; ; call += testenv.Stride(t) {
 			disks := d.survivors()
 			disks[i] = memdisk.CrashAt(call, rng)
 			for name, b := range d.disks[i].Files() {
@@ -613,6 +622,7 @@ func TestInterruptedRecovery(t *testing.T) {
 
 // Three of seven nodes survive. n1 has the best copies, and is the only one that commits the first plan.
 func TestRecoveryWithSeveralPlans(t *testing.T) {
+	t.Parallel()
 	d := newDisaster(t, members(t, 7))
 	d.start(0, 1, 2, 3, 4, 5, 6)
 	c := d.dial(6)

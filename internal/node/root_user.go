@@ -20,9 +20,9 @@ type rootUser struct {
 }
 
 // newRootUser chooses the name and the password, and logs the choice.
-func newRootUser(ctx context.Context, cfg *config.Config, level schema.Level, log *slog.Logger) (*rootUser, error) {
+func newRootUser(ctx context.Context, cfg *config.Config, cost auth.Params, level schema.Level, log *slog.Logger) (*rootUser, error) {
 	name, password, generated := rootCredentials(cfg, log)
-	hasher, err := auth.NewHasher(auth.HasherOptions{})
+	hasher, err := auth.NewHasher(auth.HasherOptions{Params: cost})
 	if err != nil {
 		return nil, err
 	}

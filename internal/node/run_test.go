@@ -164,19 +164,28 @@ func TestNobodyConnectsBeforeTheRootUserIsThere(t *testing.T) {
 	address := freeport.Loopback(ports[0])
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	ready, early := false, 0
-	var d disk.Disk = memdisk.New(memdisk.Options{OnCall: func(c memdisk.Call) {
-		if ready || c.Op != memdisk.OpSync || !strings.HasPrefix(c.Name, "metadata/wal/") {
+	// The node goes on syncing after it has opened its listeners, so only the syncs up to that of the root user count.
+	const root = "the-first-user"
+	var (
+		d                  *memdisk.Disk
+		rootSynced, ready  bool
+		syncs, connections int
+	)
+	d = memdisk.New(memdisk.Options{OnCall: func(c memdisk.Call) {
+		if c.Op != memdisk.OpSync || !strings.HasPrefix(c.Name, "metadata/wal/") || rootSynced {
 			return
 		}
+		syncs++
 		if conn, err := net.Dial("tcp", address); err == nil {
 			conn.Close()
-			early++
+			connections++
 		}
+		rootSynced = strings.Contains(string(d.Files()[c.Name]), root)
 	}})
 	c := config.Default()
 	c.TakeFreePorts()
 	c.TCP.Address = address
+	c.Root.Username, c.Root.Password = root, "a password"
 	c.WAL.FileSize = 64 << 10
 	err = Run(ctx, Options{Config: c, Log: slog.New(slog.DiscardHandler), Disk: d, Version: "1.0.0", Ready: func(n *Node) {
 		ready = true
@@ -185,8 +194,8 @@ func TestNobodyConnectsBeforeTheRootUserIsThere(t *testing.T) {
 		}
 		cancel()
 	}})
-	if err != nil || early > 0 || !ready {
-		t.Errorf("run: %v; ready %v; %d connections before the log was synced", err, ready, early)
+	if err != nil || connections > 0 || !ready || !rootSynced {
+		t.Errorf("run: %v; ready %v; root user synced %v; %d connections in the %d syncs until then", err, ready, rootSynced, connections, syncs)
 	}
 }
 

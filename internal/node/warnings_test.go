@@ -12,6 +12,7 @@ import (
 )
 
 func TestShardsWhoseLogsMayFillTheDiskGetAWarning(t *testing.T) {
+	t.Parallel()
 	for shards, warns := range map[int]bool{1: false, 32: true} {
 		c := runConfig()
 		c.System.Path, c.System.Shards, c.WAL.Limit = t.TempDir(), shards, 1<<40

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 )
 
 // script runs everything that a partition can go through: sends that fill segments,
@@ -65,7 +66,7 @@ func sendAndWrite(r *rig, n, size int) error {
 //   - a rest that is shorter than a header is no record
 func TestCrashAtEveryCall(t *testing.T) {
 	mixtures := 2
-	if testing.Short() {
+	if testenv.Short(t) {
 		mixtures = 1
 	}
 	for _, preallocate := range []bool{false, true} {
@@ -165,6 +166,7 @@ func rebuilt(d *memdisk.Disk, opt memdisk.Options) *memdisk.Disk {
 //   - files that it made before it failed are recorded, so that the directory is synced
 //   - after a failed sync no segment counts as synced
 func TestFaultsOfTheDisk(t *testing.T) {
+	testenv.Long(t)
 	classes := map[string]memdisk.Class{"fail": memdisk.Fail, "no space": memdisk.NoSpace, "short write": memdisk.ShortWrite, "sync": memdisk.SyncFailure}
 	for name, class := range classes {
 		t.Run(name, func(t *testing.T) {

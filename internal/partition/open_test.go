@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // Open refuses a checkpoint that does not fit the settings, before it changes any file.
@@ -45,6 +46,7 @@ func TestRefusals(t *testing.T) {
 
 // TestEncryptedSegments repeats the tests that touch segment files with encryption.
 func TestEncryptedSegments(t *testing.T) {
+	testenv.Long(t)
 	testVault = ciphertest.Ring(1).Vault([16]byte{9})
 	t.Cleanup(func() { testVault = nil })
 	for name, test := range map[string]func(*testing.T){

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/testenv"
 )
 
 // mixedHistory has about 10 MiB in every form that a partition can have.
@@ -62,6 +63,7 @@ func TestImportKeepsMessagesOffsetsAndSegments(t *testing.T) {
 }
 
 func TestImportSurvivesPowerLosses(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(8) {
 		nodes, encrypted, memory := 1+2*int(seed%2), seed&2 != 0, seed&4 != 0
 		t.Run(fmt.Sprintf("nodes=%d,encrypted=%v,memory=%v", nodes, encrypted, memory), func(t *testing.T) {
@@ -106,6 +108,7 @@ func TestImportSurvivesPowerLosses(t *testing.T) {
 }
 
 func TestImportReachesReplicaByTransfer(t *testing.T) {
+	testenv.Long(t)
 	inVirtualTime(t, func(t *testing.T) {
 		c, g := newEngines(t, 3, 1, nil)
 		c.losePower(2, nil)
@@ -246,6 +249,7 @@ type stuckNode struct{ Local }
 func (stuckNode) Import(partition.ImportRequest, func(error)) {}
 
 func TestImportBoundsItsReadAhead(t *testing.T) {
+	testenv.Long(t)
 	const partitions, extent = 12, 900 << 10 // Without the bound, each partition would read readsMax extents.
 	for rate, most := range map[uint64]int64{0: readBytesMax, 4 << 20: 4 << 20} {
 		inVirtualTime(t, func(t *testing.T) {

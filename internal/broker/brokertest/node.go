@@ -21,10 +21,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// CheapParams keeps logins of tests fast.
-var CheapParams = auth.Params{MemoryKiB: 8, Passes: 1, Lanes: 1}
-
-var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, CheapParams)
+var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, auth.CheapParams())
 
 // Node is a backend.Backend with real state machines and no log: each proposal commits at once, on
 // one goroutine. Tests intercept requests with the On… functions, which run on that goroutine and
@@ -536,7 +533,7 @@ func (n *Node) Offset(group uint64, kind galgo.ConsumerKind, key uint32, done fu
 func (n *Node) AddUser(t testing.TB, name, password string, active bool, permissions *galgo.Permissions) {
 	t.Helper()
 	n.AsRoot(t, schema.OperationCreateUser, metadata.NewUser{
-		Username: name, PasswordHash: auth.Hash([]byte(password), [auth.SaltLen]byte{2}, CheapParams), Active: active, Permissions: permissions,
+		Username: name, PasswordHash: auth.Hash([]byte(password), [auth.SaltLen]byte{2}, auth.CheapParams()), Active: active, Permissions: permissions,
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 )
 
 type cluster struct {
@@ -32,6 +33,7 @@ func (c *cluster) expire(e *expiry) {
 
 // A job takes a new id ten times a second, for four times as many ids as a user keeps.
 func TestAJobLosesOnlyItsOwnHistory(t *testing.T) {
+	testenv.Long(t)
 	c, e := &cluster{metadata.New(), time.Unix(1e9, 0)}, new(expiry)
 	others := []string{"stopped-0-41", "stopped-0-42", "idle", "service-1", "service-2"}
 	for _, name := range others {

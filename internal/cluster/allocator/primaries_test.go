@@ -10,6 +10,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -56,6 +57,7 @@ func TestNewPartitionsSpreadTheirPrimaries(t *testing.T) {
 }
 
 func TestMovesSpreadThePrimaries(t *testing.T) {
+	testenv.Long(t)
 	for _, zones := range layouts {
 		t.Run(zones, func(t *testing.T) {
 			w := newWorld(t, zones[:1])

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"galgo/internal/testenv"
 )
 
 const shipped = "../../../dist/monitoring/"
@@ -124,6 +126,7 @@ func TestEveryAlertIsTested(t *testing.T) {
 }
 
 func TestPromtool(t *testing.T) {
+	testenv.Long(t)
 	if _, err := exec.LookPath("promtool"); err != nil && os.Getenv("TEST_PROMTOOL") != "required" {
 		t.Skip(err)
 	}

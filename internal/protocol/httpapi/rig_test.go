@@ -54,7 +54,7 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 	for _, change := range changes {
 		change(&c)
 	}
-	hasher, err := auth.NewHasher(auth.HasherOptions{Params: brokertest.CheapParams})
+	hasher, err := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/testenv"
 )
 
 // 100,000 password guesses with the longest names and passwords, from many sources at once: few
 // hashes run at a time, no memory stays allocated, and a client with the right password still signs
 // in.
 func TestGuessesAreBounded(t *testing.T) {
+	testenv.Long(t)
 	const guesses, sources, atOnce = 100_000, 250, 500
 	synctest.Test(t, func(t *testing.T) {
 		hasher := &slowHasher{}

@@ -12,7 +12,6 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker/authn"
-	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
@@ -441,7 +440,7 @@ func TestLoginKnowsWhatOtherNodesAcknowledged(t *testing.T) {
 	arrives(func() {
 		u, _ := r.node.View().User(galgo.NamedID("newcomer"))
 		r.node.AsRoot(t, schema.OperationChangePassword, metadata.NewPassword{
-			User: galgo.NamedID("newcomer"), PasswordHash: auth.Hash([]byte("another"), [auth.SaltLen]byte{3}, brokertest.CheapParams), Verified: u.PasswordOp,
+			User: galgo.NamedID("newcomer"), PasswordHash: auth.Hash([]byte("another"), [auth.SaltLen]byte{3}, auth.CheapParams()), Verified: u.PasswordOp,
 		})
 	})
 	p.wantEviction(r.connect().ask(registerHeader(p.client), loginBody("newcomer", "secret")), wire.EvictionInvalidCredentials)

@@ -1,12 +1,15 @@
 package iggy
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -15,6 +18,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 var le = binary.LittleEndian
@@ -378,14 +382,11 @@ func TestRandomFrames(t *testing.T) {
 	r := newRig(t)
 	admin := r.signedIn()
 	admin.makeTopic(3)
-	var frames [][]byte
-	for _, f := range requestVectors(t) {
-		frames = append(frames, f)
-	}
+	frames := slices.SortedFunc(maps.Values(requestVectors(t)), bytes.Compare)
 	rng := rand.New(rand.NewPCG(1, 2))
 	connections := 0
 	var p *peer
-	for range 10_000 {
+	for range testenv.Rounds(t, 10_000) {
 		if p == nil {
 			p = r.signedIn()
 			connections++

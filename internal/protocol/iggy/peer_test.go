@@ -89,7 +89,7 @@ type brokerOptions = broker.Options
 
 func newRig(t testing.TB, change ...func(*rigOptions)) *rig {
 	t.Helper()
-	hasher, err := auth.NewHasher(auth.HasherOptions{Params: brokertest.CheapParams})
+	hasher, err := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // eachCarrier runs a test over every transport.
@@ -106,6 +107,7 @@ func TestEachTransportTakesRequestsAtOnce(t *testing.T) {
 
 // Each recorded SDK frame gets the same response over every transport as over TCP.
 func TestEachTransportAnswersRecordedFramesAlike(t *testing.T) {
+	testenv.Long(t)
 	vectors := requestVectors(t)
 	names := slices.Sorted(maps.Keys(vectors))
 	var overTCP [][]byte

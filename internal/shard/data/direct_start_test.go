@@ -11,6 +11,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 )
 
 func smallBulk(c *Config) { c.DirectFrom = 1000 }
@@ -82,6 +83,7 @@ func TestSmallBatchBeforeADirectWriteLeavesNoHole(t *testing.T) {
 // Each crash is followed by a start in which a sync fails, and by another crash; the topic changes its
 // durability between them. It fails if a start removes segments without emptying them first.
 func TestStartsThatFailLeaveASoundDirectory(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(500) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		d := memdisk.New(memdisk.Options{})

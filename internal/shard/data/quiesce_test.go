@@ -7,6 +7,7 @@ import (
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -220,6 +221,7 @@ func TestGroupsWithoutAQuorumDoNotAllWake(t *testing.T) {
 
 // A pause also stops the groups that were awake, and they wake in turn like the others.
 func TestPauseLimitsTheGroupsThatAreAwake(t *testing.T) {
+	testenv.Long(t)
 	c := newIdleCluster(t, 2*resumedMax)
 	c.lost = func(m *vsr.Message) bool { return m.Kind == vsr.MessageShardHeartbeat }
 	c.run(5 * idleElection)

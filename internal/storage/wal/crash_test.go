@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // workload makes every kind of disk call of a log: files end, and are made,
@@ -81,7 +82,7 @@ func workload(d *memdisk.Disk, h *history) error {
 //     durably gone
 func TestCrashAtEachCall(t *testing.T) {
 	mixtures := 24
-	if testing.Short() {
+	if testenv.Short(t) {
 		mixtures = 4
 	}
 	for call := 1; ; call++ {

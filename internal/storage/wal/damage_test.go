@@ -11,6 +11,7 @@ import (
 
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -172,6 +173,7 @@ func TestCutIsNeverUndone(t *testing.T) {
 //   - only a frame that verifies counts as a sync marker
 //   - the checksum of a frame, and the hash of a body, are compared
 func TestEveryBitFlip(t *testing.T) {
+	testenv.Long(t)
 	d := memdisk.New(memdisk.Options{})
 	l, _ := mustOpen(t, d)
 	h, p := newHistory(), newPrepares()

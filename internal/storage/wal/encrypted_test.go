@@ -14,6 +14,7 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -27,6 +28,7 @@ func encryptLogs(t testing.TB) {
 
 // Encrypted logs pass the tests of unencrypted logs.
 func TestEncryptedLog(t *testing.T) {
+	testenv.Long(t)
 	encryptLogs(t)
 	for name, test := range map[string]func(*testing.T){
 		"crash at each call": TestCrashAtEachCall, "crash in recovery": TestCrashInRecovery, "cut is never undone": TestCutIsNeverUndone,

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -17,6 +18,7 @@ import (
 //   - an unfinished write is finished before the next one, and before Retire looks at the index
 //   - a full disk at a header, a name or a removal does not poison the log
 func TestFullDiskThatCopiesOnWrite(t *testing.T) {
+	testenv.Long(t)
 	unfinished := 0
 	for seed := range uint64(60) {
 		r := fullRun{rng: rand.New(rand.NewPCG(seed, 3)), d: memdisk.New(memdisk.Options{}), h: newHistory(), p: newPrepares()}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
 // A group that skips idle ticks does the same at the same ticks as one that is kept awake, and its replicas
@@ -15,6 +17,7 @@ import (
 //   - an idle period ends with the next heartbeat or the election timeout
 //   - an input ends an idle period
 func TestSkippingIdleTicksChangesNothing(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(80) {
 		dozing, awake := newSchedule(seed), newSchedule(seed)
 		awake.cluster.wakeful = true

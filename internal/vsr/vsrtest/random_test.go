@@ -10,12 +10,13 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
 var (
 	seeds = flag.Int("seeds", 0, "how many random schedules to play; 0 for the usual number")
-	first = flag.Int("first", 1, "the seed to begin with")
+	first = flag.Int("first", int(testenv.Seed()), "the seed to begin with")
 	seed  = flag.Uint64("seed", 0, "play this schedule alone, and print it")
 	lines = flag.Int("lines", 400, "lines of a schedule to print when it fails")
 	steps = flag.Int("steps", 1500, "steps of a schedule while everything may fail")
@@ -64,7 +65,7 @@ func playSeeds(t *testing.T, draw func(seed uint64) *schedule, count func(*sched
 		}
 		return 1
 	}
-	n := cmp.Or(*seeds, seedsUsual)
+	n := cmp.Or(*seeds, testenv.Rounds(t, seedsUsual))
 	for i := *first; i < *first+n; i++ {
 		s := draw(uint64(i))
 		if err := s.play(*steps); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -24,7 +25,11 @@ import (
 type Node struct {
 	URL   string // as http://127.0.0.1:41000
 	Token string // sent with each request; initially root's
-	Node  *node.Node
+	// Node is a *node.Node. With that type, each importer would compile the generic types of the whole server.
+	Node interface {
+		Addr() net.Addr
+		Bound() config.Bound
+	}
 	// Stop stops the node before the test ends.
 	Stop func()
 
@@ -87,7 +92,7 @@ func launch(t testing.TB, d disk.Disk, changes []func(*config.Config)) func() *N
 	running.Go(func() {
 		defer close(ready)
 		log := slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
-		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
+		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, PasswordCost: auth.CheapParams(), Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
 			t.Errorf("the node ended: %v", err)
 		}
 	})

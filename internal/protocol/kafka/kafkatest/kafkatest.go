@@ -97,14 +97,18 @@ type Conn struct {
 	sent int32
 }
 
-// Dial opens a connection that lasts for a minute at most.
+// responseTimeout is just below the minute after which the server itself ends a fetch or closes a connection. With a
+// longer one, tests would not notice that only this has happened.
+const responseTimeout = 55 * time.Second
+
+// Dial opens a connection. Each request and each response on it may take up to responseTimeout.
 func (n *Node) Dial() *Conn {
 	n.t.Helper()
 	c, err := net.Dial("tcp", n.Addr)
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	c.SetDeadline(time.Now().Add(time.Minute))
+	c.SetDeadline(time.Now().Add(responseTimeout))
 	n.t.Cleanup(func() { c.Close() })
 	return &Conn{Conn: c, t: n.t}
 }
@@ -114,9 +118,11 @@ func (n *Node) Dial() *Conn {
 func (c *Conn) Send(q kmsg.Request) (receive func() kmsg.Response) {
 	c.sent++
 	id, answer := c.sent, q.ResponseKind()
+	c.SetDeadline(time.Now().Add(responseTimeout))
 	c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, q, id)) // an error shows when reading
 	return func() kmsg.Response {
 		c.t.Helper()
+		c.SetReadDeadline(time.Now().Add(responseTimeout))
 		var head struct{ Size, ID int32 }
 		if err := binary.Read(c, binary.BigEndian, &head); os.IsTimeout(err) {
 			c.t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/s3store"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/testenv"
 )
 
 func open(t *testing.T, o s3store.Options) *s3store.Store {
@@ -31,6 +32,7 @@ func open(t *testing.T, o s3store.Options) *s3store.Store {
 }
 
 func TestRealServers(t *testing.T) {
+	testenv.Long(t)
 	for name, start := range map[string]func(testing.TB) storetest.Server{"SeaweedFS": storetest.SeaweedFS, "rclone": storetest.Rclone} {
 		t.Run(name, func(t *testing.T) {
 			server := start(t)

@@ -1,0 +1,12 @@
+package galgotest_test
+
+import (
+	"testing"
+
+	"galgo/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
+	m.Run()
+}

@@ -1,0 +1,3 @@
+// Package integration tests package httpapi through whole nodes. Beside that package's own tests, these would make Go
+// compile the node once more.
+package integration

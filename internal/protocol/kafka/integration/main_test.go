@@ -1,0 +1,12 @@
+package integration
+
+import (
+	"testing"
+
+	"galgo/internal/testenv"
+)
+
+func TestMain(m *testing.M) {
+	testenv.OverlapWaits()
+	m.Run()
+}

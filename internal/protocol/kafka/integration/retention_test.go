@@ -1,0 +1,42 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/config"
+	"galgo/internal/protocol/kafka/kafkatest"
+)
+
+func TestLagIsUnknownWithoutACommit(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t))
+	c.send(1, 5)
+	m := c.join("consumer", time.Minute)
+	c.code(c.commit(m, 1, 3, ""), nil)
+	c.Do("GET"+crewPath, "").Want(200, `"lag":2,`, `"partitions_without_commit":1`, `{"partition":0,"no_commit":true}`)
+	c.Do("GET /metrics", "").Want(200, "galgo_consumer_group_max_lag_messages 2\n")
+	uncommitted, err := c.own.UncommittedPartitions(t.Context(), crewStreamID, crewTopicID, crewID)
+	c.ok(err)
+	c.is(uncommitted, "[0]")
+	c.code(c.commit(m, 0, 0, ""), nil)
+	c.Do("GET"+crewPath, "").Want(200, `"lag":12,`)
+}
+
+func TestGroupThatHoldsRetentionIsNamed(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t, func(c *config.Config) { c.DataMaintenance.Messages.Interval = 100 * time.Millisecond })
+	n.Topic(crewTopic, 1, "keep.unread=true", "index.interval.bytes=8192")
+	c := crewAt(t, n)
+	c.send(0, 10)
+	c.code(c.commit(outsider, 0, 3, ""), nil)
+	alterConfig(t, n, crewTopic, 0, "retention.ms", "1")
+	const topic = "GET /v1/streams/shop/topics/orders"
+	c.until("the topic names the group", func() bool {
+		return strings.Contains(string(n.Do(topic, "").Body), `"held_by":[{"kind":"group","name":"crew","held_bytes":`)
+	})
+	n.Do(topic, "").Want(200, `{"name":"index.interval.bytes","value":"8192","has_effect":false}`, `{"name":"retention.ms","value":"1","has_effect":true}`)
+	n.Do("GET /v1/overview", "").Want(200, `"code":"retention_held","reason":"group \"crew\" keeps `)
+	n.Do("GET /metrics", "").Want(200, `galgo_consumer_held_bytes{consumer="crew",kind="group",stream="shop",topic="orders"}`)
+}
