@@ -10,12 +10,26 @@ PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
 MAINTAINER ?= The galgo maintainers
 TEST_PACKAGES ?= optional
-MUTATE ?= -record
 # Packages are optimised with this CPU profile, or not with PGO=off. As default.pgo it would make every test compile all code twice.
 PGO ?= cmd/galgo/release.pgo
 PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
-# The same KEY chooses the same sample of mutations and clients.
-KEY ?= $(or $(call git,rev-parse HEAD),none)
+# Arguments of go test. Packages start in this order, so the slowest come first.
+TESTS ?= ./test ./internal/sim ./...
+TEST_SEED ?= 1
+
+# Every target compiles with the same flags, because Go's cache shares a package only then. Debug information would take
+# a tenth of the time; stack traces and profiles do not need it.
+export CGO_ENABLED := 0
+export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
+export TEST_SEED
+export RAPID_SEED ?= $(TEST_SEED)
+
+# Compilers, linters and tests need less CPU when they collect garbage less often.
+LESS_GC = GOGC=400
+# Many tests mostly wait, so more packages run at a time than there are CPUs. `make vet` covers what go test would vet.
+# Cached results are not used, because the go command does not see the sources of the servers that tests build.
+GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -vet=off -count 1 -timeout 30m
+SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' --
 
 # Prints nothing in a copy without history, even if the copy is inside another repository.
 git = $(if $(wildcard .git),$(shell TZ=UTC git -c log.showSignature=false $(1) 2>/dev/null))
@@ -33,39 +47,38 @@ STAMP = -X $(MODULE)/internal/cli.Version=$(VERSION) -X $(MODULE)/internal/cli.C
 
 # Packages are built with exactly the Go that go.mod names; the go command fetches it.
 TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
-RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) CGO_ENABLED=0 $(GO)
+RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) $(GO)
 
 # The race detector runs on all packages but these. They are single-threaded, or start whole clusters and would be too slow.
 NO_RACE := sim engine vsr metadata partition verify batch codec config tidy wire classic records coordinator \
 	wal segment snapshot superblock layout cipher
+# The tests of these run on one goroutine too, or nearly. RACE_FLAGS=-short leaves them out.
+NO_RACE += $(if $(filter -short,$(RACE_FLAGS)),allocator compaction shard/data overlay)
 
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# .ci/run reads these two values.
-.PHONY: toolchain earlier
+# .ci/run reads this value.
+.PHONY: toolchain
 toolchain:
 	@echo $(TOOLCHAIN)
-earlier:
-	@echo $(EARLIER)
 
 .PHONY: build
 build: ## one static binary: bin/galgo
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(STAMP)' -o bin/galgo ./cmd/galgo
+	$(LESS_GC) $(GO) build -ldflags '-w $(STAMP)' -o bin/galgo ./cmd/galgo
 
-# The packaging tools are built with the same flags as the binaries, so the standard library is compiled only once.
 .PHONY: packages
 packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHES (amd64 arm64): bin/packages
 	@echo '$(VERSION)' | grep -Eqx '[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?' || \
 		{ echo 'packages cannot have the version "$(VERSION)": give one like VERSION=1.2.3 or VERSION=1.2.3-rc.1' >&2; exit 1; }
 	rm -rf bin/packages bin/manual
 	set -e; for arch in $(ARCHES); do \
-		GOOS=linux GOARCH=$$arch $(RELEASE_GO) build -trimpath -buildvcs=false -pgo=$(PGO) -ldflags '-s -w $(STAMP)' \
+		GOOS=linux GOARCH=$$arch $(LESS_GC) $(RELEASE_GO) build -buildvcs=false -pgo=$(PGO) -ldflags '-s -w $(STAMP)' \
 			-o bin/packages/galgo_$(VERSION)_linux_$$arch ./cmd/galgo; \
 	done
-	$(RELEASE_GO) run -trimpath ./internal/cli/manual -dir bin/manual -time $(SOURCE_DATE_EPOCH)
-	$(RELEASE_GO) -C tools/pack run -trimpath . -root ../.. -dir bin/packages -manual bin/manual \
+	$(RELEASE_GO) run ./internal/cli/manual -dir bin/manual -time $(SOURCE_DATE_EPOCH)
+	$(RELEASE_GO) -C tools/pack run . -root ../.. -dir bin/packages -manual bin/manual \
 		-version $(VERSION) -commit '$(COMMIT)' -time $(SOURCE_DATE_EPOCH) -maintainer "$(MAINTAINER)" $(ARCHES)
 	@ls bin/packages/*
 
@@ -73,26 +86,34 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 .PHONY: profile
 profile: ## renew the CPU profile with which packages are optimised
 	set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
-	$(RELEASE_GO) build -trimpath -o $$dir/galgo ./test/profiled; \
-	PROFILE_DIR=$$dir $(RELEASE_GO) -C bench run -trimpath . -alone -pairs 1 -quiet 0s -rows $(PROFILE_ROWS) -bin $$dir -dir ../bin/profile-data; \
+	$(RELEASE_GO) build -o $$dir/galgo ./test/profiled; \
+	PROFILE_DIR=$$dir $(RELEASE_GO) -C bench run . -alone -pairs 1 -quiet 0s -rows $(PROFILE_ROWS) -bin $$dir -dir ../bin/profile-data; \
 	$(RELEASE_GO) tool pprof -proto -output $(PGO) $$dir/*.pprof
 
 .PHONY: test-packages
 test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
-	$(RELEASE_GO) -C tools/pack vet -trimpath .
+	$(RELEASE_GO) -C tools/pack vet .
 	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) TEST_ARCHES='$(ARCHES)' \
-		$(RELEASE_GO) test -trimpath -count 1 -v -timeout 30m -skip '^$(SKIP)$$' ./test/packages
+		GOTOOLCHAIN=$(TOOLCHAIN) $(SUMMARIZE) $(GO_TEST) -skip '^$(SKIP)$$' ./test/packages
 
 .PHONY: test
-test: ## all tests
-	$(GO) test -timeout 30m ./...
+test: ## tests of every feature, without the long ones; TESTS=./internal/vsr selects some
+	@$(SUMMARIZE) $(GO_TEST) -short $(TESTS)
+
+.PHONY: test-all
+test-all: ## all tests; TEST_SEED (1) chooses what is random
+	@$(SUMMARIZE) $(GO_TEST) $(TESTS)
+
+.PHONY: test-bench
+test-bench: ## tests of the module bench
+	@$(SUMMARIZE) env -C bench $(GO_TEST) ./...
 
 # The race detector needs cgo; the binary does not.
 .PHONY: race
 race: ## tests of the concurrent packages and the commands under the race detector
 	set -e; packages=$$($(GO) list ./client/... ./internal/...); \
-		CGO_ENABLED=1 $(GO) test -race -timeout 30m $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
-	CGO_ENABLED=1 $(GO) test -race -run BesideWrites ./internal/storage/wal
+		$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race $(RACE_FLAGS) $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
+	$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race -run BesideWrites ./internal/storage/wal
 
 .PHONY: lint
 lint: fmt vet staticcheck staticcheck-bench ## all static checks
@@ -105,27 +126,28 @@ fmt: ## fail if gofmt would change a file
 # bench is a separate module, so ./... does not include it. It builds only for Linux.
 .PHONY: vet
 vet: ## go vet
-	$(GO) vet ./...
-	GOOS=linux $(GO) -C bench vet ./...
+	$(LESS_GC) $(GO) vet ./...
+	GOOS=linux $(LESS_GC) $(GO) -C bench vet ./...
 
 .PHONY: staticcheck
 staticcheck: ## staticcheck, at the version of tools/go.mod
-	$(GO) tool -modfile=tools/go.mod staticcheck ./...
+	$(LESS_GC) $(GO) tool -modfile=tools/go.mod staticcheck ./...
 
 .PHONY: staticcheck-bench
 staticcheck-bench: ## staticcheck of the module bench
-	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux "$$staticcheck" ./...
+	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux $(LESS_GC) "$$staticcheck" ./...
 
 .PHONY: api
 api: ## fail if the exported API is incompatible with a release
 	GO=$(GO) tools/api/check
 
-# vet type-checks each package with its tests, so it finds Linux-only code that lacks a build constraint.
+# vet type-checks each package with its tests, so it finds Linux-only code that lacks a build constraint. Nothing runs
+# what it compiles for that, so optimisation is off.
 .PHONY: ports
 ports: ## vet galgo for the other systems of PORTS (darwin/arm64 windows/amd64)
 	@set -e; for port in $(PORTS); do \
 		echo "GOOS=$${port%/*} GOARCH=$${port#*/} $(GO) vet ./..."; \
-		CGO_ENABLED=0 GOOS=$${port%/*} GOARCH=$${port#*/} $(GO) vet ./...; \
+		GOOS=$${port%/*} GOARCH=$${port#*/} $(LESS_GC) $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...; \
 	done
 
 .PHONY: outdated
@@ -159,10 +181,11 @@ replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in RE
 # This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
 .PHONY: upgrade
 upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, raising the level, growing, and checkpoint transfers between the two
+	@git cat-file -e $(EARLIER) || { echo 'the upgrade builds commit $(EARLIER): use a clone with history, or run git fetch --unshallow' >&2; exit 1; }
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
-		CGO_ENABLED=0 $(GO) -C "$$source" build -trimpath -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(GO) test ./test -count 1 -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$' -v
+		$(LESS_GC) $(GO) -C "$$source" build -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
+	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out
@@ -174,15 +197,11 @@ openapi: build ## a client that is generated from the OpenAPI document, and sche
 
 .PHONY: clients
 clients: ## published clients, installed from their registries, against one node and three: CLIENTS=python,java-0.8 selects some
-	@$(GO) run ./test/clients -clients "$(CLIENTS)"
+	@$(GO) run ./test/clients -clients "$(CLIENTS)" $(CLIENT_FLAGS)
 
 .PHONY: kafka-programs
 kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and Flink; needs Maven and PostgreSQL: PROGRAMS=streams,count,... FAULTS=1h
 	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)" -faults "$(or $(FAULTS),0s)"
-
-.PHONY: sample-clients
-sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
-	@$(GO) run ./test/clients -sample '$(KEY)'
 
 test/console/node_modules/.package-lock.json: test/console/package-lock.json
 	cd test/console && npm ci --ignore-scripts --no-audit --no-fund
@@ -191,19 +210,19 @@ test/console/node_modules/.package-lock.json: test/console/package-lock.json
 console-types: test/console/node_modules/.package-lock.json ## check the JSDoc types of the web console; needs Node
 	cd test/console && npm run types
 
+.PHONY: console-lint
+console-lint: test/console/node_modules/.package-lock.json ## lint the web console and its tests; needs Node
+	cd test/console && npm run lint
+
 .PHONY: console
-console: build test/console/node_modules/.package-lock.json ## lint the web console and test it in Chromium; needs Node
-	cd test/console && npm run lint && npm test
+console: build console-lint ## lint the web console and test it in Chromium; needs Node
+	cd test/console && npm test
 
 .PHONY: bench
 bench: ## all benchmarks of the packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-# Each mutation needs its own build and up to some hundred seeds. Commit the hints that it records: they speed up later runs.
+# With MUTATE=-record, commit the hints that it writes: they speed up later runs.
 .PHONY: mutations
 mutations: ## remove one rule at a time from galgo; the simulator must detect each
 	$(GO) run ./internal/sim/mutate $(MUTATE)
-
-.PHONY: sample-mutations
-sample-mutations: ## four mutations, chosen by KEY (the commit)
-	$(GO) run ./internal/sim/mutate -sample 4 -key '$(KEY)'

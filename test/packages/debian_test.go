@@ -16,7 +16,9 @@ type debian struct {
 // debianRoot returns an archive of a minimal Debian, which is kept for later runs.
 func debianRoot(t *testing.T) string {
 	const suite, extra = "bookworm", "passwd,rpm,systemd"
-	name := inRepository(t, ".cache/"+suite+","+extra+".tar")
+	cache, err := os.UserCacheDir()
+	check(t, err)
+	name := filepath.Join(cache, "galgo", suite+","+extra+".tar")
 	if _, err := os.Stat(name); err != nil {
 		need(t, "mmdebstrap")
 		check(t, os.MkdirAll(filepath.Dir(name), 0o755))

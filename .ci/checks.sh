@@ -1,0 +1,114 @@
+# shellcheck shell=bash
+# What .ci/run checks. The check NAME is the function check_NAME. Those that are cheap or often fail come first.
+
+expensive=(bench openapi console chart upgrade kafka-clients iggy-clients packages mutations)
+gate_checks=(format build lint tests race "${expensive[@]}")
+all_checks=("${gate_checks[@]}" chaos ports)
+
+# The inputs of the expensive checks, as pathspecs of git: their own files, and the code that only they test from outside.
+# A change further down could fail them too. The tests cover that code in each run, and --all runs everything.
+declare -A inputs=(
+	[bench]='bench client/*.go'
+	[openapi]='test/openapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
+	[console]='test/console internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
+	[chart]='dist/helm dist/kubernetes dist/image docs/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
+		internal/config internal/node'
+	[upgrade]='test/upgrade_* test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
+		dist/helm client/*.go internal/batch internal/cluster
+		internal/codec internal/engine internal/membership internal/metadata internal/node internal/partition internal/replica
+		internal/shard internal/storage internal/vsr'
+	[kafka-clients]='test/clients internal/protocol/kafka'
+	[iggy-clients]='test/clients internal/protocol/iggy internal/protocol/transport internal/protocol/httpapi/iggyapi'
+	[packages]='test/packages tools/pack cmd dist/galgo.* dist/cluster dist/image dist/package internal/cli/manual internal/config
+		client/example* README.md docs/install.md docs/go-client.md'
+	[mutations]='internal test/*.go'
+)
+common_inputs='.ci Makefile go.mod go.sum'
+
+check_format() {
+	make fmt
+	shellcheck --external-sources --check-sourced .ci/run
+	actionlint .github/workflows/*.yml
+}
+
+check_build() {
+	make build
+	bin/galgo --version
+}
+
+check_lint() { make vet staticcheck api console-lint console-types; }
+
+# These tests start Kubernetes' API server, or pods.
+chart_tests='^Test(Chart|Pods)'
+
+# The README's command, and then in full the tests that it has skipped or shortened.
+check_tests() {
+	if $all; then
+		run_go_tests -skip "$chart_tests" ./test ./internal/sim ./...
+		return
+	fi
+	# With -short, rapid runs a fifth of its 100 checks and half of its 30 steps, and does not say so.
+	RAPID_CHECKS=500 RAPID_STEPS=60 TEST_SHORTENED=$work/shortened make test
+	local shortened
+	mapfile -t shortened <"$work/shortened"
+	run_go_tests -skip "$chart_tests" ./test ./internal/sim "${shortened[@]}"
+}
+
+run_go_tests() {
+	local quoted="${*@Q}"
+	make test-all TESTS="${quoted//\$/\$\$}"
+}
+
+check_race() { if $all; then make race; else make race RACE_FLAGS=-short; fi; }
+
+check_bench() { make staticcheck-bench test-bench; }
+
+check_openapi() { OPENAPI_SEED=$seed OPENAPI_TOOLS=$cache/openapi make openapi; }
+
+check_console() { make console; }
+
+check_chart() { run_go_tests -run "$chart_tests" ./test; }
+
+check_upgrade() { make upgrade; }
+
+# A client that is named fails the run if it cannot be installed.
+check_kafka_clients() {
+	if $all; then
+		make clients CLIENTS=franz-go,confluent-kafka,kafka-python,kafka-clients
+	else
+		make clients CLIENTS=confluent-kafka,kafka-clients-4 CLIENT_FLAGS='-transports sasl -nodes 3'
+	fi
+}
+
+check_iggy_clients() {
+	if ! $all; then
+		make clients CLIENTS=python-0.9,java-0.8 CLIENT_FLAGS='-transports tcp,http -nodes 3'
+	elif [[ $(npm view apache-iggy version 2>&1) != *E404* ]]; then
+		make clients CLIENTS=python,java,go,rust,node
+	else
+		notes+=("Skipped: Iggy's client for Node, which the registry of npm does not offer here. docs/clients.md lists it as not tried.")
+		make clients CLIENTS=python,java,go,rust
+	fi
+}
+
+# Another architecture, the CPU profile and a fork under another module path each compile everything again.
+check_packages() {
+	if $all; then
+		make test-packages
+	else
+		make test-packages ARCHES="$(go env GOHOSTARCH)" PGO=off SKIP=TestClientFromAFork
+	fi
+}
+
+# Whether a test finds a bug must not depend on luck, so the seed is always the fixed one.
+check_mutations() {
+	if ! $all && [ ${#named[@]} = 0 ] && changed_inputs mutations >"$work/changed"; then
+		TEST_SEED=1 make mutations MUTATE="-changed $work/changed"
+	else
+		TEST_SEED=1 make mutations
+	fi
+}
+
+check_chaos() { make chaos CHAOSMODE=grow CHAOSTIME=1m; }
+
+check_ports() { make ports; }

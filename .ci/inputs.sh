@@ -1,0 +1,79 @@
+# shellcheck shell=bash
+# Tells which inputs of a check have changed. A record has the hashes of the files with which a check last passed on this
+# machine. The record NAME has the inputs of that check, and all-NAME has the whole tree of its last pass with --all.
+
+records=$cache/passed
+
+# Runs a command of git on the files of a record. In a pathspec, * matches no slash.
+git_on_inputs() {
+	local paths=(.)
+	if [[ $1 != all-* ]]; then read -rd '' -a paths <<<"${inputs[$1]} $common_inputs" || true; fi
+	git --glob-pathspecs -c core.quotePath=false "${@:2}" -- "${paths[@]}"
+}
+
+# Prints the hashes for a record, also of the files that are not committed.
+hashes_of() {
+	local file files=()
+	git_on_inputs "$1" ls-files -z --cached --others --exclude-standard | {
+		while IFS= read -r -d '' file; do
+			if [ -f "$file" ]; then files+=("$file"); fi
+			if [ -x "$file" ]; then echo "executable  $file"; fi
+		done
+		printf '%s\0' "${files[@]}" | xargs -0 sha256sum --
+	} | LC_ALL=C sort -u
+}
+
+# Prints the names of the records that a pass of a check writes. Without git, nothing tells sources from other files.
+records_of() {
+	[ -e .git ] || return 0
+	if [ -n "${inputs[$1]:-}" ]; then echo "$1"; fi
+	if $all; then echo "all-$1"; fi
+}
+
+hash_inputs() {
+	local record
+	for record in $(records_of "$1"); do hashes_of "$record" >"$work/$record.hashes"; done
+}
+
+# Prints the files of a record that were changed, added or removed. Fails if that cannot be told.
+changed_inputs() {
+	[ -s "$work/$1.hashes" ] || return 1
+	if [ -n "$since" ]; then
+		git_on_inputs "$1" diff --name-only --no-renames "$since" && git_on_inputs "$1" ls-files --others --exclude-standard
+	else
+		[ -s "$records/$1" ] && LC_ALL=C sort "$records/$1" "$work/$1.hashes" | uniq -u | cut -d ' ' -f 3- | sort -u
+	fi
+}
+
+is_unchanged() {
+	local changed
+	changed=$(changed_inputs "$1") && [ -z "$changed" ]
+}
+
+# A pass says nothing about files that were edited while the check ran. Nor is it recorded if the machine had to skip
+# tests, or if it rests on the word of --since.
+remember_pass() {
+	local record
+	if [ ${#lacking[@]} != 0 ] || [ -n "$since" ]; then return; fi
+	mkdir -p "$records"
+	for record in $(records_of "$1"); do
+		if hashes_of "$record" | cmp -s - "$work/$record.hashes"; then cp "$work/$record.hashes" "$records/$record"; fi
+	done
+}
+
+# After a failure, no earlier pass excuses a check or a part of it.
+forget_pass() { rm -f "$records/$1" "$records/all-$1"; }
+
+# Sets the seed of --all. A resumed run keeps its seed, so that a failure cannot vanish with another. The passes of
+# another seed are forgotten.
+choose_seed() {
+	local last
+	last=$(cat "$records/seed" 2>/dev/null || true)
+	if $resume; then seed=${seed:-$last}; fi
+	seed=${seed:-$((RANDOM * 30000 + RANDOM + 2))}
+	if [ "$seed" != "$last" ]; then
+		mkdir -p "$records"
+		rm -f "$records"/all-*
+		echo "$seed" >"$records/seed"
+	fi
+}
