@@ -17,8 +17,8 @@ PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 TESTS ?= ./test ./internal/sim ./...
 TEST_SEED ?= 1
 
-# Every target compiles with the same flags, because Go's cache shares a package only then. Debug information would take
-# a tenth of the time; stack traces and profiles do not need it.
+# Every target compiles with the same flags, because Go's cache shares a package only then. Debug information takes time
+# to write, and stack traces and profiles do not need it.
 export CGO_ENABLED := 0
 export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 export TEST_SEED
