@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ func between(a, b int) argRange { return argRange{a, b} }
 
 // execute finds the command that args name and runs it.
 func execute(ctx context.Context, e *env, args []string) error {
-	root := build(rootCommand(), e)
+	root := build(rootCommand(), e, func(name string) bool { return slices.Contains(args, name) })
 	root.SilenceErrors, root.SilenceUsage = true, true
 	// Global flags may also come before the command's name. In that position each keeps its
 	// shorthand, even if the command uses that letter for another flag.
@@ -81,13 +82,24 @@ func isCobraUsage(err error) bool {
 	return false
 }
 
-// build makes a command and its subcommands for cobra.
-func build(c *command, e *env) *cobra.Command {
+// build makes a command and its subcommands for cobra. A subcommand gets the global flags only if one of its names is
+// wanted: declaring them for all takes milliseconds, and a command line cannot reach a command that it does not name.
+func build(c *command, e *env, wanted func(name string) bool) *cobra.Command {
+	cc := buildWithOwnFlags(c, e, wanted)
+	addGlobalFlags(cc.Flags(), e, c)
+	return cc
+}
+
+func everyCommand(string) bool { return true }
+
+func buildWithOwnFlags(c *command, e *env, wanted func(name string) bool) *cobra.Command {
 	cc := &cobra.Command{
 		Use: c.use, Aliases: c.aliases, Short: c.short, Long: c.long, Example: c.example, Hidden: c.hidden,
 		DisableFlagsInUseLine: true, SuggestionsMinimumDistance: 2,
 	}
-	addFlags(cc.Flags(), e, c)
+	if c.flags != nil {
+		c.flags(cc.Flags())
+	}
 	cc.SetFlagErrorFunc(func(cc *cobra.Command, err error) error {
 		if words := cc.Flags().Args(); c.run == nil && len(words) > 0 {
 			return cc.Args(cc, words) // The flag belongs to a command that does not exist.
@@ -95,8 +107,11 @@ func build(c *command, e *env) *cobra.Command {
 		return flagError(cc, err)
 	})
 	for _, sub := range c.subs {
-		built := build(sub, e)
+		built := buildWithOwnFlags(sub, e, wanted)
 		built.Aliases = aliasesOf(sub, c)
+		if wanted(built.Name()) || slices.ContainsFunc(built.Aliases, wanted) {
+			addGlobalFlags(built.Flags(), e, sub)
+		}
 		cc.AddCommand(built)
 	}
 	if c.run == nil {
@@ -151,12 +166,9 @@ func (r argRange) check(use string, n int) error {
 // globalMark is the annotation of global flags.
 const globalMark = "global"
 
-// addFlags adds the flags of a command, and the global flags. If the command uses the shorthand of
+// addGlobalFlags adds the global flags to those of a command. If the command uses the shorthand of
 // a global flag for its own flag, the global flag has only its long name there.
-func addFlags(fs *flagSet, e *env, c *command) {
-	if c.flags != nil {
-		c.flags(fs)
-	}
+func addGlobalFlags(fs *flagSet, e *env, c *command) {
 	global := pflag.NewFlagSet("global", pflag.ContinueOnError)
 	root := c.use == rootUse
 	if root || !c.plain {

@@ -56,7 +56,7 @@ func manualPage(c *command, parent string, date time.Time) string {
 	section("DESCRIPTION", roffText(orElse(c.long, c.short+".")))
 	section("ALIASES", roffText(strings.Join(c.aliases, ", ")))
 	section("COMMANDS", roffCommands(path+" ", c.subs))
-	section("OPTIONS", roffFlags(build(c, &env{}).Flags()))
+	section("OPTIONS", roffFlags(build(c, &env{}, everyCommand).Flags()))
 	section("EXAMPLES", roffText(c.example))
 	if parent != "" {
 		section("SEE ALSO", roffLine(pageName(parent)+"(1)"))

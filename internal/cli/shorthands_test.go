@@ -40,7 +40,7 @@ func TestAShorthandHasOneMeaning(t *testing.T) {
 			walk(sub)
 		}
 	}
-	walk(build(rootCommand(), &env{}))
+	walk(build(rootCommand(), &env{}, everyCommand))
 	if len(left) > 0 {
 		t.Errorf("%q are gone, and scripts use them", left)
 	}
