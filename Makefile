@@ -16,11 +16,14 @@ PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 # Arguments of go test. Packages start in this order, so the slowest come first.
 TESTS ?= ./test ./internal/sim ./...
 TEST_SEED ?= 1
+# The same KEY chooses the same sample of mutations and clients.
+KEY ?= $(or $(call git,rev-parse HEAD),none)
 
 # Every target compiles with the same flags, because Go's cache shares a package only then. Debug information takes time
 # to write, and stack traces and profiles do not need it.
 export CGO_ENABLED := 0
-export GOFLAGS := $(shell GOTOOLCHAIN=local $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell GOTOOLCHAIN=local $(GO) env GOFLAGS)) $(BUILD_FLAGS)
 export TEST_SEED
 export RAPID_SEED ?= $(TEST_SEED)
 
@@ -59,10 +62,12 @@ NO_RACE += $(if $(filter -short,$(RACE_FLAGS)),allocator compaction shard/data o
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# .ci/run reads this value.
-.PHONY: toolchain
+# Scripts read these values.
+.PHONY: toolchain earlier
 toolchain:
 	@echo $(TOOLCHAIN)
+earlier:
+	@echo $(EARLIER)
 
 .PHONY: build
 build: ## one static binary: bin/galgo
@@ -203,6 +208,10 @@ clients: ## published clients, installed from their registries, against one node
 kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and Flink; needs Maven and PostgreSQL: PROGRAMS=streams,count,... FAULTS=1h
 	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)" -faults "$(or $(FAULTS),0s)"
 
+.PHONY: sample-clients
+sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
+	@$(GO) run ./test/clients -sample '$(KEY)'
+
 test/console/node_modules/.package-lock.json: test/console/package-lock.json
 	cd test/console && npm ci --ignore-scripts --no-audit --no-fund
 
@@ -226,3 +235,7 @@ bench: ## all benchmarks of the packages
 .PHONY: mutations
 mutations: ## remove one rule at a time from galgo; the simulator must detect each
 	$(GO) run ./internal/sim/mutate $(MUTATE)
+
+.PHONY: sample-mutations
+sample-mutations: ## four mutations, chosen by KEY (the commit)
+	$(GO) run ./internal/sim/mutate -sample 4 -key '$(KEY)'

@@ -25,6 +25,9 @@ declare -A inputs=(
 )
 common_inputs='.ci Makefile go.mod go.sum'
 
+# These checks need no other programs than Go, make and those listed, so they also run where the others are missing.
+declare -A needs_only=([format]='shellcheck actionlint' [build]='' [lint]=npm [ports]='')
+
 check_format() {
 	make fmt
 	shellcheck --external-sources --check-sourced .ci/run
@@ -74,7 +77,7 @@ check_upgrade() { make upgrade; }
 # A client that is named fails the run if it cannot be installed.
 check_kafka_clients() {
 	if $all; then
-		make clients CLIENTS=franz-go,confluent-kafka,kafka-python,kafka-clients
+		make clients CLIENTS=all-kafka
 	else
 		make clients CLIENTS=confluent-kafka,kafka-clients-4 CLIENT_FLAGS='-transports sasl -nodes 3'
 	fi
@@ -84,10 +87,10 @@ check_iggy_clients() {
 	if ! $all; then
 		make clients CLIENTS=python-0.9,java-0.8 CLIENT_FLAGS='-transports tcp,http -nodes 3'
 	elif [[ $(npm view apache-iggy version 2>&1) != *E404* ]]; then
-		make clients CLIENTS=python,java,go,rust,node
+		make clients CLIENTS=all-iggy
 	else
 		notes+=("Skipped: Iggy's client for Node, which the registry of npm does not offer here. docs/clients.md lists it as not tried.")
-		make clients CLIENTS=python,java,go,rust
+		make clients CLIENTS=all-iggy,-node
 	fi
 }
 
@@ -102,7 +105,7 @@ check_packages() {
 
 # Whether a test finds a bug must not depend on luck, so the seed is always the fixed one.
 check_mutations() {
-	if ! $all && [ ${#named[@]} = 0 ] && changed_inputs mutations >"$work/changed"; then
+	if ! $all && [ ${#named[@]} = 0 ] && changed_own_inputs mutations >"$work/changed"; then
 		TEST_SEED=1 make mutations MUTATE="-changed $work/changed"
 	else
 		TEST_SEED=1 make mutations
@@ -112,3 +115,5 @@ check_mutations() {
 check_chaos() { make chaos CHAOSMODE=grow CHAOSTIME=1m; }
 
 check_ports() { make ports; }
+
+check_sample() { KEY=$key make sample-mutations sample-clients; }

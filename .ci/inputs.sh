@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Tells which inputs of a check have changed. A record has the hashes of the files with which a check last passed on this
 # machine. The record NAME has the inputs of that check, and all-NAME has the whole tree of its last pass with --all.
+# The file failed-NAME exists from a failure of that check until it passes.
 
 records=$cache/passed
 
@@ -37,12 +38,19 @@ hash_inputs() {
 
 # Prints the files of a record that were changed, added or removed. Fails if that cannot be told.
 changed_inputs() {
-	[ -s "$work/$1.hashes" ] || return 1
+	if [ ! -s "$work/$1.hashes" ] || [ -e "$records/failed-$1" ]; then return 1; fi
 	if [ -n "$since" ]; then
 		git_on_inputs "$1" diff --name-only --no-renames "$since" && git_on_inputs "$1" ls-files --others --exclude-standard
 	else
 		[ -s "$records/$1" ] && LC_ALL=C sort "$records/$1" "$work/$1.hashes" | uniq -u | cut -d ' ' -f 3- | sort -u
 	fi
+}
+
+# As changed_inputs, for a check that can run in part. It also fails after a change of the common inputs, which concerns
+# every part.
+changed_own_inputs() {
+	local changed
+	changed=$(changed_inputs "$1") && ! grep -Eq "^(${common_inputs// /|})(/|$)" <<<"$changed" && echo "$changed"
 }
 
 is_unchanged() {
@@ -54,6 +62,7 @@ is_unchanged() {
 # tests, or if it rests on the word of --since.
 remember_pass() {
 	local record
+	rm -f "$records/failed-$1"
 	if [ ${#lacking[@]} != 0 ] || [ -n "$since" ]; then return; fi
 	mkdir -p "$records"
 	for record in $(records_of "$1"); do
@@ -61,8 +70,12 @@ remember_pass() {
 	done
 }
 
-# After a failure, no earlier pass excuses a check or a part of it.
-forget_pass() { rm -f "$records/$1" "$records/all-$1"; }
+# After a failure, neither an earlier pass nor --since excuses a check or a part of it.
+remember_failure() {
+	mkdir -p "$records"
+	rm -f "$records/$1" "$records/all-$1"
+	touch "$records/failed-$1"
+}
 
 # Sets the seed of --all. A resumed run keeps its seed, so that a failure cannot vanish with another. The passes of
 # another seed are forgotten.

@@ -49,12 +49,17 @@ install_from_conda() {
 	done
 }
 
+needed_programs() {
+	local check
+	for check in "${checks[@]}"; do
+		echo "${needs_only[$check]-${from_debian[*]%:*} promtool helm kubectl kube-apiserver etcd weed rclone}"
+		if $all && [ "$check" = iggy-clients ]; then echo cargo; fi
+	done | tr ' ' '\n' | sort -u
+}
+
 require_programs() {
 	local program missing=()
-	for program in $(printf '%s\n' "${from_debian[@]%:*}" | uniq) promtool helm kubectl kube-apiserver etcd weed rclone actionlint shellcheck; do
-		has "$program" || missing+=("$program")
-	done
-	if $all && ! has cargo; then missing+=(cargo); fi
+	for program in $(needed_programs); do has "$program" || missing+=("$program"); done
 	if [ ${#missing[@]} != 0 ]; then
 		echo "The checks need ${missing[*]}. Put them on the PATH, or run this as root on Debian with micromamba, which installs them." >&2
 		return 1
@@ -92,7 +97,7 @@ prepare_machine() {
 	probe cgroup "limit the memory of a server" can_limit_memory
 	probe packages "run containers" can_run_containers
 	if $all && [ ${#lacking[@]} != 0 ]; then
-		echo "--all skips nothing, so it cannot pass on this machine." >&2
+		echo "--all must run the tests that the summary lists as skipped, so it cannot pass on this machine." >&2
 		return 1
 	fi
 	local condition

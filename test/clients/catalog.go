@@ -76,18 +76,28 @@ func catalog() (all []*published) {
 	return append(all, kafkaCatalog()...)
 }
 
-// choose returns the clients whose folder begins with one of the names, each limited to the given transports. A
+// choose returns the clients that have one of the names and none of those with a minus, each limited to the given transports. A
 // name that matches no client is an error, because the run would pass without testing it.
 func choose(names, transports []string) (chosen []*published, err error) {
-	var folders []string
+	var folders, wanted, unwanted []string
+	for _, name := range names {
+		if rest, minus := strings.CutPrefix(name, "-"); minus {
+			unwanted = append(unwanted, rest)
+		} else {
+			wanted = append(wanted, name)
+		}
+	}
+	if wanted == nil {
+		wanted = []string{""}
+	}
 	for _, c := range catalog() {
 		folders = append(folders, c.folder())
 		c.transports = strings.Join(slices.DeleteFunc(strings.Fields(c.transports), func(t string) bool { return !slices.Contains(transports, t) }), " ")
-		if c.transports != "" && slices.ContainsFunc(names, c.isCalled) {
+		if c.transports != "" && slices.ContainsFunc(wanted, c.isCalled) && !slices.ContainsFunc(unwanted, c.isCalled) {
 			chosen = append(chosen, c)
 		}
 	}
-	for _, name := range names {
+	for _, name := range wanted {
 		if !slices.ContainsFunc(chosen, func(c *published) bool { return c.isCalled(name) }) {
 			return nil, fmt.Errorf("no client begins with %q and has one of the transports %s; the clients are %s",
 				name, strings.Join(transports, ","), strings.Join(folders, ", "))
@@ -96,9 +106,15 @@ func choose(names, transports []string) (chosen []*published, err error) {
 	return chosen, nil
 }
 
-func (p *published) isCalled(name string) bool { return strings.HasPrefix(p.folder(), name) }
-
-func (p *published) speaks012() bool { return p.folder() == "rust-0.11.1-edge.9" }
+func (p *published) isCalled(name string) bool {
+	switch name {
+	case "all-kafka":
+		return p.kafka != ""
+	case "all-iggy":
+		return p.kafka == ""
+	}
+	return strings.HasPrefix(p.folder(), name)
+}
 
 // name returns, for example, "Python 0.9.0".
 func (p *published) name() string { return p.language + " " + p.version }

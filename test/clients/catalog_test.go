@@ -4,6 +4,8 @@ package main
 
 import (
 	"fmt"
+	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -14,6 +16,9 @@ func TestChoose(t *testing.T) {
 		{"Go, python-0.5", "TCP", "python-0.5.0: tcp; go-0.8.0: tcp; "},
 		{"python", "quic", "python-0.9.0: quic; "},
 		{"", "quic", "python-0.9.0: quic; rust-0.11.1-edge.9: quic; rust-0.11.0: quic; rust-0.10.0: quic; "},
+		{"all-iggy,-rust", "quic,sasl", "python-0.9.0: quic; "},
+		{"-all-kafka,-rust", "quic,sasl", "python-0.9.0: quic; "},
+		{"all-kafka", "quic", `no client begins with "all-kafka"`},
 		{"python-0.8,pyton", "tcp", `no client begins with "pyton"`},
 		{"go", "ws", `no client begins with "go" and has one of the transports ws`},
 	} {
@@ -24,6 +29,37 @@ func TestChoose(t *testing.T) {
 		}
 		if got.String() != tt.want && (err == nil || !strings.HasPrefix(err.Error(), tt.want)) {
 			t.Errorf("%q over %q: got %q, %v, want %q", tt.names, tt.transports, &got, err, tt.want)
+		}
+	}
+}
+
+// Each sample has one client of each protocol, and the samples together cover every transport and cluster size.
+func TestSample(t *testing.T) {
+	all := func() []*published {
+		clients := catalog()
+		for _, c := range clients {
+			c.sizes = []int{1, 3}
+		}
+		return clients
+	}
+	seen := map[string]bool{}
+	for i := range 2000 {
+		key := strconv.Itoa(i)
+		chosen := sample(all(), key)
+		if len(chosen) != 3 || !reflect.DeepEqual(chosen, sample(all(), key)) {
+			t.Fatalf("key %s chooses %d clients, or others the second time", key, len(chosen))
+		}
+		for _, c := range chosen {
+			seen[fmt.Sprint(c.folder(), c.transports, c.sizes)] = true
+		}
+	}
+	for _, c := range all() {
+		for transport := range strings.FieldsSeq(c.transports) {
+			for _, size := range c.sizes {
+				if got := seen[fmt.Sprint(c.folder(), transport, []int{size})]; got != c.canBeSampled() {
+					t.Errorf("%s over %s on %d nodes: sampled is %v", c.name(), transport, size, got)
+				}
+			}
 		}
 	}
 }

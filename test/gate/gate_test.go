@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
 const setup = `
@@ -21,6 +23,7 @@ declare -A inputs=([dear]='src
 act() { echo "ran $1"; eval "${DURING:-}"; [ "${FAILS:-}" != $1 ]; echo "a later command"; }
 check_cheap() { act cheap; }
 check_dear() { act dear; }
+check_sample() { act "sample_$key"; }
 check_rare() { act rare; }
 END
 echo 'toolchain:' >Makefile; echo 1 >src/a; echo '*.tmp' >.gitignore
@@ -47,12 +50,15 @@ func shell(t *testing.T) func(line string) (string, error) {
 }
 
 func TestWhichChecksRun(t *testing.T) {
+	testenv.Long(t)
 	sh := shell(t)
 	for _, c := range []struct{ line, want string }{
 		{setup, ""},
 		{".ci/run --since HEAD", "cheap"},
 		{"FAILS=cheap .ci/run", "cheap FAIL"},
 		{"FAILS=dear .ci/run", "cheap dear FAIL"},
+		{".ci/run --since HEAD", "cheap dear"},
+		{".ci/run --since HEAD", "cheap"},
 		{"LACKS=network .ci/run", "cheap dear"},
 		{".ci/run", "cheap dear"},
 		{"touch other src/x.tmp src/a; .ci/run", "cheap"},
@@ -79,8 +85,12 @@ func TestWhichChecksRun(t *testing.T) {
 		{"FAILS=dear .ci/run --since HEAD dear || .ci/run", "dear cheap dear"},
 		{"chmod +x src/a; .ci/run", "cheap dear"},
 		{`DURING='kill $$' .ci/run dear || .ci/run`, "dear cheap"},
+		{`echo 6 >src/a; DURING='[ "$(changed_own_inputs dear)" = src/a ]' .ci/run dear`, "dear"},
+		{`echo >>Makefile; DURING='changed_own_inputs dear || echo ran whole' .ci/run dear`, "dear whole"},
+		{".ci/run --key a; .ci/run --key b cheap; .ci/run --key=c sample", "cheap sample_a cheap sample_b sample_c"},
 
 		{".ci/run rare", "FAIL"},
+		{".ci/run --all --key a", "FAIL"},
 		{".ci/run --since nothing", "FAIL"},
 		{".ci/run --all --seed", "FAIL"},
 		{".ci/run --resume", "FAIL"},

@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func publish(t *testing.T, tree string) (git []string) {
 	env := strings.Split(run(t, "go", "env", "GOMODCACHE", "GOPROXY"), "\n")
 	t.Setenv("GOPROXY", "file://"+env[0]+"/cache/download,"+env[1])
 	t.Setenv("GOMODCACHE", t.TempDir())
-	t.Setenv("GOFLAGS", "-modcacherw -trimpath -gcflags=all=-dwarf=false") // as in the Makefile, to share what it has compiled
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -modcacherw")
 
 	t.Chdir(t.TempDir())
 	run(t, "go", "mod", "init", "shop")

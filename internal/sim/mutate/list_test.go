@@ -4,6 +4,8 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -89,5 +91,25 @@ func TestHintsRoundTrip(t *testing.T) {
 	delete(known, "removed")
 	if got, err := readHints(path); err != nil || !maps.Equal(got, known) {
 		t.Fatalf("read %v, %v; want %v", got, err, known)
+	}
+}
+
+func TestSampleDependsOnlyOnTheKey(t *testing.T) {
+	all, err := allMutations()
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	for key := range 50 {
+		first, second := sample(all, 100, strconv.Itoa(key)), sample(all, 100, strconv.Itoa(key))
+		if len(first) != 100 || !reflect.DeepEqual(first, second) {
+			t.Fatalf("key %d chose %v and then %v", key, first, second)
+		}
+		for _, m := range first {
+			seen[m.name] = true
+		}
+	}
+	if len(seen) != len(all) {
+		t.Errorf("the samples cover %d of %d mutations", len(seen), len(all))
 	}
 }

@@ -19,6 +19,8 @@ import (
 type options struct {
 	only      string
 	changed   string
+	sample    int
+	key       string
 	seeds     int
 	jobs      int
 	out       string
@@ -30,6 +32,8 @@ func main() {
 	var o options
 	flag.StringVar(&o.only, "only", "", "run the mutations whose name matches this regular expression")
 	flag.StringVar(&o.changed, "changed", "", "a file with one path on each line: run the mutations whose rule, definition or checks are in those files")
+	flag.IntVar(&o.sample, "sample", 0, "run only this many mutations, chosen by -key; 0 runs all")
+	flag.StringVar(&o.key, "key", "", "any text, such as a commit hash; the same text chooses the same sample")
 	flag.IntVar(&o.seeds, "seeds", 400, "the most seeds to run for each mutation")
 	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "how many processes run at a time")
 	flag.StringVar(&o.out, "out", "", "also write the table to this file, row by row")
