@@ -40,7 +40,7 @@ const (
 func (c *contender) turn(ctx context.Context, rows []row, jobs func(row) []job) (samples [][]sample, err error) {
 	if c.running == nil {
 		err = c.launch(ctx)
-		if err == nil && c.repeats() {
+		if err == nil && c.repeats() && !c.alone { // Alone there is no JVM, and a profile would count the warm-up.
 			err = c.warmUp(ctx, rows, jobs)
 		}
 	}
