@@ -84,7 +84,9 @@ func (f fleet) awaitQuiescence(t *testing.T, partitions int) {
 func TestIdlePartitionsSendNoHeartbeats(t *testing.T) {
 	t.Parallel()
 	const partitions = 1000
-	f := newFleetOn(t, networkOrSkip(t, 3), 3)
+	// A third of this timeout counts as a pause, which wakes every partition. At the default, a busy machine has one
+	// after another. The interval of the heartbeats stays the same.
+	f := newFleetOn(t, networkOrSkip(t, 3), 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=3s")
 	for i, s := range f {
 		s.env = append(s.env, fmt.Sprint("GALGO_SYSTEM_SHARDS=", 1+i))
 	}

@@ -59,11 +59,11 @@ func newMemoryGroup(t *testing.T, limit int) string {
 }
 
 // startInMemory starts a server with default sizes, alone in a control group.
-func startInMemory(t *testing.T, limit int) *server {
+func startInMemory(t *testing.T, program string, limit int) *server {
 	group := newMemoryGroup(t, limit)
 	s := newServer(t)
 	// The shell joins the group first, as the server reads its limit at the start.
-	cmd := exec.Command("sh", "-c", `echo $$ > "$1/cgroup.procs" && exec "$2" server`, "sh", group, shippedBinary(t))
+	cmd := exec.Command("sh", "-c", `echo $$ > "$1/cgroup.procs" && exec "$2" server`, "sh", group, program)
 	cmd.Env = slices.DeleteFunc(s.environment(), func(v string) bool { return strings.HasPrefix(v, "GALGO_WAL_") })
 	s.output = new(bytes.Buffer)
 	cmd.Stderr, cmd.SysProcAttr = s.output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
@@ -103,7 +103,7 @@ func sendMebibytes(t *testing.T, c *client.Client, partition uint32, n int) erro
 func TestProducersInLittleMemory(t *testing.T) {
 	testenv.Long(t)
 	const producers, inFlight = 32, 4
-	s := startInMemory(t, 512<<20)
+	s := startInMemory(t, shippedBinary(t), 512<<20)
 	createTopic(t, s.dial(), producers)
 	clients := make([]*client.Client, producers)
 	for i := range clients {
@@ -122,7 +122,7 @@ func TestProducersInLittleMemory(t *testing.T) {
 func TestPollersThatDoNotReadInLittleMemory(t *testing.T) {
 	testenv.Long(t)
 	const pollers = 10
-	s := startInMemory(t, 600<<20)
+	s := startInMemory(t, shippedBinary(t), 600<<20)
 	c := s.dial()
 	createTopic(t, c, 1)
 	if err := sendMebibytes(t, c, 0, 86); err != nil {

@@ -7,7 +7,7 @@ import "testing"
 func TestStatsShowTheMemoryOfTheControlGroup(t *testing.T) {
 	t.Parallel()
 	const limit = 512 << 20
-	stats, err := startInMemory(t, limit).dial().Stats(t.Context())
+	stats, err := startInMemory(t, binary, limit).dial().Stats(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

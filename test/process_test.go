@@ -51,7 +51,8 @@ func shippedBinary(t testing.TB) string {
 
 var buildShipped = sync.OnceValue(func() error { return buildGalgo(binary+"-shipped", false) })
 
-// buildGalgo has the flags of the Makefile, so that after make build only the link is left to do.
+// buildGalgo has the flags of the Makefile, so that after make build only the link is left to do. It cannot take those of a
+// plain go test, because pods need a static binary.
 func buildGalgo(path string, cheapHashes bool) error {
 	link := "-ldflags=-w"
 	if cheapHashes {

@@ -13,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // promise is the views in a superblock: what the node has promised to the others.
@@ -76,6 +77,7 @@ func (f fleet) awaitOneLeader(t *testing.T) {
 // their new view. It comes back: it writes that view too. The others restart: none goes back to an
 // earlier view. The test reads the files, as clients cannot see any of this.
 func TestViewsAreOnTheDisks(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()

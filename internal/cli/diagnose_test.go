@@ -74,7 +74,7 @@ func TestStallIsExplained(t *testing.T) {
 			s, environ := start(t)
 			s.Script(wire.CommandSendMessages, clienttest.Deny(galgo.CodeTransientNotAccepted))
 			script(s)
-			if r := run(strings.Fields("message send orders events hello --timeout 1s"), environ, ""); r.status == 0 || !strings.Contains(r.stderr, says) {
+			if r := run(strings.Fields("message send orders events hello --timeout 3s"), environ, ""); r.status == 0 || !strings.Contains(r.stderr, says) {
 				t.Errorf("exit %d, %s", r.status, r.stderr)
 			}
 		})

@@ -131,7 +131,7 @@ func (f *simFlags) command(seed uint64) string {
 
 // one runs a single seed and prints its details.
 func (f *simFlags) one(out io.Writer) error {
-	sim.TuneCollector()
+	sim.TuneGC()
 	o := f.options(f.seed)
 	if f.trace {
 		o.Trace = out
@@ -202,7 +202,7 @@ type simLine struct {
 
 // work runs seeds one after the other, and prints a simLine for the process that has started this one.
 func (f *simFlags) work(ctx context.Context, out io.Writer, from, to uint64) error {
-	sim.TuneCollector()
+	sim.TuneGC()
 	enc := json.NewEncoder(out)
 	for seed := from; seed <= to && ctx.Err() == nil; seed++ {
 		if err := enc.Encode(simLine{Begin: seed}); err != nil {

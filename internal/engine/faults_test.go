@@ -110,6 +110,7 @@ func survivedOrNamed(t *testing.T, d *memdisk.Disk, want []string, acknowledged 
 // One bit flips in any file of a node that was killed or stopped. Either it does no harm, or the
 // damage is named.
 func TestFlippedBitIsHarmlessOrNamed(t *testing.T) {
+	testenv.Long(t)
 	want := expected(t, healthy)
 	d := healthy()
 	w, err := open(t, d, scriptConfig(), 1, 1_000_000)

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/shard/data"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -240,6 +241,7 @@ func TestMessagesForAnotherReplicaAreDropped(t *testing.T) {
 // A group is removed at each step of taking its checkpoint from a peer. Neither its files nor the
 // received parts are left.
 func TestGroupRemovedDuringATransfer(t *testing.T) {
+	testenv.Long(t)
 	for step := 0; ; step++ {
 		b := newBehind(t)
 		u := func() uint64 { return b.nodes[0].group("s", "u", 0) }
@@ -306,6 +308,7 @@ func (b *behind) untilGathering() {
 // A node is stopped in order at each step of taking a checkpoint. Its disk jobs end first, and the
 // next start continues the transfer.
 func TestCloseDuringATransfer(t *testing.T) {
+	testenv.Long(t)
 	for step, over := 0, false; !over; step++ {
 		b := newBehind(t)
 		b.start(2, false)

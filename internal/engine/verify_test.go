@@ -21,6 +21,7 @@ import (
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
+	"galgo/internal/testenv"
 	"galgo/internal/verify"
 	"galgo/internal/vsr"
 )
@@ -163,6 +164,7 @@ func TestVerifySealedDirectories(t *testing.T) {
 
 // What a power loss leaves of a cluster under load has no problems, whenever it comes.
 func TestVerifyAfterPowerLossAnywhere(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 8))
 		c, admin, g := topicOf(t)

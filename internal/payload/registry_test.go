@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"galgo/internal/testenv"
 )
 
 type members = map[string]any
@@ -156,6 +158,7 @@ func TestARegistryThatLies(t *testing.T) {
 }
 
 func TestTheCacheIsBounded(t *testing.T) {
+	testenv.Long(t)
 	s, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(members{"schema": `{"type":"int","doc":"` + strings.Repeat("a", cacheMax/10) + `"}`})
 	})

@@ -15,9 +15,9 @@ const (
 	smallPayload = 64
 )
 
-// TuneCollector prepares a process for playing seeds. Runs allocate much and mostly keep little, so collections are
+// TuneGC prepares a process for playing seeds. Runs allocate much and mostly keep little, so collections are
 // rare until the heap is large. GOGC and GOMEMLIMIT override this.
-func TuneCollector() {
+func TuneGC() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}

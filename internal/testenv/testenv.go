@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// Seed is the origin of all random choices of tests. It is 1, unless TEST_SEED has another.
+// Seed is for tests whose random choices should vary between runs of .ci/run --all. It is 1, unless TEST_SEED has another.
 func Seed() uint64 {
 	text := cmp.Or(os.Getenv("TEST_SEED"), "1")
 	seed, err := strconv.ParseUint(text, 10, 31)
@@ -44,9 +44,9 @@ func Long(t testing.TB) {
 	}
 }
 
-// shortShare is the share of its cases that a test runs with -short. As a prime, it does not keep step with the
+// With -short a test runs one in shortStride of its cases. As a prime, it does not keep step with the
 // recurring calls of a disk.
-const shortShare = 11
+const shortStride = 11
 
 // Rounds returns how many of its seeds or repetitions a test runs.
 func Rounds[N int | uint64](t testing.TB, all N) N { return 1 + (all-1)/N(Stride(t)) }
@@ -54,7 +54,7 @@ func Rounds[N int | uint64](t testing.TB, all N) N { return 1 + (all-1)/N(Stride
 // Stride returns the step of a test that tries a fault at each of many points.
 func Stride(t testing.TB) int {
 	if Short(t) {
-		return shortShare
+		return shortStride
 	}
 	return 1
 }

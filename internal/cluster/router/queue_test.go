@@ -15,6 +15,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/testenv"
 )
 
 // heldPeers keep each question until the test answers it.
@@ -389,7 +390,7 @@ func (w *link) step(c *lossy) bool {
 // It fails without this: this node, too, refuses the writes that follow a refused one in the
 // same attempt.
 func TestOrderOverLinksThatLose(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testenv.Rounds(t, uint64(300)) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &lossy{rng: rand.New(rand.NewPCG(seed, 1)), leader: int(seed % 3), known: map[uint64]bool{}}
 			for i := range c.nodes {

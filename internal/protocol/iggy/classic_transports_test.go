@@ -19,6 +19,7 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // classic connects as a client of the dialect before protocol 0.11 does.
@@ -121,6 +122,7 @@ func TestEachTransportCarriesBothDialects(t *testing.T) {
 
 // Frames of megabytes come whole. Over QUIC a response ends where clients stop reading.
 func TestEachTransportCarriesLongClassicFrames(t *testing.T) {
+	testenv.Long(t)
 	eachCarrier(t, func(t *testing.T, c carrier) {
 		r := overCarrier(t, c)
 		p := r.classic()

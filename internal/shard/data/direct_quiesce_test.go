@@ -11,6 +11,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -99,6 +100,7 @@ func TestNoFileIsReusedOverAPurge(t *testing.T) {
 // speeds, and crashes at random moments. It fails if a partition quiesces during a direct write, or
 // starts one while its file is being cut.
 func TestReusedFilesOutliveCrashes(t *testing.T) {
+	testenv.Long(t)
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		_, _, d, _ := steadyShard(t, steadySpec(), 1)

@@ -181,6 +181,7 @@ func TestQuiescedGroupsFailOver(t *testing.T) {
 
 // A pause below the election timeout causes no election, although the groups wake in turn and that node is slow.
 func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
+	testenv.Long(t)
 	c := newIdleCluster(t, 3*resumedMax)
 	c.stopped[0] = true
 	c.run(idleElection * 2 / 3)
@@ -199,6 +200,7 @@ func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
 
 // Without a quorum, most groups stay asleep and only stop serving reads. All of them recover when the quorum is back.
 func TestGroupsWithoutAQuorumDoNotAllWake(t *testing.T) {
+	testenv.Long(t)
 	c := newIdleCluster(t, 2*resumedMax)
 	c.lost = func(*vsr.Message) bool { return true }
 	c.run(5 * idleElection)

@@ -29,7 +29,7 @@ func play(out io.Writer, seeds, faults string) error {
 	if _, err := fmt.Sscanf(seeds, "%d..%d", &from, &to); err != nil {
 		return fmt.Errorf("-play %q: want A..B: %w", seeds, err)
 	}
-	sim.TuneCollector()
+	sim.TuneGC()
 	runtime.GOMAXPROCS(1) // the simulator has one goroutine, and other jobs need the other CPUs
 	for seed := from; seed <= to; seed++ {
 		fmt.Fprintf(out, "begins %d\n", seed)

@@ -82,7 +82,7 @@ func launch(t testing.TB, d disk.Disk, changes []func(*config.Config)) func() *N
 	c.TakeFreePorts()
 	c.QUIC.Enabled, c.WebSocket.Enabled = false, false
 	c.Root.Username, c.Root.Password = auth.WellKnown, auth.WellKnown
-	c.WAL.FileSize, c.WAL.Limit = 4<<20, 32<<20
+	c.WAL.FileSize, c.WAL.Limit = 1<<20, 32<<20
 	for _, change := range changes {
 		change(&c)
 	}

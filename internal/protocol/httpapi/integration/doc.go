@@ -1,3 +1,3 @@
-// Package integration tests package httpapi through whole nodes. Beside that package's own tests, these would make Go
-// compile the node once more.
+// Package integration tests the packages httpapi, console and mcp through whole nodes. Beside their own tests, these would
+// make Go compile the node once more, and link it for each.
 package integration

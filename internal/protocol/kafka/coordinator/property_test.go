@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/testenv"
 )
 
 // player is a client of either protocol.
@@ -51,7 +53,7 @@ func play[P player](r *rig, rng *rand.Rand, players []P, check func()) {
 }
 
 func eachSeed(t *testing.T, run func(*rig, *rand.Rand)) {
-	for seed := range uint64(100) {
+	for seed := range testenv.Rounds(t, uint64(100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { run(newRig(t), rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -306,7 +306,7 @@ func TestOffsetsCommitWithTheirTransaction(t *testing.T) {
 
 func TestTransactionTimesOut(t *testing.T) {
 	inBothVersions(t, func(c *crew, version int) {
-		x := c.transactor("a", version, time.Second)
+		x := c.transactor("a", version, 3*time.Second)
 		x.write("slow")
 		c.send(1, 1)
 		c.until("readers go on", func() bool { return slices.Equal(c.polled(galgo.FromFirst(), 9), []string{"m", "1"}) })

@@ -101,7 +101,7 @@ type Conn struct {
 // longer one, tests would not notice that only this has happened.
 const responseTimeout = 55 * time.Second
 
-// Dial opens a connection. Each request and each response on it may take up to responseTimeout.
+// Dial opens a connection. A response must be read within responseTimeout of the last request.
 func (n *Node) Dial() *Conn {
 	n.t.Helper()
 	c, err := net.Dial("tcp", n.Addr)
@@ -122,7 +122,6 @@ func (c *Conn) Send(q kmsg.Request) (receive func() kmsg.Response) {
 	c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, q, id)) // an error shows when reading
 	return func() kmsg.Response {
 		c.t.Helper()
-		c.SetReadDeadline(time.Now().Add(responseTimeout))
 		var head struct{ Size, ID int32 }
 		if err := binary.Read(c, binary.BigEndian, &head); os.IsTimeout(err) {
 			c.t.Fatal(err)

@@ -135,7 +135,7 @@ func TestListsAndRightsFollowTheUser(t *testing.T) {
 func TestConfigHasNoSecret(t *testing.T) {
 	const secret = "hunter2hunter2hunter2hunter2hunter2"
 	n := start(t, func(c *config.Config) { c.Cluster.Auth.SharedSecret = secret })
-	a := n.Do("GET /v1/config", "").Want(200, `{"key":"wal.file_size","value":"4 MiB"}`, `shared_secret","value":"******"`, `password","value":"******"`)
+	a := n.Do("GET /v1/config", "").Want(200, `{"key":"wal.file_size","value":"1 MiB"}`, `shared_secret","value":"******"`, `password","value":"******"`)
 	equal(t, "the secret is shown", strings.Contains(a.Body, secret), false)
 }
 

@@ -1,4 +1,4 @@
-package console_test
+package integration
 
 import (
 	"io/fs"
@@ -11,9 +11,9 @@ import (
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
-func TestFiles(t *testing.T) {
+func TestConsoleFiles(t *testing.T) {
 	n := apitest.Start(t).With("")
-	err := fs.WalkDir(os.DirFS("web"), ".", func(name string, entry fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS("../console/web"), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
@@ -43,7 +43,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestOff(t *testing.T) {
+func TestConsoleOff(t *testing.T) {
 	n := apitest.Start(t, func(c *config.Config) { c.HTTP.Console = "off" }).With("")
 	for _, path := range []string{"/", "/ui", "/console/main.js"} {
 		n.Do("GET "+path, "").Want(http.StatusNotFound, "http.console")
