@@ -17,7 +17,7 @@ PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 TESTS ?= ./test ./internal/sim ./...
 TEST_SEED ?= 1
 # The same KEY chooses the same sample of mutations and clients.
-KEY ?= $(or $(call git,rev-parse HEAD),none)
+export KEY ?= $(or $(call git,rev-parse HEAD),none)
 
 # Every target compiles with the same flags, because Go's cache shares a package only then. Debug information takes time
 # to write, and stack traces and profiles do not need it.
@@ -62,7 +62,7 @@ NO_RACE += $(if $(filter -short,$(RACE_FLAGS)),allocator compaction shard/data o
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# Scripts read these values.
+# These print a value for scripts.
 .PHONY: toolchain earlier
 toolchain:
 	@echo $(TOOLCHAIN)
@@ -107,7 +107,7 @@ test: ## tests of every feature, without the long ones; TESTS=./internal/vsr sel
 
 .PHONY: test-all
 test-all: ## all tests; TEST_SEED (1) chooses what is random
-	@$(SUMMARIZE) $(GO_TEST) $(TESTS)
+	@$(SUMMARIZE) $(GO_TEST) -short=false $(TESTS)
 
 .PHONY: test-bench
 test-bench: ## tests of the module bench
@@ -125,7 +125,7 @@ lint: fmt vet staticcheck staticcheck-bench ## all static checks
 
 .PHONY: fmt
 fmt: ## fail if gofmt would change a file
-	@unformatted="$$(gofmt -l .)"; \
+	@unformatted="$$(gofmt -l .)" || exit; \
 	if [ -n "$$unformatted" ]; then echo "run gofmt -w on:" $$unformatted >&2; exit 1; fi
 
 # bench is a separate module, so ./... does not include it. It builds only for Linux.
@@ -189,8 +189,8 @@ upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade,
 	@git cat-file -e $(EARLIER) || { echo 'the upgrade builds commit $(EARLIER): use a clone with history, or run git fetch --unshallow' >&2; exit 1; }
 	rm -rf bin/earlier && mkdir -p bin/earlier
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
-		$(LESS_GC) $(GO) -C "$$source" build -o $(CURDIR)/bin/earlier/galgo ./cmd/galgo
-	TEST_EARLIER_RELEASE=$(CURDIR)/bin/earlier/galgo $(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
+		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/galgo" ./cmd/galgo
+	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/galgo" $(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out
@@ -210,7 +210,7 @@ kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and 
 
 .PHONY: sample-clients
 sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
-	@$(GO) run ./test/clients -sample '$(KEY)'
+	@$(GO) run ./test/clients -sample "$$KEY"
 
 test/console/node_modules/.package-lock.json: test/console/package-lock.json
 	cd test/console && npm ci --ignore-scripts --no-audit --no-fund
@@ -238,4 +238,4 @@ mutations: ## remove one rule at a time from galgo; the simulator must detect ea
 
 .PHONY: sample-mutations
 sample-mutations: ## four mutations, chosen by KEY (the commit)
-	$(GO) run ./internal/sim/mutate -sample 4 -key '$(KEY)'
+	$(GO) run ./internal/sim/mutate -sample 4 -key "$$KEY"

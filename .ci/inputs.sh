@@ -1,9 +1,20 @@
 # shellcheck shell=bash
 # Tells which inputs of a check have changed. A record has the hashes of the files with which a check last passed on this
 # machine. The record NAME has the inputs of that check, and all-NAME has the whole tree of its last pass with --all.
-# The file failed-NAME exists from a failure of that check until it passes.
 
 records=$cache/passed
+# These have a file for each check that has failed and not passed since: on this machine, and in this clone. A pass in another
+# clone does not clear the second, because the cause may lie outside the inputs.
+any_failures=$cache/failed
+failures=$any_failures/$(pwd -P | sha256sum | cut -c -16)
+
+# Without this, a failure could not remove the record that excuses the check in the next run.
+prepare_records() {
+	if ! { mkdir -p "$records" "$failures" && date >"$records/.probe" && date >"$failures/.probe"; }; then
+		echo ".ci/run: cannot keep its records in $cache; make that writable, or set XDG_CACHE_HOME" >&2
+		return 1
+	fi
+}
 
 # Runs a command of git on the files of a record. In a pathspec, * matches no slash.
 git_on_inputs() {
@@ -38,7 +49,7 @@ hash_inputs() {
 
 # Prints the files of a record that were changed, added or removed. Fails if that cannot be told.
 changed_inputs() {
-	if [ ! -s "$work/$1.hashes" ] || [ -e "$records/failed-$1" ]; then return 1; fi
+	if [ ! -s "$work/$1.hashes" ] || [ -e "$failures/${1#all-}" ] || [ -e "$any_failures/${1#all-}" ]; then return 1; fi
 	if [ -n "$since" ]; then
 		git_on_inputs "$1" diff --name-only --no-renames "$since" && git_on_inputs "$1" ls-files --others --exclude-standard
 	else
@@ -62,9 +73,9 @@ is_unchanged() {
 # tests, or if it rests on the word of --since.
 remember_pass() {
 	local record
-	rm -f "$records/failed-$1"
-	if [ ${#lacking[@]} != 0 ] || [ -n "$since" ]; then return; fi
-	mkdir -p "$records"
+	if [ ${#lacking[@]} != 0 ]; then return; fi
+	rm -f "$failures/$1" "$any_failures/$1"
+	if [ -n "$since" ]; then return; fi
 	for record in $(records_of "$1"); do
 		if hashes_of "$record" | cmp -s - "$work/$record.hashes"; then cp "$work/$record.hashes" "$records/$record"; fi
 	done
@@ -72,9 +83,8 @@ remember_pass() {
 
 # After a failure, neither an earlier pass nor --since excuses a check or a part of it.
 remember_failure() {
-	mkdir -p "$records"
 	rm -f "$records/$1" "$records/all-$1"
-	touch "$records/failed-$1"
+	touch "$failures/$1" "$any_failures/$1"
 }
 
 # Sets the seed of --all. A resumed run keeps its seed, so that a failure cannot vanish with another. The passes of
@@ -85,7 +95,6 @@ choose_seed() {
 	if $resume; then seed=${seed:-$last}; fi
 	seed=${seed:-$((RANDOM * 30000 + RANDOM + 2))}
 	if [ "$seed" != "$last" ]; then
-		mkdir -p "$records"
 		rm -f "$records"/all-*
 		echo "$seed" >"$records/seed"
 	fi

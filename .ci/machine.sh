@@ -59,7 +59,7 @@ needed_programs() {
 
 require_programs() {
 	local program missing=()
-	for program in $(needed_programs); do has "$program" || missing+=("$program"); done
+	for program in go $(needed_programs); do has "$program" || missing+=("$program"); done
 	if [ ${#missing[@]} != 0 ]; then
 		echo "The checks need ${missing[*]}. Put them on the PATH, or run this as root on Debian with micromamba, which installs them." >&2
 		return 1

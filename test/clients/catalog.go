@@ -82,6 +82,9 @@ func choose(names, transports []string) (chosen []*published, err error) {
 	var folders, wanted, unwanted []string
 	for _, name := range names {
 		if rest, minus := strings.CutPrefix(name, "-"); minus {
+			if rest == "" || !slices.ContainsFunc(catalog(), func(c *published) bool { return c.isCalled(rest) }) {
+				return nil, fmt.Errorf("%q names no client to leave out", name)
+			}
 			unwanted = append(unwanted, rest)
 		} else {
 			wanted = append(wanted, name)

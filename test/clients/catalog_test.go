@@ -18,6 +18,7 @@ func TestChoose(t *testing.T) {
 		{"", "quic", "python-0.9.0: quic; rust-0.11.1-edge.9: quic; rust-0.11.0: quic; rust-0.10.0: quic; "},
 		{"all-iggy,-rust", "quic,sasl", "python-0.9.0: quic; "},
 		{"-all-kafka,-rust", "quic,sasl", "python-0.9.0: quic; "},
+		{"all-iggy,-nodee", "tcp", `"-nodee" names no client`},
 		{"all-kafka", "quic", `no client begins with "all-kafka"`},
 		{"python-0.8,pyton", "tcp", `no client begins with "pyton"`},
 		{"go", "ws", `no client begins with "go" and has one of the transports ws`},

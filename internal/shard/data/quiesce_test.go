@@ -181,7 +181,6 @@ func TestQuiescedGroupsFailOver(t *testing.T) {
 
 // A pause below the election timeout causes no election, although the groups wake in turn and that node is slow.
 func TestQuiescedGroupsOutlastAShortPause(t *testing.T) {
-	testenv.Long(t)
 	c := newIdleCluster(t, 3*resumedMax)
 	c.stopped[0] = true
 	c.run(idleElection * 2 / 3)
