@@ -4,7 +4,8 @@ FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= 8
 CHAOSMODE ?= fixed
-EARLIER ?= 752f789
+# The releases from which a cluster can be upgraded node by node.
+EARLIER ?= 752f789 6c9edd1
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
@@ -67,7 +68,7 @@ help: ## list the targets
 toolchain:
 	@echo $(TOOLCHAIN)
 earlier:
-	@echo $(EARLIER)
+	@echo $(lastword $(EARLIER))
 
 .PHONY: build
 build: ## one static binary: bin/galgo
@@ -185,12 +186,14 @@ replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in RE
 
 # This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
 .PHONY: upgrade
-upgrade: ## a rolling upgrade from the commit EARLIER under load, the downgrade, raising the level, growing, and checkpoint transfers between the two
-	@git cat-file -e $(EARLIER) || { echo 'the upgrade builds commit $(EARLIER): use a clone with history, or run git fetch --unshallow' >&2; exit 1; }
-	rm -rf bin/earlier && mkdir -p bin/earlier
-	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $(EARLIER) | tar -x -C "$$source"; \
-		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/galgo" ./cmd/galgo
-	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/galgo" $(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade$$|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
+upgrade: $(EARLIER:%=upgrade-from/%) ## a rolling upgrade from each commit of EARLIER under load, the downgrade, raising the level, growing, and checkpoint transfers between the two
+
+upgrade-from/%:
+	@git cat-file -e $* || { echo 'the upgrade builds commit $*: use a clone with history, or run git fetch --unshallow' >&2; exit 1; }
+	rm -rf bin/earlier/$* && mkdir -p bin/earlier/$*
+	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -x -C "$$source"; \
+		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/$*/galgo" ./cmd/galgo
+	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" $(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

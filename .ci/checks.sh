@@ -13,7 +13,7 @@ declare -A inputs=(
 	[console]='test/console internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
 	[chart]='dist/helm dist/kubernetes dist/image docs/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
 		internal/config internal/node'
-	[upgrade]='test/upgrade_* test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
+	[upgrade]='test/upgrade_* test/growth_test.go test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
 		dist/helm client/*.go internal/batch internal/cluster
 		internal/codec internal/engine internal/membership internal/metadata internal/node internal/partition internal/replica
 		internal/shard internal/storage internal/vsr'

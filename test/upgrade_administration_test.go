@@ -12,20 +12,19 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Without an earlier release, node 0 is one of this release that holds the level back.
+// Node 0 holds the level back. It runs the earlier release, if there is one.
 func TestAdministrationInAMixedCluster(t *testing.T) {
 	t.Parallel()
 	r, ctx, app := newRelease(t, 3), t.Context(), galgo.NamedID("app")
 	old, env := r.fleet[0], r.fleet[0].env
-	if old.binary = earlierRelease; earlierRelease == "" {
-		old.env = append(env[:len(env):len(env)], "GALGO_CLUSTER_LEVEL_MAX=2")
-	}
+	old.binary, old.env = earlierRelease, append(env[:len(env):len(env)], heldAtLevel2)
+	knowsLevels := earlierKnowsLevels(t)
 	r.start()
 	_, err := r.dial(1).CreateUser(ctx, client.UserSpec{Name: "app", Password: "secret"})
 	r.check(err)
 	for i, s := range r.fleet {
 		want := "level 3"
-		if s.binary != "" {
+		if s == old && !knowsLevels {
 			want = "too old"
 		}
 		c := s.dial()
@@ -41,7 +40,7 @@ func TestAdministrationInAMixedCluster(t *testing.T) {
 	c := r.fleet[1].dial()
 	until(t, "the nodes of this release report their connections", func() bool {
 		_, nodes, err := c.Admin().Connections(ctx, true)
-		return err == nil && nodes[0].Answered == (earlierRelease == "") && nodes[1].Answered && nodes[2].Answered
+		return err == nil && nodes[0].Answered == knowsLevels && nodes[1].Answered && nodes[2].Answered
 	})
 
 	old.stop()

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -23,8 +22,23 @@ import (
 	"galgo/internal/testenv"
 )
 
-// earlierRelease is the binary of the release before this one, which `make upgrade` builds; "" if there is none.
+// earlierRelease is the binary of an earlier release, which `make upgrade` builds; "" if there is none.
 var earlierRelease = os.Getenv("TEST_EARLIER_RELEASE")
+
+// The release of level 2 does not know this setting, and ignores it only with this prefix.
+const heldAtLevel2 = "IGGY_CLUSTER_LEVEL_MAX=2"
+
+const levelMax = int(schema.LevelMax)
+
+// earlierKnowsLevels reports whether the earlier release has level 3 or more. Without one, this release stands in for it.
+func earlierKnowsLevels(t *testing.T) bool {
+	if earlierRelease == "" {
+		return true
+	}
+	help, err := exec.Command(earlierRelease, "cluster", "--help").Output()
+	check(t, err)
+	return strings.Contains(string(help), "\n  upgrade ")
+}
 
 // release is a cluster, or a single server, with Kafka's protocol and small files.
 type release struct {
@@ -168,66 +182,31 @@ func (r *release) wantFilled(name string) {
 	}
 }
 
-// awaitHighestLevel waits until every node has it, and checks that the raise has removed the right on the deleted topic.
-func (r *release) awaitHighestLevel(user string) {
+// awaitLevel waits until every node has it, and checks that the raise has removed the right on the deleted topic.
+func (r *release) awaitLevel(level int, user string) {
 	for i, s := range r.fleet {
 		c := s.dial()
-		until(r.t, fmt.Sprintf("node %d has the highest level", i), func() bool { l, _ := c.Level(r.t.Context()); return l.Level == int(schema.LevelMax) })
+		until(r.t, fmt.Sprintf("node %d has level %d", i, level), func() bool { l, _ := c.Level(r.t.Context()); return l.Level == level })
 		if u, err := c.User(r.t.Context(), galgo.NamedID(user)); err != nil || len(u.Permissions.Streams[0].Topics) != 1 {
 			r.t.Errorf("node %d: user %s has %+v, %v; want a right on one topic", i, user, u.Permissions, err)
 		}
 	}
 }
 
-var directoriesOfLevel2 = map[string]int{"single": 1, "cluster": 3}
-
-// The directories in testdata/level-2 are of commit 752f789, written by TestWriteDataOfTheEarlierRelease.
-func TestDataOfLevel2(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	for name, size := range directoriesOfLevel2 {
-		t.Run(name, func(t *testing.T) {
-			r, root := newRelease(t, size), unpack(t, "testdata/level-2/"+name+".tar.gz")
-			for i, s := range r.fleet {
-				s.dir = filepath.Join(root, fmt.Sprint("n", i))
-			}
-			for range 2 { // the second start replays the raise
-				r.start()
-				r.awaitHighestLevel("saved")
-				r.wantFilled("saved")
-				r.wantFilled("logged")
-				r.killAndVerify(t)
-			}
-		})
-	}
-}
-
-// TestWriteDataOfTheEarlierRelease writes the archives into the directory TEST_WRITE_DATA. The stream "saved" is in
-// the checkpoints, and "logged" in the logs of the killed nodes.
-func TestWriteDataOfTheEarlierRelease(t *testing.T) {
-	target := os.Getenv("TEST_WRITE_DATA")
-	if target == "" || earlierRelease == "" {
-		t.Skip("needs TEST_WRITE_DATA and TEST_EARLIER_RELEASE")
-	}
-	for name, size := range directoriesOfLevel2 {
-		r, root := newRelease(t, size), t.TempDir()
-		for i, s := range r.fleet {
-			s.dir, s.binary = filepath.Join(root, fmt.Sprint("n", i)), earlierRelease
-		}
-		r.start()
-		r.fill("saved")
-		for _, s := range r.fleet {
-			s.stop()
-		}
-		r.start()
-		r.fill("logged")
-		for _, s := range r.fleet {
+// roll restarts one node after another under load. It calls change while a node is down, and after when the cluster is
+// well again.
+func (r *release) roll(l *load, change, after func(node int)) {
+	for i, s := range r.fleet {
+		l.awaitMore(100)
+		if i == 1 { // the downgrade does not depend on an orderly stop
 			s.kill()
+		} else if status := s.stop(); status != 0 {
+			r.t.Fatalf("node %d ends with status %d\n%s", i, status, s.output)
 		}
-		pack := exec.Command("tar", "-czf", filepath.Join(target, name+".tar.gz"), "--owner=0", "--group=0", "--exclude=runtime", "-C", root, ".")
-		if out, err := pack.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
+		change(i)
+		s.start()
+		until(r.t, "the cluster is well", func() bool { _, status := r.status(); return status == 0 })
+		after(i)
 	}
 }
 
@@ -236,17 +215,12 @@ func TestWriteDataOfTheEarlierRelease(t *testing.T) {
 func TestRollingUpgrade(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	const held = "GALGO_CLUSTER_LEVEL_MAX=2"
 	r := newRelease(t, 3)
 	base := make([][]string, len(r.fleet))
 	use := func(i int, program string, env ...string) {
 		r.fleet[i].binary, r.fleet[i].env = program, slices.Concat(base[i], env)
 	}
-	earlier := func(i int) {
-		if use(i, earlierRelease); earlierRelease == "" {
-			use(i, "", held)
-		}
-	}
+	earlier := func(i int) { use(i, earlierRelease, heldAtLevel2) }
 	for i, s := range r.fleet {
 		base[i] = s.env
 		earlier(i)
@@ -255,36 +229,22 @@ func TestRollingUpgrade(t *testing.T) {
 	r.fill("before")
 	createTopic(t, r.dial(0), 2)
 	load := r.producers(t)
-	roll := func(change func(int), after func(int)) {
-		for i, s := range r.fleet {
-			load.awaitMore(100)
-			if i == 1 { // the downgrade does not depend on an orderly stop
-				s.kill()
-			} else if status := s.stop(); status != 0 {
-				t.Fatalf("node %d ends with status %d\n%s", i, status, s.output)
-			}
-			change(i)
-			s.start()
-			until(t, "the cluster is well", func() bool { _, status := r.status(); return status == 0 })
-			after(i)
-		}
-	}
 	wantStatus := func(text string) {
 		if out, _ := r.status(); !strings.Contains(out, text) {
 			t.Errorf("galgo cluster status lacks %q:\n%s", text, out)
 		}
 	}
 
-	roll(func(i int) { use(i, "", held) }, func(i int) { r.fill(fmt.Sprint("mixed", i)) })
+	r.roll(load, func(i int) { use(i, "", "GALGO_CLUSTER_LEVEL_MAX=2") }, func(i int) { r.fill(fmt.Sprint("mixed", i)) })
 	wantStatus("level 2 of 3\nn0 keeps the level from being raised: its cluster.level_max is 2")
-	roll(earlier, func(i int) { r.wantFilled(fmt.Sprint("mixed", i)) })
-	roll(func(i int) { use(i, "") }, func(i int) {
+	r.roll(load, earlier, func(i int) { r.wantFilled(fmt.Sprint("mixed", i)) })
+	r.roll(load, func(i int) { use(i, "") }, func(i int) {
 		if i < len(r.fleet)-1 {
 			wantStatus("level 2 of 3\n")
 			wantStatus("n2 keeps the level from being raised")
 		}
 	})
-	r.awaitHighestLevel("before")
+	r.awaitLevel(levelMax, "before")
 	wantStatus("level 3 of 3, cluster id ")
 	load.awaitMore(100)
 	load.end()
@@ -307,20 +267,55 @@ func TestRollingUpgrade(t *testing.T) {
 	r.killAndVerify(t)
 }
 
+// Two releases that share a level take turns in a cluster under load, and each reads what the other has stored.
+func TestRollingUpgradeWithinALevel(t *testing.T) {
+	if earlierRelease == "" {
+		t.Skip("needs TEST_EARLIER_RELEASE")
+	} else if !earlierKnowsLevels(t) {
+		t.Skip("the earlier release has only level 2")
+	}
+	t.Parallel()
+	for _, level := range []int{3, 4} {
+		t.Run(fmt.Sprint(level), func(t *testing.T) {
+			t.Parallel()
+			r := newRelease(t, 3)
+			for _, s := range r.fleet {
+				s.binary, s.env = earlierRelease, append(s.env, forLevel3...)
+			}
+			r.start()
+			r.commands().eventually(0, "cluster status", "level 3 of")
+			if level == 4 {
+				r.commands().eventually(0, "cluster upgrade", "level 4")
+			}
+			r.fillLevel3("before")
+			createTopic(t, r.dial(0), 2)
+			load := r.producers(t)
+			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(i int) { r.fillLevel3(fmt.Sprint("mixed", i)) })
+			r.wantLevel3("before", 0)
+			r.roll(load, func(i int) { r.fleet[i].binary = earlierRelease }, func(i int) { r.wantLevel3(fmt.Sprint("mixed", i), 0) })
+			r.wantLevel3("before", 1)
+			r.awaitLevel(level, "before")
+			load.end()
+			r.verify(load)
+			r.killAndVerify(t)
+		})
+	}
+}
+
 // The earlier release opens a directory whose number of shards this one has changed, with ops in the logs and in checkpoints.
 func TestDowngradeAfterAChangeOfShards(t *testing.T) {
 	if earlierRelease == "" {
 		t.Skip("needs TEST_EARLIER_RELEASE; see make upgrade")
 	}
 	t.Parallel()
-	for _, size := range directoriesOfLevel2 {
+	for _, size := range []int{1, 3} {
 		r := newRelease(t, size)
 		restart := func(program, shards string, end func(*server)) {
 			for _, s := range r.fleet {
 				if s.cmd != nil {
 					end(s)
 				}
-				s.binary, s.env = program, append(s.env, "GALGO_SYSTEM_SHARDS="+shards, "IGGY_CLUSTER_LEVEL_MAX=2")
+				s.binary, s.env = program, append(s.env, "GALGO_SYSTEM_SHARDS="+shards, heldAtLevel2)
 			}
 			r.start()
 		}
@@ -336,7 +331,8 @@ func TestDowngradeAfterAChangeOfShards(t *testing.T) {
 	}
 }
 
+// commands runs galgo's commands against the nodes.
+func (r *release) commands() *elastic { return &elastic{t: r.t, nodes: r.fleet} }
+
 // status runs galgo cluster status.
-func (r *release) status() (output string, status int) {
-	return run(r.t, os.Environ(), "--tcp-server-address", r.fleet[0].address, "--username", "iggy", "--password", "iggy", "cluster", "status")
-}
+func (r *release) status() (output string, status int) { return r.commands().run(0, "cluster status") }
