@@ -21,7 +21,7 @@ type Level int32
 
 const (
 	Ample Level = iota
-	// Low is a warning, and has no other effect.
+	// Low is a warning. Segments are no longer allocated ahead, and compaction runs at full speed.
 	Low
 	// Full means that the free space is below the watermark. The node proposes no messages.
 	Full

@@ -184,3 +184,18 @@ func TestWritesDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+// A reserve that wants to grow must not keep sends waiting for more than it has spent.
+func TestQuotaWithRoomOnlyForWhatWasSpent(t *testing.T) {
+	r := newRig(t)
+	r.quota = true
+	r.raw.LeaveFree(3 << 20)
+	r.write("groups/1/0.log", 3<<20)
+	if r.Tend(); r.Level() != Critical {
+		t.Fatalf("level %d with the reserve in use", r.Level())
+	}
+	r.raw.LeaveFree(1 << 20)
+	if r.Tend(); r.Level() != Ample {
+		t.Errorf("level %d; the reserve has %d of %d bytes", r.Level(), r.reserve.held.Load(), r.reserve.peak.Load())
+	}
+}

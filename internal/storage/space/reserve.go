@@ -70,7 +70,10 @@ func (r *reserve) fill(floor, size, free, watermark int64) bool {
 	defer r.mu.Unlock()
 	r.load()
 	held, peak := r.held.Load(), r.peak.Load()
-	lacking := max(size, peak) - held
+	lacking := size - held
+	if held < peak { // Sends wait for these bytes, and a quota may have room for no more.
+		lacking = peak - held
+	}
 	n := max(min(lacking, free-watermark*3/4), min(min(floor, peak)-held, free-slack))
 	if !r.loaded || n <= 0 || n < slack && held+n != peak {
 		return false
