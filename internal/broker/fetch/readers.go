@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -27,6 +28,9 @@ type Readers struct {
 
 	turn   *semaphore.Weighted // one search runs at a time
 	rested time.Time           // when the next search may run; guarded by turn
+	// Only one search of a user waits for the turn, so users take turns however many searches each has. User ids are small
+	// and reused, which bounds the map.
+	users sync.Map // user id -> *semaphore.Weighted
 }
 
 // NewReaders must be called only once for a node.
@@ -56,14 +60,9 @@ func (rs *Readers) release(charge int64) {
 }
 
 // paced runs a round of a search when the search's turn comes, unless ctx ends first.
-func (rs *Readers) paced(ctx context.Context, round func(*searchTurn)) {
-	if !rs.turn.TryAcquire(1) {
-		done := rs.cfg.Limits.Wait("http_search")
-		err := rs.turn.Acquire(ctx, 1)
-		done()
-		if err != nil {
-			return
-		}
+func (rs *Readers) paced(ctx context.Context, user uint32, round func(*searchTurn)) {
+	if !rs.turn.TryAcquire(1) && !rs.awaitTurn(ctx, user) {
+		return
 	}
 	if !clock.Sleep(ctx, rs.cfg.Clock, rs.rested.Sub(rs.cfg.Clock.Now())) {
 		rs.turn.Release(1)
@@ -72,6 +71,17 @@ func (rs *Readers) paced(ctx context.Context, round func(*searchTurn)) {
 	turn := &searchTurn{all: rs, begun: rs.cfg.Clock.Now()}
 	defer turn.end()
 	round(turn)
+}
+
+func (rs *Readers) awaitTurn(ctx context.Context, user uint32) bool {
+	defer rs.cfg.Limits.Wait("http_search")()
+	entry, _ := rs.users.LoadOrStore(user, semaphore.NewWeighted(1))
+	own := entry.(*semaphore.Weighted)
+	if own.Acquire(ctx, 1) != nil {
+		return false
+	}
+	defer own.Release(1)
+	return rs.turn.Acquire(ctx, 1) == nil
 }
 
 // searchTurn is the turn of one round of a search.

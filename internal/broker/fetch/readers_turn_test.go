@@ -1,26 +1,47 @@
 package fetch
 
 import (
+	"log/slog"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/sync/semaphore"
 
+	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
 )
 
 func TestASearchThatWaitsLetsOthersRun(t *testing.T) {
 	rs := &Readers{cfg: &Config{Clock: clock.System{}}, turn: semaphore.NewWeighted(1)}
 	ran := false
-	rs.paced(t.Context(), func(turn *searchTurn) {
+	rs.paced(t.Context(), 0, func(turn *searchTurn) {
 		if rs.turn.TryAcquire(1) {
 			t.Fatal("two searches have the turn")
 		}
 		r := &Reader{turn: turn}
 		r.EndTurn()
 		r.EndTurn()
-		rs.paced(t.Context(), func(*searchTurn) { ran = true })
+		rs.paced(t.Context(), 0, func(*searchTurn) { ran = true })
 	})
 	if !ran || !rs.turn.TryAcquire(1) {
 		t.Errorf("the other search has run: %t; or the turn is still taken", ran)
 	}
+}
+
+func TestUsersTakeTurnsAtSearching(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cfg := &Config{Clock: clock.System{}, Limits: limits.New(slog.New(slog.DiscardHandler), clock.System{})}
+		rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1)}
+		var order []uint32
+		rs.paced(t.Context(), 1, func(*searchTurn) {
+			for _, user := range []uint32{1, 1, 1, 2} {
+				go rs.paced(t.Context(), user, func(*searchTurn) { order = append(order, user) })
+				synctest.Wait()
+			}
+		})
+		if synctest.Wait(); !slices.Equal(order, []uint32{1, 2, 1, 1}) {
+			t.Errorf("the users have searched in the order %v", order)
+		}
+	})
 }
