@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"galgo/internal/batch"
 	"galgo/internal/record"
@@ -50,6 +51,9 @@ func (p *Pool) Append(dst []byte, b batch.Batch, want Selection) (_ []byte, mess
 	return dst, messages, err
 }
 
+// spareBuffers serves the readers that have no Pool.
+var spareBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // withBody calls read with the decompressed body of a batch, which may lack the messages before an offset. If the body is
 // cut, read must fail and leave no result unless it has found all that it wants; it is then called again with the whole
 // body. That is cached if read has used it only in part.
@@ -59,9 +63,10 @@ func (p *Pool) withBody(b batch.Batch, group, offset uint64, read func(body) (in
 		return err
 	}
 	if p == nil {
-		plain, err := decompress(nil, b)
-		if err == nil {
-			_, err = read(bodyOf(b, plain))
+		buffer := spareBuffers.Get().(*[]byte)
+		defer spareBuffers.Put(buffer)
+		if *buffer, err = decompress((*buffer)[:0], b); err == nil {
+			_, err = read(bodyOf(b, *buffer))
 		}
 		return err
 	}

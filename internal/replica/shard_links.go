@@ -24,6 +24,7 @@ type shardLinks struct {
 	beat   uint64
 	nodes  []peerNode         // by node id
 	all    []*shardLink       // of all nodes, oldest first
+	known  int                // no node from this id on has been heard or probed
 	silent membership.NodeSet // the nodes that have sent nothing for an election timeout
 }
 
@@ -57,10 +58,15 @@ func newShardLinks(cfg *HostConfig, now *uint64) shardLinks {
 	return shardLinks{cfg: cfg, now: now, timeout: uint64(cfg.Timing.Election()), interval: uint64(cfg.Timing.Heartbeat()), nodes: make([]peerNode, membership.NodesMax)}
 }
 
+func (s *shardLinks) node(id membership.NodeID) *peerNode {
+	s.known = max(s.known, int(id)+1)
+	return &s.nodes[id]
+}
+
 // heard records a valid message of any kind, and reports whether it is from the current process of its node. A new
 // process has forgotten all agreements, and may run another release or another number of shards.
 func (s *shardLinks) heard(m *membership.Frame) bool {
-	n := &s.nodes[m.From()]
+	n := s.node(m.From())
 	if m.Boot < n.boot {
 		return false
 	}
@@ -81,7 +87,7 @@ func (s *shardLinks) heard(m *membership.Frame) bool {
 // linkOf returns the link to the shard that has a group on another node, if that shard is heard. Otherwise it returns
 // nil, and makes sure that the shard gets a heartbeat.
 func (s *shardLinks) linkOf(node membership.NodeID, id vsr.GroupID) *shardLink {
-	n := &s.nodes[node]
+	n := s.node(node)
 	if len(n.links) == 0 {
 		if !n.probed {
 			n.probed = true
@@ -108,12 +114,14 @@ func (s *shardLinks) link(node membership.NodeID, shard uint32) *shardLink {
 // tick ends the agreements with shards that have been silent for an election timeout, and sends heartbeats if they are
 // due.
 func (s *shardLinks) tick(due bool) {
-	s.silent = membership.NodeSet{}
-	for i := range s.nodes {
+	if *s.now >= s.timeout {
+		s.silent = membership.Everyone
+	}
+	for i := range s.known {
 		n := &s.nodes[i]
 		n.probed = n.probed && !due
-		if *s.now-n.heardAt >= s.timeout {
-			s.silent = s.silent.With(membership.NodeID(i))
+		if *s.now-n.heardAt < s.timeout {
+			s.silent = s.silent.Without(membership.NodeID(i))
 		}
 	}
 	for _, l := range s.all {

@@ -16,11 +16,19 @@ import (
 // message would have said the same.
 type contacts struct {
 	w       *world
-	sent    map[heartbeatID][]replica.Status // the groups of the sender that were in contact with their view
-	newest  map[heartbeatSource]uint64       // the highest heartbeat number that has arrived
+	sent    map[heartbeatID][]vouched  // the groups of the sender that were in contact with their view
+	newest  map[heartbeatSource]uint64 // the highest heartbeat number that has arrived
 	heard   map[groupInProcess]*heardBy
 	leading map[groupInProcess]int64 // monotonic time of the metadata primary's last heartbeat
 	active  int64                    // time of the last heartbeat of any partition group, or of the last step of a view change
+}
+
+// vouched is a group for which the heartbeat of a shard stands, as its sender had it.
+type vouched struct {
+	group   vsr.GroupID
+	term    vsr.Term
+	head    vsr.Op
+	primary bool
 }
 
 type heartbeatID struct {
@@ -45,7 +53,7 @@ type heardBy struct {
 
 func newContacts(w *world) *contacts {
 	return &contacts{
-		w: w, sent: map[heartbeatID][]replica.Status{}, newest: map[heartbeatSource]uint64{},
+		w: w, sent: map[heartbeatID][]vouched{}, newest: map[heartbeatSource]uint64{},
 		heard: map[groupInProcess]*heardBy{}, leading: map[groupInProcess]int64{},
 	}
 }
@@ -53,10 +61,10 @@ func newContacts(w *world) *contacts {
 func (c *contacts) sends(n *node, m *membership.Frame) {
 	switch {
 	case m.Kind == vsr.MessageShardHeartbeat:
-		groups := make([]replica.Status, 0, len(c.w.checks.seen[n.id])/max(n.shards, 1))
+		groups := make([]vouched, 0, len(c.w.checks.seen[n.id])/max(n.shards, 1))
 		for id, s := range c.w.checks.seen[n.id] { // order-free: each group is checked by itself
 			if s.Led && n.loopOf(id) == 1+int(m.Link.Shard) {
-				groups = append(groups, s)
+				groups = append(groups, vouched{s.Group, s.State.Term(), s.Head, s.Primary})
 			}
 		}
 		c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] = groups
@@ -82,12 +90,12 @@ func (c *contacts) receives(n *node, m *membership.Frame) {
 		return
 	}
 	for _, sender := range c.sent[heartbeatID{m.From(), m.Link.Shard, m.Boot, m.Beat}] {
-		s, ok := c.w.checks.seen[n.id][sender.Group]
-		if !ok || s.State.Term() != sender.State.Term() {
+		s, ok := c.w.checks.seen[n.id][sender.group]
+		if !ok || s.State.Term() != sender.term {
 			continue
 		}
 		c.hears(n, s.Group, m.From())
-		if sender.Primary && sender.Head <= s.CommitMin {
+		if sender.primary && sender.head <= s.CommitMin {
 			n.endSilence(s.Group)
 		}
 	}

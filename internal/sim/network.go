@@ -100,7 +100,10 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 			delay = max(delay, t.lastPrepare[link]+1-w.now)
 			t.lastPrepare[link] = w.now + delay
 		}
-		w.after(delay, func() { t.deliver(from.id, w.nodes[to], frame) })
+		w.after(delay, func() {
+			w.within = w.nodes[to]
+			t.deliver(from.id, w.nodes[to], frame)
+		})
 	}
 }
 

@@ -29,6 +29,9 @@ type event struct {
 
 // world is the state of one run.
 type world struct {
+	// within is set if the current event runs in the process of one node, and so wakes no task of another.
+	within *node
+
 	seed  uint64
 	plan  plan
 	now   int64 // µs since the beginning
@@ -75,9 +78,10 @@ func (w *world) step() bool {
 	e := w.queue.pop()
 	w.now = e.at
 	w.steps++
+	w.within = nil
 	w.guard(e.run)
 	for _, n := range w.nodes {
-		if n.tasks != nil {
+		if n.tasks != nil && (w.within == nil || w.within == n) {
 			n.tasks.poll()
 		}
 	}
