@@ -55,9 +55,10 @@ func (l *Locator) MembersOf(v *metadata.View, group uint64) membership.List {
 func (l *Locator) View() *metadata.View { return l.engine.View() }
 
 // Serves reports whether this node has a replica of a partition that may serve clients, as its shard last published.
+// One that is catching up counts as absent, if the node can read from others.
 func (l *Locator) Serves(group uint64) bool {
 	s := l.localStats(group)
-	return s != nil && !s.Learner.Load()
+	return s != nil && !s.Learner.Load() && (!s.CatchingUp.Load() || !l.mayLack())
 }
 
 // mayLack reports whether a node may be without a replica of a partition. If not, it reads from no other node.

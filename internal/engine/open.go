@@ -162,7 +162,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e
-	e.replicas.space = o.Space
+	e.replicas.space, e.replicas.background = o.Space, sched.NewBudget(o.Clock)
 	e.Locator.engine, e.fail = e, o.Fail
 	e.members.Attach(e.View, e.poll, e.Leads)
 	identity, err := superblock.ReadIdentity(d)
@@ -268,7 +268,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Space: o.Space, EraseAfter: o.EraseAfter,
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
-		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random,
+		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote,
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -344,7 +344,7 @@ func (o *Options) replication(r *Replicas) replica.Replication {
 	}
 	return replica.Replication{
 		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) }, RecordTicks: uint64(o.RecordTimeout / Tick),
-		Liveness: r.currentLiveness, Lagging: &r.lagging, LeastElectionTicks: o.LeastElectionTicks,
+		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, LeastElectionTicks: o.LeastElectionTicks,
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
+	"galgo/internal/replica/sched"
 	"galgo/internal/shard/data"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
@@ -16,11 +17,12 @@ import (
 // Replicas are all replicas of a node, as its failure detector and its balancer see them. Any goroutine may
 // call its methods.
 type Replicas struct {
-	engine   *Engine
-	space    *space.Manager
-	liveness atomicvalue.Of[membership.Liveness]
-	lagging  atomic.Int64                       // see replica.Replication
-	absent   atomicvalue.Of[membership.NodeSet] // see meta.Config
+	engine     *Engine
+	space      *space.Manager
+	background *sched.Budget
+	liveness   atomicvalue.Of[membership.Liveness]
+	lagging    atomic.Int64                       // see replica.Replication
+	absent     atomicvalue.Of[membership.NodeSet] // see meta.Config
 }
 
 // Replicas returns the replicas of the node.

@@ -104,6 +104,7 @@ type Group[R any] struct {
 	quiescer   quiescer
 	reporter   viewReporter
 	retention  LogRetention
+	Flow       FlowControl
 }
 
 // NewGroup returns a group without a core. Until Start, only Append, Writing and Transfer may be called.
@@ -118,6 +119,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 	g.reassigner = reassigner{host: h, of: g, comparer: &g.comparer, held: cfg.Held}
 	g.transfer = Transfer{host: h, of: g, machine: machine, hooks: cfg.Transfer, staging: h.Staging(cfg.ID), comparer: &g.comparer}
 	g.retention.host = h
+	g.Flow = FlowControl{host: h, id: cfg.ID, of: g, members: &g.members, assignment: &g.reassigner.assignment}
 	return g
 }
 
@@ -178,6 +180,7 @@ func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(
 	if err != nil {
 		return err
 	}
+	g.Flow.noteProposed(vsr.HeaderSize + len(r.Body))
 	g.waiting = append(g.waiting, waiter[R]{g.rawCore.View().View, op, identity, done, lost})
 	g.Touch()
 	return nil
@@ -235,6 +238,9 @@ func (g *Group[R]) Step(f *membership.Frame) {
 	case m.Kind != vsr.MessageQuiesce && m.Kind != vsr.MessageQuiesceOk:
 		g.retention.observe(m)
 		g.Core().Step(*m)
+		if c := g.rawCore; c.IsPrimary() && g.id != vsr.MetadataGroup {
+			g.Flow.observe(m, c.View().Term(), c.CommitMax())
+		}
 		g.Touch()
 	case current:
 		g.quiescer.step(m)

@@ -40,6 +40,8 @@ type Replication struct {
 	Liveness func() membership.Liveness
 	// Lagging, unless it is nil, counts the groups that are far behind; see vsr.Core.FarBehind.
 	Lagging *atomic.Int64
+	// Background is shared by all work that must give way to the logs. It may be nil.
+	Background *sched.Budget
 	// Refused is called for each invalid message. It may be nil.
 	Refused func(from membership.NodeID, err error)
 	// RepairLogs lets a node start with corrupt ops in a log, which it then fetches from other
@@ -99,6 +101,8 @@ type Host struct {
 	events     Events
 	compareEnv compareEnv
 	links      shardLinks
+
+	nextSlowNote uint64 // see slowNoteTicks
 }
 
 // NewHost returns a host without groups. It does no I/O.

@@ -35,9 +35,12 @@ type LogWriter struct {
 	fail func(error) // stops the node, because the WAL is unusable
 	note func(msg string, args ...any)
 
+	background *sched.Budget
+
 	waiting          []appendJob
 	urgentJobs       []appendJob  // written before the jobs in waiting
 	busy             bool         // a write is running
+	busyTicks        int          // age of that write
 	pending          []pendingJob // written but not yet completed, in log order
 	syncing          bool         // a background sync is running
 	syncTicks        int          // age of that sync
@@ -64,14 +67,15 @@ type LogWriterConfig struct {
 	Executor sched.Executor
 	FileSize int64 // of the WAL's files, in bytes
 	// SyncApart is the size of a write, in bytes, from which its sync overlaps the next write. 0 means 256 KiB.
-	SyncApart int
-	Note      func(msg string, args ...any)
-	Fail      func(error)
+	SyncApart  int
+	Background *sched.Budget // learns of slow writes; it may be nil
+	Note       func(msg string, args ...any)
+	Fail       func(error)
 }
 
 // NewLogWriter returns the writer of a WAL.
 func NewLogWriter(log *wal.Log, cfg LogWriterConfig) *LogWriter {
-	return &LogWriter{log: log, exec: cfg.Executor, fileSize: cfg.FileSize, apart: cfg.SyncApart, note: cfg.Note, fail: cfg.Fail}
+	return &LogWriter{log: log, exec: cfg.Executor, fileSize: cfg.FileSize, apart: cfg.SyncApart, note: cfg.Note, fail: cfg.Fail, background: cfg.Background}
 }
 
 // batchSize says how many jobs from the front of urgentJobs and of waiting belong to a write.
@@ -189,7 +193,7 @@ func (w *LogWriter) batch() (n, bytes int, sync bool) {
 // file could not be created or the disk was full. Any other failure stops the node, because no
 // later sync could prove that the failed write is on disk.
 func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
-	w.busy = false
+	w.busy, w.busyTicks = false, 0
 	switch {
 	case err == nil:
 		if n > 0 || len(w.waiting) == 0 {
@@ -366,6 +370,12 @@ func (w *LogWriter) Tick() {
 	if w.syncing {
 		w.syncTicks++
 	}
+	if w.busy {
+		w.busyTicks++
+	}
+	if w.busyTicks >= sched.SlowWriteTicks || w.syncing && w.syncTicks >= sched.SlowWriteTicks {
+		w.background.NoteSlowWrite()
+	}
 	if w.asyncSyncTicks > 0 {
 		w.asyncSyncTicks--
 	}
@@ -386,7 +396,7 @@ func (w *LogWriter) Tick() {
 
 // Ticking reports whether the writer needs ticks.
 func (w *LogWriter) Ticking() bool {
-	return w.pause > 0 || w.asyncSyncTicks > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
+	return w.busy || w.pause > 0 || w.asyncSyncTicks > 0 || w.syncing || w.unsynced || w.unmarked && w.isIdle()
 }
 
 // writeSyncMarker syncs the last write if necessary, and otherwise appends a sync marker. Both
@@ -398,7 +408,7 @@ func (w *LogWriter) writeSyncMarker() {
 	}
 	w.busy, w.unmarked, w.idleTicks = true, false, 0
 	w.exec.Go(sched.QueueLog, w.log.WriteSyncMarker, func(err error) {
-		w.busy = false
+		w.busy, w.busyTicks = false, 0
 		w.CheckPoisoned(err)
 		if err == nil {
 			w.sync()

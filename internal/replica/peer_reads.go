@@ -29,6 +29,9 @@ func (g *Group[R]) read(r vsr.Read) {
 		if g.gone {
 			return
 		}
+		if len(found) == 1 {
+			g.host.cfg.Background.Spend(uint64(len(found[0].Body)))
+		}
 		g.Core().Fetched(r, found)
 		g.Touch()
 	})

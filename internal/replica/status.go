@@ -37,6 +37,9 @@ type Status struct {
 	Bytes, BytesLeft  uint64
 	Fetching, NoSpace bool // NoSpace: the fetch waits for free disk space
 
+	// Slow has the nodes whose replicas lose ground to the producers. Only a primary knows them.
+	Slow membership.NodeSet
+
 	// Recordable is the membership that the metadata should record to end a reassignment. Only a primary has one.
 	Recordable *vsr.Membership
 
@@ -54,6 +57,9 @@ func (g *Group[R]) Status() Status {
 		Barrier: c.Barrier(), Readable: g.Readable(), Verdict: g.comparer.verdict, UnconfirmedOffers: g.comparer.unconfirmed,
 	}
 	s.Holes, _ = c.Holes()
+	if len(g.Flow.followers) > 0 {
+		s.Slow, _ = g.Flow.slow(g.Flow.needed())
+	}
 	s.Recordable = g.reassigner.recordable()
 	s.Leader, s.Led = g.Primary()
 	if a, node := &g.reassigner.assignment, g.host.cfg.Node; g.IsLearner() && g.id != vsr.MetadataGroup {

@@ -180,6 +180,7 @@ func (c *Transfer) read(t vsr.Transfer) {
 	p := c.offers[i].parts
 	c.usedAt = c.host.now
 	data := make([]byte, min(uint64(t.Length), t.Offer.Size-t.Offset))
+	c.host.cfg.Background.Spend(uint64(len(data)))
 	c.Run(func() error {
 		r := p.Open(c.host.cfg.Disk)
 		defer r.Close()

@@ -326,6 +326,9 @@ func (c *Core) SetDeclining(on bool) {
 	c.learnCommit(c.commitMax)
 }
 
+// Declining reports whether SetDeclining is in effect.
+func (c *Core) Declining() bool { return c.declining }
+
 // nextSource switches the repair to the next replica.
 func (t *target) nextSource(c *Core) { t.waiting, t.source = 0, c.sourceAfter(t.source) }
 

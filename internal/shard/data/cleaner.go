@@ -143,7 +143,7 @@ func (c *cleaner) ticking() bool { return c.short.running != nil || c.long.runni
 func (c *cleaner) tick() {
 	for _, p := range [...]*cleaning{c.short.running, c.long.running} {
 		if p != nil {
-			p.ticks++
+			p.tick()
 		}
 	}
 }

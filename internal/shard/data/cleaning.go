@@ -12,6 +12,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"
+	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
 )
 
@@ -32,10 +33,17 @@ type cleaning struct {
 	rule    partition.Compaction
 	work    partition.Cleaning
 	marker  *compaction.Marker // nil until the segments are compared
+
+	share  sched.Share
+	parked func() // the next step, while it waits for the share
+	size   uint64 // of the partition when the pass began
 }
 
 func newCleaning(c *cleaner, l *cleanerLane, g *dataGroup, work partition.Cleaning, rule partition.Compaction) *cleaning {
-	return &cleaning{cleaner: c, lane: l, g: g, machine: g.machine, term: g.replica.Core().View().Term(), rule: rule, work: work}
+	return &cleaning{
+		cleaner: c, lane: l, g: g, machine: g.machine, term: g.replica.Core().View().Term(), rule: rule, work: work,
+		share: sched.Share{Budget: c.cfg.Background}, size: g.machine.Store().Bytes(),
+	}
 }
 
 func (p *cleaning) begin() {
@@ -98,17 +106,22 @@ func (p *cleaning) do(job func() error, next func()) {
 
 // read is do for a job on the segment at a position. If retention drops that segment, it calls dropped instead of next.
 // To start over would never get through a partition whose oldest segments expire faster than a pass takes.
-func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) error, next, dropped func()) {
-	x, stale := p.g.scan(at), false
+func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) (bytes uint64, _ error), next, dropped func()) {
+	if p.givesWay() {
+		p.parked = func() { p.read(at, job, next, dropped) }
+		return
+	}
+	x, stale, bytes := p.g.scan(at), false, uint64(0)
 	p.do(func() (err error) {
 		if x != nil {
-			err = job(x)
+			bytes, err = job(x)
 		}
 		if stale = x == nil || errors.Is(err, segment.ErrStale); stale {
 			return nil
 		}
 		return err
 	}, func() {
+		p.share.Spend(bytes)
 		switch {
 		case at.Base < p.low():
 			dropped()
@@ -118,6 +131,20 @@ func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) error, n
 			next()
 		}
 	})
+}
+
+// givesWay reports whether the next step must wait for the budget of the node, or for a slow replica. A pass reads a partition
+// three times, so within the budget it may fall behind the producers. It must not let them fill the disk.
+func (p *cleaning) givesWay() bool {
+	return (!p.share.Ready() || p.g.replica.Flow.Limited()) && p.check() == nil && p.machine.Store().Bytes() < 2*p.size && p.cfg.Space.Level() == space.Ample
+}
+
+func (p *cleaning) tick() {
+	p.ticks++
+	if step := p.parked; step != nil {
+		p.parked = nil
+		step()
+	}
 }
 
 func (p *cleaning) mark() {
@@ -131,7 +158,11 @@ func (p *cleaning) mark() {
 		p.marker = compaction.NewMarker(p.work, cfg)
 	}
 	if at, ok := p.marker.Next(p.low()); ok {
-		p.read(at, func(x *segment.Scanner) error { return p.marker.Read(x) }, p.mark, p.mark)
+		p.read(at, func(x *segment.Scanner) (uint64, error) {
+			before := p.marker.Bytes()
+			err := p.marker.Read(x)
+			return p.marker.Bytes() - before, err
+		}, p.mark, p.mark)
 		return
 	}
 	complete := false
@@ -190,9 +221,13 @@ func (p *cleaning) rewrite(run *compaction.Run, base uint64, edition vsr.Op, err
 		p.end(err)
 	default:
 		var records []batch.Batch
-		p.read(at, func(x *segment.Scanner) (err error) {
+		p.read(at, func(x *segment.Scanner) (bytes uint64, err error) {
+			before := run.Bytes()
 			records, err = run.Read(x)
-			return err
+			for _, b := range records {
+				bytes += 2 * uint64(len(b)) // for the log and for the segment
+			}
+			return bytes + run.Bytes() - before, err
 		}, func() {
 			requests := make([]vsr.Request, len(records))
 			for i, b := range records {
@@ -237,7 +272,7 @@ func (p *cleaning) propose(requests []vsr.Request, done func(last vsr.Op, err er
 // enqueue queues an op even if the queue is full, because a busy partition needs compaction most.
 func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
 	p.g.takeOver()
-	p.g.queue = append(p.g.queue, queuedRequest{
+	p.groups.push(p.g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if err := p.check(); err != nil {
 				over(err)
@@ -256,5 +291,4 @@ func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
 		refuse:     func(galgo.Code) { over(errInterrupted) },
 		needsRaise: true,
 	})
-	p.groups.activate(p.g)
 }

@@ -27,14 +27,14 @@ func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next
 		at = *from
 	}
 	var found segment.ScanResult
-	p.read(at, func(x *segment.Scanner) (err error) {
+	p.read(at, func(x *segment.Scanner) (_ uint64, err error) {
 		switch found, err = x.Check(at, at.Pos+fullScanBytes); {
 		case err == nil && found.Corrupt != nil:
-			return &compaction.CorruptError{At: *found.Corrupt}
+			return 0, &compaction.CorruptError{At: *found.Corrupt}
 		case err == nil && len(found.Sums) == 0:
-			return fmt.Errorf("the batch at offset %d is corrupt in memory", at.Offset)
+			return 0, fmt.Errorf("the batch at offset %d is corrupt in memory", at.Offset)
 		}
-		return err
+		return max(found.Next.Pos, at.Pos) - at.Pos, err
 	}, func() {
 		p.peers.request(vsr.MessageRequestSum, rangeOf(at, found.Next.Pos), &rangeRequest{
 			g: p.g, wanted: vsr.MessageSum,

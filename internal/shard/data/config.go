@@ -72,6 +72,8 @@ type Config struct {
 	// MetadataSound reports whether this node's metadata is trustworthy enough to delete data
 	// because of it. Nil means that it always is.
 	MetadataSound func() bool
+	// IsRemote reports whether the node reads a partition from other nodes. It may be nil.
+	IsRemote func(group uint64) bool
 	// IsMemberIDIssued is that of the metadata, for Recover. It may be nil.
 	IsMemberIDIssued func(id uint64) bool
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies

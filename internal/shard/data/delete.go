@@ -230,8 +230,10 @@ type waitingCall struct {
 	refuse   func(galgo.Code) // set for a client's request, which refuseQueue fails
 }
 
-// await calls done once happened returns true.
-func (d *Shard) await(g *dataGroup, happened func() bool, done func()) {
+// await calls done once applied returns true, or the node reads the partition from other nodes. The replica may then be
+// hours behind, so the caller asks those.
+func (d *Shard) await(g *dataGroup, applied func() bool, done func()) {
+	happened := func() bool { return applied() || d.cfg.IsRemote != nil && d.cfg.IsRemote(uint64(g.spec.ID)) }
 	if happened() {
 		done()
 		return

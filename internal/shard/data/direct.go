@@ -24,7 +24,8 @@ const directSyncTicks = replica.SyncAfterTicks / 2
 // directWrites coordinates the direct writes of all groups of a shard.
 type directWrites struct {
 	*env
-	bodies *bodyStore
+	bodies     *bodyStore
+	background *sched.Budget
 
 	writers []*directWriter // writers with direct writes that are not synced yet
 	recent  []*dataGroup    // groups that have made a direct write recently
@@ -215,6 +216,9 @@ func (p *directWriter) late() bool {
 
 func (p *directWriter) tick() {
 	p.ticks++
+	if p.g.sync && p.ticks >= sched.SlowWriteTicks {
+		p.dw.background.NoteSlowWrite()
+	}
 	p.maybeSync()
 }
 

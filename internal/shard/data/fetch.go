@@ -80,7 +80,7 @@ func (f *fetch) requestNext() bool {
 	r := &f.todo[0]
 	c := &chunk{segment: r.segment, at: r.from.Pos, size: int(min(r.size, vsr.ChunkMax)), requested: f.fr.host.Now()}
 	if r.segment != nil {
-		if f.g.catchUp.isOld(r.from) && !f.fr.allow(c.size) {
+		if !f.fr.allow(c.size, f.g.catchUp.isOld(r.from)) {
 			return false
 		}
 		c.at += f.ckpt.files + r.segment.At

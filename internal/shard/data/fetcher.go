@@ -36,6 +36,7 @@ type fetcher struct {
 	meter *shard.TransferMeter
 	ckpt  *checkpointer
 	peers *rangeClient
+	share sched.Share
 
 	catching            int      // groups with a catchUp
 	large, small, again []*fetch // waiting for their turn
@@ -230,9 +231,17 @@ func (f *fetch) delaysWrites() bool {
 	return peers.Len() < members && peers.Minus(f.fr.peers.silent).Len() < vsr.QuorumsOf(members).Replication
 }
 
-// allow reports whether n old bytes may be requested now.
-func (fr *fetcher) allow(n int) bool {
-	return fr.short >= fr.cfg.Timing.Transfer() || fr.meter.Allow(n)
+// allow reports whether n bytes may be requested now, and if so counts them. Only old bytes wait; see catchUp.newFrom.
+func (fr *fetcher) allow(n int, old bool) bool {
+	switch {
+	case !old || fr.short >= fr.cfg.Timing.Transfer():
+		fr.share.Budget.Spend(uint64(n))
+	case fr.share.Ready() && fr.meter.Allow(n):
+		fr.share.Spend(uint64(n))
+	default:
+		return false
+	}
+	return true
 }
 
 // sourceLost ends all fetches from a node, so that the waiting ones need not time out one by one.

@@ -27,7 +27,6 @@ type dataGroup struct {
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
 	inBacklog    bool // it is in resumer.backlog
-	declining    bool // see Config.declines
 	held         bool // it is in Cutter.held
 	gone         bool // it was removed; the completions of running jobs check this
 	filesRemoved bool // after gone

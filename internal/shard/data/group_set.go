@@ -11,6 +11,7 @@ import (
 
 // groupSet holds the groups of a shard, and tracks which of them need a turn or a tick.
 type groupSet struct {
+	now      func() uint64 // the tick
 	byID     map[vsr.GroupID]*dataGroup
 	sorted   []*dataGroup // by ascending id
 	schedule tickSchedule // in the order of sorted
@@ -93,6 +94,12 @@ func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
 		call.refuse(galgo.CodeTransientNotAccepted)
 		return
 	}
+	gs.push(g, call)
+}
+
+// push is enqueue without its limit.
+func (gs *groupSet) push(g *dataGroup, call queuedRequest) {
+	call.queued = gs.now()
 	g.queue = append(g.queue, call)
 	gs.activate(g)
 }

@@ -42,7 +42,7 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 			refuse: func(galgo.Code) {}, // the import follows, and is refused too
 		})
 	}
-	g.queue = append(g.queue, queuedRequest{
+	im.groups.push(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			// Direct writes count on every import in the log to add its bytes to the segment.
 			if code := g.machine.Frontier().CheckImport(req.After, &op); code != galgo.CodeOK {
@@ -59,7 +59,6 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 		done:   func(_ *vsr.Prepare, r partition.Result) { done(importError(r.Code)) },
 		refuse: refuse, needsRaise: true,
 	})
-	im.groups.activate(g)
 }
 
 func importError(code galgo.Code) error {

@@ -49,12 +49,18 @@ func (g *dataGroup) runReaders(pauses *sched.PauseDetector) {
 // topic as soon as any node has it.
 func (g *dataGroup) lacksImport() bool { return partition.LacksImport(g.machine, g.spec.Restoring) }
 
-// publishCatchingUp tells the readers of the group's statistics whether these are far out of date. A replica that only
-// fetches ops from a log is not, because readers can wait for that.
-func (g *dataGroup) publishCatchingUp() {
+// isCatchingUp reports whether the state of a replica is far out of date. One that fetches a few ops from a log is not,
+// because readers can wait for that.
+func (g *dataGroup) isCatchingUp() bool {
 	c := g.replica.Core()
-	if flag, now := &g.machine.Stats().CatchingUp, g.install.active || g.catchUp != nil || c.Transferring() || c.View().Doubt == vsr.DoubtAll; flag.Load() != now {
+	return g.install.active || g.catchUp != nil || c.Transferring() || c.View().Doubt == vsr.DoubtAll || (c.FarBehind() || c.Declining()) && !c.Current()
+}
+
+// publishCatchingUp tells the readers of the group's statistics whether the replica can serve them.
+func (g *dataGroup) publishCatchingUp() {
+	if flag, now := &g.machine.Stats().CatchingUp, g.isCatchingUp(); flag.Load() != now {
 		flag.Store(now)
+		g.endWatches(now) // The polls go on waiting at another node.
 	}
 	if flag, now := &g.machine.Stats().Learner, g.replica.IsLearner(); flag.Load() != now {
 		flag.Store(now)

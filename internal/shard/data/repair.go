@@ -35,8 +35,9 @@ const (
 // them from memory until they are written.
 type repairer struct {
 	*env
-	peers     *rangeClient
-	inCluster bool
+	background *sched.Budget
+	peers      *rangeClient
+	inCluster  bool
 
 	ranges   []*corruptRange
 	busy     bool

@@ -192,6 +192,7 @@ func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 		if err != nil {
 			return
 		}
+		m.background.Spend(max(uint64(len(response.Data)), response.Range.End-min(response.Range.End, req.Range.Pos)))
 		response.Range.Question = req.Range.Question
 		m.peers.network.Send(response)
 		if corrupt != nil && !m.hasRange(g, *corrupt) { // without this check, two replicas would trigger each other's repairs forever

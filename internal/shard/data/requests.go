@@ -21,6 +21,7 @@ type queuedRequest struct {
 	refuse func(galgo.Code)
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
 	needsRaise bool
+	queued     uint64 // the tick; 0 for the ops that free space, which flow control does not hold back
 }
 
 // idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
@@ -251,7 +252,7 @@ func (d *Shard) propose(g *dataGroup) {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) {
+	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) && !g.replica.Flow.HoldsBack(g.queue[0].queued) {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}

@@ -28,6 +28,7 @@ type scrubber struct {
 	scrubProgress
 	files   *shard.FileScrubber
 	budget  shard.ScrubBudget
+	share   sched.Share
 	bytes   uint64
 	reading bool
 
@@ -90,7 +91,7 @@ func (s *scrubber) measure() uint64 {
 }
 
 func (s *scrubber) advance() {
-	for !s.reading && s.budget > 0 && s.group > 0 {
+	for !s.reading && s.budget > 0 && s.group > 0 && s.share.Ready() {
 		at := s.groups.schedule.index(s.group)
 		if at == len(s.groups.sorted) {
 			s.group, s.ended = 0, s.clock.Now()
@@ -102,6 +103,7 @@ func (s *scrubber) advance() {
 		}
 		s.reading = s.checker.checkNext(g, &s.cursor, scrubBytes, func(cost uint64) {
 			s.reading, s.budget, s.bytes = false, s.budget-shard.ScrubBudget(cost), s.bytes+cost
+			s.share.Spend(cost)
 			s.advance()
 		})
 		if !s.reading {

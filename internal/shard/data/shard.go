@@ -38,6 +38,7 @@ type Shard struct {
 	resumer     *resumer
 	successions *successions
 	recovery    *recovery // nil once the groups are recovered
+	produced    uint64    // bytes of messages since the last tick
 
 	// Admission of requests, and the ops that a primary proposes by itself.
 	throttle     *throttle
@@ -72,16 +73,16 @@ type Shard struct {
 func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	e := &env{
 		exec: cfg.Executor, clock: cfg.Clock, host: host, log: bodies.log, findings: host.Findings(), note: cfg.Note, fail: cfg.Fail,
-		groups: &groupSet{byID: make(map[vsr.GroupID]*dataGroup), queueMax: queueFactor * cfg.Pipeline, recovering: true},
+		groups: &groupSet{now: host.Now, byID: make(map[vsr.GroupID]*dataGroup), queueMax: queueFactor * cfg.Pipeline, recovering: true},
 		writer: replica.NewLogWriter(bodies.log, replica.LogWriterConfig{
-			Executor: cfg.Executor, FileSize: cfg.WALFileSize, SyncApart: cfg.SyncApart, Note: cfg.Note, Fail: cfg.Fail,
+			Executor: cfg.Executor, FileSize: cfg.WALFileSize, SyncApart: cfg.SyncApart, Background: cfg.Background, Note: cfg.Note, Fail: cfg.Fail,
 		}),
 	}
 	d := &Shard{env: e, cfg: cfg, pauses: host.Pauses(), bodies: bodies}
 
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
-	d.direct = &directWrites{env: e, bodies: bodies}
+	d.direct = &directWrites{env: e, bodies: bodies, background: cfg.Background}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = newTailCache(e, d.segments, cfg)
 	d.ckpt = &checkpointer{
@@ -97,13 +98,13 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
-	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster()}
+	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
-	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard}
+	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard, share: sched.Share{Budget: cfg.Background}}
 	d.offers = &offers{cfg: cfg, ckpt: d.ckpt, fullScanner: d.fullScanner}
-	d.fetcher = &fetcher{env: e, cfg: cfg, meter: cfg.Transfers, ckpt: d.ckpt, peers: d.peers}
+	d.fetcher = &fetcher{env: e, cfg: cfg, meter: cfg.Transfers, ckpt: d.ckpt, peers: d.peers, share: sched.Share{Budget: cfg.Background}}
 	d.installer = &installer{
 		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, repairer: d.repairer, fullScanner: d.fullScanner,
 		eraser: d.eraser,
@@ -156,8 +157,8 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.cleaner.noteSealed(g)
 	d.fetcher.endCatchUp(g)
 	d.installer.turn(g)
-	g.runWaiting(false)
 	g.publishCatchingUp()
+	g.runWaiting(false)
 	g.publishPrimary()
 	g.runReaders(d.pauses)
 	g.endWatches(false)
@@ -184,6 +185,8 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	result := g.machine.Apply(entry)
 	d.deleter.noteWritten(g, p)
 	switch p.Operation {
+	case partition.OpSend:
+		d.produced += uint64(p.Size)
 	case partition.OpPurge, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.eraser.noteDropped(g)
@@ -211,6 +214,10 @@ func (d *Shard) Groups() []vsr.GroupID { return d.groups.ids() }
 // Tick advances the shard's timers by one tick, which is about 10 ms.
 func (d *Shard) Tick() {
 	d.watchPauses(1)
+	if d.produced > 0 {
+		d.cfg.Background.NoteProduced(d.produced)
+		d.produced = 0
+	}
 	d.writer.Tick()
 	d.direct.tick(d.throttle.failing() || d.writer.Full() || d.cfg.Space.Level() >= space.Full)
 	d.ckpt.tick()
@@ -236,7 +243,7 @@ func (d *Shard) Tick() {
 
 func (d *Shard) tickGroup(g *dataGroup) {
 	g.replica.Tick()
-	if g.declining && !d.cfg.declines(g, g.replica.Core().Head()+1) {
+	if c := g.replica.Core(); c.Declining() && !d.cfg.declines(g, c.Head()+1) {
 		g.setDeclining(false)
 	}
 	if g.hasWork() {

@@ -51,7 +51,6 @@ func (c *Config) declines(g *dataGroup, op vsr.Op) bool {
 }
 
 func (g *dataGroup) setDeclining(on bool) {
-	g.declining = on
 	g.replica.Core().SetDeclining(on)
 	g.replica.Touch()
 }

@@ -155,7 +155,7 @@ func (m *Shard) openLog() (wal.RecoveredGroup, error) {
 	for _, f := range replica.RestoredHeaders(recovered) {
 		m.findings.Repaired(f)
 	}
-	m.writer = replica.NewLogWriter(log, replica.LogWriterConfig{Executor: m.cfg.Executor, FileSize: m.cfg.WALFileSize, SyncApart: m.cfg.SyncApart, Note: m.cfg.Note, Fail: m.cfg.Fail})
+	m.writer = replica.NewLogWriter(log, replica.LogWriterConfig{Executor: m.cfg.Executor, FileSize: m.cfg.WALFileSize, SyncApart: m.cfg.SyncApart, Background: m.cfg.Background, Note: m.cfg.Note, Fail: m.cfg.Fail})
 	m.scrub = m.newScrubber(recovered)
 	return replica.RecoveredGroup(recovered, vsr.MetadataGroup), nil
 }

@@ -1,0 +1,236 @@
+package replica
+
+import (
+	"math"
+	"slices"
+
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
+)
+
+const (
+	// slowdownMax limits by how much producers are slowed. One failing disk must not take the throughput of a cluster down with it.
+	slowdownMax = 16
+	// gainMin is how much faster than the producers a replica must be to count as catching up.
+	gainMin = 1.25
+	// lossesMin is the number of consecutive samples in which a replica must lose ground. A single one may span an outage.
+	lossesMin = 2
+	// memoryPeriods is for how many periods a sample counts. An overloaded disk alternates between stalls and bursts.
+	memoryPeriods = 10
+	// burstTicks is for how long producers can save up an unused rate.
+	burstTicks = 10
+	// slowNoteTicks is the least time between two log lines of a shard about slow replicas.
+	slowNoteTicks = 6000
+)
+
+// FlowControl lets the primary of a partition slow its producers while a replica that the group needs loses ground. Commits
+// wait only for a quorum, so nothing else would ever let such a replica catch up. See "Flow control" in docs/protocol.md.
+//
+// It reads the progress of a replica from the messages that the replica sends anyway, so it works with every release.
+type FlowControl struct {
+	host       *Host
+	id         vsr.GroupID
+	of         owner
+	members    *ownMembers
+	assignment *membership.Assignment
+
+	term      vsr.Term // of the fields below
+	followers []follower
+	proposed  uint64 // bytes
+
+	credit   float64 // bytes that may be proposed now; negative after an op that has exceeded it
+	refilled uint64  // tick
+	free     float64 // bytes per tick of the producers, when they were last not held back
+	heldAt   uint64  // the last tick at which they were
+}
+
+// follower is a replica that is far behind.
+type follower struct {
+	node membership.NodeID
+	boot uint64
+	op   vsr.Op // up to which it has the log
+
+	// A replica that has installed a checkpoint may need the next one at once, however few ops it lacks. So it has caught
+	// up only at goal, which was the head when its transfer ended.
+	transfers   bool
+	goal        vsr.Op
+	installedAt uint64 // the tick at which its last transfer ended, or 0
+
+	sample flowSample
+	losses int     // see lossesMin
+	pace   float64 // its average bytes per tick, since it began to lose ground
+	limit  float64 // bytes per tick for the producers, or 0
+	until  uint64  // the tick at which the last sample is too old to act on
+}
+
+// flowSample is the state at the start of a period in which a replica's pace is compared with that of the producers.
+type flowSample struct {
+	tick, proposed uint64
+	op, head       vsr.Op
+}
+
+// progressOf returns the op up to which the sender of a message has the log, and whether the message acknowledges that.
+func progressOf(m *vsr.Message) (op vsr.Op, acknowledges, ok bool) {
+	switch {
+	case m.Kind == vsr.MessagePrepareOk:
+		return m.Op, true, true
+	case m.Kind == vsr.MessageRequestCommitPoint:
+		return m.Low, true, true
+	case m.Kind == vsr.MessageRequestOffer:
+		return m.Op, false, true
+	case m.Kind == vsr.MessageRequestHeaders && m.Low > 0 && m.Op < math.MaxUint64: // not a quorum check
+		return m.Low - 1, false, true
+	case m.Kind == vsr.MessageRequestPrepares && len(m.Refs) > 0: // A replica that still lacks the log of the view acknowledges nothing.
+		return m.Refs[0].Op - 1, false, true
+	}
+	return 0, false, false
+}
+
+// observe takes a message to the primary of a term, whose committed log ends at head.
+func (f *FlowControl) observe(m *vsr.Message, term vsr.Term, head vsr.Op) {
+	op, acknowledges, ok := progressOf(m)
+	if !ok {
+		return
+	}
+	if f.term != term {
+		f.term, f.followers = term, nil
+	}
+	node, now := membership.NodeID(m.From), flowSample{f.host.now, f.proposed, op, head}
+	at := slices.IndexFunc(f.followers, func(r follower) bool { return r.node == node })
+	near, transfers := op+vsr.PipelineCeiling >= head, m.Kind == vsr.MessageRequestOffer
+	if at < 0 {
+		if near && !transfers {
+			return
+		}
+		at, f.followers = len(f.followers), append(f.followers, follower{})
+	}
+	r := &f.followers[at]
+	switch {
+	case m.Boot < r.boot:
+		return
+	case m.Boot > r.boot:
+		*r = follower{node: node, boot: m.Boot, op: op, sample: now}
+	case op > r.op:
+		r.op = op
+		if r.transfers {
+			if r.installedAt == 0 { // The first transfer says nothing, because it may be limited to spare the producers.
+				r.sample, r.losses, r.limit = now, 0, 0
+			}
+			r.transfers, r.goal, r.installedAt = false, head, now.tick
+		}
+		if now.tick-r.sample.tick >= f.period() {
+			f.endSample(r, now, m.Learner)
+		}
+	}
+	r.transfers = r.transfers || transfers
+	if acknowledges && (op >= head || near && !r.transfers && op >= r.goal) {
+		f.followers = slices.Delete(f.followers, at, at+1)
+	}
+}
+
+// period is the least length of a sample, and the longest time for which a request is held back.
+func (f *FlowControl) period() uint64 { return uint64(f.host.cfg.Timing.Repair()) }
+
+// endSample decides on the limit. A sample ends only with progress, so one that includes a transfer covers all of it.
+//
+// The limit is in bytes, because producers that wait send fewer and larger batches.
+func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
+	ticks, gained, added := now.tick-r.sample.tick, float64(now.op-r.sample.op), float64(now.head-r.sample.head)
+	rate, memory := float64(now.proposed-r.sample.proposed)/float64(ticks), max(memoryPeriods*f.period(), ticks)
+	held := f.heldAt > now.tick-min(now.tick, memory)
+	// In a busy partition a few milliseconds are hundreds of ops. That harms no member, but keeps a learner from joining.
+	follows := !learner && r.installedAt <= r.sample.tick && now.op >= r.sample.head
+	r.sample, r.until = now, now.tick+ticks+memory
+	if !held || rate > f.free {
+		f.free = rate
+	}
+	if added == 0 || (follows || gained >= gainMin*added) && (r.limit == 0 || !held) {
+		r.losses, r.limit = 0, 0
+		return
+	}
+	if r.losses++; r.losses < lossesMin {
+		return
+	}
+	if pace := rate * gained / added; r.losses == lossesMin {
+		r.pace = pace
+	} else {
+		r.pace += (pace - r.pace) * float64(ticks) / float64(memory)
+	}
+	least := f.free / slowdownMax
+	if r.pace <= least {
+		r.limit = 0
+		f.note(r, "a replica is far too slow for the producers, so its partition lacks a copy: check the disk and the network of its node, or replace the node")
+		return
+	}
+	r.limit = max(r.pace/2, least)
+	f.note(r, "slowing the producers of a partition until a replica has caught up; if this repeats, check the disk and the network of its node")
+}
+
+func (f *FlowControl) note(r *follower, msg string) {
+	if h := f.host; h.now >= h.nextSlowNote {
+		h.nextSlowNote = h.now + slowNoteTicks
+		h.cfg.Note(msg, "group", f.id, "replica", r.node)
+	}
+}
+
+// slow returns those of some nodes whose replicas lose ground, and the limit that follows from that, or 0.
+func (f *FlowControl) slow(needed membership.NodeSet) (nodes membership.NodeSet, limit float64) {
+	for i := range f.followers {
+		if r := &f.followers[i]; r.losses >= lossesMin && f.host.now < r.until && needed.Has(r.node) {
+			nodes = nodes.With(r.node)
+			if r.limit > 0 && (limit == 0 || r.limit < limit) {
+				limit = r.limit
+			}
+		}
+	}
+	return nodes, limit
+}
+
+func (f *FlowControl) noteProposed(bytes int) {
+	f.proposed += uint64(bytes)
+	f.credit -= float64(bytes)
+}
+
+// holds reports whether a request that was queued at a tick must wait, if the replicas on some nodes are needed.
+func (f *FlowControl) holds(needed membership.NodeSet, queued uint64) bool {
+	now := f.host.now
+	_, limit := f.slow(needed)
+	f.credit = min(max(f.credit, -limit*float64(f.period()))+limit*float64(now-f.refilled), limit*burstTicks)
+	f.refilled = now
+	if f.credit >= 0 {
+		return false
+	}
+	f.heldAt = now
+	return now-queued < f.period()
+}
+
+// HoldsBack reports whether a request that was queued at a tick of the host must wait for a slow replica. The caller asks
+// again at each tick.
+func (f *FlowControl) HoldsBack(queued uint64) bool {
+	return len(f.followers) > 0 && f.holds(f.needed(), queued)
+}
+
+// Limited reports whether producers are being slowed.
+func (f *FlowControl) Limited() bool {
+	_, limit := f.slow(f.needed())
+	return limit > 0
+}
+
+// needed returns the nodes for which this primary would slow its producers. That would not help a node that is
+// down or full, and a replica that is moving away need not catch up.
+func (f *FlowControl) needed() membership.NodeSet {
+	if c := f.of.Core(); !c.IsPrimary() || c.View().Term() != f.term {
+		return membership.NodeSet{}
+	}
+	nodes := f.members.Set()
+	if a := f.assignment; a.Reassigning() && !a.Cancelled {
+		nodes = a.Wanted.Set()
+	}
+	if f.host.cfg.Liveness == nil {
+		return nodes
+	}
+	if l := f.host.cfg.Liveness(); !l.Responsive.Empty() { // Otherwise the failure detector has no result.
+		nodes = nodes.Intersect(l.Responsive).Minus(l.Full)
+	}
+	return nodes
+}
