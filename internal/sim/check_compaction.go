@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -13,28 +12,34 @@ import (
 // mayCompact reports whether the partitions of a run must get compacted. A single node cannot repair a segment, and does
 // not compact its partition.
 func (w *world) mayCompact() bool {
-	return w.plan.work.compaction.keys > 0 && w.model.metadata.View().Level() >= schema.Level3 && (len(w.nodes) > 1 || !w.atlas.mayBeCorrupt(w.nodes[0]))
+	return w.plan.work.compaction.keys > 0 && w.model.metadata.View().Level() >= schema.Level3 && !w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0]))
 }
 
-// viewChangesMax is the number of view changes after which a group need not get compacted. A pass ends with its view, and
-// under load the slowest disks of some runs cause a view change every second. Such a group is checked when it is idle.
+// viewChangesMax is the number of view changes of a group after which disks stop stalling. In some runs one job in fifty takes
+// longer than the election timeout, whatever else the disk does, and no pass can end in the view in which it began.
 const viewChangesMax = 10
 
-// compacts checks that compaction removes all that is obsolete now, while the load goes on.
+// compacts checks that compaction removes all that is obsolete now, whether or not the load goes on.
 func (w *world) compacts() {
 	if !w.mayCompact() {
 		return
 	}
-	remaining := w.obsoleteMessages(viewChangesMax)
+	defer func(stall int) { w.plan.nodes.stall = stall }(w.plan.nodes.stall)
+	remaining := w.obsoleteMessages()
+	before, _, _ := remaining()
 	w.awaitUnderLoad(func() string {
-		_, first := remaining()
+		count, viewChanges, first := remaining()
+		// On an idle cluster only the passes can cause view changes, so they must first remove something in spite of those.
+		if w.excused(excuseStalls, viewChanges > viewChangesMax && (!w.loadEnded || count < before)) {
+			w.plan.nodes.stall = 0
+		}
 		return first
 	})
 }
 
 // obsoleteMessages returns a function that runs retention, counts the messages that are obsolete now and still remain,
-// and describes the first. It leaves out the groups with more view changes than given.
-func (w *world) obsoleteMessages(viewChanges int) func() (count int, first string) {
+// and describes the first. It also returns the most view changes that any of their groups has had since.
+func (w *world) obsoleteMessages() func() (count, viewChanges int, first string) {
 	type goal struct {
 		g          *groupModel
 		generation uint64
@@ -52,47 +57,34 @@ func (w *world) obsoleteMessages(viewChanges int) func() (count int, first strin
 		}
 		goals = append(goals, one)
 	}
-	return func() (count int, first string) {
+	return func() (count, viewChanges int, first string) {
 		for _, n := range w.nodes {
 			n.retain()
 		}
 		for _, one := range goals {
 			g := one.g
-			if !w.model.exists(g.id) || g.generation() != one.generation || len(g.viewStarts)-one.views > viewChanges {
+			if !w.model.exists(g.id) || g.generation() != one.generation {
 				continue
 			}
 			for _, offset := range one.offsets {
 				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
-					if count++; first == "" {
+					count, viewChanges = count+1, max(viewChanges, len(g.viewStarts)-one.views)
+					if first == "" {
 						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)
 					}
 				}
 			}
 		}
-		return count, first
+		return count, viewChanges, first
 	}
 }
 
 // compactsWhenIdle checks that idle partitions shrink to one message for each key, and that no pass leaves a file behind.
-//
-// No number of view changes excuses a group here, because the passes themselves may cause them. A pass over hundreds of
-// segments on a slow disk takes long, though, so the timeout starts again whenever a message is removed.
 func (w *world) compactsWhenIdle() {
 	if w.plan.work.compaction.keys == 0 {
 		return
 	}
-	remaining, left := w.obsoleteMessages(math.MaxInt), math.MaxInt
-	shrinks := func() string {
-		count, first := remaining()
-		if count >= left {
-			return first
-		}
-		left = count
-		return ""
-	}
-	for running := w.mayCompact(); running && left > 0; {
-		running = w.awaitUnderLoad(shrinks)
-	}
+	w.compacts()
 	for _, n := range w.nodes {
 		n.retain()
 	}

@@ -117,7 +117,7 @@ func (w *world) finish() {
 	w.checkFeeds()
 	w.atlas.forge()
 	w.atlas.corruptRunningLog()
-	if w.failure == nil && (len(w.nodes) > 1 || len(w.atlas.ranges) == 0 && !w.nodes[0].corrupt) { // A single node has no copy to repair from.
+	if w.failure == nil && !w.excused(excuseOnlyCopy, len(w.nodes) == 1 && (len(w.atlas.ranges) > 0 || w.nodes[0].corrupt)) {
 		w.compareFiles()
 	}
 	if w.failure == nil {

@@ -20,7 +20,7 @@ const progressInterval = 100 * millisecond
 // starts over whenever new writes overtake it ends on an idle cluster, so only this phase can find
 // it.
 func (w *world) progressUnderLoad() {
-	if len(w.nodes) == 1 || len(w.memoryFaults.groups) > 0 { // A corrupt state may need an operator, who waits for the load to end.
+	if len(w.nodes) == 1 || w.excused(excuseSpoiled, len(w.memoryFaults.groups) > 0) {
 		return
 	}
 	for _, check := range []func(){
@@ -38,29 +38,20 @@ func (w *world) progressUnderLoad() {
 // awaitUnderLoad runs events until waitsFor returns "", and reports whether it did. After
 // progressTimeout it fails the run with the last result of waitsFor.
 func (w *world) awaitUnderLoad(waitsFor func() string) bool {
-	for began, stored := w.now, w.transfers.stored; w.runFor(progressInterval); stored = w.transfers.stored {
+	for began := w.now; w.runFor(progressInterval); {
 		left := waitsFor()
 		if left == "" {
 			return true
 		}
-		if w.now-began > strictTimeout {
-			w.relaxConditions(w.transfers.stored - stored)
+		// A repair stops following the primary at a prepare that has overtaken another, and must read all later ones from its source.
+		if w.excused(excuseOrder, w.now-began > strictTimeout) {
+			w.net.keepPreparesInOrder()
 		}
 		if w.now-began >= progressTimeout {
 			w.fail("progress", "after %d s under load without faults: %s", progressTimeout/second, left)
 		}
 	}
 	return false
-}
-
-// relaxConditions ends the conditions under which a replica may lag for ever. written is the bytes of the last progressInterval.
-func (w *world) relaxConditions(written int64) {
-	// A repair stops following the primary at a prepare that has overtaken another, and must read all later ones from its source.
-	w.net.keepPreparesInOrder()
-	// A source keeps only so much log for a peer (T2). Some plans write that in milliseconds, and no transfer is as fast.
-	if written > 2*int64(w.plan.config.WAL.Limit) {
-		w.plan.work.payloadMax, w.plan.work.big = min(w.plan.work.payloadMax, 256), 0
-	}
 }
 
 // runFor runs the events of the next µs. It returns false if the run has ended.

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/cluster/remote"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -86,6 +87,8 @@ func (b *checkedBackend) Stats(group uint64) (partition.Snapshot, bool) {
 	switch end := g.readableEnd(vsr.Op(s.Applied)); {
 	case !ok && exists && !n.isMember(g.id):
 		n.w.fail("remote", "%v takes group %d for empty, because it has no replica", n, group)
+	case ok && exists && !s.Remote && s.CatchingUp && b.View().Level() >= schema.Level4:
+		n.w.fail("remote", "%v reads group %d from its own replica, which is catching up", n, group)
 	case !s.Remote || s.Unknown:
 	case s.EndOffset != end || s.Segments == 0:
 		n.w.fail("remote", "%v has the statistics %+v of group %d, which ends at %d as of that op", n, s, group, end)

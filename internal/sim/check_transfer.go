@@ -175,7 +175,7 @@ func (n *node) free() (free, total uint64, err error) {
 }
 
 func (t *transferCheck) noted(n *node, msg string) {
-	t.unlimited = t.unlimited || n == t.n && strings.HasPrefix(msg, "catching up without the rate limit")
+	t.unlimited = t.unlimited || t.w.excused(excuseOwnWord, n == t.n && strings.HasPrefix(msg, "catching up without the rate limit"))
 	if strings.HasPrefix(msg, "cannot write a segment") {
 		t.failingUntil[n.id] = t.w.now + 2*second
 	}
@@ -187,8 +187,9 @@ func (t *transferCheck) removes(node membership.NodeID, name string) {
 	var group vsr.GroupID
 	if n := t.w.nodes[node]; n.engine != nil && (n.lowOnSpace() || n.isCramped()) {
 		if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && !strings.HasSuffix(name, ".staged") {
-			s, _ := n.status(group)
-			t.w.atlas.touched[node] = t.w.atlas.touched[node] || s.Transferring
+			if s, _ := n.status(group); s.Transferring {
+				t.w.atlas.givenUp[node] = append(t.w.atlas.givenUp[node], name)
+			}
 		}
 	}
 }
@@ -199,7 +200,7 @@ func (t *transferCheck) run() {
 	n, replace := pick(t.rng, w.nodes...), oneIn(t.rng, 2)
 	replace = replace && !w.plan.spread.keepers.Has(n.id) && !w.plan.grows
 	damaged := func(n *node) bool { return n.corrupt || n.replaced || n.holed || w.atlas.mayBeCorrupt(n) }
-	if !oneIn(t.rng, 6) && w.plan.hasFaults() || len(w.nodes) < 3 || slices.ContainsFunc(w.nodes, damaged) {
+	if !oneIn(t.rng, 6) && w.plan.hasFaults() || len(w.nodes) < 3 || w.excused(excuseDamaged, slices.ContainsFunc(w.nodes, damaged)) {
 		return
 	}
 	work := w.plan.work
@@ -357,7 +358,7 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 		limit = int64(c.Metadata.CheckpointBytes)
 	}
 	switch p, open := t.offers[key]; {
-	case !open || p.at < t.failingUntil[source.id] || t.w.now-p.at > 5*int64(t.w.plan.timing.RepairTicks)*10*millisecond || t.logged[source.id]-p.logged > limit:
+	case !open || t.w.excused(excuseOwnWord, p.at < t.failingUntil[source.id]) || t.w.now-p.at > 5*int64(t.w.plan.timing.RepairTicks)*10*millisecond || t.logged[source.id]-p.logged > limit:
 	case m.Kind == vsr.MessageOffer:
 		p.above = m.Offer.Op
 		t.offers[key] = p

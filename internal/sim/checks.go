@@ -2,6 +2,7 @@ package sim
 
 import (
 	"errors"
+	"path"
 
 	"galgo/internal/membership"
 	"galgo/internal/replica"
@@ -78,7 +79,7 @@ func (k *checks) started(n *node) {
 // keeps checks that a node that restarts in the same view still has the ops that it acknowledged.
 // Within a view, a replica's log only grows.
 func (k *checks) keeps(n *node, s replica.Status) {
-	if was := k.acked[n.id][s.Group]; !n.corrupt && s.State.Term() == was.term && s.Head < was.op {
+	if was := k.acked[n.id][s.Group]; s.State.Term() == was.term && s.Head < was.op && !k.w.excused(excuseShortLog, n.corrupt) {
 		k.w.fail("held", "node %d restarts with op %d of group %d in view %d, but had acknowledged op %d in that view", n.id, s.Head, s.Group, s.State.View, was.op)
 	}
 }
@@ -99,13 +100,10 @@ func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 		return
 	}
 	g := k.w.model.group(s.Group)
-	if s.CommitMin < g.head() && g.volatile && n.lossy {
+	if k.w.excused(excuseVolatile, s.CommitMin < g.head() && g.volatile && n.lossy) {
 		k.w.model.forgetLost(g, s.CommitMin)
 	}
-	if n.corrupt {
-		return
-	}
-	if head := g.head(); s.CommitMin < head {
+	if head := g.head(); s.CommitMin < head && !k.w.excused(excuseShortLog, n.corrupt) {
 		k.w.fail("durability", "node %d restarts with op %d of group %d, but op %d was applied before the restart", n.id, s.CommitMin, s.Group, head)
 	}
 }
@@ -256,7 +254,11 @@ func (k *checks) isDurable(n *node, m *membership.Frame) {
 		return
 	}
 	k.w.cover.GateReads++
-	image := n.disk.Durable(layout.Groups)
+	others := path.Dir(layout.MetadataLog) // The image needs only the log of the group.
+	if m.Group == vsr.MetadataGroup {
+		others = layout.Shards
+	}
+	image := n.disk.Durable(layout.Groups, others)
 	d, err := n.durableState(image, m.Group)
 	if err != nil {
 		k.w.fail("gate", "node %d sends %s, but a power loss now would leave no state record of the group: %v", n.id, describe(m), err)

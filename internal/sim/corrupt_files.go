@@ -24,7 +24,7 @@ func (s *nemesis) flipBit() bool {
 		return false
 	}
 	bit := uint(s.rng.IntN(8))
-	n.markerUnsynced = n.markerUnsynced || isInLastDurableWrite(n.disk, name, off)
+	n.markerUnsynced = n.markerUnsynced || s.w.excused(excuseLostMarker, isInLastDurableWrite(n.disk, name, off))
 	n.disk.FlipBit(name, off, bit)
 	n.corrupt, n.had = true, held
 	n.lossy = n.lossy || isSegment(name) // It may look like a torn write; see world.heads.

@@ -3,7 +3,9 @@ package sim
 import (
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"galgo"
@@ -28,6 +30,8 @@ type Coverage struct {
 	Ambushes map[string]int `json:",omitempty"`
 	// Scenarios around reassignments, by name.
 	MoveScenarios map[string]int `json:",omitempty"`
+	// Runs in which a check has demanded less, by excuse.
+	Excuses map[string]int `json:",omitempty"`
 
 	// Crashes during a disk job, by what the job was writing.
 	DiedInLog, DiedInSegment, DiedAtStart                             int
@@ -203,8 +207,13 @@ func keysOf(field string) (keys []string) {
 		}
 		keys = append(keys, string(faultHoles))
 
-		keys = append(keys, string(faultSpoil), string(faultTail), string(faultFull))
+		keys = append(keys, string(faultSpoil), string(faultTail), string(faultFull), string(faultSlowDisk))
 		return append(keys, string(faultFork), string(faultStray), string(faultAstray), string(faultDecay), string(faultDoubt))
+	case "Excuses":
+		for _, e := range slices.Sorted(maps.Keys(excusedMax)) {
+			keys = append(keys, string(e))
+		}
+		return keys
 	case "Ambushes":
 		return crashPointNames()
 	case "MoveScenarios":

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
@@ -33,6 +34,12 @@ func (n *node) manageSpace() (d disk.Disk, eraseAfter int) {
 		n.space = space.New(space.Options{Free: n.free})
 		return n.tap, 0
 	}
+	files, _ := n.disk.Clone().List(layout.Reserve) // The clone has no injected faults.
+	reserve := int64(0)
+	for _, f := range files {
+		reserve += f.Size
+	}
+	n.lackedReserve = reserve < diskSize/16
 	n.space = space.New(space.Options{
 		Disk: n.tap, Free: n.free, LogFile: int64(w.plan.config.WAL.FileSize), Unwritten: w.plan.tails,
 		Note: func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
@@ -104,7 +111,7 @@ func (f fullDisks) checkWayOut() {
 
 // wait lets the nodes measure their disks, and tell each other.
 func (f fullDisks) wait() {
-	f.w.runUntil(200*millisecond+2*f.w.plan.electionTimeout(), func() bool { return false })
+	f.w.runFor(200*millisecond + 2*f.w.plan.electionTimeout())
 }
 
 func (f fullDisks) await(when string, holds func() bool) {

@@ -63,18 +63,20 @@ type node struct {
 
 	admission admission
 
-	keys     *cipher.Ring // nil if its disk is not encrypted
-	disk     *memdisk.Disk
-	shards   int // on that disk, as of the last start
-	tap      *tap
-	space    *space.Manager
-	keptFull bool           // its disk reports little free space, whatever it frees
-	engine   *engine.Engine // nil while it is down
-	services                // Zero while it is down.
-	loops    []*loop
-	held     []func() // to run after the pause
-	paused   bool
-	pause    pauseState
+	keys          *cipher.Ring // nil if its disk is not encrypted
+	disk          *memdisk.Disk
+	shards        int // on that disk, as of the last start
+	tap           *tap
+	bandwidth     bandwidth
+	space         *space.Manager
+	lackedReserve bool           // at its last start, the reserve was below its floor
+	keptFull      bool           // its disk reports little free space, whatever it frees
+	engine        *engine.Engine // nil while it is down
+	services                     // Zero while it is down.
+	loops         []*loop
+	held          []func() // to run after the pause
+	paused        bool
+	pause         pauseState
 
 	unseen  bool  // its peers do not notice the crash that is in progress
 	lags    bool  // its disk is slow, except for the WAL
@@ -167,6 +169,7 @@ func (n *node) after(delay int64, f func()) {
 		case n.paused:
 			n.held = append(n.held, due)
 		default:
+			n.w.within = n
 			f()
 		}
 	}
@@ -189,7 +192,7 @@ func (n *node) jobDelay(queue sched.Queue) int64 {
 	if queue >= sched.QueueDirectWrite && !n.w.faultsEnded && !n.w.nemesis.mustNotDisturb() && oneIn(r, p.stall/2) {
 		d += between(r, 0, second) // The view may change during a direct write.
 	}
-	return d
+	return d + max(n.bandwidth.busyUntil-n.w.now, 0)
 }
 
 // lagging is how much longer a job takes on a disk that lags, in µs.
@@ -314,11 +317,11 @@ func (n *node) refused(err error) {
 		w.cover.DiedAtStart++
 		n.die(n.plannedEnding)
 		w.nemesis.revive(n)
-	case n.faulted && n.disk.Fired() > 0, n.isCramped() && !w.faultsEnded && errors.Is(err, disk.ErrNoSpace): // It may have had no time for a reserve.
+	case n.faulted && n.disk.Fired() > 0, w.excused(excuseNoReserve, n.lackedReserve && n.isCramped() && !w.faultsEnded && errors.Is(err, disk.ErrNoSpace)):
 		w.cover.StartsFailed++
 		n.disk = n.disk.Kill()
 		w.nemesis.revive(n)
-	case n.corrupt:
+	case w.excused(excuseRefusal, n.corrupt):
 		w.cover.Refused++
 		if w.plan.replicas < 3 {
 			w.over = true // There is no other copy, and the node has reported the corruption.
@@ -337,7 +340,7 @@ func (n *node) giveUp() {
 	if n.w.growth.expels(n, n.failing) {
 		return
 	}
-	if !n.faulted && !n.corrupt {
+	if !n.w.excused(excuseFatal, n.faulted || n.corrupt) {
 		n.w.fail("give up", "node %d stops, but its disk had no fault: %v", n.id, n.failing)
 		return
 	}

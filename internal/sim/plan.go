@@ -94,7 +94,7 @@ var allFaults = []fault{
 	faultSpoil, faultTail,
 	faultMute, faultFailover, faultRevoke,
 	faultBackup, faultRestore,
-	faultReshard, faultFull,
+	faultReshard, faultFull, faultSlowDisk,
 }
 
 // damages are the faults that corrupt disks. They are drawn from their own random stream, and each
@@ -106,7 +106,7 @@ var damages = []fault{faultAstray, faultDecay, faultHoles, faultOwn}
 var targeted = []fault{faultFork, faultEcho, faultAmbush, faultStray, faultForeign}
 
 // drawnSeparately are the faults that each have a random stream and a probability of their own.
-var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup, faultRestore, faultReshard, faultFull}
+var drawnSeparately = []fault{faultDoubt, faultSpoil, faultTail, faultMute, faultFailover, faultRevoke, faultBackup, faultRestore, faultReshard, faultFull, faultSlowDisk}
 
 // betweenNodes are the faults that need more than one node.
 var betweenNodes = []fault{
@@ -115,7 +115,7 @@ var betweenNodes = []fault{
 	faultReplace, faultLoss, faultRepeat, faultDelay, faultCut, faultPartition, faultFork, faultEcho, faultStray, faultAstray,
 	faultOwn,
 	faultSpoil,
-	faultMute, faultFailover, faultRevoke,
+	faultMute, faultFailover, faultRevoke, faultSlowDisk,
 }
 
 // FaultNames returns the names that Options.Faults accepts.
@@ -242,6 +242,7 @@ func (p *plan) drawSingleFaults(seed uint64) {
 	p.faults[faultRevoke] = oneIn(stream(seed, partQuiescence+2), 16)
 	p.faults[faultReshard] = oneIn(stream(seed, partReshards), 10)
 	p.faults[faultFull] = oneIn(stream(seed, partFullDisks), 16)
+	p.faults[faultSlowDisk] = oneIn(stream(seed, partSlowDisk), 16)
 }
 
 // churn configures retention to drop segments, and checkpoints to free their files, all the time.

@@ -174,7 +174,7 @@ func (w *world) converge() {
 		return
 	}
 	w.logf("all agree")
-	for _, phase := range []func(){w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.fullDisks.checkWayOut, w.compactsWhenIdle, w.finish} {
+	for _, phase := range []func(){w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.slowReplicaCatchesUp, w.fullDisks.checkWayOut, w.compactsWhenIdle, w.finish} {
 		if w.failure == nil {
 			w.guard(phase)
 		}

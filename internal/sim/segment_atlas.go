@@ -32,6 +32,7 @@ type segmentAtlas struct {
 	indexes []corruptIndex
 	saved   [membership.NodesMax]map[vsr.GroupID]vsr.Op // lower bounds of the checkpoints on each disk
 	touched [membership.NodesMax]bool                   // the disk was corrupted at some time
+	givenUp [membership.NodesMax][]string               // segments that a transfer has removed to make room
 }
 
 // storedBatch is a batch in a segment.
@@ -178,7 +179,7 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return
 	}
-	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1
+	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1 || a.w.excused(excuseMadeRoom, slices.Contains(a.givenUp[n.id], fmt.Sprint(args[5])))
 	if !a.touched[n.id] {
 		a.w.fail("mending", "node %d reports corruption in a segment that no fault has corrupted: %v", n.id, args)
 	}

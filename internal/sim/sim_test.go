@@ -36,6 +36,7 @@ type aim struct {
 var aims = []aim{
 	{"^Ambushes/overwrite", "fork,ambush,cut,partition", 3, func(p *plan) bool { return p.config.Partition.WriteOnceFrom == 1 }},
 	{"^Ambushes/", "fork,ambush,cut,partition,checkpoint", 3, nil},
+	{"^Deeds/slow-disk", "slow-disk", 3, nil},
 	{"^Failover", "failover", 3, nil},
 	{"Rotten$|^HolesFilled", "holes,stop,decay", 3, nil},
 	{"^Restores|^BackupsPartial|^Cuts|^WritesTooOld", "restore,decay", 1, nil},
@@ -133,6 +134,11 @@ func TestSeeds(t *testing.T) {
 	}) {
 		return
 	}
+	for e, most := range excusedMax {
+		if runs := sum.Excuses[string(e)]; runs*100 > most*ciSeeds {
+			t.Errorf("%d of %d runs need the excuse %q, but at most %d in a hundred may", runs, ciSeeds, e, most)
+		}
+	}
 	for _, name := range missed(&sum) {
 		for o := range aimedAt(name) {
 			if !slices.Contains(missed(&sum), name) {
@@ -153,7 +159,7 @@ func TestSeeds(t *testing.T) {
 // missed lists the counters that should not be zero and are.
 func missed(c *Coverage) (names []string) {
 	for _, counter := range c.Counters() {
-		if _, known := pending[counter.Name]; !known && counter.Count == 0 {
+		if _, known := pending[counter.Name]; !known && counter.Count == 0 && !strings.HasPrefix(counter.Name, "Excuses/") {
 			names = append(names, counter.Name)
 		}
 	}

@@ -154,6 +154,7 @@ func (f tapFile) WriteAt(p []byte, off int64) error { return f.WritevAt([][]byte
 
 func (f tapFile) WritevAt(bufs [][]byte, off int64) error {
 	was := f.t.dead
+	f.t.w.nodes[f.t.node].bandwidth.write(f.t.w.now, sizeOf(bufs))
 	f.t.w.transfers.writes(f.t.node, f.Name(), sizeOf(bufs))
 	f.t.w.atlas.writes(f.t, f.Name(), off, sizeOf(bufs))
 	if err := f.t.call(memdisk.OpWrite, f.Name(), content(bufs, off)); err != nil {

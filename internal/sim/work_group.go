@@ -239,8 +239,8 @@ func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 	}
 	g.deletions[below] = g.head()
 	for _, n := range nodes {
-		if op, ok := n.applied[g.id]; ok && n.engine != nil {
-			g.deletions[below] = min(g.deletions[below], op)
+		if op, ok := n.applied[g.id]; ok && n.engine != nil && n.w.excused(excuseDeletion, op < g.deletions[below]) {
+			g.deletions[below] = op
 		}
 	}
 }

@@ -1,0 +1,39 @@
+package sim
+
+// An excuse is a reason for which a check demands less in a run. The coverage counts the runs with each, and the tests fail
+// when those become more common, because a fault of galgo could hide behind them.
+type excuse string
+
+const (
+	excuseOrder      excuse = "prepare order"  // progress is slow, so links stop reordering prepares
+	excuseStalls     excuse = "disk stalls"    // disks stop stalling, because the view changes have ended every pass of compaction
+	excuseSpoiled    excuse = "spoiled state"  // no progress under load is demanded, because a corrupt state may need an operator
+	excuseDamaged    excuse = "damaged disk"   // no node is taken out for a transfer, because it may have the last good copy
+	excuseOnlyCopy   excuse = "only copy"      // a single node cannot repair a segment, so it need not compact, and its files are not compared
+	excuseDeletion   excuse = "late deletion"  // a deletion of segments is judged by the offsets of a replica that lags
+	excuseNoReserve  excuse = "no reserve"     // a start fails on a disk that was filled before the node had its reserve
+	excuseMadeRoom   excuse = "room made"      // segments may be missing, because a transfer has removed them on a full disk
+	excuseLostMarker excuse = "no sync marker" // corruption of the last write of a log may pass for a torn write
+	excuseRefusal    excuse = "refused disk"   // a node with a corrupt disk does not start
+	excuseFatal      excuse = "fatal error"    // a node stops itself after a fault of its disk
+	excuseShortLog   excuse = "short log"      // a node with a corrupt disk starts without ops that it had
+	excuseVolatile   excuse = "lost tail"      // a single node has lost messages of a topic that waits for no sync
+	excuseOwnWord    excuse = "limit lifted"   // a node says that a silent peer or a failed write has suspended a rule of transfers
+)
+
+// excusedMax has the most runs in a hundred that may need each excuse. Any change of galgo changes what the seeds reach, so
+// each is about twice the usual number.
+var excusedMax = map[excuse]int{
+	excuseOrder: 12, excuseStalls: 3, excuseSpoiled: 16, excuseDamaged: 14, excuseOnlyCopy: 3,
+	excuseDeletion: 26, excuseNoReserve: 6, excuseMadeRoom: 12, excuseLostMarker: 3,
+	excuseRefusal: 100, excuseFatal: 100, excuseShortLog: 100, excuseVolatile: 100, excuseOwnWord: 100,
+}
+
+// excused returns its condition, and counts the run if that holds.
+func (w *world) excused(e excuse, condition bool) bool {
+	if condition && w.cover.Excuses[string(e)] == 0 {
+		w.logf("a check demands less: %s", e)
+		count(&w.cover.Excuses, string(e))
+	}
+	return condition
+}
