@@ -17,7 +17,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
 		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
 		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections, wire.CommandGetBackups, wire.CommandGetRestore,
-		wire.CommandListNodes, wire.CommandListMoves, wire.CommandCheckStop,
+		wire.CommandListNodes, wire.CommandListMoves, wire.CommandCheckStop, wire.CommandListProblems,
 	},
 	permission.ManageServers: {
 		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit, wire.CommandRequestBackup, wire.CommandPinBackup, wire.CommandInitStore,

@@ -59,6 +59,8 @@ type StopCheck struct {
 	Groups  []GroupAtRisk `json:"groups"`
 	// Silent has the other nodes that do not respond, or run a release which does not report its replicas.
 	Silent []string `json:"silent_nodes"`
+	// Problems has those that the stop would make worse. One that is Unhealthy makes CanStop false.
+	Problems []Problem `json:"problems,omitempty"`
 }
 
 // GroupAtRisk is a consensus group that would have no quorum.

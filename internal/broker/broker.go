@@ -53,6 +53,7 @@ type Broker struct {
 	counters    Counters
 	rates       rateSamples
 	gathers     chan struct{} // see gathersMax
+	problems    ProblemFinder // may be nil
 	maintenance maintenance
 	snapshot    sync.Mutex // held while diagnostics are packed
 

@@ -66,6 +66,9 @@ type Conn struct {
 	waiter   await.Waiter
 	fetcher  fetch.Fetcher
 	consumer groups.Consumer
+
+	// KnowsOneNode means that the last list of nodes for this client had no other. Some clients ask only when they connect.
+	KnowsOneNode atomic.Bool
 }
 
 // NewID returns the id for a new connection. Ids are assigned on accept, before the handshake of

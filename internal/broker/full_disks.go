@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"galgo/internal/membership"
+	"galgo/internal/problem"
 )
 
 // limitDiskSpace names the watermark of the disks in the log and in the metrics.
 const limitDiskSpace = "disk_space"
 
 // FullDiskAdvice is the next step after a refusal that Conn.WhyFull explains.
-const FullDiskAdvice = "delete or purge a topic, lower its retention, remove other files or enlarge the disk; sends then resume by themselves"
+var FullDiskAdvice = problem.DiskFull.Next
 
 // refusesForSpace counts the refusal if a partition has no room. Its primary would refuse the batch too, but the router
 // would keep retrying it, while it holds memory and delays the client's commits.

@@ -3,10 +3,12 @@ package broker
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
+	"galgo/internal/problem"
 )
 
 // ClusterNodes serves the requests of one session about the nodes of the cluster. Its errors are of type *galgo.Error.
@@ -57,17 +59,25 @@ func (n ClusterNodes) Moves() (backend.MoveList, error) {
 	return list, nil
 }
 
-// CheckStop reports whether every group keeps its quorum without a node.
-func (n ClusterNodes) CheckStop(name string) (backend.StopCheck, error) {
+// StopCheck adds the problems that a stop would make worse. One that is unhealthy forbids the stop.
+type StopCheck struct {
+	backend.StopCheck
+	Problems problem.List `json:"problems,omitempty"`
+}
+
+// CheckStop reports whether every group keeps its quorum without a node, and whether the node could return.
+func (n ClusterNodes) CheckStop(name string) (StopCheck, error) {
 	r, err := n.reader()
 	if err != nil {
-		return backend.StopCheck{}, err
+		return StopCheck{}, err
 	}
+	problems := n.problemsOfStop(name)
 	check, err := r.CheckStop(n.q.ctx, name)
 	for i, g := range check.Groups {
 		check.Groups[i].Topic, check.Groups[i].Partition = n.partitionOf(g.Group)
 	}
-	return check, err
+	check.CanStop = check.CanStop && !slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Unhealthy })
+	return StopCheck{check, problems}, err
 }
 
 // partitionOf returns nothing unless the session may see the topic.

@@ -5,12 +5,14 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/observe/metrics"
+	"galgo/internal/problem"
 	"galgo/internal/protocol/transport"
 )
 
@@ -25,14 +27,71 @@ type certificateWatch struct {
 	log     *slog.Logger
 	metrics *metrics.Metrics
 
-	mu     sync.Mutex
-	checks []func()
+	mu      sync.Mutex
+	watched []watchedFiles
+
+	// The following fields are set before the node reports problems, if its certificate for peers comes from a file.
+	ownForPeers *transport.Certificate
+	verifyOwn   func(*tls.Certificate) error
 }
 
-func (w *certificateWatch) add(check func()) {
+// certificateFiles is a certificate or a CA bundle.
+type certificateFiles interface {
+	Check()
+	Rejection() error
+	Expiry() time.Time
+	ExpiresSoon() bool
+}
+
+type watchedFiles struct {
+	certificateFiles
+	setting string
+}
+
+func (w *certificateWatch) add(setting string, files certificateFiles) {
+	w.metrics.WatchCertificate(setting, files.Expiry)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.checks = append(w.checks, check)
+	w.watched = append(w.watched, watchedFiles{files, setting})
+}
+
+// guardPeers keeps the node from presenting a renewed certificate that its peers would refuse. Open links would hide that
+// until the next restart. If the first certificate fails too, ca_file is meant only for the other nodes, and proves nothing.
+func (w *certificateWatch) guardPeers(links *peer.TLS, self peer.Node) {
+	verify := func(c *tls.Certificate) error {
+		if err := links.VerifyOwn(c, self); err != nil {
+			first, _, _ := strings.Cut(err.Error(), "\n") // There is a line for the address, and one for the name.
+			return fmt.Errorf("other nodes with this cluster.tls.ca_file would refuse it: %s", first)
+		}
+		return nil
+	}
+	if w.ownForPeers != nil && verify(w.ownForPeers.Current()) == nil {
+		w.ownForPeers.Require(verify)
+		w.verifyOwn = verify
+	}
+}
+
+// report adds the problems of the certificates.
+func (w *certificateWatch) report(l *problem.List, node string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, f := range w.watched {
+		if err := f.Rejection(); err != nil {
+			l.Add(problem.CertificateRejected, node, "node %q has rejected the new certificate of %s: %v", node, f.setting, err)
+		}
+		switch end := f.Expiry().UTC(); {
+		case !f.ExpiresSoon():
+		case time.Now().After(end):
+			l.Add(problem.CertificateExpired, node, "the certificate of %s on node %q expired at %s", f.setting, node, end.Format(time.RFC3339))
+		default:
+			l.Add(problem.CertificateExpires, node, "the certificate of %s on node %q expires at %s", f.setting, node, end.Format(time.RFC3339))
+		}
+	}
+	if w.verifyOwn != nil {
+		if err := w.verifyOwn(w.ownForPeers.Current()); err != nil {
+			l.Add(problem.PeerCertificate, node, "the certificate that node %q uses for cluster.tls is no longer valid: %v", node, err)
+		}
+	}
 }
 
 func (w *certificateWatch) run(work context.Context) {
@@ -42,8 +101,8 @@ func (w *certificateWatch) run(work context.Context) {
 func (w *certificateWatch) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, check := range w.checks {
-		check()
+	for _, f := range w.watched {
+		f.Check()
 	}
 }
 
@@ -55,8 +114,7 @@ func (n *Node) CheckCertificates() { n.certificates.check() }
 func (w *certificateWatch) open(source transport.CertificateSource) (*transport.Certificate, error) {
 	c, err := transport.OpenCertificate(source, w.log)
 	if err == nil {
-		w.add(c.Check)
-		w.metrics.WatchCertificate(source.Setting, c.Expiry)
+		w.add(source.Setting, c)
 	}
 	return c, err
 }
@@ -65,8 +123,7 @@ func (w *certificateWatch) open(source transport.CertificateSource) (*transport.
 func (w *certificateWatch) openAuthorities(setting, file string) (*transport.Authorities, error) {
 	a, err := transport.OpenAuthorities(setting, file, w.log)
 	if err == nil {
-		w.add(a.Check)
-		w.metrics.WatchCertificate(setting, a.Expiry)
+		w.add(setting, a)
 	}
 	return a, err
 }
@@ -88,6 +145,7 @@ func (w *certificateWatch) forPeers(t config.ClusterTLS) (*peer.TLS, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.ownForPeers = own
 	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
 }
 

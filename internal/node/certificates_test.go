@@ -20,11 +20,11 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// issue replaces a file by a new key with a certificate for *.nodes.test, which is its own authority.
-func issue(t *testing.T, file string, boot time.Duration) {
+// issue replaces a file by a new key with a certificate for *.nodes.test and names, which is its own authority.
+func issue(t *testing.T, file string, boot time.Duration, names ...string) {
 	t.Helper()
 	public, key, _ := ed25519.GenerateKey(rand.Reader)
-	c := &x509.Certificate{DNSNames: []string{"*.nodes.test"}, NotBefore: time.Now(), NotAfter: time.Now().Add(boot)}
+	c := &x509.Certificate{DNSNames: append(names, "*.nodes.test"), NotBefore: time.Now(), NotAfter: time.Now().Add(boot)}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -83,7 +82,7 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 			s.Warnings = append(s.Warnings, n.fullDisk()+", and the node takes no messages: "+space.Remedy)
 		}
 		if i := slices.IndexFunc(groups, func(g replica.Status) bool { return !g.Verdict.Sound() || g.Holes > 0 }); i >= 0 {
-			s.Warnings = append(s.Warnings, fmt.Sprintf("group %d is not served by this node, because its log is corrupt or its state differs from other replicas: see galgo cluster status", groups[i].Group))
+			s.Warnings = append(s.Warnings, fmt.Sprintf("%s is not served by this node, because its log is corrupt or its state differs from other replicas: see galgo cluster status", n.readiness.groupName(groups[i].Group)))
 		}
 	}
 	s.OK = len(s.WaitsFor) == 0
@@ -106,7 +105,8 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 		if n.cluster.isolated() {
 			s.WaitsFor = append(s.WaitsFor, "contact with a quorum of the nodes")
 		}
-		s.WaitsFor = append(s.WaitsFor, r.reasonsBehind(ctx)...)
+		waits, warnings := n.readiness.check(ctx)
+		s.WaitsFor, s.Warnings = append(s.WaitsFor, waits...), append(s.Warnings, warnings...)
 		if len(s.WaitsFor) == 0 && s.Phase == "starting" {
 			s.WaitsFor = append(s.WaitsFor, "the first user and the settings of the cluster, and the listeners")
 		}
@@ -153,26 +153,6 @@ func loopName(i int) string {
 		return "the metadata"
 	}
 	return fmt.Sprintf("shard %d", i-1)
-}
-
-// reasonsBehind lists the reasons why reads on this node may not be current.
-func (r *loopSet) reasonsBehind(ctx context.Context) []string {
-	groups, lacks := r.statuses(ctx)
-	var behind []string
-	for _, g := range groups {
-		what := whyBehind(&g)
-		switch {
-		case what == "":
-		case g.Group == vsr.MetadataGroup:
-			lacks = append(lacks, "the metadata group: "+what)
-		default:
-			behind = append(behind, fmt.Sprintf("%d (%s)", g.Group, what))
-		}
-	}
-	if n := len(behind); n > 0 {
-		lacks = append(lacks, fmt.Sprintf("%d partition groups, such as %s", n, strings.Join(behind[:min(n, 3)], ", ")))
-	}
-	return lacks
 }
 
 // whyBehind says why reads of a group may return old state; "" if they do not.

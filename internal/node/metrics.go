@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"galgo/internal/config"
+	"galgo/internal/engine"
 	"galgo/internal/membership"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/httpapi"
@@ -51,6 +52,7 @@ func (n *Node) watchEngine(work context.Context) {
 	go n.broker.Limits().Run(work)
 	n.metrics.WatchBroker(n.broker, n.cfg.HTTP.Metrics.MaxNames)
 	n.metrics.WatchTransfers(n.engine.Transfers)
+	n.metrics.WatchProblems(n.problems.Load().forMetrics)
 	n.backups.addMetrics(n)
 	if n.cluster != nil {
 		n.metrics.WatchMoves(n.cluster.resize.Load().LastMoves)
@@ -60,19 +62,22 @@ func (n *Node) watchEngine(work context.Context) {
 		if i > 0 {
 			name = strconv.Itoa(i - 1)
 		}
-		n.metrics.WatchShard(name, func() (shard.Stats, bool) {
-			answer := make(chan shard.Stats, 1)
-			l.Post(func() {
-				f := n.engine.ShardStats(i)
-				n.engine.VisitStatuses(i, func(s replica.Status) { f.Groups = append(f.Groups, s) }, func() { answer <- f })
-			})
-			select {
-			case f := <-answer:
-				return f, true
-			case <-work.Done():
-				return shard.Stats{}, false
-			}
-		})
+		n.metrics.WatchShard(name, func() (shard.Stats, bool) { return shardStats(work, n.engine, l, i) })
+	}
+}
+
+// shardStats waits for the statistics and the groups of an event loop. It returns false if work ends first.
+func shardStats(work context.Context, e *engine.Engine, l *loop, index int) (shard.Stats, bool) {
+	answer := make(chan shard.Stats, 1)
+	l.Post(func() {
+		f := e.ShardStats(index)
+		e.VisitStatuses(index, func(s replica.Status) { f.Groups = append(f.Groups, s) }, func() { answer <- f })
+	})
+	select {
+	case f := <-answer:
+		return f, true
+	case <-work.Done():
+		return shard.Stats{}, false
 	}
 }
 

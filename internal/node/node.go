@@ -19,6 +19,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/observe/logging"
@@ -93,6 +94,9 @@ type Node struct {
 
 	root   *rootUser // root user that this node tries to create, if any
 	health health
+
+	readiness readiness
+	problems  atomic.Pointer[problemFinder] // nil until the event loops run
 
 	warnings logging.Recent // Recent warnings of the log, for the overview.
 
@@ -192,6 +196,12 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	for i, d := range n.engine.Drivers() {
 		run(n.loops[i], d)
 	}
+	if self, _ := n.cfg.Cluster.Self(); n.cluster != nil {
+		n.certificates.guardPeers(n.cluster.tls, peer.Node{Name: self.Name, Address: self.PeerAddress()})
+	}
+	n.readiness.node = n
+	n.problems.Store(&problemFinder{node: n, work: work, started: time.Now()})
+	n.broker.SetProblemFinder(n.problems.Load())
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	loops.Go(func() error { n.cluster.watch(work); return nil })
@@ -233,11 +243,13 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
 	shardLayoutOf(n).warn(n.log)
+	n.problems.Load().warnOfTwoNodes()
 	n.health.serves.Store(true)
 	if ready != nil {
 		ready(n)
 	}
 	var jobs sync.WaitGroup
+	jobs.Go(func() { n.readiness.awaitSettled(ctx) })
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
@@ -13,8 +14,15 @@ func (c *cluster) requestReport(replica membership.NodeID, request []byte, done 
 	c.links.Call(replica, peer.Control, router.SubjectReport, nil, request, func(response []byte, _ error) { done(bytes.Clone(response)) })
 }
 
-// serveReport responds to another node's requestReport.
+// serveReport responds to another node's requestReport or problemsRequest.
 func (c *cluster) serveReport(request []byte, respond func([]byte)) {
+	if string(request) == problemsRequest {
+		go func() {
+			response, _ := json.Marshal(c.node.problems.Load().ownReport()) // No report is null, which no earlier release sends.
+			respond(response)
+		}()
+		return
+	}
 	b := c.broker.Load()
 	if b == nil {
 		respond(nil)

@@ -62,6 +62,9 @@ test('the overview shows zones, a draining node and its moves, and resumes them'
   const reorder = { group: 7, from: ['a', 'b', 'c'], to: ['b', 'c', 'a'], state: 'running', bytes_left: 0, waits_for: 'its members' };
   const moves = { ...(await second.ask('GET', '/v1/cluster/moves')), stalled: 2, moves: [reorder] };
   await tab.page.route(/v1\/cluster\/moves/, (route) => route.fulfill({ json: moves }));
+  const problems = [{ severity: 'warning', code: 'moves_stalled', reason: 'no progress in 2 moves', next: 'wait' }];
+  const overview = { ...(await second.ask('GET', '/v1/overview')), problems };
+  await tab.page.route(/v1\/overview/, (route) => route.fulfill({ json: overview }));
   await tab.sees(/^(?!.*All is well).*No progress in 2 moves/);
   await tab.sees(/Group 7 a as primary b as primary running/);
 });

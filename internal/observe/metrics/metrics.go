@@ -94,7 +94,7 @@ func (s scrape) Collect(out chan<- prometheus.Metric) {
 	}
 	for i, r := range readings {
 		found := r.wait()
-		out <- sourceUp.series(oneIf(len(found) > 0), s.sources[i].name)
+		out <- sourceUp.series(oneIf(len(found) > 0 || s.sources[i].optional && r.ended()), s.sources[i].name)
 		for _, one := range found {
 			if one.topic == nil || s.sees(one.topic) {
 				out <- one.Metric

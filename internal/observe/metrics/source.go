@@ -16,6 +16,8 @@ type source struct {
 	name string
 	read func(*samples) // Adds no samples if it fails.
 	loop bool           // Whether read runs on the event loop of a shard.
+	// optional means that read cannot fail, and may have nothing to add.
+	optional bool
 
 	mu   sync.Mutex
 	last *reading

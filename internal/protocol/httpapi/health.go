@@ -34,7 +34,7 @@ type Status struct {
 type Health interface {
 	// Live reports whether the process works. If it does not, it should be restarted.
 	Live(ctx context.Context) Status
-	// Ready reports whether the node serves clients and its reads are up to date.
+	// Ready reports whether the node serves clients and has caught up as far as it can.
 	Ready(ctx context.Context) Status
 }
 

@@ -14,6 +14,13 @@ func listMoves(a *reader, body []byte) galgo.Code {
 	return serveExplained(a, body, func(noFields) (any, error) { return broker.NodesOf(a.Query).Moves() })
 }
 
+func listProblems(a *reader, body []byte) galgo.Code {
+	return serveJSON(a, body, func(noFields) (explained, galgo.Code) {
+		problems, code := broker.NodesOf(a.Query).Problems()
+		return explained{Result: problems}, code
+	})
+}
+
 func upgradeCluster(a *reader, body []byte) galgo.Code {
 	return serveExplained(a, body, func(noFields) (any, error) { return nil, broker.NodesOf(a.Query).Upgrade() })
 }

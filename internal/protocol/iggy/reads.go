@@ -105,6 +105,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandRemoveNode:         removeNode,
 	wire.CommandKeepNode:           keepNode,
 	wire.CommandCheckStop:          checkStop,
+	wire.CommandListProblems:       listProblems,
 	wire.CommandSetBalance:         setBalance,
 	wire.CommandListTransactions:   listTransactions,
 	wire.CommandAbortTransaction:   abortTransaction,
@@ -116,7 +117,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 var staleReads = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
-	wire.CommandGetAllNodes: true, wire.CommandListConnections: true, wire.CommandListAudit: true,
+	wire.CommandGetAllNodes: true, wire.CommandListConnections: true, wire.CommandListAudit: true, wire.CommandListProblems: true,
 }
 
 // refusal returns the status for an unsupported command.

@@ -28,6 +28,7 @@ func (a *reader) cluster([]byte) galgo.Code {
 	if a.conn.v012 && a.conn.as012.known.noteList(view.Op()) {
 		nameAnotherLeader(nodes, m.Nodes[m.Self].Replica)
 	}
+	a.conn.KnowsOneNode.Store(len(nodes) == 1)
 	if changed && !a.conn.v012 {
 		a.request.replyContext = wire.ContextSpread
 	}

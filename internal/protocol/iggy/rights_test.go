@@ -132,6 +132,7 @@ func everyCommand(t *testing.T) []tried {
 		{command: wire.CommandUpgradeCluster, rule: "manage-server", body: raw("{}")},
 		{command: wire.CommandRemoveNode, rule: "manage-server", body: raw("{}")},
 		{command: wire.CommandKeepNode, rule: "manage-server", body: raw("{}")},
+		{command: wire.CommandListProblems, rule: "server-info", body: raw("{}")},
 		{command: wire.CommandCheckStop, rule: "server-info", body: raw("{}")},
 		{command: wire.CommandSetBalance, rule: "manage-server", body: raw("{}")},
 		{command: wire.CommandGetAllNodes, body: nothing},

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"galgo/internal/observe/logging"
+	"galgo/internal/problem"
 )
 
 // advice says what to do about the log messages that start with one of its prefixes.
@@ -13,10 +14,8 @@ type advice struct {
 	prefixes []string
 }
 
-const limitAdvice = "look up the limit by its name in docs/limits.md, which says how to free or raise it"
-
 var advices = []advice{
-	{limitAdvice, false, []string{"a limit is nearly reached", "a limit was reached"}},
+	{problem.LimitNearlyReached.Next, false, []string{"a limit is nearly reached", "a limit was reached"}},
 	{"free disk space, or check the device; the node recovers by itself", true,
 		[]string{"checkpoint failed", "cannot write a segment", "cannot write the write-ahead log", "cannot write the superblock", "cannot store a checkpoint from a peer"}},
 	{"stored data may be corrupt: stop this node and run galgo verify on its directory", true,

@@ -38,8 +38,6 @@ type cluster struct {
 	Lag        uint64                 `json:"replication_lag"`
 	Damage     backend.Corruption     `json:"damage"`
 	Transfers  backend.TransferStatus `json:"transfers"`
-
-	leaderless, behind subject // the first topics of the partitions that Leaderless and Behind count
 }
 
 type node struct {
@@ -82,12 +80,10 @@ func (r *request) cluster() (cluster, error) {
 		case g.Moving:
 		case !g.Led:
 			c.Leaderless++
-			c.leaderless.addTopicOf(q, g.Group)
 		default:
 			c.Nodes[nodeIndex(membership.Nodes, g.Leader)].Leads++
 			if g.Transferring || !g.Readable {
 				c.Behind++
-				c.behind.addTopicOf(q, g.Group)
 			}
 		}
 	}

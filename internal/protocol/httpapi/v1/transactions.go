@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/problem"
 )
 
 const (
@@ -52,13 +53,13 @@ func (o *overview) checkTransactions(q *broker.Query) {
 		}
 		next := "it ends at its timeout; to end it now: galgo transaction list, and galgo transaction abort"
 		if t.State != "open" {
-			next = "its outcome is decided, and waits for a partition; galgo cluster status --groups --unwell"
+			next = "its outcome is decided, and waits for a partition; galgo cluster status --unwell"
 		}
 		about, effect := subject{}, fmt.Sprintf("new members of the groups %q wait for its offsets", t.Groups)
 		if t.Held > 0 {
 			about, effect = aboutTopic(t.HeldIn), fmt.Sprintf("readers wait for %d messages", t.Held)
 		}
-		o.report(severityWarning, "transaction_holds_readers", about, fmt.Sprintf("the transaction of %q began %v ago, and %s", t.ID, age, effect), next)
+		o.report(problem.Warning, "transaction_holds_readers", about, fmt.Sprintf("the transaction of %q began %v ago, and %s", t.ID, age, effect), next)
 		return
 	}
 }

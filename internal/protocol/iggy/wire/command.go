@@ -128,6 +128,7 @@ const (
 	CommandSetBalance       Command = 9076 // pauses, resumes or throttles the moves
 	CommandAbortTransaction Command = 9077
 	CommandTransform        Command = 9078 // stores messages and the offset of a group in one transaction
+	CommandListProblems     Command = 9079
 	CommandGetAllNodes      Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
 	CommandGetReplicas      Command = 9081 // of the partitions of a topic
 	CommandMovePartition    Command = 9082
@@ -262,6 +263,7 @@ var commandTable = []commandInfo{
 	{CommandSetBalance, "cluster.balance", OperationNonReplicated, PlaneLocal},
 	{CommandAbortTransaction, "transaction.abort", OperationNonReplicated, PlaneLocal},
 	{CommandTransform, "transaction.transform", OperationNonReplicated, PlaneLocal},
+	{CommandListProblems, "cluster.problems", OperationNonReplicated, PlaneLocal},
 	{CommandGetAllNodes, "cluster.all_nodes", OperationNonReplicated, PlaneLocal},
 	{CommandGetReplicas, "topic.replicas", OperationNonReplicated, PlaneLocal},
 	{CommandMovePartition, "partition.move", OperationNonReplicated, PlaneLocal},

@@ -60,7 +60,7 @@ function Health({ can, query }) {
   const rateOf = useRates(cluster?.nodes ?? []);
   const [listed, moves] = [useFromLevel4(listNodes, cluster?.level), useFromLevel4(listMoves, cluster?.level)];
   const page = (data) => html`
-    ${current && html`<${Verdict} data=${data} stalled=${moves?.stalled} />`}
+    ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
     ${cluster.transfers.partitions > 0 && html`<${CatchingUp} cluster=${cluster} />`}
     <${Figures} data=${data} rateOf=${rateOf} />

@@ -36,16 +36,13 @@ function Lag({ problems }) {
     <//>`;
 }
 
-/** @param {{data: Overview, stalled?: number}} props stalled counts the moves without progress. */
-export function Verdict({ data: { problems, cluster }, stalled = 0 }) {
+/** @param {{data: Overview}} props */
+export function Verdict({ data: { problems, cluster } }) {
   const lag = problems.filter((problem) => problem.code === 'group_behind');
   const notices = problems
     .filter((problem) => !lag.includes(problem))
     .sort((a, b) => toneOf(a).localeCompare(toneOf(b)))
     .map((p) => html`<${Notice} tone=${toneOf(p)} title=${sentence(p.reason)}>${sentence(p.next)}. <${SubjectLinks} about=${p} /><//>`);
-  if (stalled > 0) {
-    notices.push(html`<${Notice} tone="warning" title=${`No progress in ${count(stalled, 'move')}`}>The list of moves says what each waits for.<//>`);
-  }
   const rest = notices.splice(problemsShown);
   const well = html`
     <${Notice} tone="good" title="All is well">

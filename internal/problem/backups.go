@@ -1,0 +1,29 @@
+package problem
+
+import (
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+// A backup is overdue after this many intervals and this grace.
+const (
+	backupIntervalsAlarm = 3
+	backupGrace          = 30 * time.Minute
+)
+
+// CheckBackups is for a node that has a store. An interval of 0 means that backups are made only on request.
+func (l *List) CheckBackups(b metadata.Backups, interval time.Duration, started, now time.Time) {
+	newest, exists := b.Newest()
+	age, allowed := now.Sub(time.UnixMicro(int64(newest.Time))), backupIntervalsAlarm*interval+backupGrace
+	switch {
+	case interval == 0:
+	case exists && age > allowed:
+		l.Add(BackupOverdue, "", "the newest backup is %v old, and backup.interval is %v", age.Round(time.Minute), interval)
+	case !exists && now.Sub(started) > allowed:
+		l.Add(BackupOverdue, "", "there is no complete backup")
+	}
+	if b.Failure.Number != 0 {
+		l.Add(BackupFailed, "", "the last backup has failed: %s", b.Failure.Reason)
+	}
+}

@@ -1,0 +1,69 @@
+package problem
+
+import "galgo/internal/storage/space"
+
+// Kind is a class of problems with the operator's next step.
+type Kind struct {
+	Class
+	Next string
+}
+
+// Matches reports whether a problem is of this kind.
+func (k Kind) Matches(p Problem) bool { return p.Class == k.Class }
+
+// Kinds lists the kinds that are defined below, the most urgent first. A released code never changes.
+var Kinds []Kind
+
+func define(c Class, next string) Kind {
+	Kinds = append(Kinds, Kind{c, next})
+	return Kind{c, next}
+}
+
+func broken(code, next string) Kind   { return define(Class{Error, code, true}, next) }
+func degraded(code, next string) Kind { return define(Class{Warning, code, true}, next) }
+func advisory(code, next string) Kind { return define(Class{Warning, code, false}, next) }
+
+const (
+	checkNode  = "check its process, its log and the network to it; stop no other node meanwhile"
+	checkStore = "galgo backup status shows the attempts, and galgo store check tests the store"
+	renew      = "replace its files; the node needs no restart"
+	seeMoves   = "galgo cluster moves says what each waits for"
+)
+
+var (
+	NoQuorum            = broken("no_quorum", "start the nodes that are down, and check the network between the nodes")
+	DiskFull            = broken("disk_low", space.Remedy+"; sends then resume by themselves")
+	Unavailable         = broken("partitions_unavailable", "galgo partition list TOPIC shows their nodes; if those are lost, see galgo cluster recover --help")
+	Leaderless          = broken("partitions_leaderless", "if it lasts more than seconds: galgo cluster status --unwell")
+	Corruption          = broken("damage_waiting", "galgo cluster status and the node's log name them, and what to do")
+	NoRoomToCatchUp     = broken("transfer_without_space", "free disk space, or lower the retention of their topics")
+	PeerCertificate     = broken("peer_certificate_invalid", "correct cluster.tls.cert_file or ca_file, and restart no node until then, because it could not rejoin")
+	CertificateRejected = broken("certificate_rejected", "correct the files before the node restarts; until then it uses the previous ones")
+	CertificateExpired  = broken("certificate_expired", renew)
+	BackupOverdue       = broken("backup_overdue", checkStore)
+
+	NodeUnreachable = degraded("node_unreachable", checkNode)
+	NodeStarting    = degraded("node_starting", checkNode)
+	NodeStopping    = degraded("node_stopping", checkNode)
+	Unknown         = degraded("state_unknown", "if it lasts, check galgo health, the disk and the load of that node; stop no other node meanwhile")
+	UnderReplicated = degraded("partitions_under_replicated", "galgo cluster moves shows the copies that are being made; stop no node without galgo node can-stop")
+	NodeCatchingUp  = degraded("node_catching_up", "wait, and stop no other node meanwhile; galgo cluster status shows the progress")
+	Behind          = degraded("partitions_behind", "wait, and stop no other node meanwhile; galgo cluster status --unwell shows them")
+	NoRedundancy    = degraded("no_redundancy", "copies are made once three nodes are active: galgo node list shows them, and galgo server --join adds one")
+	MovesStalled    = degraded("moves_stalled", seeMoves)
+	BackupFailed    = degraded("backup_failed", checkStore)
+	ExpiryFailed    = degraded("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
+
+	DiskLow            = advisory("disk_low", space.Remedy)
+	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)
+	CertificateExpires = advisory("certificate_expires", renew)
+	MemoryLow          = advisory("memory_low", "lower system.memory_budget, give the container more, or move other programs away")
+	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/limits.md, which says how to free or raise it")
+	NoFailover         = advisory("no_failover", "add a third node")
+	NodeWaits          = advisory("node_waiting", "galgo node list and galgo cluster moves show the progress")
+	NodeOutdated       = advisory("node_outdated", "upgrade it; until then, watch its own overview and its log")
+	StrandedClients    = advisory("clients_without_failover", "restart them before this node stops, or they may hang; galgo client list shows them")
+	RestoreDelayed     = advisory("restore_delayed", "it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
+	RetentionPaused    = advisory("retention_paused", "check that their expiry and size limits keep what you need, then run galgo restore resume-retention")
+	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")
+)
