@@ -28,21 +28,22 @@ func clusterStatusCommand() *command {
 		use: "status", aliases: []string{"s"}, short: "Show each node's view of the cluster and of its consensus groups", args: exactly(0), connects: true,
 		long: `Query every node for its view of the cluster and its state in each consensus group: role,
 view, log view, commit point and replication lag. Group 0 is the metadata; every partition
-has its own group. The exit status is 1 unless all nodes respond, agree on the leader, and are
-healthy in all groups. JSON output has both nodes and groups. A cluster without a majority
+has its own group. JSON output has nodes, groups and problems. A cluster without a majority
 accepts no logins: then the command shows which addresses of --tcp-server-address respond.
 
-Below the table, each node reports its last complete scrub and the corruption that it has and
-has not repaired; that, or a full disk, also makes the exit status 1. A node that is catching up
-reports the bytes done and left, its rate, and the time to the end. From level 4 on a node has
-only some groups, and is a learner in those that it copies without a vote; under-replicated
-partitions and stalled moves then also make the exit status 1. The last lines show the
-feature level of the cluster and the nodes that block an upgrade of the level.`,
-		example: "  galgo cluster status\n  galgo cluster status --groups --unwell\n  galgo cluster status --group 0 --output json",
+Below the table, each node reports its last complete scrub, the corruption that it has found,
+and its progress if it is catching up. The feature level of the cluster follows, with the nodes
+that block an upgrade of the level.
+
+The last lines have the problems, each with its node or topics and the next step: unavailable
+or under-replicated partitions, nodes that do not respond, full disks, failing backups,
+corruption, rejected certificates and more. They make the exit status 1. Lines that begin with
+Warning, such as that of a certificate that expires soon, do not.`,
+		example: "  galgo cluster status\n  galgo cluster status --unwell\n  galgo cluster status --group 0 --output json",
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&f.groups, "groups", false, "show a line for each group and node")
-			fs.UintSliceVar(&f.only, "group", nil, "show only these groups (with --groups)")
-			fs.BoolVar(&f.unhealthy, "unwell", false, "show only unhealthy replicas (with --groups)")
+			fs.UintSliceVar(&f.only, "group", nil, "show only these groups (implies --groups)")
+			fs.BoolVar(&f.unhealthy, "unwell", false, "show only unhealthy replicas (implies --groups)")
 			fs.StringVar(&f.node, "node", "", "show only this node's report")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error { return clusterStatus(ctx, e, &f) },
@@ -63,7 +64,7 @@ type nodeStatus struct {
 	Damage    *client.NodeDamage    `json:"damage,omitempty"`
 	Transfers *client.NodeTransfers `json:"transfers,omitempty"`
 	Level     *client.ClusterLevel  `json:"level,omitempty"`
-	Disk      *diskStatus           `json:"disk,omitempty"`
+	Problems  problemList           `json:"problems,omitempty"` // its own, and those of the whole cluster
 	Error     string                `json:"error,omitempty"`
 
 	metadata    replicaStatus // group 0, which stays when Groups is filtered
@@ -86,8 +87,6 @@ type replicaStatus struct {
 	known     uint64
 }
 
-var errUnhealthy = errors.New("the cluster is unhealthy: a node does not respond, the nodes disagree on the leader, a replica is unhealthy or missing, or a move is stalled")
-
 func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 	e.globals.timeout, e.globals.anyNode = min(e.globals.timeout, 2*queryTimeout), true
 	err := e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -95,38 +94,52 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 		if err != nil {
 			return err
 		}
-		queryNodes(ctx, statuses, options, queryStatus)
-		compareGroups(statuses)
-		well := true
+		problems, moves := queryCluster(ctx, c, statuses, options)
 		for i := range statuses {
 			a := &statuses[i]
-			well = well && a.Responds && a.Leader != "" && a.Leader == statuses[0].Leader && a.Reaches == len(statuses) && a.Unhealthy == 0
+			a.Groups, a.Problems = f.choose(a.Groups), problems.where(func(p client.Problem) bool { return p.Node == "" || p.Node == a.Name })
 		}
-		for i := range statuses {
-			statuses[i].Groups = f.choose(statuses[i].Groups)
-		}
-		level, full := levelLines(statuses), fullDisks(statuses)
-		moves, err := queryMoves(ctx, c, statuses)
-		if err != nil {
-			e.say("The moves of replicas are unknown: %s", oneLine(err))
-		}
-		well = well && err == nil && moves.UnderReplicated == 0 && moves.Stalled == 0
+		level := levelLines(statuses)
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
-		err = errors.Join(e.print(shown, f.table(shown)), e.printCorruption(shown))
+		err = e.print(shown, f.table(shown))
+		e.printCorruption(shown)
 		e.printTransfers(shown)
+		moves.UnderReplicated = 0 // The problems tell them from the unavailable ones.
 		sayMoves(e, moves)
 		for _, line := range level {
 			e.say("%s", line)
 		}
-		if !well {
-			err = errors.Join(err, errUnhealthy)
-		}
-		return errors.Join(err, full)
+		return errors.Join(err, problems.report(e, "the cluster is unhealthy"))
 	})
 	if silent, ok := errors.AsType[*loginStalledError](err); ok {
 		return e.printReachability(silent.statuses)
 	}
 	return err
+}
+
+// queryCluster fills in the statuses, and returns what concerns all nodes.
+func queryCluster(ctx context.Context, c *client.Client, statuses []nodeStatus, options []client.Option) (problemList, client.MoveList) {
+	problems := queryProblems(ctx, c)
+	queryNodes(ctx, statuses, options, func(ctx context.Context, c *client.Client, a *nodeStatus) error {
+		err := queryStatus(ctx, c, a)
+		if err == nil && problems == nil { // During an upgrade another node may have the list.
+			a.Problems = queryProblems(ctx, c)
+		}
+		return err
+	})
+	if i := slices.IndexFunc(statuses, func(a nodeStatus) bool { return a.Problems != nil }); i >= 0 {
+		problems = statuses[i].Problems
+	}
+	compareGroups(statuses)
+	moves, err := queryMoves(ctx, c, statuses)
+	if len(problems.unhealthy()) == 0 {
+		problems.addFromTable(statuses, moves)
+	}
+	if err != nil {
+		problems.add(unanswered, "", "the moves of replicas are unknown: %s", oneLine(err))
+	}
+	problems.addUnanswered(statuses)
+	return problems, moves
 }
 
 // queryMoves asks only from level 4 on. A node may then lack a replica without showing an unhealthy one.
@@ -159,7 +172,7 @@ func (f *statusFilter) choose(groups []replicaStatus) []replicaStatus {
 }
 
 func (f *statusFilter) table(statuses []nodeStatus) table {
-	if !f.groups {
+	if !f.groups && !f.unhealthy && len(f.only) == 0 {
 		return nodeTable(statuses)
 	}
 	t := table{{"Group", "Stream", "Topic", "Partition", "Node", "Role", "Health", "View", "Log view", "Commit", "Lag", "Head"}}
@@ -336,5 +349,5 @@ func queryStatus(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	if err := queryLevel(ctx, c, a); err != nil {
 		return err
 	}
-	return errors.Join(queryTransfers(ctx, c, a), queryCorruption(ctx, c, a), queryDisk(ctx, c, a))
+	return errors.Join(queryTransfers(ctx, c, a), queryCorruption(ctx, c, a))
 }

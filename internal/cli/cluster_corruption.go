@@ -2,15 +2,12 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
 )
-
-var errCorrupt = errors.New("a node has unrepaired corruption; its log has the details")
 
 // queryCorruption fetches a node's corruption report. Earlier releases do not support the request.
 func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
@@ -26,8 +23,8 @@ func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error
 }
 
 // printCorruption prints the corruption reports below the table instead of in it, because scripts
-// rely on the table's columns. It returns an error if any corruption is not repaired.
-func (e *env) printCorruption(statuses []nodeStatus) (err error) {
+// rely on the table's columns.
+func (e *env) printCorruption(statuses []nodeStatus) {
 	for i := range statuses {
 		name, d := escape.Text(statuses[i].Name), statuses[i].Damage
 		if d == nil {
@@ -43,10 +40,8 @@ func (e *env) printCorruption(statuses []nodeStatus) (err error) {
 		}
 		for _, f := range d.Waiting {
 			e.say("%s: NOT REPAIRED: %s", name, findingText(f))
-			err = errCorrupt
 		}
 	}
-	return err
 }
 
 func findingText(f client.Finding) string {

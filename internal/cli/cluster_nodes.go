@@ -10,6 +10,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/problem"
 )
 
 func nodeCommand() *command {
@@ -70,8 +71,13 @@ Needs manage_servers.`,
 		run: func(ctx context.Context, e *env, args []string) error {
 			r.Name = args[0]
 			work := clusterWork{
-				start: func(ctx context.Context, c *client.Client) error { return c.Admin().RemoveNode(ctx, r) },
-				hint:  "The node goes on draining; galgo node list shows it.",
+				start: func(ctx context.Context, c *client.Client) error {
+					for _, line := range queryProblems(ctx, c).at(r.Name).of(problem.StrandedClients).lines() {
+						e.say("Warning: %s", line)
+					}
+					return c.Admin().RemoveNode(ctx, r)
+				},
+				hint: "The node goes on draining; galgo node list shows it.",
 			}
 			end := "Node %s is draining; galgo node list shows it until it has left."
 			if wait {
@@ -137,7 +143,8 @@ func canStopCommand() *command {
 		use: "can-stop NAME", short: "Check that no consensus group would lose its quorum without a node", args: exactly(1), connects: true,
 		long: `Check whether a node can stop now. Only members that are up and caught up count for a quorum. The
 exit status is 0 if every consensus group would keep one, and 1 with a list of those that would not.
-Nothing is reserved, so check and stop one node at a time.`,
+It is also 1 if a certificate would keep the node from returning. Clients that know no other node
+are named. Nothing is reserved, so check and stop one node at a time.`,
 		example: "  until galgo node can-stop n2; do sleep 5; done && ssh n2 systemctl restart galgo",
 		run: func(ctx context.Context, e *env, args []string) error {
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error { return canStop(ctx, e, c, args[0]) })
@@ -160,8 +167,12 @@ func canStop(ctx context.Context, e *env, c *client.Client, name string) error {
 	if len(check.Silent) > 0 {
 		e.say("These nodes do not respond, or run an earlier release: %s.", escape.Text(strings.Join(check.Silent, ", ")))
 	}
-	if !check.CanStop {
-		return fmt.Errorf("node %q cannot stop now, because %s would have no quorum", name, count(uint64(check.Total), "consensus group"))
+	err = problemList(check.Problems).report(e, fmt.Sprintf("node %q cannot stop now, because it might not return", name))
+	if check.Total > 0 || !check.CanStop && err == nil {
+		err = errors.Join(fmt.Errorf("node %q cannot stop now, because %s would have no quorum", name, count(uint64(check.Total), "consensus group")), err)
+	}
+	if err != nil {
+		return err
 	}
 	e.say("Node %s can stop.", escape.Text(name))
 	return nil

@@ -30,7 +30,7 @@ func TestStatusNamesANodeThatIsCutOff(t *testing.T) {
 		{View: 41, LogView: 42, CommitMin: 43, CommitMax: 43, Flags: client.GroupLed | client.GroupReadable},
 	}}.Append(nil)))
 	cut.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))
-	r := run(strings.Fields("cluster status --unwell --timeout 2s -a "+strings.Join(addresses, ",")), nil, "")
+	r := run(strings.Fields("cluster status --timeout 2s -a "+strings.Join(addresses, ",")), nil, "")
 	if got := strings.Join(strings.Fields(r.stdout), " "); !strings.Contains(got, "is cut off") || !strings.Contains(got, " 41 42 43 ") || strings.Contains(got, `\n`) {
 		t.Errorf("got %s%s", r.stdout, r.stderr)
 	}

@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
-	"galgo/internal/metadata/schema"
+	"galgo/internal/problem"
 )
 
 // A server's error is a code without a reason, and a port that speaks another protocol just closes
@@ -20,6 +20,8 @@ import (
 
 const (
 	diagnoseTimeout = 3 * time.Second
+	// problemsInHint limits the problems that follow the error of another command.
+	problemsInHint = 3
 
 	hintStalled = "Its disk may be full, it may be cut off from the other nodes, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes respond; galgo health and the node's log show what it is waiting for."
 )
@@ -37,17 +39,16 @@ func isStalled(err error) bool {
 }
 
 // explainStall adds to the error of a timed-out call the likely reason: no majority, a node that
-// is catching up, or a full disk.
+// is catching up, or the most urgent problems of the cluster.
 func explainStall(ctx context.Context, c *client.Client, err error) error {
 	if !isStalled(err) || errors.Is(err, client.ErrDisconnected) || ctx.Err() != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
-	if hint := downNodesHint(ctx, c); hint != "" {
-		return withHint(err, hint)
-	}
-	if m, unknown := c.ClusterMetadata(ctx); unknown == nil {
+	found, unlisted := c.Admin().Problems(ctx)
+	problems := problemList(found).unhealthy()
+	if m, unknown := c.ClusterMetadata(ctx); unknown == nil && (unlisted != nil || len(problems.of(problem.NoQuorum)) > 0) {
 		if away := unreachableNodes(m); len(away) > 0 && 2*len(away) >= len(m.Nodes) {
 			return withHint(err, fmt.Sprintf("The cluster has no majority: of its %d nodes, this one does not reach %s. Start them, or repair the network between them.",
 				len(m.Nodes), strings.Join(away, " and ")))
@@ -57,39 +58,15 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 		return withHint(err, fmt.Sprintf("This node is catching up in %s, and serves no reads of those until it has copied the remaining %s. Use another node, or give all with --tcp-server-address A,B,C; galgo cluster status shows the progress.",
 			count(uint64(t.Partitions), "partition"), sizeOf(t.BytesLeft)))
 	}
-	s, unknown := c.Stats(ctx)
-	switch disk := diskStatusOf(s.FreeDiskSpace, s.TotalDiskSpace); {
-	case unknown != nil || s.TotalDiskSpace == 0:
+	switch lines := problems.lines(); {
+	case isUnknownCommand(unlisted) || isStalled(unlisted):
+		return withHint(err, "The server is stalled, and does not report the reason. "+hintStalled)
+	case unlisted != nil:
 		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled+" A topic also waits while it is being restored.")
-	case disk.Full:
-		return withHint(err, "The "+disk.describe("the server "+s.Hostname)+". The server then resumes by itself.")
+	case len(lines) > 0:
+		return withHint(err, "These problems may be the cause; galgo cluster status lists all:\n- "+strings.Join(lines[:min(len(lines), problemsInHint)], "\n- "))
 	}
-	return withHint(err, fmt.Sprintf("The disk of this node has %s free. The server may be busy, or the disk of another node full: see galgo cluster status and the logs, or give a longer --timeout.", sizeOf(s.FreeDiskSpace)))
-}
-
-// downNodesHint explains a stall of a cluster whose metadata has a majority, while some partitions may have none.
-func downNodesHint(ctx context.Context, c *client.Client) string {
-	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout/3)
-	defer cancel()
-	list, err := c.Admin().Nodes(ctx)
-	var down []string
-	voters, votersUp := 0, 0
-	for _, n := range list.Nodes {
-		if !n.Up && n.Replicas > 0 {
-			down = append(down, escape.Text(n.Name))
-		}
-		if n.Voter {
-			voters++
-		}
-		if n.Voter && n.Up {
-			votersUp++
-		}
-	}
-	if err != nil || int(list.Level) < int(schema.Level4) || len(down) == 0 || 2*votersUp <= voters {
-		return ""
-	}
-	return fmt.Sprintf("These nodes are down: %s. A partition that has no majority without them is unavailable, and so are the sizes that include it. "+
-		"galgo partition list TOPIC names such partitions. Start the nodes; if they are lost, see galgo cluster recover --help.", strings.Join(down, ", "))
+	return withHint(err, "The server reports no problem, and may be busy: see its log, or give a longer --timeout.")
 }
 
 func unreachableNodes(m client.ClusterMetadata) (names []string) {

@@ -52,18 +52,16 @@ func TestWrongSideOfTLSIsNamed(t *testing.T) {
 func TestStallIsExplained(t *testing.T) {
 	away := wire.NodeStatus(client.NodeUnreachable)
 	for says, script := range map[string]func(*clienttest.Server){
-		"host is full: 4.1 kB of 10.0 GB are free": func(s *clienttest.Server) {
-			s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{Hostname: "host", FreeDiskSpace: 4096, TotalDiskSpace: 1e10}.Append(nil)))
+		"- The disk is full. Enlarge it.": func(s *clienttest.Server) {
+			s.Script(wire.CommandListProblems, listed(`{"unhealthy":true,"reason":"the disk is full","next":"enlarge it"}`))
 		},
-		"has 9.0 GB free": func(s *clienttest.Server) {
-			s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{FreeDiskSpace: 9e9, TotalDiskSpace: 1e10}.Append(nil)))
-		},
+		"reports no problem": func(s *clienttest.Server) { s.Script(wire.CommandListProblems, listed("")) },
 		"does not reach b and c": func(s *clienttest.Server) {
 			nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b", Status: away}, {Name: "c", Address: "c", Status: away}}
 			s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "three", Nodes: nodes}.Append(nil)))
 		},
 		"this user cannot read the reason": func(s *clienttest.Server) {
-			s.Script(wire.CommandGetStats, clienttest.Deny(galgo.CodeUnauthorized))
+			s.Script(wire.CommandListProblems, clienttest.Deny(galgo.CodeUnauthorized))
 		},
 		"did not commit the login in time. Its disk may be full": func(s *clienttest.Server) {
 			s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))

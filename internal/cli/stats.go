@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo/client"
+	"galgo/internal/problem"
 	"galgo/internal/when"
 )
 
@@ -16,7 +17,14 @@ func statsCommand() *command {
 				if err != nil {
 					return err
 				}
-				return e.print(statsOf(s), statsTable(s))
+				shown := statsOf(s)
+				gaps := queryProblems(ctx, c).of(problem.Unavailable, problem.NoQuorum, problem.Behind, problem.Unknown)
+				shown.Incomplete = len(gaps) > 0
+				err = e.print(shown, statsTable(s))
+				if shown.Incomplete {
+					e.say("Warning: the segments, the messages and their size may leave out partitions. %s", gaps.lines()[0])
+				}
+				return err
 			})
 		},
 	}
@@ -49,6 +57,7 @@ type stats struct {
 	Segments        uint32  `json:"segments"`
 	Messages        uint64  `json:"messages"`
 	MessagesSize    uint64  `json:"messages_size_bytes"`
+	Incomplete      bool    `json:"incomplete,omitempty"` // The last three may leave out partitions.
 }
 
 func statsOf(s client.Stats) stats {

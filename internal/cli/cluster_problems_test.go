@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/client"
+	"galgo/client/clienttest"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+func listed(problems string) clienttest.Answer {
+	return clienttest.OK([]byte(`{"result":[` + problems + `]}`))
+}
+
+func TestStatusFollowsTheProblems(t *testing.T) {
+	t.Parallel()
+	const unavailable = `{"severity":"error","code":"partitions_unavailable","unhealthy":true,"reason":"unavailable: 2","next":"start n"}`
+	earlier, refused := clienttest.Deny(galgo.CodeInvalidCommand), clienttest.Deny(galgo.CodeUnauthorized)
+	groups := func(g client.GroupStatus) clienttest.Answer {
+		return clienttest.OK(client.NodeGroups{Groups: []client.GroupStatus{g}}.Append(nil))
+	}
+	well := groups(client.GroupStatus{Flags: client.GroupLed | client.GroupReadable})
+	for _, c := range []struct {
+		command          string
+		problems, groups clienttest.Answer
+		exit             Exit
+		says             string
+	}{
+		{"cluster status", listed(""), well, ExitOK, ""},
+		{"cluster status", listed(`{"reason":"it expires","next":"renew it"}`), well, ExitOK, "Warning: It expires. Renew it."},
+		{"cluster status --quiet", listed(unavailable), well, ExitError, "- Unavailable: 2. Start n."},
+		{"cluster status -o json", listed(unavailable), well, ExitError, `"code":"partitions_unavailable"`},
+		{"cluster status", refused, well, ExitError, "problems of the cluster are unknown"},
+		{"cluster status", listed(""), refused, ExitError, `"n" cannot be queried`},
+		{"cluster status", earlier, well, ExitOK, ""},
+		{"cluster status --unwell", earlier, groups(client.GroupStatus{Group: 7}), ExitError, "hears no primary"},
+		{"stats", listed(unavailable), well, ExitOK, "may leave out partitions. Unavailable: 2"},
+		{"stats -o json", listed(unavailable), well, ExitOK, `"incomplete":true`},
+	} {
+		s, environ := start(t)
+		addr := netip.MustParseAddrPort(strings.TrimPrefix(environ[0], "GALGO_ADDRESS="))
+		nodes := []wire.ClusterNode{{Name: "n", Address: addr.Addr().String(), TCP: addr.Port()}}
+		s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "one", Nodes: nodes}.Append(nil)))
+		s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{}.Append(nil)))
+		s.Script(wire.CommandListProblems, c.problems)
+		s.Script(wire.CommandGetGroups, c.groups)
+		for _, command := range []wire.Command{wire.CommandGetLevel, wire.CommandGetDamage, wire.CommandGetTransfers} {
+			s.Script(command, earlier)
+		}
+		if r := run(strings.Fields(c.command), environ, ""); Exit(r.status) != c.exit || !strings.Contains(r.stdout+r.stderr, c.says) {
+			t.Errorf("%s: want exit %d and %q, got %d:\n%s%s", c.command, c.exit, c.says, r.status, r.stdout, r.stderr)
+		}
+	}
+}
