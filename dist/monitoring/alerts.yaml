@@ -1,4 +1,5 @@
 # Alert rules for Prometheus. They work under any job name. docs/monitoring.md explains the metrics.
+# max_over_time bridges a scrape for which a busy node has not found its problems in time.
 groups:
   - name: galgo
     rules:
@@ -27,6 +28,23 @@ groups:
         annotations:
           summary: '{{ $labels.source }} does not respond to scrapes'
           description: 'Check the disk and the load of the machine. Restart the node if /livez fails.'
+      - alert: GalgoProblem
+        # This rule and the next take every code without a rule of its own, also those of later releases.
+        expr: galgo_problems{level="error", code!~"no_quorum|partitions_leaderless|disk_low|damage_waiting|backup_overdue"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The node reports the problem {{ $labels.code }}'
+          description: 'galgo cluster status names the nodes or topics, and the next step.'
+      - alert: GalgoDegraded
+        expr: >-
+          galgo_problems{level="warning", unhealthy="true",
+          code!~"node_unreachable|node_catching_up|partitions_behind|partitions_under_replicated|moves_stalled|backup_failed|backup_expiry_failed"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node reports the problem {{ $labels.code }}'
+          description: 'galgo cluster status names the nodes or topics, and the next step.'
       - alert: GalgoNoPrimary
         expr: sum without (shard) (galgo_leaderless_replicas) > 0
         for: 1m
@@ -72,7 +90,7 @@ groups:
           summary: 'Primaries change repeatedly'
           description: 'The log records "view change started" give the reason. Check the network and the fsync latency.'
       - alert: GalgoDiskFull
-        expr: max without (shard) (galgo_disk_full) == 1
+        expr: galgo_problems{code="disk_low", level="error"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -119,7 +137,7 @@ groups:
           summary: 'Compaction keeps failing, and a partition grows'
           description: 'The log record "cannot compact a partition now" has the reason, and docs/compaction.md says what to do.'
       - alert: GalgoDamageNotMended
-        expr: sum without (shard) (galgo_damage_waiting) > 0
+        expr: max_over_time(galgo_problems{code="damage_waiting"}[2m]) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -177,28 +195,28 @@ groups:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
           description: 'Let it catch up, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoBackupTooOld
-        expr: time() - galgo_backup_last_timestamp_seconds > 3 * galgo_backup_interval_seconds and galgo_backup_interval_seconds > 0
-        for: 30m
+        expr: galgo_problems{code="backup_overdue"} > 0
+        for: 1m
         labels: {severity: critical}
         annotations:
           summary: 'No backup has completed for more than three times backup.interval'
           description: 'galgo backup status shows the last failure, or the progress of a slow backup. galgo store check tests the store.'
       - alert: GalgoBackupsFailing
-        expr: galgo_backup_failing == 1
+        expr: max_over_time(galgo_problems{code="backup_failed"}[2m]) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: 'Backups fail'
           description: 'galgo backup status shows the reason, and galgo store check tests the store. Clients are not affected.'
       - alert: GalgoBackupExpiryFailing
-        expr: galgo_backup_expiry_failing == 1
+        expr: max_over_time(galgo_problems{code="backup_expiry_failed"}[2m]) > 0
         for: 2h
         labels: {severity: warning}
         annotations:
           summary: 'Expired backups are not deleted, so the store grows and keeps deleted data'
           description: 'galgo backup status shows the reason, and galgo store check tests a deletion. galgo backup create tries again.'
       - alert: GalgoRestoreDelayed
-        expr: galgo_restore_delayed == 1
+        expr: galgo_problems{code="restore_delayed"} > 0
         for: 10m
         labels: {severity: warning}
         annotations:
