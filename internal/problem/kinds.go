@@ -19,9 +19,9 @@ func define(c Class, next string) Kind {
 	return Kind{c, next}
 }
 
-func broken(code, next string) Kind   { return define(Class{Error, code, true}, next) }
-func degraded(code, next string) Kind { return define(Class{Warning, code, true}, next) }
-func advisory(code, next string) Kind { return define(Class{Warning, code, false}, next) }
+func broken(code, next string) Kind   { return define(Class{true, Error, code}, next) }
+func degraded(code, next string) Kind { return define(Class{true, Warning, code}, next) }
+func advisory(code, next string) Kind { return define(Class{false, Warning, code}, next) }
 
 const (
 	checkNode  = "check its process, its log and the network to it; stop no other node meanwhile"

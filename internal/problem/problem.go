@@ -29,11 +29,11 @@ type Problem struct {
 
 // Class is what programs act on.
 type Class struct {
-	Severity string `json:"severity"`
-	Code     string `json:"code"`
 	// Unhealthy makes galgo cluster status fail. Scripts wait for that command between restarts, so a mere forewarning
 	// must not set it.
-	Unhealthy bool `json:"unhealthy"`
+	Unhealthy bool   `json:"unhealthy"`
+	Severity  string `json:"severity"`
+	Code      string `json:"code"`
 }
 
 // The values of Class.Severity.
