@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/problem"
@@ -63,12 +64,12 @@ func (l problemList) report(e *env, heading string) error {
 	return nil
 }
 
-// queryProblems returns nil only from a server of an earlier release. Any other failure is a problem.
+// queryProblems returns nil only from a server that has no such list. Any other failure is a problem.
 func queryProblems(ctx context.Context, c *client.Client) problemList {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	found, err := c.Admin().Problems(ctx)
-	if isUnknownCommand(err) {
+	if code, _ := galgo.CodeOf(err); isUnknownCommand(err) || code == galgo.CodeFeatureUnavailable {
 		return nil
 	}
 	l := append(problemList{}, found...)
