@@ -81,7 +81,7 @@ var table = map[string]row{
 		why: "it declares interfaces for what it needs from the node"},
 	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi"), external: []string{jx, "github.com/segmentio/asm"},
 		why: "messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
-	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi jsonscan messageline position observe/logging payload search topicname when"), external: []string{jx},
+	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi jsonscan messageline position observe/logging payload problem search topicname when"), external: []string{jx},
 		why: "jx reads and writes messages without reflection, and keeps the bytes of a value"},
 	"internal/protocol/httpapi/mcp": {internal: own("protocol/httpapi"), external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
 		why: "the tools for assistants are a client of /v1, and do not know the broker"},
@@ -95,7 +95,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression membership metadata/... partition permission position topicname"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression membership metadata/... partition permission position problem topicname"), external: []string{xsync},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". auth backend membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -121,7 +121,7 @@ var table = map[string]row{
 		why: "it turns the history of the nodes into a placement of primaries"},
 	"internal/cluster/allocator": {internal: own("membership metadata/... vsr"),
 		why: "it turns the metadata and the nodes' reports into operations, and knows neither engine nor links"},
-	"internal/cluster/resize": {internal: own(". backend clock cluster/allocator cluster/peer engine membership metadata/... replica vsr"),
+	"internal/cluster/resize": {internal: own(". backend clock cluster/allocator cluster/peer engine membership metadata/... problem replica vsr"),
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize codec engine membership metadata/... replica shard storage/... topicname vsr"), external: []string{xxh3},
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
@@ -173,8 +173,10 @@ var table = map[string]row{
 	"internal/storage/layout":             {why: "it names files and directories"},
 
 	// Observation.
+	"internal/problem": {internal: own("backend membership metadata/... storage/space vsr"),
+		why: "it turns what the nodes report into problems, and asks nobody itself"},
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
-	"internal/observe/metrics": {internal: own(". backend broker/... metadata protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+	"internal/observe/metrics": {internal: own(". backend broker/... metadata problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
 	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
@@ -212,7 +214,7 @@ var table = map[string]row{
 const aboveBroker = ". auth backend batch broker/... codec compression config membership metadata/... partition permission protocol/iggy/wire record topicname "
 
 // server is everything that a node is made of.
-const server = ". auth backend backup/... batch broker/... clock cluster/... codec compression config engine membership metadata/... observe/... partition " +
+const server = ". auth backend backup/... batch broker/... clock cluster/... codec compression config engine membership metadata/... observe/... partition problem " +
 	"protocol/... replica/... shard/... storage/... topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go
