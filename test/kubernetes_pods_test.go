@@ -211,9 +211,6 @@ func (k *kubelet) awaitWell() {
 	}
 	until(k.t, "the cluster is well", func() bool {
 		out, err := k.pods[0].exec("cluster status")
-		if len(k.pods) == 2 && strings.Count(out, "\n- ") == 1 && strings.Contains(out, "not redundant") {
-			err = nil // Two nodes always have this one problem.
-		}
 		if err != nil {
 			k.t.Log(out)
 			time.Sleep(10 * period)

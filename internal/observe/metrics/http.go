@@ -3,6 +3,7 @@ package metrics
 import (
 	"log/slog"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -38,15 +39,19 @@ func (m *Metrics) Handler(names bool) http.Handler {
 // those topics that the user may read.
 func (m *Metrics) Route(path string) httpapi.Route {
 	slots := semaphore.NewWeighted(scrapesMax)
+	var users sync.Map // user id -> *semaphore.Weighted; ids are small and reused, which bounds it
 	return httpapi.Route{Pattern: "GET " + path, Uncounted: true, Serve: func(r *httpapi.Request) error {
 		if err := authorize(r); err != nil {
 			return err
 		}
-		if !slots.TryAcquire(1) {
-			r.Server.Broker.Limits().Refused("scrapes", slog.String("address", r.RemoteAddr))
-			return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
+		own, _ := users.LoadOrStore(r.Session.Actor.User, semaphore.NewWeighted(scrapesMax/2))
+		for _, limit := range []*semaphore.Weighted{own.(*semaphore.Weighted), slots} {
+			if !limit.TryAcquire(1) {
+				r.Server.Broker.Limits().Refused("scrapes", slog.String("address", r.RemoteAddr))
+				return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
+			}
+			defer limit.Release(1)
 		}
-		defer slots.Release(1)
 		m.serve(r.Writer(), r.Request, func(t *metadata.Topic) bool {
 			return r.Conn.View().Allows(r.Session.Actor, metadata.RuleGetTopic, t.Stream, t.ID)
 		})
