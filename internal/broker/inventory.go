@@ -19,8 +19,17 @@ func (b *Broker) ownStats(view *metadata.View, p *metadata.Partition) (_ partiti
 	if !view.Stores(b.options.Home.Replica, p.Group) {
 		return partition.Snapshot{}, false
 	}
+	if b.options.OwnStats != nil {
+		return b.options.OwnStats(p.Group)
+	}
 	f, _ := b.backend.Stats(p.Group)
 	return f, !f.Remote
+}
+
+// serves reports whether this node has a replica of a partition that is not far behind.
+func (b *Broker) serves(view *metadata.View, p *metadata.Partition) bool {
+	f, ok := b.ownStats(view, p)
+	return ok && !f.CatchingUp
 }
 
 // Inventory returns the counts of the metadata and the size of each topic, by path. It checks no

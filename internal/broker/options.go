@@ -15,6 +15,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 )
 
 // Defaults of Options.
@@ -48,6 +49,8 @@ type Options struct {
 	Tracer Tracer
 	// Isolated reports whether this node has no contact with a quorum; nil: never.
 	Isolated func() bool
+	// OwnStats returns the statistics of this node's replica of a partition, also while it is catching up; nil: those of the backend.
+	OwnStats func(group uint64) (partition.Snapshot, bool)
 	// FullDisks returns the nodes whose full disks keep a partition from storing messages; nil: none.
 	FullDisks func(group uint64) membership.NodeSet
 	// RequestReport passes a request to Broker.Report at another node. It calls done once, with nil if that fails. It may be

@@ -50,7 +50,7 @@ const rateInterest = 5 * time.Minute
 // other nodes, because their copies may be as old as the last sample.
 func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
 	for p := range q.view.Partitions(t) {
-		if q.ownOnly && !q.view.Stores(q.conn.broker.options.Home.Replica, p.Group) {
+		if q.ownOnly && !q.conn.broker.serves(q.view, p) {
 			return topicTotals{incomplete: true}
 		}
 		f, ok := q.conn.broker.backend.Stats(p.Group)

@@ -115,7 +115,7 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
 	for p := range q.view.Partitions(t) {
-		if q.ownOnly && !q.view.Stores(q.conn.broker.options.Home.Replica, p.Group) {
+		if q.ownOnly && !q.conn.broker.serves(q.view, p) {
 			continue
 		}
 		f, _ := backend.Stats(p.Group)

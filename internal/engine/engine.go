@@ -269,17 +269,14 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	if e.Locator.IsRemote(group) {
 		return e.Locator.reader().Stats(group), true
 	}
-	s, ok := e.stats.Load(group)
-	if !ok && e.Locator.mayLack() && e.Locator.exists(group) { // The replica has just left.
+	s := e.Locator.localStats(group)
+	if s == nil && e.Locator.mayLack() && e.Locator.exists(group) { // The replica has just left.
 		return partition.Snapshot{Remote: true, Behind: true, Unknown: true}, true
 	}
-	if !ok {
+	if s == nil {
 		return partition.Snapshot{}, false
 	}
-	revalidating := e.data[e.shardOf(group)].Revalidating() // Read first, so that the statistics are at least as new.
-	f := s.(*partition.Stats).Snapshot()
-	late := f.LacksImport && !e.View().IsRestoringGroup(group)
-	f.Behind, f.Shard = f.Behind || revalidating || late, e.data[e.shardOf(group)].Usage()
+	f := e.Locator.snapshot(group, s)
 	f.Arrived += e.Locator.arrivedElsewhere(group)
 	return f, true
 }

@@ -89,6 +89,23 @@ func (l *Locator) localStats(group uint64) *partition.Stats {
 	return nil
 }
 
+// OwnStats returns the statistics of the local replica, unless there is none or it is a learner.
+func (l *Locator) OwnStats(group uint64) (partition.Snapshot, bool) {
+	if s := l.localStats(group); s != nil && !s.Learner.Load() {
+		return l.snapshot(group, s), true
+	}
+	return partition.Snapshot{}, false
+}
+
+func (l *Locator) snapshot(group uint64, s *partition.Stats) partition.Snapshot {
+	d := l.engine.data[l.engine.shardOf(group)]
+	revalidating := d.Revalidating() // Read first, so that the statistics are at least as new.
+	f := s.Snapshot()
+	late := f.LacksImport && !l.View().IsRestoringGroup(group)
+	f.Behind, f.Shard = f.Behind || revalidating || late, d.Usage()
+	return f
+}
+
 // Connect sets the reader of remote partitions. It must be called before the broker serves.
 func (l *Locator) Connect(r backend.Remote) {
 	l.mu.Lock()

@@ -134,7 +134,7 @@ func (n *Node) makeBroker() error {
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing, FullDisks: n.engine.Replicas().FullDisks, ExpiryFailure: n.backups.expiryFailure,
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Backups: backupSettings(&n.cfg),
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
+		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
