@@ -1,5 +1,4 @@
 # Alert rules for Prometheus. They work under any job name. docs/monitoring.md explains the metrics.
-# max_over_time bridges a scrape for which a busy node has not found its problems in time.
 groups:
   - name: galgo
     rules:
@@ -90,7 +89,7 @@ groups:
           summary: 'Primaries change repeatedly'
           description: 'The log records "view change started" give the reason. Check the network and the fsync latency.'
       - alert: GalgoDiskFull
-        expr: galgo_problems{code="disk_low", level="error"} > 0
+        expr: max without (shard) (galgo_disk_full) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -137,7 +136,7 @@ groups:
           summary: 'Compaction keeps failing, and a partition grows'
           description: 'The log record "cannot compact a partition now" has the reason, and docs/compaction.md says what to do.'
       - alert: GalgoDamageNotMended
-        expr: max_over_time(galgo_problems{code="damage_waiting"}[2m]) > 0
+        expr: sum without (shard) (galgo_damage_waiting) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -195,28 +194,28 @@ groups:
           summary: 'The {{ $labels.kind }} {{ $labels.consumer }} keeps {{ $value | humanize1024 }}B of {{ $labels.stream }}/{{ $labels.topic }} beyond its retention'
           description: 'Let it catch up, or delete its offset or the group if it is not used. galgo offset list shows the partitions.'
       - alert: GalgoBackupTooOld
-        expr: galgo_problems{code="backup_overdue"} > 0
-        for: 1m
+        expr: time() - galgo_backup_last_timestamp_seconds > 3 * galgo_backup_interval_seconds and galgo_backup_interval_seconds > 0
+        for: 30m
         labels: {severity: critical}
         annotations:
           summary: 'No backup has completed for more than three times backup.interval'
           description: 'galgo backup status shows the last failure, or the progress of a slow backup. galgo store check tests the store.'
       - alert: GalgoBackupsFailing
-        expr: max_over_time(galgo_problems{code="backup_failed"}[2m]) > 0
+        expr: galgo_backup_failing == 1
         for: 30m
         labels: {severity: warning}
         annotations:
           summary: 'Backups fail'
           description: 'galgo backup status shows the reason, and galgo store check tests the store. Clients are not affected.'
       - alert: GalgoBackupExpiryFailing
-        expr: max_over_time(galgo_problems{code="backup_expiry_failed"}[2m]) > 0
+        expr: galgo_backup_expiry_failing == 1
         for: 2h
         labels: {severity: warning}
         annotations:
           summary: 'Expired backups are not deleted, so the store grows and keeps deleted data'
           description: 'galgo backup status shows the reason, and galgo store check tests a deletion. galgo backup create tries again.'
       - alert: GalgoRestoreDelayed
-        expr: galgo_problems{code="restore_delayed"} > 0
+        expr: galgo_restore_delayed == 1
         for: 10m
         labels: {severity: warning}
         annotations:

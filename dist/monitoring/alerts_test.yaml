@@ -66,8 +66,8 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoFrequentElections",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="disk_low",level="error",unhealthy="true",instance="bad"}', values: '1x60'}
-      - {series: 'galgo_problems{code="disk_low",level="error",unhealthy="true",instance="good"}', values: '0x60'}
+      - {series: 'galgo_disk_full{shard="0",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_disk_full{shard="0",instance="good"}', values: '0x60'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
@@ -122,8 +122,8 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoCompactionFails",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="damage_waiting",level="error",unhealthy="true",instance="bad"}', values: '1x60'}
-      - {series: 'galgo_problems{code="damage_waiting",level="error",unhealthy="true",instance="good"}', values: '0x60'}
+      - {series: 'galgo_damage_waiting{shard="0",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_damage_waiting{shard="0",instance="good"}', values: '0x60'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
@@ -231,32 +231,36 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoDown",pod="gone"}', value: 1}, {labels: '{alertname="GalgoDown",pod="mute"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="backup_overdue",level="error",unhealthy="true",instance="bad"}', values: '0x75 1x25'}
-      - {series: 'galgo_problems{code="backup_overdue",level="error",unhealthy="true",instance="good"}', values: '0x100'}
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="bad"}', values: '0x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="bad"}', values: '900x100'}
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="good"}', values: '0+60x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="good"}', values: '900x100'}
+      - {series: 'galgo_backup_last_timestamp_seconds{instance="on request"}', values: '0x100'}
+      - {series: 'galgo_backup_interval_seconds{instance="on request"}', values: '0x100'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 90m
         exp_samples: [{labels: '{alertname="GalgoBackupTooOld",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="backup_failed",level="warning",unhealthy="true",instance="bad"}', values: '1x60'}
-      - {series: 'galgo_problems{code="backup_failed",level="warning",unhealthy="true",instance="good"}', values: '0x30 1x30'}
+      - {series: 'galgo_backup_failing{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_backup_failing{instance="good"}', values: '0x30 1x30'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="GalgoBackupsFailing",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="backup_expiry_failed",level="warning",unhealthy="true",instance="bad"}', values: '1x130'}
-      - {series: 'galgo_problems{code="backup_expiry_failed",level="warning",unhealthy="true",instance="good"}', values: '0x50 1x80'}
+      - {series: 'galgo_backup_expiry_failing{instance="bad"}', values: '1x130'}
+      - {series: 'galgo_backup_expiry_failing{instance="good"}', values: '0x50 1x80'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 125m
         exp_samples: [{labels: '{alertname="GalgoBackupExpiryFailing",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'galgo_problems{code="restore_delayed",level="warning",unhealthy="false",instance="bad"}', values: '1x60'}
-      - {series: 'galgo_problems{code="restore_delayed",level="warning",unhealthy="false",instance="good"}', values: '0x45 1x15'}
+      - {series: 'galgo_restore_delayed{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_restore_delayed{instance="good"}', values: '0x45 1x15'}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m

@@ -100,6 +100,13 @@ func (s *Scheduler) leads() bool {
 	return known && leader == s.o.Cluster.Self
 }
 
+// IsScheduled reports whether a cluster makes backups without a request. The backup of a new, empty cluster would be the newest
+// in the store just when an older one is to be restored.
+func IsScheduled(view *metadata.View) bool {
+	restore := view.Restore()
+	return view.Counts().Partitions > 0 && !(restore.Running() && restore.Whole())
+}
+
 func (s *Scheduler) due(view *metadata.View) bool {
 	records, restore, interval := view.Backups(), view.Restore(), s.o.Interval
 	_, recorded := records.Find(records.Last)
@@ -108,8 +115,7 @@ func (s *Scheduler) due(view *metadata.View) bool {
 		return false
 	case records.Requested || records.Running: // A running attempt has lost its node.
 		return true
-	case interval == 0 || view.Counts().Partitions == 0 || restore.Running() && restore.Whole():
-		// The backup of a new, empty cluster would be the newest in the store just when an older one is to be restored.
+	case interval == 0 || !IsScheduled(view):
 		return false
 	case records.Failure.Number == records.Last && !recorded: // Frequent partial backups would expire the older ones.
 		interval = min(interval, retryInterval)

@@ -84,7 +84,7 @@ func (r *readiness) check(ctx context.Context) (waits, warnings []string) {
 	case len(awaited) > 0:
 		return append(waits, r.describeBehind(awaited)), nil
 	case !settled && (len(waits) > 0 || !r.isColdStart(down)):
-		return append(waits, r.describeBehind(behind)), nil
+		return append(waits, r.describeBehind(behind)+"; galgo cluster status names the nodes to start"), nil
 	}
 	return waits, []string{"there is no primary for " + r.describeBehind(behind) + "; stop no node, and see galgo cluster status"}
 }

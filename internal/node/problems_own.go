@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/backend"
+	"galgo/internal/backup"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/problem"
@@ -53,13 +54,18 @@ func (f *problemFinder) examine() *problem.Report {
 	x.name, x.view = m.Nodes[m.Self].Name, n.engine.View()
 
 	x.checkReplicas(n.cluster.isolated(), unreachableIn(m))
+	x.checkFollowers(m)
 	x.checkSpace(n.space.Level())
 	x.checkStorage()
 	n.certificates.report(&x.List, x.name)
 	n.broker.CheckLimits(&x.List, x.name)
 	n.broker.CheckHolds(f.work, &x.List)
 	if n.cfg.Store.URL != "" {
-		x.CheckBackups(x.view.Backups(), n.cfg.Backup.Interval, f.started, time.Now())
+		interval := n.cfg.Backup.Interval
+		if !backup.IsScheduled(x.view) {
+			interval = 0
+		}
+		x.CheckBackups(x.view.Backups(), interval, f.started, time.Now())
 	}
 	if reason := n.backups.expiryFailure(); reason != "" {
 		x.Add(problem.ExpiryFailed, x.name, "node %q cannot delete expired backups: %s", x.name, reason)
@@ -118,6 +124,21 @@ func (x *examination) checkReplicas(isolated bool, down membership.NodeSet) {
 			}
 		}
 		found.Report(&x.List, rule.kind, x.name, rule.text, x.name)
+	}
+}
+
+// checkFollowers names the nodes that lose ground in the partitions which this one leads.
+func (x *examination) checkFollowers(m backend.Membership) {
+	var slow [membership.NodesMax]problem.Partitions
+	for _, s := range x.shards[1:] {
+		for i := range s.Groups {
+			for id := range s.Groups[i].Slow.Nodes() {
+				slow[id].Add(x.view, uint64(s.Groups[i].Group))
+			}
+		}
+	}
+	for _, n := range m.Nodes {
+		slow[n.Replica].Report(&x.List, problem.SlowReplica, n.Name, "partitions in which node %q is slower than the producers", n.Name)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/limits"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/problem"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -233,10 +234,12 @@ func TestProblemsOfOwnState(t *testing.T) {
 			{want: problem.CheckpointFailed, shard: shard.Stats{CheckpointFailures: 1}},
 			{want: problem.Leaderless, shard: shard.Stats{Groups: make([]replica.Status, 10_000)}},
 			{want: problem.Behind, shard: shard.Stats{Groups: []replica.Status{{Led: true}}}},
+			{want: problem.SlowReplica, shard: shard.Stats{Groups: []replica.Status{{Led: true, Readable: true, Slow: membership.SetOf(0)}}}},
 			{want: problem.NoRoomToCatchUp, shard: shard.Stats{Groups: []replica.Status{{Moving: true, NoSpace: true}}}},
 		} {
 			x := examination{view: p.node.engine.View(), host: c.host, shards: []shard.Stats{{}, c.shard}}
 			x.checkReplicas(false, unreachableIn(p.node.membership(anyClient)))
+			x.checkFollowers(p.node.membership(anyClient))
 			x.checkSpace(c.level)
 			x.checkStorage()
 			if len(x.List) != 1 || !x.Has(c.want) {

@@ -137,10 +137,14 @@ func (c *Cluster) checkReplicas(l *List) {
 	}
 	unavailable.Report(l, c.blame(Unavailable, needed), "", "unavailable partitions, which have no quorum")
 	under.Report(l, c.blame(UnderReplicated, lacking), "", "under-replicated partitions, which work but lack a copy")
-	single.Report(l, NoRedundancy, "", "partitions that are not redundant, so that the loss of one disk loses them")
+	lone := NoRedundancy
+	if len(c.Nodes) == 2 {
+		lone = TwoNodes
+	}
+	single.Report(l, lone, "", "partitions that are not redundant, so that the loss of one disk loses them")
 	switch {
 	case voters == 1 && len(c.Nodes) > 1 && single.count == 0:
-		l.Add(NoRedundancy, "", "the metadata is not redundant: one node decides it, and the cluster stops without that node")
+		l.Add(lone, "", "the metadata is not redundant: one node decides it, and the cluster stops without that node")
 	case voters == 2:
 		l.Add(NoFailover, "", "the cluster needs both of its two voting nodes, and stops if either does")
 	}

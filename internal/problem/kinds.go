@@ -52,8 +52,11 @@ var (
 	NoRedundancy    = degraded("no_redundancy", "copies are made once three nodes are active: galgo node list shows them, and galgo server --join adds one")
 	MovesStalled    = degraded("moves_stalled", seeMoves)
 	BackupFailed    = degraded("backup_failed", checkStore)
-	ExpiryFailed    = degraded("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
+	SlowReplica     = degraded("replica_slow", "check its disk and its network, or replace it; producers are slowed meanwhile, and no other node may stop")
 
+	// Scripts wait for a healthy cluster, so a state that an operator may choose for good is only advisory.
+	TwoNodes           = advisory("no_redundancy", NoRedundancy.Next)
+	ExpiryFailed       = advisory("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
 	DiskLow            = advisory("disk_low", space.Remedy)
 	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)
 	CertificateExpires = advisory("certificate_expires", renew)
