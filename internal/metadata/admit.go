@@ -68,6 +68,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, decodeNewTopic, canonical[newTopic])
 	case schema.OperationAlterTopic:
 		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
+	case schema.OperationDeleteTopicByID:
+		return admitted(op, body, decodeTopicDeletion, v.admitTopicDeletion)
 	case schema.OperationUpdateTopic:
 		return admitted(op, body, schema.DecodeUpdateTopicRequest, v.admitUpdateTopic)
 	case schema.OperationUpdateResource:

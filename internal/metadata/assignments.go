@@ -273,6 +273,8 @@ func (s reassigner) apply(step ReassignStep, e *ReassignEntry) bool {
 		return e.Epoch == a.Epoch+1 && s.record(a, membership.ListOf(e.Members...))
 	case e.Epoch != a.Epoch:
 		return false
+	case step == ReassignUnlessPinned && s.assignments.IsPinned(a.Group):
+		return false
 	case step == ReassignCancel:
 		return s.cancel(a)
 	case step == ReassignPin:

@@ -28,15 +28,19 @@ const (
 	ReassignPin
 	// ReassignUnpin leaves a partition to the allocator again.
 	ReassignUnpin
+	// ReassignUnlessPinned is ReassignRequest from a proposer that has seen no pin. It needs schema.LevelUniqueOffsets.
+	ReassignUnlessPinned
 )
 
-func (s ReassignStep) hasNodes() bool { return s == ReassignRequest || s == ReassignPin }
+func (s ReassignStep) hasNodes() bool {
+	return s == ReassignRequest || s == ReassignPin || s == ReassignUnlessPinned
+}
 
 // ReassignOp is the body of schema.OperationReassign. An entry that does not apply changes nothing, and the op still succeeds.
 //
 //	size  field
 //	   1  version        1
-//	   1  step           1 request, 2 cancel, 3 record, 4 pin, 5 unpin
+//	   1  step           1 request, 2 cancel, 3 record, 4 pin, 5 unpin, 6 request unless pinned
 //	   4  groups         count, at most 1000; each:
 //	   8    group        0: the metadata
 //	   8    incarnation
@@ -66,7 +70,7 @@ func (o ReassignOp) Encode() []byte {
 	return appendList([]byte{internalVersion, uint8(o.Step)}, o.Groups, func(b []byte, e ReassignEntry) []byte {
 		b = le.AppendUint32(appendUint64s(b, e.Group, e.Incarnation), uint32(e.Epoch))
 		switch o.Step {
-		case ReassignRequest, ReassignPin:
+		case ReassignRequest, ReassignPin, ReassignUnlessPinned:
 			return appendNodeIDs(b, e.Nodes)
 		case ReassignRecord:
 			return appendMembers(b, membership.ListOf(e.Members...))
@@ -80,13 +84,13 @@ func DecodeReassignOp(body []byte) (ReassignOp, error) {
 	r := reader{part: "reassign body", b: body}
 	r.version(internalVersion)
 	o := ReassignOp{Step: ReassignStep(r.u8())}
-	if o.Step < ReassignRequest || o.Step > ReassignUnpin {
+	if o.Step < ReassignRequest || o.Step > ReassignUnlessPinned {
 		r.fail(ErrVersion, "step %d is unknown", o.Step)
 	}
 	o.Groups = readList(&r, ReassignGroupsMax, 8+8+4, func() ReassignEntry {
 		e := ReassignEntry{Group: r.u64(), Incarnation: r.u64(), Epoch: vsr.Epoch(r.u32())}
 		switch o.Step {
-		case ReassignRequest, ReassignPin:
+		case ReassignRequest, ReassignPin, ReassignUnlessPinned:
 			e.Nodes = r.nodeIDs()
 			r.checkOdd(len(e.Nodes))
 		case ReassignRecord:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 )
 
 // Limits of coordinated groups. Like the limits in limits.go, they affect the result of Apply and
@@ -110,7 +111,19 @@ func (g *ConsumerGroup) KeepsOffsets() bool {
 // isAbandoned reports whether the subscription has been unused for longer than Kafka retains
 // offsets. A subscription with OriginAdopted is never abandoned.
 func (g *ConsumerGroup) isAbandoned(now uint64) bool {
-	return g.Subscription.Origin == OriginCoordinator && g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
+	return g.Subscription.Origin == OriginCoordinator && g.isIdle(now)
+}
+
+func (g *ConsumerGroup) isIdle(now uint64) bool {
+	return g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
+}
+
+// HoldsMessages reports whether retention waits for a group that keeps its offsets in the metadata. now is in µs.
+func (v *View) HoldsMessages(g *ConsumerGroup, now uint64) bool {
+	if v.s.level < schema.LevelUniqueOffsets {
+		return !g.isAbandoned(now)
+	}
+	return !g.isIdle(now)
 }
 
 // Subscribers returns the members that joined through the coordinator.
@@ -177,7 +190,7 @@ func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 		if !g.KeepsOffsets() {
 			continue
 		}
-		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && !g.isAbandoned(now) {
+		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 && (least == 0 || uint64(o.Next) < least) && v.HoldsMessages(g, now) {
 			least = uint64(o.Next)
 		}
 	}

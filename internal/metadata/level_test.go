@@ -57,7 +57,7 @@ func TestRaiseLevelBody(t *testing.T) {
 	const id = "0102030405060708090a0b0c0d0e0f10"
 	for body, want := range map[string]error{
 		"0103" + id:                            nil,
-		"0105" + id:                            ErrVersion,
+		"0106" + id:                            ErrVersion,
 		"0203" + id:                            ErrVersion,
 		"0102" + id:                            ErrCorrupt,
 		"010300000000000000000000000000000000": ErrCorrupt,

@@ -316,6 +316,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.updateResource(c, decoded(in, schema.DecodeUpdateResourceRequest)) }
 	case schema.OperationDeleteTopic:
 		return func(c call) result { return m.deleteTopic(c, decoded(in, schema.DecodeTopicRequest)) }
+	case schema.OperationDeleteTopicByID:
+		return func(c call) result { return m.deleteTopicByID(c, decoded(in, decodeTopicDeletion)) }
 	case schema.OperationPurgeTopic:
 		return func(c call) result { return m.purgeTopic(c, decoded(in, schema.DecodeTopicRequest)) }
 	case schema.OperationCreatePartitionsWithAssignments:

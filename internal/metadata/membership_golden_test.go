@@ -65,7 +65,7 @@ func TestInvalidMembershipOps(t *testing.T) {
 		"no name":               node(NodeOp{Step: NodeAdmit, NodeInfo: NodeInfo{Disk: testDisk(1)}}),
 		"no disk":               node(NodeOp{Step: NodeAdmit, NodeInfo: NodeInfo{Name: "a"}}),
 		"back to joining":       node(NodeOp{Step: NodeSetState, State: NodeJoining, NodeInfo: goldenNode}),
-		"unknown step":          reassign(ReassignUnpin + 1),
+		"unknown step":          reassign(ReassignUnlessPinned + 1),
 		"too many groups":       reassign(ReassignCancel, make([]ReassignEntry, ReassignGroupsMax+1)...),
 		"two nodes":             reassign(ReassignRequest, Assignment{}.Entry(0, 1)),
 		"a node twice":          reassign(ReassignRequest, Assignment{}.Entry(0, 1, 0)),

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 )
 
 // An operator who chooses the nodes of a partition pins it, so that the allocator does not move it back to even out the
@@ -11,6 +12,15 @@ import (
 
 // IsPinned reports whether an operator has chosen the members that a group has or should get.
 func (at *assignmentTable) IsPinned(group uint64) bool { return cow.Has(at.pinned, group) }
+
+// RequestStep returns the step with which the allocator requests other members for a group. A pin on the present members
+// changes no epoch, so a plain request would undo one that was made after this view.
+func (v *View) RequestStep(group uint64) ReassignStep {
+	if v.s.level < schema.LevelUniqueOffsets || v.IsPinned(group) {
+		return ReassignRequest
+	}
+	return ReassignUnlessPinned
+}
 
 // setPinned reports whether it has changed anything.
 func (at *assignmentTable) setPinned(group uint64, pinned bool) bool {

@@ -64,7 +64,7 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 		if update, ok := fields.(schema.UpdateResourceRequest); ok {
 			op = updateActions[update.Scope]
 		}
-		op = cmp.Or(tokenActions[op], op)
+		op = cmp.Or(sameActions[op], op)
 		record.action, record.about = op.String(), names{c.view}.of(fields)
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))
@@ -97,9 +97,10 @@ var updateActions = map[galgo.OptionScope]schema.Operation{
 	galgo.ScopeStream: schema.OperationUpdateStream, galgo.ScopeTopic: schema.OperationUpdateTopic, galgo.ScopeUser: schema.OperationUpdateUser,
 }
 
-// tokenActions gives the change of a token the same action whoever has the token. target_user names another user.
-var tokenActions = map[schema.Operation]schema.Operation{
+// sameActions gives the variants of a change one action. For the token of another user, target_user names that user.
+var sameActions = map[schema.Operation]schema.Operation{
 	schema.OperationCreateUserToken: schema.OperationCreateToken, schema.OperationDeleteUserToken: schema.OperationDeleteToken,
+	schema.OperationDeleteTopicByID: schema.OperationDeleteTopic,
 }
 
 // fieldsOf decodes the body of a change that a client has encoded; nil if it is malformed.
@@ -167,6 +168,8 @@ func (n names) of(fields schema.Body) []slog.Attr {
 		return append(n.topic(f.Stream, f.Topic), slog.String("new_name", f.Name), listOf("options", topicOptions(f.Options)))
 	case metadata.TopicAlteration:
 		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs))))
+	case metadata.TopicDeletion:
+		return n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic))
 	case schema.TopicRequest:
 		return n.topic(f.Stream, f.Topic)
 	case schema.PartitionsRequest:

@@ -158,12 +158,12 @@ func FuzzUpdateResource(f *testing.F) {
 		if req.Scope == galgo.ScopeStream && u.Name == nil {
 			t.Fatalf("%+v is accepted without a name", req)
 		}
-		o, err := u.Apply(DefaultTopicOptions())
+		o, err := u.Apply(DefaultTopicOptions(), Level3)
 		if err != nil {
 			return
 		}
 		state, _, err := DecodeTopicOptionsState(o.AppendState(nil))
-		if again, also := u.Apply(state); err != nil || also != nil || again != o {
+		if again, also := u.Apply(state, Level3); err != nil || also != nil || again != o {
 			t.Fatalf("%+v becomes %+v: %v, %v", o, again, err, also)
 		}
 	})

@@ -89,6 +89,8 @@ const (
 	OperationAlterTopic            Operation = 121
 	// OperationAlterPrincipal changes the ACLs and quotas of a user name. It needs Level3.
 	OperationAlterPrincipal Operation = 122
+	// OperationDeleteTopicByID deletes a topic unless it has been created again. It needs LevelUniqueOffsets.
+	OperationDeleteTopicByID Operation = 123
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
@@ -103,7 +105,7 @@ const (
 
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
-	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterPrincipal
+	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationDeleteTopicByID
 }
 
 // IsChange is InSession without the operations that only Kafka's protocol has.
@@ -152,6 +154,7 @@ var operationNames = map[Operation]string{
 	OperationCreateConfiguredTopic:           "create topic with configs",
 	OperationAlterTopic:                      "alter topic",
 	OperationAlterPrincipal:                  "alter ACLs and quotas",
+	OperationDeleteTopicByID:                 "delete topic by id",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

@@ -164,7 +164,7 @@ func validateName(scope galgo.OptionScope, name string) error {
 
 // Apply returns the options of a topic after the update, with the errors of UpdateAtLevel. Unlike that, it records values
 // in their canonical form, and a reset option counts as never set.
-func (u Update) Apply(old TopicOptions) (TopicOptions, error) {
+func (u Update) Apply(old TopicOptions, level Level) (TopicOptions, error) {
 	block := encodeSorted(u.set)
 	for _, key := range u.reset {
 		info, _ := FindOption(galgo.ScopeTopic, key)
@@ -173,7 +173,7 @@ func (u Update) Apply(old TopicOptions) (TopicOptions, error) {
 		}
 		block = appendOption(block, key, info.Default)
 	}
-	o, err := old.UpdateAtLevel(block, Level3)
+	o, err := old.UpdateAtLevel(block, max(level, Level3))
 	if err != nil {
 		return TopicOptions{}, err
 	}

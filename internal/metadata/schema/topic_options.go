@@ -123,7 +123,7 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 	if err := compaction.apply(&o, new(DefaultTopicOptions())); err != nil {
 		return TopicOptions{}, err
 	}
-	if err := o.checkSizes(partitions); err != nil {
+	if err := o.checkSizes(partitions, false); err != nil {
 		return TopicOptions{}, err
 	}
 	return o, nil
@@ -158,7 +158,7 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
 	}
-	if err := o.checkSizes(0); err != nil {
+	if err := o.checkSizes(0, level >= LevelUniqueOffsets); err != nil {
 		return TopicOptions{}, err
 	}
 	return o, nil
@@ -172,10 +172,11 @@ func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	if err != nil {
 		return TopicOptions{}, err
 	}
+	small := o.MaxTopicSize < o.SegmentSize // UpdateAtLevel has allowed that.
 	if err := o.update(entries); err != nil {
 		return TopicOptions{}, err
 	}
-	if err := o.checkSizes(0); err != nil {
+	if err := o.checkSizes(0, small); err != nil {
 		return TopicOptions{}, err
 	}
 	return o, nil
@@ -212,9 +213,13 @@ func (o *TopicOptions) send(i int, v galgo.Value) {
 	o.sent[i] = sentOption{kind: v.Kind, data: string(v.Data)}
 }
 
-// checkSizes compares options with each other and with the number of partitions.
-func (o *TopicOptions) checkSizes(partitions uint32) error {
-	if o.MaxTopicSize < o.SegmentSize {
+// checkSizes compares options with each other and with the number of partitions. With small, the size limit may be below
+// the segment size, because retention seals segments early to fit it.
+func (o *TopicOptions) checkSizes(partitions uint32, small bool) error {
+	if small && o.MaxTopicSize < galgo.SegmentSizeMin {
+		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below the minimum of %d bytes", galgo.OptionMaxTopicSize, o.MaxTopicSize, galgo.SegmentSizeMin)
+	}
+	if !small && o.MaxTopicSize < o.SegmentSize {
 		return galgo.Errorf(galgo.CodeInvalidTopicSize, "%s %d is below %s %d", galgo.OptionMaxTopicSize, o.MaxTopicSize, galgo.OptionSegmentSize, o.SegmentSize)
 	}
 	if o.PreallocateSegments && o.SegmentSize*uint64(partitions) > galgo.PreallocatedMax {

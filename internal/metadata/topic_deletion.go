@@ -1,0 +1,46 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// TopicDeletion is the body of schema.OperationDeleteTopicByID. Names and numbers of topics are reused, so it also has the
+// time of the creation, as Kafka's topic id does.
+//
+//	off  size  field
+//	  0     1  version     1
+//	  1     4  stream
+//	  5     4  topic
+//	  9     8  created at
+type TopicDeletion struct {
+	Stream, Topic uint32
+	CreatedAt     uint64
+}
+
+func (d TopicDeletion) Append(b []byte) []byte {
+	return le.AppendUint64(le.AppendUint32(le.AppendUint32(append(b, internalVersion), d.Stream), d.Topic), d.CreatedAt)
+}
+
+func decodeTopicDeletion(body []byte) (TopicDeletion, error) {
+	r := reader{part: "delete topic body", b: body}
+	r.version(internalVersion)
+	d := TopicDeletion{r.u32(), r.u32(), r.u64()}
+	return d, r.end()
+}
+
+func (v *View) admitTopicDeletion(d TopicDeletion) ([]byte, error) {
+	if v.s.level < schema.LevelUniqueOffsets {
+		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade", schema.OperationDeleteTopicByID, schema.LevelUniqueOffsets)
+	}
+	return canonical(d)
+}
+
+// deleteTopicByID fails with a retriable code if the topic is gone, so that the proposer looks for its id again.
+func (m *Machine) deleteTopicByID(c call, d TopicDeletion) result {
+	req := schema.TopicRequest{Stream: galgo.NumericID(d.Stream), Topic: galgo.NumericID(d.Topic)}
+	if t, code := m.s.catalog.topic(req.Stream, req.Topic); code != galgo.CodeOK || t.CreatedAt != d.CreatedAt {
+		return outdated()
+	}
+	return m.deleteTopic(c, req)
+}
