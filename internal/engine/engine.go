@@ -15,6 +15,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
+	"galgo/internal/shard/datadir"
 	"galgo/internal/shard/meta"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
@@ -49,6 +50,8 @@ type Driver interface {
 
 // Engine holds the shards of one node and their shared state, and routes requests to them.
 type Engine struct {
+	cache *datadir.PageCache // may be nil
+
 	meta      *meta.Shard
 	metaLoop  Loop
 	data      []*data.Shard

@@ -83,6 +83,12 @@ type Options struct {
 	Members backend.Members
 	// Boot is the boot number of this replica (see vsr.Config). In a cluster it is not 0.
 	Boot uint64
+	// MachineBoot identifies the present boot of the machine; see datadir.PageCache. With 0, a topic that does not sync
+	// reuses the offsets of lost messages.
+	MachineBoot uint64
+	cache       *datadir.PageCache // set by Open; may be nil
+	// Gap, unless 0, overrides partition.GapSize, so that a simulation can visit every offset.
+	Gap uint64
 	// Replace means that an empty disk replaces a lost one. The replica neither votes nor
 	// acknowledges until it has recovered its state from the others.
 	Replace bool
@@ -147,17 +153,39 @@ type Options struct {
 	repaired []corruption.Finding // before the shards are opened
 }
 
-// Open formats an empty disk, or recovers what is on it. The caller starts the event loops
-// afterwards.
+// Open formats an empty disk, or recovers what is on it. The caller starts the event loops afterwards.
 func Open(d disk.Disk, o Options) (*Engine, error) {
-	c := o.Config
-	cluster := ClusterID(c.Cluster.Name)
 	if err := RepairFromCopies(d, &o); err != nil {
 		return nil, err
 	}
 	if err := Format(d, o); err != nil {
 		return nil, err
 	}
+	if o.MachineBoot == 0 {
+		return openShards(d, o)
+	}
+	cache, fail := datadir.ReadPageCache(d, o.MachineBoot, o.Random()), o.Fail
+	o.cache = cache
+	o.Fail = func(err error) {
+		cache.Distrust()
+		fail(err)
+	}
+	e, err := openShards(d, o)
+	if err == nil && !o.inCluster() { // A cluster syncs every topic.
+		if err = cache.Begin(); err != nil {
+			err = errors.Join(err, e.Close())
+		}
+	}
+	if err != nil {
+		cache.Distrust()
+		return nil, err
+	}
+	return e, nil
+}
+
+func openShards(d disk.Disk, o Options) (*Engine, error) {
+	c := o.Config
+	cluster := ClusterID(c.Cluster.Name)
 	e := &Engine{node: o.Node, supports: o.Supports, revoking: o.Revoking, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
@@ -170,6 +198,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 		return nil, err
 	}
 	e.disk, o.vault = shard.Disk{Identity: identity, FoundersOf: o.MembershipOf}, o.Keys.Vault(identity.Node)
+	e.cache, e.Locator.single = o.cache, !o.inCluster()
 	if err := e.openMetadata(d, cluster, o); err != nil {
 		return nil, err
 	}
@@ -268,7 +297,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Transfers: e.transfers, TransferWindow: min(max(transferWindow/c.System.Shards, 1<<20), transferWindow/2), Space: o.Space, EraseAfter: o.EraseAfter,
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
-		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote,
+		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -336,6 +365,15 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 	}
 }
 
+// histories returns data.Config.Histories.
+func (o *Options) histories(e *Engine) *data.Histories {
+	h := &data.Histories{Enabled: func() bool { return e.View().Level() >= schema.LevelUniqueOffsets }, Cache: o.cache.ID, Gap: partition.GapSize}
+	if gap := o.Gap; gap > 0 {
+		h.Gap = func(_, _ uint64) uint64 { return gap }
+	}
+	return h
+}
+
 // replication returns the options that the shards pass to each vsr.Core.
 func (o *Options) replication(r *Replicas) replica.Replication {
 	founders, peers := membership.All(int(o.founders())).Set().Without(o.Node), o.Peers
@@ -396,5 +434,9 @@ func (e *Engine) Close() error {
 		err = errors.Join(err, d.Close())
 	}
 	e.files.Close()
-	return err
+	if err != nil {
+		e.cache.Distrust()
+		return err
+	}
+	return e.cache.End()
 }

@@ -99,6 +99,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
 			}
 		}
+		r.GroupsExpire = view.Level() >= schema.LevelUniqueOffsets
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers
@@ -202,7 +203,7 @@ func committedConsumers(view *metadata.View, group, now uint64) (consumers []par
 			continue
 		}
 		if o, _ := g.Subscription.Offset(p.ID); o.Next > 0 {
-			consumers = append(consumers, partition.Consumer{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: uint64(o.Next - 1), Abandoned: g.Abandoned(now)})
+			consumers = append(consumers, partition.Consumer{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: uint64(o.Next - 1), Abandoned: !view.HoldsMessages(g, now)})
 		}
 	}
 	return consumers

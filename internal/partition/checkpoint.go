@@ -30,6 +30,7 @@ type Checkpoint struct {
 	retired     *retiredState // nil before OpRaise
 	cleaned     cleanerState
 	imports     importPhase
+	history     historyState
 
 	transactions TransactionState
 }
@@ -39,7 +40,7 @@ type Checkpoint struct {
 //	off  size  field
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
-//	                         6 after a transaction
+//	                         6 after a transaction; 7 after an operation of level 5
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -71,8 +72,9 @@ type Checkpoint struct {
 //	             zeros, as a segment with these two; the last offset of its inputs u64;
 //	             cleaned below u64, tombstones below u64, time of the last pass u64, marks u64,
 //	             and each as { below u64, time u64 }
-//	           from version 5: u64, 1 during the import and 2 after it, or in version 6 also 0
-//	           version 6: as TransactionState.Append says
+//	           from version 5: u64, 1 during the import and 2 after it, or from version 6 also 0
+//	           from version 6: as TransactionState.Append says
+//	           version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -82,6 +84,7 @@ const (
 	checkpointCompacted  = 4
 	checkpointImported   = 5
 	checkpointTransacted = 6
+	checkpointHistory    = 7
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -103,6 +106,7 @@ func (m *Machine) State() *Checkpoint {
 		retired:     m.producers.retired.export(),
 		cleaned:     m.cleaned.export(),
 		imports:     m.imports,
+		history:     m.history,
 
 		transactions: m.Transactions.State(),
 	}
@@ -126,6 +130,8 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointHistory:
+		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size() + historyStateSize
 	}
 	return n
 }
@@ -166,8 +172,11 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted:
+	case checkpointTransacted, checkpointHistory:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
+	}
+	if c.version() == checkpointHistory {
+		b = c.history.append(b)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -230,11 +239,14 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		d.raised(c)
 		d.compacted(c)
 		d.bad = d.bad || !c.compacted()
-	case checkpointImported, checkpointTransacted:
+	case checkpointImported, checkpointTransacted, checkpointHistory:
 		d.raised(c)
 		d.compacted(c)
-		if c.imports = d.importPhase(); le.Uint32(b[4:]) == checkpointTransacted {
+		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
 			c.transactions = d.transactions(c.Next)
+		}
+		if le.Uint32(b[4:]) == checkpointHistory {
+			c.history = d.history()
 		}
 		d.bad = d.bad || c.version() != le.Uint32(b[4:])
 	}
@@ -256,8 +268,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointTransacted {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointTransacted)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointHistory {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointHistory)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -429,7 +441,7 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 		}
 		for _, s := range p.ring {
 			// An offset write of a shared session has base 0, and an external group may write to an empty partition.
-			if s.base >= c.Next && (s.base != 0 || !ProducerOf(p.client).Shared()) {
+			if s.base >= c.Next && !c.history.producersKept && (s.base != 0 || !ProducerOf(p.client).Shared()) {
 				return fmt.Errorf("producer %v: number %d is at offset %d, the partition ends at %d", p.client, s.number, s.base, c.Next)
 			}
 		}
@@ -441,6 +453,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.history != historyState{}:
+		return checkpointHistory
 	case c.transactions.Used():
 		return checkpointTransacted
 	case c.imports != notImported:

@@ -81,9 +81,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 7
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 7") {
-		t.Fatalf("version 7: %v, want an error that says so", err)
+	future[4] = 8
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 8") {
+		t.Fatalf("version 8: %v, want an error that says so", err)
 	}
 }
 

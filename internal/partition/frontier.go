@@ -17,7 +17,7 @@ type Frontier struct {
 	partition   uint32
 	segmentSize uint64
 
-	next       uint64              // base offset of the next batch
+	next       uint64              // offset after the last stamped batch
 	time       uint64              // timestamp of the last stamped batch, in µs
 	generation uint64              // of the last purge in the replicated log
 	inFlight   map[sendID]struct{} // idempotent batches that are in the replicated log but not applied
@@ -26,6 +26,7 @@ type Frontier struct {
 	raised     bool                // OpRaise is applied or in the replicated log
 	imports    importPhase
 	ended      recentEnds
+	history    History
 
 	sequences map[galgo.ClientID]Sequence // the newest batch in inFlight of each sequenced producer
 }
@@ -87,7 +88,7 @@ func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 	if ts <= f.time {
 		panic(fmt.Sprintf("partition: group %d: batch stamped %d after one stamped %d, but timestamps must ascend; this is a bug in galgo", f.group, ts, f.time))
 	}
-	base = f.next
+	base = f.NextBase()
 	b.Stamp(uint64(f.partition), base, ts)
 	f.advance(b)
 	return base
@@ -95,6 +96,9 @@ func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 
 // advance moves the frontier past a stamped batch.
 func (f *Frontier) advance(b batch.Batch) {
+	if b.BaseOffset() > f.next { // A gap seals the active segment.
+		f.open = openSegment{}
+	}
 	f.next, f.time = b.BaseOffset()+uint64(b.MessageCount()), b.BaseTimestamp()
 	f.open.add(b, f.segmentSize)
 }
@@ -115,6 +119,7 @@ func (f *Frontier) NoteStore(offset uint64) { f.stores = append(f.stores, offset
 func (f *Frontier) NotePurge(generation uint64) {
 	if generation > f.generation {
 		f.generation, f.next, f.open, f.imports = generation, 0, openSegment{}, f.imports.purged()
+		f.history.ResumeAt = 0
 	}
 }
 
@@ -144,16 +149,20 @@ func (f *Frontier) Inherit(e Entry) {
 		if len(b) < batch.HeaderSize {
 			panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch, although an earlier primary proposed it as one; this is a bug in galgo", f.group, e.Op))
 		}
-		if b.BaseOffset() != f.next || b.BaseTimestamp() <= f.time {
+		if b.BaseOffset() != f.NextBase() || b.BaseTimestamp() <= f.time {
 			panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d; this is a bug in galgo",
-				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.next, f.time))
+				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.NextBase(), f.time))
 		}
 		f.advance(b)
 	case OpStoreOffset:
 		if s, err := DecodeStoreOffset(e.Body); err == nil {
 			f.NoteStore(s.Offset)
 		}
-	case OpPurge:
+	case OpHistory:
+		if h, err := DecodeHistory(e.Body); err == nil {
+			f.NoteHistory(h)
+		}
+	case OpPurge, OpPurgeMessages:
 		if generation, err := DecodePurge(e.Body); err == nil {
 			f.NotePurge(generation)
 		}
@@ -178,7 +187,7 @@ func (m *Machine) ResetFrontier() {
 	f, store := &m.frontier, m.log.store
 	f.next, f.time, f.generation, f.imports = store.Next(), store.Time(), store.Generation(), m.imports
 	f.stores, f.open, f.raised, f.sequences = f.stores[:0], openSegment{}, m.raised(), nil
-	f.ended = recentEnds{forgotten: m.Transactions.decided}
+	f.ended, f.history = recentEnds{forgotten: m.Transactions.decided}, m.history.History
 	if s, ok := m.log.active(); ok {
 		f.open = openSegment{s.Base, s.Size, s.Removed > 0}
 	}

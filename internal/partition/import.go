@@ -121,11 +121,11 @@ func (f *Frontier) inheritImport(e *Entry) {
 	}
 }
 
-// validateImported checks what only an import can cause.
+// validateImported checks what only an import or a gap can cause.
 func (c *Checkpoint) validateImported() error {
 	for _, s := range c.Segments {
-		if s.Removed > 0 && s.Edition == 0 && (c.imports == notImported || c.imports == imported && !s.Sealed) {
-			return fmt.Errorf("the segment at offset %d has gaps, which neither compaction nor an import has left", s.Base)
+		if s.Removed > 0 && s.Edition == 0 && (c.imports == notImported && c.history.ResumeAt <= s.Last || c.imports != importing && !s.Sealed) {
+			return fmt.Errorf("the segment at offset %d has gaps, which no compaction, import or loss has left", s.Base)
 		}
 	}
 	return nil

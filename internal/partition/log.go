@@ -17,9 +17,12 @@ type messageLog struct {
 }
 
 func (l *messageLog) append(b segment.Batch) {
+	if batch.Batch(b.Body).BaseOffset() > l.store.Next() {
+		segment.Importer{Store: l.store}.AppendGap(b.Body)
+	}
 	l.store.Append(b)
-	if l.store.Len() > len(l.ages) {
-		l.ages = append(l.ages, age{})
+	for l.store.Len() > len(l.ages) {
+		l.ages = append(l.ages, age{appendedHere: true})
 	}
 	l.ages[len(l.ages)-1].appendedHere = true
 }

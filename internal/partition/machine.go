@@ -21,6 +21,7 @@ type Machine struct {
 	producers   producers
 	cleaned     cleanerState
 	imports     importPhase
+	history     historyState
 
 	Transactions Transactions
 
@@ -97,7 +98,10 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyDeleteOffset(e)
 	case OpFence:
 		return m.applyFence(e)
-	case OpPurge:
+	case OpHistory:
+		m.history.History = decoded(m, e, DecodeHistory)
+		return Result{}
+	case OpPurge, OpPurgeMessages:
 		return m.applyPurge(e)
 	case OpSeal:
 		return m.applySeal(e)
@@ -139,9 +143,10 @@ func (m *Machine) dispatch(e *Entry) Result {
 // replica.
 func (m *Machine) applySend(e *Entry) Result {
 	m.checkSend(e)
+	from := m.NextOffset()
 	m.log.append(e.Batch())
-	if e.Begun > 0 {
-		m.Transactions.add(e.Begun, segment.Range{From: e.Offset, To: m.NextOffset()})
+	if e.Begun > 0 { // The range includes any gap, so that the end for readers stays just after a message.
+		m.Transactions.add(e.Begun, segment.Range{From: from, To: m.NextOffset()})
 	}
 	m.arrived += uint64(batch.Batch(e.Body).PolledSize())
 	m.producers.retired.expire(e.Timestamp)
@@ -150,7 +155,7 @@ func (m *Machine) applySend(e *Entry) Result {
 
 // checkSend panics unless the body of an OpSend is a batch that continues the partition.
 func (m *Machine) checkSend(e *Entry) {
-	b, next, last := batch.Batch(e.Body), m.NextOffset(), m.log.store.Time()
+	b, next, last := batch.Batch(e.Body), max(m.NextOffset(), m.history.ResumeAt), m.log.store.Time()
 	switch {
 	case m.imports == importing:
 		panic(fmt.Sprintf("partition: group %d: op %d: a batch is sent in the middle of an import; this is a bug in galgo", m.group, e.Op))
@@ -160,7 +165,7 @@ func (m *Machine) checkSend(e *Entry) {
 		panic(fmt.Sprintf("partition: group %d: op %d: batch of %d messages and %d bytes in a body of %d: the batch is empty or does not fill the body", m.group, e.Op, b.MessageCount(), b.Length(), len(b)))
 	case b.BaseOffset() != next || e.Offset != next:
 		panic(fmt.Sprintf("partition: group %d: op %d: batch at offset %d, prepare at %d, partition at %d: the three offsets must be equal", m.group, e.Op, b.BaseOffset(), e.Offset, next))
-	case b.BaseTimestamp() != e.Timestamp || e.Timestamp <= last:
+	case b.BaseTimestamp() != e.Timestamp || e.Timestamp <= last+segment.GapBlocks(next-m.NextOffset()):
 		panic(fmt.Sprintf("partition: group %d: op %d: batch stamped %d, prepare %d, previous batch %d: the timestamp must equal that of the prepare and follow that of the previous batch", m.group, e.Op, b.BaseTimestamp(), e.Timestamp, last))
 	case b.PartitionID() != uint64(m.partition):
 		panic(fmt.Sprintf("partition: group %d: op %d: batch of partition %d in partition %d", m.group, e.Op, b.PartitionID(), m.partition))
@@ -208,8 +213,8 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	return Result{}
 }
 
-// applyPurge empties the partition: offsets start at 0 again, and stored offsets and producers are
-// forgotten. Owner epochs stay, so former members of consumer groups remain fenced.
+// applyPurge empties the partition: offsets start at 0 again, and stored offsets are forgotten. OpPurge forgets the
+// producers too. Owner epochs stay, so former members of consumer groups remain fenced.
 func (m *Machine) applyPurge(e *Entry) Result {
 	generation := decoded(m, e, DecodePurge)
 	if generation <= m.Generation() {
@@ -220,7 +225,10 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	}
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
-	m.producers.clear()
+	m.history.ResumeAt, m.history.producersKept = 0, e.Operation == OpPurgeMessages
+	if !m.history.producersKept {
+		m.producers.clear()
+	}
 	m.Transactions.purge()
 	m.cleaned, m.imports = cleanerState{}, m.imports.purged()
 	return Result{}

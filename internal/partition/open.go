@@ -56,6 +56,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 		producers:   newProducers(cfg.Producers, cfg.ProducerRing),
 		cleaned:     c.cleaned.export(),
 		imports:     c.imports,
+		history:     c.history,
 		frontier:    Frontier{group: cfg.Group, partition: cfg.Partition, segmentSize: store.Config().SegmentSize},
 	}
 	m.log.deletedBelow = c.Low + c.deleted

@@ -30,6 +30,8 @@ const (
 	OpImported       uint8 = 173 // body: ImportEnd
 	OpEndTransaction uint8 = 174 // body: TransactionEnd
 	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
+	OpHistory        uint8 = 176 // body: History
+	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
 )
 
 // Lengths in bytes of the encoded operations.

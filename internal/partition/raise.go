@@ -46,8 +46,8 @@ func (m *Machine) ProducersNeedRaise() bool {
 func (f *Frontier) Raised() bool { return f.raised }
 
 // ConsumersNeedRaise reports whether any stored offset would never expire without OpRaise.
-func (m *Machine) ConsumersNeedRaise() bool {
-	return !m.frontier.raised && slices.ContainsFunc(m.consumers.sorted, func(s storedOffset) bool { return s.kind == galgo.ConsumerSingle })
+func (m *Machine) ConsumersNeedRaise(r *Retention) bool {
+	return !m.frontier.raised && slices.ContainsFunc(m.consumers.sorted, r.expires)
 }
 
 // retiredState holds the two tables of retired producers in a checkpoint. The second has the

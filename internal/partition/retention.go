@@ -9,7 +9,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// offsetExpiry is how long the stored offset of an inactive single consumer holds back retention,
+// offsetExpiry is how long the stored offset of an inactive consumer holds back retention,
 // in µs. Kafka keeps the offsets of an empty group for the same time.
 const offsetExpiry = 7 * 24 * 60 * 60 * 1e6
 
@@ -21,6 +21,8 @@ type Retention struct {
 	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
 	Seal   bool   // every replica can apply OpSeal
 	Raise  bool   // every replica can apply OpRaise
+	// GroupsExpire ends the hold of an idle consumer group like that of a single consumer.
+	GroupsExpire bool
 
 	Expiry uint64 // drop segments whose last batch is older than this, in µs; 0 means never
 	Bytes  uint64 // drop segments while the partition is larger than this; 0 means no limit
@@ -68,25 +70,30 @@ func (r *Retention) exceeded(size uint64, oldest segment.Info) bool {
 func (m *Machine) barrier(r Retention) uint64 {
 	barrier := r.Unread - 1 // wraps to the maximum if Unread is 0
 	for _, s := range m.consumers.sorted {
-		if s.offset < barrier && !m.abandoned(s, r.Now) {
+		if s.offset < barrier && !m.abandoned(s, &r) {
 			barrier = s.offset
 		}
 	}
 	return m.Transactions.processed(barrier)
 }
 
-// abandoned reports whether a single consumer has left messages unread for offsetExpiry without
+// abandoned reports whether a consumer has left messages unread for offsetExpiry without
 // storing its offset. Time during which it had nothing to read does not count. An external group never
 // holds back retention.
-func (m *Machine) abandoned(s storedOffset, now uint64) bool {
+func (m *Machine) abandoned(s storedOffset, r *Retention) bool {
 	if s.kind == galgo.ConsumerExternal {
 		return true
 	}
-	if s.kind != galgo.ConsumerSingle || s.stored == 0 || s.stored+offsetExpiry > now {
+	if !r.expires(s) || s.stored == 0 || s.stored+offsetExpiry > r.Now {
 		return false
 	}
 	i := m.log.store.Find(m.Transactions.processed(s.offset) + 1)
-	return i < m.log.store.Len() && m.log.store.At(i).Time+offsetExpiry <= now
+	return i < m.log.store.Len() && m.log.store.At(i).Time+offsetExpiry <= r.Now
+}
+
+// expires reports whether the hold of a stored offset ends when its consumer is idle.
+func (r *Retention) expires(s storedOffset) bool {
+	return s.kind == galgo.ConsumerSingle || s.kind == galgo.ConsumerGroup && r.GroupsExpire
 }
 
 // Consumer is a single consumer or a consumer group with an offset in a partition.
@@ -103,7 +110,7 @@ type Consumer struct {
 func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	consumers := make([]Consumer, 0, len(m.consumers.sorted)+len(others))
 	for _, s := range m.consumers.sorted {
-		consumers = append(consumers, Consumer{Kind: s.kind, Key: s.key, Offset: s.offset, Abandoned: m.abandoned(s, r.Now)})
+		consumers = append(consumers, Consumer{Kind: s.kind, Key: s.key, Offset: s.offset, Abandoned: m.abandoned(s, &r)})
 	}
 	consumers = append(consumers, others...)
 	overdue := m.log.overdue(r)
@@ -192,9 +199,9 @@ func (m *Machine) Before(b Bound) bool {
 // Droppable rechecks a truncation at the moment when it is appended to the replicated log, and
 // returns the offset below which segments may still be dropped. At offsets of forced or higher, it
 // keeps messages that a consumer has not processed. That includes a consumer that rewinds with an
-// offset commit which is in the log but not yet applied. now is the same as Retention.Now.
-func (m *Machine) Droppable(below, forced, now uint64) uint64 {
-	barrier := m.barrier(Retention{Now: now})
+// offset commit which is in the log but not yet applied. r says which consumers are abandoned.
+func (m *Machine) Droppable(below, forced uint64, r Retention) uint64 {
+	barrier := m.barrier(Retention{Now: r.Now, GroupsExpire: r.GroupsExpire})
 	for _, offset := range m.frontier.stores {
 		barrier = min(barrier, m.Transactions.processed(offset))
 	}

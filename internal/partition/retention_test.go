@@ -81,28 +81,28 @@ func TestBounded(t *testing.T) {
 // A consumer's offset holds its segment, also if the store is in the log and not applied.
 func TestDroppable(t *testing.T) {
 	m := fiveSegments(35)
-	if got := m.Droppable(30, 0, 0); got != 30 {
+	if got := m.Droppable(30, 0, Retention{}); got != 30 {
 		t.Errorf("below %d, want 30", got)
 	}
 	m.Frontier().NoteStore(39)
 	m.Frontier().NoteStore(12)
 	m.Frontier().NoteStore(39)
-	if held, free := m.Droppable(30, 0, 0), m.Droppable(30, 30, 0); held != 10 || free != 30 {
+	if held, free := m.Droppable(30, 0, Retention{}), m.Droppable(30, 30, Retention{}); held != 10 || free != 30 {
 		t.Errorf("below %d with a store of 12 under way, want 10; %d where nothing holds, want 30", held, free)
 	}
 	for range 2 {
 		m.frontier.applied(&Entry{Operation: OpStoreOffset}, m.Store())
 	}
-	if got := m.Droppable(30, 0, 0); got != 30 {
+	if got := m.Droppable(30, 0, Retention{}); got != 30 {
 		t.Errorf("below %d when it is applied, want 30", got)
 	}
 	m.Frontier().NoteStore(0)
 	m.ResetFrontier()
-	if got := m.Droppable(30, 0, 0); got != 30 {
+	if got := m.Droppable(30, 0, Retention{}); got != 30 {
 		t.Errorf("below %d when it is abandoned, want 30", got)
 	}
 	m.Frontier().Inherit(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}.Append(nil)})
-	if got := m.Droppable(30, 0, 0); got != 0 {
+	if got := m.Droppable(30, 0, Retention{}); got != 0 {
 		t.Errorf("below %d with one of another primary under way, want 0", got)
 	}
 }

@@ -109,7 +109,7 @@ func TestAbortsAtTheEndAreNeitherUnreadNorLost(t *testing.T) {
 	r.apply(endOf(1, false))
 	r.sealEarly(0)
 	r.store(galgo.ConsumerGroup, 1, 9, false)
-	if below := r.m.Droppable(20, 0, r.time); below != 20 {
+	if below := r.m.Droppable(20, 0, Retention{Now: r.time}); below != 20 {
 		t.Fatalf("retention may drop the offsets below %d, want 20", below)
 	}
 	r.truncate(19)

@@ -76,6 +76,9 @@ func Survey[R any](g *Group[R], applied vsr.Header) (Copy, error) {
 	return c, nil
 }
 
+// ForcedEpochJump is how far a forced epoch is at least above the highest known one (F7).
+const ForcedEpochJump = 1 << 16
+
 // ForcedEpoch is a reconfiguration that no quorum has committed. See "Recovery from a lost majority" in docs/protocol.md.
 type ForcedEpoch struct {
 	Group     vsr.GroupID

@@ -47,10 +47,11 @@ type decodedBatch struct {
 	archive.BatchID
 	end      uint64 // offset
 	messages []galgo.Message
+	gap      bool
 }
 
 func decodeBatch(b batch.Batch) (decodedBatch, error) {
-	d := decodedBatch{BatchID: archive.IDOf(b), end: b.BaseOffset() + uint64(b.MessageCount())}
+	d := decodedBatch{BatchID: archive.IDOf(b), end: b.BaseOffset() + uint64(b.MessageCount()), gap: b.IsGap()}
 	plain, err := new(compression.Expander).Expand(b)
 	for one := range batch.All(plain) {
 		d.messages = batch.AppendMessages(d.messages, one)

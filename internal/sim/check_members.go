@@ -44,7 +44,7 @@ func (m *model) learnAssignment(before *metadata.View, c metadata.Change) {
 		m.w.growth.nodesChanged()
 	case c.Kind == metadata.GroupCreated && ok:
 		m.epochs[group] = []membership.List{a.Recorded}
-		if a.Recorded.Len() < 3 && m.w.plan.spread.keepers.Empty() {
+		if a.Recorded.Len() < min(3, m.w.plan.replicas) && m.w.plan.spread.keepers.Empty() {
 			m.w.fail("epochs", "group %d is created with the members %v, although the cluster has three nodes", group, a.Recorded)
 		}
 	case c.Kind == metadata.AssignmentChanged:

@@ -42,6 +42,7 @@ type Coverage struct {
 	TornTails                                                         int
 	Placed, Vouches                                                   int // WAL records of direct writes and of their syncs, found at starts
 	Reused                                                            int // files of dropped segments that were recycled
+	Gaps                                                              int // sends that have skipped offsets
 	Forgotten                                                         int // lost ops of topics with durability memory
 	Traps, Dances, Echoes                                             int // triggers fired; scenarios completed; replayed responses
 	ViewChanges, Repairs, Transfers                                   int

@@ -203,6 +203,9 @@ func (g *growth) underReplicated() string {
 // raise names the disks of the founders, unless one is recovering.
 func (g *growth) raise() {
 	o := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
+	if g.w.reachesLevel5() {
+		o.Level = schema.LevelUniqueOffsets
+	}
 	for _, n := range g.w.nodes[:g.w.plan.founders] {
 		id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
 		if err != nil || n.replaced && !g.raising {

@@ -15,6 +15,7 @@ import (
 // topic may change its durability, but takes effect only at a node's next start.
 func (m *model) groupMade(id uint64) {
 	v := m.metadata.View()
+	m.group(vsr.GroupID(id)).gaps.level5 = v.Level() >= schema.LevelUniqueOffsets
 	if p, ok := v.PartitionOf(id); ok {
 		if t, ok := v.TopicOf(p); ok {
 			m.group(vsr.GroupID(id)).volatile = t.Options.Durability() == schema.DurabilityMemory
@@ -30,10 +31,12 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	for len(g.sends) > 0 && g.sends[len(g.sends)-1].op > op {
 		lost := g.sends[len(g.sends)-1]
 		g.sends = g.sends[:len(g.sends)-1]
+		g.gaps.lost = append(g.gaps.lost, lost.generation)
 		lost.send.stored = slices.DeleteFunc(lost.send.stored, func(at storedSend) bool { return at.op > op })
 	}
 	g.compaction.forget(op)
 	g.forgetImports(op)
+	g.gaps.forget(op)
 	maps.DeleteFunc(g.ends, func(_ uint64, end storedEnd) bool { return end.op > op })
 	g.purges = slices.DeleteFunc(g.purges, func(p storedPurge) bool { return p.op > op })
 	g.truncations = slices.DeleteFunc(g.truncations, func(t storedTruncation) bool { return t.op > op })

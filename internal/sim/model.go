@@ -46,6 +46,7 @@ type groupModel struct {
 
 	compaction  compactionModel
 	imports     importModel
+	gaps        gapModel
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
@@ -95,8 +96,9 @@ type storedSend struct {
 }
 
 type storedPurge struct {
-	op         vsr.Op
-	generation uint64
+	op             vsr.Op
+	generation     uint64
+	keepsProducers bool
 }
 
 type consumerKey struct {
@@ -190,7 +192,10 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		err = m.learnImport(g, p)
 	case partition.OpSend:
 		m.checkNotRestoring(g.id, "a send")
+		m.learnGap(g, p)
 		err = m.learnSend(g, p)
+	case partition.OpHistory:
+		err = m.learnHistory(g, p)
 	case partition.OpStoreOffset:
 		m.checkNotRestoring(g.id, "an offset")
 		var s partition.StoreOffset
@@ -207,11 +212,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		if c, err = partition.DecodeFence(p.Body); err == nil {
 			g.fence(p.Op, galgo.ConsumerGroup, c.Key, c.OwnerEpoch)
 		}
-	case partition.OpPurge:
-		var generation uint64
-		if generation, err = partition.DecodePurge(p.Body); err == nil {
-			g.purge(p.Op, generation)
-		}
+	case partition.OpPurge, partition.OpPurgeMessages:
+		err = m.learnPurge(g, p)
 	case partition.OpDeleteRecords:
 		err = m.learnDeleteRecords(g, p)
 	case partition.OpEndTransaction:
@@ -330,11 +332,21 @@ func (g *groupModel) generationAt(op vsr.Op) uint64 {
 	return g.purges[i-1].generation
 }
 
-func (g *groupModel) purge(op vsr.Op, generation uint64) {
+func (m *model) learnPurge(g *groupModel, p *vsr.Prepare) error {
+	keepsProducers := p.Operation == partition.OpPurgeMessages
+	if keepsProducers {
+		m.checkLevel5(g, p)
+	}
+	generation, err := partition.DecodePurge(p.Body)
+	g.purge(p.Op, generation, keepsProducers || g.gaps.level5)
+	return err
+}
+
+func (g *groupModel) purge(op vsr.Op, generation uint64, keepsProducers bool) {
 	if generation <= g.generation() {
 		return
 	}
-	g.purges = append(g.purges, storedPurge{op, generation})
+	g.purges = append(g.purges, storedPurge{op, generation, keepsProducers})
 	g.next = 0
 	// order-free: each consumer gets an entry of its own.
 	for k := range g.offsets {

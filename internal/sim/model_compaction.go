@@ -55,7 +55,7 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 // isRewritten reports whether compaction may have written the batch at an offset, as of an op.
 func (g *groupModel) isRewritten(op vsr.Op, offset uint64) bool {
 	generation := g.generationAt(op)
-	return g.compaction.editionAt(op, generation, offset) != 0 || generation == 0 && offset < g.imports.next
+	return g.compaction.editionAt(op, generation, offset) != 0 || generation == 0 && offset < g.imports.next || g.isSkipped(op, offset)
 }
 
 // hasInputs reports whether a partition still has the segments of a rewrite.
@@ -144,8 +144,11 @@ func (c *compactionModel) forget(op vsr.Op) {
 	}
 }
 
-// has reports whether compaction has left the message at an offset as of an op.
+// has reports whether an offset has a message that compaction has left as of an op.
 func (g *groupModel) has(op vsr.Op, offset uint64) bool {
+	if g.isSkipped(op, offset) {
+		return false
+	}
 	if len(g.compaction.removed) == 0 {
 		return true
 	}

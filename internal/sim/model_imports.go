@@ -174,7 +174,7 @@ func (s importSource) batches(first uint64) (all []decodedBatch) {
 		return all
 	}
 	for _, b := range s.from.batches {
-		if b.Base == next && b.Time > s.earlier.Time && b.Time <= s.until && uint64(len(b.messages)) == b.end-b.Base {
+		if b.Base == next && b.Time > s.earlier.Time && b.Time <= s.until && (uint64(len(b.messages)) == b.end-b.Base || b.gap) {
 			all, next = append(all, b), b.end
 		}
 	}
@@ -220,6 +220,7 @@ func (g *groupModel) takeOver(op vsr.Op, end *partition.ImportEnd, s importSourc
 		at.op, at.generation, at.send = op, 0, &send
 		g.sends = append(g.sends, at)
 	}
+	g.gaps.lost = []uint64{0}
 	im := &g.imports
 	if im.first, im.next = end.First, end.Next; s.earlier != nil {
 		im.committed = s.earlier.described

@@ -78,10 +78,11 @@ type node struct {
 	paused        bool
 	pause         pauseState
 
-	unseen  bool  // its peers do not notice the crash that is in progress
-	lags    bool  // its disk is slow, except for the WAL
-	failing error // why the node itself decided to stop
-	faulted bool  // disk faults were injected in this process
+	unseen   bool  // its peers do not notice the crash that is in progress
+	lags     bool  // its disk is slow, except for the WAL
+	failing  error // why the node itself decided to stop
+	faulted  bool  // disk faults were injected in this process
+	troubled bool  // its disk has ever been faulty, corrupt or full
 	// markerUnsynced is set if only an unsynced marker tells a corrupt WAL record from a torn write.
 	markerUnsynced bool
 	// lossy is set if unsynced data may have been lost, by a power loss, a failed sync or
@@ -207,6 +208,7 @@ func (n *node) start() {
 	n.process++
 	n.boots++
 	w.atlas.mayBeCorrupt(n)
+	n.troubled = n.troubled || n.faulted || n.corrupt || n.isCramped()
 	n.failing, n.faulted, n.paused, n.held = nil, false, false, nil
 	n.loops, n.applied = nil, map[vsr.GroupID]vsr.Op{}
 	fresh := n.disk.Bytes("FORMAT") == nil
@@ -219,8 +221,8 @@ func (n *node) start() {
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
 	d, eraseAfter := n.manageSpace()
 	e, err := engine.Open(d, engine.Options{
-		Members: members,
-		Keys:    n.keys, Config: w.reshards.configOf(n, fresh), Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
+		Members: members, MachineBoot: n.machineBoot(), Gap: gapOffsets,
+		Keys: n.keys, Config: w.reshards.configOf(n, fresh), Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, Ranges: p.work.transactions.ranges, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}

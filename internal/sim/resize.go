@@ -47,7 +47,7 @@ func (n *node) submitForResize(req metadata.Request, done func(metadata.Response
 // chooser returns engine.Options.ChooseNodes.
 func (n *node) chooser() metadata.ChooseNodes {
 	g := n.w.growth
-	if !n.w.plan.grows {
+	if !n.w.plan.grows && !n.w.reachesLevel5() {
 		return nil
 	}
 	return func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
@@ -56,7 +56,11 @@ func (n *node) chooser() metadata.ChooseNodes {
 		}
 		for _, t := range topics {
 			for range t.Count {
-				chosen = append(chosen, g.choose(v, membership.NodeSet{}, membership.NodeSet{}))
+				nodes := []membership.NodeID{n.id}
+				if n.w.plan.grows {
+					nodes = g.choose(v, membership.NodeSet{}, membership.NodeSet{})
+				}
+				chosen = append(chosen, nodes)
 			}
 		}
 		return chosen

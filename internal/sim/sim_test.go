@@ -39,7 +39,7 @@ var aims = []aim{
 	{"^Deeds/slow-disk", "slow-disk", 3, nil},
 	{"^Failover", "failover", 3, nil},
 	{"Rotten$|^HolesFilled", "holes,stop,decay", 3, nil},
-	{"^Restores|^BackupsPartial|^Cuts|^WritesTooOld", "restore,decay", 1, nil},
+	{"^Restores|^BackupsPartial|^Cuts|^WritesTooOld|^Gaps", "restore,decay", 1, nil},
 	{"^UploadsForged|^HoldsLate|^ManifestsLate|^Clones", "backup,decay", 3, nil},
 	{"^MoveScenarios/|^ReconfigurationsCorrupt", "grow,fork,holes", 4, nil},
 	{"^EarlyCommitsRead|^LateEndsRefused", "transactions,none", 3, nil},

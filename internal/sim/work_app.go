@@ -213,7 +213,7 @@ func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendRep
 			if !found {
 				continue
 			}
-			// The first copies count: the router's retry stores a batch again if a purge has deleted it.
+			// The first copies count. Only a purge below level 5 lets the router's retry store another.
 			if ok && !a.w.model.group(s.group).forgot && s.stored[0].op < last.send.stored[0].op {
 				a.w.fail("order", "batch %d (%s) of group %d has overtaken batch %d (%s) of the same connection", s.serial, s.locations(), s.group, last.send.serial, last.send.locations())
 			}

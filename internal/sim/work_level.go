@@ -23,7 +23,7 @@ func (c *client) raiseLevel() {
 		c.done()
 		return
 	}
-	raise := metadata.RaiseLevel{Level: schema.LevelMax, ID: metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())}}
+	raise := c.w.highestRaise(metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())})
 	try(c, "raise level", func(e *engine.Engine, done func(metadata.Response)) {
 		e.Metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}, done)
 	}, func(metadata.Response, attemptResult) {

@@ -300,7 +300,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.w.fail("order", "batch %d is op %d of group %d, but op %d was acknowledged before the batch was sent", s.serial, op, g.id, s.floor)
 	case generation < s.purges:
 		k.w.fail("positions", "batch %d was sent after purge %d of group %d, but is stored before it, as op %d", s.serial, s.purges, g.id, op)
-	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.generation == generation }):
+	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.op > g.producersFrom() }):
 		k.w.fail("once", "batch %d, request number %d, is stored again as op %d of group %d; the earlier copy: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
 		k.inSequence(g, op, s)
@@ -312,8 +312,8 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 
 // attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
-	if s.routed && s.number > 0 && s.refused < s.attempts {
-		// The router retries an idempotent batch by itself, and a purge between two of its attempts
+	if s.routed && s.number > 0 && s.refused < s.attempts && len(s.stored) > 0 && s.stored[0].op < k.w.model.group(s.group).producersFrom() {
+		// The router retries an idempotent batch by itself, and a purge below level 5 between two of its attempts
 		// forgets the first. The check "once" allows one copy between two purges.
 		return
 	}

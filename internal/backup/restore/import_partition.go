@@ -66,7 +66,7 @@ func (p *partitionImport) addBlock(ctx context.Context, e taskExtent, block []by
 		}
 		continues := b.BaseOffset() == next && b.BaseTimestamp() > p.time
 		if e.source != t.start() {
-			more = continues && b.BaseTimestamp() > t.Earlier.Partition.Time && b.Messages() == b.MessageCount()
+			more = continues && b.BaseTimestamp() > t.Earlier.Partition.Time && (b.Messages() == b.MessageCount() || b.IsGap())
 		} else if p.end > 0 && !continues {
 			return false, fmt.Errorf("%w: it ends at offset %d, and the next batch starts at %d with time %d", errOtherMessages, p.end, b.BaseOffset(), b.BaseTimestamp())
 		}

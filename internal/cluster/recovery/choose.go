@@ -11,8 +11,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// epochJump is how far a forced epoch is above the highest known one (F7).
-const epochJump = 1 << 16
+const epochJump = replica.ForcedEpochJump
 
 // copyOn is a copy with its node.
 type copyOn struct {

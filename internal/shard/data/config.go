@@ -76,6 +76,8 @@ type Config struct {
 	IsRemote func(group uint64) bool
 	// IsMemberIDIssued is that of the metadata, for Recover. It may be nil.
 	IsMemberIDIssued func(id uint64) bool
+	// Histories may be nil.
+	Histories *Histories
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.
 	Limits Limits

@@ -11,6 +11,7 @@ import (
 type deleter struct {
 	groupDeleted  func(partition vsr.GroupID, group uint32) bool // see Config
 	metadataSound func() bool
+	histories     *Histories
 }
 
 // deletions is the deleter's state for one group.
@@ -65,20 +66,20 @@ func (dl *deleter) truncate(g *dataGroup) {
 		return
 	}
 	g.takeOver()
-	g.queueTruncation(generation, below, 0, 0)
+	g.queueTruncation(generation, below, 0, partition.Retention{})
 }
 
 // queueTruncation queues the removal of the segments below an offset. If a consumer rewinds before
 // the op is proposed, the segments that it needs are kept, except those below forced; see
 // partition.Machine.Droppable.
-func (g *dataGroup) queueTruncation(generation, below, forced, now uint64) {
+func (g *dataGroup) queueTruncation(generation, below, forced uint64, r partition.Retention) {
 	g.truncated = below
 	over := func() { g.truncated = 0 }
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			left := uint64(0)
 			if g.machine.Frontier().Generation() == generation {
-				left = g.machine.Droppable(below, forced, now)
+				left = g.machine.Droppable(below, forced, r)
 			}
 			if left == 0 {
 				g.limits.recheckAt = max(g.limits.recheckAt, g.machine.Arrived()+1) // otherwise this turn would queue it again
@@ -213,13 +214,17 @@ func (dl *deleter) purge(g *dataGroup) {
 	if generation <= g.machine.Frontier().Generation() {
 		return
 	}
+	operation := partition.OpPurge
+	if dl.histories.enabled() {
+		operation = partition.OpPurgeMessages
+	}
 	undone := func(galgo.Code) { g.purged = 0 }
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			g.machine.Frontier().NotePurge(generation)
-			return vsr.Request{Operation: partition.OpPurge, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
+			return vsr.Request{Operation: operation, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
 		},
-		refuse: undone,
+		refuse: undone, needsRaise: operation == partition.OpPurgeMessages,
 	})
 }
 

@@ -99,8 +99,9 @@ func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
 }
 
 func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
-	if !sync && (prepare.Operation == partition.OpImported || belongsToTransaction(prepare)) {
+	if !sync && (prepare.Operation == partition.OpImported || prepare.Operation == partition.OpHistory || belongsToTransaction(prepare)) {
 		// The metadata is about to record that a restore or a transaction is complete, so a power loss must not take it back.
+		// OpHistory is what shows after a power loss that later batches were not synced.
 		p.pending = append(p.pending, &pendingRecord{logRecord: logRecord{replica.PrepareRecord(prepare), true, done}, barrier: true})
 		p.advance()
 		return
@@ -151,12 +152,15 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 	}
 	ahead, found, ended := uint64(0), false, false
 	g.replica.Core().Uncommitted(func(h *vsr.Header, _ *vsr.Prepare) {
+		if ahead == 0 && h.Op <= prepare.Op && h.Operation == partition.OpSend && h.Offset > g.machine.NextOffset() {
+			ended = true // The next batch leaves a gap, which seals the active segment.
+		}
 		switch {
 		case h.Op >= prepare.Op:
 			found = found || h.Identity == prepare.Identity
 		case appendsBody(h.Operation):
 			ahead += uint64(h.Size)
-		case h.Operation == partition.OpPurge, h.Operation == partition.OpSeal, h.Operation == partition.OpImported:
+		case mayEndSegment(h.Operation):
 			ended = true // the batch belongs in a segment that does not exist yet
 		}
 	})
@@ -164,6 +168,15 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 		return nil
 	}
 	return g.machine.Store().BeginDirectWrite(prepare.Body, ahead)
+}
+
+// mayEndSegment reports whether the batch after an operation may start a segment although the active one is not full.
+func mayEndSegment(operation uint8) bool {
+	switch operation {
+	case partition.OpPurge, partition.OpPurgeMessages, partition.OpSeal, partition.OpImported, partition.OpHistory:
+		return true
+	}
+	return false
 }
 
 // appendsBody reports whether the body of an operation goes to the end of the active segment.

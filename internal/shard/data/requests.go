@@ -22,6 +22,7 @@ type queuedRequest struct {
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
 	needsRaise bool
 	queued     uint64 // the tick; 0 for the ops that free space, which flow control does not hold back
+	isSend     bool
 }
 
 // idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
@@ -35,7 +36,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 	if !ok {
 		return
 	}
-	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which the purge resets.
+	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which a purge below level 5 resets.
 		d.groups.retryAfterPurge(g, uint64(req.Generation), func() { d.Send(req, done) }, refuse)
 		return
 	}
@@ -68,7 +69,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: sendNeedsRaise(&req),
+		refuse: refuse, needsRaise: sendNeedsRaise(&req), isSend: true,
 	})
 }
 
@@ -256,7 +257,7 @@ func (d *Shard) propose(g *dataGroup) {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}
-		if d.retention.proposeFirst(g, now) {
+		if d.retention.proposeFirst(g, now) || g.queue[0].isSend && d.cfg.Histories.propose(d.env, g, now) {
 			continue
 		}
 		call := g.queue[0]

@@ -152,7 +152,7 @@ func (rt *retention) mayRetain(g *dataGroup) bool {
 func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
 		g.takeOver()
-		g.queueTruncation(g.machine.Generation(), below, forced, r.Now)
+		g.queueTruncation(g.machine.Generation(), below, forced, r)
 		rt.groups.activate(g)
 	}
 }
@@ -190,14 +190,14 @@ func (g *dataGroup) raise(ts uint64) vsr.Request {
 	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
 }
 
-// raiseForConsumers queues partition.OpRaise if the offsets of single consumers can keep messages
+// raiseForConsumers queues partition.OpRaise if the offsets of consumers can keep messages
 // from deletion, so that those offsets can expire.
 func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
 	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
 		return
 	}
 	g.takeOver()
-	if g.machine.ConsumersNeedRaise() {
+	if g.machine.ConsumersNeedRaise(&r) {
 		rt.groups.enqueue(g, queuedRequest{
 			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
 			refuse: func(galgo.Code) {}, // the next pass tries again

@@ -93,7 +93,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
-	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
+	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
 	d.transactions = newTransactions(e, cfg)
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
 
@@ -187,7 +187,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	switch p.Operation {
 	case partition.OpSend:
 		d.produced += uint64(p.Size)
-	case partition.OpPurge, partition.OpDeleteRecords:
+	case partition.OpPurge, partition.OpPurgeMessages, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.eraser.noteDropped(g)
 	case partition.OpImported:

@@ -6,9 +6,10 @@ import "fmt"
 
 // The files at the top of a data directory.
 const (
-	Lock     = "LOCK"   // locked by the process that uses the directory
-	Identity = "FORMAT" // identifies the cluster and the node
-	Boot     = "LIFE"   // the boot number of a cluster member
+	Lock      = "LOCK"   // locked by the process that uses the directory
+	Identity  = "FORMAT" // identifies the cluster and the node
+	Boot      = "LIFE"   // the boot number of a cluster member
+	PageCache = "CACHE"  // tells a single node whether unsynced writes may have been lost
 	// CopiesValid marks the second copies of files as up to date. Its name is that of the temporary
 	// file through which releases without second copies write LIFE, so running such a release
 	// removes the marker.
@@ -24,6 +25,7 @@ const (
 	NewShards         = Shards + ".next"     // what Shards will be after a change of their number
 	OldShards         = Shards + ".replaced" // what it was before
 	Groups            = "groups"             // a directory for each partition
+	Displaced         = "displaced"          // for each recovery from a lost majority, the partitions whose copies here it has not chosen
 	Reserve           = "reserve"            // files that only hold disk space for the day on which the disk is full
 )
 

@@ -6,7 +6,7 @@ import (
 	"galgo/internal/batch"
 )
 
-// Importer fills a store with batches that another store has held, for a restore. Unlike Append, it takes many batches
+// Importer fills a store with batches that another store has held, for a restore, or with a gap. Unlike Append, it takes many batches
 // in one operation, and the blocks of compaction. Its segments have edition 0 all the same, since they replace nothing.
 //
 // The tail serves none of these batches, because it assumes that every offset has a message. They are written at once,

@@ -68,6 +68,8 @@ func (st *Store) CheckTail() (dropped int, ops []uint64) {
 			case !r.changed():
 			case t.first+uint64(i) < t.written:
 				dropped++
+			case r.isGap():
+				t.live()[i].body = batch.NewGap(uint64(st.cfg.Partition), r.base, r.count, r.time)
 			default:
 				ops = append(ops, r.op)
 			}

@@ -1,0 +1,132 @@
+package partition
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"galgo/internal/storage/segment"
+)
+
+// A restore, a recovery from a lost majority, and a crash of the machine under a topic that does not sync all take the last
+// messages from a partition. Consumers may have read those, and would skip new messages that got the same offsets.
+//
+// So the log records the Lineage in which the partition takes sends. Before a send, the primary compares that with the present
+// one. If messages may have been lost in between, it proposes OpHistory, and the send then leaves a gap. A gap is always followed
+// by its batch, so a partition that takes no send keeps its end. See docs/decisions/0047-gaps.md.
+
+// Lineage identifies the events that can have taken messages from a partition.
+type Lineage struct {
+	Restored   bool
+	Recoveries uint32 // grows with each recovery of the group from a lost majority
+	// Cache identifies the page cache on which acknowledged messages depend, or is 0 if they are synced first.
+	Cache uint64
+}
+
+// History is the body of OpHistory, which needs feature level 5. OpRaise must precede it.
+//
+//	off  size  field
+//	  0     8  resume at   no later batch gets a lower offset, until a purge
+//	  8     8  time        of the prepare, µs
+//	 16     8  cache
+//	 24     4  recoveries
+//	 28     1  restored    0 or 1
+type History struct {
+	Lineage
+	ResumeAt, Time uint64
+}
+
+const historySize = 29
+
+// Append encodes the operation as the body of a log entry, and appends it to b.
+func (h History) Append(b []byte) []byte {
+	le := binary.LittleEndian
+	b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, h.ResumeAt), h.Time), h.Cache)
+	return append(le.AppendUint32(b, h.Recoveries), boolByte(h.Restored))
+}
+
+// DecodeHistory reads the body of OpHistory.
+func DecodeHistory(b []byte) (History, error) {
+	if len(b) != historySize || b[28] > 1 {
+		return History{}, fmt.Errorf("partition: history body has %d bytes, want %d, of which the last is 0 or 1", len(b), historySize)
+	}
+	le := binary.LittleEndian
+	return History{Lineage{b[28] == 1, le.Uint32(b[24:]), le.Uint64(b[16:])}, le.Uint64(b), le.Uint64(b[8:])}, nil
+}
+
+// Nothing that has survived says how many offsets were lost, so a gap is derived from the time in which they can have been given out.
+const (
+	// A gap has one offset for each of the first gapSteep µs, which is 28 hours, and one for each later ms. That keeps it well
+	// within the 10¹² offsets of an offset epoch.
+	gapSteep = 100_000_000_000
+	gapMax   = 5 * gapSteep
+	// gapUntimed is the gap if the clock has been set back.
+	gapUntimed = 1_000_000_000
+	// earliestBatch is the start of 2025 in µs, before which no partition existed.
+	earliestBatch = 1_735_689_600_000_000
+)
+
+// GapSize returns more offsets than a partition is assumed to give out between two times, in µs. It grows with the second, so
+// that another restore of the same backup also passes the offsets of the first restore.
+func GapSize(since, now uint64) uint64 {
+	if since = max(since, earliestBatch); now <= since {
+		return gapUntimed
+	}
+	steep := min(now-since, gapSteep)
+	return min(steep+(now-since-steep)/1000, gapMax)
+}
+
+// Circumstances is what the primary knows of a partition besides its log.
+type Circumstances struct {
+	Recoveries uint32
+	Cache      uint64 // of this node, whether or not the partition syncs
+	Syncs      bool
+	Now        uint64 // µs
+	Gap        func(since, now uint64) uint64
+}
+
+// DueHistory returns the OpHistory that must precede the next batch, if any. Its Time is the lowest that the prepare may have,
+// and leaves a timestamp for each block of the gap.
+func (f *Frontier) DueHistory(c Circumstances) (h History, due bool) {
+	was := &f.history
+	h.Lineage = Lineage{Restored: f.imports == imported, Recoveries: c.Recoveries}
+	if !c.Syncs {
+		h.Cache = c.Cache
+	}
+	if h.Lineage == was.Lineage {
+		return h, false
+	}
+	h.ResumeAt = f.NextBase()
+	if h.Restored != was.Restored || h.Recoveries != was.Recoveries || was.Cache != 0 && was.Cache != c.Cache {
+		h.ResumeAt += c.Gap(max(f.time, was.Time), c.Now)
+	}
+	h.Time = f.time + segment.GapBlocks(h.ResumeAt-f.next)
+	return h, true
+}
+
+// NoteHistory records that an OpHistory was appended to the replicated log.
+func (f *Frontier) NoteHistory(h History) { f.history = h }
+
+// NextBase returns the offset that Stamp gives the next batch.
+func (f *Frontier) NextBase() uint64 { return max(f.next, f.history.ResumeAt) }
+
+// historyState is what level 5 adds to the state of a partition.
+type historyState struct {
+	History            // the last one
+	producersKept bool // by a purge, so their offsets may be beyond the end
+}
+
+const historyStateSize = historySize + 1
+
+func (s historyState) append(b []byte) []byte {
+	return append(s.History.Append(b), boolByte(s.producersKept))
+}
+
+func (d *decoder) history() historyState {
+	if !d.fits(1, historyStateSize) {
+		return historyState{}
+	}
+	h, err := DecodeHistory(d.take(historySize))
+	kept := d.take(1)[0]
+	d.bad = err != nil || kept > 1
+	return historyState{h, kept == 1}
+}

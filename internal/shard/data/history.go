@@ -1,0 +1,47 @@
+package data
+
+import (
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/vsr"
+)
+
+// Histories is what primaries need so that partitions do not reuse the offsets of lost messages; see partition.Lineage.
+type Histories struct {
+	// Enabled reports whether the cluster has feature level 5.
+	Enabled func() bool
+	// Cache returns datadir.PageCache.ID.
+	Cache func() uint64
+	// Gap is partition.GapSize outside a simulation.
+	Gap func(since, now uint64) uint64
+}
+
+func (hs *Histories) enabled() bool { return hs != nil && hs.Enabled() }
+
+// propose proposes an op that must precede the next send, and reports whether there was one.
+func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
+	f := g.machine.Frontier()
+	// A purge that was lost with the messages is repeated, and would undo the gap.
+	if !hs.enabled() || f.Generation() < g.spec.PurgeGeneration {
+		return false
+	}
+	recoveries := uint32(g.replica.Core().View().Epoch / replica.ForcedEpochJump)
+	h, due := f.DueHistory(partition.Circumstances{Recoveries: recoveries, Cache: hs.Cache(), Syncs: g.sync, Now: now, Gap: hs.Gap})
+	if !due {
+		return false
+	}
+	ts := g.replica.Core().NextTimestamp(now)
+	if !f.Raised() {
+		g.mustPropose(g.raise(ts), nil, func(galgo.Code) {})
+		return true
+	}
+	if h.ResumeAt > f.NextBase() {
+		e.note("a partition skips offsets, because consumers may have read messages that a restore, a recovery or a crash of the machine has taken from it",
+			"group", g.spec.ID, "from", f.NextBase(), "to", h.ResumeAt)
+	}
+	h.Time = max(h.Time, ts)
+	f.NoteHistory(h)
+	g.mustPropose(vsr.Request{Operation: partition.OpHistory, Timestamp: h.Time, Body: h.Append(nil)}, nil, func(galgo.Code) {})
+	return true
+}
