@@ -26,8 +26,6 @@ const (
 	// cutsMax limits the cuts of one attempt. With cutPause they outlast an election. The last one may be partial.
 	cutsMax  = 10
 	cutPause = 100 * time.Millisecond
-	// diskInterval is how often the free disk space is checked while files are pinned.
-	diskInterval = 100 * time.Millisecond
 )
 
 // attempt is one try to make a backup.
@@ -39,6 +37,7 @@ type attempt struct {
 	series   *archive.Series
 	claimed  bool // The series has no other writer.
 	scrubber *scrubber
+	pins     *pinMirror
 	base     base
 	pacer    pacer
 
@@ -97,6 +96,9 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 		return fmt.Errorf("store.key_file is set, but series %v is not encrypted; run galgo store init to start one that is", id)
 	}
 	if _, err := checkOwners(ctx, a.series, a.records); err != nil {
+		return err
+	}
+	if err := a.pins.sync(ctx, a.series); err != nil {
 		return err
 	}
 	if err := a.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupClaim, Number: a.records.Last}); err != nil {
@@ -185,7 +187,10 @@ func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial 
 	defer cancel(nil)
 	token := max(a.Random(), 1)
 	defer a.cutter.unmark(token)
-	a.watchDisk(ctx, token, cancel)
+	a.Holder.guardDisk(func() bool { return ctx.Err() == nil }, func() {
+		cancel(errDiskShort)
+		a.cutter.unmark(token)
+	})
 	if s, err = a.cutter.cut(ctx, token, timeout, partial); err != nil {
 		return nil, ctx.Err() == nil, cmp.Or(context.Cause(ctx), err)
 	}
@@ -196,22 +201,6 @@ func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial 
 		return nil, true, s.reason
 	}
 	return s, false, nil
-}
-
-// watchDisk gives up a cut whose pinned files might fill the disk, as they would while the store is slow.
-func (a *attempt) watchDisk(ctx context.Context, token uint64, cancel context.CancelCauseFunc) {
-	if a.FreeDisk == nil {
-		return
-	}
-	before := a.FreeDisk()
-	a.Clock.Go(func() {
-		for clock.Sleep(ctx, a.Clock, diskInterval) {
-			if free := a.FreeDisk(); free < before/2 {
-				cancel(fmt.Errorf("the free disk space fell from %d to %d bytes while the backup kept files from retention; check the speed of the store, and store.rate", before, free))
-				a.cutter.unmark(token)
-			}
-		}
-	})
 }
 
 // upload carries out a plan, whose index then becomes the base. It skips the segments that it cannot read or that another
@@ -312,7 +301,10 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 	m := &archive.Manifest{
 		ID: archive.ID{Series: a.series.ID(), Number: index.Number}, Time: time.UnixMicro(s.time.UnixMicro()).UTC(), Cluster: a.ClusterName, Release: a.Release,
 		Encrypted: a.series.Encrypted(), Index: index.Random, Streams: counts.Streams, Topics: counts.Topics, Partitions: counts.Partitions,
-		Partial: uint32(len(s.lacking)), Uploaded: a.done.Load(),
+		Partial: uint32(len(s.lacking)), Uploaded: a.done.Load(), Host: a.Host,
+	}
+	if r := s.view.Restore(); r.Whole() && r.Phase == metadata.RestoreDone {
+		m.RestoredFrom = archive.ID{Series: archive.SeriesID(r.Series), Number: r.Backup}
 	}
 	for i, state := range s.states {
 		if s.lacking[s.groups[i]] {
@@ -328,15 +320,16 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 	return m
 }
 
-// checkOwners returns an error if a copy of the cluster writes to the series. Each would delete what the other needs. It
+var errShared = errors.New("a copy of the cluster uses the same store, or older disks were put back")
+
+// checkOwners returns errShared if a copy of the cluster writes to the series. Each would delete what the other needs. It
 // also returns the owners, oldest first.
 func checkOwners(ctx context.Context, series *archive.Series, records metadata.Backups) (owners []archive.Object, err error) {
 	listed, err := series.List(ctx, archive.Owners)
 	for _, o := range listed {
 		owners = append(owners, o.Object)
 		if !isForgotten(o.Object, records) && !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}) {
-			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: a copy of the cluster uses the same store, "+
-				"or older disks were put back. Run galgo store init to start a new series beside it", series.ID(), o.Number)
+			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: %w", series.ID(), o.Number, errShared)
 		}
 	}
 	slices.SortFunc(owners, func(a, b archive.Object) int { return cmp.Compare(a.Number, b.Number) })

@@ -49,6 +49,9 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 		err = c.deleteUnless(ctx, archive.Indexes, func(o archive.Object) bool { return slices.Contains(indexes, o) })
 	}
 	if err == nil {
+		err = c.deleteUnless(ctx, archive.Pins, func(o archive.Object) bool { return slices.Contains(indexes, o) })
+	}
+	if err == nil {
 		err = c.delete(ctx, archive.Owners, owners)
 	}
 	if err != nil || !packs {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"log/slog"
 	"sync"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/storage/space"
 )
 
 // Replicas gives access to the replicas of this node. No method blocks, and calls take effect in order. A done function
@@ -44,7 +44,7 @@ const holdMax = 2 * time.Second
 type Holder struct {
 	replicas Replicas
 	clock    clock.Clock
-	freeDisk func() uint64 // may be nil
+	disk     func() space.Level // may be nil
 	log      *slog.Logger
 
 	mu    sync.Mutex
@@ -60,23 +60,6 @@ type Holder struct {
 // NewHolder returns the holder of a node.
 func NewHolder(replicas Replicas, c clock.Clock) *Holder {
 	return &Holder{replicas: replicas, clock: c}
-}
-
-// WatchDisk makes the holder give up the files that it keeps for another node's backup before they fill the disk. free is
-// Options.FreeDisk. It must be called before HandleCall.
-func (h *Holder) WatchDisk(free func() uint64, log *slog.Logger) { h.freeDisk, h.log = free, log }
-
-// guardDisk runs for as long as the replicas have the marks of another node's cut. That node cannot see this disk. Its
-// backup fails if it still needs a state, and is tried again.
-func (h *Holder) guardDisk(token uint64) {
-	before := h.freeDisk()
-	for clock.Sleep(context.Background(), h.clock, diskInterval) && h.isMarked(token) {
-		if free := h.freeDisk(); free < before/2 {
-			h.log.Warn("the free disk space has halved while another node's backup kept files from retention, so they are released; check the speed of the store, and store.rate",
-				"bytes before", before, "bytes", free)
-			h.unmark(token)
-		}
-	}
 }
 
 func (h *Holder) isMarked(token uint64) bool {
@@ -145,9 +128,11 @@ func (h *Holder) serveMark(req markRequest, respond func([]byte)) {
 		h.markLocked(req.token, req.heads)
 		h.lease = h.clock.AfterFunc(markLease, func() { h.unmark(req.token) })
 		h.marking.Unlock()
-		if h.freeDisk != nil && req.token != 0 {
-			h.clock.Go(func() { h.guardDisk(req.token) })
-		}
+		// The other node cannot see this disk. Its backup fails if it still needs a state, and is tried again.
+		h.guardDisk(func() bool { return req.token != 0 && h.isMarked(req.token) }, func() {
+			h.log.Warn("releasing the files of another node's backup", "reason", errDiskShort)
+			h.unmark(req.token)
+		})
 	}
 	h.mu.Unlock()
 	h.serve(holdRequest{token: req.token}, func(r holdResponse) { respond(r.encode()) })

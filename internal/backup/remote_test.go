@@ -15,6 +15,7 @@ import (
 	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/storage/space"
 )
 
 // markedNode has a state for every group, whatever its marks are.
@@ -54,17 +55,17 @@ func TestMarksBelongToOneCutAndExpire(t *testing.T) {
 
 func TestMarksEndBeforeTheyFillTheDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var free atomic.Uint64
-		free.Store(1000)
+		var level atomic.Int32
+		level.Store(int32(space.Low))
 		h := NewHolder(markedNode{emptyNode{onMark: func() {}}}, clock.System{})
-		h.WatchDisk(free.Load, slog.New(slog.DiscardHandler))
+		h.WatchDisk(func() space.Level { return space.Level(level.Load()) }, slog.New(slog.DiscardHandler))
 		h.HandleCall(holdRequest{7, holdMin}.encode(), func([]byte) {})
 		h.HandleCall(markRequest{7, []replica.Head{{Group: 1}}}.encode(), func([]byte) {})
-		for _, left := range []uint64{1000, 500, 499} {
-			free.Store(left)
+		for _, now := range []space.Level{space.Ample, space.Low, space.Full} {
+			level.Store(int32(now))
 			time.Sleep(time.Second)
-			if kept := h.serveStates(stateRequest{7, []uint64{1}})[0] == statePresent; kept != (left >= 500) {
-				t.Errorf("with %d free bytes the state is kept: %t", left, kept)
+			if kept := h.serveStates(stateRequest{7, []uint64{1}})[0] == statePresent; kept != (now < space.Full) {
+				t.Errorf("at level %d the state is kept: %t", now, kept)
 			}
 		}
 	})

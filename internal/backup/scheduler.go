@@ -39,12 +39,11 @@ type Options struct {
 	Rate     uint64 // bytes per second; 0 means that uploads pace themselves
 	PackSize int    // bytes; 0 means 16 MiB
 
-	ClusterName, Release string // for manifests
+	ClusterName, Host, Release string // for manifests
 
 	Metadata Metadata
 	Holder   *Holder
 	Cluster  Cluster
-	FreeDisk func() uint64 // bytes, of the data directory; may be nil
 	Clock    clock.Clock
 	Random   func() uint64 // Keys are made from it. It must be safe for concurrent use.
 	Log      *slog.Logger
@@ -65,6 +64,7 @@ type Scheduler struct {
 	collected time.Time
 	uploaded  uint64
 	scrubber  scrubber
+	pins      pinMirror
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
 	expiryFailure atomic.Value // string
 }
@@ -73,7 +73,8 @@ type Scheduler struct {
 func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
 	o.Expiry.Interval = uint64(o.Interval.Microseconds())
-	return &Scheduler{o: o, log: metadataLog{o.Metadata, o.Clock}, scrubber: scrubber{cursor: o.Random()}}
+	log := metadataLog{o.Metadata, o.Clock}
+	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}}
 }
 
 // Run makes backups until ctx ends.
@@ -82,10 +83,21 @@ func (s *Scheduler) Run(ctx context.Context) {
 		if s.ExpiryFailure() != "" && s.o.Metadata.View().Backups().Last != s.number { // Another node has taken over.
 			s.expiryFailure.Store("")
 		}
+		if records := s.o.Metadata.View().Backups(); s.pins.observe(records) && records.Created && s.leads() {
+			s.storePins(ctx, archive.SeriesID(records.Series))
+		}
 		if view := s.o.Metadata.View(); s.leads() && s.due(view) {
 			s.backUp(ctx, view.Backups())
 		}
 	}
+}
+
+func (s *Scheduler) storePins(ctx context.Context, id archive.SeriesID) {
+	series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys)
+	if err == nil {
+		err = s.pins.sync(ctx, series)
+	}
+	s.pins.warn(err)
 }
 
 // ExpiryFailure says why expired backups are still in the store, or returns "". Only the node that has made the latest
@@ -117,6 +129,9 @@ func (s *Scheduler) due(view *metadata.View) bool {
 		return true
 	case interval == 0 || !IsScheduled(view):
 		return false
+	case records.Last == 0 && restore.Whole() && restore.Phase == metadata.RestoreDone:
+		// The store has this state already. A rehearsal that ends within the interval leaves no series behind.
+		return s.o.Clock.Now().Sub(time.UnixMicro(int64(restore.Ended))).Abs() >= interval
 	case records.Failure.Number == records.Last && !recorded: // Frequent partial backups would expire the older ones.
 		interval = min(interval, retryInterval)
 	}
@@ -131,7 +146,7 @@ func (s *Scheduler) due(view *metadata.View) bool {
 func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	begin := metadata.BackupOp{Step: metadata.BackupBegin, Number: before.Last + 1, Token: s.o.Random(), Series: max(s.o.Random(), 1)}
 	_ = s.log.propose(ctx, begin) // The records show the outcome, even if the response was lost.
-	a := &attempt{Options: &s.o, scrubber: &s.scrubber, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
+	a := &attempt{Options: &s.o, scrubber: &s.scrubber, pins: &s.pins, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
 	if !a.records.Running || a.records.Last != begin.Number || a.records.Token != begin.Token {
 		return
 	}
@@ -150,9 +165,15 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		s.uploaded += m.Uploaded
 		s.collect(ctx, a.series, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
+	case errors.Is(err, errShared):
+		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
+		_ = s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupInit, Series: a.records.Series}) // Otherwise the next attempt repeats this.
 	default:
 		s.o.Log.Error("the backup failed", "store", s.o.Store.String(), "attempt", begin.Number, "err", err)
-		fail := metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error(), Expiry: s.o.Expiry}
+		fail := metadata.BackupOp{Step: metadata.BackupFail, Number: begin.Number, Reason: err.Error()}
+		if a.claimed { // Until then the store may have pins that the metadata lacks.
+			fail.Expiry = s.o.Expiry
+		}
 		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
 		if s.log.propose(ctx, fail) == nil && a.claimed {
 			s.collect(ctx, a.series, true)

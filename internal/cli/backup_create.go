@@ -23,8 +23,8 @@ func storeInitCommand() *command {
 	return newBackupCommand(client.Admin.InitStore, command{
 		use: "init", short: "Start a new series of backups",
 		long: `Start a new series of backups in the cluster's store.url, wait for its first backup, and print the id.
-A new cluster does not need this. It is for a store that was moved or emptied, and for a cluster that
-was started from copied directories; galgo backup status says so then. The first backup uploads
+A new cluster does not need this. It is for a store that was moved or emptied, and for a key that
+was added or has leaked; galgo backup status says when it is due. The first backup uploads
 everything. The earlier backups stay in their store, and no longer expire. The cluster forgets them
 and their pins; galgo backup list shows them, and --backup restores them. Needs manage_servers.`,
 	})

@@ -20,9 +20,13 @@ added to the earlier ones. The exit status is 1 if a manifest is unreadable.` + 
 			if err != nil {
 				return err
 			}
-			t := table{{"Backup", "Time", "Cluster", "Topics", "Messages", inBytes("Size"), inBytes("Uploaded"), "Encrypted", "Partial"}}
+			t := table{{"Backup", "Time", "Cluster", "Topics", "Messages", inBytes("Size"), inBytes("Uploaded"), "Encrypted", "Partial", "Host", "Restored from"}}
 			for _, m := range b.all {
-				t.add(m.ID, dateCell(uint64(m.Time.UnixMicro())), m.Cluster, m.Topics, numberCell(m.Messages), sizeCell(m.Bytes), sizeCell(m.Uploaded), m.Encrypted, m.Partial > 0)
+				origin := ""
+				if m.RestoredFrom != (archive.ID{}) {
+					origin = m.RestoredFrom.String()
+				}
+				t.add(m.ID, dateCell(uint64(m.Time.UnixMicro())), m.Cluster, m.Topics, numberCell(m.Messages), sizeCell(m.Bytes), sizeCell(m.Uploaded), m.Encrypted, m.Partial > 0, m.Host, origin)
 			}
 			if err := e.print(append([]archive.Manifest{}, b.all...), t); err != nil {
 				return err
@@ -57,7 +61,7 @@ func backupShowCommand() *command {
 	return &command{
 		use: "show [URL]", short: "Show the topics in a backup", args: between(0, 1),
 		long: `Show the topics in a backup. "Offsets" counts those from the first to the last message of each
-partition; a compacted topic has fewer messages.` + storeSettingsHelp,
+partition; a topic that was compacted or has skipped offsets has fewer messages.` + storeSettingsHelp,
 		example: "  galgo backup show\n  galgo backup show s3://backups/galgo --backup 17",
 		flags: func(fs *flagSet) {
 			f.register(fs)

@@ -13,8 +13,8 @@ import (
 
 func storeCommand() *command {
 	return &command{
-		use: "store", short: "Check the store of the backups, or start a new series in it",
-		subs: []*command{storeCheckCommand(), storeInitCommand()},
+		use: "store", short: "Check the store of the backups, and start or delete a series",
+		subs: []*command{storeCheckCommand(), storeInitCommand(), storeDeleteCommand()},
 	}
 }
 

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
-	"math"
+	"os"
 	"slices"
 	"sync"
 
@@ -36,8 +36,7 @@ func newBackups(n *Node) (*backups, error) {
 	}
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
-	freeDisk := freeDiskOf(n)
-	b.holder.WatchDisk(freeDisk, n.log)
+	b.holder.WatchDisk(n.space.Level, n.log)
 	b.restore = restore.NewService(restore.Options{
 		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
 		PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
@@ -62,8 +61,9 @@ func newBackups(n *Node) (*backups, error) {
 		Store: objstore.Retrying(store, system, randomUint64), Keys: keys, Rate: uint64(c.Store.Rate),
 		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
 		ClusterName: c.Cluster.Name, Release: n.version,
-		Metadata: n.engine, Holder: b.holder, Cluster: peers, FreeDisk: freeDisk, Clock: system, Random: randomUint64, Log: n.log,
+		Metadata: n.engine, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
 	}
+	o.Host, _ = os.Hostname() // A manifest does without it.
 	b.scheduler = backup.NewScheduler(o)
 	return b, nil
 }
@@ -74,19 +74,6 @@ func (b *backups) expiryFailure() string {
 		return ""
 	}
 	return b.scheduler.ExpiryFailure()
-}
-
-// freeDiskOf returns backup.Options.FreeDisk.
-func freeDiskOf(n *Node) func() uint64 {
-	if n.owned == nil {
-		return nil
-	}
-	return func() uint64 {
-		if free, total, err := n.owned.Free(); err == nil && total > 0 {
-			return free
-		}
-		return math.MaxUint64
-	}
 }
 
 // run makes backups and works on restores until ctx ends.

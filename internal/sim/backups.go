@@ -94,7 +94,7 @@ func (b *backups) start(n *node) {
 
 func (b *backups) records() metadata.Backups { return b.w.model.metadata.View().Backups() }
 
-// operate requests backups and pins some. It starts a new series once a backup has failed because of a clone.
+// operate requests backups and pins some. The cluster must leave the series of a clone by itself.
 func (b *backups) operate() {
 	b.w.after(between(b.rng, 1, 40*millisecond), func() {
 		if b.ctx.Err() != nil {
@@ -102,7 +102,7 @@ func (b *backups) operate() {
 		}
 		switch r := b.records(); {
 		case !b.wanted || b.w.clientSet.copier == nil || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
-		case r.Created && b.abandoned == r.Series, b.store.clone.series == r.Series && r.Failure.Number > b.store.clone.after:
+		case r.Created && b.abandoned == r.Series:
 			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
 		case !r.Requested:
 			b.propose(metadata.BackupOp{Step: metadata.BackupRequest})

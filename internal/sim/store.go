@@ -63,7 +63,7 @@ type outage uint8
 const (
 	outageAway  outage = iota // It fails or denies all requests, or is full.
 	outageEmpty               // It has lost its mount.
-	outageClone               // Another cluster has claimed the series. That lasts until the operator starts a new one.
+	outageClone               // Another cluster has claimed the series. That lasts until this one starts a new one.
 )
 
 func (s *store) beginOutage(kind outage) {

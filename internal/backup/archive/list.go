@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
@@ -27,7 +26,7 @@ func Reach(ctx context.Context, store objstore.Store) error {
 // NoBackups returns the error for a store in which List finds nothing.
 func NoBackups(store objstore.Store) error {
 	parent, last := path.Split(strings.TrimSuffix(store.String(), "/"))
-	if _, ok := parseSeriesID(last); ok {
+	if _, ok := ParseSeriesID(last); ok {
 		return fmt.Errorf("%v has no backups, and is named like the directory of one series; give the URL above it, %s", store, strings.TrimSuffix(parent, "/"))
 	}
 	return fmt.Errorf("%v has no backups; give the URL that is the store.url of the cluster that made them", store)
@@ -74,7 +73,7 @@ func DescribeSeries(all []Manifest, except SeriesID) string {
 	var newest []string
 	for i, m := range slices.Backward(all) {
 		if len(newest) < shownMax && m.ID.Series != except && (i == len(all)-1 || m.ID.Series != all[i+1].ID.Series) {
-			newest = append(newest, fmt.Sprintf("%v (cluster %q, %s, %d messages)", m.ID, m.Cluster, m.Time.UTC().Format(time.RFC3339), m.Messages))
+			newest = append(newest, m.Describe())
 		}
 	}
 	return strings.Join(newest, ", ")
@@ -86,7 +85,7 @@ func listIDs(ctx context.Context, store objstore.Store) (ids []ID, _ error) {
 		return nil, err
 	}
 	for _, entry := range top {
-		series, ok := parseSeriesID(entry.Name)
+		series, ok := ParseSeriesID(entry.Name)
 		if !ok || !entry.Dir {
 			continue
 		}

@@ -28,6 +28,9 @@ type Manifest struct {
 	Release   string    `json:"release"` // of the galgo that wrote it
 	Encrypted bool      `json:"encrypted"`
 	Index     uint64    `json:"index,string"` // Object.Random of its index
+	// Host has written the backup. RestoredFrom is the backup of which the cluster is a whole restore. Either may be unknown.
+	Host         string `json:"host,omitempty"`
+	RestoredFrom ID     `json:"restored_from,omitzero"`
 
 	Streams    uint32 `json:"streams"`
 	Topics     uint32 `json:"topics"`
@@ -36,6 +39,18 @@ type Manifest struct {
 	Messages   uint64 `json:"messages"`
 	Bytes      uint64 `json:"bytes"`    // of all batches
 	Uploaded   uint64 `json:"uploaded"` // bytes of batches that earlier attempts had not uploaded
+}
+
+// Describe tells the cluster that has made the backup from others of the same name.
+func (m *Manifest) Describe() string {
+	text := fmt.Sprintf("cluster %q, %s, %d messages", m.Cluster, m.Time.UTC().Format(time.RFC3339), m.Messages)
+	if m.Host != "" {
+		text += fmt.Sprintf(", on host %q", m.Host)
+	}
+	if m.RestoredFrom != (ID{}) {
+		text += fmt.Sprintf(", a restore of %v", m.RestoredFrom)
+	}
+	return fmt.Sprintf("%v (%s)", m.ID, text)
 }
 
 // IndexObject returns the name of the backup's index.

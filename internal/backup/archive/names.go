@@ -15,6 +15,8 @@ const (
 	Indexes   Kind = "indexes"
 	Packs     Kind = "packs"
 	Owners    Kind = "owners"
+	// Pins has an empty object for each pinned backup, with the name of its index.
+	Pins Kind = "pins"
 )
 
 // SeriesID names the directory of a series.
@@ -22,7 +24,8 @@ type SeriesID uint64
 
 func (id SeriesID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
 
-func parseSeriesID(text string) (SeriesID, bool) {
+// ParseSeriesID parses what SeriesID.String returns.
+func ParseSeriesID(text string) (SeriesID, bool) {
 	n, err := strconv.ParseUint(text, 16, 64)
 	return SeriesID(n), err == nil && SeriesID(n).String() == text
 }
@@ -39,7 +42,7 @@ func (id ID) String() string { return fmt.Sprintf("%v-%d", id.Series, id.Number)
 func ParseID(text string) (id ID, err error) {
 	number, ok := strings.ToLower(strings.TrimSpace(text)), true
 	if series, rest, found := strings.Cut(number, "-"); found {
-		id.Series, ok = parseSeriesID(series)
+		id.Series, ok = ParseSeriesID(series)
 		number = rest
 	}
 	if id.Number, err = strconv.ParseUint(number, 10, 64); err != nil || !ok || id.Number == 0 {

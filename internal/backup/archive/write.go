@@ -69,6 +69,11 @@ func (s *Series) WriteOwner(ctx context.Context, o Object) error {
 	return s.put(ctx, s.id.path(Owners, o), nil)
 }
 
+// WritePin records that the backup with an index is pinned.
+func (s *Series) WritePin(ctx context.Context, index Object) error {
+	return s.put(ctx, s.id.path(Pins, index), nil)
+}
+
 // Delete removes an object.
 func (s *Series) Delete(ctx context.Context, kind Kind, o Object) error {
 	name := s.id.path(kind, o)

@@ -47,6 +47,8 @@ type shortlist struct {
 	choices []choice
 	// others describes the other series of the store, unless the request has named its series.
 	others string
+	// skipped is the newest backup in this cluster's series that it has no record of, or nil.
+	skipped *archive.Manifest
 }
 
 // othersHint returns the end of a refusal, which points to the other series.
@@ -57,18 +59,18 @@ func (l shortlist) othersHint() string {
 	return ". The store also has other series, which --backup selects: " + l.others
 }
 
-// choose finds the backups for a request. own is the series of this cluster.
-func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (shortlist, error) {
+// choose finds the backups for a request. records are those of this cluster.
+func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, records metadata.Backups) (shortlist, error) {
 	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
 	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
 		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
 			return shortlist{choices: []choice{{from: &m}}}, nil
 		}
 	}
-	return chooseFromList(ctx, c, store, r, own)
+	return chooseFromList(ctx, c, store, r, records)
 }
 
-func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, own archive.SeriesID) (l shortlist, _ error) {
+func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, records metadata.Backups) (l shortlist, _ error) {
 	all, unreadable, err := archive.List(ctx, c, store)
 	switch {
 	case err != nil:
@@ -77,6 +79,12 @@ func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r 
 		return l, invalidf("%v has a manifest that cannot be read, and may be the right one: %v; choose a backup with --backup alone", store, unreadable[0])
 	case len(all) == 0 && len(unreadable) == 0:
 		return l, notFoundf("%v. A directory must be mounted on the servers", archive.NoBackups(store))
+	}
+	own := archive.SeriesID(records.Series)
+	if r.Backup == "" {
+		if all, l.skipped = withoutForeign(all, records); len(all) == 0 {
+			return l, refuseForeign(l.skipped)
+		}
 	}
 	matching, err := candidates(all, r)
 	if err != nil {
@@ -92,6 +100,10 @@ func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r 
 	series := matching[0].ID.Series
 	if matching[len(matching)-1].ID.Series != series {
 		return l, invalidf("%v has the backups of several clusters; choose one with --backup: %s", store, archive.DescribeSeries(matching, 0))
+	}
+	// A cluster that has left a series may have left it to a copy. One that has never had a series can only mean another's.
+	if series != own && records.Last > 0 && r.Backup == "" && r.URL == "" && r.Stream != "" {
+		return l, refuseForeign(&matching[len(matching)-1])
 	}
 	if id, _ := archive.ParseID(r.Backup); id.Series == 0 {
 		l.others = archive.DescribeSeries(all, series)
@@ -114,6 +126,24 @@ func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r 
 		l.choices = []choice{around(all, r.At)}
 	}
 	return l, nil
+}
+
+// withoutForeign leaves out the backups that a copy of this cluster may have added to its series, and returns the newest of them.
+// A cluster makes no backup after that of a copy, so those before its newest are its own.
+func withoutForeign(all []archive.Manifest, records metadata.Backups) (rest []archive.Manifest, skipped *archive.Manifest) {
+	for _, m := range all {
+		switch i, kept := records.Find(m.ID.Number); {
+		case uint64(m.ID.Series) != records.Series, !kept && i < len(records.Kept), kept && records.Kept[i].Index.Random == m.Index:
+			rest = append(rest, m)
+		default:
+			skipped = &m
+		}
+	}
+	return rest, skipped
+}
+
+func refuseForeign(m *archive.Manifest) error {
+	return invalidf("this cluster has no record of backup %s, so a copy of it or another cluster may have made that; to restore it all the same, add --backup %v", m.Describe(), m.ID)
 }
 
 // explainTooLate refuses a point in time after the newest backup of a series, which lacks the messages in between.

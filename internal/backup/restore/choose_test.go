@@ -32,7 +32,7 @@ func TestChoiceOfBackups(t *testing.T) {
 	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
 	want := func(r backend.RestoreRequest, own archive.SeriesID, want string) {
 		t.Helper()
-		list, err := choose(t.Context(), clock.System{}, store, &r, own)
+		list, err := choose(t.Context(), clock.System{}, store, &r, metadata.Backups{Series: uint64(own), Kept: []metadata.Backup{{Index: metadata.BackupObject{Number: 99}}}})
 		got := ""
 		for _, c := range list.choices {
 			s := c.apply(metadata.RestoreSource{})
@@ -58,7 +58,7 @@ func TestChoiceOfBackups(t *testing.T) {
 	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
 		unmounted.Store = store
 		unmounted.Begin()
-		list, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{At: at(25)}, 0)
+		list, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{At: at(25)}, metadata.Backups{})
 		if err != nil {
 			if !strings.Contains(err.Error(), "mounted") {
 				t.Error(err)
@@ -72,7 +72,7 @@ func TestChoiceOfBackups(t *testing.T) {
 	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
 		unmounted.Store = store
 		unmounted.Begin()
-		_, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{}, 0)
+		_, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{}, metadata.Backups{})
 		if text := fmt.Sprint(err); !strings.Contains(text, "mounted") && !strings.Contains(text, "several clusters") {
 			t.Errorf("got %v, want a refusal", err)
 		}

@@ -165,7 +165,7 @@ func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, 
 		return nil, nil, err
 	}
 	source.URL = store.String()
-	list, err := choose(ctx, s.o.Clock, store, req, archive.SeriesID(s.o.Metadata.View().Backups().Series))
+	list, err := choose(ctx, s.o.Clock, store, req, s.o.Metadata.View().Backups())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -117,6 +117,10 @@ func (p *plan) review(ctx context.Context, l shortlist, source *metadata.Restore
 	if early := p.describePartitions((*Task).endsEarly); early != "" {
 		warnings = append(warnings, fmt.Sprintf("the messages of %s end with backup %v of %s, because any later ones were deleted before the next backup", early, first.earlier.ID, formatTime(first.earlier.Time)))
 	}
+	warnings = append(warnings, p.warnOfCompaction(first)...)
+	if l.skipped != nil {
+		warnings = append(warnings, fmt.Sprintf("this leaves out the newer backup %s, because this cluster has no record of making it; --backup selects it", l.skipped.Describe()))
+	}
 	if nothing {
 		warnings = append(warnings, "what is restored has no messages")
 	}

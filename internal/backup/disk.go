@@ -1,0 +1,39 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"galgo/internal/clock"
+	"galgo/internal/storage/space"
+)
+
+const (
+	// diskInterval is how often the disk is checked while a cut keeps files.
+	diskInterval = 100 * time.Millisecond
+	// fullDiskGrace is how long a cut may keep files on a disk that was full before it. A full cluster needs backups too.
+	fullDiskGrace = 30 * time.Second
+)
+
+var errDiskShort = errors.New("the disk ran short of space while the backup kept files from retention; free some space, and check the speed of the store and store.rate")
+
+// WatchDisk makes backups give up the files that they keep on this node before those fill its disk. level is
+// space.Manager.Level. It must be called before the holder is used.
+func (h *Holder) WatchDisk(level func() space.Level, log *slog.Logger) { h.disk, h.log = level, log }
+
+// guardDisk calls release if the disk gets shorter of space while a cut keeps its files.
+func (h *Holder) guardDisk(keeps func() bool, release func()) {
+	if h.disk == nil {
+		return
+	}
+	before, began := h.disk(), h.clock.Now()
+	h.clock.Go(func() {
+		for clock.Sleep(context.Background(), h.clock, diskInterval) && keeps() {
+			if level := h.disk(); level > before || level >= space.Full && h.clock.Now().Sub(began) >= fullDiskGrace {
+				release()
+			}
+		}
+	})
+}

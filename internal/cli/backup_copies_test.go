@@ -1,0 +1,63 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/config"
+)
+
+func TestCopyOfAServerSharesItsStore(t *testing.T) {
+	t.Parallel()
+	store, originalDir, copyDir := t.TempDir(), t.TempDir(), t.TempDir()
+	start := func(t *testing.T, dir string) *backupRig {
+		return startWithStore(t, store, func(c *config.Config) { c.System.Path, c.Backup.KeepLast, c.Backup.KeepDaily = dir, 1, 0 })
+	}
+	var series string
+	t.Run("before the copying", func(t *testing.T) {
+		r := start(t, originalDir)
+		r.all("topic create shop.orders", "produce shop.orders one")
+		series, _, _ = strings.Cut(r.expect("backup create", ExitOK).stdout, "-")
+	})
+	if err := os.CopyFS(copyDir, os.DirFS(originalDir)); err != nil {
+		t.Fatal(err)
+	}
+	original, copied := start(t, originalDir), start(t, copyDir)
+	original.all("backup pin 1")
+	objects := func(pattern string) []string {
+		names, _ := filepath.Glob(filepath.Join(store, series, pattern))
+		return names
+	}
+	for deadline := time.Now().Add(time.Minute); len(objects("pins/0*")) == 0; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("the pin does not reach the store")
+		}
+	}
+	copied.all("produce shop.orders test", "backup create")
+	copied.expect("backup status", ExitOK, "Backups 2")
+
+	original.expect("restore --topic shop.orders --as again", ExitOK, "leaves out the newer backup "+series+"-2")
+	if got := original.expect("consume shop.again --from start --to end", ExitOK).stdout; got != "one\n" {
+		t.Errorf("the original has restored %q", got)
+	}
+	next := strings.TrimSpace(original.expect("backup create", ExitOK).stdout)
+	if strings.HasPrefix(next, series) {
+		t.Errorf("the original's backup %s is in the series of the copy", next)
+	}
+
+	rehearsal := startWithStore(t, store, func(c *config.Config) { c.Backup.Interval = time.Hour })
+	rehearsal.all("restore --backup " + next)
+	original.all("backup create", "backup create") // The scheduler of the rehearsal has had as many turns.
+	rehearsal.expect("backup status", ExitOK, "Backups 0")
+	rehearsal.all("backup create")
+	rehearsal.expect("store delete "+series+" "+store+" --yes", ExitError, "is pinned")
+	rehearsal.expect("store delete "+series+" "+store+" --with-pinned", ExitUsage, "2 backups", "on host")
+	rehearsal.expect("store delete "+series+" "+store+" --with-pinned --yes", ExitOK)
+	if left := objects("*/*"); len(left) > 0 {
+		t.Errorf("the deleted series still has %q", left)
+	}
+	rehearsal.expect("backup list -o json "+store, ExitOK, `"restored_from":"`+next)
+}

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+)
+
+func storeDeleteCommand() *command {
+	var f storeFlags
+	var yes, withPinned bool
+	return &command{
+		use: "delete SERIES [URL]", short: "Delete a series with all its backups", args: between(1, 2),
+		long: `Delete a series with all its backups, such as that of a rehearsal or of a former cluster. SERIES is
+the part of a backup's id before the dash. Without --yes the command only describes the series. The
+backups of a cluster that still uses it fail until galgo store init.` + storeSettingsHelp,
+		example: "  galgo store delete 5e1f0c27a9b3d846 --yes",
+		flags: func(fs *flagSet) {
+			f.register(fs)
+			fs.BoolVar(&yes, "yes", false, "do it")
+			fs.BoolVar(&withPinned, "with-pinned", false, "delete the series even if it has pinned backups")
+		},
+		run: func(ctx context.Context, e *env, args []string) error {
+			id, ok := archive.ParseSeriesID(args[0])
+			if !ok {
+				return usagef("%q is not a series, such as 5e1f0c27a9b3d846; galgo backup list shows each before the dash of an id", args[0])
+			}
+			b, err := f.backups(ctx, e, args[1:])
+			if err != nil {
+				return err
+			}
+			backups := slices.DeleteFunc(b.all, func(m archive.Manifest) bool { return m.ID.Series != id })
+			if len(backups) > 0 {
+				e.say("Series %v has %s. The newest is %s.", id, count(uint64(len(backups)), "backup"), backups[len(backups)-1].Describe())
+			}
+			if err := b.checkDeletion(ctx, id, withPinned); err != nil {
+				return err
+			}
+			if !yes {
+				return usagef("nothing is deleted; to delete series %v for good, add --yes", id)
+			}
+			if err := archive.DeleteSeries(ctx, clock.System{}, b.store, id); err != nil {
+				return fmt.Errorf("delete series %v in %v: %w; repeat the command to delete the rest", id, b.store, err)
+			}
+			e.say("Deleted series %v.", id)
+			return printIfJSON(e, map[string]any{"series": id.String(), "backups": len(backups)})
+		},
+	}
+}
+
+func (b *storedBackups) checkDeletion(ctx context.Context, id archive.SeriesID, withPinned bool) error {
+	entries, err := b.store.List(ctx, id.String())
+	if err != nil {
+		return err
+	}
+	if len(entries) == 0 {
+		return fmt.Errorf("%v has no series %v; galgo backup list shows those that it has", b.store, id)
+	}
+	pins, err := archive.ListObjects(ctx, b.store, id, archive.Pins)
+	if len(pins) > 0 && !withPinned {
+		return fmt.Errorf("backup %v is pinned; to delete its series all the same, add --with-pinned", archive.ID{Series: id, Number: pins[0].Number})
+	}
+	return err
+}
