@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"galgo/internal/cli/escape"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/storage/layout"
 )
 
 func recoverCommand() *command {
@@ -23,7 +25,7 @@ its configuration file, environment and flags. ADDRESS is the peer address of a 
 moved, or that the others do not know yet.
 
 Each group without a quorum goes on from its best surviving copy. What was acknowledged after that
-copy's end is lost, and the lost nodes are refused for ever. The cluster is at level 4 afterwards.
+copy's end is lost, and the lost nodes are refused for ever. The cluster is then at level 4 or above.
 Without --yes the command only prints what it would do. It may be interrupted, and run again.`,
 		example: "  galgo cluster recover --config galgo.toml --lost n1,n2\n  galgo cluster recover --config galgo.toml --lost n1,n2 --empty shop.orders:3 --yes",
 		flags: func(fs *flagSet) {
@@ -69,7 +71,8 @@ var recoveryEndings = map[recovery.Outcome]string{
 	recovery.Cancelled:       "The recovery is cancelled, and the survivors are starting as they were.",
 	recovery.NothingToCancel: "None of these nodes has a plan to drop, so nothing is undone: a recovery that they have committed stays in effect. They are starting.",
 	recovery.Recovered: "The survivors are starting. Remove --await-recovery before their next start, and restart all consumers.\n" +
-		"Add nodes with empty data directories and --join; galgo cluster moves shows the partitions grow again.",
+		"Add nodes with empty data directories and --join; galgo cluster moves shows the partitions grow again.\n" +
+		"A survivor keeps its copies that were not chosen in " + layout.Displaced + "/ of its data directory; delete that when you have checked the topics.",
 }
 
 func printRecovery(e *env, r *recovery.Report) error {
@@ -86,14 +89,23 @@ func printRecovery(e *env, r *recovery.Report) error {
 	} else {
 		e.say("The metadata goes on from op %d on %s. Unknown: later changes of topics, users and Kafka's offsets, which are lost.", m.End, escape.Text(m.Winner))
 	}
-	t := table{{"Topic", "Partition", "Action", "Winner", "Copies", "End", "Lost"}}
+	t := table{{"Topic", "Partition", "Action", "Winner", "Copies", "End", "Lost", "Last write"}}
 	for _, g := range r.Partitions {
-		t.add(g.Topic, g.Partition, string(g.Action), g.Winner, g.Copies, g.End, lossOf(&g))
+		var written any = ""
+		if g.Time > 0 {
+			written = dateCell(g.Time)
+		}
+		t.add(g.Topic, g.Partition, string(g.Action), g.Winner, g.Copies, g.End, lossOf(&g), written)
 	}
 	if err := e.print(r, t); err != nil {
 		return err
 	}
 	e.say("With a quorum, and so without a loss: %s.", count(uint64(r.Kept), "partition"))
+	sayBackup(e, r)
+	if r.ReusesOffsets && len(r.Partitions) > 0 {
+		e.say("At the level of this cluster, new messages get the offsets of lost ones, so a consumer that keeps its own position skips them. " +
+			"To prevent that, run galgo cluster upgrade after the recovery and before producers return.")
+	}
 	if r.TransactionalIDs > 0 {
 		e.say("Open transactions are aborted, and the producers of %s must start again. The last transactions before the loss may be committed only in part: "+
 			"compare their output with their input.", count(uint64(r.TransactionalIDs), "transactional id"))
@@ -101,7 +113,28 @@ func printRecovery(e *env, r *recovery.Report) error {
 	return nil
 }
 
+func sayBackup(e *env, r *recovery.Report) {
+	if r.BackupError != "" {
+		e.say("Warning: a backup may have more than the survivors; see galgo backup list. The search says: %s.", escape.Text(r.BackupError))
+	}
+	switch b := r.Backup; {
+	case b == nil:
+	case b.Ahead == 0:
+		e.say("The newest backup, %s of %s, has no later messages than the survivors.", b.ID, dateOfTime(time.UnixMicro(int64(b.Time))))
+	default:
+		e.say("Warning: backup %s of %s has more than the survivors in %s. Restore it into a new cluster instead, or get single topics afterwards with "+
+			"galgo restore --backup %[1]s --topic TOPIC --as NAME. The recovery leaves it in the store.", b.ID, dateOfTime(time.UnixMicro(int64(b.Time))), count(uint64(b.Ahead), "partition"))
+	}
+}
+
 func lossOf(g *recovery.Group) string {
+	if g.BackupEnd > 0 {
+		return fmt.Sprintf("%s; the backup reaches offset %d", lossAmongSurvivors(g), g.BackupEnd-1)
+	}
+	return lossAmongSurvivors(g)
+}
+
+func lossAmongSurvivors(g *recovery.Group) string {
 	text := fmt.Sprintf("unknown: any message from offset %d on", g.End)
 	switch {
 	case g.Action == recovery.Emptied:

@@ -47,10 +47,17 @@ func Force(d disk.Disk, o Options, state *metadata.View, ofMetadata *replica.For
 	if err != nil {
 		return err
 	}
+	displaced := displacement{d, &shard.Disk{Identity: id}, state, ofMetadata.Epoch}
+	if err := displaced.complete(o); err != nil {
+		return err
+	}
 	err = meta.Replace(meta.Config{
-		Disk: d, Clock: o.Clock, Executor: replica.Inert{}, Cluster: id.Cluster, Replication: o.replication(&Replicas{}), Owner: &shard.Disk{Identity: id},
+		Disk: d, Clock: o.Clock, Executor: replica.Inert{}, Cluster: id.Cluster, Replication: o.replication(&Replicas{}), Owner: displaced.owner,
 		WALFileSize: int64(o.Config.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), Vault: o.Keys.Vault(id.Node), Fail: o.Fail, Note: o.Note,
 	}, ofMetadata, state)
+	if err == nil {
+		err = displaced.move()
+	}
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,8 @@ type Recovery struct {
 	Emptied []EmptiedGroup
 	// Known has what the copies of partitions know.
 	Known []KnownGroup
+	// NewSeries starts a new series of backups, so that the old one, which may have what is lost, no longer expires.
+	NewSeries bool
 }
 
 // ForcedGroup is a group that goes on from one copy. NextOffset is its end, or 0 if it has yet to be purged.
@@ -94,6 +96,9 @@ func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 		e.empty(g)
 	}
 	e.removeLost(r.Lost)
+	if r.NewSeries && s.backups.Created {
+		s.backups.apply(BackupOp{Step: BackupInit, Series: s.backups.Series}, r.Timestamp)
+	}
 	return lowered
 }
 

@@ -28,6 +28,7 @@ func (c *cluster) awaitRecovery(ctx, work context.Context, o engine.Options) err
 		return nil
 	}
 	n := c.node
+	defer engine.NoteDisplaced(c.disk, o.Note)
 	hasPlan, err := recovery.HasPlan(c.disk)
 	if err != nil || !hasPlan && !n.cfg.Cluster.AwaitRecovery {
 		return err
@@ -111,6 +112,11 @@ func Recover(ctx context.Context, cfg config.Config, network Network, r recovery
 			to.Name = self.Name
 		}
 		return peer.DialRecovery(ctx, o, to)
+	}
+	if cfg.Store.URL != "" {
+		r.NewestBackup = func(ctx context.Context, id metadata.ClusterID) (*recovery.Backup, error) {
+			return newestBackup(ctx, cfg.Store, id)
+		}
 	}
 	return recovery.Run(ctx, r)
 }

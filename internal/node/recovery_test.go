@@ -243,6 +243,7 @@ func TestRecoveryOfFounders(t *testing.T) {
 		wantRefusal(t, err, "was named as lost")
 	}
 	d.kill(0, 1)
+	d.keepsDisplaced(0, 1)
 	d.await(true, 0, 1)
 	d.recovers(0, yes, "recovered")
 	d.serve(0, 1)

@@ -92,3 +92,13 @@ func (c *Contents) source(p *metadata.Partition) *Source {
 	}
 	return &Source{c.series, &state}
 }
+
+// End returns the purge generation and the end offset of the partition of a consensus group, if the backup has it.
+func (c *Contents) End(group uint64) (generation, next uint64, ok bool) {
+	p, ok := c.PartitionOf(group)
+	if !ok {
+		return 0, 0, false
+	}
+	stored := c.source(p).Partition
+	return stored.Generation, stored.Next, true
+}

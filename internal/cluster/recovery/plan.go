@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/topicname"
@@ -26,6 +27,11 @@ type Report struct {
 	Kept       int     `json:"kept"`
 	// TransactionalIDs counts the producers of transactions, which are all fenced.
 	TransactionalIDs int `json:"transactional_ids,omitempty"`
+	// Backup is nil if none was found. BackupError says why the store may have a newer one.
+	Backup      *Backup `json:"backup,omitempty"`
+	BackupError string  `json:"backup_error,omitempty"`
+	// ReusesOffsets means that the cluster's level is too low to skip the offsets of lost messages.
+	ReusesOffsets bool `json:"reuses_offsets,omitempty"`
 }
 
 // Outcome says how far a run has got.
@@ -62,6 +68,10 @@ type Group struct {
 	// End is the offset of the next message.
 	End    uint64 `json:"end"`
 	Copies int    `json:"copies"`
+	// Time is that of the winner's last op in µs, or 0.
+	Time uint64 `json:"time,omitempty"`
+	// BackupEnd is the end in Report.Backup if that has more messages, or else 0.
+	BackupEnd uint64 `json:"backup_end,omitempty"`
 	// Lowered is the highest offset of a consumer group that is lowered to End, or 0.
 	Lowered uint64 `json:"lowered,omitempty"`
 	// Corrupt counts the ops that survivors have logged after the winner's end, and that corruption makes unusable.
@@ -108,6 +118,8 @@ func (p *planner) run() error {
 		p.planPartition(q, byGroup[vsr.GroupID(q.Group)])
 	}
 	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
+	p.report.ReusesOffsets = p.view.Level() < schema.LevelUniqueOffsets
+	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
 	lowered := p.machine.Recover(&p.change)
 	for i := range p.report.Partitions {
 		g := &p.report.Partitions[i]
@@ -197,7 +209,7 @@ func (p *planner) zoneOf(id membership.NodeID) string {
 
 func (p *planner) noteWinner(g *Group, all copies, winner copyOn) {
 	n, _ := p.view.Node(winner.node)
-	g.Winner, g.Copies, g.Corrupt = n.Name, len(all), uint64(all.head(winner)-winner.End)
+	g.Winner, g.Time, g.Copies, g.Corrupt = n.Name, winner.Timestamp, len(all), uint64(all.head(winner)-winner.End)
 	if all.committedIn(winner) < all.commit() {
 		p.corrupt = append(p.corrupt, g.name())
 	}
@@ -236,6 +248,7 @@ func (p *planner) planPartition(q *metadata.Partition, all copies) {
 	default:
 		g.Action, g.Corrupt = Closed, uint64(all.commit())
 	}
+	p.compareWithBackup(&g, known.PurgeGeneration)
 	p.report.Partitions = append(p.report.Partitions, g)
 }
 

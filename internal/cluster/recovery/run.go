@@ -38,6 +38,8 @@ type Request struct {
 	// Dial is peer.DialRecovery.
 	Dial func(context.Context, peer.Node) (conn net.Conn, name string, err error)
 	Now  uint64 // µs
+	// NewestBackup returns nil if the store has no backup of the cluster. It is nil without a store.
+	NewestBackup func(context.Context, metadata.ClusterID) (*Backup, error)
 }
 
 // session is the connection to a node that awaits the recovery.
@@ -99,6 +101,7 @@ func Run(ctx context.Context, r Request) (Report, error) {
 	for _, s := range c.sessions {
 		p.survivors = append(p.survivors, s.survey)
 	}
+	p.findBackup(ctx)
 	if err := p.run(); errors.Is(err, ErrQuorum) && lost.Empty() && len(c.Lost) > 0 {
 		return c.finish() // An earlier run has removed these nodes.
 	} else if err != nil || !c.Yes {

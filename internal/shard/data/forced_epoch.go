@@ -1,12 +1,15 @@
 package data
 
 import (
+	"errors"
 	"fmt"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
+	"galgo/internal/vsr"
 )
 
 // Survey appends the copies of a shard that has been recovered and never driven. It may only be closed afterwards.
@@ -41,4 +44,25 @@ func Force(d *Shard, epochs []replica.ForcedEpoch) error {
 		all = append(all, records...)
 	}
 	return d.log.Write(all, true)
+}
+
+// WriteOut writes the messages of some groups from the WAL to their segments, after Survey. These groups must never run again,
+// because their files may then have messages that were not committed.
+func WriteOut(d *Shard, selects func(vsr.GroupID) bool) error {
+	for _, g := range d.groups.sorted {
+		if !selects(g.spec.ID) {
+			continue
+		}
+		j := g.machine.BeginCheckpoint()
+		if j == nil {
+			continue
+		}
+		err := j.Run()
+		if g.machine.SyncDone(j, err); errors.Is(err, segment.ErrSync) {
+			return err
+		} else if err != nil { // A full disk or a corrupt copy must not stop the recovery.
+			d.note("a copy that the recovery has not chosen is kept without its newest messages", "group", g.spec.ID, "err", err)
+		}
+	}
+	return nil
 }
