@@ -67,6 +67,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 			return l
 		},
 	}
+	o.MachineBoot = host.Boot()
 	if err := n.joinCluster(ctx, work, d, &o); err != nil {
 		return err
 	}

@@ -136,6 +136,7 @@ const (
 type Request struct {
 	metadata.ReassignEntry
 	Cause Cause
+	step  metadata.ReassignStep
 }
 
 // WaitingGroup is a group that needs other members, and gets no request now. It may have a reassignment.
@@ -182,11 +183,15 @@ func (d *Decision) Ops() (ops []metadata.Request) {
 	for _, o := range d.NodeOps {
 		ops = append(ops, metadata.Request{Operation: schema.OperationNode, Body: o.Encode()})
 	}
-	requests := metadata.ReassignOp{Step: metadata.ReassignRequest}
+	requests, unpinned := metadata.ReassignOp{Step: metadata.ReassignRequest}, metadata.ReassignOp{Step: metadata.ReassignUnlessPinned}
 	for _, r := range d.Requests {
-		requests.Groups = append(requests.Groups, r.ReassignEntry)
+		o := &requests
+		if r.step == unpinned.Step {
+			o = &unpinned
+		}
+		o.Groups = append(o.Groups, r.ReassignEntry)
 	}
-	for _, o := range []metadata.ReassignOp{{Step: metadata.ReassignCancel, Groups: d.Cancellations}, requests} {
+	for _, o := range []metadata.ReassignOp{{Step: metadata.ReassignCancel, Groups: d.Cancellations}, requests, unpinned} {
 		if len(o.Groups) > 0 {
 			ops = append(ops, metadata.Request{Operation: schema.OperationReassign, Body: o.Encode()})
 		}

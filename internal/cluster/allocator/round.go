@@ -128,7 +128,7 @@ func (r *round) request(g *group, wanted []*node, cause Cause) {
 		r.account(g, wanted)
 		members = r.choosePrimary(g, wanted)
 	}
-	r.Requests = append(r.Requests, Request{g.Entry(members...), cause})
+	r.Requests = append(r.Requests, Request{g.Entry(members...), cause, r.view.RequestStep(g.Group)})
 }
 
 func (r *round) reviewReassignments() {
