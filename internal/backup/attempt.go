@@ -216,6 +216,9 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	if !isCut && a.Rate == 0 { // A cut is small, or else the paced uploads have not kept up with the producers.
 		packer.limiter = &a.pacer
 	}
+	if a.Spend != nil {
+		packer.limiter = budgeted{packer.limiter, a.Clock, a.Spend}
+	}
 	for i := 0; i < len(p.segments) && ctx.Err() == nil && (isCut || a.Clock.Now().Before(end)); i++ {
 		segment := &p.segments[i]
 		err := packer.add(ctx, segment)

@@ -55,3 +55,17 @@ func (p *pacer) Wait(ctx context.Context, n int) error {
 	}
 	return p.limiter.Wait(ctx, n)
 }
+
+// budgeted makes an upload also wait for the budget that it shares with the other background work on its disk.
+type budgeted struct {
+	limiter
+	clock clock.Clock
+	spend func(bytes uint64) (wait uint64)
+}
+
+func (b budgeted) Wait(ctx context.Context, n int) error {
+	if wait := b.spend(uint64(n)); wait > 0 {
+		clock.Sleep(ctx, b.clock, time.Duration(wait)*time.Microsecond)
+	}
+	return b.limiter.Wait(ctx, n)
+}

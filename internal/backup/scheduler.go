@@ -38,6 +38,8 @@ type Options struct {
 	Expiry   metadata.Expiry
 	Rate     uint64 // bytes per second; 0 means that uploads pace themselves
 	PackSize int    // bytes; 0 means 16 MiB
+	// Spend is sched.Budget.Spend of the node's background work. It may be nil.
+	Spend func(bytes uint64) (wait uint64)
 
 	ClusterName, Host, Release string // for manifests
 

@@ -14,7 +14,7 @@ import (
 // defaultPackSize is the size in bytes at which a pack is full.
 const defaultPackSize = 16 << 20
 
-// limiter is a clock.Limiter or a pacer.
+// limiter is a clock.Limiter, a pacer, or either of them within the budget of the node.
 type limiter interface {
 	Wait(ctx context.Context, bytes int) error
 }

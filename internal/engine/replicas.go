@@ -28,6 +28,9 @@ type Replicas struct {
 // Replicas returns the replicas of the node.
 func (e *Engine) Replicas() *Replicas { return &e.replicas }
 
+// Background returns the budget of the node's background work.
+func (r *Replicas) Background() *sched.Budget { return r.background }
+
 // Current is Engine.Current.
 func (r *Replicas) Current() bool { return r.engine.Current() }
 
