@@ -47,11 +47,7 @@ func QuickAck(conn Conn) {
 }
 
 func (s stream) quickAck() {
-	underlying := s.Conn
-	if secured, ok := underlying.(*tls.Conn); ok {
-		underlying = secured.NetConn()
-	}
-	if tcp, ok := underlying.(syscall.Conn); ok {
+	if tcp, ok := socket.Bare(s.Conn).(syscall.Conn); ok {
 		setQuickAck(tcp)
 	}
 }
@@ -120,6 +116,37 @@ func ListenTCP(listener net.Listener, config *tls.Config) Listener {
 		return newTLSStream(secured), nil
 	}}
 }
+
+// ListenEither is ListenTCP for clients with and without TLS, which it tells apart by their first byte.
+func ListenEither(listener net.Listener, config *tls.Config) Listener {
+	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
+		stop := context.AfterFunc(ctx, func() { conn.Close() })
+		peeked, isTLS, err := socket.PeekTLS(conn)
+		if !stop() {
+			return nil, context.Cause(ctx)
+		}
+		if err != nil {
+			conn.Close()
+			return nil, err
+		}
+		if !isTLS {
+			return peekedStream{stream{conn}, peeked}, nil
+		}
+		secured, err := handshake(ctx, peeked, config)
+		if err != nil {
+			return nil, err
+		}
+		return newTLSStream(secured), nil
+	}}
+}
+
+// peekedStream writes to the socket itself, because only that takes several pieces in one system call.
+type peekedStream struct {
+	stream
+	peeked net.Conn
+}
+
+func (s peekedStream) Read(b []byte) (int, error) { return s.peeked.Read(b) }
 
 func handshake(ctx context.Context, conn net.Conn, config *tls.Config) (*tls.Conn, error) {
 	secured := tls.Server(conn, config)
