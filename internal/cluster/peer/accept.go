@@ -2,8 +2,8 @@ package peer
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -84,8 +84,10 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	defer conn.Close()
 	closed := context.AfterFunc(ctx, func() { conn.Close() })
 	defer closed()
+	retired := context.AfterFunc(l.keys.Load().trusted, func() { conn.Close() })
+	defer retired()
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	secured, h, err := l.identify(ctx, conn)
+	h, err := l.identify(conn)
 	if !l.handshakes.leave(pending) {
 		err = ErrTooManyHandshakes
 	}
@@ -97,13 +99,13 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	}
 	conn.SetDeadline(time.Time{})
 	if l.serveRecovery != nil {
-		l.serveRecovery(secured)
+		l.serveRecovery(h.conn)
 	}
 	if h.joins {
 		return
 	}
 	l.handshakes.learn(nodeAddress{h.from, false}, conn.RemoteAddr())
-	in := newIncoming(l.peers[h.from], h.channel, h.boot, secured)
+	in := newIncoming(l.peers[h.from], h.channel, h.boot, h.conn)
 	in.joined = h.phase == Joined
 	ended := context.AfterFunc(ctx, in.close)
 	defer ended()
@@ -120,20 +122,18 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	}
 }
 
-func (l *Links) identify(ctx context.Context, conn net.Conn) (net.Conn, dialer, error) {
+func (l *Links) identify(conn net.Conn) (dialer, error) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		detectDeadPeer(tcp)
 	}
-	conn = socket.Quick(conn)
-	if l.o.TLS != nil {
-		t := tls.Server(conn, l.o.TLS.server())
-		if err := t.HandshakeContext(ctx); err != nil {
-			return nil, dialer{}, err
-		}
-		conn = t
+	conn, isTLS, err := socket.PeekTLS(socket.Quick(conn))
+	if err != nil {
+		return dialer{}, err
 	}
-	h, err := l.acceptorHandshake(conn)
-	return conn, h, err
+	if isTLS {
+		conn = cmp.Or(l.o.TLS, anonymous).accept(conn)
+	}
+	return l.acceptorHandshake(conn)
 }
 
 // logRefusal logs a refused connection once for each reason and source address, because a refused
@@ -143,13 +143,17 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 	if gone || errors.Is(err, errDiscovery) || !l.refusals.isNew(sourceOf(conn.RemoteAddr())+" "+reason(err)) {
 		return
 	}
+	if errors.Is(err, ErrUnknownDisk) { // The dialer warns, and nothing is wrong with the settings.
+		l.log.Info("cannot accept a node yet; it retries", "node", h.name, "err", err)
+		return
+	}
 	l.log.Warn("refused a connection from another node; compare the cluster settings and releases of both nodes", "from", conn.RemoteAddr().String(), "says it is", h.name, "of cluster", h.clusterName, "replica", h.from, "err", err)
 }
 
 // reason returns the text of the sentinel error in err. The full text cannot serve as a
 // deduplication key, since it may contain bytes from an unauthenticated client.
 func reason(err error) string {
-	for _, kind := range append([]error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrTooManyHandshakes}, statusErrors[statusAccepted+1:]...) {
+	for _, kind := range append([]error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrNoTLS, ErrTooManyHandshakes}, statusErrors[statusAccepted+1:]...) {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}
@@ -184,7 +188,7 @@ func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming
 // peer.
 func (in *incoming) close() {
 	in.window.close()
-	in.conn.Close()
+	socket.Bare(in.conn).Close() // Closing TLS would write, and so could block.
 	in.delivering.Lock()
 	in.closed = true
 	in.delivering.Unlock()
@@ -278,6 +282,8 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		l.calls.complete(in.link.id, binary.LittleEndian.Uint64(body), body[responseHeadSize:])
 	case recordLost:
 		l.calls.fail(in.link.id, binary.LittleEndian.Uint64(body))
+	case recordMark:
+		in.link.markReceived(body)
 	case recordState:
 		in.link.stateReceived(in, binary.LittleEndian.Uint64(body), Phase(body[8]))
 	}

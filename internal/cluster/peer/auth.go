@@ -1,10 +1,14 @@
 package peer
 
 import (
+	"bytes"
+	"context"
 	"crypto/hkdf"
 	"crypto/hmac"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"slices"
 )
 
 // SecretMin is the minimum length of a shared secret in bytes. Any client that connects receives an
@@ -17,6 +21,9 @@ const SecretMin = 32
 type keys struct {
 	own      []byte   // Signs the proofs of this node.
 	accepted [][]byte // Verify the proofs of peers.
+	// trusted ends when one of the keys is no longer accepted. The connections that were made with them end then too.
+	trusted context.Context
+	retire  context.CancelFunc
 }
 
 func newKeys(secret, previous []byte) (keys, error) {
@@ -39,6 +46,30 @@ func newKeys(secret, previous []byte) (keys, error) {
 	}
 	k.own = k.accepted[0]
 	return k, nil
+}
+
+// SetSecrets replaces Options.Secret and Options.Previous. If that retires a secret, the peers must connect again,
+// because it may have leaked. Calls must not overlap.
+func (l *Links) SetSecrets(secret, previous []byte) error {
+	k, err := newKeys(secret, previous)
+	if err != nil {
+		return err
+	}
+	old := l.keys.Load()
+	if k.prove() != old.prove() {
+		return errors.New("peer: authentication cannot be switched while the links run")
+	}
+	k.trusted, k.retire = old.trusted, old.retire
+	if slices.ContainsFunc(old.accepted, k.lacks) {
+		k.trusted, k.retire = context.WithCancel(context.Background())
+		defer old.retire()
+	}
+	l.keys.Store(&k)
+	return nil
+}
+
+func (k *keys) lacks(key []byte) bool {
+	return !slices.ContainsFunc(k.accepted, func(own []byte) bool { return bytes.Equal(own, key) })
 }
 
 func (k *keys) prove() bool { return k.own != nil }

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -65,7 +64,9 @@ func (o *outgoing) run(ctx context.Context) {
 		}
 		both, cancel := context.WithCancel(ctx)
 		stop := context.AfterFunc(term, cancel)
+		retired := context.AfterFunc(o.link.links.keys.Load().trusted, cancel)
 		o.keepConnected(both)
+		retired()
 		stop()
 		cancel()
 	}
@@ -159,7 +160,7 @@ func (l *Links) open(ctx context.Context, n Node) (_ net.Conn, stop func() bool,
 	bare.SetDeadline(time.Now().Add(handshakeTimeout))
 	conn := bare
 	if l.o.TLS != nil {
-		t := tls.Client(bare, l.o.TLS.client(n))
+		t := l.o.TLS.dial(bare, n)
 		if err := t.HandshakeContext(ctx); err != nil {
 			bare.Close()
 			return nil, nil, err
@@ -191,7 +192,7 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 	o.version = v.version
 	o.link.setVersion(v.version)
 	o.link.accepted(o.channel)
-	return conn, v.own, nil
+	return v.conn, v.own, nil
 }
 
 // serve writes queued entries until the connection fails or ctx ends, and then closes the
@@ -203,7 +204,7 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 		if context.Cause(ctx) == errReset {
 			socket.Reset(conn)
 		}
-		conn.Close()
+		socket.Bare(conn).Close() // Closing TLS would write, and so could block.
 	}
 	closed := context.AfterFunc(ctx, end)
 	defer closed()
@@ -217,6 +218,7 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 	o.link.opened(o.channel, process, cancel)
 	if o.channel == Control {
 		o.queue.put(o.link.links.stateEntry(), priorityConsensus)
+		o.link.sendMark()
 	}
 	err := o.write(ctx, conn)
 	o.queue.reopen(false)
@@ -291,8 +293,7 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 	if at < len(b) {
 		buffers = append(buffers, b[at:])
 	}
-	_, err := buffers.WriteTo(conn)
-	return err
+	return writeBuffers(conn, buffers)
 }
 
 // appendRecord appends the encoding of an entry except for its body, which the caller writes next.

@@ -9,10 +9,10 @@
 // delay the small ones. A node with many CPUs dials up to three more bulk channels; see [Options.BulkChannels].
 //
 // The handshake negotiates the protocol version and checks that both nodes have the same cluster ID
-// and membership. With a shared secret, each node proves that it knows the secret; with TLS, the
-// proofs are bound to the TLS session. The nodes also exchange boot numbers, which grow with each
-// start. They reveal a replica that runs twice, and a data directory that was restored from an old
-// copy.
+// and membership. With a shared secret, each node proves that it knows the secret, and the
+// connection continues under TLS, to whose session the proofs are bound. The nodes also exchange boot
+// numbers and marks, by which package formation recognizes a replica that runs twice, and a data
+// directory that was restored from an old copy.
 //
 // Once the metadata stores the nodes, a [Table] of their disks takes the place of the configured membership, and peers
 // come and go while the links run. A node without an id asks to be admitted with [Join].

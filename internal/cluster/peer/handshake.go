@@ -2,14 +2,17 @@ package peer
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 
+	"galgo/internal/cluster/formation"
 	"galgo/internal/membership"
 )
 
@@ -33,7 +36,7 @@ func bindingOf(conn net.Conn) ([]byte, error) {
 
 func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 	h := hello{
-		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.prove(),
+		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext,
 		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.self.Name,
 	}
 	l.mu.Lock()
@@ -59,7 +62,7 @@ func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Cha
 	if _, s, why := l.recognize(to, &other, l.o.JoinedAs == "", true); s != statusAccepted {
 		return v, fmt.Errorf("this node refuses the one at that address: %w", s.because(why))
 	}
-	return v, nil
+	return v, l.checkMark(other.body)
 }
 
 // greet exchanges the messages of the dialer's side, and returns the acceptor's verdict and introduction.
@@ -72,10 +75,18 @@ func (l *Links) greet(conn net.Conn, h *hello, own introduction) (v verdict, oth
 		return v, other, err
 	}
 	r := bufio.NewReader(conn) // The acceptor sends nothing after its verdict.
-	version, err := l.readChallenge(r, h, &t)
+	c, err := l.readChallenge(r, h, &t)
 	if err != nil {
 		return v, other, err
 	}
+	if startsTLS(h, &c, &t) {
+		conn = anonymous.dial(conn, Node{})
+		if t.binding, err = bindingOf(conn); err != nil {
+			return v, other, err
+		}
+		r.Reset(conn) // This discards what anybody has sent ahead without TLS.
+	}
+	version := c.version
 	if _, err := conn.Write(l.signed(&t, sideDialed, version, &own)); err != nil {
 		return v, other, err
 	}
@@ -89,31 +100,31 @@ func (l *Links) greet(conn net.Conn, h *hello, own introduction) (v verdict, oth
 	if v, err = decodeVerdict(t.verdict); err != nil {
 		return v, other, err
 	}
-	v.version = version
+	v.version, v.conn = version, conn
 	return v, other, v.status.because(other.body)
 }
 
-// readChallenge verifies the acceptor's proof, and returns the version that it has chosen.
-func (l *Links) readChallenge(r io.Reader, h *hello, t *transcript) (version uint16, err error) {
+// readChallenge verifies the acceptor's proof, and returns its challenge.
+func (l *Links) readChallenge(r io.Reader, h *hello, t *transcript) (c challenge, err error) {
 	t.challenge = make([]byte, challengeSize)
 	proof := make([]byte, macSize)
 	if err := readAll(r, t.challenge, proof); err != nil {
-		return 0, err
+		return c, err
 	}
-	c, err := decodeChallenge(t.challenge)
+	c, err = decodeChallenge(t.challenge)
 	if err != nil {
-		return 0, err
+		return c, err
 	}
 	if c.proves != h.proves {
-		return 0, ErrNoProof
+		return c, ErrNoProof
 	}
-	if err := l.keys.verify(t, sideAccepted, proof); err != nil {
-		return 0, err
+	if err := l.keys.Load().verify(t, sideAccepted, proof); err != nil {
+		return c, err
 	}
-	if c.version != commonVersion(c.versionMin, c.versionMax) || c.version < h.versionMin {
-		return 0, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, h.versionMin, h.versionMax, c.versionMin, c.versionMax)
+	if c.version != commonVersion(c.versionMin, min(c.versionMax, h.versionMax)) || c.version < h.versionMin {
+		return c, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, h.versionMin, h.versionMax, c.versionMin, c.versionMax)
 	}
-	return c.version, nil
+	return c, nil
 }
 
 // signed returns this node's introduction, if the version has one, followed by a proof that covers it.
@@ -122,7 +133,7 @@ func (l *Links) signed(t *transcript, s side, version uint16, own *introduction)
 		b = own.encode()
 		t.introductions = append(t.introductions, b)
 	}
-	return append(b, l.keys.sign(t, s)...)
+	return append(b, l.keys.Load().sign(t, s)...)
 }
 
 // readSigned reads and verifies what the other node has made with signed.
@@ -138,7 +149,7 @@ func (l *Links) readSigned(r io.Reader, t *transcript, s side, version uint16) (
 	if err := readAll(r, proof); err != nil {
 		return introduction{}, err
 	}
-	if err := l.keys.verify(t, s, proof); err != nil {
+	if err := l.keys.Load().verify(t, s, proof); err != nil {
 		return introduction{}, err
 	}
 	return decodeIntroduction(b)
@@ -156,6 +167,7 @@ func readAll(r io.Reader, parts ...[]byte) error {
 // dialer is the other end of an accepted connection.
 type dialer struct {
 	hello
+	conn net.Conn        // See verdict.conn.
 	term context.Context // See link.term. It is nil unless the dialer is accepted as a peer.
 }
 
@@ -173,17 +185,29 @@ func (l *Links) acceptorHandshake(conn net.Conn) (d dialer, err error) {
 	if d.hello, err = decodeHello(t.hello); err != nil {
 		return d, err
 	}
-	if l.keys.prove() && !d.proves {
+	if l.keys.Load().prove() && !d.proves {
 		return d, ErrNoProof
 	}
-	if err := l.sendChallenge(conn, &d.hello, &t); err != nil {
+	version := commonVersion(d.versionMin, d.versionMax)
+	c := challenge{version: version, versionMin: VersionMin, versionMax: VersionMax, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext}
+	if l.o.TLS != nil && t.binding == nil && !startsTLS(&d.hello, &c, &t) {
+		return d, ErrNoTLS
+	}
+	if err := l.sendChallenge(conn, &d.hello, &c, &t); err != nil {
 		return d, err
 	}
-	version := commonVersion(d.versionMin, d.versionMax)
+	if startsTLS(&d.hello, &c, &t) {
+		conn = cmp.Or(l.o.TLS, anonymous).accept(conn)
+		if t.binding, err = bindingOf(conn); err != nil {
+			return d, err
+		}
+		r.Reset(conn) // This discards what anybody has sent ahead without TLS.
+	}
 	other, err := l.readSigned(r, &t, sideDialed, version)
 	if err != nil {
 		return d, err
 	}
+	d.conn = conn
 	v, body := l.verdictOn(&d, &other)
 	own := l.introduce()
 	own.body = body
@@ -213,11 +237,10 @@ func readHello(r io.Reader) ([]byte, error) {
 	return b, readAll(r, b[helloSize:])
 }
 
-func (l *Links) sendChallenge(conn net.Conn, h *hello, t *transcript) error {
-	c := challenge{version: commonVersion(h.versionMin, h.versionMax), versionMin: VersionMin, versionMax: VersionMax, proves: l.keys.prove()}
+func (l *Links) sendChallenge(conn net.Conn, h *hello, c *challenge, t *transcript) error {
 	rand.Read(c.nonce[:])
 	t.challenge = c.append(nil)
-	if _, err := conn.Write(append(t.challenge, l.keys.sign(t, sideAccepted)...)); err != nil {
+	if _, err := conn.Write(append(t.challenge, l.keys.Load().sign(t, sideAccepted)...)); err != nil {
 		return err
 	}
 	switch {
@@ -238,7 +261,7 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		v.status, body = l.verdictOnRecovery(d, in)
 		return v, body
 	case d.joins:
-		v.status, body = l.verdictOnJoin(in)
+		v.status, body = l.verdictOnJoin(d, in)
 		return v, body
 	case d.isDiscovery(in):
 		if _, v.status, body = l.recognize(d.from, in, false, true); v.status == statusAccepted {
@@ -251,16 +274,26 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		if v.status == statusUnknownDisk && in.admitted > 0 && l.introduce().disk == (DiskID{}) && l.o.Refused != nil {
 			l.o.Refused(fmt.Errorf("%w; node %q of that cluster dials this address", ErrNotAdmitted, in.Name))
 		}
+		if v.status == statusCluster && in.admitted > 0 && d.proves && l.o.Claimed != nil {
+			l.o.Claimed(in.Node)
+		}
 		return v, body
 	}
 	v.own, _ = l.state()
-	v.boot = l.peers[d.from].latestBoot()
-	switch {
-	case d.phase != Joined || d.boot == v.boot:
-	case d.boot < v.boot:
-		v.status = statusOutdatedBoot
-	case d.last < v.boot:
-		v.status = statusOutdatedDisk
+	seen := l.peers[d.from].witness()
+	v.boot = seen.Boot
+	if d.phase != Joined {
+		return v, ""
 	}
-	return v, ""
+	switch seen.Judge(in.disk, d.boot, d.last) {
+	case formation.OutdatedBoot:
+		v.status = statusOutdatedBoot
+	case formation.OutdatedDisk:
+		v.status = statusOutdatedDisk
+	case formation.Current:
+		if d.versionMax >= VersionEncrypted {
+			body = string(binary.LittleEndian.AppendUint64(nil, seen.MarkOf(in.disk)))
+		}
+	}
+	return v, body
 }

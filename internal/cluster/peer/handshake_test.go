@@ -238,10 +238,10 @@ func TestProofs(t *testing.T) {
 //   - each handshake has a new nonce from the node that accepts
 func TestReplayedHandshake(t *testing.T) {
 	o := options(1, "a:1", "b:1")
-	o.Secret = oldSecret
+	o.Secret, o.Plaintext = oldSecret, true // TLS would refuse the replay before the proof does.
 	b := mustNew(t, o)
 	o = options(0, "a:1", "b:1")
-	o.Secret = oldSecret
+	o.Secret, o.Plaintext = oldSecret, true
 	a := mustNew(t, o)
 	l := listen(t, "127.0.0.1:0")
 	defer l.Close()

@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net"
 
+	"galgo/internal/cluster/formation"
 	"galgo/internal/membership"
 )
 
@@ -22,25 +24,21 @@ const (
 	VersionQuiesce = 4
 	// VersionNodes adds the introduction to the handshake, the request to join, the frames of learners, and more bulk channels.
 	VersionNodes = 5
-	VersionMax   = VersionNodes
+	// VersionEncrypted starts TLS after the challenge, and adds the marks of disks.
+	VersionEncrypted = 6
+	VersionMax       = VersionEncrypted
 )
 
-// Phase is a node's progress in joining its cluster. Nodes exchange their phases when they start;
-// docs/decisions/0018 explains why.
-type Phase uint8
+// Phase is a node's progress in joining its cluster, which it reports to its peers.
+type Phase = formation.Phase
 
-// The phases. A node that has not joined has made no promises to other nodes.
+// The phases.
 const (
-	Empty     Phase = iota // The data directory was never formatted.
-	Formatted              // The data directory is formatted.
-	Joined                 // The node takes part in consensus, and may have voted or acknowledged ops.
-	phases
+	Empty     = formation.Empty
+	Formatted = formation.Formatted
+	Joined    = formation.Joined
+	phases    = Joined + 1
 )
-
-// String returns the name of the phase.
-func (p Phase) String() string {
-	return [...]string{"empty", "formatted", "joined", "unknown"}[min(p, phases)]
-}
 
 // Channel is one of the connections from a node to a peer.
 type Channel uint8
@@ -79,8 +77,9 @@ const (
 )
 
 const (
-	flagProves = 1 // The sender has a shared secret: it sends proofs and requires them.
-	flagJoins  = 2 // The dialer has no node id yet, and asks to be admitted.
+	flagProves    = 1 // The sender has a shared secret: it sends proofs and requires them.
+	flagJoins     = 2 // The dialer has no node id yet, and asks to be admitted.
+	flagPlaintext = 4 // See Options.Plaintext.
 )
 
 // hello is the first message of the handshake, sent by the dialer. All integers are little-endian.
@@ -92,7 +91,7 @@ const (
 //	 12     1  channel
 //	 13     1  from         replica
 //	 14     1  to           replica
-//	 15     1  flags        1: the sender proves that it knows the secret; 2: it asks to join
+//	 15     1  flags        1: the sender proves that it knows the secret; 2: it asks to join; 4: it wants no TLS
 //	 16    16  cluster
 //	 32    16  membership   digest of the node names by replica id
 //	 48     8  boot         the sender's boot number, see vsr.Config.Boot
@@ -108,6 +107,7 @@ type hello struct {
 	channel                Channel
 	from, to               membership.NodeID
 	proves, joins          bool
+	plaintext              bool
 	cluster, membership    [16]byte
 	boot, last             uint64
 	phase                  Phase
@@ -128,7 +128,7 @@ type hello struct {
 //	 48    32  proof        zero without a secret
 type challenge struct {
 	version, versionMin, versionMax uint16
-	proves                          bool
+	proves, plaintext               bool
 	nonce                           [nonceSize]byte
 }
 
@@ -142,7 +142,8 @@ type challenge struct {
 //	 16     8  own boot     the sender's boot number
 //	 24    32  proof        zero without a secret; from VersionNodes on, the introduction precedes it
 type verdict struct {
-	version   uint16 // Copied from the challenge. It is not encoded in the verdict.
+	version   uint16   // Copied from the challenge. It is not encoded in the verdict.
+	conn      net.Conn // The connection after the handshake, which may have started TLS. It is not encoded either.
 	status    status
 	boot, own uint64
 }
@@ -180,10 +181,11 @@ var (
 	ErrReplica           = errors.New("peer: the other node is not the replica that cluster.nodes lists at its address")
 	ErrOutdatedBoot      = errors.New("peer: the other node has seen a higher boot number of this replica; is the replica running twice?")
 	ErrTooManyHandshakes = errors.New("peer: too many pending handshakes; the oldest connection was closed")
-	ErrOutdatedDisk      = errors.New("peer: the data directory is an outdated copy: the other node has seen a boot number that it has not recorded; a restored copy may lack votes and acknowledged writes, so empty the data directory and start with --replace")
+	ErrOutdatedDisk      = errors.New("peer: the data directory is an outdated copy: the other node has seen a later state of it; a restored copy may lack votes and acknowledged writes, so empty the data directory and start with --replace")
 	ErrRemoved           = errors.New("peer: the data directory is no longer part of the cluster")
 	ErrNotAdmitted       = errors.New("peer: the cluster has never admitted the data directory; attach the right one, or start with an empty one and --replace, and with --join unless cluster.nodes lists the others")
-	ErrUnknownDisk       = errors.New("peer: the metadata does not name the data directory; if that lasts, start the node with an empty one")
+	ErrUnknownDisk       = errors.New("peer: the metadata of one node does not name the data directory of the other")
+	ErrNoTLS             = errors.New("peer: cluster.tls.enabled is set, and the other node runs an earlier release without it; upgrade that node first")
 	ErrDenied            = errors.New("peer: the cluster refuses to admit the node")
 	ErrLater             = errors.New("peer: the other node cannot admit a node now")
 )
@@ -213,7 +215,7 @@ func (h *hello) append(b []byte) []byte {
 	b = append(b, handshakeMagic...)
 	b = le.AppendUint16(b, h.versionMin)
 	b = le.AppendUint16(b, h.versionMax)
-	b = append(b, byte(h.channel), byte(h.from), byte(h.to), flags(h.proves))
+	b = append(b, byte(h.channel), byte(h.from), byte(h.to), flags(h.proves, h.plaintext))
 	if h.joins {
 		b[len(b)-1] |= flagJoins
 	}
@@ -227,11 +229,14 @@ func (h *hello) append(b []byte) []byte {
 	return append(b, h.name...)
 }
 
-func flags(proves bool) byte {
+func flags(proves, plaintext bool) (b byte) {
 	if proves {
-		return flagProves
+		b |= flagProves
 	}
-	return 0
+	if plaintext {
+		b |= flagPlaintext
+	}
+	return b
 }
 
 // helloNames returns the number of bytes that follow the fixed part of a hello.
@@ -254,7 +259,7 @@ func decodeHello(b []byte) (hello, error) {
 	}
 	le := binary.LittleEndian
 	h := hello{
-		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: membership.NodeID(b[13]), to: membership.NodeID(b[14]), proves: b[15]&flagProves != 0, joins: b[15]&flagJoins != 0,
+		versionMin: le.Uint16(b[8:]), versionMax: le.Uint16(b[10:]), channel: Channel(b[12]), from: membership.NodeID(b[13]), to: membership.NodeID(b[14]), proves: b[15]&flagProves != 0, joins: b[15]&flagJoins != 0, plaintext: b[15]&flagPlaintext != 0,
 		cluster: [16]byte(b[16:32]), membership: [16]byte(b[32:48]), boot: le.Uint64(b[48:]), phase: Phase(b[56]), last: le.Uint64(b[64:]), nonce: [nonceSize]byte(b[72:104]),
 		clusterName: string(b[helloSize : helloSize+int(b[57])]), name: string(b[helloSize+int(b[57]):]),
 	}
@@ -270,7 +275,7 @@ func (c *challenge) append(b []byte) []byte {
 	b = le.AppendUint16(b, c.version)
 	b = le.AppendUint16(b, c.versionMin)
 	b = le.AppendUint16(b, c.versionMax)
-	b = append(b, flags(c.proves), 0)
+	b = append(b, flags(c.proves, c.plaintext), 0)
 	return append(b, c.nonce[:]...)
 }
 
@@ -281,7 +286,7 @@ func decodeChallenge(b []byte) (challenge, error) {
 	le := binary.LittleEndian
 	return challenge{
 		version: le.Uint16(b[8:]), versionMin: le.Uint16(b[10:]), versionMax: le.Uint16(b[12:]),
-		proves: b[14]&flagProves != 0, nonce: [nonceSize]byte(b[16:48]),
+		proves: b[14]&flagProves != 0, plaintext: b[14]&flagPlaintext != 0, nonce: [nonceSize]byte(b[16:48]),
 	}, nil
 }
 

@@ -105,10 +105,15 @@ type denied struct{ error }
 func Deny(err error) error { return denied{err} }
 
 // verdictOnJoin returns the status and the body of the response to an authenticated request to join.
-func (l *Links) verdictOnJoin(in *introduction) (status, string) {
+func (l *Links) verdictOnJoin(d *dialer, in *introduction) (status, string) {
+	l.nodes.Lock()
+	versionMin := l.table.JoinVersion
+	l.nodes.Unlock()
 	switch {
-	case !l.keys.prove():
+	case !l.keys.Load().prove():
 		return statusDenied, needsSecret
+	case d.versionMax < versionMin:
+		return statusDenied, "the release of the new node does not know the level of the cluster; upgrade galgo on it"
 	case l.o.Admit == nil:
 		return statusDenied, "the release of the other node admits no nodes"
 	}

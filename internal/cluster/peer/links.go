@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/atomicvalue"
+	"galgo/internal/cluster/formation"
 	"galgo/internal/membership"
 	"galgo/internal/vsr"
 )
@@ -35,10 +36,16 @@ type Options struct {
 	// Refused, if set, is called with ErrRemoved or ErrNotAdmitted when a peer says that about the disk of this node, or
 	// when an admitted node dials this one while it has no disk. It must not block.
 	Refused func(error)
+	// Claimed, if set, is called when an admitted node of another cluster with the same name and secret dials this one as
+	// a member. It must not block.
+	Claimed func(by Node)
 	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
-	TLS              *TLS // Nil disables TLS. TLS requires a Secret.
+	// TLS, if set, is used from the first byte on, and requires a Secret. Without it, nodes with a secret start TLS
+	// during the handshake, unless one runs an earlier release or both have Plaintext.
+	TLS       *TLS
+	Plaintext bool
 	// BulkChannels is the number of connections to each peer over which the prepares of the partitions are spread, because
 	// a connection is read by one CPU. It is rounded to 1, 2 or 4: primaries rotate over three
 	// nodes, so with 3 all groups that a node leads would share one.
@@ -80,7 +87,8 @@ type Links struct {
 	serveRecovery func(net.Conn) // See AwaitRecovery.
 
 	o          Options
-	keys       keys
+	keys       atomic.Pointer[keys]
+	mark       atomic.Uint64 // See SetMark.
 	membership [16]byte
 	handler    Handler
 	log        *slog.Logger
@@ -125,8 +133,10 @@ func New(o Options, h Handler) (*Links, error) {
 		names = append(names, n.Name)
 	}
 	l := &Links{
-		o: o, keys: k, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), handshakes: newPendingHandshakes(o.Nodes),
+		o: o, membership: membershipDigest(names), handler: h, log: o.Log, calls: newCalls(), handshakes: newPendingHandshakes(o.Nodes),
 	}
+	k.trusted, k.retire = context.WithCancel(context.Background())
+	l.keys.Store(&k)
 	for i := range l.peers {
 		if membership.NodeID(i) != o.Self {
 			l.peers[i] = newLink(l, membership.NodeID(i))
@@ -230,6 +240,7 @@ type Status struct {
 	Connected bool // The peer's control connection to this node is open.
 	Phase     Phase
 	Boot      uint64 // The highest boot number with which the peer has joined; 0 if none was seen.
+	Mark      uint64 // The highest that the peer has told; see SetMark.
 	Accepted  bool   // The peer has accepted this node and checked its boot number; see Handler.NewerBootSeen.
 	Version   uint16 // The protocol version of the last handshake; 0 if there was none.
 }
@@ -242,7 +253,7 @@ func (l *Links) Status(replica membership.NodeID) Status {
 	k := l.peers[replica]
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.boot, Accepted: k.acceptedUs, Version: k.version}
+	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.seen.Boot, Mark: k.seen.Mark, Accepted: k.acceptedUs, Version: k.version}
 }
 
 // link holds all connections between this node and the peer that has one node id.
@@ -263,7 +274,7 @@ type link struct {
 	mu      sync.Mutex
 	in      [channels]*incoming // The newest connection of each channel.
 	phase   Phase
-	boot    uint64 // See Status.Boot.
+	seen    formation.Witness
 	version uint16 // See Status.Version.
 	// acceptedUs is set while the peer has accepted the control connection that this node dialed.
 	acceptedUs bool
@@ -290,10 +301,10 @@ func newLink(l *Links, id membership.NodeID) *link {
 	return k
 }
 
-func (k *link) latestBoot() uint64 {
+func (k *link) witness() formation.Witness {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.boot
+	return k.seen
 }
 
 // connected registers a new connection from the peer. It closes the previous connection of the same
@@ -309,7 +320,7 @@ func (k *link) connected(in *incoming, phase Phase) bool {
 		return false
 	}
 	if phase == Joined {
-		k.boot = max(k.boot, in.boot)
+		k.seen.Boot = max(k.seen.Boot, in.boot)
 	}
 	if in.channel == Control {
 		k.phase = phase
@@ -370,7 +381,7 @@ func (k *link) stateReceived(in *incoming, boot uint64, phase Phase) {
 	if k.in[Control] == in {
 		k.phase = max(k.phase, phase) // Phases only advance, but concurrent updates may arrive in any order.
 		if phase == Joined {
-			k.boot = max(k.boot, boot)
+			k.seen.Boot = max(k.seen.Boot, boot)
 		}
 	}
 	k.mu.Unlock()

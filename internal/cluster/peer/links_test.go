@@ -379,8 +379,8 @@ func TestConnectionsOfOtherBootsAreClosed(t *testing.T) {
 	if _, err := other.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("the connection of another boot number: %v", err)
 	}
-	if k.in[Bulk] != nil || k.boot != 100 {
-		t.Errorf("it still counts; highest boot number %d", k.boot)
+	if k.in[Bulk] != nil || k.seen.Boot != 100 {
+		t.Errorf("it still counts; highest boot number %d", k.seen.Boot)
 	}
 }
 

@@ -26,6 +26,8 @@ type Table struct {
 	Applied uint64
 	// Members is empty below the level that stores the nodes. The founders are then recognized by their configuration.
 	Members []Member
+	// JoinVersion is the lowest version of the links whose releases know the level of the cluster.
+	JoinVersion uint16
 	// Removed returns why a disk has left the cluster for good, or nil. It may be nil itself.
 	Removed func(DiskID) error
 	// Lost is Removed for a disk that the metadata may not have stored, by the name of its node. It may be nil.
@@ -167,9 +169,11 @@ func (l *Links) recognize(id membership.NodeID, in *introduction, isFounder, rig
 	case named || isNewer:
 	case len(t.Members) > 0 && in.admitted == 0:
 		return nil, statusNotAdmitted, ""
-	case len(t.Members) > 0 || in.admitted > 0 && (!isFounder || l.disk == DiskID{}):
+	case len(t.Members) > 0:
+		return nil, statusUnknownDisk, "it has left the cluster; compare galgo node list"
+	case in.admitted > 0 && (!isFounder || l.disk == DiskID{}):
 		// An empty disk would take the place of a lost one if it saw a running founder. At that level it must be admitted.
-		return nil, statusUnknownDisk, ""
+		return nil, statusUnknownDisk, "that is usual while a node starts, and ends when it has read its metadata"
 	case !isFounder:
 		return nil, statusMembership, ""
 	case int(id) >= len(l.o.Nodes):

@@ -230,6 +230,7 @@ func (c *corrupting) Write(b []byte) (int, error) {
 func TestProofCoversTheIntroduction(t *testing.T) {
 	oa, ob := options(0, "a:1", "b:1"), options(1, "a:1", "b:1")
 	oa.Secret, ob.Secret = oldSecret, oldSecret
+	oa.Plaintext, ob.Plaintext = true, true // TLS would notice the change before the proof does.
 	a, b := mustNew(t, oa), mustNew(t, ob)
 	dialing, accepting := net.Pipe()
 	defer accepting.Close()

@@ -34,7 +34,7 @@ func AwaitRecovery(ctx context.Context, o Options, listener net.Listener, serve 
 }
 
 func (l *Links) verdictOnRecovery(d *dialer, in *introduction) (status, string) {
-	if d.joins && in.body == recoveryRequest && l.keys.prove() {
+	if d.joins && in.body == recoveryRequest && l.keys.Load().prove() {
 		return statusAccepted, ""
 	}
 	return statusLater, "it awaits galgo cluster recover"
@@ -53,10 +53,10 @@ func DialRecovery(ctx context.Context, o Options, to Node) (_ net.Conn, name str
 	defer stop()
 	h := l.newHello(0, Control)
 	h.versionMin, h.from, h.joins = VersionNodes, 0, true
-	_, other, err := l.greet(conn, &h, introduction{Node: l.self, body: recoveryRequest})
+	v, other, err := l.greet(conn, &h, introduction{Node: l.self, body: recoveryRequest})
 	if err == nil {
 		conn.SetDeadline(time.Time{})
-		return conn, other.Name, nil
+		return v.conn, other.Name, nil
 	}
 	conn.Close()
 	switch {

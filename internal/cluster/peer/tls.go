@@ -32,7 +32,7 @@ func (t *TLS) server() *tls.Config {
 func (t *TLS) client(n Node) *tls.Config {
 	host, _, _ := net.SplitHostPort(n.Address)
 	return &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, ServerName: host,
+		MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, ServerName: host, DynamicRecordSizingDisabled: true,
 		InsecureSkipVerify: true, // VerifyConnection checks the certificate, for either name
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if s.NegotiatedProtocol != protocolName {

@@ -7,14 +7,17 @@ import (
 )
 
 // lastKinds has the highest kind of frame of each earlier version of the protocol.
-var lastKinds = [VersionMax]vsr.MessageKind{
+var lastKinds = [VersionNodes]vsr.MessageKind{
 	VersionMin: vsr.MessageHeaders, VersionSequences: vsr.MessageHash, VersionBundles: vsr.MessageHash, VersionQuiesce: vsr.MessageShardHeartbeat,
 }
 
 // knownIn reports whether a peer with this protocol version can decode the entry. A peer closes the
 // connection when it receives an unknown kind of frame.
 func (e *entry) knownIn(version uint16) bool {
-	return version >= VersionMax || e.kind != recordFrame || e.message.Kind <= lastKinds[version]
+	if e.kind == recordMark {
+		return version >= VersionEncrypted
+	}
+	return version >= VersionNodes || e.kind != recordFrame || e.message.Kind <= lastKinds[version]
 }
 
 // setVersion records the protocol version that a handshake has negotiated.

@@ -1,0 +1,109 @@
+package peer
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"net"
+	"testing"
+
+	"galgo/internal/membership"
+	"galgo/internal/vsr"
+)
+
+// altering changes the hello on its way.
+type altering struct {
+	net.Conn
+	alter func(hello []byte)
+}
+
+func (a altering) Write(b []byte) (int, error) {
+	if a.alter != nil && bytes.HasPrefix(b, []byte(handshakeMagic)) {
+		b = bytes.Clone(b)
+		a.alter(b)
+	}
+	return a.Conn.Write(b)
+}
+
+func TestEncryptionIsNegotiated(t *testing.T) {
+	usual, plain, certified := func(*Options) {}, func(o *Options) { o.Plaintext = true }, func(o *Options) { o.TLS = secured(t) }
+	for name, c := range map[string]struct {
+		dialer, acceptor func(*Options)
+		version          uint16
+		alter            func([]byte)
+		encrypted        bool
+		err              error
+	}{
+		"by default":                     {usual, usual, VersionMax, nil, true, nil},
+		"the dialer wants none":          {plain, usual, VersionMax, nil, true, nil},
+		"the acceptor wants none":        {usual, plain, VersionMax, nil, true, nil},
+		"both want none":                 {plain, plain, VersionMax, nil, false, nil},
+		"the dialer has a certificate":   {certified, usual, VersionMax, nil, true, nil},
+		"the acceptor has a certificate": {plain, certified, VersionMax, nil, true, nil},
+		"an earlier release":             {usual, usual, VersionNodes, nil, false, nil},
+		"an earlier release without TLS": {usual, certified, VersionNodes, nil, false, ErrNoTLS},
+		"the version is altered":         {usual, usual, VersionMax, func(b []byte) { b[10] = VersionNodes }, false, ErrProof},
+		"the flags are altered":          {usual, plain, VersionMax, func(b []byte) { b[15] |= flagPlaintext }, false, ErrProof},
+	} {
+		oa, ob := options(0, "a:1", "b:1"), options(1, "a:1", "b:1")
+		oa.Secret, ob.Secret = oldSecret, oldSecret
+		c.dialer(&oa)
+		c.acceptor(&ob)
+		a, b := mustNew(t, oa), mustNew(t, ob)
+		near, far := net.Pipe()
+		accepted := make(chan error)
+		go func() { _, err := b.identify(far); far.Close(); accepted <- err }()
+		ear := &listening{Conn: altering{near, c.alter}}
+		conn, h := net.Conn(ear), a.newHello(1, Control)
+		if oa.TLS != nil {
+			conn = oa.TLS.dial(conn, Node{})
+		}
+		h.versionMax = c.version
+		v, _, err := a.greet(conn, &h, a.introduce())
+		near.Close()
+		_, encrypted := v.conn.(*tls.Conn)
+		if err = errors.Join(err, <-accepted); !errors.Is(err, c.err) || encrypted != c.encrypted || encrypted && bytes.Contains(ear.said, []byte("n0\x03a:1")) {
+			t.Errorf("%s: encrypted %v, %v; want %v, %v", name, encrypted, err, c.encrypted, c.err)
+		}
+	}
+}
+
+func TestRetiredSecretEndsItsConnections(t *testing.T) {
+	a, b := pair(t, func(o *Options) { o.Secret = oldSecret })
+	set := func(n node, secret, previous []byte) {
+		if err := n.SetSecrets(secret, previous); err != nil {
+			t.Fatal(err)
+		}
+	}
+	set(a, newSecret, oldSecret)
+	p := prepare(1, 3*gatheredMax)
+	a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p}})
+	b.holds(t, "the frame has come over the same connection", func() bool { return len(b.frames) == 1 && len(b.down) == 0 })
+	set(a, newSecret, nil)
+	a.holds(t, "the peer is disconnected", func() bool { return !a.Status(1).Connected && !a.Status(1).Accepted })
+	set(b, newSecret, nil)
+	a.await(t, 1)
+}
+
+// A virtual machine that is reverted with its memory keeps its boot number.
+func TestRevertedProcess(t *testing.T) {
+	a, b := mustNew(t, options(0, "a:1", "b:1")), mustNew(t, options(1, "a:1", "b:1"))
+	a.SetDisk(DiskID{1})
+	b.peers[0].seen.Boot = 100
+	b.peers[0].seen.NoteMark(DiskID{1}, 105)
+	for mark, want := range map[uint64]error{104: ErrOutdatedDisk, 105: nil, 106: nil} {
+		a.SetMark(mark)
+		if _, err, _ := shakeOver(t, a, b, Control, nil); !errors.Is(err, want) {
+			t.Errorf("with the mark %d: %v, want %v", mark, err, want)
+		}
+	}
+}
+
+func TestStartingNodeGivesNoAdviceToEmptyADisk(t *testing.T) {
+	starting := mustNew(t, options(0, "a:1"))
+	starting.SetDisk(DiskID{1})
+	_, s, why := starting.recognize(1, &introduction{clusterID: [16]byte{1}, disk: DiskID{2}, admitted: 9}, false, true)
+	if err := s.because(why); !errors.Is(err, ErrUnknownDisk) || bytes.Contains([]byte(err.Error()), []byte("empty")) {
+		t.Errorf("got %v", err)
+	}
+}
