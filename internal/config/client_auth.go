@@ -52,4 +52,7 @@ func (v *validation) clientAuth(c *Config) {
 			v.add(mode, l.Mode, "want none, or "+l.section+".enabled = true")
 		}
 	}
+	if c.Kafka.AllowPlaintext && c.Kafka.TLS.Clients.Mode == ClientAuthRequired {
+		v.add("kafka.tls.allow_plaintext", "true", "want false, or kafka.tls.client_auth = optional, because a client without TLS has no certificate")
+	}
 }

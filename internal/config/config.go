@@ -12,6 +12,7 @@ type Config struct {
 	ShutdownTimeout time.Duration // how long a graceful shutdown may take before it is aborted
 	CPUs            int           // that the process may use, or 0; only galgo server sets it
 	Fresh           bool          // remove the data directory before the start; only a flag sets it
+	NewCluster      bool          // an empty node may found a cluster; only a flag sets it
 	Replace         bool          // start with an empty directory to replace a lost disk; only a flag sets it
 	Root            Root
 	Admin           Admin
@@ -259,6 +260,7 @@ type Cluster struct {
 	Nodes             []Node
 	// PeerAddress and NodeName describe this node instead of Nodes. Load makes them the only entry.
 	PeerAddress, NodeName string
+	Host                  string // Load derives the addresses from it that are not set
 	Zone                  string
 	AwaitRecovery         bool     // the node starts no group before galgo cluster recover has run
 	Join                  []string // the addresses of the nodes that an empty data directory asks to admit it
@@ -267,6 +269,8 @@ type Cluster struct {
 	TransferRate ByteSize
 	Rebalance    ClusterRebalance
 	Auth         ClusterAuth
+	SecretFile   string // has the secrets instead of Auth; see ReadSecretFile
+	Plaintext    bool   // no encryption between two nodes that both have it
 	TLS          ClusterTLS
 }
 
@@ -303,6 +307,7 @@ type ClusterAuth struct {
 type ClusterTLS struct {
 	Enabled                   bool
 	SelfSigned                bool
+	AllowUnverified           bool // the certificates of other nodes are not checked
 	CertFile, KeyFile, CAFile string
 }
 

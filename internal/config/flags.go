@@ -21,6 +21,8 @@ const (
 	flagFresh       = "fresh"
 	flagReplace     = "replace"
 	flagJoin        = "join"
+	flagHost        = "host"
+	flagNewCluster  = "new-cluster"
 	flagZone        = "zone"
 	flagRecovery    = "await-recovery"
 	flagDefaultRoot = "with-default-root-credentials"
@@ -35,6 +37,8 @@ func ServerFlags() []Flag {
 		{Name: flagConfig, Usage: "configuration file; must exist (default " + DefaultPath + ", if there is one)"},
 		{Name: flagFresh, Short: "f", Switch: true, Usage: "remove the data directory before the start"},
 		{Name: flagReplace, Switch: true, Usage: "replace a lost disk: start with an empty data directory and recover from the other nodes"},
+		{Name: flagHost, Usage: "IP address or host name at which others reach this node; opens all listeners to the network"},
+		{Name: flagNewCluster, Switch: true, Usage: "with --host and a shared secret: found a cluster, if the data directory is empty; for the first start only"},
 		{Name: flagJoin, Usage: "host:port[,...]: join the cluster of these nodes, if the data directory is empty"},
 		{Name: flagZone, Usage: "failure domain of this node, such as a rack"},
 		{Name: flagRecovery, Switch: true, Usage: "after a lost majority: serve nothing until galgo cluster recover has run"},
@@ -78,7 +82,9 @@ func (l *loader) applyFlag(name, text string) {
 			l.cfg.Root = Root{defaultRoot, defaultRoot}
 			l.sources.of["root.username"], l.sources.of["root.password"] = source, source
 		}
-	case flagJoin, flagZone:
+	case flagNewCluster:
+		l.setSwitch(&l.cfg.NewCluster, name, text)
+	case flagHost, flagJoin, flagZone:
 		l.setKeyText(byName["cluster."+name], text, source)
 	case flagRecovery:
 		l.setKeyText(byName[awaitRecoverySetting], text, source)

@@ -84,7 +84,7 @@ func (v *validation) joining(c *Cluster) {
 	case !c.Enabled && c.PeerAddress != "" && len(c.Nodes) > 0:
 		v.add(joinSetting, valueText(&c.Join), "want no entry of this node in cluster.nodes, for which cluster.peer_address stands; or set cluster.enabled")
 	case !c.Enabled:
-		v.add(joinSetting, valueText(&c.Join), "want cluster.peer_address too, at which the other nodes dial this one, and cluster.auth.shared_secret")
+		v.add(joinSetting, valueText(&c.Join), "want --host or cluster.peer_address too, at which the other nodes dial this one, and cluster.auth.shared_secret")
 	case !c.Auth.Enabled:
 		v.add(joinSetting, valueText(&c.Join), "want cluster.auth.enabled too, because a cluster admits only nodes that know its secret")
 	}

@@ -17,6 +17,7 @@ type Kafka struct {
 	Partitions        int           // default partition count of a new topic
 	Retention         time.Duration // of a new topic without retention.ms; 0: for ever
 	TLS               TLS
+	AllowPlaintext    bool // beside TLS
 }
 
 var kafkaKeys = []key{
@@ -40,6 +41,8 @@ var kafkaKeys = []key{
 		help: "retention.ms of a topic that a Kafka client creates without one, or whose retention.ms it deletes; Kafka's own default is 7d. 0s: such topics keep all messages"},
 	{name: "kafka.tls.enabled", def: "false", at: func(c *Config) any { return &c.Kafka.TLS.Enabled },
 		help: "serve TLS only, on the same port"},
+	{name: "kafka.tls.allow_plaintext", def: "false", at: func(c *Config) any { return &c.Kafka.AllowPlaintext },
+		help: "with kafka.tls.enabled, also serve clients without TLS on that port, so that they can change one by one"},
 	{name: "kafka.tls.self_signed", def: "true", at: func(c *Config) any { return &c.Kafka.TLS.SelfSigned },
 		help: "generate a certificate for localhost at each start if cert_file is empty or does not exist; for development"},
 	{name: "kafka.tls.cert_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.CertFile },

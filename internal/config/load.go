@@ -83,6 +83,7 @@ func applyLayers(in LoadInput) *loader {
 	l.applyFile(l.choosePath(in, env))
 	l.applyEnvironment(env)
 	l.applyFlags(in)
+	l.spreadHost()
 	l.ownEntry(in.Hostname)
 	l.replicaByHostname(in.Hostname)
 	return l
@@ -236,6 +237,8 @@ func (l *loader) checkReplica() {
 	switch source := l.sources.Of(name); {
 	case l.cfg.Cluster.Enabled && source.Layer == LayerDefault:
 		l.fail(ErrInvalid, name, "", "", "set this node's entry in cluster.nodes, such as --replica-id 0, or give exactly one entry the host name of this machine")
+	case l.cfg.NewCluster && (l.cfg.Replace || len(l.cfg.Cluster.Join) > 0 || !l.cfg.Cluster.HasLinks()):
+		l.fail(ErrInvalid, "--"+flagNewCluster, "true", "", "want --host and a shared secret too, and neither --join nor --replace, which are for a cluster that exists")
 	case l.cfg.Replace && len(l.cfg.Cluster.Nodes) < 2 && len(l.cfg.Cluster.Join) == 0:
 		l.fail(ErrInvalid, "--replace", "true", "", "there are no other nodes to recover from; name them with --join, or restore a backup of the data directory instead")
 	}
@@ -248,12 +251,18 @@ func (l *loader) checkReach() {
 	if !c.Cluster.Enabled && c.TCP.Enabled && c.TCP.AdvertisedAddress == "" && unspecified(c.TCP.Address) {
 		l.warn("tcp.address ", c.TCP.Address, " listens on every interface, but 127.0.0.1 is advertised to clients; set tcp.advertised_address")
 	}
+	if c.Cluster.TLS.Enabled && c.Cluster.TLS.AllowUnverified {
+		l.warn("cluster.tls.allow_unverified is set, so only the secret authenticates other nodes; remove it once all have their certificates")
+	}
+	if c.Kafka.TLS.Enabled && c.Kafka.AllowPlaintext {
+		l.warn("kafka.tls.allow_plaintext is set, so Kafka clients may connect without TLS; remove it once all use TLS")
+	}
 	self, ok := c.Cluster.Self()
 	if !ok || IsLoopbackHost(self.IP) {
 		return
 	}
 	if IsLoopbackHost(hostOf(c.TCP.Address)) {
-		l.warn("tcp.address ", c.TCP.Address, " accepts local clients only, but the advertised address is ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090")
+		l.warn("tcp.address ", c.TCP.Address, " accepts local clients only, but the advertised address is ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090, or open all listeners with --host ", self.IP)
 	}
 	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled {
 		l.warn("cluster.auth.enabled is false: anyone who can reach ", self.PeerBind(), " can impersonate a node of the cluster; enable it and set cluster.auth.shared_secret")

@@ -290,7 +290,8 @@ const secretMin = 32
 
 // peerSecurity checks the settings that protect the connections between nodes.
 func (v *validation) peerSecurity(c *Cluster) {
-	if n := len(c.Auth.SharedSecret); c.Auth.Enabled && n < secretMin {
+	v.secretFile(c)
+	if n := len(c.Auth.SharedSecret); c.Auth.Enabled && c.SecretFile == "" && n < secretMin {
 		v.add("cluster.auth.shared_secret", mask(c.Auth.SharedSecret), fmt.Sprintf("want at least %d bytes, such as openssl rand -hex 32 prints", secretMin))
 	}
 	if n := len(c.Auth.PreviousSharedSecret); n > 0 && n < secretMin {
@@ -300,6 +301,8 @@ func (v *validation) peerSecurity(c *Cluster) {
 	case !t.Enabled:
 	case !c.Auth.Enabled:
 		v.add("cluster.tls.enabled", "true", "want cluster.auth.enabled too, which authenticates the peer")
+	case c.Plaintext:
+		v.add("cluster.plaintext", "true", "want either this or cluster.tls.enabled")
 	case !t.SelfSigned && t.CertFile == "":
 		v.add("cluster.tls.cert_file", "", "want a certificate, or cluster.tls.self_signed")
 	case !t.SelfSigned && t.KeyFile == "":
