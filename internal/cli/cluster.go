@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
 )
@@ -147,7 +148,11 @@ func queryMoves(ctx context.Context, c *client.Client, statuses []nodeStatus) (c
 	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && a.Level.Level >= int(schema.Level4) }) {
 		return client.MoveList{}, nil
 	}
-	return c.Admin().Moves(ctx)
+	moves, err := c.Admin().Moves(ctx)
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeFeatureUnavailable { // A single node moves nothing.
+		return client.MoveList{}, nil
+	}
+	return moves, err
 }
 
 // clusterNodes returns the name and address of each node, and the options for connecting to them.

@@ -246,6 +246,9 @@ func (e nodeEditor) apply(o *NodeOp) []Change {
 	case o.Step == NodeUpdate && (o.Zone != old.Zone || !slices.Equal(o.Addresses, old.Addresses)):
 		n := *old
 		n.Zone, n.Addresses = o.Zone, o.Addresses
+		if e.nodes.IsSingle() && o.Name != "" { // Only a state from SingleLevel on has such a node.
+			n.Name = o.Name
+		}
 		e.nodes.putNode(n)
 	case o.Step == NodeSetState && o.State != old.State:
 		n := *old

@@ -16,6 +16,9 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 	if v.s.level < schema.Level4 {
 		return schema.ReplicaRules{Nodes: founders}
 	}
+	if v.IsSingle() { // Programs that were written for three nodes are tried on one, so it ignores their factors.
+		return schema.ReplicaRules{Nodes: 1}
+	}
 	active, staying := 0, v.Staying()
 	for n := range v.Nodes() {
 		if n.State == NodeActive {
@@ -32,7 +35,8 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 		n, _ := v.Node(id)
 		pair = pair && n.State == NodeActive
 	}
-	return schema.ReplicaRules{Placed: true, TwoFounders: pair, Floor: floor, Nodes: nodes}
+	five := v.s.level > schema.Level4 && min(nodes, v.s.assignments.founders.Len()) >= schema.TopicReplicasMax
+	return schema.ReplicaRules{Placed: true, TwoFounders: pair, FiveFounders: five, Floor: floor, Nodes: nodes}
 }
 
 // IsSpread reports whether any node lacks a partition.

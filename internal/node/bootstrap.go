@@ -21,9 +21,6 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	if n.cluster != nil {
 		return n.bootstrapCluster(ctx, settings)
 	}
-	if !n.engine.View().Bootstrapped() {
-		n.raiseLevel(ctx)
-	}
 	for {
 		// On a full disk the metadata WAL queues the first operation and refuses later ones, so
 		// they are retried.
@@ -39,6 +36,9 @@ func (n *Node) bootstrap(ctx context.Context) error {
 }
 
 func (n *Node) bootstrapSingle(ctx context.Context, settings metadata.Settings) error {
+	if err := storeSingle(ctx, n); err != nil {
+		return err
+	}
 	if !n.engine.View().Bootstrapped() {
 		return n.makeRoot(ctx, settings)
 	}
@@ -74,15 +74,24 @@ func (n *Node) configure(ctx context.Context, settings metadata.Settings) error 
 	return n.runOperation(ctx, schema.OperationConfigure, body)
 }
 
-// bootstrapCluster waits until the primary has created the root user. It does not wait for the
-// settings, so that a restarted node serves clients even while there is no primary.
+// bootstrapCluster waits until the primary has created the root user, and a former single node has stored its name. It
+// does not wait for the settings, so that a restarted node serves clients even while there is no primary.
 func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings) error {
 	again := time.NewTicker(bootstrapRetry)
 	defer again.Stop()
-	for !n.engine.View().Bootstrapped() || !n.cluster.hasMetadata() {
-		if n.leads() {
-			n.raiseLevel(ctx)
-			if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {
+	logged := time.Now()
+	for !n.engine.View().Bootstrapped() || n.engine.View().IsSingle() || !n.cluster.hasMetadata() {
+		switch {
+		case !n.leads():
+		case n.engine.View().IsSingle():
+			n.cluster.resize.Load().Announce(ctx)
+		case !n.engine.View().Bootstrapped():
+			if err := n.cluster.beginLevel(ctx); err != nil {
+				if time.Since(logged) >= 10*time.Second {
+					logged = time.Now()
+					n.log.Warn("a new cluster needs all its nodes once; waiting", "err", err)
+				}
+			} else if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {
 				return err
 			}
 		}

@@ -1,9 +1,7 @@
 package node
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -28,24 +26,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Run returns these errors when a cluster node refuses to start.
-var (
-	// ErrEmpty means that the data directory is empty, although the cluster is already running.
-	ErrEmpty = errors.New("node: the data directory is empty, but the cluster is already running")
-	// ErrNothingToReplace means that a node was started with --replace before the cluster was
-	// formed.
-	ErrNothingToReplace = errors.New("node: nothing to replace, because the cluster has not been formed yet")
-	// ErrBootRecordLost means that the replica has run before, but the file FORMAT or the file
-	// LIFE, which stores its boot number, is missing.
-	ErrBootRecordLost = errors.New("node: the data directory holds data but not both of FORMAT and LIFE")
-	// ErrOutdatedDisk means that the data directory is an old copy. See peer.ErrOutdatedDisk.
-	ErrOutdatedDisk = errors.New("node: the data directory is an outdated copy")
-	// ErrNewerBoot means that another node has seen a higher boot number from this replica.
-	ErrNewerBoot = errors.New("node: the cluster has seen a higher boot number from this replica")
-)
-
-// cluster is this node's membership in a cluster: its connections to the other nodes, the state
-// that they have reported, and the rules for joining. docs/decisions/0018 explains the rules.
+// cluster is this node's membership in a cluster: its connections to the other nodes, and the state
+// that they have reported.
 type cluster struct {
 	node      *Node
 	disk      disk.Disk
@@ -54,8 +36,9 @@ type cluster struct {
 	memberID  uint64 // See metadata.Node.FirstMemberID. It is 0 on a founder.
 	diskID    metadata.DiskID
 	admission peer.Admission // zero on a founder
-	denial    error          // of the request to admit a founder's new disk
+	denial    error          // of the request to be admitted
 	tls       *peer.TLS
+	secrets   atomic.Pointer[secrets] // nil before readSecrets
 	links     *peer.Links
 	table     peer.Table    // The last that the links got from the metadata.
 	published chan struct{} // Wakes followNodes.
@@ -63,7 +46,9 @@ type cluster struct {
 	running   sync.WaitGroup
 	invalid   invalidMessages
 	removal   sync.Once
-	revoking  chan struct{} // Wakes Node.handOver.
+	applied   chan struct{}  // Wakes keepMarking.
+	claims    chan peer.Node // Wakes yieldToClaims.
+	revoking  chan struct{}  // Wakes Node.handOver.
 
 	engine  atomic.Pointer[engine.Engine]
 	router  atomic.Pointer[router.Router]
@@ -78,7 +63,7 @@ type cluster struct {
 	reported [membership.NodesMax]bool // Which peers were last logged as connected.
 	bootSeen uint64                    // The highest boot number of this replica that a peer has seen.
 	boot     uint64                    // The boot number of this process, which rises with each start; 0 before it has joined.
-	wake     chan struct{}             // Wakes awaitOthers when the state of a peer changes.
+	wake     chan struct{}             // Wakes begin when the state of a peer changes.
 
 	writing sync.Mutex // held while the file LIFE is written
 	written superblock.Boot
@@ -94,6 +79,10 @@ func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Opt
 	c := &cluster{
 		node: n, disk: d, self: membership.NodeID(cfg.ReplicaID), founders: len(cfg.Nodes),
 		wake: make(chan struct{}, 1), revoking: make(chan struct{}, 1), published: make(chan struct{}, 1), resized: make(chan struct{}, 1),
+		applied: make(chan struct{}, 1), claims: make(chan peer.Node, 1),
+	}
+	if err := c.readSecrets(); err != nil {
+		return err
 	}
 	if c.tls, err = n.certificates.forPeers(cfg.TLS); err != nil {
 		return err
@@ -103,7 +92,7 @@ func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Opt
 	}
 	c.setIdentity(o)
 	links := c.linkOptions()
-	links.Self, links.Admit, links.Refused = c.self, c.admit, c.refused
+	links.Self, links.Admit, links.Refused, links.Claimed = c.self, c.admit, c.refused, c.claimed
 	if c.memberID > 0 {
 		links.JoinedAs = c.ownInfo().Name
 	}
@@ -126,11 +115,13 @@ func (c *cluster) Send(f membership.Frame) { c.links.Send(f) }
 // recordTimeout is how long the end of a reassignment waits for the last of the new members.
 const recordTimeout = 5 * time.Minute
 
-// setOptions sets the engine options that only a cluster node needs.
+// setOptions sets the engine options in which a cluster node differs from a single one.
 func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
+		o.Single, o.ChooseNodes = true, chooseOnlyNode
 		return
 	}
+	o.Observe = func(*vsr.Prepare) { notify(c.applied) }
 	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Boot, o.Timing = c.boot, timing(&c.node.cfg.Cluster.Timing)
@@ -172,230 +163,19 @@ func timing(t *config.ClusterTiming) vsr.Timing {
 	}
 }
 
-// begin connects to the other nodes and returns when this node may take part in consensus. Its boot
-// number is durable by then.
-func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
-	if c == nil {
-		return nil
-	}
-	var phase peer.Phase
-	var number, last uint64
-	err := c.node.retryOnFullDisk(ctx, work, func() (err error) { phase, number, last, err = c.readPhase(o); return err })
-	if err != nil {
-		return err
-	}
-	if phase == peer.Joined {
-		err = c.node.retryOnFullDisk(ctx, work, func() error { return c.takePart(number, last) })
-	} else {
-		c.links.SetState(number, last, phase)
-	}
-	if err != nil {
-		return err
-	}
-	if err := c.listen(work); err != nil || phase == peer.Joined {
-		return err
-	}
-	if err := c.node.retryOnFullDisk(ctx, work, func() error { return c.awaitOthers(ctx, phase, number, o) }); err != nil {
-		return err
-	}
-	number = max(number, c.highestBootSeen()+1)
-	return c.node.retryOnFullDisk(ctx, work, func() error { return c.takePart(number, number-1) })
-}
-
 func (c *cluster) listen(work context.Context) error {
 	self, _ := c.node.cfg.Cluster.Self()
 	listener, err := c.node.listenStream(self.PeerBind())
 	if err != nil {
 		return fmt.Errorf("cluster.nodes: ip and ports.tcp_replica of %s: %w; is another server running?", self.Name, err)
 	}
+	c.running.Go(func() { c.followSecrets(work) })
 	c.running.Go(func() {
 		if err := c.links.Run(work, listener); err != nil {
 			c.node.fail(err)
 		}
 	})
 	return nil
-}
-
-// readPhase reads from the disk how far this replica has got in forming the cluster, and chooses
-// its new boot number.
-func (c *cluster) readPhase(o engine.Options) (phase peer.Phase, number, last uint64, err error) {
-	_, err = superblock.ReadIdentity(c.disk)
-	formatted := err == nil
-	if err != nil && !errors.Is(err, superblock.ErrIdentityAbsent) {
-		return 0, 0, 0, err
-	}
-	if formatted {
-		if err := c.format(o); err != nil { // checks that the disk belongs to this replica
-			return 0, 0, 0, err
-		}
-	}
-	l, booted, err := superblock.ReadBoot(c.disk)
-	if err != nil {
-		return 0, 0, 0, err
-	}
-	if l.Outdated {
-		return 0, 0, 0, fmt.Errorf("%w: %w", ErrOutdatedDisk, peer.ErrOutdatedDisk)
-	}
-	number = max(o.Clock.Now(), l.Number+1)
-	if formatted && (booted || c.founders == 1 && c.memberID == 0) { // A single node has stored no boot number.
-		return peer.Joined, number, l.Number, nil
-	}
-	untouched, err := engine.Untouched(c.disk, o)
-	switch {
-	case err != nil:
-		return 0, 0, 0, err
-	case booted || !untouched && formatted:
-		return 0, 0, 0, fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
-	case c.memberID > 0: // An admitted disk waits for nobody. Peers may know the boots of a former disk with its node id.
-		return peer.Joined, number, number - 1, c.format(o)
-	case formatted:
-		return peer.Formatted, number, 0, nil
-	}
-	return peer.Empty, number, 0, nil
-}
-
-// format formats or checks the disk, and tells the links its id.
-func (c *cluster) format(o engine.Options) error {
-	if err := engine.Format(c.disk, o); err != nil {
-		return err
-	}
-	id, err := superblock.ReadIdentity(c.disk)
-	c.diskID = id.Node
-	c.links.SetDisk(id.Node)
-	return err
-}
-
-// awaitOthers waits until this node may take part in consensus. It relies only on what the other
-// nodes report while this process runs.
-func (c *cluster) awaitOthers(ctx context.Context, phase peer.Phase, number uint64, o engine.Options) error {
-	remind := time.NewTicker(10 * time.Second)
-	defer remind.Stop()
-	defer c.node.health.waitsFor("")
-	if c.founders == 1 && phase == peer.Empty {
-		if c.awaitFormerCluster(ctx); ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-	}
-	for {
-		c.node.health.waitsFor(fmt.Sprintf("the other nodes: %v; this one is %v", c.missing(), phase))
-		next, err := c.nextPhase(phase, o)
-		if err != nil || next == peer.Joined {
-			return err
-		}
-		if next != phase {
-			phase = next
-			c.links.SetState(number, 0, phase)
-			continue
-		}
-		select {
-		case <-c.wake:
-		case <-remind.C:
-			c.node.log.Info("waiting for the other nodes", "this node is", phase.String(), "for", c.missing())
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// awaitFormerCluster gives the nodes that have joined a single founder the time to dial it. Its configuration does not name
-// them, so without its volume it would otherwise found an empty cluster, and take the writes of their clients.
-func (c *cluster) awaitFormerCluster(ctx context.Context) {
-	c.node.log.Info("the data directory is empty; this node founds a cluster unless a running one dials it", "within", peer.RedialWithin)
-	c.node.health.waitsFor("the nodes of a cluster that it may have belonged to")
-	ctx, cancel := context.WithTimeout(ctx, peer.RedialWithin)
-	defer cancel()
-	for c.refusedFor() == nil && ctx.Err() == nil {
-		select {
-		case <-c.wake:
-		case <-ctx.Done():
-		}
-	}
-}
-
-func (c *cluster) refusedFor() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.refusal
-}
-
-// nextPhase decides from the other nodes' reports whether this node advances to the next phase.
-func (c *cluster) nextPhase(phase peer.Phase, o engine.Options) (peer.Phase, error) {
-	all, begun, formed := c.others()
-	switch refusal := c.refusedFor(); {
-	case refusal != nil && phase == peer.Empty && !c.node.cfg.Replace:
-		return phase, fmt.Errorf("%w: %w", ErrEmpty, refusal)
-	case refusal != nil:
-		return phase, cmp.Or(c.denial, refusal)
-	case phase == peer.Formatted && c.highestBootSeen() > 0:
-		return phase, c.failOutdatedDisk(c.highestBootSeen(), peer.ErrOutdatedDisk)
-	case phase == peer.Formatted && formed:
-		return peer.Joined, nil
-	case phase == peer.Formatted:
-	case c.node.cfg.Replace && begun != "":
-		o.Replace = true
-		return peer.Joined, c.format(o)
-	case c.node.cfg.Replace && all:
-		return phase, fmt.Errorf("%w; start without --replace", ErrNothingToReplace)
-	case c.node.cfg.Replace:
-	case begun != "":
-		return phase, fmt.Errorf("%w, as node %q says; if the disk of this replica is lost, start once with --replace, else attach its data directory", ErrEmpty, begun)
-	case all:
-		return peer.Formatted, c.format(o)
-	}
-	return phase, nil
-}
-
-// highestBootSeen is the highest boot number of this replica that a peer has seen, or 0. If a peer
-// has seen one and the disk stores no boot number, the disk is an old copy.
-func (c *cluster) highestBootSeen() uint64 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.bootSeen
-}
-
-// failOutdatedDisk marks the disk as an old copy, so that later starts refuse it too. It returns
-// the error with which the node stops.
-func (c *cluster) failOutdatedDisk(boot uint64, cause error) error {
-	return errors.Join(fmt.Errorf("%w: %w", ErrOutdatedDisk, cause), c.writeBoot(superblock.Boot{Number: boot, Outdated: true}))
-}
-
-// failNewerBoot persists the higher boot number that a peer has seen, so that the next start
-// chooses one above it. It returns the error with which the node stops.
-func (c *cluster) failNewerBoot(boot, own uint64) error {
-	err := fmt.Errorf("%w: the peer has seen boot number %d of this replica, and this process has %d; make sure that the replica does not run twice, and that the clock of this machine is right; then start it again", ErrNewerBoot, boot, own)
-	return errors.Join(err, c.writeBoot(superblock.Boot{Number: boot}))
-}
-
-// writeBoot makes a boot record durable. Several goroutines may call it at once, when peers report
-// boot numbers. The number never decreases, and a disk that is marked as an old copy stays marked.
-func (c *cluster) writeBoot(l superblock.Boot) error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	l = superblock.Boot{Number: max(l.Number, c.written.Number), Outdated: l.Outdated || c.written.Outdated}
-	if l == c.written {
-		return nil
-	}
-	if err := superblock.WriteBoot(c.disk, l); err != nil {
-		return err
-	}
-	c.written = l
-	return nil
-}
-
-// others summarizes the other nodes: whether all are connected, the name of one that is running,
-// and whether all have formatted their disks and reported the boot number that they know for this
-// node.
-func (c *cluster) others() (all bool, begun string, formed bool) {
-	all, formed = true, true
-	for i := range c.links.Peers().Nodes() {
-		s := c.links.Status(i)
-		all = all && s.Connected
-		formed = formed && s.Connected && s.Accepted && s.Phase >= peer.Formatted
-		if s.Connected && s.Phase == peer.Joined {
-			begun = c.links.Name(i)
-		}
-	}
-	return all, begun, formed
 }
 
 // missing names the nodes that this one waits for.
@@ -406,25 +186,6 @@ func (c *cluster) missing() (names []string) {
 		}
 	}
 	return names
-}
-
-// takePart persists the boot number, and then announces that this node is running. It fails if a
-// peer has reported a higher boot number meanwhile. NewerBootSeen handles later reports.
-func (c *cluster) takePart(number, last uint64) error {
-	if err := c.writeBoot(superblock.Boot{Number: number}); err != nil {
-		return err
-	}
-	c.mu.Lock()
-	known := c.bootSeen
-	if known < number {
-		c.boot = number
-	}
-	c.mu.Unlock()
-	if known >= number {
-		return c.failNewerBoot(known, number)
-	}
-	c.links.SetState(number, last, peer.Joined)
-	return nil
 }
 
 // wait returns when the links and all other background work of the cluster have ended.
@@ -526,23 +287,6 @@ func (c *cluster) setReported(replica membership.NodeID, there bool) bool {
 	changed := c.reported[replica] != there
 	c.reported[replica] = there
 	return changed
-}
-
-// NewerBootSeen implements peer.Handler. A running process cannot change its boot number, so the
-// node stops. The next start chooses a higher number, unless the disk is an old copy.
-func (c *cluster) NewerBootSeen(boot uint64, cause error) {
-	c.mu.Lock()
-	c.bootSeen = max(c.bootSeen, boot)
-	own := c.boot
-	c.mu.Unlock()
-	switch {
-	case own == 0:
-		c.wakeUp()
-	case errors.Is(cause, peer.ErrOutdatedDisk):
-		c.node.fail(c.failOutdatedDisk(own, cause))
-	case boot > own:
-		c.node.fail(c.failNewerBoot(boot, own))
-	}
 }
 
 func (c *cluster) wakeUp() { notify(c.wake) }

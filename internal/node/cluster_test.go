@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -11,10 +12,12 @@ import (
 	"time"
 
 	"galgo/internal/auth"
+	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/freeport"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/superblock"
 )
@@ -167,17 +170,16 @@ func TestClusterThatWasCutShortWhileItFormed(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := engine.Options{Config: c[0], Nodes: 3, Clock: wallClock{}, Random: randomUint64}
-	if next, err := n.cluster.nextPhase(peer.Empty, o); next != peer.Empty || err != nil {
-		t.Errorf("alone an empty node comes to be %v, %v", next, err)
-	}
-	if next, err := n.cluster.nextPhase(peer.Formatted, o); next != peer.Formatted || err != nil {
-		t.Errorf("alone a formatted node comes to be %v, %v", next, err)
+	for _, disk := range []formation.Disk{{}, {Formatted: true}} {
+		if next := formation.Next(disk, n.cluster.flags(), n.cluster.reports()); next.Action != formation.Wait {
+			t.Errorf("alone, a node that is %v takes the step %+v", disk.Phase(), next)
+		}
 	}
 	if err := engine.Format(d, o); err != nil {
 		t.Fatal(err)
 	}
-	if phase, _, _, err := n.cluster.readPhase(o); phase != peer.Formatted || err != nil {
-		t.Errorf("a disk that was formatted, and no more: %v, %v", phase, err)
+	if read, err := n.cluster.readOwnDisk(o); read != (formation.Disk{Formatted: true}) || err != nil {
+		t.Errorf("a disk that was formatted, and no more: %+v, %v", read, err)
 	}
 	a, b, e := begin(t, c[0], d), begin(t, c[1], empty()), begin(t, c[2], empty())
 	for _, p := range []*running{a, b, e} {
@@ -312,7 +314,7 @@ func TestLivesGrow(t *testing.T) {
 	for _, p := range all {
 		p.serves(t)
 	}
-	if l, _, err := superblock.ReadBoot(all[0].disk); l.Number != future+1 || err != nil {
+	if l, _, err := superblock.ReadBoot(all[0].disk); all[0].node.cluster.boot != future+1 || l.Number <= future || err != nil {
 		t.Errorf("life %d, %v", l.Number, err)
 	}
 }
@@ -359,4 +361,14 @@ func clusterOfThree(t *testing.T, n *Node) *cluster {
 		t.Fatal(err)
 	}
 	return &cluster{node: n, links: links}
+}
+
+// withFixedMembers gives the nodes the disks of a cluster that has begun below level 4.
+func (d *disaster) withFixedMembers() *disaster {
+	held := slices.Clone(d.cfg)
+	for i := range held {
+		held[i].Cluster.LevelMax = int(schema.Level3)
+	}
+	d.disks = together(d.T, held)
+	return d
 }

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/clock"
+	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/engine"
@@ -40,6 +41,9 @@ func (c *cluster) identify(ctx context.Context, o *engine.Options) error {
 	case err == nil && len(c.node.cfg.Cluster.Join) > 0:
 		c.node.log.Warn("the data directory belongs to a founder, so cluster.join serves only to find the nodes of its own cluster; a node joins another only with an empty one")
 	}
+	if err == nil && c.node.cfg.NewCluster {
+		c.node.log.Warn("the data directory is in use, so remove --new-cluster; with it, the node would found a second cluster if its volume were missing")
+	}
 	if err := c.repair(o); err != nil {
 		return err
 	}
@@ -52,22 +56,34 @@ func (c *cluster) identify(ctx context.Context, o *engine.Options) error {
 	return c.seekAdmission(ctx, file, o)
 }
 
-// seekAdmission handles a disk that is not formatted. It returns nil also if the disk is to take the way of a founder.
+// seekAdmission takes the steps of an unformatted disk that come before the links, because they decide its node id.
 func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Options) error {
-	cfg := &c.node.cfg
-	addresses, replacesFounder := cfg.Cluster.Join, len(cfg.Cluster.Join) == 0 && cfg.Replace && cfg.Cluster.Auth.Enabled
-	for _, n := range cfg.Cluster.Nodes {
-		if replacesFounder && n.ReplicaID != cfg.Cluster.ReplicaID {
-			addresses = append(addresses, n.PeerAddress())
+	d, err := c.readDisk(*o)
+	d.Asked = file.disk != peer.DiskID{}
+	for err == nil && c.memberID == 0 {
+		switch a := formation.Next(d, c.flags(), formation.Reports{Denied: c.denial != nil}).Action; {
+		case a == formation.Ask:
+			err = c.ask(ctx, file)
+		case a == formation.RefuseUnfinished, a == formation.RefuseNotAdmitted:
+			return c.refuse(a, d)
+		case c.denial != nil:
+			c.node.log.Info("the request to join was denied; trying to rejoin as an original member with a new disk, which works only below level 4", "reason", c.denial)
+			return removeJoinFile(c.disk)
+		default:
+			return nil
 		}
 	}
-	switch untouched, err := engine.Untouched(c.disk, *o); {
-	case err != nil || !untouched: // Formatting refuses it, and says why.
-		return err
-	case len(addresses) == 0 && file.disk != peer.DiskID{}:
-		return fmt.Errorf("%w; start with --join or --replace again, or empty it", ErrJoinUnfinished)
-	case len(addresses) == 0:
-		return nil
+	return err
+}
+
+// ask sets the admission or the denial.
+func (c *cluster) ask(ctx context.Context, file joinFile) error {
+	cfg := &c.node.cfg.Cluster
+	addresses := cfg.Join
+	for _, n := range cfg.Nodes {
+		if len(cfg.Join) == 0 && n.ReplicaID != cfg.ReplicaID {
+			addresses = append(addresses, n.PeerAddress())
+		}
 	}
 	if file.disk == (peer.DiskID{}) {
 		rand.Read(file.disk[:])
@@ -79,11 +95,9 @@ func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Op
 	var err error
 	file.Admission, err = c.askToJoin(ctx, addresses, file.disk)
 	switch {
-	case replacesFounder && errors.Is(err, peer.ErrDenied):
-		// Below level 4 the peers accept the disk as that of the founder. Otherwise they refuse it, and this is the reason.
-		c.node.log.Info("the request to join was denied; trying to rejoin as an original member with a new disk, which works only below level 4", "reason", err)
+	case errors.Is(err, peer.ErrDenied):
 		c.denial = err
-		return removeJoinFile(c.disk)
+		return nil
 	case err != nil:
 		return err
 	}
@@ -92,6 +106,9 @@ func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Op
 	}
 	c.become(file)
 	c.node.log.Info("the cluster has admitted this node", "replica", c.self)
+	if len(file.Members) == 2 {
+		c.node.log.Warn(resize.TwoNodes)
+	}
 	return nil
 }
 

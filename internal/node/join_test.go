@@ -52,7 +52,7 @@ func eventuallyNil(t *testing.T, try func() error) {
 	}
 }
 
-// upgraded starts a cluster of one at level 4.
+// upgraded starts a cluster of one at the newest level.
 func upgraded(t *testing.T, c config.Config) *cluster { return upgradedProcess(t, c).node.cluster }
 
 func upgradedProcess(t *testing.T, c config.Config) *running {
@@ -65,7 +65,6 @@ func upgradedProcess(t *testing.T, c config.Config) *running {
 	d, _ := p.ends(t)
 	p = begin(t, c, d)
 	p.serves(t)
-	eventuallyNil(t, func() error { return p.node.cluster.resize.Load().Upgrade(t.Context()) })
 	return p
 }
 

@@ -30,15 +30,19 @@ func (n *Node) listenKafka() error {
 	case err != nil:
 		return fmt.Errorf("kafka.address: %w; is another server running?", err)
 	}
+	listen := transport.ListenTCP
+	if secure != nil && n.cfg.Kafka.AllowPlaintext {
+		listen = transport.ListenEither
+	}
 	if external := n.cfg.Listen().KafkaExternal; external != "" {
 		second, err := n.listenStream(external)
 		if err != nil {
 			l.Close()
 			return fmt.Errorf("kafka.external_addresses: %w; is another server running?", err)
 		}
-		n.kafka, n.bound.KafkaExternal = append(n.kafka, transport.ListenTCP(second, secure)), second.Addr().String()
+		n.kafka, n.bound.KafkaExternal = append(n.kafka, listen(second, secure)), second.Addr().String()
 	}
-	n.kafka, n.bound.Kafka = append(n.kafka, transport.ListenTCP(l, secure)), l.Addr().String()
+	n.kafka, n.bound.Kafka = append(n.kafka, listen(l, secure)), l.Addr().String()
 	n.warnOfKafka(address)
 	return nil
 }

@@ -31,12 +31,16 @@ func allows(c *config.Cluster, level schema.Level) bool {
 	return c.LevelMax == 0 || c.LevelMax >= int(level)
 }
 
-// allowedLevel is the highest feature level to which this node lets the cluster raise itself. Any higher one takes a command.
-func (n *Node) allowedLevel() schema.Level {
-	if limit := n.cfg.Cluster.LevelMax; limit != 0 && limit < int(schema.LevelMax) {
-		return schema.Level(limit)
+// allowedLevel is the highest feature level to which this node lets the cluster raise itself. Once it has
+// served, any higher one takes a command.
+func (n *Node) allowedLevel() schema.Level { return min(highestLevel(&n.cfg.Cluster), schema.LevelMax) }
+
+// highestLevel is the highest feature level that this release and cluster.level_max allow.
+func highestLevel(c *config.Cluster) schema.Level {
+	if allows(c, schema.LevelKnown) {
+		return schema.LevelKnown
 	}
-	return schema.LevelMax
+	return schema.Level(c.LevelMax)
 }
 
 // checkLevel refuses a cluster.level_max below the cluster's feature level. The operator would
@@ -92,6 +96,18 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	if users := before.UsersWithDanglingPermissions(); before.Level() < schema.Level3 && len(users) > 0 {
 		n.log.Warn("removed permissions on streams and topics that do not exist: grant them again if they were meant for future ones", "users", users)
 	}
+}
+
+// beginLevel makes one attempt to give a new cluster the highest level that all its nodes allow. With a node of an
+// earlier release, the cluster begins as that release would.
+func (c *cluster) beginLevel(ctx context.Context) error {
+	c.node.raiseLevel(ctx)
+	for id := range c.links.Peers().Nodes() {
+		if v := c.links.Status(id).Version; v != 0 && v < peer.VersionEncrypted {
+			return nil
+		}
+	}
+	return c.resize.Load().Begin(ctx)
 }
 
 // levels combines the feature level stored in the metadata with the levels that the other nodes'

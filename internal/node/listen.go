@@ -60,6 +60,9 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 	if err := n.listenHTTP(); err != nil {
 		return all, err
 	}
+	if n.http != nil && n.cluster != nil && n.cfg.Cluster.SecretFile != "" {
+		n.http.server.FollowSecrets(func() [2]string { s := n.cluster.secrets.Load(); return [2]string{s.own, s.second} })
+	}
 	if err = n.listenKafka(); err != nil && n.bound.HTTP != "" {
 		n.http.listener.Close()
 	}

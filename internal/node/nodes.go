@@ -104,6 +104,8 @@ func (c *cluster) followNodes(work context.Context) {
 		return
 	}
 	c.running.Go(func() { c.detachRemoved(work) })
+	c.running.Go(func() { c.keepMarking(work) })
+	c.running.Go(func() { c.yieldToClaims(work) })
 	for _, address := range c.node.cfg.Cluster.Join {
 		c.running.Go(func() { c.discoverAt(work, address) })
 	}
@@ -122,7 +124,7 @@ func (c *cluster) updateTable() {
 	t := resize.TableOf(c.node.engine)
 	// A snapshot may cover both the admission and the removal of a node that has connected meanwhile.
 	hasStrangers := len(t.Members) > 0 && c.links.Peers().Len() >= len(t.Members)
-	if t.Applied >= c.admission.Applied && (hasStrangers || t.ClusterID != c.table.ClusterID || !slices.Equal(t.Members, c.table.Members)) {
+	if t.Applied >= c.admission.Applied && (hasStrangers || t.ClusterID != c.table.ClusterID || t.JoinVersion != c.table.JoinVersion || !slices.Equal(t.Members, c.table.Members)) {
 		c.table = t
 		c.links.SetTable(t)
 		notify(c.resized)
@@ -134,7 +136,7 @@ func (c *cluster) newResizer() *resize.Service {
 	n := c.node
 	o := resize.Options{
 		Self: c.ownInfo(), Engine: n.engine, Metadata: c.router.Load().Metadata, Call: c.links.Call, Responsive: c.monitor.Load().Responsive, Name: c.links.Name,
-		Limits: allocator.DefaultLimits(), Clock: clock.System{}, Log: n.log,
+		Level: highestLevel(&n.cfg.Cluster), Limits: allocator.DefaultLimits(), Clock: clock.System{}, Log: n.log,
 	}
 	o.Limits.Up = min(o.Limits.Up, cmp.Or(n.cfg.Cluster.Rebalance.Settled, o.Limits.Up))
 	o.Limits.Full = float64(n.cfg.Cluster.Rebalance.DiskPercentMax) / 100
@@ -146,6 +148,7 @@ func (c *cluster) newResizer() *resize.Service {
 	case !allows(&n.cfg.Cluster, schema.Level4):
 		o.Obstacle = fmt.Sprintf("its cluster.level_max is %d", n.cfg.Cluster.LevelMax)
 	case !n.cfg.Cluster.Auth.Enabled:
+		o.Level = n.allowedLevel()
 		o.Obstacle = "it lacks cluster.auth.enabled, without which no disk could be added or replaced"
 	}
 	return resize.New(o)
@@ -167,7 +170,10 @@ func (c *cluster) chooseNodes(v *metadata.View, topics []metadata.NewPartitions)
 // linkOptions are those that do not depend on the identity of the disk.
 func (c *cluster) linkOptions() peer.Options {
 	cfg := &c.node.cfg.Cluster
-	o := peer.Options{Cluster: engine.ClusterID(cfg.Name), ClusterName: cfg.Name, Nodes: make([]peer.Node, len(cfg.Nodes)), TLS: c.tls, Log: c.node.log}
+	o := peer.Options{Cluster: engine.ClusterID(cfg.Name), ClusterName: cfg.Name, Nodes: make([]peer.Node, len(cfg.Nodes)), TLS: c.tls, Plaintext: cfg.Plaintext, Log: c.node.log}
+	if c.tls != nil && cfg.TLS.AllowUnverified {
+		o.TLS = &peer.TLS{Certificate: c.tls.Certificate}
+	}
 	o.BulkChannels = max(c.node.cfg.System.Shards, c.node.cfg.CPUs/engine.CPUsPerShard) // The directory is not open yet.
 	for _, n := range cfg.Nodes {
 		o.Nodes[n.ReplicaID] = peer.Node{Name: n.Name, Address: n.PeerAddress()}
@@ -176,7 +182,8 @@ func (c *cluster) linkOptions() peer.Options {
 		o.Dial = func(ctx context.Context, address string) (net.Conn, error) { return network.Dial(ctx, "tcp", address) }
 	}
 	if cfg.Auth.Enabled {
-		o.Secret, o.Previous = []byte(cfg.Auth.SharedSecret), []byte(cfg.Auth.PreviousSharedSecret)
+		s := c.secrets.Load()
+		o.Secret, o.Previous = []byte(s.own), []byte(s.second)
 	}
 	return o
 }

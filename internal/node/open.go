@@ -14,7 +14,6 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/metadata"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/kafka"
@@ -90,8 +89,8 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 		e, err = engine.Open(d, o)
 		return err
 	})
-	if n.cluster == nil && errors.Is(err, metadata.ErrVersion) {
-		err = fmt.Errorf("%w; or, if galgo cluster upgrade has run, start it with its cluster settings", err)
+	if n.cluster == nil {
+		err = explainSingle(d, err)
 	}
 	if err != nil {
 		return n.inDirectory(cmp.Or(asRemoval(err), err))

@@ -43,7 +43,7 @@ func (c *cluster) awaitRecovery(ctx, work context.Context, o engine.Options) err
 	}
 	var s *recovery.Survivor
 	err = n.retryOnFullDisk(ctx, work, func() (err error) {
-		if _, _, _, err = c.readPhase(o); err != nil { // It refuses a directory that is another node's, or outdated.
+		if err = c.checkDisk(o); err != nil { // It refuses a directory that is another node's, or outdated.
 			return err
 		}
 		s, err = recovery.Open(c.disk, func() engine.Options {
@@ -95,7 +95,10 @@ func Recover(ctx context.Context, cfg config.Config, network Network, r recovery
 	n := &Node{cfg: cfg, network: network, log: slog.New(slog.DiscardHandler)}
 	n.certificates.log, n.certificates.metrics = n.log, new(metrics.Metrics)
 	c := &cluster{node: n}
-	var err error
+	err := c.readSecrets()
+	if err != nil {
+		return recovery.Report{}, err
+	}
 	if c.tls, err = n.certificates.forPeers(cfg.Cluster.TLS); err != nil {
 		return recovery.Report{}, err
 	}

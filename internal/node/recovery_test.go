@@ -192,7 +192,7 @@ const ofTwoSurvivors = ", s.t:0 forced n1 4, s.t:1 forced n0 0, s.late:0 forced 
 // twoOfFive leaves the founders n0 and n1 below level 4. n0 has missed two messages and a topic, and only the lost nodes have
 // the last message.
 func twoOfFive(t *testing.T) *disaster {
-	d := newDisaster(t, members(t, 5))
+	d := newDisaster(t, members(t, 5)).withFixedMembers()
 	d.start(0, 1, 2, 3, 4)
 	c := d.dial(4)
 	d.createTopic(c, 2)
@@ -624,7 +624,7 @@ func TestInterruptedRecovery(t *testing.T) {
 // Three of seven nodes survive. n1 has the best copies, and is the only one that commits the first plan.
 func TestRecoveryWithSeveralPlans(t *testing.T) {
 	t.Parallel()
-	d := newDisaster(t, members(t, 7))
+	d := newDisaster(t, members(t, 7)).withFixedMembers()
 	d.start(0, 1, 2, 3, 4, 5, 6)
 	c := d.dial(6)
 	d.createTopic(c, 1)

@@ -31,6 +31,9 @@ func TableOf(e *engine.Engine) peer.Table {
 	t := peer.Table{Applied: e.CommitOp()} // The view is read afterwards, so that it is not older.
 	v := e.View()
 	t.ClusterID = v.ClusterID()
+	if v.Level() > schema.Level4 {
+		t.JoinVersion = peer.VersionEncrypted
+	}
 	for n := range v.Nodes() {
 		t.Applied = max(t.Applied, n.AdmittedOp)
 		t.Members = append(t.Members, peer.Member{Node: peer.Node{Name: n.Name, Address: PeerAddress(&n.NodeInfo)}, ID: n.ID, Disk: n.Disk, Admitted: n.AdmittedOp})
@@ -77,6 +80,8 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	current, v := s.o.Engine.Current(), s.o.Engine.View()
 	former, known := v.NodeNamed(o.Name)
 	switch {
+	case v.IsSingle() || !v.Bootstrapped() && !o.Replace: // A new cluster waits for a founder that replaces its disk.
+		return peer.Admission{}, errors.New("it is starting")
 	case v.Level() < schema.Level4:
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
 	case !current:
@@ -97,8 +102,15 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, errors.New("it has not applied the admission yet")
 	}
 	s.o.Log.Info("admitted a node to the cluster", "node", n.Name, "replica", n.ID, "replaces a disk", known && former.Disk != o.Disk)
-	return peer.Admission{MemberID: n.FirstMemberID, Table: TableOf(s.o.Engine)}, nil
+	a := peer.Admission{MemberID: n.FirstMemberID, Table: TableOf(s.o.Engine)}
+	if len(a.Members) == 2 {
+		s.o.Log.Warn(TwoNodes)
+	}
+	return a, nil
 }
+
+// TwoNodes is the warning for a join that makes a cluster of two nodes.
+const TwoNodes = "with two nodes nothing is redundant: each partition has one replica, and the loss of either disk loses data; add a third node"
 
 // noticeTime lets the failure detector notice a node that has only just stopped.
 const noticeTime = 1500 * time.Millisecond

@@ -2,7 +2,6 @@ package resize
 
 import (
 	"context"
-	"strings"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -17,38 +16,6 @@ const groupsListed = 1000
 
 // codeRefused is the code of a request that the state of the cluster does not allow now.
 const codeRefused = metadata.CodeNodeInUse
-
-// Upgrade raises the cluster to schema.Level4, unless it has that level. It asks every node, because the op names their
-// disks, and because a disk that is still recovering by rule 23 could forget what its predecessor has promised.
-func (s *Service) Upgrade(ctx context.Context) error {
-	v := s.o.Engine.View()
-	if v.Level() >= schema.Level4 {
-		return nil
-	}
-	raise := metadata.RaiseLevel{Level: schema.Level4, ID: v.ClusterID()}
-	all, _ := s.o.Engine.Replicas().Nodes()
-	reports := s.collect(ctx)
-	var obstacles []string
-	for id := range all.Nodes() {
-		switch r := reports[id]; {
-		case r == nil:
-			obstacles = append(obstacles, s.o.Name(id)+": it does not respond, or runs an earlier release")
-		case r.Obstacle != "":
-			obstacles = append(obstacles, s.o.Name(id)+": "+r.Obstacle)
-		default:
-			raise.Founders = append(raise.Founders, r.Node)
-		}
-	}
-	if len(obstacles) > 0 {
-		return galgo.Errorf(codeRefused, "the cluster cannot be raised to level %d now; %s", schema.Level4, strings.Join(obstacles, "; "))
-	}
-	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	if err != nil && s.o.Engine.View().Level() < schema.Level4 {
-		return err
-	}
-	s.o.Log.Info("raised the level of the cluster: nodes can join and leave it", "from", v.Level(), "to", schema.Level4)
-	return nil
-}
 
 func named(v *metadata.View, name string) (*metadata.Node, error) {
 	n, ok := v.NodeNamed(name)

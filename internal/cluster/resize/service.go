@@ -37,6 +37,8 @@ const (
 // Options connect a service to its node. All are required unless they say otherwise.
 type Options struct {
 	Self metadata.NodeInfo
+	// Level is the highest that this node allows.
+	Level schema.Level
 	// Obstacle says why this node does not allow schema.Level4. It is empty if the node does.
 	Obstacle string
 	Engine   *engine.Engine
@@ -111,7 +113,7 @@ func (s *Service) Run(ctx context.Context) {
 		s.silences.update(v.Nodes(), s.responds, current, s.o.Clock.Now())
 		s.mu.Unlock()
 		if current {
-			s.announce(ctx, v)
+			s.Announce(ctx)
 			rested := s.o.Clock.Now().Sub(planned)
 			if s.leads() && (rested >= restIntervals*s.o.Interval || rested >= s.o.Interval && (unsettled || isChanging(v))) {
 				unsettled, planned = s.plan(ctx), s.o.Clock.Now()
@@ -145,9 +147,9 @@ func (s *Service) record(ctx context.Context) {
 	}
 }
 
-// announce stores the zone and the addresses of this node, if they have changed.
-func (s *Service) announce(ctx context.Context, v *metadata.View) {
-	self := s.o.Self
+// Announce stores the zone and the addresses of this node, if they have changed.
+func (s *Service) Announce(ctx context.Context) {
+	self, v := s.o.Self, s.o.Engine.View()
 	if n, ok := v.NodeWithDisk(self.Disk); ok && (n.Zone != self.Zone || !slices.Equal(n.Addresses, self.Addresses)) {
 		s.try(ctx, requestOf(metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}))
 	}

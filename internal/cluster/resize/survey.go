@@ -34,6 +34,8 @@ type report struct {
 	Node metadata.NodeInfo `json:"node"`
 	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
 	Obstacle string `json:"obstacle,omitempty"`
+	// Level is Options.Level. The release that introduced schema.Level4 reports none.
+	Level schema.Level `json:"level,omitempty"`
 	// Ready means that the node has the metadata up to the admission of its disk.
 	Ready        bool          `json:"ready"`
 	Uptime       time.Duration `json:"uptime_ns"`
@@ -83,7 +85,7 @@ func (s *Service) report(done func(*report)) {
 	e := s.o.Engine
 	v, loops := e.View(), len(e.Drivers())
 	_, named := v.NodeWithDisk(s.o.Self.Disk)
-	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Ready: named || v.Level() < schema.Level4 && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
+	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Level: s.o.Level, Ready: named || v.Level() < schema.Level4 && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
 	var mu sync.Mutex
 	left, trusted, exists := loops, 0, map[uint64]bool{}
 	visit := func(st replica.Status) {

@@ -81,6 +81,9 @@ type ReplicaRules struct {
 	Placed bool
 	// TwoFounders is set while they are the whole cluster at Level4. They keep every partition on both nodes, as they did before.
 	TwoFounders bool
+	// FiveFounders is set while a cluster that was founded to survive two failures has the nodes for that. A new topic
+	// that asks for no number then gets five replicas.
+	FiveFounders bool
 	// Floor is cluster.min_replicas, or 0 for auto. It is applied when a topic asks for a number, so a later change of the
 	// setting lowers no topic.
 	Floor int
@@ -108,6 +111,8 @@ func (r ReplicaRules) Complete(o TopicOptions) (TopicOptions, error) {
 		return o, refuseReplicas("a replication factor of %d means %d replicas, and the cluster has %d active nodes", factor, factor|1, r.Nodes)
 	case factor > r.Nodes:
 		return o, refuseReplicas("a replication factor of %d is above the number of nodes, %d", factor, r.Nodes)
+	case r.FiveFounders && !o.Explicit(galgo.OptionReplicas) && (factor == 0 || factor == 1 && r.Floor == 0):
+		o = o.WithReplicas(TopicReplicasMax)
 	case !r.Placed || r.TwoFounders || r.Floor == 0 || o.Explicit(galgo.OptionReplicas):
 	case r.Floor > r.Nodes:
 		return o, refuseReplicas("cluster.min_replicas is %d, and the cluster has %d active nodes", r.Floor, r.Nodes)

@@ -34,6 +34,8 @@ type tokens struct {
 	// configured secret, whose nodes derive a key for each user from the replicated metadata. That is the last resort,
 	// because anyone who can read a data directory can then forge tokens.
 	keys [][]byte
+	// secrets, if set, takes the place of keys. See Server.FollowSecrets.
+	secrets func() [2]string
 
 	signedOut logouts
 }
@@ -87,6 +89,9 @@ func deriveKeys(secrets ...string) (keys [][]byte) {
 }
 
 func (r *Request) keysOf(user uint32) [][]byte {
+	if secrets := r.Server.tokens.followedSecrets(); secrets[0] != "" {
+		return deriveKeys(secrets[:]...)
+	}
 	if keys := r.Server.tokens.keys; len(keys) > 0 {
 		return keys
 	}
@@ -106,6 +111,7 @@ type claims struct {
 
 	text     string
 	verified authn.Claims
+	secrets  [2]string // with which it was verified
 }
 
 func (r *Request) sign(login *authn.Claims) (Login, error) {
@@ -187,13 +193,14 @@ func (r *Request) signedClaims(text string) (*claims, error) {
 	if !ok {
 		cache = new(atomic.Pointer[claims])
 	}
+	secrets := r.Server.tokens.followedSecrets()
 	// A proxy sends the requests of several users over one connection, so the comparison must take
 	// constant time.
-	if c := cache.Load(); c != nil && subtle.ConstantTimeCompare([]byte(c.text), []byte(text)) == 1 {
+	if c := cache.Load(); c != nil && c.secrets == secrets && subtle.ConstantTimeCompare([]byte(c.text), []byte(text)) == 1 {
 		return c, nil
 	}
 	own := r.Server.tokens.algorithm
-	c := &claims{text: text}
+	c := &claims{text: text, secrets: secrets}
 	token, err := jwt.ParseSigned(text, append(slices.Clip(issuer.Algorithms), own))
 	if err != nil || token.UnsafeClaimsWithoutVerification(c) != nil {
 		return nil, invalidToken("is not a JWT with an accepted algorithm")

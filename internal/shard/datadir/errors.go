@@ -8,6 +8,8 @@ var (
 	// ErrFormatLost means that the directory holds data, but no FORMAT file that identifies its
 	// node.
 	ErrFormatLost = errors.New("the data directory holds data but no FORMAT file")
+	// ErrNeedsLinks means that the directory of a cluster's node was started as a single node.
+	ErrNeedsLinks = errors.New("the data directory belongs to a cluster, and the settings describe a single node")
 	// ErrSuperblockLost means that the directory is formatted, but its superblock is empty.
 	ErrSuperblockLost = errors.New("the superblock is empty in a formatted data directory")
 	// ErrLogLost means that the directory is formatted, but one of its logs has no files.

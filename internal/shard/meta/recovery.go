@@ -174,6 +174,9 @@ func (m *Shard) replay(base position, state superblock.State, promised *vsr.Memb
 	if err != nil {
 		return r, err
 	}
+	if m.cfg.Single && m.View().NeedsLinks() {
+		return r, datadir.ErrNeedsLinks
+	}
 	if level := m.View().Level(); !m.cfg.supports(level) {
 		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", metadata.ErrVersion, level, schema.LevelMax)
 	}

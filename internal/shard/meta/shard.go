@@ -58,6 +58,8 @@ type Config struct {
 	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelMax.
 	ChooseNodes metadata.ChooseNodes
 	MinReplicas int // see schema.ReplicaRules.Floor
+	// Single says that the node is going to serve without links, which the metadata of a cluster does not allow.
+	Single bool
 	// HandOvers lists the revoked partitions that may now pass to their new owners. It may be nil.
 	HandOvers func(v *metadata.View, now uint64) []metadata.Completion
 	// AbsenceTicks is the silence after which the sessions of a node's connections are detached.

@@ -10,6 +10,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
@@ -42,7 +43,7 @@ func TestRoutesForNodes(t *testing.T) {
 	for end := time.Now().Add(time.Minute); n.Do("POST /v1/cluster/upgrade", "").Status != 204 && time.Now().Before(end); {
 		time.Sleep(20 * time.Millisecond)
 	}
-	conforms(t, n, n.Do("GET /v1/nodes", "").Want(200, `"level":4`, `"name":"node-2"`), "Nodes")
+	conforms(t, n, n.Do("GET /v1/nodes", "").Want(200, fmt.Sprint(`"level":`, schema.LevelKnown), `"name":"node-2"`), "Nodes")
 	conforms(t, n, eventually(n, "GET /v1/nodes/node-2/can-stop", `"can_stop":true`), "StopCheck")
 	conforms(t, n, n.Do("POST /v1/cluster/balance", `{"paused":true}`).Want(200, `"paused":true`), "Balance")
 

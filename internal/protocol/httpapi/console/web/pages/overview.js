@@ -58,7 +58,8 @@ function Health({ can, query }) {
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
-  const [listed, moves] = [useFromLevel4(listNodes, cluster?.level), useFromLevel4(listMoves, cluster?.level)];
+  const level = cluster?.nodes.length === 1 ? 0 : cluster?.level; // A single node refuses these requests at any level.
+  const [listed, moves] = [useFromLevel4(listNodes, level), useFromLevel4(listMoves, level)];
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}

@@ -1,0 +1,31 @@
+package metadata
+
+import (
+	"slices"
+
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+)
+
+// SingleLevel is the lowest level at which the metadata may store a single node, which has no links to others.
+const SingleLevel = schema.LevelUniqueOffsets
+
+// noLinks is the only address of a single node.
+var noLinks = Address{Listener: "none"}
+
+// SingleNode is what the metadata stores about a node without links. It gets its real name with its first addresses.
+func SingleNode(disk DiskID) NodeInfo {
+	return NodeInfo{Name: "single", Disk: disk, Addresses: []Address{noLinks}}
+}
+
+// IsSingle reports whether the only node is a SingleNode.
+func (nt *nodeTable) IsSingle() bool {
+	n, ok := nt.Node(0)
+	return ok && cow.Len(nt.byID) == 1 && slices.Contains(n.Addresses, noLinks)
+}
+
+// NeedsLinks reports whether the state belongs to a cluster, so that its node must not run as a single one.
+func (v *View) NeedsLinks() bool {
+	s := &v.s
+	return s.level >= schema.Level4 && (s.level < SingleLevel || cow.Len(s.nodes.byID)+cow.Len(s.nodes.removed) > 1)
+}

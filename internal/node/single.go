@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/superblock"
+)
+
+// storeSingle gives a new single node the newest level, so that it can grow without an upgrade. It also records that a
+// cluster of one runs without its links again.
+func storeSingle(ctx context.Context, n *Node) error {
+	isNew, self := !n.engine.View().Bootstrapped(), metadata.SingleNode(n.engine.Replicas().DiskID())
+	switch v := n.engine.View(); {
+	case v.IsSingle():
+	case v.Level() >= metadata.SingleLevel:
+		return n.runOperation(ctx, schema.OperationNode, metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}.Encode())
+	case isNew && highestLevel(&n.cfg.Cluster) >= metadata.SingleLevel:
+		raise := metadata.RaiseLevel{Level: highestLevel(&n.cfg.Cluster), Founders: []metadata.NodeInfo{self}}
+		rand.Read(raise.ID[:])
+		return n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode())
+	case isNew:
+		n.raiseLevel(ctx)
+	}
+	return nil
+}
+
+// chooseOnlyNode is the metadata.ChooseNodes of a single node.
+func chooseOnlyNode(_ *metadata.View, topics []metadata.NewPartitions) [][]membership.NodeID {
+	count := 0
+	for _, t := range topics {
+		count += t.Count
+	}
+	return slices.Repeat([][]membership.NodeID{{0}}, count)
+}
+
+// explainSingle names the missing settings if a single node could not open a disk because that belongs to a cluster.
+func explainSingle(d disk.Disk, err error) error {
+	if errors.Is(err, superblock.ErrIdentityForeign) {
+		if _, booted, _ := superblock.ReadBoot(d); booted {
+			err = fmt.Errorf("%w (%w)", datadir.ErrNeedsLinks, err)
+		}
+	}
+	if errors.Is(err, datadir.ErrNeedsLinks) {
+		return fmt.Errorf("%w; start it as before: with --host, cluster.peer_address or cluster.nodes, and with the shared secret and the cluster.name", err)
+	}
+	return err
+}
