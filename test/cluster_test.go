@@ -20,6 +20,11 @@ import (
 	"galgo/internal/testenv"
 )
 
+// fixedMembers keeps a new cluster at the level of one that has never had galgo cluster upgrade.
+const fixedMembers = "GALGO_CLUSTER_LEVEL_MAX=3"
+
+var newestLevel = fmt.Sprint("is at level ", schema.LevelKnown)
+
 // fleet is the servers of a cluster, by replica id.
 type fleet []*server
 
@@ -60,6 +65,19 @@ func (f fleet) start() {
 	for _, s := range f {
 		s.await()
 	}
+}
+
+// startWithFixedMembers starts a cluster that has begun below level 4, and may be upgraded.
+func (f fleet) startWithFixedMembers() {
+	for _, s := range f {
+		s.env = append(slices.Clip(s.env), fixedMembers)
+	}
+	f.start()
+	for _, s := range f {
+		s.kill()
+		s.env = s.env[:len(s.env)-1]
+	}
+	f.start()
 }
 
 // dial connects a client to one node first. The client knows the others too.
@@ -402,7 +420,7 @@ func TestStepDownUnderLoad(t *testing.T) {
 // data from the others, and its vote counts again.
 func TestLostDiskIsReplaced(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, 3)
+	f := newFleet(t, 3, fixedMembers)
 	f.start()
 	admin := f.dial(0)
 	stream, topic := createTopic(t, admin, 2)

@@ -41,6 +41,7 @@ func TestFirstHour(t *testing.T) {
 	for heading, words := range map[string][]string{
 		"Send and read":                  {"order-1", "order-3"},
 		"Move the group back by an hour": {"order-1", "order-2", "order-3", "order-4"},
+		"Add a fourth node":              {"galgo server --host 127.0.0.4 --join 127.0.0.1:9090,", "127.0.0.4:9090"},
 		"Kubernetes":                     {"statefulset.apps/galgo created"},
 	} {
 		t.Run(heading, func(t *testing.T) {

@@ -50,7 +50,7 @@ func TestRecoveryOfTheMetadata(t *testing.T) {
 	f := newFleet(t, 3, soonReady, anyDisk)
 	c := &elastic{t: t, nodes: f}
 	c.logOnFailure()
-	f.start()
+	f.startWithFixedMembers()
 	createTopic(t, f.dial(0), elasticPartitions)
 	l := f.producers(t)
 	l.awaitMore(300)
@@ -84,7 +84,6 @@ func TestRecoveryOfPartitions(t *testing.T) {
 	c := newElastic(t, 5)
 	f, ctx := c.nodes, context.Background()
 	c.link(0).start()
-	c.command(0, "cluster upgrade", 0, "level 4")
 	for i := 1; i < len(f); i++ {
 		startWith(c.link(i), "--join", c.peers[0])
 	}

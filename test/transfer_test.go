@@ -43,7 +43,7 @@ type busyCluster struct {
 const busyMessage = 1000 // bytes
 
 func newBusyCluster(t testing.TB, partitions uint32, env ...string) *busyCluster {
-	b := &busyCluster{fleet: newFleet(t, 3, env...), t: t, partitions: partitions}
+	b := &busyCluster{fleet: newFleet(t, 3, append(env[:len(env):len(env)], fixedMembers)...), t: t, partitions: partitions}
 	b.start()
 	b.admin = b.dial(0)
 	const most = 1000 // of one request

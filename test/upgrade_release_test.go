@@ -287,6 +287,8 @@ func TestRollingUpgradeWithinALevel(t *testing.T) {
 			r.roll(load, func(i int) { r.fleet[i].binary = earlierRelease }, func(i int) { r.useLevel3(fmt.Sprint("mixed", i), 0) })
 			r.useLevel3("before", 1)
 			r.awaitLevel(level, "before")
+			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(int) {})
+			r.eventually(0, "cluster upgrade", newestLevel)
 			load.end()
 			r.verify(load)
 			r.killAndVerify(t)

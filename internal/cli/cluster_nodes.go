@@ -10,19 +10,20 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/problem"
 )
 
 func nodeCommand() *command {
 	return &command{
 		use: "node", short: "The nodes of a cluster", connects: true,
-		long: "List, check and remove nodes. A node is added by starting it: galgo server --join ADDRESS.",
+		long: "List, check and remove nodes. A node is added by starting it, with the line that galgo node join-command prints.",
 		subs: []*command{{
 			use: "list", aliases: []string{"l"}, short: "List the nodes, and what they wait for", args: exactly(0), connects: true,
 			run: func(ctx context.Context, e *env, _ []string) error {
 				return e.with(ctx, func(ctx context.Context, c *client.Client) error { return listNodes(ctx, e, c) })
 			},
-		}, canStopCommand(), removeNodeCommand(), {
+		}, joinLineCommand(), canStopCommand(), removeNodeCommand(), {
 			use: "keep NAME", short: "Undo the removal of a node that is still draining", args: exactly(1), connects: true,
 			run: func(ctx context.Context, e *env, args []string) error {
 				return e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -121,18 +122,26 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 
 func upgradeClusterCommand() *command {
 	return &command{
-		use: "upgrade", short: "Raise the cluster to level 4, from which nodes can join and leave", args: exactly(0), connects: true,
-		long: `Raise the cluster to level 4. The metadata then stores the nodes, and the cluster places and moves
+		use: "upgrade", short: "Raise an older cluster to the newest level, at which nodes can join and leave", args: exactly(0), connects: true,
+		long: `Raise the cluster to the newest level that all nodes allow. A new cluster with a secret begins there.
+From level 4 on, the metadata stores the nodes, and the cluster places and moves
 the replicas: each partition gets three from three nodes on, and else one. Topics that have five
 or more keep five. All nodes must be up, have a shared secret, and not be recovering.
 The level is never lowered. Needs manage_servers.`,
 		run: func(ctx context.Context, e *env, _ []string) error {
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				err := c.Admin().UpgradeCluster(ctx)
-				if err == nil {
-					e.say("The cluster is at level 4. Add a node with: galgo server --join ADDRESS")
+				if err := c.Admin().UpgradeCluster(ctx); err != nil {
+					return err
 				}
-				return err
+				l, err := c.Level(ctx)
+				if err != nil {
+					return fmt.Errorf("the upgrade has succeeded, but its level cannot be read: %w", err)
+				}
+				e.say("The cluster is at level %d. galgo node join-command HOST prints the line that adds a node.", l.Level)
+				if l.Level < int(schema.LevelKnown) {
+					e.say("For level %d, all nodes need this release, and no lower cluster.level_max.", schema.LevelKnown)
+				}
+				return nil
 			})
 		},
 	}
@@ -195,7 +204,7 @@ func scaleCommand() *command {
 	return &command{
 		use: "scale NODES", short: "Prepare a StatefulSet for another number of pods", args: exactly(1), connects: true,
 		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It runs
-galgo cluster upgrade, removes the nodes whose number is NODES or more, and waits until they have
+galgo cluster upgrade if the members are fixed, removes the nodes whose number is NODES or more, and waits until they have
 left. If one cannot be removed, all stay. Running nodes with a lower number stop draining. It starts
 no node. The Helm chart runs it when the value nodes changes. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
@@ -231,10 +240,13 @@ no node. The Helm chart runs it when the value nodes changes. Needs manage_serve
 
 // removeSurplus begins the removal of the nodes whose names end in a number from nodes on, and returns them.
 func removeSurplus(ctx context.Context, a client.Admin, nodes int, fewerReplicas bool) (surplus []string, err error) {
-	if err := a.UpgradeCluster(ctx); err != nil {
+	list, err := a.Nodes(ctx)
+	if err == nil && int(list.Level) < int(schema.Level4) { // A raise that scaling does not need would prevent a downgrade.
+		err = a.UpgradeCluster(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
-	list, err := a.Nodes(ctx)
 	var begun []string
 	for _, n := range list.Nodes {
 		dash := strings.LastIndex(n.Name, "-")

@@ -109,7 +109,7 @@ func inspectDamaged(t *testing.T, dir string) {
 		{"superblock", "metadata/superblock.a", 30},
 		{"superblock", "FORMAT", 20},
 		{"wal", "metadata/wal/00000000000000000001.wal", 4096 + 260},
-		{"wal", "shards/0/wal/00000000000000000001.wal", 4096 + 300},
+		{"wal", "shards/0/wal/00000000000000000001.wal", 4096 + 24}, // The first record is short, and padding follows it.
 	}
 	for _, tc := range cases {
 		t.Run(tc.kind+" "+tc.file, func(t *testing.T) {

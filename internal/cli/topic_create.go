@@ -179,6 +179,8 @@ func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, st
 	if f.ifNotExists && exitOf(err) == ExitExists {
 		e.say("The topic exists already, and is not changed.")
 		d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name))
+	} else if err == nil {
+		warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(spec.Name), spec.Options)
 	}
 	if err != nil {
 		return explainOptions(err, spec.Options, checkForNewTopic(spec))
@@ -186,6 +188,20 @@ func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, st
 	name, err := fullNameOf(ctx, c, stream, d.Topic)
 	t := namedTopic{d.Topic, name}
 	return errors.Join(err, e.print(topicOf(t), topicTable(e.humanized(), t)))
+}
+
+// warnOfMoreReplicas is for a cluster with fixed members, which stores the option replicas for the time after its upgrade.
+func warnOfMoreReplicas(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, options []galgo.Header) {
+	for _, o := range options {
+		wanted, err := strconv.Atoi(string(o.Value.Data))
+		if err != nil || string(o.Key.Data) != galgo.OptionReplicas {
+			continue
+		}
+		if has, err := c.Admin().TopicReplicas(ctx, stream, topic); err == nil && has.Replicas > wanted {
+			e.say("warning: the topic has %d replicas, not %d, because every node of this cluster stores every partition. "+
+				"The option takes effect after galgo cluster upgrade, which needs a shared secret.", has.Replicas, wanted)
+		}
+	}
 }
 
 func topicUpdateCommand() *command {
@@ -218,7 +234,11 @@ func topicUpdateCommand() *command {
 					}
 					name = d.Name
 				}
-				return explainOptions(c.UpdateTopic(ctx, stream, topic, name, options...), options, schema.CheckTopicUpdate)
+				err := c.UpdateTopic(ctx, stream, topic, name, options...)
+				if err == nil {
+					warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(name), options)
+				}
+				return explainOptions(err, options, schema.CheckTopicUpdate)
 			})
 		},
 	}

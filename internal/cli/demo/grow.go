@@ -71,9 +71,6 @@ func await(ctx context.Context, check func() error) error {
 }
 
 func (d *demo) begin(ctx context.Context, a client.Admin) error {
-	if err := await(ctx, func() error { return a.UpgradeCluster(ctx) }); err != nil {
-		return err
-	}
 	if _, err := a.SetBalance(ctx, client.BalanceChange{RateLimit: new(uint64(growRate))}); err != nil {
 		return err
 	}
