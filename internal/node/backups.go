@@ -32,7 +32,7 @@ func newBackups(n *Node) (*backups, error) {
 	}
 	var peers backup.Cluster
 	if n.cluster != nil {
-		peers = backup.Cluster{Self: n.cluster.self, Replicas: membership.NodesMax, Call: n.cluster.links.Call, Responsive: n.cluster.monitor.Load().Responsive, Locator: &n.engine.Locator}
+		peers = backup.Cluster{Self: n.cluster.self, Replicas: membership.NodesMax, Call: n.cluster.links.Call, Responsive: n.cluster.services.Load().Monitor.Responsive, Locator: &n.engine.Locator}
 	}
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}

@@ -84,7 +84,7 @@ func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings)
 		switch {
 		case !n.leads():
 		case n.engine.View().IsSingle():
-			n.cluster.resize.Load().Announce(ctx)
+			n.cluster.services.Load().Resize.Announce(ctx)
 		case !n.engine.View().Bootstrapped():
 			if err := n.cluster.beginLevel(ctx); err != nil {
 				if time.Since(logged) >= 10*time.Second {

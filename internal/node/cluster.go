@@ -11,11 +11,11 @@ import (
 	"galgo/internal/backup"
 	"galgo/internal/broker"
 	"galgo/internal/clock"
+	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/cluster/remote"
-	"galgo/internal/cluster/resize"
 	"galgo/internal/cluster/router"
+	"galgo/internal/cluster/services"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
@@ -48,15 +48,12 @@ type cluster struct {
 	removal   sync.Once
 	applied   chan struct{}  // Wakes keepMarking.
 	claims    chan peer.Node // Wakes yieldToClaims.
-	revoking  chan struct{}  // Wakes Node.handOver.
+	revoking  chan struct{}  // Wakes services.Services.HandOver.
 
-	engine  atomic.Pointer[engine.Engine]
-	router  atomic.Pointer[router.Router]
-	remote  atomic.Pointer[remote.Service]
-	monitor atomic.Pointer[connectivity.Monitor]
-	broker  atomic.Pointer[broker.Broker]
-	holder  atomic.Pointer[backup.Holder]
-	resize  atomic.Pointer[resize.Service]
+	engine   atomic.Pointer[engine.Engine]
+	broker   atomic.Pointer[broker.Broker]
+	holder   atomic.Pointer[backup.Holder]
+	services atomic.Pointer[services.Services]
 
 	mu       sync.Mutex
 	refusal  error                     // Why a peer has refused the disk for good.
@@ -199,28 +196,27 @@ func (c *cluster) wait() {
 func (n *Node) beginStop() {
 	n.stopping.Store(true)
 	if n.cluster != nil {
-		n.cluster.router.Load().Stop()
-		n.cluster.remote.Load().Stop()
+		n.cluster.services.Load().Stop()
 	}
 }
 
 // connect routes the messages and requests of other nodes to the engine. It returns the backend for
 // the broker.
 func (c *cluster) connect(e *engine.Engine) *router.Router {
-	m := connectivity.New(connectivity.Options{
-		Self: c.self, Nodes: e.Replicas().Nodes, Timeout: c.node.cfg.Cluster.Timing.HeartbeatTimeout, Local: e.Replicas(), Peers: c.links, Clock: clock.System{}, Note: c.node.note,
+	cfg := &c.node.cfg.Cluster
+	s := services.New(services.Options{
+		Self: c.self, Engine: e, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64, Note: c.node.note, Timeout: cfg.Timing.HeartbeatTimeout,
+		Balancer: balancer.Options{Enabled: cfg.Rebalance.Enabled, MovesPerMinute: cfg.Rebalance.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Rebalance.Settled)},
+		Resize:   c.resizeOptions(),
 	})
-	reads := remote.New(remote.Options{Self: c.self, Local: &e.Locator, Peers: c.links, Connectivity: m, Clock: clock.System{}})
-	e.Locator.Connect(reads)
-	c.remote.Store(reads)
-	r := router.New(e, router.Options{Self: c.self, Peers: c.links, Connectivity: m, Clock: clock.System{}, Random: rand.Uint64, Remote: reads})
 	c.updateTable() // The engine must get no frame of a disk that its metadata has removed.
 	c.engine.Store(e)
-	c.router.Store(r)
-	c.monitor.Store(m)
-	c.resize.Store(c.newResizer())
-	return r
+	c.services.Store(s)
+	return s.Router
 }
+
+// isolated reports whether this node has no contact with a quorum. The engine must be open.
+func (c *cluster) isolated() bool { return c != nil && c.services.Load().Monitor.Isolated() }
 
 // Deliver implements peer.Handler.
 func (c *cluster) Deliver(m membership.Frame, done func()) {
@@ -233,26 +229,18 @@ func (c *cluster) Deliver(m membership.Frame, done func()) {
 
 // HandleCall implements peer.Handler.
 func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []byte, answer func([]byte)) {
-	if subject == router.SubjectReport {
+	switch s, holder := c.services.Load(), c.holder.Load(); {
+	case subject == router.SubjectReport:
 		c.serveReport(question, answer)
-	} else if subject == router.SubjectSurvey {
+	case subject == router.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
-	} else if subject == peer.SubjectProbe {
-		answer(c.handleProbe(from))
-	} else if h := c.holder.Load(); subject == backup.Subject && h != nil {
-		h.HandleCall(question, answer)
-	} else if s := c.resize.Load(); subject == resize.Subject && s != nil {
-		s.HandleCall(answer)
-	} else if s != nil && subject == resize.SubjectList {
-		s.HandleList(question, answer)
-	} else if subject == resize.SubjectElect && s != nil {
-		s.HandleElect(question)
-		answer(nil)
-	} else if r := c.remote.Load(); subject == remote.Subject && r != nil {
-		r.HandleCall(from, question, answer)
-	} else if r := c.router.Load(); r != nil {
-		r.HandleCall(from, subject, question, answer)
-	} else {
+	case subject == backup.Subject && holder != nil:
+		holder.HandleCall(question, answer)
+	case s != nil:
+		s.HandleCall(from, subject, question, answer)
+	case subject == peer.SubjectProbe:
+		answer(connectivity.Starting())
+	default:
 		answer(nil)
 	}
 }
@@ -270,11 +258,8 @@ func (c *cluster) LinkDown(replica membership.NodeID) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected && c.links.Peers().Has(replica) {
 		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.links.Name(replica))
 	}
-	if m := c.monitor.Load(); m != nil {
-		m.LinkDown(replica)
-	}
-	if e := c.engine.Load(); e != nil {
-		e.LinkDown(replica)
+	if s := c.services.Load(); s != nil {
+		s.LinkDown(replica)
 	}
 	c.wakeUp()
 }

@@ -154,8 +154,8 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 
 // admit implements peer.Options.Admit.
 func (c *cluster) admit(ctx context.Context, request []byte) (peer.Admission, error) {
-	if s := c.resize.Load(); s != nil && c.hasMetadata() {
-		return s.Admit(ctx, request)
+	if s := c.services.Load(); s != nil && c.hasMetadata() {
+		return s.Resize.Admit(ctx, request)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -86,7 +86,7 @@ func TestUpgradeNeedsAllNodes(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	eventuallyNil(t, func() error {
-		err := a.node.cluster.resize.Load().Upgrade(t.Context())
+		err := a.node.cluster.services.Load().Resize.Upgrade(t.Context())
 		if text := fmt.Sprint(err); !strings.Contains(text, "n1: its cluster.level_max is 3; n2: it does not respond") {
 			return errors.New(text)
 		}
@@ -126,9 +126,9 @@ func TestJoinedNode(t *testing.T) {
 	c[2].Cluster.Nodes[0].Name = "n1"
 	_, err := begin(t, c[2], empty()).ends(t)
 	wantRefusal(t, err, "use --replace if it is lost")
-	s := founder.resize.Load()
+	s := founder.services.Load().Resize
 	eventuallyNil(t, func() error {
-		if !founder.monitor.Load().Responsive(1) {
+		if !founder.services.Load().Monitor.Responsive(1) {
 			return errors.New("the founder does not hear the node")
 		}
 		return nil
@@ -166,7 +166,7 @@ func TestJoinedNode(t *testing.T) {
 func TestKeepUndoesARemoval(t *testing.T) {
 	c := strangers(t, 2)
 	founder := upgraded(t, c[0])
-	s := founder.resize.Load()
+	s := founder.services.Load().Resize
 	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}), "no node would remain")
 	begin(t, c[1], empty()).serves(t)
 	if err := s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}); err != nil || s.Nodes(t.Context()).Nodes[0].State != "draining" {
@@ -195,7 +195,7 @@ func TestOnlyReplicaIsNotReplaced(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
 	d.nodes[0] = upgradedProcess(t, d.cfg[0])
 	d.start(1)
-	s := d.nodes[0].node.cluster.resize.Load()
+	s := d.nodes[0].node.cluster.services.Load().Resize
 	eventuallyNil(t, func() error {
 		if n := s.Nodes(t.Context()).Nodes[1]; n.State != "active" || !n.Up {
 			return fmt.Errorf("%+v", n)
@@ -220,7 +220,7 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context()) })
 	d.must(d.dial(0).CreateStream(t.Context(), "s"))
 	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
 	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 1, Options: single}))
@@ -243,7 +243,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 	joiner.Cluster.Name, joiner.Cluster.Nodes[0].Name, joiner.Cluster.Join = cfg[0].Cluster.Name, "n2", []string{cfg[0].Cluster.Nodes[0].PeerAddress()}
 	d := newDisaster(t, append(cfg, joiner))
 	d.start(0, 1)
-	s := d.nodes[0].node.cluster.resize.Load()
+	s := d.nodes[0].node.cluster.services.Load().Resize
 	eventuallyNil(t, func() error { return s.Upgrade(t.Context()) })
 	c := d.dial(0)
 	d.createTopic(c, 2)
@@ -277,7 +277,7 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute
 	}
 	d.start(0) // Its log stays whole, so the learner gets no checkpoint, which would name the members.
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.resize.Load().Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context()) })
 	d.start(1)
 	d.must(d.dial(1).CreateStream(t.Context(), "s"))
 	d.kill(1)
@@ -313,11 +313,11 @@ func TestNewMemberDiesAsItEnters(t *testing.T) {
 
 	n := d.nodes[0].node
 	eventuallyNil(t, func() error {
-		return n.cluster.resize.Load().Remove(t.Context(), backend.NodeRemoval{Name: "n2", Dead: true, FewerReplicas: true})
+		return n.cluster.services.Load().Resize.Remove(t.Context(), backend.NodeRemoval{Name: "n2", Dead: true, FewerReplicas: true})
 	})
 	eventuallyNil(t, func() error {
 		if _, stays := n.engine.View().NodeNamed("n2"); stays {
-			return fmt.Errorf("the node stays: %+v", n.cluster.resize.Load().Moves(t.Context()))
+			return fmt.Errorf("the node stays: %+v", n.cluster.services.Load().Resize.Moves(t.Context()))
 		}
 		return nil
 	})

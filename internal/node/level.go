@@ -107,7 +107,7 @@ func (c *cluster) beginLevel(ctx context.Context) error {
 			return nil
 		}
 	}
-	return c.resize.Load().Begin(ctx)
+	return c.services.Load().Resize.Begin(ctx)
 }
 
 // levels combines the feature level stored in the metadata with the levels that the other nodes'

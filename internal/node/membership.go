@@ -67,8 +67,8 @@ func announced(view *metadata.View, id membership.NodeID) (zone, kafkaExternal s
 
 // catchingUp reports whether a node says that it is far behind.
 func (c *cluster) catchingUp(replica membership.NodeID) bool {
-	m := c.monitor.Load()
-	return m != nil && m.Lagging(replica)
+	s := c.services.Load()
+	return s != nil && s.Monitor.Lagging(replica)
 }
 
 // memberState returns the role and the status of a cluster node, as far as this node knows.
@@ -88,7 +88,7 @@ func (c *cluster) memberState(replica int) (backend.NodeRole, backend.NodeStatus
 		return role, backend.NodeUnreachable
 	case s.Phase != peer.Joined:
 		return role, backend.NodeStarting
-	case c.monitor.Load().Unreachable(membership.NodeID(replica)):
+	case c.services.Load().Monitor.Unreachable(membership.NodeID(replica)):
 		return role, backend.NodeUnreachable
 	}
 	return role, backend.NodeHealthy

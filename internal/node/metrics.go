@@ -55,7 +55,7 @@ func (n *Node) watchEngine(work context.Context) {
 	n.metrics.WatchProblems(n.problems.Load().forMetrics)
 	n.backups.addMetrics(n)
 	if n.cluster != nil {
-		n.metrics.WatchMoves(n.cluster.resize.Load().LastMoves)
+		n.metrics.WatchMoves(n.cluster.services.Load().Resize.LastMoves)
 	}
 	for i, l := range n.loops {
 		name := "metadata"

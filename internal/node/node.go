@@ -204,13 +204,15 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.broker.SetProblemFinder(n.problems.Load())
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
-	loops.Go(func() error { n.cluster.watch(work); return nil })
+	if c := n.cluster; c != nil {
+		loops.Go(func() error { c.services.Load().Watch(work); return nil })
+		loops.Go(func() error { c.services.Load().HandOver(work, c.revoking, n.members.NewScanner()); return nil })
+	}
 	loops.Go(func() error { n.cluster.followNodes(work); return nil })
 	loops.Go(func() error { n.scrub(work); return nil })
 	n.broker.SampleRates()
 	loops.Go(func() error { every(work, broker.RateInterval, n.broker.SampleRates); return nil })
 	loops.Go(func() error { n.broker.Transactions().Run(work); return nil })
-	loops.Go(func() error { n.handOver(work); return nil })
 	loops.Go(func() error { n.certificates.run(work); return nil })
 	return queues, loops
 }
@@ -254,7 +256,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })
 	if n.cluster != nil {
-		jobs.Go(func() { n.cluster.resize.Load().Run(ctx) })
+		jobs.Go(func() { n.cluster.services.Load().Resize.Run(ctx) })
 	}
 	jobs.Go(func() { n.watchBackupDisks(ctx) })
 	err = n.serveAll(ctx, listeners)

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
@@ -131,12 +130,10 @@ func (c *cluster) updateTable() {
 	}
 }
 
-// newResizer needs the router and the failure detector.
-func (c *cluster) newResizer() *resize.Service {
+func (c *cluster) resizeOptions() resize.Options {
 	n := c.node
 	o := resize.Options{
-		Self: c.ownInfo(), Engine: n.engine, Metadata: c.router.Load().Metadata, Call: c.links.Call, Responsive: c.monitor.Load().Responsive, Name: c.links.Name,
-		Level: highestLevel(&n.cfg.Cluster), Limits: allocator.DefaultLimits(), Clock: clock.System{}, Log: n.log,
+		Self: c.ownInfo(), Name: c.links.Name, Level: highestLevel(&n.cfg.Cluster), Limits: allocator.DefaultLimits(), Log: n.log,
 	}
 	o.Limits.Up = min(o.Limits.Up, cmp.Or(n.cfg.Cluster.Rebalance.Settled, o.Limits.Up))
 	o.Limits.Full = float64(n.cfg.Cluster.Rebalance.DiskPercentMax) / 100
@@ -151,7 +148,7 @@ func (c *cluster) newResizer() *resize.Service {
 		o.Level = n.allowedLevel()
 		o.Obstacle = "it lacks cluster.auth.enabled, without which no disk could be added or replaced"
 	}
-	return resize.New(o)
+	return o
 }
 
 // resizer returns nil for a single node.
@@ -159,12 +156,12 @@ func (c *cluster) resizer() backend.Resizer {
 	if c == nil {
 		return nil
 	}
-	return c.resize.Load()
+	return c.services.Load().Resize
 }
 
 // chooseNodes implements metadata.ChooseNodes. The event loops start only after the service exists.
 func (c *cluster) chooseNodes(v *metadata.View, topics []metadata.NewPartitions) [][]membership.NodeID {
-	return c.resize.Load().ChooseNodes(v, topics)
+	return c.services.Load().Resize.ChooseNodes(v, topics)
 }
 
 // linkOptions are those that do not depend on the identity of the disk.

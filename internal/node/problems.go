@@ -58,7 +58,7 @@ func (f *problemFinder) find(ctx context.Context, ask func() reports, survey boo
 	var surveying sync.WaitGroup
 	survey = survey && n.cluster != nil
 	if survey && n.engine.Current() { // Without the metadata, every replica would count as absent.
-		surveying.Go(func() { c.Replicas = n.cluster.resize.Load().SurveyReplicas(ctx) })
+		surveying.Go(func() { c.Replicas = n.cluster.services.Load().Resize.SurveyReplicas(ctx) })
 	}
 	c.Reports = ask()
 	surveying.Wait()

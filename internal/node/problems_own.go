@@ -72,7 +72,7 @@ func (f *problemFinder) examine() *problem.Report {
 	}
 	if len(m.Nodes) > 1 {
 		n.broker.CheckStrandedClients(&x.List, x.name)
-		if moves := n.cluster.resize.Load().LastMoves(); moves != nil && moves.Stalled > 0 {
+		if moves := n.cluster.services.Load().Resize.LastMoves(); moves != nil && moves.Stalled > 0 {
 			x.Add(problem.MovesStalled, "", "moves of replicas that make no progress: %d", moves.Stalled)
 		}
 	}

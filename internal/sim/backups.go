@@ -84,8 +84,8 @@ func (b *backups) start(n *node) {
 	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.holder, timers
 	o.Spend = n.engine.Replicas().Background().Spend
 	o.Log = slog.New(traceHandler{slog.DiscardHandler, n})
-	if n.monitor != nil {
-		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.monitor.Responsive, Locator: &n.engine.Locator}
+	if n.cluster != nil {
+		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, Locator: &n.engine.Locator}
 	}
 	n.tasks.Go(func() { backup.NewScheduler(o).Run(b.ctx) })
 	if b.restores != nil {

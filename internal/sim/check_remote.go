@@ -7,7 +7,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/cluster/remote"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -17,19 +16,11 @@ import (
 
 // remoteReads is what the checks know of the reads that the clients of one process make.
 type remoteReads struct {
-	service *remote.Service // Nil on a single node.
 	// shown is the highest op of each group that the process has returned to a client, by a read or a routed write.
 	shown map[vsr.GroupID]vsr.Op
 	lags  *groups.LagMeter
 	// current is set while the result of a read from another node is passed to its client.
 	current *backend.ReadResult
-}
-
-// startRemoteReads connects the engine of a node to the replicas of the others.
-func (n *node) startRemoteReads() {
-	n.remote.service = remote.New(remote.Options{Self: n.id, Local: checkedLocator{&n.engine.Locator, n}, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks})
-	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
-	n.engine.Locator.Connect(checkedRemote{n.remote.service, n})
 }
 
 // checkedLocator checks the reads that a node serves for another as it checks those of its own clients.

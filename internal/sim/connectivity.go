@@ -2,33 +2,46 @@ package sim
 
 import (
 	"context"
+	"math/rand/v2"
 
+	"galgo/internal/backend"
 	"galgo/internal/backup"
+	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/balancer"
-	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/cluster/remote"
-	"galgo/internal/cluster/resize"
+	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
+	"galgo/internal/vsr"
 )
 
-// startMonitor starts the failure detector and the balancer.
-func (n *node) startMonitor() {
-	w, replicas := n.w, n.engine.Replicas()
-	m := connectivity.New(connectivity.Options{
-		Self: n.id, Nodes: replicas.Nodes, Timeout: duration(w.plan.electionTimeout()), Local: releasedReplicas{replicas, n}, Peers: n.rpc, Clock: n.tasks,
-		Note: func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
+// startCluster connects the engine of a node to the others.
+func (n *node) startCluster(members *groups.Members, rng *rand.Rand) {
+	w, e, ctx := n.w, n.engine, context.Background()
+	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
+	s := services.New(services.Options{
+		Self: n.id, Engine: e, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64, Timeout: duration(w.plan.electionTimeout()),
+		Note:     func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
+		Balancer: balancer.Options{Nodes: w.plan.replicas, Enabled: true, Periods: w.plan.balancerPeriods()}, Resize: n.resizeOptions(),
+		Taps: services.Taps{
+			Replicas: releasedReplicas{e.Replicas(), n}, Locator: checkedLocator{&e.Locator, n}, Resizes: n.submitForResize,
+			Reads:    func(r backend.Remote) backend.Remote { return checkedRemote{r, n} },
+			Balances: func() bool { return !n.isReleased() },
+		},
 	})
-	b := balancer.New(balancer.Options{Nodes: w.plan.replicas, Local: replicas, Interval: m.Interval(), Enabled: true, Periods: w.plan.balancerPeriods()})
-	n.monitor = m
-	n.tasks.Go(func() {
-		m.Run(context.Background(), func(s connectivity.State) {
-			if !n.isReleased() {
-				b.Step(s)
-			}
-		})
-	})
+	n.cluster = s
+	n.tasks.Go(func() { s.Watch(ctx) })
+	n.tasks.Go(func() { s.HandOver(ctx, n.revoking, members.NewScanner()) })
+	if w.plan.grows {
+		n.tasks.Go(func() { s.Resize.Run(ctx) })
+	}
+}
+
+func (n *node) noteRevoking() {
+	select {
+	case n.revoking <- struct{}{}:
+	default:
+	}
 }
 
 // isReleased reports whether the node behaves as an earlier release; see failoverPlan.
@@ -55,12 +68,6 @@ func (p *plan) balancerPeriods() balancer.Periods {
 	return balancer.Periods{Healthy: 3 * timeout, Settled: 14 * timeout, Pass: timeout}
 }
 
-// linkDown reports to a running node that its connection to another broke.
-func (n *node) linkDown(replica membership.NodeID) {
-	n.monitor.LinkDown(replica)
-	n.engine.LinkDown(replica)
-}
-
 // Probe implements connectivity.Peers.
 func (r *rpc) Probe(to membership.NodeID, done func([]byte, error)) (cancel func()) {
 	w := r.from.w
@@ -80,21 +87,12 @@ func (r *rpc) Reset(membership.NodeID) {}
 
 // handleCall serves a request of another node.
 func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
-	if subject == peer.SubjectProbe && !n.isReleased() {
-		respond(n.monitor.HandleProbe(from))
-		return
-	}
-	if subject == backup.Subject {
+	switch {
+	case subject == peer.SubjectProbe && n.isReleased():
+		n.cluster.Router.HandleCall(from, subject, request, respond)
+	case subject == backup.Subject:
 		n.w.backups.faults.deliver(n, request, respond)
-		return
+	default:
+		n.cluster.HandleCall(from, subject, request, respond)
 	}
-	if subject == resize.Subject {
-		n.resize.HandleCall(respond)
-		return
-	}
-	if subject == remote.Subject {
-		n.remote.service.HandleCall(from, request, respond)
-		return
-	}
-	n.router.HandleCall(from, subject, request, respond)
 }

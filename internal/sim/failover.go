@@ -170,7 +170,7 @@ func (f *failover) killAndRestart(a, b *node, flaps bool) {
 func (f *failover) excuse() {
 	for _, n := range f.up() {
 		statuses := f.w.statuses(n)
-		degraded := n.monitor.Lagging(n.id) && slices.ContainsFunc(statuses, func(s replica.Status) bool { return s.Transferring })
+		degraded := n.cluster.Monitor.Lagging(n.id) && slices.ContainsFunc(statuses, func(s replica.Status) bool { return s.Transferring })
 		for _, s := range statuses {
 			elected := s.Status == vsr.StatusViewChange && f.w.primaryIn(s.Group, s.State.View) == n.id
 			if degraded || elected && s.Transferring {
@@ -304,7 +304,7 @@ func (f *failover) isolate(n *node, sends, receives bool) {
 	}
 	f.run(bound+f.timeout, check)
 	for _, other := range others {
-		if !other.monitor.Unreachable(n.id) || other.monitor.Isolated() {
+		if !other.cluster.Monitor.Unreachable(n.id) || other.cluster.Monitor.Isolated() {
 			w.fail("isolation", "%v is cut off, but %v takes it for reachable, or itself for isolated", n, other)
 		}
 	}

@@ -357,7 +357,7 @@ func (g *growth) reassign(step metadata.ReassignStep, entries []metadata.Reassig
 // submit sends a request to any node that runs. The next step repeats it if it has had no effect.
 func (g *growth) submit(op schema.Operation, body []byte) {
 	if up := slices.DeleteFunc(slices.Clone(g.w.nodes), func(n *node) bool { return n.engine == nil || n.paused }); len(up) > 0 {
-		pick(g.rng, up...).router.Metadata(metadata.Request{Operation: op, Body: body}, func(metadata.Response) {})
+		pick(g.rng, up...).cluster.Router.Metadata(metadata.Request{Operation: op, Body: body}, func(metadata.Response) {})
 	}
 }
 

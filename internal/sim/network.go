@@ -156,7 +156,7 @@ func (t *network) down(n *node) {
 		}
 		t.w.after(between(t.rng, 0, 50*millisecond), func() {
 			if other.engine != nil && !t.cut[[2]membership.NodeID{n.id, other.id}] {
-				other.linkDown(n.id)
+				other.cluster.LinkDown(n.id)
 			}
 		})
 	}
@@ -167,7 +167,7 @@ func (t *network) sever(from, to membership.NodeID) {
 	t.cut[[2]membership.NodeID{from, to}] = true
 	for _, pair := range [][2]membership.NodeID{{from, to}, {to, from}} {
 		if n := t.w.nodes[pair[0]]; n.engine != nil && oneIn(t.rng, 3) {
-			n.linkDown(pair[1])
+			n.cluster.LinkDown(pair[1])
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"time"
@@ -14,20 +13,20 @@ import (
 	"galgo/internal/storage/superblock"
 )
 
-// startResize runs the production service that ends reassignments and carries out the decisions of the allocator. Its
-// periods are as short as the other timeouts of a run.
-func (n *node) startResize() {
+// resizeOptions has periods that are as short as the other timeouts of a run.
+func (n *node) resizeOptions() resize.Options {
+	if !n.w.plan.grows {
+		return resize.Options{}
+	}
 	p, limits := &n.w.plan, allocator.DefaultLimits()
 	timeout := duration(p.electionTimeout())
 	limits.Up, limits.Down, limits.Stall, limits.Rest = timeout/2, 4*timeout, 4*timeout, 4*timeout
 	id, _ := superblock.ReadIdentity(n.disk.Clone()) // The clone has no injected faults.
-	s := resize.New(resize.Options{
-		Self: metadata.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)}, Engine: n.engine, Metadata: n.submitForResize,
-		Call: n.rpc.Call, Responsive: n.monitor.Responsive, Name: func(id membership.NodeID) string { return fmt.Sprint("n", id) },
-		Limits: limits, Interval: 250 * time.Millisecond, Clock: n.tasks, Log: slog.New(slog.DiscardHandler),
-	})
-	n.resize = s
-	n.tasks.Go(func() { s.Run(context.Background()) })
+	return resize.Options{
+		Self:   metadata.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)},
+		Name:   func(id membership.NodeID) string { return fmt.Sprint("n", id) },
+		Limits: limits, Interval: 250 * time.Millisecond, Log: slog.New(slog.DiscardHandler),
+	}
 }
 
 // submitForResize drops the moves of the allocator where the operator makes them, and once the final checks need fixed members.
@@ -41,7 +40,7 @@ func (n *node) submitForResize(req metadata.Request, done func(metadata.Response
 			n.w.cover.AllocatorOps++
 		}
 	}
-	n.router.Metadata(req, done)
+	n.cluster.Router.Metadata(req, done)
 }
 
 // chooser returns engine.Options.ChooseNodes.
@@ -52,7 +51,7 @@ func (n *node) chooser() metadata.ChooseNodes {
 	}
 	return func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
 		if n.w.plan.growth.allocates {
-			return n.resize.ChooseNodes(v, topics)
+			return n.cluster.Resize.ChooseNodes(v, topics)
 		}
 		for _, t := range topics {
 			for range t.Count {

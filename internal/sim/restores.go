@@ -56,7 +56,7 @@ func (r *restores) start(n *node, timers fastTimers) {
 			return known && leader == n.id
 		},
 		Responsive: func(name string) bool {
-			return n.monitor != nil && slices.ContainsFunc(r.w.nodes, func(other *node) bool { return other.String() == name && n.monitor.Responsive(other.id) })
+			return n.cluster != nil && slices.ContainsFunc(r.w.nodes, func(other *node) bool { return other.String() == name && n.cluster.Monitor.Responsive(other.id) })
 		},
 	})
 	n.tasks.Go(func() { n.restore.Run(b.ctx) })

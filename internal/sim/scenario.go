@@ -575,7 +575,7 @@ func (d *scenario) sever(a, b membership.NodeID, silentCut bool) {
 	}
 	for _, pair := range [][2]membership.NodeID{{a, b}, {b, a}} {
 		if n := w.nodes[pair[0]]; n.engine != nil && !silentCut && oneIn(d.rng, 2) {
-			n.linkDown(pair[1])
+			n.cluster.LinkDown(pair[1])
 		}
 	}
 }

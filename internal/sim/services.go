@@ -14,24 +14,19 @@ import (
 	"galgo/internal/backup/restore"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/cluster/connectivity"
-	"galgo/internal/cluster/resize"
-	"galgo/internal/cluster/router"
+	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
-// services are the parts of a process above its engine, assembled as package node does it.
-type services struct {
+// serving has the parts of a process above its engine.
+type serving struct {
 	tasks       *scheduler
 	rpc         *rpc
 	backend     *checkedBackend
-	router      *router.Router // Nil on a single node, as is the monitor.
-	monitor     *connectivity.Monitor
+	cluster     *services.Services // Nil on a single node.
 	remote      remoteReads
-	resize      *resize.Service  // Nil unless the cluster grows.
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
 	broker      *broker.Broker
@@ -48,20 +43,14 @@ func (n *node) startServices(members *groups.Members) {
 	var b backend.Backend = e
 	var isolated func() bool
 	if w.plan.replicas > 1 {
-		n.startMonitor()
-		n.startRemoteReads()
-		n.router = router.New(e, router.Options{Self: n.id, Peers: n.rpc, Connectivity: n.monitor, Clock: n.tasks, Random: rng.Uint64, Remote: n.remote.service})
-		b, isolated = n.router, n.monitor.Isolated
-		n.reportHandOvers(members.NewScanner())
-		if w.plan.grows {
-			n.startResize()
-		}
+		n.startCluster(members, rng)
+		b, isolated = n.cluster.Router, n.cluster.Monitor.Isolated
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
 		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
-		FullDisks: e.Replicas().FullDisks, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
+		FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)
 	n.broker.Serve()
 	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
@@ -74,21 +63,6 @@ func (n *node) startServices(members *groups.Members) {
 	}
 }
 
-// handOverInterval is how often a node looks for revoked partitions, as in package node.
-const handOverInterval = 50 * millisecond
-
-// reportHandOvers tells the metadata primary about the revoked partitions that the members at this node are done with.
-func (n *node) reportHandOvers(scan func() []metadata.Completion) {
-	n.after(handOverInterval, func() {
-		if leader, known := n.engine.MetadataLeader(); known && leader != n.id {
-			for _, c := range scan() {
-				n.router.Metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) {})
-			}
-		}
-		n.reportHandOvers(scan)
-	})
-}
-
 // stopServices ends the tasks and the connections of a process.
 func (n *node) stopServices() {
 	if n.tasks == nil {
@@ -96,7 +70,7 @@ func (n *node) stopServices() {
 	}
 	n.rpc.closed = true
 	n.tasks.kill()
-	n.services = services{}
+	n.serving = serving{}
 	for _, other := range n.w.nodes {
 		if other.rpc != nil {
 			other.rpc.disconnect(n.id, other.rpc.conns[n.id])

@@ -125,6 +125,7 @@ var table = map[string]row{
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize codec engine membership metadata/... replica shard storage/... topicname vsr"), external: []string{xxh3},
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
+	"internal/cluster/services":  {internal: own("backend clock cluster/... engine membership metadata/..."), why: "the simulator runs it as the server does"},
 	"internal/cluster/formation": {why: "it decides from plain values, so that seeds reach every rule"},
 	"internal/cluster/peer": {internal: own("atomicvalue cluster/formation membership socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},

@@ -167,6 +167,7 @@ var clocked = []string{
 	"internal/broker", "internal/broker/audit", "internal/broker/authn", "internal/broker/await", "internal/broker/fetch",
 	"internal/broker/groups", "internal/broker/limits", "internal/cluster/router", "internal/cluster/remote", "internal/cluster/connectivity", "internal/cluster/balancer",
 	"internal/cluster/resize",
+	"internal/cluster/services",
 	"internal/cluster/allocator",
 }
 
