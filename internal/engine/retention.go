@@ -93,13 +93,14 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	view := e.View()
 	// Options from metadata that may be corrupt must not delete anything.
 	if p, ok := view.PartitionOf(uint64(id)); ok && e.meta.Sound() {
-		if t, ok := view.TopicOf(p); ok && e.retention.enabled && !view.IsRetentionPaused(t) {
+		t, ok := view.TopicOf(p)
+		if ok && e.retention.enabled && !view.IsRetentionPaused(t) {
 			r = topicRetention(t, e.retention.hold)
 			if view.Level() >= schema.Level3 {
 				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
 			}
 		}
-		r.GroupsExpire = view.Level() >= schema.LevelUniqueOffsets
+		r.GroupsExpire = ok && t.GroupsExpire
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers

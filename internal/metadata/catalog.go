@@ -48,6 +48,9 @@ func (c *catalog) size(level schema.Level) int {
 	if level >= schema.Level3 {
 		n += 4 * (cow.Len(c.topics) + cow.Len(c.partitions)) // offset epochs
 	}
+	if level >= schema.LevelUniqueOffsets {
+		n += cow.Len(c.topics) // Topic.GroupsExpire
+	}
 	return n
 }
 

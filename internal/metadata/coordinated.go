@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
-	"galgo/internal/metadata/schema"
 )
 
 // Limits of coordinated groups. Like the limits in limits.go, they affect the result of Apply and
@@ -120,7 +119,7 @@ func (g *ConsumerGroup) isIdle(now uint64) bool {
 
 // HoldsMessages reports whether retention waits for a group that keeps its offsets in the metadata. now is in µs.
 func (v *View) HoldsMessages(g *ConsumerGroup, now uint64) bool {
-	if v.s.level < schema.LevelUniqueOffsets {
+	if !v.TopicOfGroup(g).GroupsExpire {
 		return !g.isAbandoned(now)
 	}
 	return !g.isIdle(now)

@@ -161,7 +161,7 @@ func (s *state) decodeStreams(r *reader) {
 func (s *state) decodeTopics(r *reader, stream *Stream) {
 	var before uint32
 	for i := range stream.Topics {
-		t := r.topic(stream.ID, s.limits().topics)
+		t := r.topic(stream.ID, s.limits().topics, s.level)
 		r.ascending("topic", i, t.ID, before)
 		if !cow.Insert(&s.catalog.topicNames, topicName(stream.ID, t.Name), t.ID) {
 			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
@@ -182,13 +182,14 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 	}
 }
 
-func (r *reader) topic(stream, topicsMax uint32) *Topic {
+func (r *reader) topic(stream, topicsMax uint32, level schema.Level) *Topic {
 	t := &Topic{Stream: stream, ID: r.u32()}
 	if t.ID >= topicsMax {
 		r.fail(ErrCorrupt, "topic id %d, at most %d", t.ID, topicsMax-1)
 	}
 	t.Name = r.name(1, NameMax)
 	t.CreatedAt = r.u64()
+	t.GroupsExpire = level >= schema.LevelUniqueOffsets && r.bool()
 	t.Options = r.topicOptions()
 	return t
 }

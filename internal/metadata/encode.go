@@ -145,6 +145,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   4  id
 //	 1+n  name
 //	   8  created_at
+//	   1  groups_expire   from level 5: 0 or 1
 //	44+n  options         schema.TopicOptions.AppendState
 //	   4  offset_epoch    from version 3
 //	   4  partitions      count; each, ids from 0 up:
@@ -165,6 +166,9 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
+	if s.level >= schema.LevelUniqueOffsets {
+		b = appendBool(b, t.GroupsExpire)
+	}
 	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
 	for p := range s.catalog.Partitions(t) {

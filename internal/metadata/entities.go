@@ -33,6 +33,9 @@ type Topic struct {
 	// OffsetEpoch is the offset epoch for new partitions. It is above the offset epoch of every
 	// deleted partition; see offset_epoch.go.
 	OffsetEpoch uint32
+	// GroupsExpire says that no idle consumer group holds back retention. It is set if the topic was created from level 5 on,
+	// and not by a restore. The owners of other topics may count on the earlier rule.
+	GroupsExpire bool
 	// Options holds the effective values, and records which of them clients have set.
 	Options schema.TopicOptions
 }

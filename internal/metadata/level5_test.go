@@ -69,3 +69,17 @@ func TestSizeLimitBelowTheSegmentSize(t *testing.T) {
 		t.Errorf("the limit is %d, %v", o.MaxTopicSize, err)
 	}
 }
+
+func TestOnlyTopicsOfLevel5EndTheHoldOfAnIdleGroup(t *testing.T) {
+	r := clusterRig(t)
+	r.raiseToLevel5()
+	r.createTopic(0, "new", 0)
+	v := restored(t, r.m).View()
+	for name, want := range map[string]bool{"old": true, "new": false} {
+		topic, _ := v.Topic(galgo.NamedID("s"), galgo.NamedID(name))
+		g := &ConsumerGroup{Stream: topic.Stream, Topic: topic.ID, Subscription: &Subscription{Origin: OriginAdopted}}
+		if got := v.HoldsMessages(g, offsetsRetention); got != want {
+			t.Errorf("an idle group of the %s topic holds messages: %t", name, got)
+		}
+	}
+}
