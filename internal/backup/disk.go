@@ -19,19 +19,26 @@ const (
 
 var errDiskShort = errors.New("the disk ran short of space while the backup kept files from retention; free some space, and check the speed of the store and store.rate")
 
-// WatchDisk makes backups give up the files that they keep on this node before those fill its disk. level is
-// space.Manager.Level. It must be called before the holder is used.
-func (h *Holder) WatchDisk(level func() space.Level, log *slog.Logger) { h.disk, h.log = level, log }
+// Disk is the part of space.Manager that backups watch.
+type Disk interface {
+	Level() space.Level
+	Headroom() uint64
+}
 
-// guardDisk calls release if the disk gets shorter of space while a cut keeps its files.
+// WatchDisk makes backups give up the files that they keep on this node before those fill its disk.
+// It must be called before the holder is used.
+func (h *Holder) WatchDisk(d Disk, log *slog.Logger) { h.disk, h.log = d, log }
+
+// guardDisk calls release if the disk gets shorter of space while a cut keeps its files. The next level may be the one at
+// which sends are refused, so half of the way there is enough.
 func (h *Holder) guardDisk(keeps func() bool, release func()) {
 	if h.disk == nil {
 		return
 	}
-	before, began := h.disk(), h.clock.Now()
+	before, room, began := h.disk.Level(), h.disk.Headroom(), h.clock.Now()
 	h.clock.Go(func() {
 		for clock.Sleep(context.Background(), h.clock, diskInterval) && keeps() {
-			if level := h.disk(); level > before || level >= space.Full && h.clock.Now().Sub(began) >= fullDiskGrace {
+			if level := h.disk.Level(); level > before || h.disk.Headroom() < room/2 || level >= space.Full && h.clock.Now().Sub(began) >= fullDiskGrace {
 				release()
 			}
 		}

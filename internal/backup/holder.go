@@ -9,7 +9,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
-	"galgo/internal/storage/space"
 )
 
 // Replicas gives access to the replicas of this node. No method blocks, and calls take effect in order. A done function
@@ -44,7 +43,7 @@ const holdMax = 2 * time.Second
 type Holder struct {
 	replicas Replicas
 	clock    clock.Clock
-	disk     func() space.Level // may be nil
+	disk     Disk // may be nil
 	log      *slog.Logger
 
 	mu    sync.Mutex

@@ -53,22 +53,38 @@ func TestMarksBelongToOneCutAndExpire(t *testing.T) {
 	})
 }
 
+type diskState struct {
+	level    space.Level
+	headroom uint64
+}
+
+type fakeDisk struct{ atomic.Pointer[diskState] }
+
+func (d *fakeDisk) Level() space.Level { return d.Load().level }
+func (d *fakeDisk) Headroom() uint64   { return d.Load().headroom }
+
 func TestMarksEndBeforeTheyFillTheDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var level atomic.Int32
-		level.Store(int32(space.Low))
-		h := NewHolder(markedNode{emptyNode{onMark: func() {}}}, clock.System{})
-		h.WatchDisk(func() space.Level { return space.Level(level.Load()) }, slog.New(slog.DiscardHandler))
-		h.HandleCall(holdRequest{7, holdMin}.encode(), func([]byte) {})
-		h.HandleCall(markRequest{7, []replica.Head{{Group: 1}}}.encode(), func([]byte) {})
-		for _, now := range []space.Level{space.Ample, space.Low, space.Full} {
-			level.Store(int32(now))
-			time.Sleep(time.Second)
-			if kept := h.serveStates(stateRequest{7, []uint64{1}})[0] == statePresent; kept != (now < space.Full) {
-				t.Errorf("at level %d the state is kept: %t", now, kept)
+	for _, states := range [][]diskState{ // Only the last of each ends the marks.
+		{{space.Ample, 1000}, {space.Ample, 500}, {space.Ample, 499}},
+		{{space.Low, 1000}, {space.Ample, 2000}, {space.Low, 500}, {space.Low, 499}},
+		{{space.Full, 0}, {space.Critical, 0}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var d fakeDisk
+			d.Store(&states[0])
+			h := NewHolder(markedNode{emptyNode{onMark: func() {}}}, clock.System{})
+			h.WatchDisk(&d, slog.New(slog.DiscardHandler))
+			h.HandleCall(holdRequest{7, holdMin}.encode(), func([]byte) {})
+			h.HandleCall(markRequest{7, []replica.Head{{Group: 1}}}.encode(), func([]byte) {})
+			for i := range states {
+				d.Store(&states[i])
+				time.Sleep(time.Second)
+				if kept := h.serveStates(stateRequest{7, []uint64{1}})[0] == statePresent; kept != (i < len(states)-1) {
+					t.Errorf("after %+v the state is kept: %t", states[:i+1], kept)
+				}
 			}
-		}
-	})
+		})
+	}
 }
 
 func TestBatchesOfAnotherNodeAreVerified(t *testing.T) {

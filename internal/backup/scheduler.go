@@ -69,6 +69,7 @@ type Scheduler struct {
 	pins      pinMirror
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
 	expiryFailure atomic.Value // string
+	left          atomic.Pointer[LeftSeries]
 }
 
 // NewScheduler returns the scheduler of a node.
@@ -107,6 +108,20 @@ func (s *Scheduler) storePins(ctx context.Context, id archive.SeriesID) {
 func (s *Scheduler) ExpiryFailure() string {
 	reason, _ := s.expiryFailure.Load().(string)
 	return reason
+}
+
+// LeftSeries is a series that the cluster has given up, because another one writes to it.
+type LeftSeries struct {
+	At     time.Time
+	Reason string
+}
+
+// Left returns the last series that this process has given up, or nil. It is safe for concurrent use, and on a nil Scheduler.
+func (s *Scheduler) Left() *LeftSeries {
+	if s == nil {
+		return nil
+	}
+	return s.left.Load()
 }
 
 func (s *Scheduler) leads() bool {
@@ -168,6 +183,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		s.collect(ctx, a.series, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
+		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
 		_ = s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupInit, Series: a.records.Series}) // Otherwise the next attempt repeats this.
 	default:

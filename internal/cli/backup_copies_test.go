@@ -47,6 +47,7 @@ func TestCopyOfAServerSharesItsStore(t *testing.T) {
 	if strings.HasPrefix(next, series) {
 		t.Errorf("the original's backup %s is in the series of the copy", next)
 	}
+	original.expect("cluster status", ExitOK, "new series, because series "+series)
 
 	rehearsal := startWithStore(t, store, func(c *config.Config) { c.Backup.Interval = time.Hour })
 	rehearsal.all("restore --backup " + next)
@@ -55,7 +56,8 @@ func TestCopyOfAServerSharesItsStore(t *testing.T) {
 	rehearsal.all("backup create")
 	rehearsal.expect("store delete "+series+" "+store+" --yes", ExitError, "is pinned")
 	rehearsal.expect("store delete "+series+" "+store+" --with-pinned", ExitUsage, "2 backups", "on host")
-	rehearsal.expect("store delete "+series+" "+store+" --with-pinned --yes", ExitOK)
+	rehearsal.expect("store delete "+series+" "+store+" --with-pinned --yes", ExitError, "may still use it")
+	rehearsal.expect("store delete "+series+" "+store+" --with-pinned --with-recent --yes", ExitOK)
 	if left := objects("*/*"); len(left) > 0 {
 		t.Errorf("the deleted series still has %q", left)
 	}

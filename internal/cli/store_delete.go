@@ -4,14 +4,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 )
 
+// recentBackup is the age below which a backup suggests that its series is in use. It covers a daily schedule.
+const recentBackup = 48 * time.Hour
+
 func storeDeleteCommand() *command {
 	var f storeFlags
-	var yes, withPinned bool
+	var yes, withPinned, withRecent bool
 	return &command{
 		use: "delete SERIES [URL]", short: "Delete a series with all its backups", args: between(1, 2),
 		long: `Delete a series with all its backups, such as that of a rehearsal or of a former cluster. SERIES is
@@ -22,6 +26,7 @@ backups of a cluster that still uses it fail until galgo store init.` + storeSet
 			f.register(fs)
 			fs.BoolVar(&yes, "yes", false, "do it")
 			fs.BoolVar(&withPinned, "with-pinned", false, "delete the series even if it has pinned backups")
+			fs.BoolVar(&withRecent, "with-recent", false, "delete the series even if it has a backup of the last 48 hours")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
 			id, ok := archive.ParseSeriesID(args[0])
@@ -41,6 +46,9 @@ backups of a cluster that still uses it fail until galgo store init.` + storeSet
 			}
 			if !yes {
 				return usagef("nothing is deleted; to delete series %v for good, add --yes", id)
+			}
+			if !withRecent && slices.ContainsFunc(backups, func(m archive.Manifest) bool { return time.Since(m.Time) < recentBackup }) {
+				return fmt.Errorf("series %v has a backup of the last 48 hours, so a cluster may still use it; to delete it all the same, add --with-recent", id)
 			}
 			if err := archive.DeleteSeries(ctx, clock.System{}, b.store, id); err != nil {
 				return fmt.Errorf("delete series %v in %v: %w; repeat the command to delete the rest", id, b.store, err)

@@ -36,7 +36,7 @@ func newBackups(n *Node) (*backups, error) {
 	}
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
-	b.holder.WatchDisk(n.space.Level, n.log)
+	b.holder.WatchDisk(n.space, n.log)
 	b.restore = restore.NewService(restore.Options{
 		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
 		PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,

@@ -67,6 +67,9 @@ func (f *problemFinder) examine() *problem.Report {
 		}
 		x.CheckBackups(x.view.Backups(), interval, f.started, time.Now())
 	}
+	if left := n.backups.scheduler.Left(); left != nil {
+		x.CheckLeftSeries(left.Reason, time.Since(left.At))
+	}
 	if reason := n.backups.expiryFailure(); reason != "" {
 		x.Add(problem.ExpiryFailed, x.name, "node %q cannot delete expired backups: %s", x.name, reason)
 	}

@@ -27,3 +27,13 @@ func (l *List) CheckBackups(b metadata.Backups, interval time.Duration, started,
 		l.Add(BackupFailed, "", "the last backup has failed: %s", b.Failure.Reason)
 	}
 }
+
+// seriesLeftNotice is how long a series that was given up is reported. It outlasts a weekend.
+const seriesLeftNotice = 72 * time.Hour
+
+// CheckLeftSeries is for the node that has given up a series of backups some time ago.
+func (l *List) CheckLeftSeries(reason string, ago time.Duration) {
+	if ago < seriesLeftNotice {
+		l.Add(SeriesLeft, "", "the backups continue in a new series, because %s", reason)
+	}
+}

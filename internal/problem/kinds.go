@@ -57,6 +57,7 @@ var (
 	// Scripts wait for a healthy cluster, so a state that an operator may choose for good is only advisory.
 	TwoNodes           = advisory("no_redundancy", NoRedundancy.Next)
 	ExpiryFailed       = advisory("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
+	SeriesLeft         = advisory("backup_series_left", "give any copy its own store.url, or it expires your older backups; galgo backup list shows who wrote each")
 	DiskLow            = advisory("disk_low", space.Remedy)
 	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)
 	CertificateExpires = advisory("certificate_expires", renew)

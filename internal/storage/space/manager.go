@@ -76,6 +76,14 @@ func (m *Manager) Level() Level {
 	return Level(m.level.Load())
 }
 
+// Headroom returns the free bytes above the watermark at the last measurement, or 0 if there was none. It does not block.
+func (m *Manager) Headroom() uint64 {
+	if m == nil {
+		return 0
+	}
+	return uint64(max(m.free.Load()-m.watermark(), 0))
+}
+
 // Admit reports whether a primary may propose a batch of n bytes. It does not block.
 //
 // The level alone would not do, because on a small disk the batches in flight can be larger than the watermark. Each
