@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 
 	"galgo/internal/storage/segment"
 )
@@ -55,10 +56,13 @@ func DecodeHistory(b []byte) (History, error) {
 
 // Nothing that has survived says how many offsets were lost, so a gap is derived from the time in which they can have been given out.
 const (
-	// A gap has one offset for each of the first gapSteep µs, which is 28 hours, and one for each later ms. That keeps it well
-	// within the 10¹² offsets of an offset epoch.
+	// GapMin is the least that GapSize returns. It tells a client that a shorter run of missing offsets is no gap.
+	GapMin = 1_000_000
+	// epochOffsets is the size of an offset epoch; see metadata.Partition.EpochBase.
+	epochOffsets = 1_000_000_000_000
+	// A gap has one more offset for each of the first gapSteep µs, which is 28 hours, and one for each later ms.
 	gapSteep = 100_000_000_000
-	gapMax   = 5 * gapSteep
+	gapMax   = epochOffsets / 2
 	// gapUntimed is the gap if the clock has been set back.
 	gapUntimed = 1_000_000_000
 	// earliestBatch is the start of 2025 in µs, before which no partition existed.
@@ -72,7 +76,19 @@ func GapSize(since, now uint64) uint64 {
 		return gapUntimed
 	}
 	steep := min(now-since, gapSteep)
-	return min(steep+(now-since-steep)/1000, gapMax)
+	return min(GapMin+steep+(now-since-steep)/1000, gapMax)
+}
+
+// fitGap shrinks a gap that begins at an offset to about half of the room in the offset epoch at most. Beyond the epoch, a purge
+// would lower the offsets that Kafka clients see. It scales the gap, because a plain limit would give two restores the same offsets.
+func fitGap(gap, at uint64) uint64 {
+	if at >= epochOffsets {
+		return gap
+	}
+	unscaled := min(gap, max((epochOffsets-at)/100, GapMin))
+	hi, lo := bits.Mul64(gap-unscaled, at)
+	excess, _ := bits.Div64(hi, lo, epochOffsets)
+	return gap - excess
 }
 
 // Circumstances is what the primary knows of a partition besides its log.
@@ -97,7 +113,7 @@ func (f *Frontier) DueHistory(c Circumstances) (h History, due bool) {
 	}
 	h.ResumeAt = f.NextBase()
 	if h.Restored != was.Restored || h.Recoveries != was.Recoveries || was.Cache != 0 && was.Cache != c.Cache {
-		h.ResumeAt += c.Gap(max(f.time, was.Time), c.Now)
+		h.ResumeAt += fitGap(c.Gap(max(f.time, was.Time), c.Now), h.ResumeAt)
 	}
 	h.Time = f.time + segment.GapBlocks(h.ResumeAt-f.next)
 	return h, true

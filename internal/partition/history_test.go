@@ -81,15 +81,30 @@ func TestPositionInAGapLeadsToTheFirstNewMessage(t *testing.T) {
 func TestGapOutgrowsEarlierHistories(t *testing.T) {
 	const backup, minute, year = earliestBatch + 1e13, 60e6, 365 * 24 * 60 * 60e6
 	for _, c := range []struct{ since, now, want uint64 }{
-		{backup, backup + minute, minute},
-		{backup, backup + gapSteep + minute, gapSteep + minute/1000},
+		{backup, backup + minute, GapMin + minute},
+		{backup, backup + gapSteep + minute, GapMin + gapSteep + minute/1000},
 		{backup, backup - minute, gapUntimed},
-		{0, earliestBatch + minute, minute},
+		{0, earliestBatch + minute, GapMin + minute},
 		{backup, backup + 100*year, gapMax},
 	} {
 		if got := GapSize(c.since, c.now); got != c.want {
 			t.Errorf("GapSize(%d, %d) = %d, want %d", c.since, c.now, got, c.want)
 		}
+	}
+}
+
+func TestGapsStayInTheOffsetEpoch(t *testing.T) {
+	var f Frontier
+	for i := range uint32(30) {
+		resume := func(gap uint64) History {
+			h, _ := f.DueHistory(Circumstances{Recoveries: i + 1, Gap: func(_, _ uint64) uint64 { return gap }})
+			return h
+		}
+		h, later := resume(gapSteep), resume(gapSteep+1000)
+		if h.ResumeAt < f.NextBase()+GapMin || later.ResumeAt <= h.ResumeAt || resume(gapMax).ResumeAt >= epochOffsets {
+			t.Fatalf("gap %d goes from %d to %d, a later one to %d, and the largest to %d", i, f.NextBase(), h.ResumeAt, later.ResumeAt, resume(gapMax).ResumeAt)
+		}
+		f.NoteHistory(h)
 	}
 }
 
