@@ -231,6 +231,7 @@ func (m *importer) add(ctx context.Context, p *importedPartition, message inputM
 	case err != nil:
 		return err
 	case there:
+		p.begun = true
 		m.passed++
 		m.progress.add(1)
 		return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/partition"
 )
 
 // importedPartition is a target partition of an import, and its pending batch.
@@ -15,6 +16,7 @@ type importedPartition struct {
 	partitionRef
 	stored storedMessages // its messages when this run began
 	next   uint64         // the offset of the next batch, unless another producer sends
+	begun  bool           // it has messages of this input
 
 	batch            []galgo.Message
 	first            inputMessage // of the batch
@@ -60,17 +62,25 @@ func (p *importedPartition) send(ctx context.Context, done *progressLines) error
 	if err := p.checkBaseOffset(ctx, placement.BaseOffset); err != nil {
 		return err
 	}
-	p.next = placement.BaseOffset + uint64(len(p.batch))
+	p.next, p.begun = placement.BaseOffset+uint64(len(p.batch)), true
 	p.batch, p.first, p.bytes = nil, inputMessage{}, 0
 	return nil
 }
 
 // checkBaseOffset checks the messages between the previous batch and this one, which was stored at
 // offset base. Other producers may have written in between, but a copy of this batch means that
-// another import is running.
+// another import is running. A gap that covers the end of the previous batch means that this was lost.
 func (p *importedPartition) checkBaseOffset(ctx context.Context, base uint64) error {
 	if base < p.next {
 		return withHint(fmt.Errorf("partition %d was purged during the import, or has lost messages that were only in memory", p.partition), hintNewTopic)
+	}
+	if p.begun && base-p.next >= partition.GapMin {
+		switch last, err := p.find(ctx, galgo.FromOffset(p.next-1)); {
+		case err != nil:
+			return withHint(fmt.Errorf("cannot determine whether partition %d has lost messages before offset %d: %w", p.partition, base, err), hintNewTopic)
+		case last.Offset >= p.next+partition.GapMin:
+			return withHint(fmt.Errorf("partition %d has lost messages during the import: it has none from offset %d to %d", p.partition, p.next-1, last.Offset-1), hintNewTopic)
+		}
 	}
 	if !p.first.identified() {
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/partition"
 )
 
 const (
@@ -84,14 +85,15 @@ type storedMessages struct {
 	partitionRef
 	next, end   uint64
 	shared      bool // messages of other producers may be among them
-	ignoresGaps bool // a message that compaction has removed does not count as stored
+	ignoresGaps bool // a message that has been removed does not count as stored
 	ahead       []storedMessage
 	inGap       bool // the last input message was passed without a comparison
 }
 
 type storedMessage struct {
 	fingerprint
-	offset uint64
+	offset    uint64
+	afterLoss bool // the partition has skipped the offsets before it, so they stand for no lines
 }
 
 // pass reports whether the next input message is already stored, and advances past it.
@@ -105,7 +107,7 @@ func (s *storedMessages) pass(ctx context.Context, m inputMessage) (bool, error)
 		stored := s.ahead[0]
 		switch {
 		case stored.offset == s.next:
-		case s.ignoresGaps:
+		case s.ignoresGaps, stored.afterLoss:
 			s.next = stored.offset
 			continue
 		case s.shared:
@@ -155,7 +157,7 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 		return err
 	}
 	deleted := s.next
-	if b.Len() > 0 && firstOffsetOf(b) > s.next {
+	if b.Len() > 0 && firstOffsetOf(b) > s.next && !s.ignoresGaps {
 		if deleted, err = s.deletedFrom(ctx, s.next); err != nil {
 			return err
 		}
@@ -163,8 +165,17 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 	if b.Len() == 0 || deleted > s.next {
 		return s.removed(s.next, "by retention, or cannot be read")
 	}
+	next := s.next
 	for m := range b.Messages() {
-		s.ahead = append(s.ahead, storedMessage{fingerprintOf(m), m.Offset})
+		stored := storedMessage{fingerprint: fingerprintOf(m), offset: m.Offset}
+		if m.Offset-next >= partition.GapMin && !s.ignoresGaps {
+			r, err := ignoreUnsupported(s.client.TopicRetention(ctx, s.stream, s.topic))
+			if err != nil {
+				return err
+			}
+			stored.afterLoss = r.Compaction == nil
+		}
+		s.ahead, next = append(s.ahead, stored), m.Offset+1
 	}
 	return nil
 }
