@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"galgo"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/compression"
@@ -177,15 +178,14 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 			return list, galgo.CodeTransientNotAccepted
 		}
 		f := q.partitionStats(p)
-		end := f.EndOffset
 		for _, c := range consumers {
 			switch name, ok := q.nameOf(t, &c); {
 			case !ok:
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
-				next := min(max(c.Offset+1, f.FirstOffset), end)
-				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, end - next, c.Held, c.Abandoned})
+				lag := fetch.Retained(&f).Between(max(c.Offset+1, f.FirstOffset), f.EndOffset)
+				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag, c.Held, c.Abandoned})
 			}
 		}
 	}

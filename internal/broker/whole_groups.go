@@ -192,7 +192,7 @@ func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartiti
 func (q groupDescriber) groupPartitions(lags []groups.PartitionLag) []GroupPartition {
 	all := []GroupPartition{}
 	for id, l := range lags {
-		p := GroupPartition{Partition: id, LagReport: q.lagReport(l.Known, l.Unread(), l.Time), NoCommit: l.NoCommit}
+		p := GroupPartition{Partition: id, LagReport: q.lagReport(l.Known, l.Messages, l.Time), NoCommit: l.NoCommit}
 		if l.HasStored {
 			p.Stored = &l.Stored
 		}

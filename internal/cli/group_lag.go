@@ -276,7 +276,7 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		if err != nil {
 			return all, total, err
 		}
-		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: next.Unread()}
+		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: retainedIn(g.topic.Partitions, partition.ID).Between(next.Offset, next.End)}
 		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
 			v.Lag, v.NoCommit = 0, true
 		}

@@ -252,9 +252,10 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		if err != nil {
 			return nil, err
 		}
+		has := retainedIn(d.Partitions, p.partition)
 		steps = append(steps, seekStep{
 			Partition: p.partition, From: from.Offset, To: to.Offset,
-			Again: position.Repeated(from.Offset, to.Offset), Passed: position.Skipped(from.Offset, to.Offset),
+			Again: has.Between(to.Offset, from.Offset), Passed: has.Between(from.Offset, to.Offset),
 			at: p, group: group,
 		})
 	}

@@ -81,13 +81,17 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 		if !found {
 			return galgo.Errorf(galgo.CodeConsumerOffsetNotFound, "%v has no offset stored in partition %d of topic %v of stream %v", p.consumer, p.partition, p.topic, p.stream)
 		}
+		lag := next.Unread()
+		if d, err := completeTopic(ctx, c, p.stream, p.topic); err == nil { // The user may be allowed only to poll.
+			lag = retainedIn(d.Partitions, p.partition).Between(next.Offset, next.End)
+		}
 		v := struct {
 			Consumer  string `json:"consumer"`
 			Partition uint32 `json:"partition_id"`
 			Current   uint64 `json:"current_offset"`
 			Stored    uint64 `json:"stored_offset"`
 			Lag       uint64 `json:"lag"`
-		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, next.Unread()}
+		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, lag}
 		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
 		t.add(v.Consumer, v.Partition, v.Current, v.Stored, numberCell(v.Lag))
 		return e.print(v, t)

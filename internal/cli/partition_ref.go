@@ -84,3 +84,13 @@ func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s posi
 	s, err = p.find(ctx, position.After(o.Stored, stored))
 	return s, o, stored, err
 }
+
+// retainedIn returns the bound on counts of messages that the details of a topic give for one of its partitions.
+func retainedIn(partitions []client.Partition, id uint32) position.Retained {
+	for _, p := range partitions {
+		if p.ID == id && p.MessagesCount > 0 {
+			return position.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
+		}
+	}
+	return position.Retained{}
+}

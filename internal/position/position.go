@@ -15,8 +15,7 @@ type Spot struct {
 	Time   uint64 // server time of the first message in µs; 0 if there is none
 }
 
-// Unread returns the number of messages from the spot to the end. Messages that retention has
-// deleted do not count, but those that compaction has removed do.
+// Unread returns the number of offsets from the spot to the end. Some may have no message; see Retained.
 func (s Spot) Unread() uint64 { return s.End - s.Offset }
 
 // Age returns how many seconds ago a message was stored. It is never negative, even if clocks
@@ -39,8 +38,11 @@ func After(offset uint64, stored bool) galgo.PollingStrategy {
 // false.
 func Before(next uint64) (offset uint64, store bool) { return max(next, 1) - 1, next > 0 }
 
-// Repeated returns how many messages a seek redelivers.
-func Repeated(from, to uint64) uint64 { return from - min(from, to) }
+// Retained is how many messages a partition had when it ended at an offset. The zero value knows nothing.
+type Retained struct{ Messages, End uint64 }
 
-// Skipped returns how many messages a seek skips.
-func Skipped(from, to uint64) uint64 { return Repeated(to, from) }
+// Between returns how many messages there are at most from one offset up to another, or 0 if that is not later. Their
+// distance alone would count a gap, which can have billions of offsets.
+func (r Retained) Between(from, to uint64) uint64 {
+	return min(to-min(from, to), r.Messages+to-min(r.End, to))
+}

@@ -97,6 +97,14 @@ func (f *Fetcher) Stats(ctx context.Context, group uint64) (_ partition.Snapshot
 	return stats, ok
 }
 
+// Retained returns the bound on counts of messages that the statistics of a partition give.
+func Retained(f *partition.Snapshot) position.Retained {
+	if f.Unknown {
+		return position.Retained{}
+	}
+	return position.Retained{Messages: f.Messages, End: f.HighWatermark()}
+}
+
 // MeanSize returns the average size of the messages of a partition.
 func MeanSize(f *partition.Snapshot) int64 { return int64(f.SizeBytes / max(f.Messages, 1)) }
 

@@ -211,10 +211,21 @@ func (r *Reader) TakeGaps() (gaps []Gap) {
 	return gaps
 }
 
-// Remaining returns the number of unread messages, as of the last round. It includes those that compaction has removed.
+// Remaining returns the number of unread offsets, as of the last round.
 func (r *Reader) Remaining() (n uint64) {
 	for _, l := range r.cursors {
 		n += r.left(l)
+	}
+	return n
+}
+
+// RemainingMessages is Remaining for display: no partition counts for more messages than it has. It is 0 only if Remaining is.
+func (r *Reader) RemainingMessages() (n uint64) {
+	for _, l := range r.cursors {
+		if left := r.left(l); left > 0 {
+			stats, _ := r.fetcher.backend.Stats(l.Group)
+			n += max(min(left, Retained(&stats).Between(0, l.end)), 1)
+		}
 	}
 	return n
 }

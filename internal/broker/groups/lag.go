@@ -13,8 +13,9 @@ import (
 
 // PartitionLag is the position of a consumer group in a partition.
 type PartitionLag struct {
-	Known         bool // if false, this node could not read the partition, and the other fields are zero
-	position.Spot      // the first message that the group has not read
+	Known         bool   // if false, this node could not read the partition, and the other fields are zero
+	position.Spot        // the first message that the group has not read
+	Messages      uint64 // unread, at most
 	Stored        uint64
 	HasStored     bool
 	// NoCommit means that a coordinated group has no commit in this partition. Only its clients know where they will
@@ -112,7 +113,7 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 			continue
 		}
 		sum.Partitions = append(sum.Partitions, one)
-		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Unread()
+		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Messages
 		if one.Time > 0 && (sum.Oldest == 0 || one.Time < sum.Oldest) {
 			sum.Oldest = one.Time
 		}
@@ -153,6 +154,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 	if code != galgo.CodeOK {
 		return PartitionLag{}
 	}
+	lag.Messages = fetch.Retained(&stats).Between(lag.Offset, lag.End)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.cache == nil {

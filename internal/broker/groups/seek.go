@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -15,6 +16,8 @@ import (
 type Move struct {
 	Partition uint32
 	From, To  uint64
+	// Repeated and Skipped count messages, at most.
+	Repeated, Skipped uint64
 
 	// The offsets are valid only for this consumer group, consensus group and purge generation.
 	consumerGroup     uint32
@@ -38,7 +41,9 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		moves = append(moves, Move{id, from.Offset, target.Offset, g.ID, p.Group, span.Generation})
+		stats, _ := c.cfg.Backend.Stats(p.Group)
+		has := fetch.Retained(&stats)
+		moves = append(moves, Move{id, from.Offset, target.Offset, has.Between(target.Offset, from.Offset), has.Between(from.Offset, target.Offset), g.ID, p.Group, span.Generation})
 	}
 	return moves, galgo.CodeOK
 }

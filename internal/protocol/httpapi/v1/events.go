@@ -148,7 +148,7 @@ func (f *messageFeed) writeID() {
 
 func (f *messageFeed) writePosition() {
 	f.writeID()
-	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.Remaining())
+	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.RemainingMessages())
 	f.out.RawStr("}\n\n")
 	f.positionAt = time.Now()
 }

@@ -115,7 +115,7 @@ func getGroup(r *request) error {
 	g.Members, g.Partitions = []member{}, []groupPartition{}
 	for id, p := range l.Partitions {
 		g.Partitions = append(g.Partitions, groupPartition{
-			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Unread(), p.Time), p.NoCommit,
+			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Messages, p.Time), p.NoCommit,
 		})
 	}
 	for _, m := range e.Group.Members {
@@ -163,7 +163,7 @@ type move struct {
 }
 
 func moveOf(m groups.Move) move {
-	return move{m.Partition, m.From, m.To, position.Repeated(m.From, m.To), position.Skipped(m.From, m.To)}
+	return move{m.Partition, m.From, m.To, m.Repeated, m.Skipped}
 }
 
 func seekGroup(r *request) error {

@@ -111,7 +111,7 @@ func (p *messagePage) respondLines(r *request, wait time.Duration) error {
 	}
 	h := r.Writer().Header()
 	h.Set("Galgo-Cursor", string(p.appendCursor(nil, p.reader)))
-	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.Remaining()))
+	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.RemainingMessages()))
 	h.Set("Galgo-Gaps", fmt.Sprint(len(p.gaps)))
 	h.Add("Access-Control-Expose-Headers", "Galgo-Cursor, Galgo-Remaining, Galgo-Gaps")
 	return r.Bytes(http.StatusOK, ndjsonType, p.Buf)
@@ -134,7 +134,7 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	if p.undecoded > 0 {
 		p.Number(`,"undecoded":`, p.undecoded)
 	}
-	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.Remaining())
+	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.RemainingMessages())
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
 

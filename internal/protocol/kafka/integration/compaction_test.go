@@ -356,7 +356,7 @@ func TestCompactionOvertakesReaders(t *testing.T) {
 	n.compact()
 	from := read[len(read)-1].offset + 1
 	n.want("a consumer whose last message is removed", from, readToEnd(from, next))
-	n.Do("GET "+recordsPath+"/groups/g", "").Want(200, `"next_offset":3,`, `"lag":597,`)
+	n.Do("GET "+recordsPath+"/groups/g", "").Want(200, `"next_offset":3,`, fmt.Sprintf(`"lag":%d,`, len(n.kept)))
 	n.Do("GET "+recordsPath, "").Want(200, `"compaction":{"compacted_at":"2`, fmt.Sprintf(`"message_count":%d,`, len(n.kept)))
 	n.Do("GET /metrics", "").Want(200, `galgo_topic_uncompacted_messages{stream="kafka",topic="t"} 0`, "galgo_compaction_failures_total{", fmt.Sprintf("} %d\n", historyLength-len(n.kept)))
 }
