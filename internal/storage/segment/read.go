@@ -283,6 +283,8 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		if full, err := r.add(p, b, &head); full || err != nil {
 			return full, err
 		}
+		// A whole window for the last batch would double the reads of a scan.
+		w.readSize = min(w.readSize, max(p.bytes-r.Bytes, windowMin))
 		// The next batch probably passes through too. It could not be divided, and would be read and verified for nothing.
 		if r.Count > 0 && batch.Batch(b).IsCompressed() && p.passesThrough(b) && w.nextLength() > uint64(max(p.bytes-r.Bytes, 0)) {
 			return true, nil
