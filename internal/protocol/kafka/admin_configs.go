@@ -115,7 +115,7 @@ func (r *request) describeNode(name string) (all []describedConfig, _ apiError) 
 	if self.zone != "" {
 		add("broker.rack", kmsg.ConfigTypeString, self.zone)
 	}
-	add("default.replication.factor", kmsg.ConfigTypeInt, max(s.broker.ReplicaRules().Default(), s.broker.ReplicaRules().Floor))
+	add("default.replication.factor", kmsg.ConfigTypeInt, defaultFactor(s.broker.ReplicaRules()))
 	add("delete.topic.enable", kmsg.ConfigTypeBoolean, true)
 	add("node.id", kmsg.ConfigTypeInt, self.id)
 	add("num.partitions", kmsg.ConfigTypeInt, s.cfg.Kafka.Partitions)
@@ -128,6 +128,12 @@ func (r *request) describeNode(name string) (all []describedConfig, _ apiError) 
 		}
 	}
 	return all, apiError{}
+}
+
+// defaultFactor returns the replicas of a new topic that asks for no number.
+func defaultFactor(rules schema.ReplicaRules) int {
+	o, _ := rules.Complete(schema.DefaultTopicOptions()) // It fails only while the nodes are too few for the floor.
+	return max(rules.Of(&o), rules.Floor)
 }
 
 func (s *Server) securityProtocol() string {

@@ -78,7 +78,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 	case partitions < 1 || partitions > metadata.PartitionsPerRequestMax:
 		return plan, newAPIError(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
 	case replicas == 0 || replicas < -1 || !rules.Placed && replicas > max(rules.Nodes, commonReplicationFactor):
-		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: want -1 or %d", replicas, rules.Default())
+		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: want -1 or %d", replicas, defaultFactor(rules))
 	}
 	configs := map[string]string{}
 	for _, c := range t.Configs {
