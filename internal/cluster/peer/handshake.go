@@ -264,17 +264,17 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		v.status, body = l.verdictOnJoin(d, in)
 		return v, body
 	case d.isDiscovery(in):
-		if _, v.status, body = l.recognize(d.from, in, false, true); v.status == statusAccepted {
+		if _, v.status, body = l.recognize(d.from, l.credible(d, in), false, true); v.status == statusAccepted {
 			v.status = statusReplica
 		}
 		return v, body
 	}
 	isFounder := l.o.JoinedAs == "" && d.membership == l.membership
-	if d.term, v.status, body = l.recognize(d.from, in, isFounder, d.to == l.o.Self); v.status != statusAccepted {
+	if d.term, v.status, body = l.recognize(d.from, l.credible(d, in), isFounder, d.to == l.o.Self); v.status != statusAccepted {
 		if v.status == statusUnknownDisk && in.admitted > 0 && l.introduce().disk == (DiskID{}) && l.o.Refused != nil {
 			l.o.Refused(fmt.Errorf("%w; node %q of that cluster dials this address", ErrNotAdmitted, in.Name))
 		}
-		if v.status == statusCluster && in.admitted > 0 && d.proves && l.o.Claimed != nil {
+		if v.status == statusCluster && in.admitted > 0 && d.proves && d.to == l.o.Self && l.o.Claimed != nil {
 			l.o.Claimed(in.Node)
 		}
 		return v, body
@@ -296,4 +296,17 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		}
 	}
 	return v, body
+}
+
+// credible leaves out the address of an outdated process, so that a clone cannot divert the connections to its original.
+func (l *Links) credible(d *dialer, in *introduction) *introduction {
+	if d.phase != Joined || int(d.from) >= len(l.peers) || l.peers[d.from] == nil {
+		return in
+	}
+	if seen := l.peers[d.from].witness(); seen.Judge(in.disk, d.boot, d.last) == formation.Current {
+		return in
+	}
+	unplaced := *in
+	unplaced.Address = ""
+	return &unplaced
 }
