@@ -33,7 +33,8 @@ func newSmallCluster(t *testing.T, kind string, nodes int, size int64) *smallClu
 	for _, s := range r.fleet {
 		f := newFilesystem(t, kind, size)
 		r.disks, s.dir = append(r.disks, f), filepath.Join(f.dir, "data")
-		s.env = append(s.env, "GALGO_SYSTEM_SHARDS=0", "GALGO_WAL_FILE_SIZE=64 MiB", "GALGO_WAL_LIMIT=512 MiB", "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=1s", "GALGO_CLUSTER_REPAIR_RETRY_INTERVAL=200ms")
+		s.unset = "GALGO_WAL_"
+		s.env = append(s.env, "GALGO_SYSTEM_SHARDS=0", "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=1s", "GALGO_CLUSTER_REPAIR_RETRY_INTERVAL=200ms")
 	}
 	r.start()
 	r.c = r.dial(0)

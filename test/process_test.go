@@ -28,6 +28,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -96,6 +97,7 @@ type server struct {
 	dir     string
 	address string
 	env     []string
+	unset   string    // if not empty, the process gets no variable with this prefix
 	binary  string    // of the next start; "": this release
 	args    []string  // of the next start, after "server"
 	host    *host     // nil: this machine
@@ -202,13 +204,14 @@ func (s *server) environment() []string {
 	if s.device != nil {
 		own = append(own, s.device.environment(s.dir)...)
 	}
-	return append(own, append([]string{
+	own = append(own, append([]string{
 		"GALGO_SYSTEM_PATH=" + s.dir, "GALGO_TCP_ADDRESS=" + s.address, "GALGO_DISPLAY_CONFIG=false",
 		"GALGO_HTTP_ADDRESS=127.0.0.1:0", "GALGO_QUIC_ADDRESS=127.0.0.1:0", "GALGO_WEBSOCKET_ADDRESS=127.0.0.1:0",
 		"IGGY_KAFKA_ADDRESS=127.0.0.1:0", // earlier releases ignore an unknown variable only with this prefix
 		"GALGO_SYSTEM_SHARDS=1",          // whatever the CPUs, because tests name its files
 		"GALGO_WAL_FILE_SIZE=4 MiB", "GALGO_WAL_LIMIT=8 MiB", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false",
 	}, s.env...)...)
+	return slices.DeleteFunc(own, func(v string) bool { return s.unset != "" && strings.HasPrefix(v, s.unset) })
 }
 
 // run runs a galgo command to its end and returns what it printed and its status.

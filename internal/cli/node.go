@@ -53,12 +53,12 @@ func RunNode(ctx context.Context, in config.LoadInput, _, stderr io.Writer) erro
 		io.WriteString(logs.Console(), config.Display(c, sources))
 	}
 	defer hangups.handle(logs)()
-	return runSupervised(ctx, c, in.Env, logs, hangups.node.Store)
+	return runSupervised(ctx, c, sources, in.Env, logs, hangups.node.Store)
 }
 
 // runSupervised runs a node as soon as its addresses and its data directory are free, and notifies
 // systemd.
-func runSupervised(ctx context.Context, c config.Config, environ []string, logs *logging.Logs, serves func(*node.Node)) error {
+func runSupervised(ctx context.Context, c config.Config, sources config.Sources, environ []string, logs *logging.Logs, serves func(*node.Node)) error {
 	e := env{program: Program{Environ: environ}}
 	s := systemd.New(e.getenv, logs.Logger())
 	defer s.Start(ctx)()
@@ -80,7 +80,7 @@ func runSupervised(ctx context.Context, c config.Config, environ []string, logs 
 	}
 	tracer, stopTracing := tracing.Start(Version, logs.Logger())
 	defer stopTracing()
-	return markOccupied(node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, PasswordCost: passwordCost(), Version: Version, Opened: opened, Ready: ready}))
+	return markOccupied(node.Run(ctx, node.Options{Config: c, Sources: sources, Log: logs.Logger(), LogDropped: logs.Dropped, Tracer: tracer, PasswordCost: passwordCost(), Version: Version, Opened: opened, Ready: ready}))
 }
 
 // logToFile also writes the log to its file, until closing is called.

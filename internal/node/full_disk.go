@@ -28,8 +28,8 @@ const (
 )
 
 // newSpaceManager returns the manager of d, which wraps dir. It fits the settings to the size of the disk.
-func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, log *slog.Logger) *space.Manager {
-	if _, total, err := dir.Free(); err == nil && total > 0 && fitLogs(c, total) {
+func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, sources config.Sources, log *slog.Logger) *space.Manager {
+	if _, total, err := dir.Free(); err == nil && total > 0 && fitLogs(c, sources, total) {
 		log.Info("using smaller logs than the default, because the disk is small", "wal.file_size", c.WAL.FileSize, "wal.limit", c.WAL.Limit)
 	}
 	return space.New(space.Options{Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: TailsBytes, Note: log.Warn})
@@ -37,15 +37,16 @@ func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, log *slog.Logg
 
 // fitLogs lowers the default sizes of the logs on a disk of less than 16 GiB, and reports whether it has. They would take
 // more than a gigabyte, and their files would not fit into the reserve.
-func fitLogs(c *config.Config, total uint64) bool {
+func fitLogs(c *config.Config, sources config.Sources, total uint64) bool {
+	isSet := func(name string) bool { return sources.Of(name).Layer != config.LayerDefault }
 	usual := config.Default().WAL
-	if c.WAL != usual {
+	if c.WAL != usual || isSet("wal.file_size") || isSet("wal.limit") {
 		return false
 	}
 	// A power of two stays the same when the reported size varies a little, so that the files can be reused.
 	part := max(config.ByteSize(1)<<(bits.Len64(total)-1)/64, 1<<20)
 	c.WAL.FileSize, c.WAL.Limit = min(usual.FileSize, part), min(usual.Limit, 2*part)
-	if c.Metadata.CheckpointBytes == config.Default().Metadata.CheckpointBytes {
+	if c.Metadata.CheckpointBytes == config.Default().Metadata.CheckpointBytes && !isSet("metadata.checkpoint_bytes") {
 		c.Metadata.CheckpointBytes = min(c.Metadata.CheckpointBytes, part)
 	}
 	return c.WAL != usual

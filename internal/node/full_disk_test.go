@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -73,4 +74,20 @@ func TestFormattedNodeWaitsForRoom(t *testing.T) {
 	d.Inject(memdisk.Fault{Class: memdisk.NoSpace})
 	begin(t, c[1], empty())
 	begin(t, c[0], d).serves(t)
+}
+
+func TestOnlyUnsetSizesAreFittedToTheDisk(t *testing.T) {
+	usual := config.Default()
+	for set, want := range map[string][2]bool{
+		"system.shards=1": {true, true},
+		"wal.file_size=" + usual.WAL.FileSize.String():                         {false, false},
+		"wal.limit=" + usual.WAL.Limit.String():                                {false, false},
+		"metadata.checkpoint_bytes=" + usual.Metadata.CheckpointBytes.String(): {true, false},
+	} {
+		c, sources, err := config.Load(config.LoadInput{Set: []string{set}})
+		fitLogs(&c, sources, 64<<20)
+		if got := [2]bool{c.WAL != usual.WAL, c.Metadata.CheckpointBytes != usual.Metadata.CheckpointBytes}; got != want || err != nil {
+			t.Errorf("%s: the logs and the checkpoints were fitted: %v, %v; want %v", set, got, err, want)
+		}
+	}
 }

@@ -35,6 +35,8 @@ import (
 type Options struct {
 	Config config.Config
 	Log    *slog.Logger
+	// Sources says which values of Config the operator has set. The node may fit the others to its disk.
+	Sources config.Sources
 	// Disk, if set, is used instead of the directory at Config.System.Path. The node
 	// does not close it.
 	Disk disk.Disk
@@ -160,7 +162,7 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 	}
 	d = n.watchDisk(d)
 	if n.owned != nil {
-		n.space = newSpaceManager(d, n.owned, &n.cfg, n.log)
+		n.space = newSpaceManager(d, n.owned, &n.cfg, o.Sources, n.log)
 		d = n.space.Disk()
 	}
 	if err := n.recover(ctx, work, d); err != nil {
