@@ -420,7 +420,17 @@ func TestStepDownUnderLoad(t *testing.T) {
 // data from the others, and its vote counts again.
 func TestLostDiskIsReplaced(t *testing.T) {
 	t.Parallel()
-	f := newFleet(t, 3, fixedMembers)
+	t.Run("fixed members", func(t *testing.T) { replaceLostDisk(t, fixedMembers) })
+	t.Run("newest level", func(t *testing.T) {
+		testenv.Long(t)
+		replaceLostDisk(t, anyDisk)
+	})
+}
+
+func replaceLostDisk(t *testing.T, env string) {
+	t.Parallel()
+	f, probe := newFleet(t, 3, env), freeAddress(t)
+	f[2].env = append(f[2].env, "GALGO_ADMIN_ADDRESS="+probe)
 	f.start()
 	admin := f.dial(0)
 	stream, topic := createTopic(t, admin, 2)
@@ -440,8 +450,9 @@ func TestLostDiskIsReplaced(t *testing.T) {
 	f[2].args = []string{"--replace"}
 	f[2].start()
 	f[2].args = nil
-	until(t, "the replaced node serves", func() bool { return count(t, f[2].dial(), stream, topic, 0) > 0 })
+	until(t, "the replaced node is ready", func() bool { code, _ := healthOf(probe, "/readyz"); return code == 200 })
 	f[0].kill()
+	until(t, "the replaced node serves", func() bool { return count(t, f[2].dial(), stream, topic, 0) > 0 })
 	l.awaitMore(500)
 	l.end()
 	f[0].start()

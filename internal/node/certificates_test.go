@@ -15,7 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -82,6 +84,28 @@ func TestCertificatesAreRenewed(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if s := nodes[0].node.cluster.links.Status(2); !s.Connected || !s.Accepted {
 			t.Errorf("the links to the node with the new certificate: %+v", s)
+		}
+	})
+}
+
+// The first node that gets a certificate reaches the others only with cluster.tls.allow_unverified.
+func TestCertificatesAreIntroducedOneByOne(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "own.pem")
+	watch(t, 2, func(w *watched) {
+		issue(w.T, file, 90*24*time.Hour, "n0", "n1")
+		nodes := w.startAll()
+		for _, step := range []struct {
+			node              int
+			unverified, links bool
+		}{{0, false, false}, {0, true, true}, {1, true, true}, {0, false, true}, {1, false, true}} {
+			w.options.Config.Cluster.TLS = config.ClusterTLS{Enabled: true, CertFile: file, KeyFile: file, CAFile: file, AllowUnverified: step.unverified}
+			nodes[step.node] = w.start(step.node, w.halt(nodes[step.node]))
+			time.Sleep(2 * peer.RedialWithin)
+			other := nodes[1-step.node]
+			other.serves(w.T)
+			if s := other.node.cluster.links.Status(membership.NodeID(step.node)); (s.Connected && s.Accepted) != step.links {
+				w.Fatalf("after %+v: %+v", step, s)
+			}
 		}
 	})
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/problem"
 	"galgo/internal/storage/disk"
 )
 
@@ -18,6 +20,17 @@ const claimFileName = "CLAIMED"
 
 const claimAdvice = "move the directory away, and mount the node's former volume, or start with --join and --replace if that is lost. " +
 	"To keep this cluster instead, or to export what clients have sent to it, give it another shared secret and delete the file " + claimFileName
+
+var errClaimedBefore = fmt.Errorf("%w; %s", ErrClaimed, claimAdvice)
+
+// claimLasts is how long a claim is reported. A node that still runs repeats it sooner.
+const claimLasts = 3 * peer.RedialWithin
+
+// claim says that a node of another cluster has dialed this one as its member.
+type claim struct {
+	by peer.Node
+	at time.Time
+}
 
 // claimed implements peer.Options.Claimed. A claim that is dropped comes again.
 func (c *cluster) claimed(by peer.Node) {
@@ -39,8 +52,28 @@ func (c *cluster) yieldToClaims(work context.Context) {
 				c.node.fail(errors.Join(err, disk.Replace(c.disk, claimFileName, [][]byte{[]byte(err.Error() + "\n")})))
 				return
 			}
+			c.unheeded.Store(&claim{by, time.Now()})
 		}
 	}
+}
+
+// reportClaim adds a recent claim that this node has not yielded to.
+func (c *cluster) reportClaim(l *problem.List, node string) {
+	if c == nil {
+		return
+	}
+	if last := c.unheeded.Load(); last != nil && time.Since(last.at) < claimLasts {
+		l.Add(problem.SecondCluster, node, "another cluster with the same name and secret counts node %q as its member: its node %q at %s dials it", node, last.by.Name, last.by.Address)
+	}
+}
+
+// checkUnclaimed is for a single node, which takes no steps of package formation.
+func checkUnclaimed(d disk.Disk) error {
+	claimed, err := isClaimed(d)
+	if claimed {
+		return errClaimedBefore
+	}
+	return err
 }
 
 func isClaimed(d disk.Disk) (bool, error) {

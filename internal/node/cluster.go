@@ -55,6 +55,8 @@ type cluster struct {
 	holder   atomic.Pointer[backup.Holder]
 	services atomic.Pointer[services.Services]
 
+	unheeded atomic.Pointer[claim] // the last that this node has not yielded to
+
 	mu       sync.Mutex
 	refusal  error                     // Why a peer has refused the disk for good.
 	reported [membership.NodesMax]bool // Which peers were last logged as connected.
@@ -71,6 +73,9 @@ type cluster struct {
 func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Options) (err error) {
 	cfg := &n.cfg.Cluster
 	if !cfg.HasLinks() {
+		if err := checkUnclaimed(d); err != nil {
+			return n.inDirectory(err)
+		}
 		return nil
 	}
 	c := &cluster{
@@ -160,11 +165,16 @@ func timing(t *config.ClusterTiming) vsr.Timing {
 	}
 }
 
-func (c *cluster) listen(work context.Context) error {
+// listen binds the peer address, calls bound, and then runs the links.
+func (c *cluster) listen(work context.Context, bound func() error) error {
 	self, _ := c.node.cfg.Cluster.Self()
 	listener, err := c.node.listenStream(self.PeerBind())
 	if err != nil {
 		return fmt.Errorf("cluster.nodes: ip and ports.tcp_replica of %s: %w; is another server running?", self.Name, err)
+	}
+	if err := bound(); err != nil {
+		listener.Close()
+		return err
 	}
 	c.running.Go(func() { c.followSecrets(work) })
 	c.running.Go(func() {

@@ -83,10 +83,12 @@ func (s *startup) finish(work context.Context, step formation.Step) error {
 		}
 		s.replaced = true
 	}
-	if err := s.takePart(step.Boot, step.Last); err != nil || !s.listening.IsZero() {
-		return err
+	takePart := func() error { return s.takePart(step.Boot, step.Last) }
+	if !s.listening.IsZero() {
+		return takePart()
 	}
-	return s.listen(work)
+	// A new boot number hides the age of an old copy, so a start that cannot bind its address must not store one.
+	return s.listen(work, takePart)
 }
 
 // report tells the peers a phase that is new to them. Each report wakes them, so a repeated one would never end.
@@ -103,7 +105,7 @@ func (s *startup) report(work context.Context, phase peer.Phase) error {
 		s.node.log.Info("the data directory is empty; this node founds a cluster unless a running one dials it", "within", peer.RedialWithin)
 		time.AfterFunc(peer.RedialWithin, s.wakeUp)
 	}
-	return s.listen(work)
+	return s.listen(work, func() error { return nil })
 }
 
 func (s *startup) awaitReport(ctx context.Context, remind <-chan time.Time, phase peer.Phase) error {
@@ -195,7 +197,7 @@ func (c *cluster) refuse(a formation.Action, d formation.Disk) error {
 	case formation.RefuseOutdated:
 		return c.failOutdatedDisk(max(d.Mark, bootSeen), peer.ErrOutdatedDisk)
 	case formation.RefuseClaimed:
-		return fmt.Errorf("%w; %s", ErrClaimed, claimAdvice)
+		return errClaimedBefore
 	case formation.RefuseBootLost:
 		return fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
 	case formation.RefuseUnfinished:

@@ -71,10 +71,37 @@ func TestSecondClusterYieldsToTheFirst(t *testing.T) {
 	joined.stopped(t)
 	d, err = begin(t, c[0], d).ends(t)
 	wantRefusal(t, err, ErrClaimed.Error())
+	d, err = begin(t, runConfig(), d).ends(t)
+	wantRefusal(t, err, ErrClaimed.Error())
 	if err := d.Remove(claimFileName); err != nil {
 		t.Fatal(err)
 	}
 	begin(t, c[0], d).serves(t)
+}
+
+func TestClaimOnAGrownClusterIsAProblem(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		nodes := w.startAll()
+		c := w.openShop()
+		nodes[1].node.cluster.claimed(peer.Node{Name: "old", Address: "old:9090"})
+		w.wantText(w.awaitProblems(c, "second_cluster@n1"), "old:9090")
+		w.awaitProblems(c, "")
+	})
+}
+
+func TestStartThatCannotBindStoresNoBootNumber(t *testing.T) {
+	watch(t, 2, func(w *watched) {
+		d := w.halt(w.startAll()[1])
+		before := string(d.Bytes(superblock.BootName))
+		occupant, err := w.network.Host("n1").Listen("tcp", "n1:9090")
+		w.must(occupant, err)
+		defer occupant.Close()
+		d, err = w.start(1, d).ends(w.T)
+		wantRefusal(w.T, err, "ports.tcp_replica")
+		if string(d.Bytes(superblock.BootName)) != before {
+			w.Error("the failed start has changed the boot number")
+		}
+	})
 }
 
 func TestSnapshotOfARunningNodeIsRefused(t *testing.T) {

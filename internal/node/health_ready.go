@@ -45,6 +45,7 @@ func (r *readiness) awaitSettled(ctx context.Context) {
 
 // survey returns what keeps the whole node from serving, and the partitions that are not current.
 func (r *readiness) survey(ctx context.Context) (waits []string, behind []replica.Status) {
+	hasMetadata := r.node.cluster == nil || r.node.cluster.hasMetadata()
 	groups, waits := r.node.health.running.Load().statuses(ctx)
 	for _, g := range groups {
 		switch what := whyBehind(&g); {
@@ -55,11 +56,28 @@ func (r *readiness) survey(ctx context.Context) (waits []string, behind []replic
 			behind = append(behind, g)
 		}
 	}
+	if lacking := r.unreplacedMembers(); lacking > 0 {
+		waits = append(waits, fmt.Sprintf("%d of the replicas that its former disk had; galgo cluster moves shows the copies", lacking))
+	}
 	// A new disk creates its replicas only after it has the metadata.
-	if !r.settled.Load() && len(waits)+len(behind) == 0 && len(groups) > r.assignedPartitions() {
+	if !r.settled.Load() && hasMetadata && len(waits)+len(behind) == 0 && len(groups) > r.assignedPartitions() {
 		r.settled.Store(true)
 	}
 	return waits, behind
+}
+
+// unreplacedMembers counts the groups that still have a member on a former disk of this node. They can spare no other.
+func (r *readiness) unreplacedMembers() (count int) {
+	c := r.node.cluster
+	if c == nil || c.memberID == 0 || r.settled.Load() || !c.hasMetadata() {
+		return 0
+	}
+	for a := range r.node.engine.View().Assignments() {
+		if m, named := a.Recorded.On(c.self); named && m.ID < c.memberID {
+			count++
+		}
+	}
+	return count
 }
 
 func (r *readiness) assignedPartitions() (count int) {

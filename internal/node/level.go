@@ -102,6 +102,9 @@ func (n *Node) raiseLevel(ctx context.Context) {
 // earlier release, the cluster begins as that release would.
 func (c *cluster) beginLevel(ctx context.Context) error {
 	c.node.raiseLevel(ctx)
+	if c.founders == 2 { // They keep fixed members, because the admission of a new disk would need the vote of the lost one.
+		return nil
+	}
 	for id := range c.links.Peers().Nodes() {
 		if v := c.links.Status(id).Version; v != 0 && v < peer.VersionEncrypted {
 			return nil

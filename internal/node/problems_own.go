@@ -54,6 +54,10 @@ func (f *problemFinder) examine() *problem.Report {
 	x.name, x.view = m.Nodes[m.Self].Name, n.engine.View()
 
 	x.checkReplicas(n.cluster.isolated(), unreachableIn(m))
+	if lacking := n.readiness.unreplacedMembers(); lacking > 0 {
+		x.Add(problem.DiskReplaced, x.name, "node %q has a new disk, and still lacks %d of the replicas that the former one had", x.name, lacking)
+	}
+	n.cluster.reportClaim(&x.List, x.name)
 	x.checkFollowers(m)
 	x.checkSpace(n.space.Level())
 	x.checkStorage()

@@ -32,6 +32,7 @@ const (
 
 var (
 	NoQuorum            = broken("no_quorum", "start the nodes that are down, and check the network between the nodes")
+	SecondCluster       = broken("second_cluster", "clients may be writing to both; stop the nodes of the wrong one, or give each cluster its own shared secret")
 	DiskFull            = broken("disk_low", space.Remedy+"; sends then resume by themselves")
 	Unavailable         = broken("partitions_unavailable", "galgo partition list TOPIC shows their nodes; if those are lost, see galgo cluster recover --help")
 	Leaderless          = broken("partitions_leaderless", "if it lasts more than seconds: galgo cluster status --unwell")
@@ -48,6 +49,7 @@ var (
 	Unknown         = degraded("state_unknown", "if it lasts, check galgo health, the disk and the load of that node; stop no other node meanwhile")
 	UnderReplicated = degraded("partitions_under_replicated", "galgo cluster moves shows the copies that are being made; stop no node without galgo node can-stop")
 	NodeCatchingUp  = degraded("node_catching_up", "wait, and stop no other node meanwhile; galgo cluster status shows the progress")
+	DiskReplaced    = degraded("disk_replaced", "wait, and stop no other node meanwhile; galgo cluster moves shows the copies")
 	Behind          = degraded("partitions_behind", "wait, and stop no other node meanwhile; galgo cluster status --unwell shows them")
 	NoRedundancy    = degraded("no_redundancy", "copies are made once three nodes are active: galgo node list shows them, and galgo server --join adds one")
 	MovesStalled    = degraded("moves_stalled", seeMoves)

@@ -46,8 +46,10 @@ func TestReplacedDiskGetsItsReplicasOnce(t *testing.T) {
 		sizes, _ := w.loads()
 		w.replaceDisk(1)
 		w.decide()
-		w.wantNodeWait(1, WaitUp)
 		w.wantGroupWait(0, WaitMember)
+		if d := w.decide(); len(d.Requests) == 0 {
+			t.Errorf("%d nodes: the new disk is up, and gets no replica: %+v", nodes, d)
+		}
 		w.converge()
 		w.wantAtRest(nodes, schema.ReplicasPossible(nodes), 3)
 		if after, _ := w.loads(); w.copied != sizes[1] || after != sizes {

@@ -2,6 +2,8 @@ package allocator
 
 import (
 	"slices"
+
+	"galgo/internal/metadata"
 )
 
 // repair reassigns the groups whose members are not as they should be, the most urgent first.
@@ -87,12 +89,14 @@ func (r *round) membersOfSize(g *group, holders []*node, size int, cause Cause) 
 	hasRoom := func(n *node) bool { return g.isMetadata() || n.fits(g.Bytes, r.Limits.Full) }
 
 	// A replaced disk gets the replicas of the former one. On other nodes they would have to be copied twice.
+	// It need not be stable, because the group lacks a copy meanwhile.
 	replaced := filter(r.staying, func(n *node) bool {
 		_, named := g.Recorded.On(n.ID)
 		return named && !slices.Contains(holders, n) && !r.isLost(n) && hasRoom(n)
 	})
 	fixed := r.extend(kept, size, replaced, r.byLevel)
-	if slices.ContainsFunc(kept, func(n *node) bool { return !n.Up }) || len(filter(fixed[len(kept):], (*node).ready)) < len(fixed)-len(kept) {
+	if slices.ContainsFunc(kept, func(n *node) bool { return !n.Up }) ||
+		slices.ContainsFunc(fixed[len(kept):], func(n *node) bool { return !n.Up || n.State != metadata.NodeActive }) {
 		return nil, WaitMember
 	}
 

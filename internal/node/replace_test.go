@@ -1,0 +1,115 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cluster/allocator"
+	"galgo/internal/replica"
+)
+
+// dialOnly returns a client of root that reaches no other node.
+func (w *watched) dialOnly(i int) *client.Client {
+	w.Helper()
+	address := hostOf(i) + ":8090"
+	dial := func(ctx context.Context, _ string) (net.Conn, error) {
+		return w.network.Host("client").Dial(ctx, "tcp", address)
+	}
+	c, err := client.Dial(w.Context(), address, client.WithDialer(dial), client.WithPassword("root", rootPassword))
+	w.must(c, err)
+	w.Cleanup(func() { c.Close() })
+	return c
+}
+
+// awaitOrders waits until a poll and the figures of the topic both show a number of messages.
+func (w *watched) awaitOrders(c *client.Client, want uint64) {
+	w.Helper()
+	w.until(func() error {
+		b, err := c.Poll(w.Context(), client.PollRequest{
+			Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: shop, Topic: orders, Strategy: galgo.FromOffset(0), Count: 1000,
+		})
+		if err != nil {
+			return err
+		}
+		var polled uint64
+		for range b.Messages() {
+			polled++
+		}
+		if topic, err := c.Topic(w.Context(), shop, orders); err != nil || topic.CatchingUp || topic.MessagesCount != want || polled != want {
+			return fmt.Errorf("polled %d of %+v, %v; want %d", polled, topic, err, want)
+		}
+		return nil
+	})
+}
+
+func TestNewDiskIsReadyOnceItHasTheReplicas(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		nodes := w.startAll()
+		c := w.openShop()
+		w.must(nil, w.send(c, orders, 3, 100))
+		w.halt(nodes[2])
+		w.options.Config.Replace = true
+		began, replaced := time.Now(), w.start(2, empty())
+		replaced.serves(w.T)
+		w.wantText(fmt.Sprint(replaced.node.Ready(w.Context()).WaitsFor), "its former disk")
+		w.wantText(fmt.Sprint(c.Admin().Problems(w.Context())), "disk_replaced")
+		w.awaitReady(replaced)
+		if took := time.Since(began); took >= allocator.DefaultLimits().Up {
+			w.Errorf("the groups have lacked a copy for %v", took)
+		}
+		w.halt(nodes[1])
+		w.must(nil, w.send(c, orders, 1, 100))
+		w.addTopic(c, "later")
+	})
+}
+
+// Two replicas elect no primary without both disks, so the survivor must lead all groups.
+func TestTwoNewFoundersReplaceADisk(t *testing.T) {
+	watch(t, 2, func(w *watched) {
+		nodes := w.startAll()
+		c := w.openShop()
+		w.must(nil, c.DeleteTopic(w.Context(), shop, orders))
+		w.addTopic(c, "orders") // The nodes take turns as the first primary.
+		w.must(nil, w.send(c, orders, 3, 100))
+		w.halt(nodes[1])
+		w.options.Config.Replace = true
+		replaced := w.start(1, empty())
+		defer time.AfterFunc(5*time.Minute, replaced.stop).Stop()
+		w.awaitReady(replaced)
+		w.must(nil, w.send(c, orders, 1, 100))
+		w.awaitOrders(w.dialOnly(1), 4)
+	})
+}
+
+func TestMemberThatCatchesUpReadsFromTheOthers(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		const messages = 200
+		w.options.Config.WAL.Limit, w.options.Config.Cluster.TransferRate = 128<<10, 1000
+		nodes := w.startAll()
+		c := w.openShop()
+		w.must(nil, w.send(c, orders, 1, 100))
+		away := w.halt(nodes[2])
+		w.must(nil, w.send(c, orders, messages-1, 20_000))
+		behind := w.start(2, away)
+		behind.serves(w.T)
+		transfers := func() error {
+			groups, _ := behind.node.health.running.Load().statuses(w.Context())
+			if !slices.ContainsFunc(groups, func(g replica.Status) bool { return g.Group == 1 && g.Transferring }) {
+				return fmt.Errorf("no transfer in %+v", groups)
+			}
+			return nil
+		}
+		w.until(transfers)
+		at := w.dialOnly(2)
+		w.awaitOrders(at, messages)
+		w.must(nil, transfers())
+		w.must(nil, at.PurgeTopic(w.Context(), shop, orders))
+		w.awaitOrders(at, 0)
+	})
+}
