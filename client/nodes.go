@@ -115,6 +115,13 @@ func (a Admin) UpgradeCluster(ctx context.Context) error {
 	return err
 }
 
+// UpgradeClusterTo raises the cluster as far towards a level, of 4 or more, as all its nodes allow. [Client.Level] tells
+// the result. From level 5 on it also raises a single node. It cannot be undone.
+func (a Admin) UpgradeClusterTo(ctx context.Context, level int) error {
+	_, err := explained[struct{}](ctx, a.c, "upgrade the cluster", wire.CommandUpgradeCluster, map[string]int{"level": level}, retryAlways)
+	return err
+}
+
 // RemoveNode makes the replicas of a node move away, after which the node leaves the cluster. It does not wait for that.
 func (a Admin) RemoveNode(ctx context.Context, r NodeRemoval) error {
 	_, err := explained[struct{}](ctx, a.c, "remove the node", wire.CommandRemoveNode, r, retryAlways)

@@ -151,7 +151,7 @@ func TestCommandsForNodes(t *testing.T) {
 	if _, err := admin.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("before")}}); err != nil {
 		t.Fatal(err)
 	}
-	c.command(0, "cluster upgrade", 1, "this is a single node")
+	c.command(0, "node list", 1, "this is a single node")
 
 	f[0].kill()
 	c.link(0).start()
@@ -247,6 +247,7 @@ func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
 	c.command(0, "node keep n1", 1, "galgo cluster upgrade")
 	c.nodes.eventually(0, "node can-stop n1", "can stop")
 	until(t, "the level is raised", func() bool { return admin.Admin().UpgradeCluster(context.Background()) == nil })
+	c.nodes.eventually(0, "cluster status", "level 4 of")
 
 	f[2].kill()
 	former := f[2].dir

@@ -64,7 +64,7 @@ func TestCorruptSegmentOnEachNode(t *testing.T) {
 }
 
 // One of the four directories lacks the partition, and must neither vote on it nor get it.
-func TestOfflineRepairAtLevel4(t *testing.T) {
+func TestOfflineRepairOfSpreadPartitions(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	const messages, segment = 20, "groups/00000000000000000001/00000000000000000000.log"

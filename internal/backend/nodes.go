@@ -11,8 +11,8 @@ type Resizer interface {
 	Mover
 	Nodes(ctx context.Context) NodeList
 	Moves(ctx context.Context) MoveList
-	// Upgrade raises the cluster to the level at which nodes can join and leave.
-	Upgrade(ctx context.Context) error
+	// Upgrade raises the cluster as far towards a level as all nodes allow, and at least to schema.Level4.
+	Upgrade(ctx context.Context, target schema.Level) error
 	Remove(ctx context.Context, r NodeRemoval) error
 	// Keep undoes a removal that has not ended.
 	Keep(ctx context.Context, name string) error

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -37,6 +39,8 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Resizer serves the requests about the nodes; nil on a single node.
 	Resizer backend.Resizer
+	// UpgradeSingle raises the level of a node without a Resizer; nil: that is refused.
+	UpgradeSingle func(context.Context, schema.Level) error
 	// MinReplicas is schema.ReplicaRules.Floor. The broker uses it only to explain refusals.
 	MinReplicas int
 	// Restorer serves the requests to restore; nil: they are refused.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/problem"
 )
 
@@ -111,9 +113,24 @@ func (n ClusterNodes) SetBalance(c backend.BalanceChange) (b backend.Balance, er
 	return b, err
 }
 
-// Upgrade raises the cluster to the level at which nodes can join and leave.
-func (n ClusterNodes) Upgrade() error {
-	return n.change("upgrade cluster", nil, backend.Resizer.Upgrade)
+// Upgrade raises the cluster as far towards a level as all nodes allow. 0 means schema.Level4, because callers that name
+// no level rely on keeping their way back to the release which introduced that one.
+func (n ClusterNodes) Upgrade(level int) error {
+	level = min(cmp.Or(level, int(schema.Level4)), int(schema.LevelKnown))
+	return administer(n.q, "upgrade cluster", []slog.Attr{slog.Int("target_level", level)}, func() error {
+		if level < int(schema.Level4) {
+			return galgo.Errorf(galgo.CodeInvalidCommand, "cannot upgrade to level %d, which needs no request; ask for %d or more", level, schema.Level4)
+		}
+		target, upgradeSingle := schema.Level(level), n.q.conn.broker.options.UpgradeSingle
+		switch r, err := n.resizer(); {
+		case err == nil:
+			return r.Upgrade(n.q.ctx, target)
+		case upgradeSingle != nil && target >= metadata.SingleLevel:
+			return upgradeSingle(n.q.ctx, target)
+		default:
+			return err
+		}
+	})
 }
 
 // Remove begins to drain a node, which then leaves the cluster.

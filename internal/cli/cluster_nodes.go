@@ -123,14 +123,14 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 func upgradeClusterCommand() *command {
 	return &command{
 		use: "upgrade", short: "Raise an older cluster to the newest level, at which nodes can join and leave", args: exactly(0), connects: true,
-		long: `Raise the cluster to the newest level that all nodes allow. A new cluster with a secret begins there.
+		long: `Raise a cluster or a single node to the newest level that all nodes allow.
 From level 4 on, the metadata stores the nodes, and the cluster places and moves
 the replicas: each partition gets three from three nodes on, and else one. Topics that have five
 or more keep five. All nodes must be up, have a shared secret, and not be recovering.
 The level is never lowered. Needs manage_servers.`,
 		run: func(ctx context.Context, e *env, _ []string) error {
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				if err := c.Admin().UpgradeCluster(ctx); err != nil {
+				if err := c.Admin().UpgradeClusterTo(ctx, int(schema.LevelKnown)); err != nil {
 					return err
 				}
 				l, err := c.Level(ctx)
@@ -203,8 +203,8 @@ func scaleCommand() *command {
 	var chart chartFlags
 	return &command{
 		use: "scale NODES", short: "Prepare a StatefulSet for another number of pods", args: exactly(1), connects: true,
-		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It runs
-galgo cluster upgrade if the members are fixed, removes the nodes whose number is NODES or more, and waits until they have
+		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It raises
+the level to 4 if the members are fixed, removes the nodes whose number is NODES or more, and waits until they have
 left. If one cannot be removed, all stay. Running nodes with a lower number stop draining. It starts
 no node. The Helm chart runs it when the value nodes changes. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
@@ -240,10 +240,10 @@ no node. The Helm chart runs it when the value nodes changes. Needs manage_serve
 
 // removeSurplus begins the removal of the nodes whose names end in a number from nodes on, and returns them.
 func removeSurplus(ctx context.Context, a client.Admin, nodes int, fewerReplicas bool) (surplus []string, err error) {
-	list, err := a.Nodes(ctx)
-	if err == nil && int(list.Level) < int(schema.Level4) { // A raise that scaling does not need would prevent a downgrade.
-		err = a.UpgradeCluster(ctx)
+	if err := a.UpgradeCluster(ctx); err != nil {
+		return nil, err
 	}
+	list, err := a.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}

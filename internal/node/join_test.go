@@ -86,7 +86,7 @@ func TestUpgradeNeedsAllNodes(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	eventuallyNil(t, func() error {
-		err := a.node.cluster.services.Load().Resize.Upgrade(t.Context())
+		err := a.node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
 		if text := fmt.Sprint(err); !strings.Contains(text, "n1: its cluster.level_max is 3; n2: it does not respond") {
 			return errors.New(text)
 		}
@@ -220,7 +220,7 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
 	d.must(d.dial(0).CreateStream(t.Context(), "s"))
 	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
 	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 1, Options: single}))
@@ -244,7 +244,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 	d := newDisaster(t, append(cfg, joiner))
 	d.start(0, 1)
 	s := d.nodes[0].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	d.createTopic(c, 2)
 	d.send(c, 0, "ab")
@@ -277,7 +277,7 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute
 	}
 	d.start(0) // Its log stays whole, so the learner gets no checkpoint, which would name the members.
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
 	d.start(1)
 	d.must(d.dial(1).CreateStream(t.Context(), "s"))
 	d.kill(1)

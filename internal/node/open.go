@@ -14,6 +14,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/kafka"
@@ -133,7 +134,8 @@ func (n *Node) makeBroker() error {
 		Hasher: hasher, Logger: n.log, Version: n.version, Diagnostics: diagnostics{&n.cfg, &n.bound, n.owned}, Tracer: n.tracer,
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing, FullDisks: n.engine.Replicas().FullDisks, ExpiryFailure: n.backups.expiryFailure,
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Backups: backupSettings(&n.cfg),
-		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
+		UpgradeSingle: func(ctx context.Context, target schema.Level) error { return upgradeSingle(ctx, n, target) },
+		Connections:   n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,

@@ -269,7 +269,7 @@ func TestPartitionWithoutACopy(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	s := d.nodes[0].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	d.start(1)
 	eventuallyNil(t, func() error {
 		if n := s.Nodes(t.Context()).Nodes[1]; n.State != "active" {
@@ -312,7 +312,7 @@ func TestRecoveryFromLearners(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	founder := d.nodes[0].node
-	eventuallyNil(t, func() error { return founder.cluster.services.Load().Resize.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return founder.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	d.createTopic(c, 1)
 	d.send(c, 0, "aB")
@@ -353,7 +353,7 @@ func TestRecoveryKeepsUncommittedOps(t *testing.T) {
 		d.cfg[i].System.Encryption, d.cfg[i].Cluster.Timing.HeartbeatTimeout = config.Encryption{}, time.Minute
 	}
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	d.must(c.CreateStream(t.Context(), "s"))
 	for _, backup := range d.disks[1:] {
@@ -382,7 +382,7 @@ func TestLostNodeCannotExpelASurvivor(t *testing.T) {
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
 	s := d.nodes[1].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context()) })
+	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	c.Close()
 	d.kill(0)

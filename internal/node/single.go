@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -24,13 +25,26 @@ func storeSingle(ctx context.Context, n *Node) error {
 	case v.Level() >= metadata.SingleLevel:
 		return n.runOperation(ctx, schema.OperationNode, metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}.Encode())
 	case isNew && highestLevel(&n.cfg.Cluster) >= metadata.SingleLevel:
-		raise := metadata.RaiseLevel{Level: highestLevel(&n.cfg.Cluster), Founders: []metadata.NodeInfo{self}}
-		rand.Read(raise.ID[:])
-		return n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode())
+		return upgradeSingle(ctx, n, schema.LevelKnown)
 	case isNew:
 		n.raiseLevel(ctx)
 	}
 	return nil
+}
+
+// upgradeSingle raises a single node as far towards a level, of metadata.SingleLevel or more, as its settings allow.
+func upgradeSingle(ctx context.Context, n *Node, target schema.Level) error {
+	self := metadata.SingleNode(n.engine.Replicas().DiskID())
+	raise := metadata.RaiseLevel{Level: min(target, highestLevel(&n.cfg.Cluster)), Founders: []metadata.NodeInfo{self}}
+	switch {
+	case raise.Level < metadata.SingleLevel:
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "this is a single node, whose next level is %d, and its cluster.level_max is %d; restart it without that setting",
+			metadata.SingleLevel, n.cfg.Cluster.LevelMax)
+	case raise.Level <= n.engine.View().Level():
+		return nil
+	}
+	rand.Read(raise.ID[:])
+	return n.runOperation(ctx, schema.OperationRaiseLevel, raise.Encode())
 }
 
 // chooseOnlyNode is the metadata.ChooseNodes of a single node.

@@ -11,12 +11,12 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Upgrade raises the cluster to the highest level that all nodes allow, which must be schema.Level4 or more.
-func (s *Service) Upgrade(ctx context.Context) error {
-	if s.o.Engine.View().Level() >= max(s.o.Level, schema.Level4) {
+// Upgrade raises the cluster to the highest level up to target that all nodes allow, which must be schema.Level4 or more.
+func (s *Service) Upgrade(ctx context.Context, target schema.Level) error {
+	if s.o.Engine.View().Level() >= max(min(target, s.o.Level), schema.Level4) {
 		return nil
 	}
-	return s.raise(ctx, s.collect(ctx))
+	return s.raise(ctx, target, s.collect(ctx))
 }
 
 // Begin is Upgrade for a cluster that has not served yet. It does nothing if the settings or the release of a node keep
@@ -31,15 +31,15 @@ func (s *Service) Begin(ctx context.Context) error {
 			return nil
 		}
 	}
-	return s.raise(ctx, reports)
+	return s.raise(ctx, s.o.Level, reports)
 }
 
 // raise needs the report of every node, because one that is down may return with an earlier release. The op that ends
 // the fixed members also names their disks, and a disk that is still recovering by rule 23 could forget what its
 // predecessor has promised.
-func (s *Service) raise(ctx context.Context, reports [membership.NodesMax]*report) error {
+func (s *Service) raise(ctx context.Context, target schema.Level, reports [membership.NodesMax]*report) error {
 	v := s.o.Engine.View()
-	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: v.ClusterID()}
+	raise := metadata.RaiseLevel{Level: target, ID: v.ClusterID()}
 	all, _ := s.o.Engine.Replicas().Nodes()
 	var obstacles []string
 	for id := range all.Nodes() {
@@ -64,6 +64,9 @@ func (s *Service) raise(ctx context.Context, reports [membership.NodesMax]*repor
 	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	if err != nil && s.o.Engine.View().Level() < raise.Level {
 		return err
+	}
+	if len(raise.Founders) == 2 {
+		s.o.Log.Warn("from now on two founders need galgo cluster recover for a lost disk, because --replace needs the votes of both; add a third node")
 	}
 	if v.Bootstrapped() {
 		s.o.Log.Info("raised the level of the cluster: nodes can join and leave it", "from", v.Level(), "to", raise.Level)

@@ -21,8 +21,12 @@ func listProblems(a *reader, body []byte) galgo.Code {
 	})
 }
 
+type targetLevel struct {
+	Level int `json:"level"`
+}
+
 func upgradeCluster(a *reader, body []byte) galgo.Code {
-	return serveExplained(a, body, func(noFields) (any, error) { return nil, broker.NodesOf(a.Query).Upgrade() })
+	return serveExplained(a, body, func(r targetLevel) (any, error) { return nil, broker.NodesOf(a.Query).Upgrade(r.Level) })
 }
 
 func removeNode(a *reader, body []byte) galgo.Code {

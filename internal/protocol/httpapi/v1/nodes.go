@@ -18,7 +18,7 @@ func getMoves(r *request) error {
 }
 
 func upgradeCluster(r *request) error {
-	return r.administer(http.StatusNoContent, seeNodes, func(q *broker.Query) (any, error) { return nil, broker.NodesOf(q).Upgrade() })
+	return r.administer(http.StatusNoContent, seeNodes, func(q *broker.Query) (any, error) { return nil, broker.NodesOf(q).Upgrade(0) })
 }
 
 func removeNode(r *request) error {
