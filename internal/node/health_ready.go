@@ -60,8 +60,12 @@ func (r *readiness) survey(ctx context.Context) (waits []string, behind []replic
 		waits = append(waits, fmt.Sprintf("%d of the replicas that its former disk had; galgo cluster moves shows the copies", lacking))
 	}
 	// A new disk creates its replicas only after it has the metadata.
-	if !r.settled.Load() && hasMetadata && len(waits)+len(behind) == 0 && len(groups) > r.assignedPartitions() {
+	switch {
+	case r.settled.Load() || !hasMetadata || len(waits)+len(behind) > 0:
+	case len(groups) > r.assignedPartitions():
 		r.settled.Store(true)
+	case r.node.cfg.Replace:
+		waits = append(waits, "the creation of its replicas on the new disk")
 	}
 	return waits, behind
 }
