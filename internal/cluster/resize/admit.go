@@ -84,6 +84,8 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, errors.New("it is starting")
 	case v.Level() < schema.Level4:
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
+	case known && former.Disk != o.Disk && !o.Replace:
+		// The check below refuses it. That must not wait for a primary, because the missing disk may have been the only voter.
 	case !current:
 		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
 	case known && former.Disk != o.Disk && o.Replace:
