@@ -104,7 +104,10 @@ func TestRecoveryOfPartitions(t *testing.T) {
 	haveAll := func(s *server, want int) {
 		c := s.dial()
 		for p := range uint32(partitions) {
-			until(t, fmt.Sprintf("partition %d has %d messages", p, want), func() bool { return count(t, c, stream, topic, p) == want })
+			until(t, fmt.Sprintf("partition %d has %d messages", p, want), func() bool { // Forced partitions skip offsets.
+				b, err := c.Poll(ctx, client.PollRequest{Consumer: anyConsumer, Stream: stream, Topic: topic, Partition: p, Strategy: galgo.FromOffset(0), Count: 100})
+				return err == nil && b.Len() == want
+			})
 		}
 	}
 	sendToAll(admin)

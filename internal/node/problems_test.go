@@ -111,7 +111,8 @@ func TestTwoOfFiveNodesAreDown(t *testing.T) {
 		w.must(c, err)
 		w.until(func() error { return c.Admin().UpgradeCluster(w.Context()) })
 		w.must(c.CreateStream(w.Context(), "shop"))
-		w.must(c.CreateTopic(w.Context(), shop, client.TopicSpec{Name: "orders", Partitions: 20}))
+		three := []galgo.Header{client.TopicOption(galgo.OptionReplicas, galgo.StringValue("3"))} // Five founders have five by default.
+		w.must(c.CreateTopic(w.Context(), shop, client.TopicSpec{Name: "orders", Partitions: 20, Options: three}))
 		w.awaitProblems(c, "")
 		w.awaitReady(nodes...)
 		w.scrape(1).is(1, `scrape_source_up{source="moves"`)

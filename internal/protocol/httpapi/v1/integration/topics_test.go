@@ -22,7 +22,7 @@ func TestRetentionAndOptionsAreChanged(t *testing.T) {
 		`{"options":{"message_expiry":"soon"}}`:  "message_expiry",
 		`{"options":{"message_expiry":7}}`:       "is not a string",
 		`{"options":{"message_expiry":null}}`:    "message_expiry",
-		`{"options":{"max_topic_size":"1 KiB"}}`: "is below segment_size",
+		`{"options":{"max_topic_size":"1 KiB"}}`: "is below the minimum of 1048576 bytes",
 	} {
 		n.Do("POST "+topic+"/options", body).Want(400, cause)
 	}
