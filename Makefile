@@ -2,7 +2,7 @@
 
 FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
-CHAOSCLIENTS ?= 8
+CHAOSCLIENTS ?= $(if $(filter aged,$(CHAOSMODE)),2,8)
 CHAOSMODE ?= fixed
 # The releases from which a cluster can be upgraded node by node.
 EARLIER ?= 752f789 6c9edd1
@@ -176,9 +176,10 @@ fuzz: ## every fuzz target for FUZZTIME (10s)
 	done
 
 .PHONY: chaos
-chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them; with CHAOSMODE=grow up to seven nodes join and leave
-	$(if $(filter fixed grow,$(CHAOSMODE)),,$(error CHAOSMODE is "$(CHAOSMODE)"; want fixed or grow))
-	GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) $(GO) test ./test -count 1 -run 'TestChaos$(if $(filter grow,$(CHAOSMODE)),WithGrowth)$$' -v -timeout 3h
+chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and consumers, with random faults; CHAOSSEED chooses them; with CHAOSMODE=grow up to seven nodes join and leave; CHAOSMODE=aged tries all features together, in all steps or CHAOSSTEPS
+	$(if $(filter fixed grow aged,$(CHAOSMODE)),,$(error CHAOSMODE is "$(CHAOSMODE)"; want fixed, grow or aged))
+	GALGO_CHAOS_MODE=$(CHAOSMODE) GALGO_CHAOS_STEPS=$(CHAOSSTEPS) GALGO_CHAOS_DURATION=$(CHAOSTIME) GALGO_CHAOS_CLIENTS=$(CHAOSCLIENTS) GALGO_CHAOS_SEED=$(CHAOSSEED) \
+		$(GO) test ./test -count 1 -run 'TestChaos$(if $(filter grow,$(CHAOSMODE)),WithGrowth)$$' -v -timeout 3h
 
 .PHONY: replace
 replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in REPLACEPARTITIONS (1); needs three times that space

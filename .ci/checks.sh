@@ -114,7 +114,11 @@ check_mutations() {
 	fi
 }
 
-check_chaos() { make chaos CHAOSMODE=grow CHAOSTIME=1m; }
+# The trial of an aged cluster takes each step once, however short its time.
+check_chaos() {
+	make chaos CHAOSMODE=grow CHAOSTIME=1m
+	make chaos CHAOSMODE=aged CHAOSTIME=0s
+}
 
 check_ports() { make ports; }
 

@@ -56,6 +56,8 @@ func TestChaosWithGrowth(t *testing.T) {
 	defer l.leave()
 	l.prepare(admin)
 	c.load(l, clients)
+	watcher := c.pinned(0)
+	l.readers.Go(func() { l.watch(watcher, 0) })
 	checks := []func(*client.Client){c.loadWithKafka(l, admin), c.loadWithIggy()}
 	for loaded := time.Now(); time.Since(loaded) < duration && !t.Failed(); {
 		c.step()
@@ -69,14 +71,7 @@ func TestChaosWithGrowth(t *testing.T) {
 	if t.Failed() {
 		t.FailNow()
 	}
-	var left fleet
-	for i, s := range c.f {
-		if c.present[i] {
-			left = append(left, s)
-			l.verifyTable(c.pinned(i), i)
-			l.verify(c.pinned(i), i)
-		}
-	}
+	c.verifyNodes(l)
 	for _, check := range checks {
 		check(admin)
 	}
@@ -85,12 +80,32 @@ func TestChaosWithGrowth(t *testing.T) {
 	if duration >= 10*diskLossInterval && (c.done["removals"] == 0 || c.done["new disks"]+c.done["deaths"] == 0) {
 		t.Error("no node was removed, or none has lost its disk")
 	}
-	for _, s := range left {
-		if status := s.stop(); status != 0 {
-			t.Errorf("%s ends with status %d", s.address, status)
+	c.stopAndVerify()
+}
+
+// verifyNodes compares what each node serves with the acknowledgements.
+func (c *growingChaos) verifyNodes(l *chaosLoad) {
+	for i := range c.f {
+		if c.present[i] {
+			l.verifyTable(c.pinned(i), i)
+			l.verify(c.pinned(i), i)
 		}
 	}
-	left.killAndVerify(t)
+}
+
+// stopAndVerify stops the nodes, and compares their directories.
+func (c *growingChaos) stopAndVerify() {
+	var left fleet
+	for i, s := range c.f {
+		if !c.present[i] {
+			continue
+		}
+		left = append(left, s)
+		if status := s.stop(); status != 0 {
+			c.t.Errorf("%s ends with status %d", s.address, status)
+		}
+	}
+	left.killAndVerify(c.t)
 }
 
 func newGrowingChaos(t *testing.T, seed uint64) *growingChaos {
@@ -139,10 +154,9 @@ func (c *growingChaos) load(l *chaosLoad, clients int) {
 	for _, i := range []int{0, 1, 3} {
 		l.writers.Go(func() { l.produceRaw(c.f[i], i) })
 	}
-	changer, single, watcher := c.dial(), c.dial(), c.pinned(0)
+	changer, single := c.dial(), c.dial()
 	l.writers.Go(func() { l.change(changer, 0) })
 	l.writers.Go(func() { l.storeOffsets(single) })
-	l.readers.Go(func() { l.watch(watcher, 0) })
 	for p := range uint32(chaosTablePartitions) {
 		writer := c.dial()
 		l.writers.Go(func() { l.changeTable(writer, p) })

@@ -39,6 +39,8 @@ type chaosLoad struct {
 	end     context.CancelFunc
 	sent    atomic.Int64
 	over    atomic.Bool // the test ends: errors do not count any more
+	// gentle is for servers with default settings and small disks: the clients pause a hundred times as long.
+	gentle bool
 	// owed is how many messages were acknowledged when the last long pause of a node ended.
 	owed [3][chaosPartitions + 1]atomic.Int64
 
@@ -86,6 +88,9 @@ func (l *chaosLoad) stopped() bool {
 
 // pause slows the load, so that a small machine can verify all of it at the end.
 func (l *chaosLoad) pause(d time.Duration) {
+	if l.gentle {
+		d *= 100
+	}
 	select {
 	case <-l.stop:
 	case <-time.After(d):

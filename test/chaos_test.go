@@ -30,6 +30,8 @@ const (
 	chaosDuration = "GALGO_CHAOS_DURATION" // of the faults
 	chaosClients  = "GALGO_CHAOS_CLIENTS"  // number of producers, and of members of the consumer group
 	chaosKeep     = "GALGO_CHAOS_KEEP"     // directory that keeps the data and logs of all nodes
+	chaosMode     = "GALGO_CHAOS_MODE"     // "aged" runs the trial of an aged cluster instead
+	chaosSteps    = "GALGO_CHAOS_STEPS"    // of that trial, with commas; by default all, in random order
 
 	chaosDurationDefault = 10 * time.Second
 	chaosClientsDefault  = 3
@@ -81,6 +83,10 @@ func TestChaos(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	seed, duration, clients := chaosInput(t)
+	if os.Getenv(chaosMode) == "aged" {
+		tryAgedCluster(t, seed, duration, clients)
+		return
+	}
 	t.Logf("%s=%d %s=%v %s=%d go test ./test -run TestChaos", chaosSeed, seed, chaosDuration, duration, chaosClients, clients)
 	c := newChaos(t, seed)
 	defer c.report()

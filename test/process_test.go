@@ -98,6 +98,7 @@ type server struct {
 	address string
 	env     []string
 	unset   string    // if not empty, the process gets no variable with this prefix
+	bare    bool      // It has the default settings, except for dir and env.
 	binary  string    // of the next start; "": this release
 	args    []string  // of the next start, after "server"
 	host    *host     // nil: this machine
@@ -201,6 +202,9 @@ func (s *server) connect(ctx context.Context, address string) (net.Conn, error) 
 // environment configures a server for this directory and address.
 func (s *server) environment() []string {
 	own := os.Environ()
+	if s.bare {
+		return append(append(own, "GALGO_SYSTEM_PATH="+s.dir), s.env...)
+	}
 	if s.device != nil {
 		own = append(own, s.device.environment(s.dir)...)
 	}

@@ -1,0 +1,79 @@
+//go:build linux
+
+package test
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// installPythonClients returns a Python that has the published clients. They stay in the cache of test/clients.
+func installPythonClients(t *testing.T) string {
+	cache := os.Getenv("GALGO_CLIENTS_CACHE")
+	if cache == "" {
+		dir, err := os.UserCacheDir()
+		check(t, err)
+		cache = filepath.Join(dir, "galgo-clients")
+	}
+	dir := filepath.Join(cache, "aged")
+	if _, err := os.Stat(dir + "/bin/pip"); err != nil {
+		check(t, filesystemTool("python3", "-m", "venv", dir))
+	}
+	check(t, filesystemTool(dir+"/bin/pip", "install", "--quiet", "--requirement", "testdata/aged/requirements.txt"))
+	return dir + "/bin/python"
+}
+
+// pythonEvent is a line that a program in testdata/aged prints.
+type pythonEvent struct {
+	Partition int
+	Offset    int64
+	Acked     *int
+	Read      *string
+	Hangs     bool   // librdkafka ignores its timeout, and the program makes a new producer.
+	Note      string // for the log of the steps
+}
+
+// runPython runs a program that must not end by itself. r is nil for a writer.
+func (c *agedChaos) runPython(library, role string, l *ledger, r *ledgerReader, args ...string) (stop func()) {
+	name := library + "-" + role + "-" + l.topic
+	ctx, cancel := context.WithCancel(l.ctx)
+	cmd := exec.CommandContext(ctx, c.python, append([]string{"testdata/aged/" + library + ".py", role, l.topic}, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stderr = c.logger(name).Writer()
+	out, err := cmd.StdoutPipe()
+	c.must(err)
+	c.must(c.f[0].host.net.clients.start(cmd))
+	ended := make(chan struct{})
+	c.clients.readers.Go(func() {
+		defer close(ended)
+		for lines := bufio.NewScanner(out); lines.Scan(); {
+			var e pythonEvent
+			switch err := json.Unmarshal(lines.Bytes(), &e); {
+			case err != nil:
+				l.fail(ctx, "%s prints %q: %v", name, lines.Text(), err)
+			case e.Acked != nil:
+				l.acknowledge(e.Partition, *e.Acked)
+			case e.Read != nil:
+				r.see(e.Partition, e.Offset, *e.Read)
+			case e.Hangs && c.brokersVanish.Load():
+				c.hangs.Add(1)
+				c.say("%s hangs, and needs a new producer", name)
+			case e.Hangs:
+				l.fail(ctx, "%s hangs in send_offsets_to_transaction", name)
+			default:
+				c.say("%s %s", name, e.Note)
+			}
+		}
+		l.fail(ctx, "%s has ended: %v; see %[1]s.log", name, cmd.Wait())
+	})
+	return func() {
+		cancel()
+		<-ended
+	}
+}
