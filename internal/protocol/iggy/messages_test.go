@@ -243,6 +243,21 @@ func TestUnknownOutcomeOfTheNodeStaysUnknown(t *testing.T) {
 	}
 }
 
+func TestRetriesThatCannotLearnTheOutcomeEndTheConnection(t *testing.T) {
+	p := newRig(t).signedIn()
+	p.makeTopic(1)
+	p.rig.node.OnSend = func(_ partition.SendRequest, done func(partition.SendReply)) bool {
+		done(partition.SendReply{Code: galgo.CodeTransientNotCommitted})
+		return true
+	}
+	h, body := p.header(wire.OperationSendMessages), sendBody(t, s0, t0, galgo.ToPartition(0), "x")
+	for range 1 + futileRetriesMax {
+		p.wantStatus(p.ask(h, body), galgo.CodeTransientNotCommitted)
+	}
+	p.send(h, body)
+	p.wantClosed()
+}
+
 func TestSendTooEarly(t *testing.T) {
 	p := newRig(t).signedIn()
 	p.makeTopic(1)

@@ -30,6 +30,11 @@ type sends struct {
 	responding int      // responses that the node's goroutines are about to queue
 }
 
+// futileRetriesMax limits the retries of a send whose outcome the node will never learn, as when it has forwarded the send to a
+// primary that has then failed. Iggy's SDKs would retry every 50 ms for 30 s. A closed connection tells the program at once
+// that the outcome is unknown, and the SDKs do not repeat a send on the next one.
+const futileRetriesMax = 10
+
 func newSends(c *conn) *sends { return &sends{conn: c} }
 
 // write is a produce request or offset write that was passed to the node.
@@ -50,6 +55,7 @@ type write struct {
 	done     bool               // the node has returned an outcome
 	outcome  outcome            // valid once done
 	recorded bool               // the write is in sends.unresolved
+	futile   int                // retries since the node has returned an unknown outcome
 }
 
 // outcome is the node's result for a write.
@@ -180,11 +186,20 @@ func (s *sends) handleRetry(r *request, m fingerprint) bool {
 	case again:
 	case done:
 		w.endWait()
+		if o.code == galgo.CodeTransientNotCommitted {
+			w.futile++
+		}
 	default:
 		w.timer.Reset(s.conn.server.broker.ReplyTimeout())
 	}
+	hangUp := w.futile > futileRetriesMax && s.count == 0 && s.responding == 0 // Other writes get their responses first.
 	s.mu.Unlock()
 	switch {
+	case hangUp:
+		r.code = o.code
+		s.conn.Warn("connection closed: the outcome of a send was lost with its primary, so the client's retries cannot succeed")
+		s.conn.Flush()
+		s.conn.Close()
 	case again:
 		s.conn.refuse(r, galgo.CodeTransientNotCommitted)
 	case done:
