@@ -22,11 +22,11 @@ const (
 )
 
 // excusedMax has the most runs in a hundred that may need each excuse. Any change of galgo changes what the seeds reach, so
-// each is about twice the usual number.
+// each is well above the usual number.
 var excusedMax = map[excuse]int{
 	excuseOrder: 12, excuseStalls: 3, excuseSpoiled: 16, excuseDamaged: 14, excuseOnlyCopy: 3,
-	excuseDeletion: 26, excuseNoReserve: 6, excuseMadeRoom: 12, excuseLostMarker: 3,
-	excuseRefusal: 100, excuseFatal: 100, excuseShortLog: 100, excuseVolatile: 100, excuseOwnWord: 100,
+	excuseDeletion: 26, excuseNoReserve: 6, excuseMadeRoom: 4, excuseLostMarker: 3,
+	excuseRefusal: 18, excuseFatal: 65, excuseShortLog: 3, excuseVolatile: 10, excuseOwnWord: 5,
 }
 
 // excused returns its condition, and counts the run if that holds.
