@@ -12,6 +12,8 @@ import (
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -19,6 +21,7 @@ import (
 func (n *node) startCluster(members *groups.Members, rng *rand.Rand) {
 	w, e, ctx := n.w, n.engine, context.Background()
 	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
+	n.tasks.Go(func() { n.cluster.Watch(ctx) })
 	s := services.New(services.Options{
 		Self: n.id, Engine: e, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64, Timeout: duration(w.plan.electionTimeout()),
 		Note:     func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
@@ -30,18 +33,22 @@ func (n *node) startCluster(members *groups.Members, rng *rand.Rand) {
 		},
 	})
 	n.cluster = s
-	n.tasks.Go(func() { s.Watch(ctx) })
-	n.tasks.Go(func() { s.HandOver(ctx, n.revoking, members.NewScanner()) })
+	n.reportHandOvers(members.NewScanner())
 	if w.plan.grows {
 		n.tasks.Go(func() { s.Resize.Run(ctx) })
 	}
 }
 
-func (n *node) noteRevoking() {
-	select {
-	case n.revoking <- struct{}{}:
-	default:
-	}
+// reportHandOvers stands in for services.Services.HandOver.
+func (n *node) reportHandOvers(scan func() []metadata.Completion) {
+	n.after(50*millisecond, func() {
+		if leader, known := n.engine.MetadataLeader(); known && leader != n.id {
+			for _, c := range scan() {
+				n.cluster.Router.Metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) {})
+			}
+		}
+		n.reportHandOvers(scan)
+	})
 }
 
 // isReleased reports whether the node behaves as an earlier release; see failoverPlan.

@@ -72,7 +72,6 @@ type node struct {
 	lackedReserve bool           // at its last start, the reserve was below its floor
 	keptFull      bool           // its disk reports little free space, whatever it frees
 	engine        *engine.Engine // nil while it is down
-	revoking      chan struct{}  // see engine.Options.Revoking
 	serving                      // Zero while it is down.
 	loops         []*loop
 	held          []func() // to run after the pause
@@ -117,7 +116,7 @@ type node struct {
 }
 
 func (w *world) newNode(id membership.NodeID) *node {
-	n := &node{w: w, id: id, slow: 1, revoking: make(chan struct{}, 1), shards: w.plan.config.System.Shards, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
+	n := &node{w: w, id: id, slow: 1, shards: w.plan.config.System.Shards, disk: memdisk.New(memdisk.Options{}), served: map[vsr.GroupID]vsr.Op{}, hears: map[vsr.GroupID]bool{}, silences: map[vsr.GroupID]silence{}, doubting: map[vsr.GroupID]bool{}}
 	for i := range n.rngs {
 		n.rngs[i] = stream(w.seed, ofNode(id, i))
 	}
@@ -231,7 +230,7 @@ func (n *node) start() {
 			return l
 		},
 		Refused: w.net.refused, Space: n.space, EraseAfter: eraseAfter,
-		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooser(), Revoking: n.noteRevoking, RecordTimeout: 4 * duration(p.electionTimeout()),
+		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooser(), RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
