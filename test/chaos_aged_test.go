@@ -250,7 +250,17 @@ func (c *agedChaos) end() {
 	for _, l := range c.ledgers {
 		l.close()
 	}
-	c.clients.finish(c.pinned(c.nodes[0].machine))
+	k := c.pinned(c.nodes[0].machine)
+	c.clients.finish(k)
+	// A node checks ages once a minute, and its first pass may come only two checks after its start.
+	c.await("the table is compacted", 2*agedPatience, func() string {
+		for p, sent := range c.clients.tableEnds {
+			if _, left := c.clients.readTable(k, uint32(p)); left == sent {
+				return fmt.Sprintf("partition %d has all its %d messages", p, sent)
+			}
+		}
+		return ""
+	})
 	c.command("backup create")
 	c.command("backup verify --read file://" + c.store())
 	c.verify()
