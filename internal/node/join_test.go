@@ -220,7 +220,9 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
+	eventuallyNil(t, func() error {
+		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
+	})
 	d.must(d.dial(0).CreateStream(t.Context(), "s"))
 	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
 	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 1, Options: single}))
@@ -277,7 +279,9 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute
 	}
 	d.start(0) // Its log stays whole, so the learner gets no checkpoint, which would name the members.
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
+	eventuallyNil(t, func() error {
+		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
+	})
 	d.start(1)
 	d.must(d.dial(1).CreateStream(t.Context(), "s"))
 	d.kill(1)

@@ -353,7 +353,9 @@ func TestRecoveryKeepsUncommittedOps(t *testing.T) {
 		d.cfg[i].System.Encryption, d.cfg[i].Cluster.Timing.HeartbeatTimeout = config.Encryption{}, time.Minute
 	}
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
+	eventuallyNil(t, func() error {
+		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
+	})
 	c := d.dial(0)
 	d.must(c.CreateStream(t.Context(), "s"))
 	for _, backup := range d.disks[1:] {
