@@ -492,3 +492,17 @@ func TestEmptyNodeLeavesAFullCluster(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A move that evens the bytes a little, and makes the numbers of replicas much more uneven, would be undone by the next.
+func TestMoveMustGainMoreThanItLoses(t *testing.T) {
+	w := newWorld(t, "", "", "")
+	r := newRound(w.m.View(), &w.in)
+	r.mean = load{100 * gib, 10}
+	source, target := &node{weight: 1, load: load{150 * gib, 5}}, &node{weight: 1, load: load{50 * gib, 15}}
+	for bytes, want := range map[uint64]bool{gib: false, 40 * gib: true} {
+		var g group
+		if g.Bytes = bytes; r.evens(&g, source, target) != want {
+			t.Errorf("a move of %d bytes: want %t", bytes, want)
+		}
+	}
+}
