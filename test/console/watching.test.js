@@ -20,7 +20,7 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
       assert.ok(text.includes(reason.slice(1)) && text.includes(next.slice(1)) && !text.includes('All is well'), text);
     });
   await tab.sees(new RegExp(`Fullest disk \\d.* ${leader} leader healthy`));
-  await tab.sees(/(healthy \S+ \d+ \d+ [\d.]+ \/ s .*? % · .*?){3}/);
+  await tab.sees(/(healthy \S+ 3 \d+ \d+ [\d.]+ \/ s .*? % · .*?){3}/);
   await tab.click('Step down…');
   await tab.click('Step down');
   await tab.sees(new RegExp(`(${second.name}|${third.name}) leader`));

@@ -2,7 +2,7 @@ import { listGroups, overview, withQuery } from '../api/actions.js';
 import { allKinds, outage, useData, useTicks } from '../api/changes.js';
 import { count, duration, label, localTime, number, sentence, size } from '../lib/format.js';
 import { useStore } from '../lib/store.js';
-import { html } from '../lib/view.js';
+import { html, useRef } from '../lib/view.js';
 import { Age, Gauge } from '../ui/charts.js';
 import { ShowCommand } from '../ui/dialog.js';
 import { Card, Figure, Heading } from '../ui/layout.js';
@@ -58,7 +58,9 @@ function Health({ can, query }) {
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
-  const level = cluster?.nodes.length === 1 ? 0 : cluster?.level; // A single node refuses these requests at any level.
+  const hadPeers = useRef(false); // A single node refuses these requests at any level, but a cluster that has shrunk to one does not.
+  hadPeers.current ||= (cluster?.nodes.length ?? 0) > 1;
+  const level = hadPeers.current ? cluster?.level : 0;
   const [listed, moves] = [useFromLevel4(listNodes, level), useFromLevel4(listMoves, level)];
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
