@@ -11,7 +11,7 @@ const (
 	excuseDamaged    excuse = "damaged disk"   // no node is taken out for a transfer, because it may have the last good copy
 	excuseOnlyCopy   excuse = "only copy"      // a single node cannot repair a segment, so it need not compact, and its files are not compared
 	excuseDeletion   excuse = "late deletion"  // a deletion of segments is judged by the offsets of a replica that lags
-	excuseNoReserve  excuse = "no reserve"     // a start fails on a disk that was filled before the node had its reserve
+	excuseNoReserve  excuse = "no reserve"     // a start on a full disk fails, because it lacks its reserve or changes the number of shards
 	excuseMadeRoom   excuse = "room made"      // segments may be missing, because a transfer has removed them on a full disk
 	excuseLostMarker excuse = "no sync marker" // corruption of the last write of a log may pass for a torn write
 	excuseRefusal    excuse = "refused disk"   // a node with a corrupt disk does not start
