@@ -11,8 +11,10 @@ import (
 	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr"
 )
 
 // PeerListener is the metadata.Address.Listener at which the other nodes dial a node.
@@ -79,13 +81,14 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	}
 	current, v := s.o.Engine.Current(), s.o.Engine.View()
 	former, known := v.NodeNamed(o.Name)
+	voters, _ := v.Assignment(uint64(vsr.MetadataGroup))
 	switch {
 	case v.IsSingle() || !v.Bootstrapped() && !o.Replace: // A new cluster waits for a founder that replaces its disk.
 		return peer.Admission{}, errors.New("it is starting")
 	case v.Level() < schema.Level4:
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
-	case known && former.Disk != o.Disk && !o.Replace:
-		// The check below refuses it. That must not wait for a primary, because the missing disk may have been the only voter.
+	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):
+		// The check below refuses it. That must not wait for a primary, because the missing disk was the only voter.
 	case !current:
 		return peer.Admission{}, errors.New("it has no contact with the primary of the metadata")
 	case known && former.Disk != o.Disk && o.Replace:
