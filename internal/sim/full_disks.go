@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
 
+	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"
@@ -61,6 +63,13 @@ func (n *node) tendDisk() {
 func (n *node) isCramped() bool {
 	_, total, err := n.disk.Free()
 	return err == nil && total < 1<<60
+}
+
+// mayLackSpace reports whether a full disk explains the error of a start. A change of the shards copies their logs, for which
+// the reserve is not meant. It is refused, and only quotes its cause, so that the server does not wait for space.
+func (n *node) mayLackSpace(err error) bool {
+	reshards := errors.Is(err, datadir.ErrShardsChanged) && strings.Contains(err.Error(), disk.ErrNoSpace.Error())
+	return n.isCramped() && !n.w.faultsEnded && (reshards || n.lackedReserve && errors.Is(err, disk.ErrNoSpace))
 }
 
 // next fills one disk or all for a while.

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
-	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -320,7 +319,7 @@ func (n *node) refused(err error) {
 		w.cover.DiedAtStart++
 		n.die(n.plannedEnding)
 		w.nemesis.revive(n)
-	case n.faulted && n.disk.Fired() > 0, w.excused(excuseNoReserve, (n.lackedReserve || errors.Is(err, datadir.ErrShardsChanged)) && n.isCramped() && !w.faultsEnded && errors.Is(err, disk.ErrNoSpace)):
+	case n.faulted && n.disk.Fired() > 0, w.excused(excuseNoReserve, n.mayLackSpace(err)):
 		w.cover.StartsFailed++
 		n.disk = n.disk.Kill()
 		w.nemesis.revive(n)
