@@ -26,3 +26,12 @@ func TestAnImportMustContinueThePartition(t *testing.T) {
 		}
 	}
 }
+
+// The metadata opens a topic as soon as any replica has all of it, and then no longer expects an import.
+func TestAnUnfinishedImportIsLacking(t *testing.T) {
+	for _, expected := range []bool{false, true} {
+		if !LacksImport(&Machine{imports: importing}, expected) {
+			t.Errorf("expected: %t; the replica would serve a part of its import", expected)
+		}
+	}
+}

@@ -506,3 +506,10 @@ func TestMoveMustGainMoreThanItLoses(t *testing.T) {
 		}
 	}
 }
+
+func TestNewNodeWaitsUntilItIsStable(t *testing.T) {
+	w := newWorld(t, unzoned(3)...)
+	id := w.join("")
+	w.decide()
+	w.wantNodeWait(id, WaitUp)
+}

@@ -111,6 +111,9 @@ func TestTransferFetchesOnlyWhatIsMissing(t *testing.T) {
 					t.Fatal(err)
 				}
 				total, d = total+fetched, d.Kill()
+				if total > l.missing+(attempts+1)*largestBatch {
+					t.Fatalf("%d bytes are fetched so far, and %d were missing", total, l.missing)
+				}
 			}
 			if total < l.missing || total > l.missing+(attempts-2)*largestBatch {
 				t.Errorf("%d attempts fetched %d bytes, and %d were missing", attempts, total, l.missing)
