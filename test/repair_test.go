@@ -3,6 +3,7 @@
 package test
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,7 +50,17 @@ func TestCorruptSegmentOnEachNode(t *testing.T) {
 	if b.Len() != messages {
 		t.Fatalf("the first poll has %d messages of %d", b.Len(), messages)
 	}
-	flipByte(t, filepath.Join(f[1].dir, "LIFE"), 17)
+	// A node rewrites LIFE after it has applied ops, which can undo the corruption before the scrub finds it.
+	life, scrubbing := filepath.Join(f[1].dir, "LIFE"), f[1].dial()
+	until(t, "the scrub has repaired LIFE", func() bool {
+		corrupted := flipByte(t, life, 17)
+		until(t, "LIFE is written again", func() bool {
+			now, err := os.ReadFile(life)
+			return err == nil && !bytes.Equal(now, corrupted)
+		})
+		d, err := scrubbing.Damage(t.Context())
+		return err == nil && d.Mended >= 2
+	})
 	for i, want := range []uint64{1, 2, 1} {
 		at := f[i].dial()
 		until(t, "the node has repaired its files", func() bool {
@@ -104,7 +115,7 @@ func TestOfflineRepairOfSpreadPartitions(t *testing.T) {
 	c.nodes.killAndVerify(t)
 }
 
-func flipByte(t *testing.T, name string, at int) {
+func flipByte(t *testing.T, name string, at int) (content []byte) {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	if err != nil {
@@ -114,4 +125,5 @@ func flipByte(t *testing.T, name string, at int) {
 	if err := os.WriteFile(name, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return b
 }
