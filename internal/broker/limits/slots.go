@@ -20,7 +20,7 @@ const (
 // Slots limits the connections of all protocols. When all slots are taken, two rules keep one
 // client from locking the others out:
 //
-//   - If many connections have not logged in, the oldest of them is closed.
+//   - If many connections have not logged in, the machine with the most of them loses its oldest.
 //   - If one client holds a quarter of the slots, new connections may log in on a few spare slots. If
 //     the new connection's client holds less than half as many, the large client loses its newest
 //     connection. Otherwise the new connection is closed.
@@ -46,11 +46,11 @@ type slotHolder struct {
 
 // Slot permits one connection to be open.
 type Slot struct {
+	origin
 	slots   *Slots
 	address string
 	since   time.Time
 	close   func()
-	http    bool         // see MarkHTTP
 	holders []slotHolder // nil until it has signed in; then its user, and its user at its address
 }
 
@@ -62,7 +62,7 @@ func (l *Registry) NewSlots(max int) *Slots {
 // Admit takes a slot for a connection from an address, before the handshake of its transport. close ends the connection
 // and must not block. Admit returns nil if there is no slot.
 func (s *Slots) Admit(address string, close func()) *Slot {
-	slot := &Slot{slots: s, address: address, since: s.limits.clock.Now(), close: close}
+	slot := &Slot{origin: origin{source: SourceOf(address)}, slots: s, address: address, since: s.limits.clock.Now(), close: close}
 	victim, ok := s.add(slot)
 	s.evict(victim, "it had not signed in, and a new connection needed its slot")
 	if ok {
@@ -157,13 +157,23 @@ func (s *Slots) add(slot *Slot) (victim *Slot, ok bool) {
 	return victim, true
 }
 
-// oldestAnonymous returns the oldest slot that has not logged in, if it has reached the given age and the number of
-// such slots has reached the argument least.
+// origin is all that tells clients apart before they log in.
+type origin struct {
+	source netip.Addr
+	http   bool // see MarkHTTP
+}
+
+// oldestAnonymous returns the oldest slot of the origin with the most slots that have not logged in, so that a flood
+// displaces itself. It returns nil if that slot is below the given age, or if fewer than least slots have not logged in.
 func (s *Slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
-	count := 0
+	count, most, counts := 0, 0, map[origin]int{}
 	for _, slot := range slices.Backward(s.all) {
-		if slot.holders == nil {
-			count, oldest = count+1, slot
+		if slot.holders != nil {
+			continue
+		}
+		count++
+		if counts[slot.origin]++; counts[slot.origin] >= most {
+			most, oldest = counts[slot.origin], slot
 		}
 	}
 	if count < least || s.limits.clock.Now().Sub(oldest.since) < age {
@@ -191,7 +201,7 @@ func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
 	}
 	slot := waiting[len(waiting)-1]
 	s.forgetAnonymous(slot)
-	slot.holders = []slotHolder{{user: user}, {user, SourceOf(address)}}
+	slot.holders = []slotHolder{{user: user}, {user, slot.source}}
 	for _, h := range slot.holders {
 		s.held[h]++
 	}

@@ -79,6 +79,19 @@ func TestConnectionsThatNeverSignInMakeRoom(t *testing.T) {
 	})
 }
 
+func TestFloodDoesNotDisplaceASlowLogin(t *testing.T) {
+	withDialer(t, func(t *testing.T, l *dialer) {
+		l.connect(100, "10.0.0.1", 1)
+		l.connect(1, "10.0.0.2", 0)
+		l.slots.Admit("10.0.0.1:0", func() { t.Error("the HTTP connection is closed") }).MarkHTTP()
+		for range 2 {
+			l.connect(100, "10.0.0.1", 0)
+			time.Sleep(signInTime)
+		}
+		l.want(t, "0@10.0.0.1:2 0@10.0.0.2:1 1@10.0.0.1:64")
+	})
+}
+
 func TestFullNodeOfModestClientsRefusesNewcomers(t *testing.T) {
 	withDialer(t, func(t *testing.T, l *dialer) {
 		for user := range uint32(9) {
