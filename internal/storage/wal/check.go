@@ -58,6 +58,7 @@ func (c *Checker) read() (bytes int64, _ error) {
 		return 0, err
 	}
 	defer f.f.Close()
+	defer s.win.release()
 	for !c.Done() && bytes < windowSize {
 		s.chain, s.chained = c.chain, c.at.Offset > blockSize
 		r, flt, err := s.read(f, c.at.Offset)

@@ -111,6 +111,7 @@ func (l *Log) renewHeads(found []uint64) error {
 		}
 	}
 	var w window
+	defer w.release()
 	for _, f := range l.files {
 		old := l.readHeads(f.sequence, f.size)
 		l.beginHeads(f)

@@ -3,7 +3,6 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"sync"
 
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
@@ -67,9 +66,6 @@ func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) erro
 	return errors.Join(in.problems...)
 }
 
-// inspectBuffers pools the read buffers of Inspect, which the simulator calls at each view change.
-var inspectBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
 // inspector is the state of one Inspect.
 type inspector struct {
 	l           *Log
@@ -124,9 +120,7 @@ func (in *inspector) run() error {
 		return stopped
 	})
 	s.lenient = true
-	buf := inspectBuffers.Get().(*[]byte)
-	s.win.buf = *buf
-	defer func() { *buf = s.win.buf; inspectBuffers.Put(buf) }()
+	defer s.win.release()
 	index, flt, err := s.walk()
 	if stopped != nil || err != nil {
 		return errors.Join(stopped, err)

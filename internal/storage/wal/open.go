@@ -185,6 +185,7 @@ func (l *Log) scan(states map[vsr.GroupID][]byte, durable Position) (*scanner, v
 	clear(l.groups)
 	clear(states)
 	s := newScanner(l.files, &l.o, func(f *file, r *record) error { return l.replay(f, r, states) })
+	defer s.win.release()
 	s.durable = durable
 	index, flt, err := s.walk()
 	if err != nil {
@@ -293,7 +294,9 @@ func (f *file) readHeader() error {
 		return refuse(ErrDamaged, nextRestore, "the file has %d bytes, but its header alone needs %d", size, blockSize)
 	}
 	header := file{f: f.f, name: f.name, fileHeader: fileHeader{size: blockSize}} // so that only the header is read
-	b, err := (&window{}).bytes(&header, 0, blockSize)
+	var w window
+	defer w.release()
+	b, err := w.bytes(&header, 0, blockSize)
 	if err != nil {
 		return err
 	}

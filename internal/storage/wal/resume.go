@@ -55,7 +55,9 @@ func (l *Log) rewriteMarks(s *scanner) error {
 	if from >= l.end {
 		return nil
 	}
-	b, err := (&window{}).bytes(l.cur, from, l.end-from)
+	var w window
+	defer w.release()
+	b, err := w.bytes(l.cur, from, l.end-from)
 	if err != nil {
 		return err
 	}
@@ -206,6 +208,7 @@ func (l *Log) renameSpares() error {
 // copyPrefix copies the first size bytes of a file. verifyCopy checks the result.
 func (l *Log) copyPrefix(to disk.File, from *file, size int64) error {
 	var w window
+	defer w.release()
 	for off := int64(0); off < size; off += windowSize {
 		b, err := w.bytes(from, off, min(windowSize, size-off))
 		if err != nil {
@@ -235,6 +238,7 @@ func (l *Log) markCopy(to *file, synced Position) error {
 // whose earlier files were freed.
 func (l *Log) verifyCopy(f *file, start uint64, chained bool, durable Position) error {
 	s := newScanner([]*file{f}, &l.o, func(*file, *record) error { return nil })
+	defer s.win.release()
 	s.chain, s.chained, s.durable = start, s.chained || chained, durable
 	_, flt, err := s.walk()
 	if err != nil {

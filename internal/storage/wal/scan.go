@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"galgo/internal/storage/cipher"
 	"galgo/internal/vsr"
@@ -22,12 +23,26 @@ type window struct {
 	at  int64
 }
 
+// windowBuffers saves each scan a new buffer. Tests and the simulator recover logs thousands of times.
+var windowBuffers = sync.Pool{New: func() any { return new([windowSize]byte) }}
+
+// release lets other windows use the buffer. Like a call of bytes, it ends the validity of the last result.
+func (w *window) release() {
+	if cap(w.buf) == windowSize {
+		windowBuffers.Put((*[windowSize]byte)(w.buf[:windowSize]))
+	}
+	*w = window{}
+}
+
 // bytes returns n bytes of f at off, which are within its size.
 func (w *window) bytes(f *file, off, n int64) ([]byte, error) {
 	if f == w.f && off >= w.at && off+n <= w.at+int64(len(w.buf)) {
 		return w.buf[off-w.at:][:n], nil
 	}
 	want := min(max(n, windowSize), f.size-off)
+	if w.buf == nil {
+		w.buf = windowBuffers.Get().(*[windowSize]byte)[:]
+	}
 	if int64(cap(w.buf)) < want {
 		w.buf = make([]byte, want)
 	}

@@ -51,15 +51,18 @@ func (b *blob) read(p []byte, off int64) {
 	}
 }
 
-// write puts p at off, growing the blob as needed.
-func (b *blob) write(p []byte, off int64) {
+// write puts a copy of p at off, growing the blob as needed.
+func (b *blob) write(p []byte, off int64) { b.adopt(slices.Clone(p), off) }
+
+// adopt is write for bytes that never change again. It keeps their whole pages without a copy.
+func (b *blob) adopt(p []byte, off int64) {
 	if end := off + int64(len(p)); end > b.size && len(p) > 0 {
 		b.resize(end)
 	}
 	for len(p) > 0 {
 		i, at := int(off/pageSize), int(off%pageSize)
-		if at == 0 && len(p) >= pageSize && (b.pages[i].data == nil || b.pages[i].shared) { // Nothing needs to be zeroed or kept.
-			b.pages[i] = page{data: (*[pageSize]byte)(slices.Clone(p[:pageSize]))}
+		if at == 0 && len(p) >= pageSize {
+			b.pages[i] = page{data: (*[pageSize]byte)(p), shared: true}
 			p, off = p[pageSize:], off+pageSize
 			continue
 		}

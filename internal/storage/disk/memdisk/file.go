@@ -1,6 +1,7 @@
 package memdisk
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
@@ -51,7 +52,7 @@ func (f *file) ReadAt(p []byte, off int64) (int, error) {
 func (f *file) WriteAt(p []byte, off int64) error { return f.write(slices.Clone(p), off) }
 
 func (f *file) WritevAt(bufs [][]byte, off int64) error {
-	return f.write(slices.Concat(bufs...), off)
+	return f.write(bytes.Join(bufs, nil), off)
 }
 
 // write writes p, and keeps it: callers must not change it afterwards.

@@ -37,7 +37,7 @@ func (c change) apply(b *blob) {
 		b.resize(c.off)
 		return
 	}
-	b.write(c.data, c.off)
+	b.adopt(c.data, c.off)
 }
 
 // size is the length a file of length old has after c.
