@@ -113,6 +113,9 @@ func (l List) Replica(node NodeID) uint8 {
 
 // Replicas returns a bit for each replica whose node is in a set.
 func (l List) Replicas(set NodeSet) (replicas uint32) {
+	if set.Empty() { // The usual set of silent nodes, for which each use of a group asks.
+		return 0
+	}
 	for r := range uint8(l.Len()) {
 		if set.Has(l.Node(r)) {
 			replicas |= 1 << r

@@ -110,10 +110,12 @@ func (c *contacts) isNew(n *node, group vsr.GroupID, m *membership.Frame) bool {
 
 func (c *contacts) of(n *node, group vsr.GroupID) *heardBy {
 	key := groupInProcess{n.id, n.process, group}
-	if c.heard[key] == nil {
-		c.heard[key] = &heardBy{}
+	h := c.heard[key]
+	if h == nil {
+		h = &heardBy{}
+		c.heard[key] = h
 	}
-	return c.heard[key]
+	return h
 }
 
 func (c *contacts) hears(n *node, group vsr.GroupID, from membership.NodeID) {
@@ -159,7 +161,7 @@ func (c *contacts) inContact(n *node, s *replica.Status) int {
 func (c *contacts) ticked(n *node) {
 	key := groupInProcess{n.id, n.process, vsr.MetadataGroup}
 	_, now := n.clocks()
-	s := c.w.checks.seen[n.id][vsr.MetadataGroup]
+	s := c.w.checks.lastSeen(n, vsr.MetadataGroup)
 	switch last, ok := c.leading[key]; {
 	case isAlone(&s) || !s.Primary || !s.Led: // The primary of a new group first waits for its disk.
 		delete(c.leading, key)

@@ -108,7 +108,10 @@ func (t *transferCheck) writes(node membership.NodeID, name string, size int) {
 // renamed checks that the staged files of a group are durable when its installation begins.
 func (t *transferCheck) renamed(n *node, to string) {
 	var group vsr.GroupID
-	if _, err := fmt.Sscanf(path.Base(to), "%d.install", &group); err != nil || n.engine == nil {
+	if n.engine == nil || !strings.Contains(to, ".install") {
+		return
+	}
+	if _, err := fmt.Sscanf(path.Base(to), "%d.install", &group); err != nil {
 		return
 	}
 	if s, _ := n.status(group); !s.Transferring { // It is a late recovery.

@@ -17,7 +17,7 @@ import (
 type checks struct {
 	w *world
 	// seen is the last status of each group in the current process.
-	seen []map[vsr.GroupID]replica.Status
+	seen []map[vsr.GroupID]*replica.Status
 	// shown is the highest view and log_view that the node has sent to peers in any process. It
 	// must never restart with lower ones.
 	shown []map[vsr.GroupID]vsr.State
@@ -36,7 +36,7 @@ type checks struct {
 func newChecks(w *world) *checks {
 	k := &checks{w: w, contacts: newContacts(w)}
 	for range w.plan.replicas {
-		k.seen = append(k.seen, map[vsr.GroupID]replica.Status{})
+		k.seen = append(k.seen, map[vsr.GroupID]*replica.Status{})
 		k.shown = append(k.shown, map[vsr.GroupID]vsr.State{})
 		k.durable = append(k.durable, map[vsr.GroupID]vsr.State{})
 		k.acked = append(k.acked, map[vsr.GroupID]acknowledged{})
@@ -112,65 +112,90 @@ func (k *checks) singleNodeIsDurable(n *node, s replica.Status) {
 func (k *checks) turned(n *node, loop int) {
 	seen := k.seen[n.id]
 	k.statuses = n.engine.AppendStatuses(k.statuses[:0], loop)
-	for _, s := range k.statuses {
-		k.identifies(n, &s)
-		was, ok := seen[s.Group]
-		changed := was != s
-		if !ok || changed {
-			seen[s.Group] = s
+	for i := range k.statuses {
+		s := &k.statuses[i]
+		if was := seen[s.Group]; was != nil && *was == *s { // An idle group can still become stale.
+			k.mayServe(n, s)
+		} else {
+			k.statusChanged(n, loop, s)
 		}
-		k.notStaleAfterPause(n, &s)
-		k.holeIsNotHeld(n, s)
 		if s.State.Doubt != 0 {
 			n.doubting[s.Group] = true
-		}
-		if !ok && !k.w.plan.grows && !n.isMember(s.Group) {
-			k.w.fail("remote", "%v has a replica of group %d, but is no member", n, s.Group)
-		}
-		if !ok {
-			n.silences[s.Group] = silence{since: n.loops[loop].ticks}
-			n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
-			k.keeps(n, s)
-		}
-		if s.State.Epoch > was.State.Epoch {
-			n.endSilence(s.Group)
-			if ok {
-				k.enters(n, &s)
-			}
-		}
-		k.contacts.turned(n, &s)
-		if !ok || !changed {
-			continue
-		}
-		if s.State.Before(was.State) || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.Term() == was.State.Term() {
-			k.w.fail("monotone", "node %d: the status of group %d moves backwards to %s from %s", n.id, s.Group, statusString(s), statusString(was))
-		}
-		k.w.memoryFaults.changed(n, &was, &s)
-		if k.w.backups != nil {
-			k.w.backups.cuts.changed(n, &s)
-		}
-		n.holesCut(&was, &s)
-		if s.State.View > was.State.View {
-			k.w.cover.ViewChanges++
-		}
-		if s.Head < was.Head {
-			k.w.cover.Cuts++
-			k.dropped(n, &s)
-			k.w.nemesis.delayTruncation(n.loops[loop])
-		}
-		k.w.cover.Truncations += s.Nacked - was.Nacked
-		if s.CommitMin > n.applied[s.Group] { // The replica skipped ops, so it has installed a checkpoint.
-			k.w.cover.Transfers++
-			k.w.memoryFaults.installed(n, s.Group)
-			k.w.transfers.installed(n, s.Group)
-			n.applied[s.Group] = s.CommitMin
-		}
-		if s.CommitMin != was.CommitMin && loop == 0 {
-			k.compareState(n)
 		}
 	}
 	k.heal(n)
 	k.holesFilled(n)
+}
+
+// mayServe checks that a replica leads or serves reads only if it may.
+func (k *checks) mayServe(n *node, s *replica.Status) {
+	k.notStaleAfterPause(n, s)
+	k.holeIsNotHeld(n, s)
+	k.contacts.turned(n, s)
+}
+
+// lastSeen returns the status of a group after the last turn of its loop, or an empty one.
+func (k *checks) lastSeen(n *node, group vsr.GroupID) replica.Status {
+	if s := k.seen[n.id][group]; s != nil {
+		return *s
+	}
+	return replica.Status{}
+}
+
+// statusChanged checks the first status of a group in a process, or one that differs from the last.
+func (k *checks) statusChanged(n *node, loop int, s *replica.Status) {
+	k.identifies(n, s)
+	last, ok := k.seen[n.id][s.Group]
+	if !ok {
+		last = new(replica.Status)
+		k.seen[n.id][s.Group] = last
+	}
+	was := *last
+	*last = *s
+	if !ok && !k.w.plan.grows && !n.isMember(s.Group) {
+		k.w.fail("remote", "%v has a replica of group %d, but is no member", n, s.Group)
+	}
+	if !ok {
+		n.silences[s.Group] = silence{since: n.loops[loop].ticks}
+		n.applied[s.Group] = s.CommitMin // If the metadata log is corrupt, a group may be recovered only after the start.
+		k.keeps(n, *s)
+	}
+	if s.State.Epoch > was.State.Epoch {
+		n.endSilence(s.Group)
+		if ok {
+			k.enters(n, s)
+		}
+	}
+	k.mayServe(n, s)
+	if !ok {
+		return
+	}
+	if s.State.Before(was.State) || s.CommitMin < was.CommitMin || s.CommitMax < was.CommitMax && s.State.Term() == was.State.Term() {
+		k.w.fail("monotone", "node %d: the status of group %d moves backwards to %s from %s", n.id, s.Group, statusString(*s), statusString(was))
+	}
+	k.w.memoryFaults.changed(n, &was, s)
+	if k.w.backups != nil {
+		k.w.backups.cuts.changed(n, s)
+	}
+	n.holesCut(&was, s)
+	if s.State.View > was.State.View {
+		k.w.cover.ViewChanges++
+	}
+	if s.Head < was.Head {
+		k.w.cover.Cuts++
+		k.dropped(n, s)
+		k.w.nemesis.delayTruncation(n.loops[loop])
+	}
+	k.w.cover.Truncations += s.Nacked - was.Nacked
+	if s.CommitMin > n.applied[s.Group] { // The replica skipped ops, so it has installed a checkpoint.
+		k.w.cover.Transfers++
+		k.w.memoryFaults.installed(n, s.Group)
+		k.w.transfers.installed(n, s.Group)
+		n.applied[s.Group] = s.CommitMin
+	}
+	if s.CommitMin != was.CommitMin && loop == 0 {
+		k.compareState(n)
+	}
 }
 
 // compareState compares the metadata of a node with the model at the same op.
@@ -230,7 +255,7 @@ func (k *checks) sends(n *node, m *membership.Frame) {
 		return
 	}
 	if m.Kind == vsr.MessageDoViewChange && !m.Unknown {
-		if s, _ := n.status(m.Group); s.Transferring && k.seen[n.id][m.Group].Transferring { // Ignore a transfer that began in this turn, after the vote.
+		if s, _ := n.status(m.Group); s.Transferring && k.lastSeen(n, m.Group).Transferring { // Ignore a transfer that began in this turn, after the vote.
 			k.w.fail("vote", "node %d is installing a checkpoint, but its vote does not mark its log as unknown: %s", n.id, describe(m))
 		}
 	}

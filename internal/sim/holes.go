@@ -184,9 +184,9 @@ func (s *nemesis) corruptExtent(n *node, e extent) {
 }
 
 // holeIsNotHeld checks that a replica with corrupt ops is not primary and serves no reads.
-func (k *checks) holeIsNotHeld(n *node, s replica.Status) {
+func (k *checks) holeIsNotHeld(n *node, s *replica.Status) {
 	if s.Holes > 0 && (s.Primary || s.Readable) {
-		k.w.fail("holes", "node %d serves group %d with %d corrupt ops: %s", n.id, s.Group, s.Holes, statusString(s))
+		k.w.fail("holes", "node %d serves group %d with %d corrupt ops: %s", n.id, s.Group, s.Holes, statusString(*s))
 	}
 }
 
@@ -235,7 +235,7 @@ func (k *checks) nacksNothingHeld(n *node, m *membership.Frame) {
 	if m.Kind != vsr.MessageDoViewChange || m.Unknown {
 		return
 	}
-	if s, _ := n.status(m.Group); s.Holes > 0 && max(m.Op, m.Doubt) < min(s.Head, k.seen[n.id][m.Group].Head) {
+	if s, _ := n.status(m.Group); s.Holes > 0 && max(m.Op, m.Doubt) < min(s.Head, k.lastSeen(n, m.Group).Head) {
 		k.w.fail("vote", "node %d has op %d, but its vote nacks an op of its own log: %s", n.id, s.Head, describe(m))
 	}
 }

@@ -13,10 +13,13 @@ type loop struct {
 	index  int
 	driver engine.Driver // nil until the engine is open
 	posts  []func()
-	queues [sched.Queues]ioQueue
-	woken  bool
-	armed  bool // a tick is scheduled
-	ticks  int  // since the process started
+	spare  []func() // the emptied posts of the last turn
+	// A method value is allocated each time that it is taken, and these two are most events of a run.
+	onTurn, onTick func()
+	queues         [sched.Queues]ioQueue
+	woken          bool
+	armed          bool // a tick is scheduled
+	ticks          int  // since the process started
 	// idle is the number of further ticks that the driver lets the loop defer, and deferred the
 	// number that it has not got yet.
 	idle, deferred int
@@ -52,7 +55,7 @@ func (l *loop) Go(queue sched.Queue, run func() error, done func(error)) {
 
 // begin starts the loop once its engine is open.
 func (l *loop) begin(d engine.Driver) {
-	l.driver = d
+	l.driver, l.onTurn, l.onTick = d, l.turn, l.tick
 	l.wake()
 	for queue := range l.queues {
 		l.serve(sched.Queue(queue))
@@ -64,19 +67,21 @@ func (l *loop) wake() {
 		return
 	}
 	l.woken = true
-	l.node.after(l.node.turnDelay(), l.turn)
+	l.node.after(l.node.turnDelay(), l.onTurn)
 }
 
 // turn runs the posted functions, like one iteration of a real event loop.
 func (l *loop) turn() {
 	l.woken = false
 	posts := l.posts
-	l.posts = nil
+	l.posts = l.spare
 	l.node.w.mark(markTurn, uint64(l.node.id), uint64(l.index), uint64(len(posts)))
 	l.catchUp()
 	for _, f := range posts {
 		f()
 	}
+	clear(posts)
+	l.spare = posts[:0]
 	l.finish()
 }
 
@@ -86,7 +91,7 @@ func (l *loop) tick() {
 	l.node.w.mark(markTick, uint64(l.node.id), uint64(l.index))
 	if l.idle > 0 && l.node.slow == 1 { // A real loop sleeps by the clock, however slow it is.
 		l.idle, l.deferred, l.armed = l.idle-1, l.deferred+1, true
-		l.node.after(l.node.tickDelay(), l.tick)
+		l.node.after(l.node.tickDelay(), l.onTick)
 		return
 	}
 	l.catchUp()
@@ -119,7 +124,7 @@ func (l *loop) finish() {
 	l.idle = l.driver.IdleTicks()
 	if !l.armed && l.driver.Ticking() {
 		l.armed = true
-		l.node.after(l.node.tickDelay(), l.tick)
+		l.node.after(l.node.tickDelay(), l.onTick)
 	}
 }
 

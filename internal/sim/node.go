@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
@@ -74,7 +75,7 @@ type node struct {
 	engine        *engine.Engine // nil while it is down
 	serving                      // Zero while it is down.
 	loops         []*loop
-	held          []func() // to run after the pause
+	held          []event // to run after the pause
 	paused        bool
 	pause         pauseState
 
@@ -162,19 +163,7 @@ func (n *node) Now() uint64 { return uint64(epoch + n.w.now + n.skew) }
 // after runs f after a delay, unless the current process has ended by then. If the node is paused,
 // f runs when it resumes.
 func (n *node) after(delay int64, f func()) {
-	process := n.process
-	var due func()
-	due = func() {
-		switch {
-		case n.process != process:
-		case n.paused:
-			n.held = append(n.held, due)
-		default:
-			n.w.within = n
-			f()
-		}
-	}
-	n.w.after(delay*n.slow, due)
+	n.w.schedule(delay*n.slow, event{run: f, node: n, process: n.process})
 }
 
 func (n *node) turnDelay() int64 { return between(n.rngs[nodeLoops], 1, n.w.plan.nodes.turnMax) }
@@ -461,8 +450,8 @@ func (n *node) resume() {
 	n.paused, n.held = false, nil
 	n.w.logf("n%d resumes", n.id)
 	n.resumed()
-	for _, f := range held {
-		n.w.after(0, f)
+	for _, e := range held {
+		n.w.schedule(0, e)
 	}
 }
 
@@ -518,4 +507,4 @@ func (n *node) emptyDisk() {
 	n.w.growth.emptied(n)
 }
 
-func (n *node) String() string { return fmt.Sprintf("n%d", n.id) }
+func (n *node) String() string { return "n" + strconv.Itoa(int(n.id)) }

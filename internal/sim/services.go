@@ -81,6 +81,7 @@ func (n *node) stopServices() {
 // membership describes the cluster as an engine of this node knows it. All nodes run this release.
 func (n *node) membership(e *engine.Engine) backend.Membership {
 	r := backend.Membership{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelMax}}
+	r.Nodes = make([]backend.Node, 0, len(n.w.nodes))
 	leader, known := e.MetadataLeader()
 	for _, other := range n.w.nodes {
 		role := backend.RoleFollower

@@ -32,23 +32,22 @@ type task struct {
 
 // wait is one call of Wait.
 type wait struct {
-	ctx      context.Context
-	signal   <-chan struct{}
-	received bool
-	cancels  bool // ctx can end
+	signal, done <-chan struct{} // Either may be nil.
+	received     bool
 }
 
 // over receives the signal if it has arrived, and reports whether the wait has ended.
 func (w *wait) over() bool {
-	if w.signal == nil && !w.cancels { // Most tasks only sleep, and this runs for each after every event.
-		return false
-	}
+	w.received = w.signal != nil && receives(w.signal)
+	return w.received || w.done != nil && receives(w.done)
+}
+
+func receives(c <-chan struct{}) bool {
 	select {
-	case <-w.signal:
-		w.received = true
+	case <-c:
 		return true
 	default:
-		return w.ctx.Err() != nil
+		return false
 	}
 }
 
@@ -97,7 +96,7 @@ func (s *scheduler) Wait(ctx context.Context, signal <-chan struct{}, deadline t
 	if s.killed {
 		panic(killedTask{})
 	}
-	t, w := s.running, &wait{ctx: ctx, signal: signal, cancels: ctx.Done() != nil}
+	t, w := s.running, &wait{signal: signal, done: ctx.Done()}
 	if w.over() {
 		return w.received
 	}

@@ -25,6 +25,9 @@ type event struct {
 	at  int64
 	seq uint64
 	run func()
+	// An event of a node is dropped if its process has ended, and waits while the node is paused.
+	node    *node
+	process int
 }
 
 // world is the state of one run.
@@ -65,9 +68,12 @@ type world struct {
 }
 
 // after schedules f to run after a delay.
-func (w *world) after(delay int64, f func()) {
+func (w *world) after(delay int64, f func()) { w.schedule(delay, event{run: f}) }
+
+func (w *world) schedule(delay int64, e event) {
 	w.seq++
-	w.queue.push(event{w.now + max(0, delay), w.seq, f})
+	e.at, e.seq = w.now+max(0, delay), w.seq
+	w.queue.push(e)
 }
 
 // step runs the next event; false if there is none, or the run has failed.
@@ -79,7 +85,14 @@ func (w *world) step() bool {
 	w.now = e.at
 	w.steps++
 	w.within = nil
-	w.guard(e.run)
+	switch n := e.node; {
+	case n != nil && n.process != e.process:
+	case n != nil && n.paused:
+		n.held = append(n.held, e)
+	default:
+		w.within = n
+		w.guard(e.run)
+	}
 	for _, n := range w.nodes {
 		if n.tasks != nil && (w.within == nil || w.within == n) {
 			n.tasks.poll()
