@@ -1,43 +1,12 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/storage/superblock"
 )
-
-// markInterval is the least time between two marks. A copy of the disk that is younger may pass for the disk itself.
-const markInterval = time.Second
-
-// keepMarking raises the number in LIFE while the node applies ops, and tells the peers, until work ends. They can then
-// recognize a copy of the disk that was taken while this process ran. An idle node writes nothing.
-func (c *cluster) keepMarking(work context.Context) {
-	for mark, failing := c.boot, false; ; {
-		select {
-		case <-work.Done():
-			return
-		case <-c.applied:
-		}
-		if c.links.Peers().Len() > 0 {
-			mark++
-			err := c.writeBoot(superblock.Boot{Number: mark})
-			if err == nil {
-				c.links.SetMark(mark)
-			} else if !failing {
-				c.node.log.Warn("cannot update "+superblock.BootName+", so the other nodes would not notice a revert of this disk; retrying", "err", err)
-			}
-			failing = err != nil
-		}
-		if !clock.Sleep(work, clock.System{}, markInterval) {
-			return
-		}
-	}
-}
 
 // failOutdatedDisk marks the disk as an old copy, so that later starts refuse it too. It returns
 // the error with which the node stops.
@@ -84,6 +53,7 @@ func (c *cluster) takePart(number, last uint64) error {
 		return c.failNewerBoot(known, number)
 	}
 	c.links.SetState(number, last, peer.Joined)
+	c.links.SetGeneration(number)
 	return nil
 }
 

@@ -46,16 +46,16 @@ type cluster struct {
 	running   sync.WaitGroup
 	invalid   invalidMessages
 	removal   sync.Once
-	applied   chan struct{}  // Wakes keepMarking.
-	claims    chan peer.Node // Wakes yieldToClaims.
-	revoking  chan struct{}  // Wakes services.Services.HandOver.
+	revoking  chan struct{} // Wakes services.Services.HandOver.
 
 	engine   atomic.Pointer[engine.Engine]
 	broker   atomic.Pointer[broker.Broker]
 	holder   atomic.Pointer[backup.Holder]
 	services atomic.Pointer[services.Services]
 
-	unheeded atomic.Pointer[claim] // the last that this node has not yielded to
+	generations generations
+	collision   atomic.Pointer[collision] // the last that has not stopped this node
+	yielding    sync.Once                 // See stopAsSecondCluster.
 
 	mu       sync.Mutex
 	refusal  error                     // Why a peer has refused the disk for good.
@@ -73,7 +73,7 @@ type cluster struct {
 func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Options) (err error) {
 	cfg := &n.cfg.Cluster
 	if !cfg.HasLinks() {
-		if err := checkUnclaimed(d); err != nil {
+		if err := refuseSecondCluster(d); err != nil {
 			return n.inDirectory(err)
 		}
 		return nil
@@ -81,8 +81,8 @@ func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Opt
 	c := &cluster{
 		node: n, disk: d, self: membership.NodeID(cfg.ReplicaID), founders: len(cfg.Nodes),
 		wake: make(chan struct{}, 1), revoking: make(chan struct{}, 1), published: make(chan struct{}, 1), resized: make(chan struct{}, 1),
-		applied: make(chan struct{}, 1), claims: make(chan peer.Node, 1),
 	}
+	c.generations = generations{cluster: c, due: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
 	if err := c.readSecrets(); err != nil {
 		return err
 	}
@@ -94,7 +94,8 @@ func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Opt
 	}
 	c.setIdentity(o)
 	links := c.linkOptions()
-	links.Self, links.Admit, links.Refused, links.Claimed = c.self, c.admit, c.refused, c.claimed
+	links.Self, links.Admit, links.Refused, links.OtherCluster = c.self, c.admit, c.refused, c.otherClusterDials
+	links.HasQuorum, links.GenerationSeen = c.hasQuorum, func() { notify(c.generations.changed) }
 	if c.memberID > 0 {
 		links.JoinedAs = c.ownInfo().Name
 	}
@@ -112,7 +113,30 @@ func (c *cluster) setIdentity(o *engine.Options) {
 }
 
 // Send implements replica.Network.
-func (c *cluster) Send(f membership.Frame) { c.links.Send(f) }
+func (c *cluster) Send(f membership.Frame) {
+	if f.Kind == vsr.MessageStartViewChange {
+		notify(c.generations.due)
+	}
+	if !c.generations.final.Load() {
+		c.links.Send(f)
+	}
+}
+
+// callPeers sends a request to all connected peers, and waits until they have responded or the time is over.
+func (c *cluster) callPeers(subject uint8, body []byte, timeout time.Duration) {
+	peers, over := c.links.Peers(), time.After(timeout)
+	ended := make(chan struct{}, peers.Len())
+	for id := range peers.Nodes() {
+		defer c.links.Call(id, peer.Control, subject, nil, body, func([]byte, error) { ended <- struct{}{} })()
+	}
+	for range peers.Len() {
+		select {
+		case <-ended:
+		case <-over:
+			return
+		}
+	}
+}
 
 // recordTimeout is how long the end of a reassignment waits for the last of the new members.
 const recordTimeout = 5 * time.Minute
@@ -123,7 +147,7 @@ func (c *cluster) setOptions(o *engine.Options) {
 		o.Single, o.ChooseNodes = true, chooseOnlyNode
 		return
 	}
-	o.Observe = func(*vsr.Prepare) { notify(c.applied) }
+	o.Observe = func(*vsr.Prepare) { notify(c.generations.due) }
 	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
 	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
 	o.Boot, o.Timing = c.boot, timing(&c.node.cfg.Cluster.Timing)
@@ -244,6 +268,9 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		c.serveReport(question, answer)
 	case subject == router.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
+	case subject == subjectSecondCluster:
+		answer(nil)
+		c.stopAsSecondCluster(fmt.Sprintf("%.1000s", question))
 	case subject == backup.Subject && holder != nil:
 		holder.HandleCall(question, answer)
 	case s != nil:

@@ -67,7 +67,7 @@ func (s *startup) run(ctx, work context.Context) error {
 				err = s.awaitReport(ctx, remind.C, d.Phase())
 			}
 		case formation.Replace, formation.TakePart:
-			return s.finish(work, step)
+			return s.finish(work, step, d.Generation)
 		default:
 			return s.refuse(step.Action, d)
 		}
@@ -75,7 +75,7 @@ func (s *startup) run(ctx, work context.Context) error {
 	return err
 }
 
-func (s *startup) finish(work context.Context, step formation.Step) error {
+func (s *startup) finish(work context.Context, step formation.Step, found uint64) error {
 	if step.Action == formation.Replace {
 		s.o.Replace = true
 		if err := s.format(s.o); err != nil {
@@ -83,11 +83,16 @@ func (s *startup) finish(work context.Context, step formation.Step) error {
 		}
 		s.replaced = true
 	}
-	takePart := func() error { return s.takePart(step.Boot, step.Last) }
+	takePart := func() error {
+		if err := s.generations.recordStart(formation.Start{Found: found, Boot: step.Boot}); err != nil {
+			return err
+		}
+		return s.takePart(step.Boot, step.Last)
+	}
 	if !s.listening.IsZero() {
 		return takePart()
 	}
-	// A new boot number hides the age of an old copy, so a start that cannot bind its address must not store one.
+	// Below level 5 a new boot number hides the age of an old copy, so a start that cannot bind its address must not store one.
 	return s.listen(work, takePart)
 }
 
@@ -146,11 +151,11 @@ func (c *cluster) readDisk(o engine.Options) (d formation.Disk, err error) {
 		return d, err
 	}
 	d.Formatted, d.Admitted = err == nil, c.memberID > 0
-	if d.Claimed, err = isClaimed(c.disk); err != nil {
+	if d.SecondCluster, err = isSecondCluster(c.disk); err != nil {
 		return d, err
 	}
 	boot, booted, err := superblock.ReadBoot(c.disk)
-	d.Mark, d.Outdated = boot.Number, boot.Outdated
+	d.Generation, d.Outdated = boot.Number, boot.Outdated
 	if err != nil || booted {
 		return d, err
 	}
@@ -195,9 +200,9 @@ func (c *cluster) refuse(a formation.Action, d formation.Disk) error {
 	c.mu.Unlock()
 	switch a {
 	case formation.RefuseOutdated:
-		return c.failOutdatedDisk(max(d.Mark, bootSeen), peer.ErrOutdatedDisk)
-	case formation.RefuseClaimed:
-		return errClaimedBefore
+		return c.failOutdatedDisk(max(d.Generation, bootSeen), peer.ErrOutdatedDisk)
+	case formation.RefuseSecondCluster:
+		return errStoppedAsSecond
 	case formation.RefuseBootLost:
 		return fmt.Errorf("%w; restore it from a copy of this directory, or replace the disk of this replica", ErrBootRecordLost)
 	case formation.RefuseUnfinished:
@@ -212,13 +217,13 @@ func (c *cluster) refuse(a formation.Action, d formation.Disk) error {
 		if refusal != nil {
 			return fmt.Errorf("%w: %w", ErrEmpty, refusal)
 		}
-		var witness string
+		var joined string
 		for id := range c.links.Peers().Nodes() {
 			if c.links.Status(id).Boot > 0 {
-				witness = c.links.Name(id)
+				joined = c.links.Name(id)
 			}
 		}
-		return fmt.Errorf("%w, as node %q says; if the disk of this replica is lost, start once with --replace, else attach its data directory", ErrEmpty, witness)
+		return fmt.Errorf("%w, as node %q says; if the disk of this replica is lost, start once with --replace, else attach its data directory", ErrEmpty, joined)
 	}
 	return fmt.Errorf("node: the data directory has changed during the start (step %d with %+v); start again", a, d)
 }

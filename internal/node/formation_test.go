@@ -8,12 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard/datadir"
+	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/superblock"
 )
 
@@ -67,23 +69,23 @@ func TestSecondClusterYieldsToTheFirst(t *testing.T) {
 	second := upgradedProcess(t, c[0])
 	joined = begin(t, c[1], away)
 	d, err := second.ends(t)
-	wantRefusal(t, err, ErrClaimed.Error()+`: its node "n1"`)
+	wantRefusal(t, err, ErrSecondCluster.Error()+`: its node "n1"`)
 	joined.stopped(t)
 	d, err = begin(t, c[0], d).ends(t)
-	wantRefusal(t, err, ErrClaimed.Error())
+	wantRefusal(t, err, ErrSecondCluster.Error())
 	d, err = begin(t, runConfig(), d).ends(t)
-	wantRefusal(t, err, ErrClaimed.Error())
-	if err := d.Remove(claimFileName); err != nil {
+	wantRefusal(t, err, ErrSecondCluster.Error())
+	if err := d.Remove(secondClusterFile); err != nil {
 		t.Fatal(err)
 	}
 	begin(t, c[0], d).serves(t)
 }
 
-func TestClaimOnAGrownClusterIsAProblem(t *testing.T) {
+func TestSurvivorOfAnotherClusterIsAProblem(t *testing.T) {
 	watch(t, 3, func(w *watched) {
 		nodes := w.startAll()
 		c := w.openShop()
-		nodes[1].node.cluster.claimed(peer.Node{Name: "old", Address: "old:9090"})
+		nodes[1].node.cluster.otherClusterDials(peer.Node{Name: "old", Address: "old:9090"}, peer.DialerState{})
 		w.wantText(w.awaitProblems(c, "second_cluster@n1"), "old:9090")
 		w.awaitProblems(c, "")
 	})
@@ -116,8 +118,8 @@ func TestSnapshotOfARunningNodeIsRefused(t *testing.T) {
 	d.must(nil, err)
 	d.createTopic(d.dial(0), 1)
 	eventuallyNil(t, func() error {
-		if mark := d.nodes[0].node.cluster.links.Status(2).Mark; mark <= taken.Number {
-			return fmt.Errorf("the peer knows the mark %d, and the snapshot has %d", mark, taken.Number)
+		if generation := d.nodes[0].node.cluster.links.Status(2).Generation; generation <= taken.Number {
+			return fmt.Errorf("the peer knows the generation %d, and the snapshot has %d", generation, taken.Number)
 		}
 		return nil
 	})
@@ -150,4 +152,72 @@ func TestSecretFileIsReloaded(t *testing.T) {
 	write(c[1].Cluster.Auth.SharedSecret)
 	<-reloaded
 	begin(t, c[1], empty()).serves(t)
+}
+
+// startUnlisted starts a node whose settings list no other, and waits until it serves.
+func (w *watched) startUnlisted(i int, d *memdisk.Disk, join ...string) *running {
+	o := w.options
+	c := &o.Config.Cluster
+	self := c.Nodes[i]
+	self.ReplicaID, o.Network = 0, w.network.Host(hostOf(i))
+	c.Nodes, c.Join, c.Auth = []config.Node{self}, join, config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)}
+	p := beginWith(w.T, o, d)
+	p.serves(w.T)
+	return p
+}
+
+// wantEnd returns the disk of a node that stops itself with an error.
+func (w *watched) wantEnd(p *running, want error) *memdisk.Disk {
+	w.Helper()
+	defer time.AfterFunc(20*time.Second, p.stop).Stop()
+	d, err := p.ends(w.T)
+	if !errors.Is(err, want) {
+		w.Fatalf("the node has ended with %v, want %v", err, want)
+	}
+	return d
+}
+
+func TestGrownSecondClusterStops(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		first := w.startUnlisted(0, empty())
+		w.halt(w.startUnlisted(1, empty(), "n0:9090"))
+		away := w.halt(first)
+		founder := w.startUnlisted(1, w.halt(w.startUnlisted(1, empty())))
+		joined := w.startUnlisted(2, empty(), "n1:9090")
+		first = w.startUnlisted(0, away)
+		for _, p := range []*running{founder, joined} {
+			if w.wantEnd(p, ErrSecondCluster).Bytes(secondClusterFile) == nil {
+				w.Error("a restart would serve again")
+			}
+		}
+		w.halt(first)
+	})
+}
+
+// The copy lacks only a moment, its first start reaches nobody, and the only peer that knows better restarts and comes last.
+func TestRevertedDiskIsRecognizedLater(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		nodes := w.startAll()
+		c := w.openShop()
+		ignorant := w.halt(nodes[1])
+		w.must(nil, w.send(c, orders, 1, 100))
+		snapshot := nodes[2].disk.Clone()
+		w.must(nil, w.send(c, orders, 1, 100))
+		c.Close()
+		honest, knowing := w.halt(nodes[2]), w.halt(nodes[0])
+		startAlone := func(d *memdisk.Disk) *memdisk.Disk {
+			p := w.start(2, d)
+			p.serves(w.T)
+			return w.halt(p)
+		}
+		snapshot, honest = startAlone(snapshot), startAlone(honest)
+		reverted, other := w.start(2, snapshot), w.start(1, ignorant)
+		w.awaitReady(reverted, other)
+		w.halt(other)
+		back := w.start(0, knowing)
+		w.wantEnd(reverted, ErrOutdatedDisk)
+		honest.FlipBit(generationsFile, 12, 1)
+		w.awaitReady(back, w.start(2, honest))
+		w.awaitOrders(w.dialOnly(2), 2)
+	})
 }

@@ -103,8 +103,8 @@ func (c *cluster) followNodes(work context.Context) {
 		return
 	}
 	c.running.Go(func() { c.detachRemoved(work) })
-	c.running.Go(func() { c.keepMarking(work) })
-	c.running.Go(func() { c.yieldToClaims(work) })
+	c.running.Go(func() { c.generations.keepRaising(work) })
+	c.running.Go(func() { c.generations.keepStoring(work) })
 	for _, address := range c.node.cfg.Cluster.Join {
 		c.running.Go(func() { c.discoverAt(work, address) })
 	}

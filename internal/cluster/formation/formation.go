@@ -20,13 +20,13 @@ func (p Phase) String() string {
 
 // Disk is what a data directory says.
 type Disk struct {
-	Formatted bool
-	Used      bool   // A replica has stored something. It matters only while Mark is 0.
-	Mark      uint64 // The last boot number, raised while that process applied ops; 0 if the disk has never taken part.
-	Asked     bool   // It has asked to be admitted.
-	Admitted  bool   // A running cluster has admitted it, so it is no founder's.
-	Outdated  bool   // A peer has found it to be an old copy.
-	Claimed   bool   // Another cluster has claimed its node; see Yields.
+	Formatted     bool
+	Used          bool   // A replica has stored something. It matters only while Generation is 0.
+	Generation    uint64 // See Start. It is 0 if the disk has never taken part.
+	Asked         bool   // It has asked to be admitted.
+	Admitted      bool   // A running cluster has admitted it, so it is no founder's.
+	Outdated      bool   // A peer has found it to be an old copy.
+	SecondCluster bool   // Its cluster was stopped as a second one; see Collision.
 }
 
 // Phase returns the phase of a node that does not take part yet.
@@ -74,8 +74,8 @@ const (
 	Replace                // Format the disk as one that does not know its former votes, and take part.
 	TakePart               // Make Step.Boot durable, and then report the phase Joined.
 
-	RefuseOutdated // The node also marks the disk, because the peer that knows may restart.
-	RefuseClaimed
+	RefuseOutdated // The node also records that on the disk, because the peer that knows may be down next time.
+	RefuseSecondCluster
 	RefuseBootLost
 	RefuseUnfinished
 	RefuseNotAdmitted
@@ -87,14 +87,14 @@ const (
 // Step is the result of Next.
 type Step struct {
 	Action Action
-	// Boot is the boot number of the process, and Last the mark that it reports to have found.
+	// Boot is the boot number of the process, and Last the generation that it reports to have found.
 	Boot, Last uint64
 }
 
 // Next decides what a node does that does not take part yet.
 func Next(d Disk, f Flags, r Reports) Step {
-	s := Step{Action: action(d, f, r), Boot: max(r.Started, d.Mark+1, r.BootSeen+1), Last: d.Mark}
-	if s.Action == Replace || s.Action == TakePart && d.Mark == 0 && (d.Admitted || f.Founders > 1) {
+	s := Step{Action: action(d, f, r), Boot: max(r.Started, d.Generation+1, r.BootSeen+1), Last: d.Generation}
+	if s.Action == Replace || s.Action == TakePart && d.Generation == 0 && (d.Admitted || f.Founders > 1) {
 		s.Last = s.Boot - 1 // A new disk owes nothing to the boots of a former one with its node id.
 	}
 	return s
@@ -104,11 +104,11 @@ func action(d Disk, f Flags, r Reports) Action {
 	switch {
 	case d.Outdated:
 		return RefuseOutdated
-	case d.Claimed:
-		return RefuseClaimed
-	case d.Formatted && (d.Mark > 0 || f.Founders == 1 && !d.Admitted): // A single node has stored no boot number.
+	case d.SecondCluster:
+		return RefuseSecondCluster
+	case d.Formatted && (d.Generation > 0 || f.Founders == 1 && !d.Admitted): // A single node has stored no boot number.
 		return TakePart
-	case d.Mark > 0 || d.Used:
+	case d.Generation > 0 || d.Used:
 		return RefuseBootLost
 	case d.Admitted && d.Formatted:
 		return TakePart

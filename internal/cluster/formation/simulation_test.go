@@ -2,6 +2,7 @@ package formation
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"galgo/internal/testenv"
@@ -11,9 +12,12 @@ import (
 type volume struct {
 	Disk
 	id      [16]byte
-	cluster int    // 0 until it has taken part or is admitted
-	doubts  bool   // It was formatted as a replacement.
-	history uint64 // the event at which it last stored a boot number or a mark
+	cluster int      // 0 until it has taken part or is admitted
+	doubts  bool     // It was formatted as a replacement.
+	history []uint64 // the events at which it has stored a generation
+	starts  Starts
+	seen    [nodes]LastSeen
+	heard   [nodes]*volume // the newest state that each node has told it of
 }
 
 type process struct {
@@ -21,12 +25,8 @@ type process struct {
 	volume  *volume
 	flags   Flags
 	reports Reports
-	listens bool   // It has no links before it waits or takes part.
-	step    Step   // with which it takes part
-	found   uint64 // volume.history at its start
-	seen    [nodes]Witness
-	heard   [nodes]volume // the newest state that each node has told it of
-	from    [nodes]*process
+	listens bool // It has no links before it waits or takes part.
+	step    Step // with which it takes part
 	links   [nodes]Peer
 }
 
@@ -68,7 +68,7 @@ func (w *world) start(slot int) {
 		f.Founders, f.Secret, f.MayFound = 1, true, !w.strict || node == 0 && w.clusters == 0
 		f.Join = f.Replace || node > 0 && (!w.loses || w.IntN(4) > 0)
 	}
-	w.running[slot] = &process{node: node, volume: v, flags: f, reports: Reports{Started: w.now}, found: v.history}
+	w.running[slot] = &process{node: node, volume: v, flags: f, reports: Reports{Started: w.now}}
 }
 
 func (w *world) step(slot int) {
@@ -98,7 +98,7 @@ func (w *world) step(slot int) {
 	case TakePart:
 		w.takePart(p, s)
 	default:
-		if !w.loses && !w.copies || s.Action == RefuseOutdated && !w.copies && v.Mark > 0 {
+		if !w.loses && !w.copies || s.Action == RefuseOutdated && !w.copies && v.Generation > 0 {
 			w.failf("node %d ends with action %d, and nothing has happened to its disk", p.node, s.Action)
 		}
 		v.Outdated, w.running[slot] = v.Outdated || s.Action == RefuseOutdated, nil
@@ -108,11 +108,11 @@ func (w *world) step(slot int) {
 func (w *world) takePart(p *process, s Step) {
 	v := p.volume
 	switch {
-	case v.Outdated || v.Claimed || s.Boot <= v.Mark:
+	case v.Outdated || v.SecondCluster || s.Boot <= v.Generation:
 		w.failf("node %d takes part as %d with %+v", p.node, s.Boot, v)
-	case !w.grown && !w.copies && v.Mark == 0 && !v.doubts && w.promised[p.node]:
+	case !w.grown && !w.copies && v.Generation == 0 && !v.doubts && w.promised[p.node]:
 		w.failf("node %d has forgotten its promises, and votes", p.node)
-	case v.Mark == 0 && !v.doubts && !v.Admitted && p.reports.BootSeen > 0:
+	case v.Generation == 0 && !v.doubts && !v.Admitted && p.reports.BootSeen > 0:
 		w.failf("node %d begins, although a peer knows an earlier boot", p.node)
 	case w.grown && v.cluster == 0:
 		w.clusters++
@@ -120,14 +120,15 @@ func (w *world) takePart(p *process, s Step) {
 			w.failf("node %d founds a second cluster, and was not told to", p.node)
 		}
 	}
-	p.step, v.Mark, v.history = s, s.Boot, w.now
+	v.starts = v.starts.With(Start{v.Generation, s.Boot})
+	p.step, v.Generation, v.history = s, s.Boot, append(slices.Clip(v.history), w.now)
 }
 
-// apply stores an op and a mark. The process may crash before any peer hears of that.
+// apply stores an op and a generation. The process may crash before any peer hears of that.
 func (w *world) apply(slot int) {
 	if p := w.running[slot]; p != nil && p.phase() == Joined {
-		p.volume.Used, p.volume.history = true, w.now
-		p.volume.Mark++
+		p.volume.Used, p.volume.history = true, append(slices.Clip(p.volume.history), w.now)
+		p.volume.Generation++
 	}
 }
 
@@ -140,7 +141,7 @@ func (w *world) size(cluster int) (n int) {
 	return n
 }
 
-// dial is a handshake, followed by the dialer's phase and mark.
+// dial is a handshake, followed by the dialer's phase and generation.
 func (w *world) dial(from, to int) {
 	p, q := w.running[from], w.running[to]
 	switch {
@@ -149,8 +150,8 @@ func (w *world) dial(from, to int) {
 		q.reports.Refused = q.reports.Refused || q.phase() == Empty
 	case p.volume.cluster == q.volume.cluster:
 		w.judge(from, q)
-	case Yields(w.size(q.volume.cluster)):
-		q.volume.Claimed, w.running[to] = true, nil
+	case Collision{Nodes: w.size(q.volume.cluster)}.IsSecondCluster():
+		q.volume.SecondCluster, w.running[to] = true, nil
 	case w.size(q.volume.cluster) == 1:
 		w.failf("node %d goes on serving a second cluster", q.node)
 	}
@@ -158,22 +159,22 @@ func (w *world) dial(from, to int) {
 
 func (w *world) judge(slot int, q *process) {
 	p := w.running[slot]
-	v, seen, heard := p.volume, &q.seen[p.node], &q.heard[p.node]
+	v, seen, heard := p.volume, &q.volume.seen[p.node], q.volume.heard[p.node]
 	if p.phase() != Joined {
 		p.reports.BootSeen = max(p.reports.BootSeen, seen.Boot)
 	} else {
-		verdict := seen.Judge(v.id, p.step.Boot, p.step.Last)
-		switch behind := q.from[p.node] != p && heard.id == v.id && p.found > 0 && heard.Mark > p.step.Last && heard.history > p.found; {
+		verdict := seen.Judge(v.id, p.step.Boot, p.step.Last, v.starts)
+		switch behind := heard != nil && heard.id == v.id && !slices.Contains(v.history, slices.Max(heard.history)); {
 		case verdict != Current && !w.copies:
 			w.failf("node %d gets the verdict %d, and no disk was copied", p.node, verdict)
 		case verdict == Current && behind:
-			w.failf("node %d accepts a copy of node %d from %d, and has heard of %d", q.node, p.node, p.found, heard.history)
+			w.failf("node %d accepts a copy of node %d from %d, and has heard of %d", q.node, p.node, v.history, heard.history)
 		case verdict != Current:
-			v.Outdated, v.Mark, w.running[slot] = verdict == OutdatedDisk, max(v.Mark, seen.Boot), nil
+			v.Outdated, v.Generation, w.running[slot] = verdict == OutdatedDisk, max(v.Generation, seen.Boot), nil
 			return
 		}
-		seen.Boot, *heard, q.from[p.node] = p.step.Boot, *v, p
-		seen.NoteMark(v.id, v.Mark)
+		q.volume.heard[p.node] = &volume{id: v.id, history: v.history}
+		seen.Note(v.id, p.step.Boot, v.Generation)
 		if q.phase() == Joined && q.node == w.keeper() {
 			w.promised[p.node] = true
 		}
@@ -196,7 +197,7 @@ func (w *world) fault(node int) {
 		slot := node + nodes*w.IntN(2)
 		w.running[slot], w.volumes[slot] = nil, new(*saved)
 	case kind == 4 && w.copies && w.IntN(8) == 0 && w.volumes[node].Used: // A copy has left out the boot number.
-		w.running[node], w.volumes[node].Mark = nil, 0
+		w.running[node], w.volumes[node].Generation = nil, 0
 	default:
 		w.running[node] = nil
 	}

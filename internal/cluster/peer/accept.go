@@ -282,8 +282,8 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 		l.calls.complete(in.link.id, binary.LittleEndian.Uint64(body), body[responseHeadSize:])
 	case recordLost:
 		l.calls.fail(in.link.id, binary.LittleEndian.Uint64(body))
-	case recordMark:
-		in.link.markReceived(body)
+	case recordGeneration:
+		in.link.generationReceived(body)
 	case recordState:
 		in.link.stateReceived(in, binary.LittleEndian.Uint64(body), Phase(body[8]))
 	}

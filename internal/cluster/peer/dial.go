@@ -218,7 +218,7 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 	o.link.opened(o.channel, process, cancel)
 	if o.channel == Control {
 		o.queue.put(o.link.links.stateEntry(), priorityConsensus)
-		o.link.sendMark()
+		o.link.sendGeneration()
 	}
 	err := o.write(ctx, conn)
 	o.queue.reopen(false)

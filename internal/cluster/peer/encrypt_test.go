@@ -89,12 +89,11 @@ func TestRetiredSecretEndsItsConnections(t *testing.T) {
 func TestRevertedProcess(t *testing.T) {
 	a, b := mustNew(t, options(0, "a:1", "b:1")), mustNew(t, options(1, "a:1", "b:1"))
 	a.SetDisk(DiskID{1})
-	b.peers[0].seen.Boot = 100
-	b.peers[0].seen.NoteMark(DiskID{1}, 105)
-	for mark, want := range map[uint64]error{104: ErrOutdatedDisk, 105: nil, 106: nil} {
-		a.SetMark(mark)
+	b.peers[0].seen.Note(DiskID{1}, 100, 105)
+	for generation, want := range map[uint64]error{104: ErrOutdatedDisk, 105: nil, 106: nil} {
+		a.SetGeneration(generation)
 		if _, err, _ := shakeOver(t, a, b, Control, nil); !errors.Is(err, want) {
-			t.Errorf("with the mark %d: %v, want %v", mark, err, want)
+			t.Errorf("with the generation %d: %v, want %v", generation, err, want)
 		}
 	}
 }

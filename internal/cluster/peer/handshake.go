@@ -51,7 +51,7 @@ func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 // acceptor has seen of this node.
 func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (verdict, error) {
 	h := l.newHello(to, channel)
-	v, other, err := l.greet(conn, &h, l.introduce())
+	v, other, err := l.greet(conn, &h, l.introduceTo(l.Name(to)))
 	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) && !l.hasRemoved(&other) {
 		l.o.Refused(err)
 	}
@@ -62,7 +62,7 @@ func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Cha
 	if _, s, why := l.recognize(to, &other, l.o.JoinedAs == "", true); s != statusAccepted {
 		return v, fmt.Errorf("this node refuses the one at that address: %w", s.because(why))
 	}
-	return v, l.checkMark(other.body)
+	return v, l.checkGeneration(other.body)
 }
 
 // greet exchanges the messages of the dialer's side, and returns the acceptor's verdict and introduction.
@@ -274,25 +274,28 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		if v.status == statusUnknownDisk && in.admitted > 0 && l.introduce().disk == (DiskID{}) && l.o.Refused != nil {
 			l.o.Refused(fmt.Errorf("%w; node %q of that cluster dials this address", ErrNotAdmitted, in.Name))
 		}
-		if v.status == statusCluster && in.admitted > 0 && d.proves && d.to == l.o.Self && l.o.Claimed != nil {
-			l.o.Claimed(in.Node)
+		if v.status == statusCluster && in.admitted > 0 && d.proves && l.o.OtherCluster != nil {
+			// A node that founds a cluster takes the id 0, whichever it had before.
+			if s := in.dialerState(); d.to == l.o.Self || s.dialed == l.self.Name {
+				l.o.OtherCluster(in.Node, s)
+			}
 		}
 		return v, body
 	}
 	v.own, _ = l.state()
-	seen := l.peers[d.from].witness()
+	seen := l.peers[d.from].lastSeen()
 	v.boot = seen.Boot
 	if d.phase != Joined {
 		return v, ""
 	}
-	switch seen.Judge(in.disk, d.boot, d.last) {
+	switch seen.Judge(in.disk, d.boot, d.last, in.dialerState().Starts) {
 	case formation.OutdatedBoot:
 		v.status = statusOutdatedBoot
 	case formation.OutdatedDisk:
 		v.status = statusOutdatedDisk
 	case formation.Current:
 		if d.versionMax >= VersionEncrypted {
-			body = string(binary.LittleEndian.AppendUint64(nil, seen.MarkOf(in.disk)))
+			body = string(binary.LittleEndian.AppendUint64(nil, seen.GenerationOf(in.disk)))
 		}
 	}
 	return v, body
@@ -303,7 +306,7 @@ func (l *Links) credible(d *dialer, in *introduction) *introduction {
 	if d.phase != Joined || int(d.from) >= len(l.peers) || l.peers[d.from] == nil {
 		return in
 	}
-	if seen := l.peers[d.from].witness(); seen.Judge(in.disk, d.boot, d.last) == formation.Current {
+	if seen := l.peers[d.from].lastSeen(); seen.Judge(in.disk, d.boot, d.last, in.dialerState().Starts) == formation.Current {
 		return in
 	}
 	unplaced := *in

@@ -24,7 +24,7 @@ const (
 	VersionQuiesce = 4
 	// VersionNodes adds the introduction to the handshake, the request to join, the frames of learners, and more bulk channels.
 	VersionNodes = 5
-	// VersionEncrypted starts TLS after the challenge, and adds the marks of disks.
+	// VersionEncrypted starts TLS after the challenge, and adds the generations of disks.
 	VersionEncrypted = 6
 	VersionMax       = VersionEncrypted
 )

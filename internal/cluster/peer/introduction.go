@@ -20,7 +20,7 @@ const introductionMax = 60 << 10
 //	 34     8  admitted    the op that admitted the disk; 0: none that the sender knows of
 //	 42   1+n  name
 //	      1+n  address     at which the sender is dialed
-//	        n  body        the reason of a refusal, the request to join, or its response; to an accepted peer, 8 bytes: its highest known mark
+//	        n  body        a DialerState, the reason of a refusal, the request to join, or its response; to an accepted peer, 8 bytes: its highest known generation
 type introduction struct {
 	clusterID [16]byte
 	disk      DiskID

@@ -36,9 +36,13 @@ type Options struct {
 	// Refused, if set, is called with ErrRemoved or ErrNotAdmitted when a peer says that about the disk of this node, or
 	// when an admitted node dials this one while it has no disk. It must not block.
 	Refused func(error)
-	// Claimed, if set, is called when an admitted node of another cluster with the same name and secret dials this one as
+	// OtherCluster, if set, is called when an admitted node of another cluster with the same name and secret dials this one as
 	// a member. It must not block.
-	Claimed func(by Node)
+	OtherCluster func(Node, DialerState)
+	// HasQuorum, if set, reports whether this node has contact with a primary of its metadata. It must not block.
+	HasQuorum func() bool
+	// GenerationSeen, if set, is called when Links.Generations may have changed. It must not block.
+	GenerationSeen func()
 	// Secret is the shared secret that authenticates nodes. Previous is accepted too, during a
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
@@ -88,7 +92,7 @@ type Links struct {
 
 	o          Options
 	keys       atomic.Pointer[keys]
-	mark       atomic.Uint64 // See SetMark.
+	generation atomic.Uint64 // See SetGeneration.
 	membership [16]byte
 	handler    Handler
 	log        *slog.Logger
@@ -107,6 +111,7 @@ type Links struct {
 
 	mu         sync.Mutex
 	boot, last uint64
+	starts     formation.Starts
 	phase      Phase
 }
 
@@ -237,12 +242,12 @@ func (l *Links) stateEntry() entry {
 
 // Status is this node's view of a peer.
 type Status struct {
-	Connected bool // The peer's control connection to this node is open.
-	Phase     Phase
-	Boot      uint64 // The highest boot number with which the peer has joined; 0 if none was seen.
-	Mark      uint64 // The highest that the peer has told; see SetMark.
-	Accepted  bool   // The peer has accepted this node and checked its boot number; see Handler.NewerBootSeen.
-	Version   uint16 // The protocol version of the last handshake; 0 if there was none.
+	Connected  bool // The peer's control connection to this node is open.
+	Phase      Phase
+	Boot       uint64 // The highest boot number with which the peer has joined; 0 if none was seen.
+	Generation uint64 // The highest that the peer has told; see SetGeneration.
+	Accepted   bool   // The peer has accepted this node and checked its boot number; see Handler.NewerBootSeen.
+	Version    uint16 // The protocol version of the last handshake; 0 if there was none.
 }
 
 // Status returns this node's view of a peer.
@@ -253,7 +258,7 @@ func (l *Links) Status(replica membership.NodeID) Status {
 	k := l.peers[replica]
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.seen.Boot, Mark: k.seen.Mark, Accepted: k.acceptedUs, Version: k.version}
+	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.seen.Boot, Generation: k.seen.Generation, Accepted: k.acceptedUs, Version: k.version}
 }
 
 // link holds all connections between this node and the peer that has one node id.
@@ -274,7 +279,7 @@ type link struct {
 	mu      sync.Mutex
 	in      [channels]*incoming // The newest connection of each channel.
 	phase   Phase
-	seen    formation.Witness
+	seen    formation.LastSeen
 	version uint16 // See Status.Version.
 	// acceptedUs is set while the peer has accepted the control connection that this node dialed.
 	acceptedUs bool
@@ -301,7 +306,7 @@ func newLink(l *Links, id membership.NodeID) *link {
 	return k
 }
 
-func (k *link) witness() formation.Witness {
+func (k *link) lastSeen() formation.LastSeen {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.seen

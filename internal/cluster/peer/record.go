@@ -27,7 +27,7 @@ import (
 //	state     8 boot number, 1 phase of the sender
 //	ping      nothing
 //	lost      8 id of a request whose response was dropped by a full queue
-//	mark      16 disk of the sender, 8 mark that is durable on it
+//	generation  16 disk of the sender, 8 its boot number, 8 generation that is durable on the disk
 const recordHeadSize = 16
 
 type recordKind uint8
@@ -39,7 +39,7 @@ const (
 	recordState
 	recordPing
 	recordLost
-	recordMark
+	recordGeneration
 	recordKinds
 )
 
@@ -47,7 +47,7 @@ const (
 	callHeadSize     = 9
 	responseHeadSize = 8
 	stateSize        = 9
-	markSize         = 24
+	generationSize   = 32
 	// BodyMax is the maximum size of a request or a response in bytes.
 	BodyMax = 64<<20 + 64<<10
 )
@@ -88,8 +88,8 @@ func decodeRecordHead(b []byte) (recordHead, error) {
 		least, most = stateSize, stateSize
 	case recordLost:
 		least, most = responseHeadSize, responseHeadSize
-	case recordMark:
-		least, most = markSize, markSize
+	case recordGeneration:
+		least, most = generationSize, generationSize
 	case recordPing:
 	default:
 		return h, fmt.Errorf("%w: unknown kind %d", ErrRecord, b[4])

@@ -14,7 +14,7 @@ var lastKinds = [VersionNodes]vsr.MessageKind{
 // knownIn reports whether a peer with this protocol version can decode the entry. A peer closes the
 // connection when it receives an unknown kind of frame.
 func (e *entry) knownIn(version uint16) bool {
-	if e.kind == recordMark {
+	if e.kind == recordGeneration {
 		return version >= VersionEncrypted
 	}
 	return version >= VersionNodes || e.kind != recordFrame || e.message.Kind <= lastKinds[version]

@@ -6,15 +6,21 @@ import (
 	"galgo/internal/membership"
 )
 
-func TestOnlyTheDialedNodeIsClaimed(t *testing.T) {
-	for to, want := range map[membership.NodeID]bool{0: true, 2: false} {
-		o, claimed := options(0, "a:1"), false
-		o.Claimed = func(Node) { claimed = true }
+func TestAnotherClusterMustMeanThisNode(t *testing.T) {
+	o := options(0, "a:1")
+	for _, c := range []struct {
+		to   membership.NodeID
+		name string
+		want bool
+	}{{0, "other", true}, {2, "other", false}, {2, o.Nodes[0].Name, true}} {
+		reported := false
+		o.OtherCluster = func(Node, DialerState) { reported = true }
 		l := mustNew(t, o)
 		l.SetTable(Table{ClusterID: [16]byte{1}})
-		l.verdictOn(&dialer{hello: hello{cluster: o.Cluster, from: 1, to: to, proves: true}}, &introduction{clusterID: [16]byte{2}, admitted: 9})
-		if claimed != want {
-			t.Errorf("dialed as node %d: claimed is %v", to, claimed)
+		in := introduction{clusterID: [16]byte{2}, admitted: 9, body: l.introduceTo(c.name).body}
+		l.verdictOn(&dialer{hello: hello{cluster: o.Cluster, from: 1, to: c.to, proves: true}}, &in)
+		if reported != c.want {
+			t.Errorf("dialed as node %d, %q: reported is %v", c.to, c.name, reported)
 		}
 	}
 }
@@ -28,7 +34,7 @@ func TestCloneDivertsNoConnections(t *testing.T) {
 			d := dialer{hello: hello{cluster: l.o.Cluster, from: 1, to: to, phase: Joined, boot: 200, last: last}}
 			l.verdictOn(&d, &introduction{disk: DiskID{2}, admitted: 9, Node: Node{"joined", "moved:1"}})
 			if got := l.peers[1].node().Address; got != want {
-				t.Errorf("after a disk with the mark %d, the node dials %s, want %s", last, got, want)
+				t.Errorf("after a disk with the generation %d, the node dials %s, want %s", last, got, want)
 			}
 		}
 	}

@@ -1,0 +1,31 @@
+package peer
+
+import "galgo/internal/cluster/formation"
+
+// DialerState is the body of the introduction of a member that dials. Earlier releases send none, and ignore it.
+//
+//	size  field
+//	   1  has quorum  0 or 1
+//	 1+n  dialed      the name of the node that it expects; empty in a discovery
+//	   n  starts      as in Generations
+type DialerState struct {
+	HasQuorum bool // See Options.HasQuorum.
+	dialed    string
+	Starts    formation.Starts
+}
+
+// introduceTo is introduce for a member that dials the node with a name.
+func (l *Links) introduceTo(name string) introduction {
+	in, b := l.introduce(), []byte{0, byte(len(name))}
+	if l.o.HasQuorum != nil && l.o.HasQuorum() {
+		b[0] = 1
+	}
+	in.body = string(appendStarts(append(b, name...), l.Starts()))
+	return in
+}
+
+// dialerState has zeros for the fields that the body lacks, from which no refusal follows.
+func (in *introduction) dialerState() DialerState {
+	r := fields{rest: []byte(in.body)}
+	return DialerState{r.u8() == 1, r.text(), r.starts()}
+}

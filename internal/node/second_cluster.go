@@ -1,0 +1,105 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"galgo/internal/cluster/formation"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/problem"
+	"galgo/internal/storage/disk"
+)
+
+// ErrSecondCluster means that a node has founded a cluster, although another one counts it as a member.
+var ErrSecondCluster = errors.New("node: this data directory holds a second cluster, whose founder is a member of the first one")
+
+// secondClusterFile keeps a restart from serving until the first cluster dials again. Only its existence counts.
+const secondClusterFile = "SECOND_CLUSTER"
+
+const secondClusterAdvice = "move the directory away, and mount the node's former volume, or join the first cluster with --join, and --replace if that volume is lost. " +
+	"To keep this cluster instead, or to export what clients have sent to it, give its nodes another shared secret and delete their file " + secondClusterFile
+
+var errStoppedAsSecond = fmt.Errorf("%w; %s", ErrSecondCluster, secondClusterAdvice)
+
+// subjectSecondCluster is that of a request which stops the receiver. Its body is the reason, and the response is empty.
+const subjectSecondCluster uint8 = 48
+
+// collisionLasts is how long a collision is reported. A node that still runs dials again sooner.
+const collisionLasts = 3 * peer.RedialWithin
+
+// collision says that a node of another cluster has dialed this one as its member.
+type collision struct {
+	by peer.Node
+	at time.Time
+}
+
+// hasQuorum implements peer.Options.HasQuorum.
+func (c *cluster) hasQuorum() bool {
+	e := c.engine.Load()
+	return e != nil && e.Current()
+}
+
+// otherClusterDials implements peer.Options.OtherCluster.
+func (c *cluster) otherClusterDials(by peer.Node, other peer.DialerState) {
+	facts := formation.Collision{
+		Nodes: 1 + c.links.Peers().Len(), FoundedAlone: c.memberID == 0 && c.founders == 1, Starts: c.links.Starts(),
+		OtherHasQuorum: other.HasQuorum, OtherStarts: other.Starts,
+	}
+	if facts.IsSecondCluster() {
+		c.stopAsSecondCluster(fmt.Sprintf("its node %q at %s dials node %q", by.Name, by.Address, c.links.Name(c.self)))
+		return
+	}
+	c.collision.Store(&collision{by, time.Now()})
+}
+
+// stopAsSecondCluster also stops the other nodes of this cluster, which the first one does not know. It does not block.
+func (c *cluster) stopAsSecondCluster(reason string) {
+	stop := func() {
+		err := fmt.Errorf("%w: %s; %s", ErrSecondCluster, reason, secondClusterAdvice)
+		c.awaitPeers()
+		c.callPeers(subjectSecondCluster, []byte(reason), time.Second)
+		c.node.fail(errors.Join(err, disk.Replace(c.disk, secondClusterFile, [][]byte{[]byte(err.Error() + "\n")})))
+	}
+	c.yielding.Do(func() { c.running.Go(stop) })
+}
+
+// awaitPeers gives a node that has only just started a second to connect to its peers.
+func (c *cluster) awaitPeers() {
+	deadline := time.Now().Add(time.Second)
+	for id := range c.links.Peers().Nodes() {
+		for !c.links.Status(id).Accepted && time.Now().Before(deadline) {
+			time.Sleep(bootstrapRetry)
+		}
+	}
+}
+
+// reportClaim adds a recent collision that has not stopped this node.
+func (c *cluster) reportClaim(l *problem.List, node string) {
+	if c == nil {
+		return
+	}
+	if last := c.collision.Load(); last != nil && time.Since(last.at) < collisionLasts {
+		l.Add(problem.SecondCluster, node, "another cluster with the same name and secret counts node %q as its member: its node %q at %s dials it", node, last.by.Name, last.by.Address)
+	}
+}
+
+// refuseSecondCluster is for a single node, which takes no steps of package formation.
+func refuseSecondCluster(d disk.Disk) error {
+	second, err := isSecondCluster(d)
+	if second {
+		return errStoppedAsSecond
+	}
+	return err
+}
+
+func isSecondCluster(d disk.Disk) (bool, error) {
+	f, err := d.Open(secondClusterFile)
+	switch {
+	case errors.Is(err, disk.ErrNotExist):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	return true, f.Close()
+}
