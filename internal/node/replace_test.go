@@ -87,6 +87,20 @@ func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 	})
 }
 
+func TestReplacementThatNeedsTheLostVoteIsRefused(t *testing.T) {
+	watch(t, 2, func(w *watched) {
+		nodes := w.startAll()
+		c := w.openShop()
+		w.until(func() error { return c.Admin().UpgradeCluster(w.Context()) })
+		w.halt(nodes[1])
+		w.options.Config.Replace = true
+		replaced := w.start(1, empty())
+		defer time.AfterFunc(20*time.Second, replaced.stop).Stop()
+		_, err := replaced.ends(w.T)
+		wantRefusal(w.T, err, "galgo cluster recover --lost n1")
+	})
+}
+
 func TestMemberThatCatchesUpReadsFromTheOthers(t *testing.T) {
 	watch(t, 3, func(w *watched) {
 		const messages = 200
