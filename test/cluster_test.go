@@ -23,7 +23,7 @@ import (
 // fixedMembers keeps a new cluster at the level of one that has never had galgo cluster upgrade.
 const fixedMembers = "GALGO_CLUSTER_LEVEL_MAX=3"
 
-var newestLevel = fmt.Sprint("is at level ", schema.LevelKnown)
+var upgradeToNewest, newestLevel = fmt.Sprint("cluster upgrade --level ", schema.LevelKnown), fmt.Sprint("is at level ", schema.LevelKnown)
 
 // fleet is the servers of a cluster, by replica id.
 type fleet []*server

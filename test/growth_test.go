@@ -157,7 +157,10 @@ func TestCommandsForNodes(t *testing.T) {
 	c.link(0).start()
 	refusesToStart(c.link(1), "run galgo cluster upgrade", "--join", c.peers[0])
 	refusesToStart(f[1], "has not been admitted yet")
-	c.command(0, "cluster upgrade", 0, newestLevel)
+	for range 2 {
+		c.command(0, "cluster upgrade", 0, "is at level 4")
+	}
+	c.command(0, upgradeToNewest, 0, newestLevel)
 	c.command(0, "node join-command 127.0.0.2", 0, "nothing is redundant")
 	c.command(0, "node can-stop n0", 1, "s.t, partition 5")
 	startWith(f[1], "--join", c.peers[0])

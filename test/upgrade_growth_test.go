@@ -46,7 +46,7 @@ func TestEarlierReleaseGrows(t *testing.T) {
 				s.start()
 				c.nodes.eventually(i, "cluster status", "")
 			}
-			c.nodes.eventually(0, "cluster upgrade", newestLevel)
+			c.nodes.eventually(0, upgradeToNewest, newestLevel)
 			list, err := admin.Admin().Nodes(t.Context())
 			r.check(err)
 			for i := size; i < len(c.nodes); i++ {

@@ -288,7 +288,7 @@ func TestRollingUpgradeWithinALevel(t *testing.T) {
 			r.useLevel3("before", 1)
 			r.awaitLevel(level, "before")
 			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(int) {})
-			r.eventually(0, "cluster upgrade", newestLevel)
+			r.eventually(0, upgradeToNewest, newestLevel)
 			load.end()
 			r.verify(load)
 			r.killAndVerify(t)

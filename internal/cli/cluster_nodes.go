@@ -121,25 +121,36 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 }
 
 func upgradeClusterCommand() *command {
+	level := 0
 	return &command{
-		use: "upgrade", short: "Raise an older cluster to the newest level, at which nodes can join and leave", args: exactly(0), connects: true,
-		long: `Raise a cluster or a single node to the newest level that all nodes allow.
+		use: "upgrade", short: "Raise the cluster to level 4, from which nodes can join and leave, or to --level", args: exactly(0), connects: true,
+		example: "  galgo cluster upgrade\n  galgo cluster upgrade --level 5",
+		flags: func(fs *flagSet) {
+			fs.IntVar(&level, "level", int(schema.Level4), "the level to reach; from 5 on, also for a single node")
+		},
+		long: `Raise the cluster to level 4, or to --level. Releases that lack a level no longer open its data.
 From level 4 on, the metadata stores the nodes, and the cluster places and moves
 the replicas: each partition gets three from three nodes on, and else one. Topics that have five
 or more keep five. All nodes must be up, have a shared secret, and not be recovering.
 The level is never lowered. Needs manage_servers.`,
 		run: func(ctx context.Context, e *env, _ []string) error {
+			if level < int(schema.Level4) || level > int(schema.LevelKnown) {
+				return usagef("--level %d: want %d to %d", level, schema.Level4, schema.LevelKnown)
+			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				if err := c.Admin().UpgradeClusterTo(ctx, int(schema.LevelKnown)); err != nil {
+				if err := c.Admin().UpgradeClusterTo(ctx, level); err != nil {
 					return err
 				}
 				l, err := c.Level(ctx)
 				if err != nil {
 					return fmt.Errorf("the upgrade has succeeded, but its level cannot be read: %w", err)
 				}
+				if l.Level < level {
+					return fmt.Errorf("the cluster is at level %d; for level %d, all nodes need this release, and no lower cluster.level_max", l.Level, level)
+				}
 				e.say("The cluster is at level %d. galgo node join-command HOST prints the line that adds a node.", l.Level)
 				if l.Level < int(schema.LevelKnown) {
-					e.say("For level %d, all nodes need this release, and no lower cluster.level_max.", schema.LevelKnown)
+					e.say("galgo cluster upgrade --level %d raises it further, which rules out a downgrade.", schema.LevelKnown)
 				}
 				return nil
 			})
