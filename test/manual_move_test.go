@@ -4,7 +4,6 @@ package test
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -49,13 +48,16 @@ func TestManualMoveMeetsAnAutomaticOne(t *testing.T) {
 				partition := m.awaitReassignment(stream, topic, first)
 				if test.stalls {
 					m.nodes[3].host.Down()
-					if err := move(partition, wanted...); !errors.Is(err, &galgo.Error{Code: galgo.CodeLifecycleBusy}) {
-						t.Errorf("got %v, want a refusal", err)
-					}
-					return
 				}
 				check(t, move(partition, wanted...))
-				m.settle()
+				if test.stalls {
+					m.await("the partition has moved", func() bool {
+						r, err := admin.TopicReplicas(ctx, stream, topic)
+						return err == nil && slices.Equal(r.Partitions[partition].Replicas, wanted)
+					})
+				} else {
+					m.settle()
+				}
 				replicas, err := admin.TopicReplicas(ctx, stream, topic)
 				check(t, err)
 				if p := replicas.Partitions[partition]; !p.Pinned || !slices.Equal(p.Replicas, wanted) {

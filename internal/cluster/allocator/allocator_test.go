@@ -246,6 +246,17 @@ func TestFullDisk(t *testing.T) {
 	w.wantNodeWait(0, WaitRoom)
 }
 
+func TestSmallPartitionsLeaveADiskThatStaysFull(t *testing.T) {
+	w := newWorld(t, unzoned(3)...)
+	w.create(8, each(0))
+	w.foreign[0] = 990 * gib
+	w.join("")
+	w.converge()
+	if _, replicas := w.loads(); replicas[0] > 0 {
+		t.Errorf("%d replicas stay on the full disk", replicas[0])
+	}
+}
+
 func TestLoadFollowsTheCapacity(t *testing.T) {
 	w := newWorld(t, unzoned(6)...)
 	w.create(400, each(gib))

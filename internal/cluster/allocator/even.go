@@ -19,12 +19,19 @@ func (r *round) isFull(n *node) bool {
 // relieveFullDisks moves partitions off each full disk until what remains fits.
 func (r *round) relieveFullDisks() {
 	for _, source := range filter(r.nodes, r.isFull) {
-		next := source.candidates(r.view.Op())
-		for source.ready() && float64(source.Used)-float64(source.leaving) > r.Limits.Full*float64(source.Capacity) {
-			helps := func(g *group, target *node) bool { return g.Bytes > 0 && target.fits(g.Bytes, r.Limits.Full) }
-			if !r.moveOne(source, next, r.targets(), CauseFull, helps) {
-				break
-			}
+		r.relieve(source, func(g *group, target *node) bool { return g.Bytes > 0 && target.fits(g.Bytes, r.Limits.Full) })
+		// Small partitions are reported as empty. They free next to nothing, but a disk that stays full will refuse their sends.
+		if source.leaving == 0 {
+			r.relieve(source, func(g *group, target *node) bool { return g.Bytes == 0 && target.fits(0, r.Limits.evenLimit()) })
+		}
+	}
+}
+
+func (r *round) relieve(source *node, helps func(*group, *node) bool) {
+	next := source.candidates(r.view.Op())
+	for source.ready() && float64(source.Used)-float64(source.leaving) > r.Limits.Full*float64(source.Capacity) {
+		if !r.moveOne(source, next, r.targets(), CauseFull, helps) {
+			return
 		}
 	}
 }

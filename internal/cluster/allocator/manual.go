@@ -10,7 +10,7 @@ import (
 )
 
 // Manual checks the moves that an operator asks for. It refuses those that the allocator would undo, or that break its
-// guards. Only Limits.Copies does not apply.
+// guards. Limits.Copies does not apply, and a member that is down may stay if a quorum is up.
 type Manual struct {
 	r      *round
 	groups map[uint64]*group
@@ -25,7 +25,7 @@ func NewManual(v *metadata.View, in Input) *Manual {
 	return m
 }
 
-// Check returns the nodes for a partition of the view that has no reassignment. They begin with the given ones, and its
+// Check returns the nodes for a partition of the view. They begin with the given ones, and its
 // members make up the rest. They are at least replicas, which the topic is about to get. The move counts as under way in
 // later calls.
 func (m *Manual) Check(partition uint64, ids []membership.NodeID, replicas int) ([]membership.NodeID, error) {
@@ -49,6 +49,7 @@ func (m *Manual) Check(partition uint64, ids []membership.NodeID, replicas int) 
 	}
 	wanted = r.extend(wanted, size, filter(holders, func(n *node) bool { return n.Up && !n.draining() }), r.byLevel)
 	wanted = r.extend(wanted, size, filter(r.staying, (*node).ready), r.byLevel)
+	wanted = r.extend(wanted, size, filter(holders, func(n *node) bool { return !n.draining() }), r.byLevel)
 	switch {
 	case len(wanted) < size:
 		return nil, fmt.Errorf("the topic has %d replicas, and no other node is ready for one; name all nodes", size)
@@ -62,19 +63,22 @@ func (m *Manual) Check(partition uint64, ids []membership.NodeID, replicas int) 
 		}
 		complete = append(complete, n.ID)
 	}
+	if up := len(filter(wanted, isUp)); 2*up <= size {
+		return nil, fmt.Errorf("only %d of these %d nodes respond, which is no quorum; start the others, or choose other nodes", up, size)
+	}
 	r.account(g, wanted)
 	return complete, nil
 }
 
 func (m *Manual) checkNode(g *group, n *node, wanted []*node, isNew bool) error {
 	switch count, most := inZone(wanted, n.Zone), m.r.zoneMax[len(wanted)]; {
-	case !n.Up:
+	case !n.Up && (isNew || m.r.isLost(n)):
 		return fmt.Errorf("node %q does not respond; start it, or choose another", n.Name)
 	case n.State != metadata.NodeActive:
 		return fmt.Errorf("node %q is %v; choose an active one", n.Name, n.State)
 	case count > most:
 		return fmt.Errorf("zone %q would have %d replicas, and the zones allow for at most %d in one; choose nodes in other zones", n.Zone, count, most)
-	case isNew && !n.fits(g.Bytes, m.r.Limits.Full):
+	case isNew && !g.Wanted.Set().Has(n.ID) && !n.fits(g.Bytes, m.r.Limits.Full): // A copy under way is counted already.
 		return fmt.Errorf("the disk of node %q would be fuller than cluster.rebalance.disk_percent_max; choose another node", n.Name)
 	}
 	return nil

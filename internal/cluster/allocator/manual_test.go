@@ -49,3 +49,14 @@ func TestPinnedPartitionsMoveOnlyForRepairs(t *testing.T) {
 	w.converge()
 	w.wantAtRest(3, 3, 3)
 }
+
+func TestManualMoveKeepsAMemberThatIsDown(t *testing.T) {
+	w := newWorld(t, unzoned(3)...)
+	group := w.create(1, each(gib))[0]
+	w.setUp(false, 2)
+	for _, nodes := range [][]membership.NodeID{{1, 0, 2}, {1}} {
+		if got := fmt.Sprint(NewManual(w.m.View(), w.in).Check(group, nodes, 0)); got != "[1 0 2] <nil>" {
+			t.Errorf("nodes %d: got %s", nodes, got)
+		}
+	}
+}

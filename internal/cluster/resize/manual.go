@@ -30,17 +30,19 @@ var (
 	errDeleted   = galgo.Errorf(galgo.CodePartitionNotFound, "the partition has been deleted")
 )
 
-// moveWaitMax is how long a request waits for the end of a reassignment that no operator has asked for.
+// moveWaitMax is how long a request waits for the end of the reassignments that it has cancelled.
 const moveWaitMax = 5 * time.Second
 
-// Move implements backend.Mover. An operator cannot know when the allocator begins a reassignment, and those with little
-// or nothing to copy end at once. So a request that meets one is retried after it.
+// Move implements backend.Mover. An operator's move replaces that of the allocator. The allocator may begin another one
+// in between, and then the request is retried.
 func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []error {
+	deadline := s.o.Clock.Now().Add(moveWaitMax)
+	s.cancelAutomatic(ctx, moves, deadline)
 	errs := s.tryMoves(ctx, moves)
 	if slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Replicas > 0 }) {
 		return errs // Until the caller has raised the topic's number, the allocator would take the new replicas away again.
 	}
-	for deadline := s.o.Clock.Now().Add(moveWaitMax); s.o.Clock.Now().Before(deadline); {
+	for {
 		var indexes []int
 		var refused []backend.PartitionMove
 		for i, m := range moves {
@@ -48,29 +50,49 @@ func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []err
 				indexes, refused = append(indexes, i), append(refused, m)
 			}
 		}
-		if len(refused) == 0 || !s.awaitReassignments(ctx, refused, deadline) {
-			break
+		if len(refused) == 0 || !s.pauseBefore(ctx, deadline) {
+			return errs
 		}
+		s.cancelAutomatic(ctx, refused, deadline)
 		for i, err := range s.tryMoves(ctx, refused) {
 			errs[indexes[i]] = err
 		}
 	}
-	return errs
 }
 
-// awaitReassignments waits until none of the partitions has a reassignment, or until the deadline. It returns false if ctx
-// has ended.
-func (s *Service) awaitReassignments(ctx context.Context, of []backend.PartitionMove, deadline time.Time) bool {
-	isReassigning := func(m backend.PartitionMove) bool {
-		a, _ := s.o.Engine.View().Assignment(m.Group)
-		return a.Reassigning()
+// cancelAutomatic cancels the reassignments of the allocator that are in the way of valid moves, and waits for their end.
+func (s *Service) cancelAutomatic(ctx context.Context, moves []backend.PartitionMove, deadline time.Time) {
+	v := s.o.Engine.View()
+	isBlocked := func(m backend.PartitionMove) bool {
+		a, _ := v.Assignment(m.Group)
+		return m.Step == metadata.ReassignPin && a.Reassigning() && !v.IsPinned(m.Group)
 	}
-	for clock.Sleep(ctx, s.o.Clock, s.o.Interval/recordsPerInterval) {
-		if !slices.ContainsFunc(of, isReassigning) || !s.o.Clock.Now().Before(deadline) {
-			return true
+	if !slices.ContainsFunc(moves, isBlocked) {
+		return
+	}
+	v, in, _ := s.survey(ctx)
+	manual := allocator.NewManual(v, in)
+	var cancelled []metadata.ReassignEntry
+	for _, m := range moves {
+		if _, err := entryOf(v, manual, m); errors.Is(err, errMoving) && isBlocked(m) {
+			a, _ := v.Assignment(m.Group)
+			cancelled = append(cancelled, a.Entry())
 		}
 	}
-	return false
+	for part := range slices.Chunk(cancelled, metadata.ReassignGroupsMax) {
+		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: metadata.ReassignOp{Step: metadata.ReassignCancel, Groups: part}.Encode()})
+	}
+	isEnding := func(e metadata.ReassignEntry) bool {
+		a, _ := s.o.Engine.View().Assignment(e.Group)
+		return a.Cancelled
+	}
+	for slices.ContainsFunc(cancelled, isEnding) && s.pauseBefore(ctx, deadline) {
+	}
+}
+
+// pauseBefore sleeps briefly. It returns false if the deadline has passed or ctx has ended.
+func (s *Service) pauseBefore(ctx context.Context, deadline time.Time) bool {
+	return s.o.Clock.Now().Before(deadline) && clock.Sleep(ctx, s.o.Clock, s.o.Interval/recordsPerInterval)
 }
 
 // tryMoves returns errMoving for each partition that is on its way to other nodes.
@@ -117,12 +139,15 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 		return a.Entry(), nil
 	case a.Reassigning() && isHeadedFor(v, m): // a repeated request, whose entry changes nothing
 		return a.Entry(membership.ByReplicaIndex(a.Wanted.PreferredFirst(group), group)...), nil
-	case a.Reassigning():
+	case a.Reassigning() && v.IsPinned(m.Group):
 		return metadata.ReassignEntry{}, errMoving
 	}
 	nodes, err := manual.Check(m.Group, m.Nodes, m.Replicas)
 	if err != nil {
 		return metadata.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
+	}
+	if a.Reassigning() {
+		return metadata.ReassignEntry{}, errMoving
 	}
 	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
 }
