@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -70,4 +71,15 @@ func TestStopWithAHangingDisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFollowerDetachesItsSessionsWhenItStops(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		follower := w.startAll()[1]
+		w.dialOnly(1)
+		w.halt(follower)
+		if warnings := fmt.Sprint(follower.node.warnings.Warnings()); strings.Contains(warnings, "detached") {
+			w.Error(warnings)
+		}
+	})
 }

@@ -254,7 +254,7 @@ func (q *queue) leaderIs(leader membership.NodeID, known, refusedHere bool) {
 	case self && refusedHere: // The local queue is full, or the view change is not finished.
 		q.failAll()
 		return
-	case q.router.stopped.Load() || q.router.connectivity.Isolated() || now.After(*q.waiting[0].deadline()):
+	case q.router.stopped.Load() && !(refusedHere && known) || q.router.connectivity.Isolated() || now.After(*q.waiting[0].deadline()):
 		q.failAll()
 		return
 	case !known:

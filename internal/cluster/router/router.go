@@ -116,7 +116,7 @@ func New(local Local, o Options) *Router {
 	return &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
 }
 
-// Stop ends all retries. From now on, a request that no node accepts fails at once.
+// Stop ends all retries. A request still goes to a known primary once, because the node has yet to detach its sessions.
 func (r *Router) Stop() { r.stopped.Store(true) }
 
 // Metadata implements backend.Backend.
