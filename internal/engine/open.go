@@ -134,9 +134,8 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also during WAL
 	// replay. It runs on the event loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
-	// ChooseNodes and Single: see meta.Config.
+	// ChooseNodes: see meta.Config.
 	ChooseNodes metadata.ChooseNodes
-	Single      bool
 	// Revoking, if set, is called on an event loop after each change of the metadata while a consumer
 	// group is moving a partition to another member. It must not block.
 	Revoking func()
@@ -261,7 +260,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Owner: &e.disk, Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
-		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes, Single: o.Single, MinReplicas: c.Cluster.ReplicasFloor(),
+		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes, Single: !o.inCluster(), MinReplicas: c.Cluster.ReplicasFloor(),
 		Feed:    feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
 		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

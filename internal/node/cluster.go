@@ -144,7 +144,7 @@ const recordTimeout = 5 * time.Minute
 // setOptions sets the engine options in which a cluster node differs from a single one.
 func (c *cluster) setOptions(o *engine.Options) {
 	if c == nil {
-		o.Single, o.ChooseNodes = true, chooseOnlyNode
+		o.ChooseNodes = chooseOnlyNode
 		return
 	}
 	o.Observe = func(*vsr.Prepare) { notify(c.generations.due) }

@@ -174,11 +174,11 @@ func (m *Shard) replay(base position, state superblock.State, promised *vsr.Memb
 	if err != nil {
 		return r, err
 	}
-	if m.cfg.Single && m.View().NeedsLinks() {
-		return r, datadir.ErrNeedsLinks
-	}
 	if level := m.View().Level(); !m.cfg.supports(level) {
 		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", metadata.ErrVersion, level, schema.LevelMax)
+	}
+	if m.cfg.Single && m.View().NeedsLinks() {
+		return r, datadir.ErrNeedsLinks
 	}
 	if known > r.Head.Op {
 		return r, fmt.Errorf("%w: %s ends at op %d, the superblock knows op %d as committed; restore the write-ahead log, or rebuild this replica from its peers", replica.ErrLogShort, layout.MetadataLog, r.Head.Op, state.CommitMax)
