@@ -247,7 +247,6 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
 	shardLayoutOf(n).warn(n.log)
-	n.problems.Load().warnOfTwoNodes()
 	n.health.serves.Store(true)
 	if ready != nil {
 		ready(n)
@@ -297,6 +296,9 @@ func (n *Node) stop(work, grace context.Context, queues, loops *errgroup.Group) 
 		ctx, cancel := context.WithTimeout(grace, n.cfg.ShutdownTimeout) // The timeout also applies if a listener has failed.
 		n.drain(ctx)
 		cancel()
+		if n.cluster != nil {
+			n.cluster.generations.tellLast()
+		}
 	}
 	n.fatal(nil)
 	err := errors.Join(loops.Wait(), queues.Wait())

@@ -120,10 +120,3 @@ func (f *problemFinder) ownReport() *problem.Report {
 		return nil
 	}
 }
-
-// warnOfTwoNodes tells whoever has added a second node that it makes nothing safer.
-func (f *problemFinder) warnOfTwoNodes() {
-	if n := f.node; len(n.membership(anyClient).Nodes) == 2 && n.broker.ReplicaRules().Default() == 1 {
-		n.log.Warn("nothing is redundant until a third node joins: each partition has one copy, and the loss of either disk loses data")
-	}
-}

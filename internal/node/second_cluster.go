@@ -74,8 +74,8 @@ func (c *cluster) awaitPeers() {
 	}
 }
 
-// reportClaim adds a recent collision that has not stopped this node.
-func (c *cluster) reportClaim(l *problem.List, node string) {
+// reportCollision adds a recent collision that has not stopped this node.
+func (c *cluster) reportCollision(l *problem.List, node string) {
 	if c == nil {
 		return
 	}
