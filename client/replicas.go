@@ -47,7 +47,7 @@ type PartitionMove struct {
 
 // MovePartition begins to move a partition to other nodes, and pins it: the cluster then does not move it to even out the
 // load. It needs level 4, the permission manage_servers, and any permission on the topic. If the cluster is moving the
-// partition already, the server waits up to five seconds for that, and so do the client's other calls to that node.
+// partition already, the server cancels that move. It waits up to five seconds for that, and so do the client's other calls to that node.
 func (a Admin) MovePartition(ctx context.Context, m PartitionMove) error {
 	call := describe("move partition", m.Stream, "/", m.Topic, "/", m.Partition)
 	if err := checkTarget(call, m.Stream, m.Topic); err != nil {

@@ -104,7 +104,7 @@ func printRecovery(e *env, r *recovery.Report) error {
 	sayBackup(e, r)
 	if r.ReusesOffsets && len(r.Partitions) > 0 {
 		e.say("At the level of this cluster, new messages get the offsets of lost ones, so a consumer that keeps its own position skips them. " +
-			"To prevent that, run galgo cluster upgrade after the recovery and before producers return.")
+			"To prevent that, run galgo cluster upgrade --level 5 after the recovery and before producers return.")
 	}
 	if r.TransactionalIDs > 0 {
 		e.say("Open transactions are aborted, and the producers of %s must start again. The last transactions before the loss may be committed only in part: "+

@@ -31,7 +31,7 @@ func decodeTopicDeletion(body []byte) (TopicDeletion, error) {
 
 func (v *View) admitTopicDeletion(d TopicDeletion) ([]byte, error) {
 	if v.s.level < schema.LevelUniqueOffsets {
-		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade", schema.OperationDeleteTopicByID, schema.LevelUniqueOffsets)
+		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade --level %[2]d", schema.OperationDeleteTopicByID, schema.LevelUniqueOffsets)
 	}
 	return canonical(d)
 }
