@@ -69,21 +69,25 @@ func TestNewDiskIsReadyOnceItHasTheReplicas(t *testing.T) {
 	})
 }
 
-// Two replicas elect no primary without both disks, so the survivor must lead all groups.
+// Each disk is lost in turn, so the survivor leads some groups and follows in others. The second time it restarts too.
 func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 	watch(t, 2, func(w *watched) {
 		nodes := w.startAll()
 		c := w.openShop()
-		w.must(nil, c.DeleteTopic(w.Context(), shop, orders))
-		w.addTopic(c, "orders") // The nodes take turns as the first primary.
 		w.must(nil, w.send(c, orders, 3, 100))
-		w.halt(nodes[1])
 		w.options.Config.Replace = true
-		replaced := w.start(1, empty())
-		defer time.AfterFunc(5*time.Minute, replaced.stop).Stop()
-		w.awaitReady(replaced)
-		w.must(nil, w.send(c, orders, 1, 100))
-		w.awaitOrders(w.dialOnly(1), 4)
+		for round, lost := range []int{1, 0} {
+			w.halt(nodes[lost])
+			if lost == 0 {
+				nodes[1] = w.start(1, w.halt(nodes[1]))
+			}
+			nodes[lost] = w.start(lost, empty())
+			defer time.AfterFunc(5*time.Minute, nodes[lost].stop).Stop()
+			w.awaitReady(nodes...)
+			at := w.dialOnly(lost)
+			w.must(nil, w.send(at, orders, 1, 100))
+			w.awaitOrders(at, uint64(4+round))
+		}
 	})
 }
 

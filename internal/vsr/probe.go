@@ -92,12 +92,30 @@ func (c *Core) onRequestStartView(m *Message) {
 		c.sendStartView(m.From, m.Boot)
 	case m.Doubt == DoubtAll:
 		c.send(&Message{Kind: MessagePresentView, To: m.From, Echo: m.Boot})
+		if c.replicas == 2 {
+			c.electWithout(m)
+		}
 	}
 	if c.status == StatusNormal && m.From == c.Primary() && m.View == c.view && m.LogView == m.View && c.doubt != DoubtAll {
 		c.noteCause(CauseRestarted)
 		c.clocks.silent = c.clocks.electionTimeout
 		c.suspect()
 	}
+}
+
+// electWithout makes this replica the primary of a group of two whose other member has lost its disk. That one votes only
+// once it has the log of a view, so no view would ever begin. Every commit and every view has needed this replica, so its
+// vote decides, and the probe counts as a vote of "unknown".
+func (c *Core) electWithout(probe *Message) {
+	if c.status != StatusViewChange || c.Primary() != c.replica {
+		v := c.view + 1
+		if c.primaryOf(v) != c.replica {
+			v++
+		}
+		c.noteCause(CauseRestarted)
+		c.enterViewChange(v)
+	}
+	c.recordVote(&Message{Kind: MessageDoViewChange, From: probe.From, View: c.view, Boot: probe.Boot, Unknown: true, Rest: &emptyRest})
 }
 
 // onPresentView processes a response to the probe of a replica whose disk was replaced.
