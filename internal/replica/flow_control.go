@@ -19,6 +19,10 @@ const (
 	memoryPeriods = 10
 	// burstTicks is for how long producers can save up an unused rate.
 	burstTicks = 10
+	// A send is held back for holdPeriods, and never for more than holdTicksMax, which is half of the time after which
+	// requests stop being retried. Producers can send in that time what they have in flight, whatever the limit.
+	holdPeriods  = 5
+	holdTicksMax = 500
 	// slowNoteTicks is the least time between two log lines of a shard about slow replicas.
 	slowNoteTicks = 6000
 )
@@ -38,10 +42,10 @@ type FlowControl struct {
 	followers []follower
 	proposed  uint64 // bytes
 
-	credit   float64 // bytes that may be proposed now; negative after an op that has exceeded it
-	refilled uint64  // tick
-	free     float64 // bytes per tick of the producers, when they were last not held back
-	heldAt   uint64  // the last tick at which they were
+	credit     float64 // bytes that may be proposed now; negative after an op that has exceeded it
+	refilled   uint64  // tick
+	unheldRate float64 // bytes per tick of the producers, when they were last not held back
+	heldAt     uint64  // the last tick at which they were
 }
 
 // follower is a replica that is far behind.
@@ -59,6 +63,7 @@ type follower struct {
 	sample flowSample
 	losses int     // see lossesMin
 	pace   float64 // its average bytes per tick, since it began to lose ground
+	span   uint64  // ticks since then
 	limit  float64 // bytes per tick for the producers, or 0
 	until  uint64  // the tick at which the last sample is too old to act on
 }
@@ -128,7 +133,7 @@ func (f *FlowControl) observe(m *vsr.Message, term vsr.Term, head vsr.Op) {
 	}
 }
 
-// period is the least length of a sample, and the longest time for which a request is held back.
+// period is the least length of a sample, and the longest time for which one op delays the next.
 func (f *FlowControl) period() uint64 { return uint64(f.host.cfg.Timing.Repair()) }
 
 // endSample decides on the limit. A sample ends only with progress, so one that includes a transfer covers all of it.
@@ -141,29 +146,41 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	// In a busy partition a few milliseconds are hundreds of ops. That harms no member, but keeps a learner from joining.
 	follows := !learner && r.installedAt <= r.sample.tick && now.op >= r.sample.head
 	r.sample, r.until = now, now.tick+ticks+memory
-	if !held || rate > f.free {
-		f.free = rate
+	if !held || rate > f.unheldRate {
+		f.unheldRate = rate
 	}
-	if added == 0 || (follows || gained >= gainMin*added) && (r.limit == 0 || !held) {
+	undecided := f.undecided(r)
+	if added == 0 || (follows || gained >= gainMin*added && !undecided) && (r.limit == 0 || !held) {
 		r.losses, r.limit = 0, 0
 		return
 	}
 	if r.losses++; r.losses < lossesMin {
 		return
 	}
-	if pace := rate * gained / added; r.losses == lossesMin {
-		r.pace = pace
-	} else {
+	r.span += ticks
+	switch pace := rate * gained / added; {
+	case r.losses == lossesMin:
+		r.pace, r.span = pace, ticks
+	case undecided:
+		r.pace += (pace - r.pace) * float64(ticks) / float64(r.span)
+	default:
 		r.pace += (pace - r.pace) * float64(ticks) / float64(memory)
 	}
-	least := f.free / slowdownMax
+	least := f.unheldRate / slowdownMax
 	if r.pace <= least {
 		r.limit = 0
-		f.note(r, "a replica is far too slow for the producers, so its partition lacks a copy: check the disk and the network of its node, or replace the node")
+		if !f.undecided(r) {
+			f.note(r, "a replica is far too slow for the producers, so its partition lacks a copy: check the disk and the network of its node, or replace the node")
+		}
 		return
 	}
 	r.limit = max(r.pace/2, least)
 	f.note(r, "slowing the producers of a partition until a replica has caught up; if this repeats, check the disk and the network of its node")
+}
+
+// undecided reports whether a replica seems too slow to wait for, but may be in a stall that its next burst makes up for.
+func (f *FlowControl) undecided(r *follower) bool {
+	return r.losses >= lossesMin && r.limit == 0 && r.span < memoryPeriods*f.period()
 }
 
 func (f *FlowControl) note(r *follower, msg string) {
@@ -176,7 +193,7 @@ func (f *FlowControl) note(r *follower, msg string) {
 // slow returns those of some nodes whose replicas lose ground, and the limit that follows from that, or 0.
 func (f *FlowControl) slow(needed membership.NodeSet) (nodes membership.NodeSet, limit float64) {
 	for i := range f.followers {
-		if r := &f.followers[i]; r.losses >= lossesMin && f.host.now < r.until && needed.Has(r.node) {
+		if r := &f.followers[i]; r.losses >= lossesMin && !f.undecided(r) && f.host.now < r.until && needed.Has(r.node) {
 			nodes = nodes.With(r.node)
 			if r.limit > 0 && (limit == 0 || r.limit < limit) {
 				limit = r.limit
@@ -201,10 +218,10 @@ func (f *FlowControl) holds(needed membership.NodeSet, queued uint64) bool {
 		return false
 	}
 	f.heldAt = now
-	return now-queued < f.period()
+	return now-queued < min(holdPeriods*f.period(), holdTicksMax)
 }
 
-// HoldsBack reports whether a request that was queued at a tick of the host must wait for a slow replica. The caller asks
+// HoldsBack reports whether a send that was queued at a tick of the host must wait for a slow replica. The caller asks
 // again at each tick.
 func (f *FlowControl) HoldsBack(queued uint64) bool {
 	return len(f.followers) > 0 && f.holds(f.needed(), queued)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"testing"
 
 	"galgo/internal/membership"
@@ -129,5 +130,37 @@ func TestRepeatedTransfersShrinkTheLag(t *testing.T) {
 	}
 	if lag > 1000*freeOps/3 {
 		t.Errorf("the replica still lacks %d ops after each transfer", lag)
+	}
+}
+
+// The producer always has depth sends in the queue. The limit lets 800 pass in a second.
+func TestDeepPipelineIsSlowedWithinTheBound(t *testing.T) {
+	for depth, want := range map[int]int{3000: 8000, 10_000: 20_000} {
+		r := newFlowRig()
+		for range 4 {
+			r.repair(freeOps / 4)
+		}
+		r.followers[0].until += 1000
+		queue, passed := slices.Repeat([]uint64{r.host.now}, depth), 0
+		for range 1000 {
+			for r.host.now++; !r.holds(r.needed, queue[0]); passed++ {
+				r.noteProposed(r.size)
+				queue = append(queue[1:], r.host.now)
+			}
+		}
+		if passed < want*9/10 || passed > want*11/10 {
+			t.Errorf("with %d sends in flight, %d pass in ten seconds, want %d", depth, passed, want)
+		}
+	}
+}
+
+// A disk with a limited throughput stalls in each large sync, and then takes a burst.
+func TestReplicaThatStallsAndBurstsIsWaitedFor(t *testing.T) {
+	r := newFlowRig()
+	for second := range 60 {
+		r.repair([]vsr.Op{1, 1, 1, 2 * freeOps}[second%4])
+		if nodes, limit := r.slow(r.needed); nodes.Has(1) && limit == 0 || r.head-r.replica > 800*freeOps {
+			t.Fatalf("after %d s the limit is %.0f for %v, and the replica lacks %d ops", second, limit, nodes, r.head-r.replica)
+		}
 	}
 }
