@@ -107,7 +107,11 @@ func (p *cleaning) do(job func() error, next func()) {
 // read is do for a job on the segment at a position. If retention drops that segment, it calls dropped instead of next.
 // To start over would never get through a partition whose oldest segments expire faster than a pass takes.
 func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) (bytes uint64, _ error), next, dropped func()) {
-	if p.givesWay() {
+	if p.yieldsToSlowReplica() {
+		p.end(errPeerBehind)
+		return
+	}
+	if p.awaitsBudget() {
 		p.parked = func() { p.read(at, job, next, dropped) }
 		return
 	}
@@ -133,10 +137,17 @@ func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) (bytes u
 	})
 }
 
-// givesWay reports whether the next step must wait for the budget of the node, or for a slow replica. A pass reads a partition
+// yieldsToSlowReplica reports whether the pass must end, because a replica could not take its writes too. If the pass waited
+// instead, it would keep the turn from the other partitions of the node.
+func (p *cleaning) yieldsToSlowReplica() bool {
+	return p.g.replica.Flow.Limited() && p.check() == nil && p.cfg.Space.Level() == space.Ample &&
+		p.g.cleaning.wait.continues(p.term, p.host.Now(), p.machine.Store().Bytes())
+}
+
+// awaitsBudget reports whether the next step must wait for the budget of the node. A pass reads a partition
 // three times, so within the budget it may fall behind the producers. It must not let them fill the disk.
-func (p *cleaning) givesWay() bool {
-	return (!p.share.Ready() || p.g.replica.Flow.Limited()) && p.check() == nil && p.machine.Store().Bytes() < 2*p.size && p.cfg.Space.Level() == space.Ample
+func (p *cleaning) awaitsBudget() bool {
+	return !p.share.Ready() && p.check() == nil && p.machine.Store().Bytes() < 2*p.size && p.cfg.Space.Level() == space.Ample
 }
 
 func (p *cleaning) tick() {

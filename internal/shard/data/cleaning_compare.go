@@ -79,7 +79,7 @@ func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, respons
 	return nil
 }
 
-// peerWait is the time for which passes give way to a replica that responds but lacks their segments.
+// peerWait is the time for which passes give way to a replica that responds but lacks their segments, or that slows the producers.
 //
 // Such a replica may be fetching a checkpoint. A swap would replace what it has fetched, and with frequent passes it would
 // never finish. But it may also be stuck, and must not fill the disks of the others.

@@ -224,7 +224,7 @@ func (dl *deleter) purge(g *dataGroup) {
 			g.machine.Frontier().NotePurge(generation)
 			return vsr.Request{Operation: operation, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
 		},
-		refuse: undone, needsRaise: operation == partition.OpPurgeMessages,
+		refuse: undone, needsRaise: operation == partition.OpPurgeMessages, kind: barrierRequest,
 	})
 }
 

@@ -90,7 +90,11 @@ const queueFactor = 2
 
 // enqueue adds a request to the group's queue, or refuses it if the queue is full.
 func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
-	if len(g.queue) >= gs.queueMax {
+	limit := gs.queueMax
+	if len(g.queue) >= limit && !call.isPaced() && g.replica.Flow.Limited() { // The sends that are held back must not lock it out.
+		limit *= 2
+	}
+	if len(g.queue) >= limit {
 		call.refuse(galgo.CodeTransientNotAccepted)
 		return
 	}

@@ -21,8 +21,9 @@ type queuedRequest struct {
 	refuse func(galgo.Code)
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
 	needsRaise bool
-	queued     uint64 // the tick; 0 for the ops that free space, which flow control does not hold back
-	isSend     bool
+	kind       requestKind
+	client     galgo.ClientID // zero for the ops that a primary proposes by itself
+	queued     uint64         // the tick, for the kinds that flow control holds back
 }
 
 // idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
@@ -69,7 +70,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: sendNeedsRaise(&req), isSend: true,
+		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client,
 	})
 }
 
@@ -211,7 +212,7 @@ func (d *Shard) writeOffset(
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal,
+		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal, client: req.Client,
 	})
 }
 
@@ -253,11 +254,11 @@ func (d *Shard) propose(g *dataGroup) {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) && !g.replica.Flow.HoldsBack(g.queue[0].queued) {
+	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) && g.selectNext() {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}
-		if d.retention.proposeFirst(g, now) || g.queue[0].isSend && d.cfg.Histories.propose(d.env, g, now) {
+		if d.retention.proposeFirst(g, now) || g.queue[0].kind == sendRequest && d.cfg.Histories.propose(d.env, g, now) {
 			continue
 		}
 		call := g.queue[0]

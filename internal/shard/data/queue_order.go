@@ -1,0 +1,36 @@
+package data
+
+import "slices"
+
+// requestKind decides how a request waits while flow control slows the producers of its partition.
+type requestKind uint8
+
+const (
+	// A plainRequest overtakes the waiting requests of other clients, as it could have on the network.
+	plainRequest requestKind = iota
+	sendRequest
+	importRequest
+	// A barrierRequest neither overtakes nor is overtaken, because it changes the effect of other requests.
+	barrierRequest
+)
+
+// isPaced reports whether flow control may hold the request back.
+func (r *queuedRequest) isPaced() bool { return r.kind == sendRequest || r.kind == importRequest }
+
+// selectNext reports whether a request may be proposed now, and moves it to the front of the queue, which must not be empty.
+func (g *dataGroup) selectNext() bool {
+	if first := &g.queue[0]; !first.isPaced() || !g.replica.Flow.HoldsBack(first.queued) {
+		return true
+	}
+	for i, r := range g.queue {
+		if r.kind == barrierRequest {
+			break
+		}
+		if r.kind == plainRequest && !slices.ContainsFunc(g.queue[:i], func(earlier queuedRequest) bool { return earlier.client == r.client }) {
+			copy(g.queue[1:], g.queue[:i])
+			g.queue[0] = r
+			return true
+		}
+	}
+	return false
+}
