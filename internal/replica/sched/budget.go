@@ -16,6 +16,9 @@ const (
 	budgetWaitMax = 2 * budgetPeriod
 	// calmPeriodsMax is the number of periods without a slow write after which the limit ends.
 	calmPeriodsMax = 300
+	// The disk counts as overloaded after overloadedFrom periods with slow writes, until overloadedUntil periods have had none.
+	overloadedFrom  = 30
+	overloadedUntil = 10
 )
 
 // Budget is the rate of disk I/O that all background work of a node shares: compaction, backups, the scrub, and catching up.
@@ -28,10 +31,11 @@ const (
 type Budget struct {
 	clock Clock
 
-	mu     sync.Mutex
-	rate   uint64 // bytes per second; 0 means no limit
-	paidAt uint64 // the time at which the rate has paid for all that was spent
-	calm   uint64 // periods since the last slow write
+	mu          sync.Mutex
+	rate        uint64 // bytes per second; 0 means no limit
+	paidAt      uint64 // the time at which the rate has paid for all that was spent
+	calm        uint64 // periods since the last slow write
+	slowPeriods uint64 // see overloadedFrom
 
 	// These describe the current period.
 	began, spent, produced uint64
@@ -51,12 +55,29 @@ func (b *Budget) NoteSlowWrite() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance()
+	if b.calm >= overloadedUntil {
+		b.slowPeriods = 0
+	}
+	if b.calm > 0 { // Any slow write keeps a limit, because the work may have used little only for the slowness of the disk.
+		b.calm, b.slowPeriods = 0, b.slowPeriods+1
+	}
 	if used := max(b.spent, b.spentRate); used > budgetMin && !b.slow { // With less, something else is the cause.
 		if b.rate > 0 {
 			used = min(used, b.rate)
 		}
-		b.rate, b.slow, b.calm = max(used/2, budgetMin, b.producedRate), true, 0
+		b.rate, b.slow = max(used/2, budgetMin, b.producedRate), true
 	}
+}
+
+// Overloaded returns the rate in bytes per second, and reports whether writes keep being slow in spite of it.
+func (b *Budget) Overloaded() (rate uint64, overloaded bool) {
+	if b == nil {
+		return 0, false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.advance()
+	return b.rate, b.rate > 0 && b.slowPeriods >= overloadedFrom && b.calm < overloadedUntil
 }
 
 // NoteProduced counts bytes of messages. Background work gets at least as many, because it must keep up with producers that

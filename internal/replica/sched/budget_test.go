@@ -71,3 +71,29 @@ func TestBudgetSurvivesAClockThatGoesBack(t *testing.T) {
 		t.Errorf("the jobs get %v MiB a second", rates)
 	}
 }
+
+func TestLimitLastsWhileWritesAreSlow(t *testing.T) {
+	d := newBusyDisk()
+	d.run(20, 1, 0)
+	for range 2 * calmPeriodsMax {
+		d.now += budgetPeriod
+		d.budget.Spend(budgetMin / 8)
+		d.budget.NoteSlowWrite()
+	}
+	if rate, overloaded := d.budget.Overloaded(); rate == 0 || !overloaded {
+		t.Errorf("the rate is %d while writes are slow; overloaded: %t", rate, overloaded)
+	}
+	d.now += (calmPeriodsMax + 1) * budgetPeriod
+	if rate, overloaded := d.budget.Overloaded(); rate > 0 || overloaded {
+		t.Errorf("the rate is %d when they are not; overloaded: %t", rate, overloaded)
+	}
+}
+
+func TestJobGetsItsShareBesideWorkThatDoesNotWait(t *testing.T) {
+	d := newBusyDisk()
+	d.run(20, 1, 0)
+	d.budget.Spend(1 << 30)
+	if wait := d.budget.Spend(budgetMin / shareMin); wait > budgetPeriod {
+		t.Errorf("the job waits for %d µs after its share of a second", wait)
+	}
+}
