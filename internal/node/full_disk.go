@@ -1,14 +1,20 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/bits"
+	"os"
+	"path/filepath"
 	"time"
 
 	"galgo/internal/config"
+	"galgo/internal/engine"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/layout"
 	"galgo/internal/storage/space"
 )
 
@@ -64,10 +70,11 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		n.health.waitsFor("disk space: " + n.fullDisk())
+		next := fmt.Sprintf("free %d MiB on it, outside the data directory, or enlarge it", spaceToStart(&n.cfg)>>20)
+		n.health.waitsFor("disk space: " + n.fullDisk() + "; " + next)
 		if time.Since(logged) >= spaceLogInterval {
 			logged = time.Now()
-			n.log.Warn("waiting for free disk space to start", "err", err)
+			n.log.Warn("waiting for free disk space to start", "next", next, "err", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -77,6 +84,30 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 		case <-time.After(max(spaceBackoffMin, spaceBackoffFactor*time.Since(began))):
 		}
 	}
+}
+
+// spaceToStart returns the free bytes with which a start gets through. The failed call does not tell, because it may be a
+// small one before a large one. A start creates the logs that are missing, and copies the last file of the others, one
+// after the other. Those files may be larger than today's wal.file_size.
+func spaceToStart(c *config.Config) int64 {
+	const smallFiles = 8 << 20
+	logs := []string{layout.MetadataLog}
+	for i := range uint32(cmp.Or(c.System.Shards, c.CPUs/engine.CPUsPerShard, 1)) {
+		logs = append(logs, layout.ShardLog(i))
+	}
+	created, copied := int64(0), int64(c.WAL.FileSize)
+	for _, dir := range logs {
+		entries, _ := os.ReadDir(filepath.Join(c.System.Path, dir))
+		if len(entries) == 0 {
+			created += int64(c.WAL.FileSize)
+		}
+		for _, e := range entries {
+			if info, err := e.Info(); err == nil {
+				copied = max(copied, info.Size())
+			}
+		}
+	}
+	return created + copied + smallFiles
 }
 
 func (n *Node) fullDisk() string { return "the disk of " + n.cfg.System.Path + " is full" }

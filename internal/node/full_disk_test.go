@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/layout"
 )
 
 var noRoom = memdisk.Fault{Class: memdisk.FullCopyOnWrite, Times: memdisk.Forever}
@@ -89,5 +92,15 @@ func TestOnlyUnsetSizesAreFittedToTheDisk(t *testing.T) {
 		if got := [2]bool{c.WAL != usual.WAL, c.Metadata.CheckpointBytes != usual.Metadata.CheckpointBytes}; got != want || err != nil {
 			t.Errorf("%s: the logs and the checkpoints were fitted: %v, %v; want %v", set, got, err, want)
 		}
+	}
+}
+
+func TestSpaceToStartCoversTheFilesOfAnEarlierRelease(t *testing.T) {
+	var c config.Config
+	c.System.Path, c.System.Shards, c.WAL.FileSize = t.TempDir(), 2, 4<<20
+	file := filepath.Join(c.System.Path, layout.ShardLog(1), "1.wal")
+	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 64<<20))
+	if got := spaceToStart(&c) >> 20; got != 2*4+64+8 || err != nil {
+		t.Errorf("%d MiB for two new logs and a copy of 64 MiB (%v)", got, err)
 	}
 }

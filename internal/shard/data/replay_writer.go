@@ -53,5 +53,5 @@ func (w *replayWriter) write(g *dataGroup) {
 
 // leavesSpace reports whether the shards that start later can still create a file for their WAL after a write.
 func (w *replayWriter) leavesSpace(bytes uint64) bool {
-	return w.cfg.Space.Check(space.Replay, bytes+uint64(w.cfg.Shards+1)*uint64(w.cfg.WALFileSize)) == nil
+	return w.cfg.Space.Check(space.Replay, bytes+uint64(w.cfg.Shards+1)*uint64(w.cfg.WALFileSize)) == nil || w.cfg.Space.CoversStart()
 }

@@ -66,3 +66,29 @@ func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
 		})
 	}
 }
+
+// A start truncates the segments to the checkpoint, so writing them again takes no new space.
+func TestStartOnAFullDiskWritesSegmentsIfItHasAReserve(t *testing.T) {
+	const size, batches, tails = 16 << 10, 10, 32 << 10
+	d, free := memdisk.New(memdisk.Options{}), uint64(1<<30)
+	configure := func(c *Config) {
+		c.Shards, c.TailsBytes = 4, tails
+		c.Space = space.New(space.Options{Disk: d, LogFile: c.WALFileSize, Free: func() (uint64, uint64, error) { return free, 16 << 20, nil }})
+	}
+	data, exec := newData(t, d, configure)
+	data.cfg.Space.Tend()
+	data.Create(spec(1))
+	for range batches {
+		stored(t, data, exec, 1, size)
+	}
+	d, free = d.Kill(), size*batches
+	cfg := dataConfig(t, d, &manual{})
+	configure(&cfg)
+	data, err := Open(cfg, []shard.GroupSpec{spec(1)}, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if wantMessages(t, data, 1, batches); data.memory.all.bytes > tails {
+		t.Errorf("%d bytes are in memory after the replay", data.memory.all.bytes)
+	}
+}

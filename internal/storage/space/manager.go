@@ -133,6 +133,16 @@ func (m *Manager) Check(use Use, n uint64) error {
 	return fmt.Errorf("%w: it needs %s, and %s must stay free, but the disk has %s", disk.ErrNoSpace, megabytes(n), megabytes(kept), megabytes(free))
 }
 
+// CoversStart reports whether the reserve holds the log files that a start may have to create, whatever segments take. It blocks.
+func (m *Manager) CoversStart() bool {
+	if m == nil || m.o.Disk == nil {
+		return false
+	}
+	m.measure()
+	floor, _ := m.reserveSize()
+	return min(floor, m.reserve.size()) >= 2*m.o.LogFile
+}
+
 // Total returns the size of the disk, or 0 if that is unknown. It asks the filesystem.
 func (m *Manager) Total() uint64 {
 	if m != nil {

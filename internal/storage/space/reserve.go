@@ -44,6 +44,14 @@ func (r *reserve) load() {
 	}
 }
 
+// size is like held, but counts the files of the previous process before their first use too.
+func (r *reserve) size() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.load()
+	return r.held.Load()
+}
+
 func (r *reserve) add(e disk.Entry) {
 	r.files = append(r.files, e)
 	r.peak.Store(max(r.peak.Load(), r.held.Add(e.Size)))
