@@ -10,8 +10,13 @@ import (
 // TendDisk calls space.Manager.Tend, and has the shards shrink their logs if the disk is full. It needs Options.Space.
 func (r *Replicas) TendDisk() {
 	if r.space.Tend(); r.DiskFull() {
-		r.onEachShard((*data.Shard).NoteFullDisk)
+		r.onEachShard(func(d *data.Shard) { d.Eraser.NoteFullDisk() })
 	}
+}
+
+// EraseInheritedLogs calls data.Eraser.EraseInherited on each shard.
+func (r *Replicas) EraseInheritedLogs() {
+	r.onEachShard(func(d *data.Shard) { d.Eraser.EraseInherited() })
 }
 
 // DiskFull reports whether this node takes no messages for lack of disk space.

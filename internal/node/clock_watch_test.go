@@ -2,6 +2,7 @@ package node
 
 import (
 	"log/slog"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -88,6 +89,25 @@ func TestClockDoesNotHoldTokensThatExpireAfterTheStart(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		if !c.reached(fromNow(-time.Second)) {
 			c.t.Error("the token stays")
+		}
+	})
+}
+
+func TestClockSettlesAcrossRestarts(t *testing.T) {
+	path := filepath.Join(t.TempDir(), clockRecordName)
+	watching(t, 0, func(c *settable) {
+		began := time.Now()
+		for i, process := range []struct {
+			boot    uint64
+			off     time.Duration
+			settled bool
+		}{{1, 0, false}, {1, 0, false}, {1, 0, true}, {1, time.Hour, false}, {1, time.Hour, false}, {1, time.Hour, true}, {2, time.Hour, false}} {
+			c.off = process.off
+			w := newClockWatch(c.log, c.wall)
+			time.Sleep(clockSettle / 2)
+			if w.settleByRecord(path, process.boot, time.Since(began)); (w.earliest() > 0) != process.settled {
+				c.t.Errorf("process %d trusts its clock: %t", i, !process.settled)
+			}
 		}
 	})
 }

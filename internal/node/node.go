@@ -222,7 +222,13 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 // applyRetention applies message_expiry and max_topic_size at the configured interval. If they are turned off, the
 // passes have no limits, and only remove the messages of aborted transactions.
 func (n *Node) applyRetention(work context.Context, retain func()) {
-	every(work, cmp.Or(n.cfg.DataMaintenance.Messages.Interval, time.Minute), retain)
+	interval := cmp.Or(n.cfg.DataMaintenance.Messages.Interval, time.Minute)
+	select {
+	case <-work.Done():
+	case <-time.After(min(interval, firstPassAfter)):
+		retain()
+		every(work, interval, retain)
+	}
 }
 
 // serve opens the listeners and serves until ctx ends or the node fails.

@@ -2,21 +2,30 @@ package node
 
 import (
 	"context"
+	"path/filepath"
 	"time"
 
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/node/host"
 )
 
 // surveyTimeout is how long a survey waits for the response of another node.
 const surveyTimeout = 2 * time.Second
+
+// firstPassAfter limits the wait for the first pass of retention. A node may restart more often than its interval.
+const firstPassAfter = time.Minute
 
 // retain runs one pass of retention.
 func (n *Node) retain(work context.Context) {
 	if c := n.cluster; c != nil {
 		c.survey(work, c.links)
 	}
+	if n.owned != nil {
+		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
+	}
+	n.engine.Replicas().EraseInheritedLogs()
 	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
 }
 

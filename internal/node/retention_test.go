@@ -1,7 +1,9 @@
 package node
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"galgo/internal/cluster/peer"
@@ -50,4 +52,15 @@ func TestSurveyIsAnswered(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	t.Error("no answer")
+}
+
+func TestFirstPassDoesNotWaitForALongInterval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, began := new(Node), time.Now()
+		n.cfg.DataMaintenance.Messages.Interval = time.Hour
+		work, stop := context.WithCancel(t.Context())
+		if n.applyRetention(work, stop); time.Since(began) != firstPassAfter {
+			t.Errorf("the first pass comes after %v", time.Since(began))
+		}
+	})
 }

@@ -51,7 +51,7 @@ type installer struct {
 	segments    *segmentWriter
 	memory      *tailCache
 	ckpt        *checkpointer
-	eraser      *eraser
+	eraser      *Eraser
 	repairer    *repairer
 	fullScanner *fullScanner
 

@@ -97,7 +97,7 @@ func (d *Shard) Remove(id vsr.GroupID, moved bool) {
 	}
 	g.keepMarked()
 	d.groups.remove(g)
-	d.eraser.noteDeleted()
+	d.Eraser.noteDeleted()
 	g.refuseQueue(queued)
 	g.replica.Remove(proposed)
 	g.runWaiting(true)

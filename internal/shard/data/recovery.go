@@ -55,7 +55,7 @@ func OpenLog(cfg Config) (*Shard, error) {
 		return nil, errors.Join(err, bodies.log.Close())
 	}
 	d := newShard(&cfg, host, bodies)
-	d.ckpt.number = number
+	d.ckpt.number, d.Eraser.inherited = number, len(recovered.Groups) > 0
 	d.scrub.files = d.newFileScrubber(recovered)
 	d.recovery = &recovery{env: d.env, cfg: &cfg, bodies: bodies, found: recovered, rows: rows}
 	d.recovery.replayWriter = replayWriter{segments: d.segments, memory: d.memory, cfg: &cfg}

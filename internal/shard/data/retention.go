@@ -61,7 +61,7 @@ type groupLimits struct {
 func (d *Shard) Retain(rule func(vsr.GroupID) partition.Retention) {
 	d.retention.rule = rule
 	d.retention.tick()
-	d.eraser.pass()
+	d.Eraser.pass()
 }
 
 func (rt *retention) ticking() bool { return rt.rule != nil }

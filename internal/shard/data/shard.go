@@ -57,7 +57,7 @@ type Shard struct {
 	segments *segmentWriter
 	memory   *tailCache
 	ckpt     *checkpointer
-	eraser   *eraser
+	Eraser   *Eraser
 
 	// Detection and repair of corruption, and checkpoint transfer.
 	peers       *rangeClient
@@ -89,7 +89,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 		env: e, segments: d.segments, tables: tablesOf(*cfg), shard: cfg.Shard, inCluster: cfg.InCluster(),
 		walLimit: cfg.WALLimit, walFileSize: cfg.WALFileSize, space: cfg.Space,
 	}
-	d.eraser = &eraser{env: e, ckpt: d.ckpt, after: cfg.EraseAfter, waiting: true} // The previous process may have deleted messages.
+	d.Eraser = &Eraser{env: e, ckpt: d.ckpt, after: cfg.EraseAfter, waiting: true} // The previous process may have deleted messages.
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
@@ -107,7 +107,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.fetcher = &fetcher{env: e, cfg: cfg, meter: cfg.Transfers, ckpt: d.ckpt, peers: d.peers, share: sched.Share{Budget: cfg.Background}}
 	d.installer = &installer{
 		env: e, cfg: cfg, bodies: bodies, segments: d.segments, memory: d.memory, ckpt: d.ckpt, repairer: d.repairer, fullScanner: d.fullScanner,
-		eraser: d.eraser,
+		eraser: d.Eraser,
 	}
 
 	d.cleaner = &cleaner{env: e, cfg: cfg, retention: d.retention, peers: d.peers, repairer: d.repairer, long: cleanerLane{long: true}}
@@ -189,12 +189,12 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		d.produced += uint64(p.Size)
 	case partition.OpPurge, partition.OpPurgeMessages, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
-		d.eraser.noteDropped(g)
+		d.Eraser.noteDropped(g)
 	case partition.OpImported:
 		g.sweeping = true // its offsets may be of consumer groups that were deleted
-		d.eraser.noteDropped(g)
+		d.Eraser.noteDropped(g)
 	case partition.OpTruncate, partition.OpRewrite, partition.OpRewritten:
-		d.eraser.noteDropped(g)
+		d.Eraser.noteDropped(g)
 	}
 	return result
 }
