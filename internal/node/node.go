@@ -291,7 +291,12 @@ func (n *Node) fail(err error) {
 	n.fatal(fmt.Errorf("%w: %w", ErrFailed, err))
 }
 
-func (n *Node) note(msg string, args ...any) { n.log.Warn(msg, args...) }
+func (n *Node) note(msg string, args ...any) {
+	if n.problems.Load() != nil { // Only then is n.engine set.
+		args = withTopic(n.engine.View(), args)
+	}
+	n.log.Warn(msg, args...)
+}
 
 // stop shuts down the shards after serve has returned. They finish their work, take a checkpoint so
 // that the next start is fast, and close their WALs. The next start recovers whatever the timeout

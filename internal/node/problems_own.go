@@ -61,6 +61,9 @@ func (f *problemFinder) examine() *problem.Report {
 	x.checkFollowers(m)
 	x.checkSpace(n.space.Level())
 	x.checkStorage()
+	if rate, overloaded := n.engine.Replicas().Background().Overloaded(); overloaded {
+		x.Add(problem.DiskSlow, x.name, "writes to the disk of node %q keep being slow, so compaction, backups, the scrub and catching up share %d MiB a second", x.name, rate>>20)
+	}
 	n.certificates.report(&x.List, x.name)
 	n.broker.CheckLimits(&x.List, x.name)
 	n.broker.CheckHolds(f.work, &x.List)
@@ -136,16 +139,21 @@ func (x *examination) checkReplicas(isolated bool, down membership.NodeSet) {
 
 // checkFollowers names the nodes that lose ground in the partitions which this one leads.
 func (x *examination) checkFollowers(m backend.Membership) {
-	var slow [membership.NodesMax]problem.Partitions
+	var slow, hopeless [membership.NodesMax]problem.Partitions
 	for _, s := range x.shards[1:] {
 		for i := range s.Groups {
-			for id := range s.Groups[i].Slow.Nodes() {
-				slow[id].Add(x.view, uint64(s.Groups[i].Group))
+			g, found := &s.Groups[i], &hopeless
+			if g.Throttled {
+				found = &slow
+			}
+			for id := range g.Slow.Nodes() {
+				found[id].Add(x.view, uint64(g.Group))
 			}
 		}
 	}
 	for _, n := range m.Nodes {
-		slow[n.Replica].Report(&x.List, problem.SlowReplica, n.Name, "partitions in which node %q is slower than the producers", n.Name)
+		slow[n.Replica].Report(&x.List, problem.SlowReplica, n.Name, "partitions whose producers are slowed until node %q has caught up", n.Name)
+		hopeless[n.Replica].Report(&x.List, problem.SlowReplica, n.Name, "partitions that lack a copy, because node %q is too slow for the producers to wait for it", n.Name)
 	}
 }
 

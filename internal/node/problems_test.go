@@ -23,6 +23,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/space"
+	"galgo/internal/vsr"
 )
 
 // until waits in virtual time.
@@ -248,10 +249,26 @@ func TestProblemsOfOwnState(t *testing.T) {
 			}
 		}
 
+		for _, throttled := range []bool{false, true} {
+			x := examination{view: p.node.engine.View(), shards: []shard.Stats{{}, {Groups: []replica.Status{{Slow: membership.SetOf(0), Throttled: throttled}}}}}
+			if x.checkFollowers(p.node.membership(anyClient)); strings.Contains(x.List[0].Reason+x.List[0].Next, "are slowed") != throttled {
+				w.Errorf("the producers are slowed: %t; got %v", throttled, x.List)
+			}
+		}
+
 		p.node.broker.Limits().Watch(func() []limits.Limit {
 			return []limits.Limit{{Name: "roomy", Used: 79, Max: 100}, {Name: "tight", Used: 80, Max: 100}, {Name: "unwatched", Refusals: 1}}
 		})
 		w.wantText(w.awaitProblems(w.openShop(), "limit_nearly_reached@"+p.node.membership(anyClient).Nodes[0].Name), "the limit tight is at 80 of 100")
+
+		for shop := range p.node.engine.View().AllPartitions() {
+			args := []any{"group", vsr.GroupID(shop.Group)}
+			p.node.note("slow", args...)
+			logged, shown := fmt.Sprint(withTopic(p.node.engine.View(), args)), fmt.Sprint(p.node.warnings.Warnings())
+			if !strings.Contains(logged, "topic shop.") || !strings.Contains(shown, "partition=") || strings.Contains(shown, "shop.") {
+				w.Errorf("only the log may name the topic; it has %s, and the overview %s", logged, shown)
+			}
+		}
 	})
 }
 

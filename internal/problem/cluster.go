@@ -22,6 +22,11 @@ type Report struct {
 	Settled bool `json:"settled"`
 }
 
+// lacksSpace reports whether the node has no room for the messages that it has missed. r may be nil.
+func (r *Report) lacksSpace() bool {
+	return r != nil && (r.Problems.Has(DiskFull) || r.Problems.Has(NoRoomToCatchUp))
+}
+
 // Replicas is the state of the members of a consensus group.
 type Replicas struct {
 	Group             uint64
@@ -152,6 +157,9 @@ func (c *Cluster) checkReplicas(l *List) {
 
 // blame begins the next step with the nodes whose replicas are absent.
 func (c *Cluster) blame(k Kind, absent membership.NodeSet) Kind {
+	if full := c.names(func(n *backend.Node) bool { return absent.Has(n.Replica) && c.Reports[n.Replica].lacksSpace() }); full != "" && k == Unavailable {
+		k.Next = fmt.Sprintf("there is no room to catch up on %s, and a purge or retention waits for a quorum: delete a topic, remove other files or enlarge the disk; %s", full, k.Next)
+	}
 	if behind := c.names(func(n *backend.Node) bool { return absent.Has(n.Replica) && n.Status != backend.NodeUnreachable }); behind != "" {
 		k.Next = fmt.Sprintf("their replicas on %s are not caught up; %s", behind, k.Next)
 	}

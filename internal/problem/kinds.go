@@ -54,13 +54,14 @@ var (
 	NoRedundancy    = degraded("no_redundancy", "copies are made once three nodes are active: galgo node list shows them, and galgo server --join adds one")
 	MovesStalled    = degraded("moves_stalled", seeMoves)
 	BackupFailed    = degraded("backup_failed", checkStore)
-	SlowReplica     = degraded("replica_slow", "check its disk and its network, or replace it; producers are slowed meanwhile, and no other node may stop")
+	SlowReplica     = degraded("replica_slow", "check its disk and its network, or replace it; stop no other node meanwhile")
 
 	// Scripts wait for a healthy cluster, so a state that an operator may choose for good is only advisory.
 	TwoNodes           = advisory("no_redundancy", NoRedundancy.Next)
 	ExpiryFailed       = advisory("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
 	SeriesLeft         = advisory("backup_series_left", "give any copy its own store.url, or it expires your older backups; galgo backup list shows who wrote each")
 	DiskLow            = advisory("disk_low", space.Remedy)
+	DiskSlow           = advisory("disk_slow", "check the disk and what else uses it, give it more throughput, or add nodes")
 	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)
 	CertificateExpires = advisory("certificate_expires", renew)
 	MemoryLow          = advisory("memory_low", "lower system.memory_budget, give the container more, or move other programs away")

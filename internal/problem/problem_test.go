@@ -80,3 +80,12 @@ func TestReportsAreMerged(t *testing.T) {
 		}
 	}
 }
+
+func TestPurgeIsNoWayOutWithoutAQuorum(t *testing.T) {
+	c := Cluster{Reports: map[membership.NodeID]*Report{1: {}}}
+	c.Nodes = []backend.Node{{Name: "b", Replica: 1}, {Name: "c", Replica: 2, Status: backend.NodeUnreachable}}
+	c.Reports[1].Problems.Add(DiskFull, "b", "full")
+	if next := c.blame(Unavailable, membership.SetOf(1, 2)).Next; !strings.Contains(next, "no room to catch up on b, and a purge") {
+		t.Errorf("the next step is %q", next)
+	}
+}

@@ -39,6 +39,8 @@ type Status struct {
 
 	// Slow has the nodes whose replicas lose ground to the producers. Only a primary knows them.
 	Slow membership.NodeSet
+	// Throttled means that the producers are slowed for one of them. Otherwise they are all too slow for that to help.
+	Throttled bool
 
 	// Recordable is the membership that the metadata should record to end a reassignment. Only a primary has one.
 	Recordable *vsr.Membership
@@ -58,7 +60,8 @@ func (g *Group[R]) Status() Status {
 	}
 	s.Holes, _ = c.Holes()
 	if len(g.Flow.followers) > 0 {
-		s.Slow, _ = g.Flow.slow(g.Flow.needed())
+		nodes, limit := g.Flow.slow(g.Flow.needed())
+		s.Slow, s.Throttled = nodes, limit > 0
 	}
 	s.Recordable = g.reassigner.recordable()
 	s.Leader, s.Led = g.Primary()

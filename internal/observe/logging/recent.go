@@ -119,7 +119,13 @@ func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
+// Private is the value of an attribute that Recent leaves out, because users with few permissions can read its entries.
+type Private string
+
 func (h *recentHandler) note(a slog.Attr) {
+	if _, private := a.Value.Any().(Private); private {
+		return
+	}
 	a.Value = a.Value.Resolve()
 	if a.Value.Kind() != slog.KindGroup {
 		h.details += " " + h.group + replace(nil, a).String()
