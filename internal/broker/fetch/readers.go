@@ -2,7 +2,6 @@ package fetch
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -28,15 +27,14 @@ type Readers struct {
 
 	turn   *semaphore.Weighted // one search runs at a time
 	rested time.Time           // when the next search may run; guarded by turn
-	// Only one search of a user waits for the turn, so users take turns however many searches each has. User ids are small
-	// and reused, which bounds the map.
-	users sync.Map // user id -> *semaphore.Weighted
+	// Only one search of a user waits for the turn, so users take turns however many searches each has.
+	users limits.PerUser
 }
 
 // NewReaders must be called only once for a node.
 func (s *Service) NewReaders() *Readers {
 	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
-	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1)}
+	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1), users: limits.PerUser{Slots: 1}}
 }
 
 // acquire takes the memory for a round of wanted bytes. When memory is short the capacity is smaller, but never below
@@ -75,8 +73,7 @@ func (rs *Readers) paced(ctx context.Context, user uint32, round func(*searchTur
 
 func (rs *Readers) awaitTurn(ctx context.Context, user uint32) bool {
 	defer rs.cfg.Limits.Wait("http_search")()
-	entry, _ := rs.users.LoadOrStore(user, semaphore.NewWeighted(1))
-	own := entry.(*semaphore.Weighted)
+	own := rs.users.Of(user)
 	if own.Acquire(ctx, 1) != nil {
 		return false
 	}

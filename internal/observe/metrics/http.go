@@ -3,7 +3,6 @@ package metrics
 import (
 	"log/slog"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo"
+	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 )
@@ -39,13 +39,12 @@ func (m *Metrics) Handler(names bool) http.Handler {
 // those topics that the user may read.
 func (m *Metrics) Route(path string) httpapi.Route {
 	slots := semaphore.NewWeighted(scrapesMax)
-	var users sync.Map // user id -> *semaphore.Weighted; ids are small and reused, which bounds it
+	users := limits.PerUser{Slots: scrapesMax / 2}
 	return httpapi.Route{Pattern: "GET " + path, Uncounted: true, Serve: func(r *httpapi.Request) error {
 		if err := authorize(r); err != nil {
 			return err
 		}
-		own, _ := users.LoadOrStore(r.Session.Actor.User, semaphore.NewWeighted(scrapesMax/2))
-		for _, limit := range []*semaphore.Weighted{own.(*semaphore.Weighted), slots} {
+		for _, limit := range []*semaphore.Weighted{users.Of(r.Session.Actor.User), slots} {
 			if !limit.TryAcquire(1) {
 				r.Server.Broker.Limits().Refused("scrapes", slog.String("address", r.RemoteAddr))
 				return httpapi.Coded(galgo.CodeTransientNotAccepted, tooManyScrapes)
