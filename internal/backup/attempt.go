@@ -38,6 +38,7 @@ type attempt struct {
 	claimed  bool // The series has no other writer.
 	scrubber *scrubber
 	pins     *pinMirror
+	copies   *copyGuard
 	base     base
 	pacer    pacer
 
@@ -94,6 +95,9 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 		return err
 	case a.Keys != nil && !a.series.Encrypted():
 		return fmt.Errorf("store.key_file is set, but series %v is not encrypted; run galgo store init to start one that is", id)
+	}
+	if err := a.copies.enter(ctx, a.series); err != nil {
+		return err
 	}
 	if _, err := checkOwners(ctx, a.series, a.records); err != nil {
 		return err
@@ -331,6 +335,9 @@ func checkOwners(ctx context.Context, series *archive.Series, records metadata.B
 	listed, err := series.List(ctx, archive.Owners)
 	for _, o := range listed {
 		owners = append(owners, o.Object)
+		if o.Object == closingOwner {
+			return nil, fmt.Errorf("series %v was closed by another writer: %w", series.ID(), errShared)
+		}
 		if !isForgotten(o.Object, records) && !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}) {
 			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: %w", series.ID(), o.Number, errShared)
 		}

@@ -38,7 +38,8 @@
 //   - B5: A backup is recorded, and makes older ones expire, only after the store has shown all its objects.
 //   - B6: An object is deleted only if an attempt that is over wrote it, and neither a kept backup nor the base names it.
 //     Later attempts take over only from the base, so a collector that is slow or runs twice deletes nothing they need.
-//   - B7: Nothing is written to a series that lacks its marker, or has an owner that the log does not know.
+//   - B7: No backup is written to a series that lacks its marker, has an owner that the log does not know, or knows the
+//     data directory only from another place.
 //   - B8: A partition that is not complete as of the instant is marked as partial. The newest backup that has none never
 //     expires.
 //   - B9: A node gives a kept state only to the cut that has marked it. The node that uploads verifies each batch that it

@@ -42,6 +42,7 @@ type Options struct {
 	Spend func(bytes uint64) (wait uint64)
 
 	ClusterName, Host, Release string // for manifests
+	Place                      *Place // nil if the node has no real directory
 
 	Metadata Metadata
 	Holder   *Holder
@@ -67,6 +68,7 @@ type Scheduler struct {
 	uploaded  uint64
 	scrubber  scrubber
 	pins      pinMirror
+	copies    copyGuard
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
 	expiryFailure atomic.Value // string
 	left          atomic.Pointer[LeftSeries]
@@ -77,7 +79,7 @@ func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
 	o.Expiry.Interval = uint64(o.Interval.Microseconds())
 	log := metadataLog{o.Metadata, o.Clock}
-	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}}
+	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}, copies: copyGuard{place: o.Place, log: o.Log}}
 }
 
 // Run makes backups until ctx ends.
@@ -92,11 +94,25 @@ func (s *Scheduler) Run(ctx context.Context) {
 		if view := s.o.Metadata.View(); s.leads() && s.due(view) {
 			s.backUp(ctx, view.Backups())
 		}
+		s.storePlace(ctx)
+	}
+}
+
+// storePlace leaves its errors to the next backup of this node.
+func (s *Scheduler) storePlace(ctx context.Context) {
+	records := s.o.Metadata.View().Backups()
+	if id := archive.SeriesID(records.Series); records.Created && s.copies.isDue(id, s.o.Clock.Now()) {
+		if series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys); err == nil {
+			_ = s.copies.enter(ctx, series)
+		}
 	}
 }
 
 func (s *Scheduler) storePins(ctx context.Context, id archive.SeriesID) {
 	series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys)
+	if err == nil {
+		err = s.copies.enter(ctx, series)
+	}
 	if err == nil {
 		err = s.pins.sync(ctx, series)
 	}
@@ -163,7 +179,7 @@ func (s *Scheduler) due(view *metadata.View) bool {
 func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	begin := metadata.BackupOp{Step: metadata.BackupBegin, Number: before.Last + 1, Token: s.o.Random(), Series: max(s.o.Random(), 1)}
 	_ = s.log.propose(ctx, begin) // The records show the outcome, even if the response was lost.
-	a := &attempt{Options: &s.o, scrubber: &s.scrubber, pins: &s.pins, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
+	a := &attempt{Options: &s.o, scrubber: &s.scrubber, pins: &s.pins, copies: &s.copies, log: s.log, cutter: cutter{s.o.Holder, s.o.Cluster}, records: s.o.Metadata.View().Backups()}
 	if !a.records.Running || a.records.Last != begin.Number || a.records.Token != begin.Token {
 		return
 	}
@@ -183,6 +199,9 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		s.collect(ctx, a.series, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
+		if !errors.Is(err, errCopied) {
+			s.copies.closeSeries(ctx, a.series)
+		}
 		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
 		_ = s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupInit, Series: a.records.Series}) // Otherwise the next attempt repeats this.

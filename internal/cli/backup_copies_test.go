@@ -10,22 +10,44 @@ import (
 	"galgo/internal/config"
 )
 
-func TestCopyOfAServerSharesItsStore(t *testing.T) {
-	t.Parallel()
-	store, originalDir, copyDir := t.TempDir(), t.TempDir(), t.TempDir()
+// startCopies starts a server that has made one backup, and a copy of it. With snapshot, the copy has the inodes that the
+// original had.
+func startCopies(t *testing.T, store string, snapshot bool) (original, copied *backupRig, series string) {
+	originalDir, copyDir := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	start := func(t *testing.T, dir string) *backupRig {
 		return startWithStore(t, store, func(c *config.Config) { c.System.Path, c.Backup.KeepLast, c.Backup.KeepDaily = dir, 1, 0 })
 	}
-	var series string
 	t.Run("before the copying", func(t *testing.T) {
 		r := start(t, originalDir)
 		r.all("topic create shop.orders", "produce shop.orders one")
 		series, _, _ = strings.Cut(r.expect("backup create", ExitOK).stdout, "-")
 	})
-	if err := os.CopyFS(copyDir, os.DirFS(originalDir)); err != nil {
+	from, to := originalDir, copyDir
+	if snapshot {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+		from, to = to, from
+	}
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 		t.Fatal(err)
 	}
-	original, copied := start(t, originalDir), start(t, copyDir)
+	return start(t, originalDir), start(t, copyDir), series
+}
+
+func TestCopyOfAServerExpiresNoBackupOfTheOriginal(t *testing.T) {
+	t.Parallel()
+	original, copied, series := startCopies(t, t.TempDir(), false)
+	copied.all("produce shop.orders test", "backup create", "backup create")
+	original.all("restore --topic shop.orders --as again --backup " + series + "-1")
+	original.expect("backup create", ExitOK, series+"-2")
+	copied.expect("cluster status", ExitOK, "from another host or path")
+}
+
+func TestCopyOfAServerSharesItsStore(t *testing.T) {
+	t.Parallel()
+	store := t.TempDir()
+	original, copied, series := startCopies(t, store, true)
 	original.all("backup pin 1")
 	objects := func(pattern string) []string {
 		names, _ := filepath.Glob(filepath.Join(store, series, pattern))
@@ -48,6 +70,9 @@ func TestCopyOfAServerSharesItsStore(t *testing.T) {
 		t.Errorf("the original's backup %s is in the series of the copy", next)
 	}
 	original.expect("cluster status", ExitOK, "new series, because series "+series)
+	if id := copied.expect("backup create", ExitOK).stdout; strings.HasPrefix(id, series) {
+		t.Errorf("the copy goes on with %s, and so expires the backups of the original", id)
+	}
 
 	rehearsal := startWithStore(t, store, func(c *config.Config) { c.Backup.Interval = time.Hour })
 	rehearsal.all("restore --backup " + next)

@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/zeebo/xxh3"
 
 	"galgo/internal/backup"
 	"galgo/internal/backup/restore"
@@ -13,6 +16,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/storage/layout"
 	"galgo/internal/storage/objstore"
 )
 
@@ -64,8 +68,20 @@ func newBackups(n *Node) (*backups, error) {
 		Metadata: n.engine, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
 	}
 	o.Host, _ = os.Hostname() // A manifest does without it.
+	if n.owned != nil {
+		o.Place = placeOf(n.engine.Replicas().DiskID(), o.Host, c.System.Path)
+	}
 	b.scheduler = backup.NewScheduler(o)
 	return b, nil
+}
+
+// placeOf takes the inode of a subdirectory, because the roots of all volumes have the same.
+func placeOf(id metadata.DiskID, host, dir string) *backup.Place {
+	if absolute, err := filepath.Abs(dir); err == nil {
+		dir = absolute
+	}
+	inode := inodeOf(filepath.Join(dir, layout.Metadata))
+	return &backup.Place{Disk: xxh3.Hash(id[:]), Files: uint32(inode ^ inode>>32), Location: uint32(xxh3.HashString(host + ":" + dir))}
 }
 
 // expiryFailure is backup.Scheduler.ExpiryFailure, also for a node without a store.

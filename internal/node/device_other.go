@@ -4,3 +4,6 @@ package node
 
 // sameDevice cannot tell on this system.
 func sameDevice(a, b string) bool { return false }
+
+// inodeOf cannot tell on this system.
+func inodeOf(string) uint64 { return 0 }

@@ -11,7 +11,7 @@ import (
 // running it again continues it.
 func DeleteSeries(ctx context.Context, c clock.Clock, store objstore.Store, id SeriesID) error {
 	s := &Series{store: store, id: id}
-	for _, kind := range []Kind{Manifests, Pins, Indexes, Packs, Owners, keysDir} {
+	for _, kind := range []Kind{Manifests, Pins, Indexes, Packs, Owners, Places, keysDir} {
 		dir := s.path(string(kind))
 		entries, err := store.List(ctx, dir)
 		if err != nil {

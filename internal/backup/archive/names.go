@@ -17,6 +17,8 @@ const (
 	Owners    Kind = "owners"
 	// Pins has an empty object for each pinned backup, with the name of its index.
 	Pins Kind = "pins"
+	// Places has an empty object for each place at which a data directory of the cluster has been. It belongs to no attempt.
+	Places Kind = "places"
 )
 
 // SeriesID names the directory of a series.

@@ -69,6 +69,11 @@ func (s *Series) WriteOwner(ctx context.Context, o Object) error {
 	return s.put(ctx, s.id.path(Owners, o), nil)
 }
 
+// WritePlace records the place of a data directory.
+func (s *Series) WritePlace(ctx context.Context, o Object) error {
+	return s.put(ctx, s.id.path(Places, o), nil)
+}
+
 // WritePin records that the backup with an index is pinned.
 func (s *Series) WritePin(ctx context.Context, index Object) error {
 	return s.put(ctx, s.id.path(Pins, index), nil)
