@@ -220,6 +220,9 @@ func (r *Reader) Lag(ctx context.Context) (lags []PartitionLag, err error) {
 			}
 			lags = append(lags, PartitionLag{p.name(), next, l.End, l.End - min(l.End, max(next, l.First))})
 		}
+		if err := t.discountGaps(ctx, lags[len(lags)-len(partitions):]); err != nil {
+			return nil, err
+		}
 	}
 	return lags, nil
 }
@@ -241,9 +244,13 @@ func (r *Reader) Seek(ctx context.Context, to Position, partitions ...TopicParti
 		if err != nil {
 			return err
 		}
+		offsets, err := t.offsetsOf(ctx, to, idsOf(moved), found)
+		if err != nil {
+			return err
+		}
 		for i, p := range moved {
 			r.drop(p)
-			t.begin(p.id, &found[i], to.offsetIn(&found[i])).dirty = true
+			t.begin(p.id, &found[i], offsets[i]).dirty = true
 		}
 	}
 	return nil

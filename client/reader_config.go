@@ -89,7 +89,7 @@ type positionKind uint8
 
 const (
 	atBeginning positionKind = iota + 1
-	beforeEnd                // by value offsets
+	beforeEnd                // by value records
 	atTime                   // value is in µs
 	atOffset
 )
@@ -100,7 +100,7 @@ func Beginning() Position { return Position{kind: atBeginning} }
 // End is the place after the newest record, at the time when the reader starts or seeks.
 func End() Position { return Last(0) }
 
-// Last is n offsets before [End]. After compaction these may hold fewer than n records.
+// Last is n records before [End]. An older server counts offsets, which after compaction may hold fewer records.
 func Last(n uint64) Position { return Position{beforeEnd, n} }
 
 // AtTime is the first record that the server stored at t or later.
@@ -160,5 +160,5 @@ type PartitionLag struct {
 	TopicPartition
 	Next uint64 // the offset at which the reader continues
 	End  uint64 // the offset that the next record to be sent will get
-	Lag  uint64 // the retained offsets in between
+	Lag  uint64 // the records in between; an upper bound if their offsets have gaps
 }

@@ -116,14 +116,22 @@ func (t *readerTopic) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.bounds, t.ended = map[uint32]bounds{}, t.cfg.End.kind != 0 && t.cfg.End.kind != atTime
-	for i, id := range ids {
-		b := bounds{found[i].Incarnation, t.cfg.Start.offsetIn(&found[i]), never}
-		if t.ended {
+	starts, err := t.offsetsOf(ctx, t.cfg.Start, ids, found)
+	if err != nil {
+		return err
+	}
+	stops, ended := slices.Repeat([]uint64{never}, len(ids)), t.cfg.End.kind != 0 && t.cfg.End.kind != atTime
+	if ended {
+		for i := range found {
 			found[i].Offset = found[i].First
-			b.stop = t.cfg.End.offsetIn(&found[i])
 		}
-		t.bounds[id] = b
+		if stops, err = t.offsetsOf(ctx, t.cfg.End, ids, found); err != nil {
+			return err
+		}
+	}
+	t.bounds, t.ended = map[uint32]bounds{}, ended
+	for i, id := range ids {
+		t.bounds[id] = bounds{found[i].Incarnation, starts[i], stops[i]}
 	}
 	return nil
 }

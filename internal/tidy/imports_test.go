@@ -192,7 +192,7 @@ var table = map[string]row{
 	"internal/cli/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},
 	"cmd/galgo": {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
-	"client": {internal: own(". bookmark batch codec metadata/schema permission protocol/iggy/wire protocol/transport record topicname"),
+	"client": {internal: own(". bookmark batch codec metadata/schema permission position protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
 	"client/galgotest": {internal: own(". auth client node config topicname storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"runtime"
 
 	"golang.org/x/sync/semaphore"
@@ -140,6 +141,14 @@ func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.Po
 		s.Offset = span.End
 	}
 	return s, span, code
+}
+
+// CountBack returns the offset of the message that is n before the end, or of the first one if there are fewer.
+func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, n uint64) (offset uint64, span Span, code galgo.Code) {
+	offset = math.MaxUint64
+	request := backend.PollRequest{Strategy: galgo.FromLast(), Count: uint32(min(n, math.MaxUint32)), Bytes: 1}
+	span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { offset = m.First })
+	return min(offset, span.End), span, code
 }
 
 // scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages,
