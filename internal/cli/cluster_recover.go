@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,15 +103,31 @@ func printRecovery(e *env, r *recovery.Report) error {
 	}
 	e.say("With a quorum, and so without a loss: %s.", count(uint64(r.Kept), "partition"))
 	sayBackup(e, r)
-	if r.ReusesOffsets && len(r.Partitions) > 0 {
-		e.say("At the level of this cluster, new messages get the offsets of lost ones, so a consumer that keeps its own position skips them. " +
-			"To prevent that, run galgo cluster upgrade --level 5 after the recovery and before producers return.")
+	for _, w := range skipWarnings(r) {
+		e.say("Warning: %s", w)
 	}
 	if r.TransactionalIDs > 0 {
 		e.say("Open transactions are aborted, and the producers of %s must start again. The last transactions before the loss may be committed only in part: "+
 			"compare their output with their input.", count(uint64(r.TransactionalIDs), "transactional id"))
 	}
 	return nil
+}
+
+// skipWarnings says why a consumer may miss the messages that are sent after a recovery.
+func skipWarnings(r *recovery.Report) (warnings []string) {
+	const skips = ", so a consumer that keeps its own position may skip them. "
+	if r.ReusesOffsets && len(r.Partitions) > 0 {
+		warnings = append(warnings, "at the level of this cluster, new messages get the offsets of lost ones"+skips+
+			"To prevent that, run galgo cluster upgrade after the recovery and before producers return.")
+	}
+	if r.ClockBehind {
+		warnings = append(warnings, "the clock is behind the last write, and new messages may get the offsets of lost ones"+skips+
+			"Correct the clocks before producers return, or reset such positions.")
+	}
+	if slices.ContainsFunc(r.Partitions, func(g recovery.Group) bool { return g.Action == recovery.Emptied }) {
+		warnings = append(warnings, "new messages in an emptied partition begin at offset 0"+skips+"Reset such positions before consumers return.")
+	}
+	return warnings
 }
 
 func sayBackup(e *env, r *recovery.Report) {

@@ -60,7 +60,7 @@ func noteRestoring(e *env, topics ...namedTopic) {
 // sayRestart warns of the consumers that a server cannot correct, unless the topics have new names, which none has read.
 func sayRestart(e *env, r *client.Restore) {
 	if orElse(r.AsStream, r.Stream) == r.Stream && orElse(r.AsTopic, r.Topic) == r.Topic {
-		e.say("Restart the consumers that have run since before the restore. In a cluster below level 5, which galgo cluster status shows, " +
-			"one that remembers its position skips new messages. From level 5 on, new messages get offsets above the lost ones.")
+		e.say("Restart the consumers that have run since before the restore. If any has read from the restore of an older backup in another cluster, " +
+			"also reset the positions that it keeps outside galgo, or it may skip new messages.")
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"galgo/client"
+	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 )
@@ -89,6 +91,38 @@ func TestClientsCrossGaps(t *testing.T) {
 	r.expect("group lag shop orders g -o json", ExitOK, `"lag":6,`)
 	r.expect("group seek shop orders g --to end --dry-run", ExitOK, " 6 are passed over")
 	r.expect("message poll shop orders 0 --last -m 5", ExitOK, "an order")
+	if got := r.expect("consume shop.orders --from -5 --to -4", ExitOK).stdout; got != "an order\n" {
+		t.Errorf("the fifth message before the end is %q", got)
+	}
+
+	c, err := client.Dial(t.Context(), r.node.Node.Bound().TCP, client.WithPassword("iggy", "iggy"))
+	r.must(err)
+	defer c.Close()
+	reader, err := client.NewReader(c, client.ReaderConfig{Topics: []string{"shop.orders"}})
+	r.must(err)
+	defer reader.Close(t.Context())
+	for at, want := range map[client.Position]uint64{client.Last(6): 6, client.AtOffset(uint64(position)): 3} {
+		r.must(reader.Seek(t.Context(), at))
+		if lags, err := reader.Lag(t.Context()); err != nil || lags[0].Lag != want {
+			t.Errorf("at %v the reader has %+v, %v; want a lag of %d", at, lags, err, want)
+		}
+	}
+
+	r.all("topic delete shop.orders")
+	r.expect("restore --topic shop.orders", ExitOK, "an earlier restore may have")
+}
+
+func TestARecoveryWarnsIfConsumersMaySkip(t *testing.T) {
+	forced := []recovery.Group{{Action: recovery.Forced}}
+	for want, r := range map[string]recovery.Report{
+		"cluster upgrade":    {Partitions: forced, ReusesOffsets: true},
+		"Correct the clocks": {Partitions: forced, ClockBehind: true},
+		"begin at offset 0":  {Partitions: []recovery.Group{{Action: recovery.Emptied}}},
+	} {
+		if got := skipWarnings(&r); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 func TestImportAcrossGaps(t *testing.T) {

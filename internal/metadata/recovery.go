@@ -33,6 +33,16 @@ func (nt *nodeTable) LostNode(name string) (RemovedDisk, bool) {
 	return RemovedDisk{}, false
 }
 
+// HasLostNodes reports whether the cluster remembers a disk that a recovery has removed.
+func (nt *nodeTable) HasLostNodes() bool {
+	for d := range cow.Values(nt.removed, 0, math.MaxUint64) {
+		if d.Lost {
+			return true
+		}
+	}
+	return false
+}
+
 // Recovery is the change of the metadata after a lost majority. It is no operation: one process applies it, and all
 // survivors get the result as a snapshot. See "Recovery from a lost majority" in docs/protocol.md.
 type Recovery struct {

@@ -144,6 +144,7 @@ func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (beg
 	if err := view.TryRestore(append([]metadata.RestoreOp{begin}, p.ops(begin.Number)...)...); err != nil {
 		return begin, nil, err
 	}
+	warnings = append(warnings, pastOf(view, &begin.Source, uint64(s.o.Clock.Now().UnixMicro())).warnOfSkips(&begin.Source)...)
 	return begin, warnings, s.checkSpace(begin.Source.Bytes)
 }
 

@@ -32,6 +32,8 @@ type Report struct {
 	BackupError string  `json:"backup_error,omitempty"`
 	// ReusesOffsets means that the cluster's level is too low to skip the offsets of lost messages.
 	ReusesOffsets bool `json:"reuses_offsets,omitempty"`
+	// ClockBehind means that a winner has an op from the future, so the time does not tell how many offsets to skip.
+	ClockBehind bool `json:"clock_behind,omitempty"`
 }
 
 // Outcome says how far a run has got.
@@ -124,6 +126,7 @@ func (p *planner) run() error {
 	for i := range p.report.Partitions {
 		g := &p.report.Partitions[i]
 		g.Lowered = lowered[g.Group]
+		p.report.ClockBehind = p.report.ClockBehind || g.Time > p.Now
 	}
 	p.metadata.Op, p.newState = vsr.Op(p.machine.View().Op()), encodeState(p.machine.View())
 	return p.refusal()
