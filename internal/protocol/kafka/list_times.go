@@ -28,6 +28,7 @@ const (
 type block struct {
 	from, to uint64
 	newest   timedOffset
+	stamp    uint64 // see confirmLoaded
 }
 
 // indexedLog identifies the records of a partition since its last purge, under one timestamp type and isolation level.
@@ -41,6 +42,9 @@ type timeIndex struct {
 	mu    sync.Mutex
 	logs  map[indexedLog][]block
 	count int
+
+	loaded map[indexedLog][]block // from an earlier process, and not confirmed yet
+	grown  bool                   // since the last save
 }
 
 // blocks returns the blocks of a log that end after its first offset, and drops the others.
@@ -77,6 +81,7 @@ func (x *timeIndex) add(l indexedLog, b block) {
 	}
 	x.logs[l] = append(all, b)
 	x.count++
+	x.grown = true
 }
 
 type timeSearch struct {
@@ -122,6 +127,9 @@ func (s *timeSearch) wants(at timedOffset) bool { return s.time >= 0 && at.time 
 // scan searches the indexed blocks, and then the rest of the log.
 func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 	index, log := &s.server.data.times, indexedLog{s.log.Group(), span.Generation, s.log.style().AppendTime, s.log.Uncommitted}
+	if code := s.confirmLoaded(index, log, span.First); code != galgo.CodeOK {
+		return code
+	}
 	next := span.First
 	for _, b := range index.blocks(log, span.First) {
 		if b.from > next { // another search has indexed a later state of the log
@@ -141,6 +149,7 @@ func (s *timeSearch) scan(span fetch.Span) (code galgo.Code) {
 			return code
 		}
 		if full {
+			b.stamp, _ = s.stampOf(b) // Without one, only a later process scans the block again.
 			index.add(log, b)
 		}
 		next = s.pass(b)
@@ -172,7 +181,7 @@ func (s *timeSearch) pass(b block) uint64 {
 // read scans from an offset until it finds the record, reaches end, or has read the given number of bytes, which makes
 // the block full. It skips records that retention deletes meanwhile.
 func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ galgo.Code) {
-	b = block{from, from, notFound}
+	b = block{from: from, to: from, newest: notFound}
 	visit := func(offset, time int64) {
 		if uint64(offset) >= end { // A read counts records, so gaps make it pass the end.
 			return
