@@ -244,6 +244,16 @@ func (tt *transactionTable) pendingOf(begun uint64) iter.Seq[*pendingOffset] {
 	return cow.Values(tt.pending, orderedKey(begun), orderedKey(begun+1))
 }
 
+// HasOffsetsAfter reports whether an open transaction has got an offset after an op.
+func (tt *transactionTable) HasOffsetsAfter(begun, op uint64) bool {
+	for p := range tt.pendingOf(begun) {
+		if p.op > op {
+			return true
+		}
+	}
+	return false
+}
+
 // PendingGroups returns the groups whose offsets an open transaction would commit, by name.
 func (tt *transactionTable) PendingGroups(begun uint64) []string {
 	groups := []string{}

@@ -46,6 +46,7 @@ type connection struct {
 	refusals  refusals
 
 	transactions transactions.Connection
+	offsetsDue   *time.Timer // see awaitOffsets
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions
@@ -68,6 +69,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	c.stalls = newStalls(c)
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
+	defer c.forgetOffsets()
 	var responding sync.WaitGroup
 	responding.Go(c.respondAll)
 	c.report(c.readAll(ctx))

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -22,4 +23,32 @@ func isLibrdkafka(q *kmsg.ApiVersionsRequest) bool {
 // ask for the list, and the others are known once they have listed the groups.
 func needsOfflineBrokers(r *request, q *kmsg.MetadataRequest) bool {
 	return r.link.librdkafka && !r.link.listsGroups && len(q.Topics) > 0 && r.conn.View().CountTransactionalIDs() > 0
+}
+
+// offsetsTime is how long librdkafka may take from AddOffsetsToTxn to TxnOffsetCommit before it counts as hanging.
+const offsetsTime = 3 * time.Second
+
+// awaitOffsets closes the connection unless a transaction soon gets the offsets that its producer has announced.
+//
+// librdkafka may have dropped the broker that it keeps as the coordinator of the group, as it does when it has lost all
+// nodes. It then waits without a timer, and looks again only when any of its connections opens or closes. A producer that
+// was merely slow connects again, and goes on with its transaction.
+func (c *connection) awaitOffsets(id string) {
+	if !c.librdkafka {
+		return
+	}
+	c.forgetOffsets()
+	announced := c.conn.View().Op()
+	c.offsetsDue = time.AfterFunc(offsetsTime, func() {
+		view := c.conn.View()
+		if begun := view.TransactionalID(id).OpenTransaction(); begun != 0 && !view.HasOffsetsAfter(begun, announced) {
+			c.Close()
+		}
+	})
+}
+
+func (c *connection) forgetOffsets() {
+	if c.offsetsDue != nil {
+		c.offsetsDue.Stop()
+	}
 }

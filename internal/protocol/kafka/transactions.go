@@ -137,6 +137,9 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 // addOffsetsToTxn only begins the transaction. TxnOffsetCommit checks the group.
 func addOffsetsToTxn(r *request, q *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
 	err := addToTransaction(r, q.TransactionalID, metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil)
+	if err == nil {
+		r.link.awaitOffsets(q.TransactionalID)
+	}
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: coordinator.Code(err)}
 }
 
@@ -180,6 +183,7 @@ func commitInTransaction(r *request, q *kmsg.TxnOffsetCommitRequest, list []comm
 }
 
 func endTxn(r *request, q *kmsg.EndTxnRequest) kmsg.Response {
+	r.link.forgetOffsets()
 	on := &r.link.transactions
 	if q.Version >= endRaisesFrom {
 		on = nil

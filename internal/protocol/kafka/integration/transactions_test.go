@@ -455,3 +455,34 @@ func TestTransformCopiesABacklog(t *testing.T) {
 		t.Error("the transformation has failed")
 	}
 }
+
+func TestLibrdkafkaIsWokenIfItsOffsetsDoNotArrive(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t))
+	connect := func(software string) *kafkatest.Conn {
+		c.conn = c.Dial()
+		c.conn.Ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+		return c.conn
+	}
+	announce := func(id string) *transactor {
+		x := c.transactor(id, 1, time.Minute)
+		c.code(c.conn.Ask(&kmsg.AddOffsetsToTxnRequest{Version: 3, TransactionalID: id, ProducerID: x.producer, ProducerEpoch: x.epoch, Group: "crew"}).(*kmsg.AddOffsetsToTxnResponse).ErrorCode, nil)
+		return x
+	}
+	outside := &kmsg.JoinGroupResponse{Generation: -1}
+	java := connect("java")
+	announce("java")
+	prompt := connect("librdkafka")
+	c.code(announce("prompt").commitOffset(outside, 1), nil)
+	hanging := connect("librdkafka")
+	x := announce("hanging")
+	if _, err := hanging.Read(make([]byte, 1)); err != io.EOF {
+		t.Fatalf("the connection stays: %v", err)
+	}
+	connect("librdkafka")
+	c.code(x.commitOffset(outside, 2), nil)
+	c.code(x.end(true), nil)
+	if java.Ask(new(kmsg.ApiVersionsRequest)) == nil || prompt.Ask(new(kmsg.ApiVersionsRequest)) == nil {
+		t.Error("the connection of a producer that does not hang is closed")
+	}
+}
