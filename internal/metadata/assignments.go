@@ -18,6 +18,17 @@ func memberOnDisk(l membership.List, n *Node) (vsr.Member, bool) {
 	return m, ok && m.ID >= n.FirstMemberID
 }
 
+// MembersOnFormerDisks counts the groups that still have a member on a disk which a node had before the one with that
+// Node.FirstMemberID.
+func (v *View) MembersOnFormerDisks(node membership.NodeID, firstMemberID uint64) (count int) {
+	for a := range v.Assignments() {
+		if m, named := a.Recorded.On(node); named && m.ID < firstMemberID {
+			count++
+		}
+	}
+	return count
+}
+
 // Assignment is that of one consensus group.
 type Assignment struct {
 	// Group is 0 for the metadata. Incarnation is the CreatedRevision of the partition, and 0 for the metadata.

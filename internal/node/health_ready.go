@@ -71,17 +71,12 @@ func (r *readiness) survey(ctx context.Context) (waits []string, behind []replic
 }
 
 // unreplacedMembers counts the groups that still have a member on a former disk of this node. They can spare no other.
-func (r *readiness) unreplacedMembers() (count int) {
+func (r *readiness) unreplacedMembers() int {
 	c := r.node.cluster
 	if c == nil || c.memberID == 0 || r.settled.Load() || !c.hasMetadata() {
 		return 0
 	}
-	for a := range r.node.engine.View().Assignments() {
-		if m, named := a.Recorded.On(c.self); named && m.ID < c.memberID {
-			count++
-		}
-	}
-	return count
+	return r.node.engine.View().MembersOnFormerDisks(c.self, c.memberID)
 }
 
 func (r *readiness) assignedPartitions() (count int) {
