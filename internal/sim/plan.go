@@ -124,7 +124,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName)
+	return append(names, spreadName, growName, transactionsName, recoverName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.

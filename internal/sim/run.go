@@ -62,19 +62,27 @@ func (w *world) result(o Options) Result {
 
 // play runs a seed from beginning to end.
 func play(o Options, traced bool) (*world, error) {
+	if o.takeFault(recoverName) {
+		return playRecovery(o, traced)
+	}
 	p, err := draw(o)
 	if err != nil {
 		return nil, err
 	}
-	w := &world{seed: o.Seed, plan: p}
-	w.trace.on, w.trace.out = traced, o.Trace
-	w.logf("seed %d: %v", o.Seed, &w.plan)
-	w.assemble()
+	w := newWorld(o, p, traced)
 	w.run()
 	if p.faults[faultRestore] && w.failure == nil && !w.over {
 		w.backups.restores.playSecondCluster(o, traced)
 	}
 	return w, nil
+}
+
+func newWorld(o Options, p plan, traced bool) *world {
+	w := &world{seed: o.Seed, plan: p}
+	w.trace.on, w.trace.out = traced, o.Trace
+	w.logf("seed %d: %v", o.Seed, &w.plan)
+	w.assemble()
+	return w
 }
 
 // assemble creates the parts of a world from its plan.
@@ -93,9 +101,8 @@ func (w *world) assemble() {
 	w.clientSet, w.atlas, w.growth = newClientSet(w), newSegmentAtlas(w), newGrowth(w)
 }
 
-// run starts the nodes, and plays all phases.
-func (w *world) run() {
-	defer w.release()
+// begin starts the nodes, the load and the faults.
+func (w *world) begin() {
 	w.guard(func() {
 		for _, n := range w.nodes {
 			n.start()
@@ -114,6 +121,12 @@ func (w *world) run() {
 			w.backups.begin()
 		}
 	})
+}
+
+// run starts the nodes, and plays all phases.
+func (w *world) run() {
+	defer w.release()
+	w.begin()
 	for w.steps < w.plan.steps && w.step() {
 	}
 	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.converge} {

@@ -1,0 +1,133 @@
+package sim
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/batch"
+	"galgo/internal/cluster/recovery"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+)
+
+// check starts the survivors after a power loss, and holds them to the report of the recovery.
+func (l *lostMajority) check() {
+	w := l.w
+	for _, s := range l.survivors {
+		s.disk = s.disk.PowerLoss(nil)
+		if err := s.run(l.survivors); err != nil {
+			w.fail("recovery", "%v does not start: %v", s, err)
+			return
+		}
+	}
+	view := l.survivors[0].running.View()
+	if m, due := l.report.Metadata, l.due(vsr.MetadataGroup, l.report.Metadata.Action); vsr.Op(m.End) < due {
+		w.fail("recovery", "the metadata is %s at op %d, and must have op %d", m.Action, m.End, due)
+	}
+	if old := w.model.metadata.View(); view.Op() <= old.Op() || view.GroupsIssued() < old.GroupsIssued() {
+		w.fail("recovery", "the metadata gives out the numbers of lost ops or groups again")
+	}
+	for _, s := range l.survivors {
+		if hashOf(s.running.View()) != hashOf(view) {
+			w.fail("recovery", "%v and %v start with different metadata", s, l.survivors[0])
+		}
+	}
+	if !w.runUntil(convergeTimeout, func() bool {
+		return !slices.ContainsFunc(l.survivors, func(s *survivor) bool { return !s.running.Current() })
+	}) {
+		w.fail("recovery", "the metadata gets no primary")
+	}
+	actions := map[uint64]recovery.Action{}
+	for _, g := range l.report.Partitions {
+		if actions[g.Group] = g.Action; g.Action == recovery.Emptied && l.applied(vsr.GroupID(g.Group)) > 0 {
+			w.fail("recovery", "group %d is emptied, but a survivor had a copy", g.Group)
+		}
+	}
+	for p := range view.AllPartitions() {
+		l.checkPartition(view, p, actions[p.Group])
+	}
+	w.logf("the survivors serve")
+}
+
+// due returns the op that a group must still have: all that were committed, unless the report has admitted a loss.
+func (l *lostMajority) due(group vsr.GroupID, action recovery.Action) vsr.Op {
+	if action == recovery.Forced {
+		return l.applied(group)
+	}
+	return l.w.model.group(group).head()
+}
+
+// checkPartition sends a message, and then reads all that precede it.
+func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition, action recovery.Action) {
+	w, g := l.w, l.w.model.group(vsr.GroupID(p.Group))
+	var sent partition.SendReply
+	primary := l.ask("a send", p, l.survivors, func(s *survivor, done func(galgo.Code)) {
+		b, _ := batch.Append(nil, []galgo.Message{{Payload: []byte("after the recovery")}})
+		s.running.Send(partition.SendRequest{Group: p.Group, Batch: b, Generation: uint32(p.PurgeGeneration)}, func(r partition.SendReply) {
+			sent = r
+			done(r.Code)
+		})
+	})
+	if primary == nil {
+		return
+	}
+	stored, first, end := l.read(primary, p, sent.Base)
+	due := l.due(g.id, action)
+	if g.generationAt(due) > p.PurgeGeneration {
+		w.fail("recovery", "group %d has had purge %d, and the metadata only %d", g.id, g.generationAt(due), p.PurgeGeneration)
+	}
+	sends, _ := g.at(due)
+	for _, s := range sends {
+		if s.generation == p.PurgeGeneration && s.base >= first && stored[s.base] != s.checksum {
+			w.fail("recovery", "group %d lacks the batch of op %d at offset %d, and must have all up to op %d", g.id, s.op, s.base, due)
+		}
+	}
+	if skips, must := sent.Base > end, action == recovery.Forced && view.Level() >= schema.LevelUniqueOffsets; skips != must {
+		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, end, sent.Base, must)
+	}
+}
+
+// read returns the checksums of the batches below an offset, by their offsets, and where those begin and end.
+func (l *lostMajority) read(from *survivor, p *metadata.Partition, below uint64) (stored map[uint64]uint64, first, end uint64) {
+	stored = map[uint64]uint64{}
+	for l.w.failure == nil {
+		var plan partition.Plan
+		var reply partition.Reply
+		l.ask("a poll", p, []*survivor{from}, func(s *survivor, done func(galgo.Code)) {
+			request := backend.PollRequest{Group: p.Group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromOffset(end), Uncommitted: true, Count: 1 << 30, Plan: &plan}
+			s.running.Poll(request, func(r backend.PollReply) { done(r.Code) })
+		})
+		if err := plan.Read(&reply); err != nil || reply.Count == 0 {
+			l.w.fail("recovery", "group %d has no message from offset %d on: %v", p.Group, end, err)
+		}
+		first, end = plan.First, max(end, plan.First)
+		for chunks := reply.Chunks; len(chunks) > 0; {
+			var header batch.Batch
+			if header, _, chunks = batch.CutChunks(chunks); header.BaseOffset() >= below {
+				return stored, first, end
+			}
+			stored[header.BaseOffset()], end = header.Checksum(), header.BaseOffset()+uint64(header.MessageCount())
+		}
+	}
+	return stored, first, end
+}
+
+// ask repeats a request at some survivors in turn, and returns the one that has served it.
+func (l *lostMajority) ask(what string, p *metadata.Partition, at []*survivor, request func(*survivor, func(galgo.Code))) *survivor {
+	w, code := l.w, galgo.CodeOK
+	for i, end := 0, w.now+convergeTimeout; w.now < end && w.failure == nil; i++ {
+		s, responded := at[i%len(at)], false
+		request(s, func(c galgo.Code) { code, responded = c, true })
+		for !responded && w.now < end && w.step() {
+		}
+		if responded && code == galgo.CodeOK {
+			return s
+		}
+		w.runUntil(20*millisecond, func() bool { return false })
+	}
+	w.fail("recovery", "no survivor serves %s in group %d; the last code is %v", what, p.Group, code)
+	return nil
+}

@@ -1,0 +1,15 @@
+package sim
+
+import (
+	"testing"
+
+	"galgo/internal/testenv"
+)
+
+func TestRecoveryFromALostMajority(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for seed := range uint64(3) {
+		run(t, Options{Seed: seed + 1, Faults: []string{recoverName}})
+	}
+}
