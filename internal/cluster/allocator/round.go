@@ -191,7 +191,7 @@ func (r *round) reviewNodes() {
 		switch counts := r.view.ReplicasOn(n.ID); {
 		case n.draining() && counts == metadata.ReplicaCounts{}:
 			r.changeNode(n, metadata.NodeRemove, 0)
-		case n.State == metadata.NodeJoining && (n.stable || n.Up && r.replacesMembers(n)):
+		case n.State == metadata.NodeJoining && (n.stable || n.Up && r.view.MembersOnFormerDisks(n.ID, n.FirstMemberID) > 0):
 			r.changeNode(n, metadata.NodeSetState, metadata.NodeActive)
 		case n.State == metadata.NodeJoining:
 			wait = WaitUp
@@ -210,14 +210,6 @@ func (r *round) reviewNodes() {
 			r.WaitingNodes = append(r.WaitingNodes, WaitingNode{n.ID, wait})
 		}
 	}
-}
-
-// replacesMembers reports whether any group has a member on a former disk of the node.
-func (r *round) replacesMembers(n *node) bool {
-	return slices.ContainsFunc(r.groups, func(g group) bool {
-		m, named := g.Recorded.On(n.ID)
-		return named && m.ID < n.FirstMemberID
-	})
 }
 
 func (r *round) changeNode(n *node, step metadata.NodeStep, to metadata.NodeState) {
