@@ -92,7 +92,8 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 func spaceToStart(c *config.Config) int64 {
 	const smallFiles = 8 << 20
 	logs := []string{layout.MetadataLog}
-	for i := range uint32(cmp.Or(c.System.Shards, c.CPUs/engine.CPUsPerShard, 1)) {
+	shards, _ := os.ReadDir(filepath.Join(c.System.Path, layout.Shards))
+	for i := range uint32(cmp.Or(c.System.Shards, len(shards), c.CPUs/engine.CPUsPerShard, 1)) {
 		logs = append(logs, layout.ShardLog(i))
 	}
 	created, copied := int64(0), int64(c.WAL.FileSize)

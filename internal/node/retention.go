@@ -19,10 +19,9 @@ const firstPassAfter = time.Minute
 
 // retain runs one pass of retention.
 func (n *Node) retain(work context.Context) {
-	if c := n.cluster; c != nil {
-		c.survey(work, c.links)
-	}
-	if n.owned != nil {
+	// The record does not say that the clock was ahead of the others, so it counts only once they have all responded.
+	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links) > 0
+	if n.owned != nil && surveyed {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
 	n.engine.Replicas().EraseInheritedLogs()

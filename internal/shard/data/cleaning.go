@@ -284,6 +284,7 @@ func (p *cleaning) propose(requests []vsr.Request, done func(last vsr.Op, err er
 func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
 	p.g.takeOver()
 	p.groups.push(p.g, queuedRequest{
+		kind: bulkRequest,
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if err := p.check(); err != nil {
 				over(err)

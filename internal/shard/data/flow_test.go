@@ -100,3 +100,27 @@ func TestOnlyTheFirstTransferAwaitsTheBudget(t *testing.T) {
 		t.Errorf("the first transfer goes on: %t; a later one: %t", first, later)
 	}
 }
+
+func TestWhatOvertakesAHeldSend(t *testing.T) {
+	_, d := slowedCluster(t)
+	g, producer := d.groups.sorted[0], galgo.ClientID{1}
+	send, commit, end := queuedRequest{kind: sendRequest, client: producer}, queuedRequest{client: galgo.ClientID{2}}, queuedRequest{transactional: true}
+	for name, c := range map[string]struct {
+		queue []queuedRequest
+		want  bool
+	}{
+		"the end of a transaction":        {[]queuedRequest{send, end}, true},
+		"an end behind another's batch":   {[]queuedRequest{{kind: sendRequest, client: producer, transactional: true}, end}, false},
+		"forgetting producers":            {[]queuedRequest{send, {kind: lateRequest}}, false},
+		"a commit behind that forgetting": {[]queuedRequest{send, {kind: lateRequest}, commit}, true},
+		"compaction":                      {[]queuedRequest{send, {kind: bulkRequest}}, false},
+	} {
+		for _, r := range c.queue {
+			d.groups.push(g, r)
+		}
+		if got := g.selectNext(); got != c.want {
+			t.Errorf("%s goes first: %v", name, got)
+		}
+		g.queue = nil
+	}
+}

@@ -57,7 +57,7 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 			return vsr.Request{Operation: operation, Timestamp: max(ts, op.Time()), Offset: req.After, Body: body}, true
 		},
 		done:   func(_ *vsr.Prepare, r partition.Result) { done(importError(r.Code)) },
-		refuse: refuse, needsRaise: true, kind: importRequest,
+		refuse: refuse, needsRaise: true, kind: bulkRequest,
 	})
 }
 

@@ -105,7 +105,7 @@ func (s *surplusProducers) enqueue(g *dataGroup, operation uint8, body []byte) {
 			return vsr.Request{Operation: operation, Timestamp: ts, Body: body}, true
 		},
 		refuse: func(galgo.Code) {}, // the next check retries
-		kind:   barrierRequest,
+		kind:   lateRequest,
 	})
 	s.groups.activate(g)
 }

@@ -9,13 +9,22 @@ const (
 	// A plainRequest overtakes the waiting requests of other clients, as it could have on the network.
 	plainRequest requestKind = iota
 	sendRequest
-	importRequest
+	// A bulkRequest has the bytes of a restore or of compaction.
+	bulkRequest
+	// A lateRequest may be overtaken but overtakes nothing. It forgets producers, whose retries may be queued.
+	lateRequest
 	// A barrierRequest neither overtakes nor is overtaken, because it changes the effect of other requests.
 	barrierRequest
 )
 
 // isPaced reports whether flow control may hold the request back.
-func (r *queuedRequest) isPaced() bool { return r.kind == sendRequest || r.kind == importRequest }
+func (r *queuedRequest) isPaced() bool { return r.kind == sendRequest || r.kind == bulkRequest }
+
+// follows reports whether the request must stay behind an earlier one. A partition remembers the ends of transactions for less
+// time than a send may wait, and refuses the batches that it can no longer tell from late ones.
+func (r *queuedRequest) follows(earlier queuedRequest) bool {
+	return earlier.client == r.client || earlier.transactional && r.transactional
+}
 
 // selectNext reports whether a request may be proposed now, and moves it to the front of the queue, which must not be empty.
 func (g *dataGroup) selectNext() bool {
@@ -26,7 +35,7 @@ func (g *dataGroup) selectNext() bool {
 		if r.kind == barrierRequest {
 			break
 		}
-		if r.kind == plainRequest && !slices.ContainsFunc(g.queue[:i], func(earlier queuedRequest) bool { return earlier.client == r.client }) {
+		if r.kind == plainRequest && !slices.ContainsFunc(g.queue[:i], r.follows) {
 			copy(g.queue[1:], g.queue[:i])
 			g.queue[0] = r
 			return true

@@ -20,10 +20,11 @@ type queuedRequest struct {
 	// refuse responds if this replica will not see the request applied.
 	refuse func(galgo.Code)
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
-	needsRaise bool
-	kind       requestKind
-	client     galgo.ClientID // zero for the ops that a primary proposes by itself
-	queued     uint64         // the tick, for the kinds that flow control holds back
+	needsRaise    bool
+	transactional bool // a batch of a transaction, or its end
+	kind          requestKind
+	client        galgo.ClientID // zero for the ops that a primary proposes by itself
+	queued        uint64         // the tick, for the kinds that flow control holds back
 }
 
 // idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
@@ -70,7 +71,7 @@ func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) 
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client,
+		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client, transactional: req.Transaction.Begun > 0,
 	})
 }
 

@@ -51,6 +51,6 @@ func (d *Shard) sendSequenced(g *dataGroup, req partition.SendRequest, done func
 				refuse(galgo.CodeTransientNotCommitted)
 			}
 		},
-		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client,
+		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client, transactional: req.Transaction.Begun > 0,
 	})
 }
