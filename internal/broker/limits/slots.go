@@ -15,6 +15,8 @@ const (
 	spareSlotsFraction = 16
 	// signInTime is how long a connection that has not signed in keeps its slot against newcomers.
 	signInTime = time.Second
+	// staleTime is how long it keeps the slot if others from one origin outnumber it.
+	staleTime = 5 * time.Second
 )
 
 // Slots limits the connections of all protocols. When all slots are taken, two rules keep one
@@ -164,19 +166,19 @@ type origin struct {
 }
 
 // oldestAnonymous returns the oldest slot of the origin with the most slots that have not logged in, so that a flood
-// displaces itself. It returns nil if that slot is below the given age, or if fewer than least slots have not logged in.
+// displaces itself, or an older one that is stale. It returns nil if that slot is below the given age, or if fewer than least slots have not logged in.
 func (s *Slots) oldestAnonymous(least int, age time.Duration) (oldest *Slot) {
-	count, most, counts := 0, 0, map[origin]int{}
+	now, count, most, counts := s.limits.clock.Now(), 0, 0, map[origin]int{}
 	for _, slot := range slices.Backward(s.all) {
 		if slot.holders != nil {
 			continue
 		}
 		count++
-		if counts[slot.origin]++; counts[slot.origin] >= most {
+		if counts[slot.origin]++; counts[slot.origin] >= most || now.Sub(slot.since) >= staleTime {
 			most, oldest = counts[slot.origin], slot
 		}
 	}
-	if count < least || s.limits.clock.Now().Sub(oldest.since) < age {
+	if count < least || now.Sub(oldest.since) < age {
 		return nil
 	}
 	return oldest

@@ -92,6 +92,18 @@ func TestFloodDoesNotDisplaceASlowLogin(t *testing.T) {
 	})
 }
 
+func TestStaleConnectionsOfManyHostsMakeRoom(t *testing.T) {
+	withDialer(t, func(t *testing.T, l *dialer) {
+		for host := range testSlots {
+			l.connect(1, fmt.Sprint("10.0.1.", host), 0)
+		}
+		time.Sleep(staleTime)
+		if l.connect(5, "10.0.0.1", 0); l.open["0@10.0.0.1"] != 5 {
+			t.Errorf("%d of 5 logins at the same time have a slot", l.open["0@10.0.0.1"])
+		}
+	})
+}
+
 func TestFullNodeOfModestClientsRefusesNewcomers(t *testing.T) {
 	withDialer(t, func(t *testing.T, l *dialer) {
 		for user := range uint32(9) {
