@@ -299,7 +299,7 @@ func (s *nemesis) fill() bool {
 func (s *nemesis) replace() bool { return s.replaceDisk(pick(s.rng, s.w.nodes...)) }
 
 func (s *nemesis) replaceDisk(n *node) bool {
-	if !s.w.mayLose(n) {
+	if !s.w.mayReplace(n) {
 		return false
 	}
 	if n.engine != nil {
@@ -312,8 +312,11 @@ func (s *nemesis) replaceDisk(n *node) bool {
 
 // mayLose reports whether the disk of a node may be lost or corrupted. A cluster survives the loss
 // of one disk at a time, so no other node may still be recovering.
-func (w *world) mayLose(n *node) bool {
-	if w.plan.spread.keepers.Has(n.id) || n.admission.pending || w.plan.replicas == 2 || w.plan.replicas == 1 && !w.checks.anything() {
+func (w *world) mayLose(n *node) bool { return w.plan.replicas != 2 && w.mayReplace(n) }
+
+// mayReplace is mayLose for an empty disk, which two replicas with fixed members survive too.
+func (w *world) mayReplace(n *node) bool {
+	if w.plan.spread.keepers.Has(n.id) || n.admission.pending || w.plan.replicas == 2 && w.plan.grows || w.plan.replicas == 1 && !w.checks.anything() {
 		return false
 	}
 	for _, other := range w.nodes {
