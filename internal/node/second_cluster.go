@@ -57,9 +57,10 @@ func (c *cluster) otherClusterDials(by peer.Node, other peer.DialerState) {
 func (c *cluster) stopAsSecondCluster(reason string) {
 	stop := func() {
 		err := fmt.Errorf("%w: %s; %s", ErrSecondCluster, reason, secondClusterAdvice)
+		err = errors.Join(err, disk.Replace(c.disk, secondClusterFile, [][]byte{[]byte(err.Error() + "\n")}))
 		c.awaitPeers()
 		c.callPeers(subjectSecondCluster, []byte(reason), time.Second)
-		c.node.fail(errors.Join(err, disk.Replace(c.disk, secondClusterFile, [][]byte{[]byte(err.Error() + "\n")})))
+		c.node.fail(err)
 	}
 	c.yielding.Do(func() { c.running.Go(stop) })
 }

@@ -89,7 +89,10 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
 	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):
 		// The check below refuses it. That must not wait for a primary, because the missing disk was the only voter.
-	case known && former.Disk != o.Disk && o.Replace && voters.Recorded.Set().Has(former.ID) && voters.Recorded.Len() <= 2 && former.ID != s.o.Self.ID:
+	case known && former.Disk != o.Disk && o.Replace && voters.Recorded.Set().Has(former.ID) && voters.Recorded.Len() <= 2 && former.ID != s.o.Self.ID && !s.responds(former.ID):
+		if voters.Reassigning() { // This node may have missed that a third one votes.
+			return peer.Admission{}, errors.New("the voters of the metadata are changing; if that lasts, see galgo cluster recover --help")
+		}
 		return peer.Admission{}, peer.Deny(fmt.Errorf("the cluster can admit no disk without the vote of the former data directory of node %q; mount it. "+
 			"If it is lost, restart the other nodes with --await-recovery, run galgo cluster recover --lost %s, and then start this node again", former.Name, former.Name))
 	case !current:
