@@ -40,14 +40,14 @@ func (l *lostMajority) check() {
 	}) {
 		w.fail("recovery", "the metadata gets no primary")
 	}
-	actions := map[uint64]recovery.Action{}
+	planned := map[uint64]recovery.Group{}
 	for _, g := range l.report.Partitions {
-		if actions[g.Group] = g.Action; g.Action == recovery.Emptied && l.applied(vsr.GroupID(g.Group)) > 0 {
+		if planned[g.Group] = g; g.Action == recovery.Emptied && l.applied(vsr.GroupID(g.Group)) > 0 {
 			w.fail("recovery", "group %d is emptied, but a survivor had a copy", g.Group)
 		}
 	}
 	for p := range view.AllPartitions() {
-		l.checkPartition(view, p, actions[p.Group])
+		l.checkPartition(view, p, planned[p.Group])
 	}
 	w.logf("the survivors serve")
 }
@@ -61,7 +61,7 @@ func (l *lostMajority) due(group vsr.GroupID, action recovery.Action) vsr.Op {
 }
 
 // checkPartition sends a message, and then reads all that precede it.
-func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition, action recovery.Action) {
+func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition, planned recovery.Group) {
 	w, g := l.w, l.w.model.group(vsr.GroupID(p.Group))
 	var sent partition.SendReply
 	primary := l.ask("a send", p, l.survivors, func(s *survivor, done func(galgo.Code)) {
@@ -74,26 +74,31 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	if primary == nil {
 		return
 	}
-	stored, first, end := l.read(primary, p, sent.Base)
-	due := l.due(g.id, action)
+	stored, first := l.read(primary, p, sent.Base)
+	due := l.due(g.id, planned.Action)
 	if g.generationAt(due) > p.PurgeGeneration {
 		w.fail("recovery", "group %d has had purge %d, and the metadata only %d", g.id, g.generationAt(due), p.PurgeGeneration)
 	}
 	sends, _ := g.at(due)
 	for _, s := range sends {
-		if s.generation == p.PurgeGeneration && s.base >= first && stored[s.base] != s.checksum {
-			w.fail("recovery", "group %d lacks the batch of op %d at offset %d, and must have all up to op %d", g.id, s.op, s.base, due)
+		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed { // A rewrite removes aborted messages.
+			continue
+		}
+		for i := range s.send.count {
+			if offset := s.base + uint64(i); offset >= first && !s.send.is(i, stored[offset]) {
+				w.fail("recovery", "group %d lacks the message of op %d at offset %d, and must have all up to op %d", g.id, s.op, offset, due)
+			}
 		}
 	}
-	if skips, must := sent.Base > end, action == recovery.Forced && view.Level() >= schema.LevelUniqueOffsets; skips != must {
-		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, end, sent.Base, must)
+	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.LevelUniqueOffsets; planned.Action == recovery.Forced && skips != must {
+		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, planned.End, sent.Base, must)
 	}
 }
 
-// read returns the checksums of the batches below an offset, by their offsets, and where those begin and end.
-func (l *lostMajority) read(from *survivor, p *metadata.Partition, below uint64) (stored map[uint64]uint64, first, end uint64) {
-	stored = map[uint64]uint64{}
-	for l.w.failure == nil {
+// read returns the payloads up to an offset, by their offsets, and the first offset of the partition.
+func (l *lostMajority) read(from *survivor, p *metadata.Partition, last uint64) (stored map[uint64][]byte, first uint64) {
+	stored = map[uint64][]byte{}
+	for end := uint64(0); end <= last && l.w.failure == nil; {
 		var plan partition.Plan
 		var reply partition.Reply
 		l.ask("a poll", p, []*survivor{from}, func(s *survivor, done func(galgo.Code)) {
@@ -103,16 +108,14 @@ func (l *lostMajority) read(from *survivor, p *metadata.Partition, below uint64)
 		if err := plan.Read(&reply); err != nil || reply.Count == 0 {
 			l.w.fail("recovery", "group %d has no message from offset %d on: %v", p.Group, end, err)
 		}
-		first, end = plan.First, max(end, plan.First)
-		for chunks := reply.Chunks; len(chunks) > 0; {
-			var header batch.Batch
-			if header, _, chunks = batch.CutChunks(chunks); header.BaseOffset() >= below {
-				return stored, first, end
+		first, end = plan.First, reply.Last+1
+		for b := range batch.All(slices.Concat(reply.Chunks...)) {
+			for _, m := range batch.AppendMessages(nil, b) {
+				stored[m.Offset] = m.Payload
 			}
-			stored[header.BaseOffset()], end = header.Checksum(), header.BaseOffset()+uint64(header.MessageCount())
 		}
 	}
-	return stored, first, end
+	return stored, first
 }
 
 // ask repeats a request at some survivors in turn, and returns the one that has served it.

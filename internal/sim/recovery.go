@@ -42,7 +42,7 @@ func playRecovery(o Options, traced bool) (*world, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.work.compression, p.work.compaction = false, compactionPlan{} // The check compares whole batches.
+	p.work.compression, p.work.compaction = false, compactionPlan{} // The check expects every message.
 	w := newWorld(o, p, traced)
 	defer w.release()
 	w.begin()
