@@ -93,7 +93,8 @@ func (l *lostMajority) strike() {
 	l.rng.Shuffle(len(started), func(i, j int) { started[i], started[j] = started[j], started[i] })
 	left := between(l.rng, 1, int64(len(started)/2))
 	for i, n := range started {
-		if int64(i) < left {
+		// The command takes no disk that the surviving metadata does not name.
+		if _, named := n.engine.View().NodeWithDisk(n.admission.disk); int64(i) < left && (named || n.admission.memberID == 0) {
 			s := &survivor{node: n, had: map[vsr.GroupID]vsr.Op{}}
 			for _, status := range w.statuses(n) {
 				if _, stays := n.engine.View().MemberID(uint64(status.Group), n.id); stays || status.Group == vsr.MetadataGroup {
