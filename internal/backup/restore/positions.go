@@ -11,13 +11,14 @@ import (
 type clusterPast struct {
 	level     schema.Level
 	last      metadata.Restore
+	series    uint64 // of its own backups
 	recovered bool   // from a lost majority, perhaps after the backup
 	now       uint64 // µs
 }
 
 func pastOf(view *metadata.View, source *metadata.RestoreSource, now uint64) clusterPast {
 	// A recovery starts a new series if the old one has more than the survivors.
-	return clusterPast{view.Level(), view.Restore(), view.HasLostNodes() && view.Backups().Series != source.Series, now}
+	return clusterPast{view.Level(), view.Restore(), view.Backups().Series, view.HasLostNodes() && view.Backups().Series != source.Series, now}
 }
 
 // warnOfSkips returns a warning if the gap after a restore may not pass all offsets that consumers have read. The gap grows
@@ -44,7 +45,7 @@ func (c clusterPast) warnOfSkips(source *metadata.RestoreSource) []string {
 func (c clusterPast) mayHaveRestoredOlder(source *metadata.RestoreSource) bool {
 	overlap := func(a, b string) bool { return a == "" || b == "" || a == b }
 	switch last := &c.last; {
-	case last.Ended <= source.Time:
+	case source.Series == c.series && last.Ended <= source.Time: // The backup has the offsets of that restore.
 		return false
 	case last.Number > 1: // The metadata has only the last restore.
 		return true

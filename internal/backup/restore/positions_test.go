@@ -14,6 +14,8 @@ func TestARestoreWarnsIfConsumersMaySkip(t *testing.T) {
 	after := func(number uint64, source metadata.RestoreSource, ended uint64) clusterPast {
 		return clusterPast{level: 5, now: 90, last: metadata.Restore{Number: number, RestoreSource: source, Phase: metadata.RestoreDone, Ended: ended}}
 	}
+	foreign := after(1, of("t", 10), 20)
+	foreign.series = 7
 	for name, c := range map[string]struct {
 		past clusterPast
 		want string
@@ -28,6 +30,7 @@ func TestARestoreWarnsIfConsumersMaySkip(t *testing.T) {
 		"after the same backup": {after(1, of("t", 50), 60), ""},
 		"after another topic":   {after(1, of("u", 10), 60), ""},
 		"a backup of a restore": {after(2, of("t", 10), 20), ""},
+		"of another cluster":    {foreign, "an earlier restore"},
 	} {
 		source := of("t", 50)
 		if got := strings.Join(c.past.warnOfSkips(&source), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
