@@ -112,6 +112,7 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	if err := a.series.WriteOwner(ctx, archive.Object{Number: a.records.Last, Random: a.records.Token}); err != nil {
 		return err
 	}
+	a.copies.record(ctx, a.series)
 	return a.series.AddKey(ctx, a.Keys)
 }
 

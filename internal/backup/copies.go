@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Place tells a data directory from a copy of it. Each field is a hash.
@@ -25,18 +28,9 @@ func (p Place) object() archive.Object {
 	return archive.Object{Number: p.Disk, Random: uint64(p.Files)<<32 | uint64(p.Location)}
 }
 
-// isCopy reports whether a series knows the directory only from other places.
-func (p Place) isCopy(known []archive.Listed) (elsewhere bool) {
-	for _, o := range known {
-		if o.Number != p.Disk {
-			continue
-		}
-		if uint32(o.Random>>32) == p.Files || uint32(o.Random) == p.Location {
-			return false
-		}
-		elsewhere = true
-	}
-	return elsewhere
+// resembles reports whether a recorded place has the same directory, with the same files or at the same location.
+func (p Place) resembles(o archive.Listed) bool {
+	return o.Number == p.Disk && (uint32(o.Random>>32) == p.Files || uint32(o.Random) == p.Location)
 }
 
 var errCopied = fmt.Errorf("this directory has moved, %w", errShared)
@@ -49,44 +43,76 @@ type copyGuard struct {
 	place *Place
 	log   *slog.Logger
 
-	settled archive.SeriesID // has this place, or belongs to the original
-	retryAt time.Time
+	// When this process started, in µs, and the latest attempt that it knew then.
+	started, inherited uint64
+
+	settled   archive.SeriesID // has this place
+	hadPlaces bool             // the series, before the latest call of enter
+	retryAt   time.Time
 }
 
-// isDue reports whether a node should call enter now. Every node does, because any may be the primary in a copy.
-func (g *copyGuard) isDue(id archive.SeriesID, now time.Time) bool {
-	if g.place == nil || g.settled == id || now.Before(g.retryAt) {
+func (g *copyGuard) start(records metadata.Backups, c clock.Clock) {
+	if g.place != nil {
+		g.started, g.inherited = uint64(c.Now().UnixMicro()), records.Last
+	}
+}
+
+// isDue reports whether a node should call record now. Every node does, because any may be the primary in a copy.
+//
+// Only an attempt that the series has accepted since the start shows that this node is in the cluster which owns it. The
+// number alone does not tell, because a node of a copy may still be catching up with the attempts of the original.
+func (g *copyGuard) isDue(records metadata.Backups, now time.Time) bool {
+	if g.place == nil || g.settled == archive.SeriesID(records.Series) || now.Before(g.retryAt) {
+		return false
+	}
+	accepted := slices.Contains(records.Attempts, metadata.BackupAttempt{Number: records.Last, Token: records.Token})
+	if !accepted || records.Last <= g.inherited || records.Started < g.started {
 		return false
 	}
 	g.retryAt = now.Add(retryInterval)
 	return true
 }
 
-// enter records the place in a series, or returns errCopied.
+// enter returns errCopied if a series knows the directory only from other places.
 func (g *copyGuard) enter(ctx context.Context, series *archive.Series) error {
 	if g.place == nil {
 		return nil
 	}
 	known, err := series.List(ctx, archive.Places)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case g.place.isCopy(known):
-		err = fmt.Errorf("series %v knows the data directory from another host or path: %w", series.ID(), errCopied)
-	case !slices.ContainsFunc(known, func(o archive.Listed) bool { return o.Object == g.place.object() }):
-		if err := series.WritePlace(ctx, g.place.object()); err != nil { // A full store must still get its expiry.
-			g.log.Warn("cannot record this node in the store, so a copy of it would not be recognized; galgo store check tests the store", "err", err)
-			return nil
-		}
 	}
-	g.settled, g.retryAt = series.ID(), time.Time{}
-	return err
+	g.hadPlaces = len(known) > 0
+	if slices.ContainsFunc(known, func(o archive.Listed) bool { return o.Number == g.place.Disk }) && !slices.ContainsFunc(known, g.place.resembles) {
+		return fmt.Errorf("series %v knows the data directory from another host or path: %w", series.ID(), errCopied)
+	}
+	return nil
+}
+
+// record adds the place to a series that has accepted an attempt since this process started. It only warns of an error,
+// because the backup is worth more than the place.
+func (g *copyGuard) record(ctx context.Context, series *archive.Series) {
+	if g.place == nil || g.settled == series.ID() {
+		return
+	}
+	known, err := series.List(ctx, archive.Places)
+	if err == nil && !slices.ContainsFunc(known, func(o archive.Listed) bool { return o.Object == g.place.object() }) {
+		err = series.WritePlace(ctx, g.place.object())
+	}
+	if err == nil {
+		g.settled, g.retryAt = series.ID(), time.Time{}
+	} else if ctx.Err() == nil {
+		g.log.Warn("cannot record this node in the store, so a copy of it would not be recognized; galgo store check tests the store", "err", err)
+	}
 }
 
 // closeSeries makes the other writer of a series leave it too. A snapshot of a disk has the inodes of the original, so
 // neither knows which of them may expire the older backups.
-func (g *copyGuard) closeSeries(ctx context.Context, series *archive.Series) {
-	if g.place == nil {
+//
+// Below level 5, or in a series without places, the other writer may run an older release. That would not leave a closed
+// series, but fail every backup.
+func (g *copyGuard) closeSeries(ctx context.Context, series *archive.Series, level schema.Level) {
+	if !g.hadPlaces || level < schema.LevelUniqueOffsets {
 		return
 	}
 	if err := series.WriteOwner(ctx, closingOwner); err != nil {

@@ -84,6 +84,7 @@ func NewScheduler(o Options) *Scheduler {
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) {
+	s.copies.start(s.o.Metadata.View().Backups(), s.o.Clock)
 	for clock.Sleep(ctx, s.o.Clock, pollInterval) {
 		if s.ExpiryFailure() != "" && s.o.Metadata.View().Backups().Last != s.number { // Another node has taken over.
 			s.expiryFailure.Store("")
@@ -98,12 +99,12 @@ func (s *Scheduler) Run(ctx context.Context) {
 	}
 }
 
-// storePlace leaves its errors to the next backup of this node.
+// storePlace leaves it to the backups to report a series that does not open.
 func (s *Scheduler) storePlace(ctx context.Context) {
 	records := s.o.Metadata.View().Backups()
-	if id := archive.SeriesID(records.Series); records.Created && s.copies.isDue(id, s.o.Clock.Now()) {
+	if id := archive.SeriesID(records.Series); records.Created && s.copies.isDue(records, s.o.Clock.Now()) {
 		if series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys); err == nil {
-			_ = s.copies.enter(ctx, series)
+			s.copies.record(ctx, series)
 		}
 	}
 }
@@ -200,7 +201,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
 		if !errors.Is(err, errCopied) {
-			s.copies.closeSeries(ctx, a.series)
+			s.copies.closeSeries(ctx, a.series, s.o.Metadata.View().Level())
 		}
 		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
