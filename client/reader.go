@@ -204,7 +204,8 @@ func (r *Reader) Lag(ctx context.Context) (lags []PartitionLag, err error) {
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
-	for _, t := range r.topics {
+	byTopic := make([][]PartitionLag, len(r.topics))
+	for k, t := range r.topics {
 		partitions := t.all()
 		found, err := t.locate(ctx, anonymous, targetsAt(idsOf(partitions), galgo.FromFirst()))
 		if err != nil {
@@ -218,13 +219,11 @@ func (r *Reader) Lag(ctx context.Context) (lags []PartitionLag, err error) {
 			if l.Incarnation != p.incarnation {
 				next = 0
 			}
-			lags = append(lags, PartitionLag{p.name(), next, l.End, l.End - min(l.End, max(next, l.First))})
-		}
-		if err := t.discountGaps(ctx, lags[len(lags)-len(partitions):]); err != nil {
-			return nil, err
+			byTopic[k] = append(byTopic[k], PartitionLag{p.name(), next, l.End, l.End - min(l.End, max(next, l.First))})
 		}
 	}
-	return lags, nil
+	r.discountAllGaps(ctx, byTopic)
+	return slices.Concat(byTopic...), nil
 }
 
 // Seek moves the reader in some of its partitions, or in all if none is named. In a group the next commit stores the new

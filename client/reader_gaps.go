@@ -2,14 +2,14 @@ package client
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"galgo"
 	positions "galgo/internal/position"
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Offsets have gaps after compaction, and of up to billions after a restore. This file keeps a Reader from counting those.
+// After a loss of messages, as in a restore, offsets have a gap of up to billions. This file keeps a Reader from counting it.
 
 // offsetsOf returns the offset of a position in each of some partitions, whose locations are given.
 func (t *readerTopic) offsetsOf(ctx context.Context, p Position, ids []uint32, found []wire.Location) ([]uint64, error) {
@@ -35,21 +35,26 @@ func (t *readerTopic) offsetsOf(ctx context.Context, p Position, ids []uint32, f
 	return offsets, nil
 }
 
-// largeLag is the lag from which it is worth two more requests to leave out gaps.
-const largeLag = 100_000
+const (
+	// largeLag is the lag from which it is worth two more requests to leave out gaps.
+	largeLag = 100_000
+	// discountTimeout limits those requests, one of which reads records that may be on a slow disk or under repair.
+	discountTimeout = time.Second
+)
 
-// discountGaps lowers large lags to the offsets from the next record on, and to the records that the partition has.
-func (t *readerTopic) discountGaps(ctx context.Context, lags []PartitionLag) error {
-	if !slices.ContainsFunc(lags, func(l PartitionLag) bool { return l.Lag >= largeLag }) {
-		return nil
-	}
+// discountGaps lowers large lags to the records that the partition has, and to the offsets from the next record on. If a
+// request fails, they remain upper bounds.
+func (t *readerTopic) discountGaps(ctx context.Context, lags []PartitionLag) {
+	var large []*PartitionLag
 	var targets []wire.LocateTarget
-	for _, l := range lags {
-		targets = append(targets, wire.LocateTarget{Partition: l.Partition, Strategy: galgo.FromOffset(l.End - l.Lag)})
+	for i, l := range lags {
+		if l.Lag >= largeLag {
+			large = append(large, &lags[i])
+			targets = append(targets, wire.LocateTarget{Partition: l.Partition, Strategy: galgo.FromOffset(l.End - l.Lag)})
+		}
 	}
-	next, err := t.locate(ctx, anonymous, targets)
-	if err != nil {
-		return err
+	if len(large) == 0 {
+		return
 	}
 	retained := map[uint32]positions.Retained{}
 	if topic, err := t.client.Topic(ctx, t.key.stream, t.key.topic); err == nil { // A reader may lack the permission.
@@ -57,9 +62,21 @@ func (t *readerTopic) discountGaps(ctx context.Context, lags []PartitionLag) err
 			retained[p.ID] = positions.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
 		}
 	}
-	for i := range lags {
-		l := &lags[i]
-		l.Lag = min(l.Lag, retained[l.Partition].Between(next[i].Offset, l.End))
+	next, err := t.locate(ctx, anonymous, targets)
+	for i, l := range large {
+		from := l.End - l.Lag
+		if err == nil {
+			from = max(from, next[i].Offset)
+		}
+		l.Lag = retained[l.Partition].Between(from, l.End)
 	}
-	return nil
+}
+
+// discountAllGaps takes the lags of each topic. It comes last in Lag, so that it cannot use up the time of a necessary request.
+func (r *Reader) discountAllGaps(ctx context.Context, lags [][]PartitionLag) {
+	ctx, cancel := context.WithTimeout(ctx, discountTimeout)
+	defer cancel()
+	for i, t := range r.topics {
+		t.discountGaps(ctx, lags[i])
+	}
 }

@@ -1,0 +1,28 @@
+package client
+
+import (
+	"testing"
+	"time"
+
+	"galgo"
+	"galgo/client/clienttest"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+func TestLagKeepsItsUpperBoundIfNoRecordCanBeRead(t *testing.T) {
+	for _, answer := range []clienttest.Answer{clienttest.Silence(), clienttest.Deny(galgo.CodeError)} {
+		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
+			s.Script(wire.CommandLocate, answer)
+			r := &Reader{topics: []*readerTopic{{client: c, key: topicKey{orders, events}}}}
+			lags := []PartitionLag{{End: 5, Lag: 5}, {TopicPartition: TopicPartition{Partition: 1}, End: largeLag, Lag: largeLag}}
+			began := time.Now()
+			r.discountAllGaps(t.Context(), [][]PartitionLag{lags})
+			if took := time.Since(began); took > discountTimeout || lags[0].Lag != 5 || lags[1].Lag != largeLag {
+				t.Errorf("got %+v after %v", lags, took)
+			}
+			if asked, err := wire.DecodeLocateRequest(s.Requests(wire.CommandLocate)[0].Body); err != nil || len(asked.Targets) != 1 || asked.Targets[0].Partition != 1 {
+				t.Errorf("it locates %+v, %v; want only the large lag", asked.Targets, err)
+			}
+		})
+	}
+}
