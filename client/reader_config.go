@@ -89,7 +89,7 @@ type positionKind uint8
 
 const (
 	atBeginning positionKind = iota + 1
-	beforeEnd                // by value records
+	beforeEnd                // by value offsets
 	atTime                   // value is in µs
 	atOffset
 )
@@ -100,7 +100,8 @@ func Beginning() Position { return Position{kind: atBeginning} }
 // End is the place after the newest record, at the time when the reader starts or seeks.
 func End() Position { return Last(0) }
 
-// Last is n records before [End]. An older server counts offsets, which after compaction may hold fewer records.
+// Last is n offsets before [End]. After compaction these may hold fewer than n records. The gap that follows a loss of
+// records, as in a restore, does not count, unless compaction has rewritten it.
 func Last(n uint64) Position { return Position{beforeEnd, n} }
 
 // AtTime is the first record that the server stored at t or later.

@@ -36,8 +36,10 @@ type PollRequest struct {
 	// Kind and Key identify the consumer. PollNext starts after its stored offset.
 	Kind    galgo.ConsumerKind
 	Key     uint32
-	Lenient bool   // see segment.Query
-	Below   uint64 // unless 0, PollLast selects the last messages below this offset
+	Lenient bool // see segment.Query
+	// Unless Below is 0, PollLast selects the last messages below this offset, and PollFromOffset begins earlier by the gaps
+	// between its offset and this one.
+	Below uint64
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
 	// EarlyCommits includes the transactions of NoteCommit. Other replicas may not show those yet, so it is only for
@@ -60,7 +62,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	code := galgo.CodeOK
 	switch req.Strategy.Kind {
 	case galgo.PollFromOffset:
-		q.From = req.Strategy.Value
+		q.From, q.GapsBelow = req.Strategy.Value, req.Below
 	case galgo.PollFromTimestamp:
 		q.From, q.ByTime = req.Strategy.Value, true
 	case galgo.PollFirst:

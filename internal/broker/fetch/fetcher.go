@@ -143,10 +143,10 @@ func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.Po
 	return s, span, code
 }
 
-// CountBack returns the offset of the message that is n before the end, or of the first one if there are fewer.
-func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, n uint64) (offset uint64, span Span, code galgo.Code) {
+// CountBack returns the offset of the first message in the n offsets before end. Gaps after lost messages do not count.
+func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, end, n uint64) (offset uint64, span Span, code galgo.Code) {
 	offset = math.MaxUint64
-	request := backend.PollRequest{Strategy: galgo.FromLast(), Count: uint32(min(n, math.MaxUint32)), Bytes: 1}
+	request := backend.PollRequest{Strategy: galgo.FromOffset(end - min(n, end)), Below: end, Count: 1}
 	span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { offset = m.First })
 	return min(offset, span.End), span, code
 }

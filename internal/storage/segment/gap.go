@@ -23,6 +23,17 @@ func (im Importer) AppendGap(before batch.Batch) {
 	im.sealActive()
 }
 
+// widenByGaps moves the start of a range back until the range has as many offsets outside of gaps as it had in all. It knows a
+// gap by its segment, which has no messages although no rewrite has produced it.
+func (l segmentList) widenByGaps(from, end uint64) uint64 {
+	for i := len(l) - 1; from < end && i >= 0 && l[i].last >= from; i-- {
+		if s := l[i].info(); s.Base < end && s.Edition == 0 && s.Messages() == 0 {
+			from -= min(from, min(s.Last+1, end)-s.Base)
+		}
+	}
+	return from
+}
+
 func (im Importer) sealActive() {
 	if s := im.segments.active(); s != nil {
 		im.Seal(s.base)

@@ -92,11 +92,14 @@ type Query struct {
 	// must consist of whole batches. A block has no hidden message, whatever offsets it covers.
 	Hidden   Ranges
 	Withheld uint64
+	// GapsBelow, unless it is 0, moves the offset From back by the gaps between the two.
+	GapsBelow uint64
 }
 
 // Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
 // such messages.
 func (st *Store) Plan(q Query, p *Plan) {
+	q.From = st.segments.widenByGaps(q.From, q.GapsBelow)
 	q.First = max(q.First, st.low)
 	p.Reset()
 	p.cfg, p.tailSuspect = &st.cfg, &st.suspect
