@@ -7,6 +7,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/batch"
 	"galgo/internal/cluster/recovery"
+	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -52,6 +53,34 @@ func (l *lostMajority) check() {
 	w.logf("the survivors serve")
 }
 
+// checkRefusal holds the command to its claim that every group has a quorum. The metadata that it has used may be older than
+// the model's, so a group must lack its quorum in the view of each survivor too.
+func (l *lostMajority) checkRefusal() {
+	var alive membership.NodeSet
+	views := []*metadata.View{l.w.model.metadata.View()}
+	for _, s := range l.survivors {
+		alive, views = alive.With(s.id), append(views, s.view)
+	}
+	isQuorum := func(members membership.NodeSet) bool {
+		return !members.Empty() && members.Intersect(alive).Len() >= vsr.QuorumsOf(members.Len()).ViewChange
+	}
+	var founders membership.NodeSet
+	for _, n := range l.request.Configured {
+		founders = founders.With(n.ID)
+	}
+	for _, g := range l.w.model.order {
+		if !slices.ContainsFunc(views, func(v *metadata.View) bool {
+			a, assigned := v.Assignment(uint64(g.id))
+			if !assigned { // The partition does not exist, or all groups still have the founders as members.
+				return g.id != vsr.MetadataGroup || isQuorum(founders)
+			}
+			return isQuorum(a.Recorded.Set()) || isQuorum(a.Wanted.Set())
+		}) {
+			l.w.fail("recovery", "the command finds nothing to recover, but group %d has no quorum among %v", g.id, l.survivors)
+		}
+	}
+}
+
 // due returns the op that a group must still have: all that were committed, unless the report has admitted a loss.
 func (l *lostMajority) due(group vsr.GroupID, action recovery.Action) vsr.Op {
 	if action == recovery.Forced {
@@ -79,6 +108,9 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	if g.generationAt(due) > p.PurgeGeneration {
 		w.fail("recovery", "group %d has had purge %d, and the metadata only %d", g.id, g.generationAt(due), p.PurgeGeneration)
 	}
+	if deleted := l.deletedBelow(g, p.PurgeGeneration); first > deleted {
+		w.fail("recovery", "group %d begins at offset %d, but its ops have only deleted the messages below %d", g.id, first, deleted)
+	}
 	sends, _ := g.at(due)
 	for _, s := range sends {
 		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed { // A rewrite removes aborted messages.
@@ -93,6 +125,23 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.LevelUniqueOffsets; planned.Action == recovery.Forced && skips != must {
 		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, planned.End, sent.Base, must)
 	}
+}
+
+// deletedBelow returns the highest first offset that the ops of a group explain.
+func (l *lostMajority) deletedBelow(g *groupModel, generation uint64) (below uint64) {
+	for _, t := range g.truncations {
+		if t.generation == generation && t.op <= l.applied(g.id) {
+			below = max(below, t.below)
+		}
+	}
+	for _, s := range l.survivors {
+		for _, d := range s.deletions {
+			if d.group == g.id && d.op > l.applied(g.id) {
+				below = max(below, d.below)
+			}
+		}
+	}
+	return below
 }
 
 // read returns the payloads up to an offset, by their offsets, and the first offset of the partition.

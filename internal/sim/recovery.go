@@ -95,7 +95,7 @@ func (l *lostMajority) strike() {
 	for i, n := range started {
 		// The command takes no disk that the surviving metadata does not name.
 		if _, named := n.engine.View().NodeWithDisk(n.admission.disk); int64(i) < left && (named || n.admission.memberID == 0) {
-			s := &survivor{node: n, had: map[vsr.GroupID]vsr.Op{}}
+			s := &survivor{node: n, view: n.engine.View(), had: map[vsr.GroupID]vsr.Op{}}
 			for _, status := range w.statuses(n) {
 				if _, stays := n.engine.View().MemberID(uint64(status.Group), n.id); stays || status.Group == vsr.MetadataGroup {
 					s.had[status.Group] = status.CommitMin
@@ -141,7 +141,9 @@ func (l *lostMajority) makePlan() bool {
 		report, err = l.command(nil)
 	}
 	l.w.logf("the plan is %+v, %v", report.Partitions, err)
-	if err != nil && !errors.Is(err, recovery.ErrQuorum) {
+	if errors.Is(err, recovery.ErrQuorum) {
+		l.checkRefusal()
+	} else if err != nil {
 		l.w.fail("recovery", "the command makes no plan: %v", err)
 	}
 	l.report = report

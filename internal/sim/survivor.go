@@ -7,6 +7,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
 )
@@ -15,9 +16,11 @@ import (
 // those rest on the rule that a recovery breaks: that no committed op is lost.
 type survivor struct {
 	*node
-	had     map[vsr.GroupID]vsr.Op // applied when the majority was lost
-	others  []*survivor
-	running *engine.Engine
+	had       map[vsr.GroupID]vsr.Op // applied when the majority was lost
+	view      *metadata.View         // at that time
+	deletions []deletion             // applied since, which the model may not know
+	others    []*survivor
+	running   *engine.Engine
 }
 
 // options returns those for an engine that is opened without being run.
@@ -28,7 +31,26 @@ func (s *survivor) options() engine.Options {
 		Node: s.id, Nodes: p.founders, Disk: s.admission.disk, MemberID: s.admission.memberID, Peers: s.peers,
 		Clock: s.node, Clocks: s.clocks, Random: s.rngs[nodeEngine].Uint64,
 		Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SegmentSize: p.segments, Producers: p.work.producers, Ranges: p.work.transactions.ranges,
-		Fail: func(error) {}, Note: func(string, ...any) {},
+		Fail: func(error) {}, Note: func(string, ...any) {}, Observe: s.observe,
+	}
+}
+
+// deletion is an op that drops the messages below an offset.
+type deletion struct {
+	group vsr.GroupID
+	op    vsr.Op
+	below uint64
+}
+
+func (s *survivor) observe(p *vsr.Prepare) {
+	switch {
+	case p.Group == vsr.MetadataGroup:
+	case p.Operation == partition.OpTruncate:
+		upTo, _ := partition.DecodeTruncate(p.Body) // The replica stops at a wrong body.
+		s.deletions = append(s.deletions, deletion{p.Group, p.Op, upTo + 1})
+	case p.Operation == partition.OpDeleteRecords:
+		below, _ := partition.DecodeDeleteRecords(p.Body)
+		s.deletions = append(s.deletions, deletion{p.Group, p.Op, below})
 	}
 }
 
