@@ -1,3 +1,0 @@
-// Package integration tests package iggyapi through whole nodes. Beside that package's own tests, these would make Go
-// compile the node once more.
-package integration
