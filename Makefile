@@ -15,7 +15,7 @@ TEST_PACKAGES ?= optional
 PGO ?= cmd/galgo/release.pgo
 PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 # Arguments of go test. Packages start in this order, so the slowest come first.
-TESTS ?= ./test ./internal/sim ./...
+TESTS ?= ./test ./internal/sim $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... || echo ./...)
 TEST_SEED ?= 1
 # The same KEY chooses the same sample of mutations and clients.
 sample-clients sample-mutations: export KEY ?= $(or $(call git,rev-parse HEAD),none)
@@ -33,6 +33,8 @@ LESS_GC = GOGC=400
 # Many tests mostly wait, so more packages run at a time than there are CPUs. `make vet` covers what go test would vet.
 # Cached results are not used, because the go command does not see the sources of the servers that tests build.
 GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -vet=off -count 1 -timeout 30m
+# Go links a test again for each run, unless its binary is kept. For that the packages need distinct names, which a pattern may lack.
+keeping_binaries = $(if $(findstring ...,$(1))$(findstring cmd/,$(1)),,-o bin/tests/) $(1)
 SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' --
 
 # Prints nothing in a copy without history, even if the copy is inside another repository.
@@ -104,11 +106,11 @@ test-packages: packages ## install and run the packages in containers (needs roo
 
 .PHONY: test
 test: ## tests of every feature, without the long ones; TESTS=./internal/vsr selects some
-	@$(SUMMARIZE) $(GO_TEST) -short $(TESTS)
+	@$(SUMMARIZE) $(GO_TEST) -short $(call keeping_binaries,$(TESTS))
 
 .PHONY: test-all
 test-all: ## all tests; TEST_SEED (1) chooses what is random
-	@$(SUMMARIZE) $(GO_TEST) -short=false $(TESTS)
+	@$(SUMMARIZE) $(GO_TEST) -short=false $(call keeping_binaries,$(TESTS))
 
 .PHONY: test-bench
 test-bench: ## tests of the module bench
