@@ -33,6 +33,8 @@ func (t *TLS) client(n Node) *tls.Config {
 	host, _, _ := net.SplitHostPort(n.Address)
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{protocolName}, ServerName: host, DynamicRecordSizingDisabled: true,
+		// By default Go also makes a P-384 key for each dial, which is slow, and which no node chooses.
+		CurvePreferences:   []tls.CurveID{tls.X25519MLKEM768, tls.CurveP384, tls.X25519, tls.CurveP256},
 		InsecureSkipVerify: true, // VerifyConnection checks the certificate, for either name
 		VerifyConnection: func(s tls.ConnectionState) error {
 			if s.NegotiatedProtocol != protocolName {
