@@ -81,12 +81,12 @@ func (f fleet) startWithFixedMembers() {
 }
 
 // dial connects a client to one node first. The client knows the others too.
-func (f fleet) dial(first int) *client.Client {
+func (f fleet) dial(first int, opts ...client.Option) *client.Client {
 	var others []string
 	for i := range len(f) - 1 {
 		others = append(others, f[(first+1+i)%len(f)].address)
 	}
-	return f[first].dial(client.WithAddresses(others...), client.WithRetryBudget(5*time.Minute))
+	return f[first].dial(append(opts, client.WithAddresses(others...), client.WithRetryBudget(5*time.Minute))...)
 }
 
 // producers starts a producer at each of three nodes.

@@ -13,9 +13,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // TestDataOfEarlierReleases opens data directories that released versions of galgo have written. The
@@ -65,6 +67,9 @@ func TestDataOfEarlierReleases(t *testing.T) {
 		{"data-3/quiet", []string{"."}, map[string][]string{"synced/0": {"one", "two", "three"}}, twoSegments, nil},
 	} {
 		t.Run(test.archive, func(t *testing.T) {
+			if test.archive != "data-1/killed" && test.archive != "data-3/quiet" {
+				testenv.Long(t)
+			}
 			f := fleet{newServer(t, "GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy")}
 			if len(test.nodes) > 1 {
 				f = newFleet(t, len(test.nodes))
@@ -75,7 +80,8 @@ func TestDataOfEarlierReleases(t *testing.T) {
 				s.env = append(append(s.env, "GALGO_SYSTEM_SHARDS=2", "GALGO_WAL_FILE_SIZE=1 MiB"), test.env...)
 			}
 			f.start()
-			c := f.dial(0)
+			patient := client.WithConnectTimeout(time.Minute) // The stored passwords have the real cost.
+			c := f.dial(0, patient)
 			sameMessages(t, c, test.messages)
 			if test.check != nil {
 				test.check(t, f[0])
@@ -90,7 +96,7 @@ func TestDataOfEarlierReleases(t *testing.T) {
 				s.kill()
 			}
 			f.start()
-			sameMessages(t, f.dial(0), test.messages)
+			sameMessages(t, f.dial(0, patient), test.messages)
 			f.killAndVerify(t)
 		})
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"galgo/internal/testenv"
 )
 
 // iggyDefaults returns each key of Apache Iggy's server 0.10 with its default, as lines of TOML.
@@ -99,6 +101,7 @@ func TestFormerDefaultsCauseNoWarning(t *testing.T) {
 }
 
 func TestVariableNames(t *testing.T) {
+	testenv.Long(t)
 	names := VariableNames()
 	for line := range strings.Lines(iggyDefaults(t)) {
 		if name, _, _ := strings.Cut(line, " = "); !slices.Contains(names, referencePrefix+envSuffix(name)) {

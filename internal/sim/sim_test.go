@@ -51,7 +51,7 @@ var aims = []aim{
 const aimedRunsMax = 200
 
 // firstSeeds has the seeds that last reached a counter, as go test -v shows them. They only save time.
-var firstSeeds = map[string]uint64{"FailoverKills": 102, "MoveScenarios/disk lost": 107, "MoveScenarios/returned": 102}
+var firstSeeds = map[string]uint64{"Ambushes/overwrite": 113, "FailoverKills": 102, "MoveScenarios/disk lost": 113, "MoveScenarios/returned": 102}
 
 // aimedAt yields the runs for a counter.
 func aimedAt(counter string) iter.Seq[Options] {
