@@ -101,7 +101,7 @@ func Beginning() Position { return Position{kind: atBeginning} }
 func End() Position { return Last(0) }
 
 // Last is n offsets before [End]. After compaction these may hold fewer than n records. The gap that follows a loss of
-// records, as in a restore, does not count, unless compaction has rewritten it.
+// records, as in a restore, does not count, unless compaction or a further restore has rewritten it.
 func Last(n uint64) Position { return Position{beforeEnd, n} }
 
 // AtTime is the first record that the server stored at t or later.

@@ -33,7 +33,7 @@ func consumeCommand() *command {
 of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
 
-A place is start, end, an offset such as 17, a number of messages before the end
+A place is start, end, an offset such as 17, a number of offsets before the end
 such as -10, or a time such as "1h ago" or "2026-01-31 12:00". It applies to
 each partition.
 
@@ -131,7 +131,7 @@ func parsePlace(flag, text string) (client.Position, error) {
 	}
 	µs, err := parseWhen(flag, strings.TrimPrefix(before, "time:"), time.Now())
 	if err != nil {
-		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of messages before the end such as -10.")
+		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of offsets before the end such as -10.")
 	}
 	return client.AtTime(time.UnixMicro(int64(min(µs, 1<<63-1)))), nil
 }

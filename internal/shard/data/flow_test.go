@@ -115,12 +115,12 @@ func TestWhatOvertakesAHeldSend(t *testing.T) {
 		"a commit behind that forgetting": {[]queuedRequest{send, {kind: lateRequest}, commit}, true},
 		"compaction":                      {[]queuedRequest{send, {kind: bulkRequest}}, false},
 	} {
+		g.queue = nil
 		for _, r := range c.queue {
 			d.groups.push(g, r)
 		}
 		if got := g.selectNext(); got != c.want {
 			t.Errorf("%s goes first: %v", name, got)
 		}
-		g.queue = nil
 	}
 }
