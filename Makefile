@@ -15,7 +15,13 @@ TEST_PACKAGES ?= optional
 PGO ?= cmd/galgo/release.pgo
 PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
 # Arguments of go test. Packages start in this order, so the slowest come first.
-TESTS ?= ./test ./internal/sim $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... || echo ./...)
+TESTS ?= ./test ./internal/sim $(filter-out $(LEFT_OUT),$(TESTED))
+TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... || echo ./...)
+# Half of a first make test is compiling, so it leaves out the tools of developers, and large packages with few tests of
+# their own, whose features it tests through whole nodes.
+LONG_PACKAGES = $(addprefix $(MODULE)/,test/clients test/gate test/packages test/runner \
+	$(addprefix internal/,tidy sim/mutate vsr/vsrtest broker/groups cluster/resize protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi shard/meta))
+test: LEFT_OUT = $(if $(filter file,$(origin TESTS)),$(LONG_PACKAGES))
 TEST_SEED ?= 1
 # The same KEY chooses the same sample of mutations and clients.
 sample-clients sample-mutations: export KEY ?= $(or $(call git,rev-parse HEAD),none)
@@ -35,7 +41,7 @@ LESS_GC = GOGC=400
 GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -vet=off -count 1 -timeout 30m
 # Go links a test again for each run, unless its binary is kept. For that the packages need distinct names, which a pattern may lack.
 keeping_binaries = $(if $(findstring ...,$(1))$(findstring cmd/,$(1)),,-o bin/tests/) $(1)
-SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' --
+SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' -left-out '$(LEFT_OUT)' --
 
 # Prints nothing in a copy without history, even if the copy is inside another repository.
 git = $(if $(wildcard .git),$(shell TZ=UTC git -c log.showSignature=false $(1) 2>/dev/null))
@@ -66,7 +72,9 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # These print a value for scripts.
-.PHONY: toolchain earlier
+.PHONY: toolchain earlier long-packages
+long-packages:
+	@echo $(LONG_PACKAGES)
 toolchain:
 	@echo $(TOOLCHAIN)
 earlier:

@@ -46,7 +46,7 @@ check_lint() { make vet staticcheck api console-lint console-types; }
 # These tests start Kubernetes' API server, or pods.
 chart_tests='^Test(Chart|Pods)'
 
-# The README's command, and then in full the tests that it has skipped or shortened.
+# The README's command, and then in full the tests that it has left out, skipped or shortened.
 check_tests() {
 	if $all; then
 		run_go_tests -skip "$chart_tests" ./test ./internal/sim ./...
@@ -54,7 +54,9 @@ check_tests() {
 	fi
 	# With -short, rapid runs a fifth of its 100 checks and half of its 30 steps, and does not say so.
 	RAPID_CHECKS=500 RAPID_STEPS=60 TEST_SHORTENED=$work/shortened make test
-	local shortened
+	local shortened left_out
+	left_out=$(make -s long-packages)
+	make test-all TESTS="$left_out"
 	mapfile -t shortened <"$work/shortened"
 	run_go_tests -skip "$chart_tests" ./test ./internal/sim "${shortened[@]}"
 }

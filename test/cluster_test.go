@@ -322,6 +322,7 @@ func TestAccountsHoldAtOnceAtAnyNode(t *testing.T) {
 
 // The message count of a topic includes all messages that were sent through the same node.
 func TestCountsHaveWhatWasSent(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3)
 	f.start()

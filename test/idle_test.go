@@ -14,6 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // partitionsPerTopic is the most partitions that one request creates.
@@ -82,6 +83,7 @@ func (f fleet) awaitQuiescence(t *testing.T, partitions int) {
 // Idle partitions cause no traffic between nodes, whatever their numbers of shards. They still get new primaries when
 // a node falls silent, and are idle again without that node.
 func TestIdlePartitionsSendNoHeartbeats(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const partitions = 1000
 	// A third of this timeout counts as a pause, which wakes every partition. At the default, a busy machine has one

@@ -10,11 +10,13 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/testenv"
 )
 
 // A node is paused while the others elect a new primary and continue. It leads some of the groups and follows in
 // the others. When it resumes, its sockets hold new read requests and stale messages of its peers.
 func TestNoStaleReadAfterAPause(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	const partitions = 3
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s")

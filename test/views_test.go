@@ -156,6 +156,7 @@ func (h *processOutput) says(words string) bool {
 // A node that cannot write its superblock has no vote. With the third node down, no new view gets a
 // primary until the superblock can be written.
 func TestNoVoteWithoutADurableSuperblock(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=2s", "GALGO_CLUSTER_VIEW_CHANGE_STATUS_TIMEOUT=2s")
 	said := make([]processOutput, len(f))

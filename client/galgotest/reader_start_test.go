@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // visit runs a member that reads nothing, and returns its lag.
@@ -29,6 +30,7 @@ func (s *shop) wantVisitToLag(cfg client.ReaderConfig, want uint64) {
 }
 
 func TestStartOfAGroupIsDecidedOnce(t *testing.T) {
+	testenv.Long(t)
 	withEachServer(t, 2, func(s *shop) {
 		s.write(0, "old", "old", "old")
 		if len(s.options) == 0 { // An older server does not tell whether an existing group has had a member.

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/cli/input"
 	"galgo/internal/messageline"
+	"galgo/internal/testenv"
 )
 
 func readExport(text string) (all []fingerprint, err error) {
@@ -23,6 +24,7 @@ func readExport(text string) (all []fingerprint, err error) {
 }
 
 func TestTruncatedExportIsDetected(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	whole := strings.TrimSpace(readFile(t, "testdata/export-1.ndjson"))
 	for n := range len(whole) {

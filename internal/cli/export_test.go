@@ -13,6 +13,7 @@ import (
 	"galgo/client"
 	"galgo/client/galgotest"
 	"galgo/internal/codec"
+	"galgo/internal/testenv"
 )
 
 // copying is a server with the topics s/from and s/to of two partitions each.
@@ -164,6 +165,7 @@ func cuts(text string) (all []string) {
 }
 
 func TestExportResumesAnywhere(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()

@@ -12,9 +12,11 @@ import (
 
 	"galgo/internal/node"
 	"galgo/internal/storage/disk"
+	"galgo/internal/testenv"
 )
 
 func TestImportResumesAnywhere(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	x := newCopying(t)
 	whole := x.small()

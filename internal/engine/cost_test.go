@@ -12,6 +12,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 // withTopic is a node with stream s and topic t of one partition.
@@ -26,6 +27,7 @@ func withTopic(t testing.TB, d disk.Disk) (*world, uint64) {
 // A send from the broker to its answer, and a poll up to its plan, take as many allocations for a
 // thousand messages as for one.
 func TestAllocationsDoNotGrowWithMessages(t *testing.T) {
+	testenv.Long(t)
 	measure := func(messages int) (send, poll float64) {
 		// Real files, as a disk in memory allocates for each sector.
 		d, err := disk.OpenOS(t.TempDir())

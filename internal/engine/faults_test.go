@@ -171,6 +171,7 @@ func kindOf(name string) string {
 //
 // It fails unless after a start a group continues from the last op that was replayed.
 func TestReportedFaultsAreSurvived(t *testing.T) {
+	testenv.Long(t)
 	want := expected(t, healthy)
 	for name, class := range map[string]memdisk.Class{
 		"failed call": memdisk.Fail, "no space": memdisk.NoSpace, "short write": memdisk.ShortWrite, "failed sync": memdisk.SyncFailure,

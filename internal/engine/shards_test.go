@@ -14,6 +14,7 @@ import (
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/storage/wal"
+	"galgo/internal/testenv"
 )
 
 func withShards(n int) config.Config {
@@ -66,6 +67,7 @@ func TestTheNumberOfShardsChangesAtAStart(t *testing.T) {
 
 // After a crash, the next start may ask for the old number, the new one, another one or none.
 func TestCrashAtEachDiskCallOfAChangeOfShards(t *testing.T) {
+	testenv.Long(t)
 	first, want := killedDisk(t)
 	shows(t, first, 2, want, 0)
 	for k := 1; ; k++ {

@@ -211,6 +211,7 @@ func TestVerifyAfterPowerLossAnywhere(t *testing.T) {
 // Every flipped bit in data that is needed is reported with the name of its file, and so is every
 // needed file that is missing.
 func TestVerifyNoticesDamage(t *testing.T) {
+	testenv.Long(t)
 	c, g := verifiable(t)
 	c.checkpoints()
 	c.send(g, "above the checkpoint")

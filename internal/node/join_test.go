@@ -19,6 +19,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -273,6 +274,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 
 // A learner that restarted with a disputed state did not know the members of epoch 0, so nobody could confirm it.
 func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	for i := range d.cfg {
@@ -296,6 +298,7 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 // The record of an epoch waited five minutes for a new member, also after its node was removed, and began again at each
 // restart of the primary. Meanwhile the group had no spare copy.
 func TestNewMemberDiesAsItEnters(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, strangers(t, 3))
 	for i := range d.cfg {

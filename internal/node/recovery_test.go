@@ -265,6 +265,7 @@ func TestRecoveryOfFounders(t *testing.T) {
 
 // The metadata keeps its only voter, and the partitions of the other node have no copy.
 func TestPartitionWithoutACopy(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
@@ -308,6 +309,7 @@ func TestPartitionWithoutACopy(t *testing.T) {
 
 // The survivor has only learners: of the metadata, and of a partition whose reassignment waits for a third node.
 func TestRecoveryFromLearners(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
@@ -556,6 +558,7 @@ func (d *disaster) wantDirect(disks map[int]*memdisk.Disk, r recovery.Request, c
 }
 
 func TestInterruptedRecovery(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := twoOfFive(t)
 	yes, cancel := recovery.Request{Lost: threeLost, Yes: true}, recovery.Request{Cancel: true, Yes: true}
@@ -625,6 +628,7 @@ func TestInterruptedRecovery(t *testing.T) {
 
 // Three of seven nodes survive. n1 has the best copies, and is the only one that commits the first plan.
 func TestRecoveryWithSeveralPlans(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, members(t, 7)).withFixedMembers()
 	d.start(0, 1, 2, 3, 4, 5, 6)

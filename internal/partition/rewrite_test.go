@@ -14,6 +14,7 @@ import (
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/testenv"
 )
 
 // rewriteRig has three sealed segments of equal size with the offsets 0 to 11, and an active one. Each batch has two messages.
@@ -163,6 +164,7 @@ func (r *rig) rewriteWithCheckpoint(at int) error {
 // The power fails at each call of the disk. A start then has the state, the messages and the files of a replica that
 // never failed.
 func TestRewriteSurvivesACrashAtEachStep(t *testing.T) {
+	testenv.Long(t)
 	defer func() { testVault = nil }()
 	for at := range 7 {
 		if testVault = nil; at%2 == 1 {

@@ -211,6 +211,7 @@ func TestShuffledMembers(t *testing.T) {
 
 // TestSpreadPartitions plays clusters whose nodes lack partitions, without faults and with backups. Few seeds draw those.
 func TestSpreadPartitions(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	for seed, f := range []string{"none", "none", "backup", "restore"}[:testenv.Rounds(t, 4)] {
 		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})

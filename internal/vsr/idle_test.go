@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"testing"
+
+	"galgo/internal/testenv"
 )
 
 // An idle group has work at each heartbeat, and at hardly any other tick.
@@ -96,6 +98,7 @@ func TestBackupThatHasNotAppliedStaysAwake(t *testing.T) {
 
 // Pass of several ticks does the same as that many calls of Tick, in every state of a core.
 func TestTicksPassedAtOnce(t *testing.T) {
+	testenv.Long(t)
 	dozed := 0
 	for seed := range uint64(50) {
 		rng := rand.New(rand.NewPCG(seed, 1))

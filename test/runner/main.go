@@ -1,7 +1,7 @@
 // Command runner runs go test, and ends with what passed, what failed and what was skipped, which go test does not show.
 // With a list of allowed skips it fails on any other. `make test` uses it.
 //
-//	runner [-skips FILE] [-shortened FILE] -- go test -json ARGUMENTS
+//	runner [-skips FILE] [-shortened FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS
 package main
 
 import (
@@ -18,16 +18,17 @@ import (
 func main() {
 	skips := flag.String("skips", "", "fail on a skip that matches none of the regular expressions in this file, one on each line")
 	shortened := flag.String("shortened", "", "write to this file the arguments of go test that select the tests which -short has skipped or shortened")
+	leftOut := flag.String("left-out", "", "list these packages, which the command leaves out, as skipped")
 	flag.Parse()
-	if err := run(os.Stdout, *skips, *shortened, flag.Args()); err != nil {
+	if err := run(os.Stdout, *skips, *shortened, strings.Fields(*leftOut), flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "runner:", err)
 		os.Exit(1)
 	}
 }
 
-func run(out io.Writer, skipsFile, shortenedFile string, command []string) error {
+func run(out io.Writer, skipsFile, shortenedFile string, leftOut, command []string) error {
 	if len(command) == 0 {
-		return errors.New("usage: runner [-skips FILE] [-shortened FILE] -- go test -json ARGUMENTS")
+		return errors.New("usage: runner [-skips FILE] [-shortened FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS")
 	}
 	allowed, err := readAllowedSkips(skipsFile)
 	if err != nil {
@@ -43,6 +44,10 @@ func run(out io.Writer, skipsFile, shortenedFile string, command []string) error
 		return err
 	}
 	r := newReport(out, allowed)
+	for _, pkg := range leftOut {
+		const reason = "long; make test-all runs it"
+		r.skipped[reason] = append(r.skipped[reason], testID{Package: pkg, Test: "the whole package"})
+	}
 	err = errors.Join(r.read(events), tests.Wait())
 	if verdict := r.summarize(); verdict != nil {
 		return verdict

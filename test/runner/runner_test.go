@@ -32,11 +32,12 @@ func TestVerdictsOfRealRuns(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		args, skips, leak string
-		passes            bool
-		want              []string
+		args, skips, leak, leftOut string
+		passes                     bool
+		want                       []string
 	}{
 		{args: "-run Passes|Skips", passes: true, want: []string{"Skipped (no helm):\n  sample: TestSkips (in part)", "2 passed, 0 failed, 1 skipped"}},
+		{args: "-run Passes", leftOut: "big", passes: true, want: []string{"big: the whole package", "1 passed, 0 failed, 1 skipped"}},
 		{args: "-run Skips", skips: "helm", passes: true},
 		{args: "-run Skips", skips: "etcd", want: []string{"TestSkips/part was skipped: no helm", "1 passed, 1 failed, 0 skipped"}},
 		{args: "-run Passes", skips: "invalid"},
@@ -49,7 +50,7 @@ func TestVerdictsOfRealRuns(t *testing.T) {
 	} {
 		t.Setenv("LEAK", c.leak)
 		var out strings.Builder
-		err := run(&out, c.skips, "shortened", strings.Fields("go test -json -vet=off -count=1 "+c.args))
+		err := run(&out, c.skips, "shortened", strings.Fields(c.leftOut), strings.Fields("go test -json -vet=off -count=1 "+c.args))
 		ok := (err == nil) == c.passes && !strings.Contains(out.String(), "chatter")
 		for _, text := range c.want {
 			ok = ok && strings.Contains(out.String(), text)

@@ -125,6 +125,7 @@ func (c *idleCluster) awake(replica int) (n int) {
 
 // The primary of a new group writes its view before anything else. That write once woke the group, which woke its backups.
 func TestNewGroupsWakeInTurn(t *testing.T) {
+	testenv.Long(t)
 	c := createdCluster(t, 4*resumedMax)
 	for range 2 * idleElection {
 		if c.run(1); c.awake(0) > 2*resumedMax {
@@ -159,6 +160,7 @@ func TestMessagesWakeABoundedNumberOfGroups(t *testing.T) {
 // The groups of a failed node wake over several ticks, but one with a request goes first. They quiesce again without
 // that node.
 func TestQuiescedGroupsFailOver(t *testing.T) {
+	testenv.Long(t)
 	const led = 2*resumedMax + 10
 	c := newIdleCluster(t, 3*led)
 	c.stopped[0] = true

@@ -6,11 +6,13 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/space"
+	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
 // A start must not need the memory of all batches since the checkpoint, or a node in a small container might never start again.
 func TestStartWritesSegmentsWhileItReplays(t *testing.T) {
+	testenv.Long(t)
 	const size, batches, tails = 1 << 20, 24, 2 << 20
 	for name, c := range map[string]struct {
 		groups, directFrom int
