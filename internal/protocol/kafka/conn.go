@@ -47,6 +47,7 @@ type connection struct {
 
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
+	search       coordinatorSearch
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions

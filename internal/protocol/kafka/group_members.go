@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,6 +40,9 @@ func groupAPIs() []api {
 
 func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 	n, err, why := r.coordinator(q.CoordinatorType)
+	if err == nil && r.link.librdkafka && q.CoordinatorKey != "" && r.link.search.isLost(toldCoordinator{q.CoordinatorKey, n.host, n.id, n.port}, time.Now()) {
+		err, why = kerr.CoordinatorNotAvailable, "this client may be using a former address of its coordinator; ask again"
+	}
 	a := &kmsg.FindCoordinatorResponse{NodeID: n.id, Host: n.host, Port: n.port}
 	if err != nil {
 		a = &kmsg.FindCoordinatorResponse{ErrorCode: err.Code, ErrorMessage: &why, NodeID: -1, Port: -1}

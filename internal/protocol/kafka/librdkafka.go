@@ -52,3 +52,39 @@ func (c *connection) forgetOffsets() {
 		c.offsetsDue.Stop()
 	}
 }
+
+const (
+	// lostAfter is how long librdkafka may keep asking for a coordinator that it has been told. It normally stops once it is connected.
+	lostAfter = 10 * time.Second
+	// searchPause ends a search. The client asks every few seconds, but over any of its connections.
+	searchPause = time.Minute
+)
+
+// toldCoordinator is a request for a coordinator with its response.
+type toldCoordinator struct {
+	key, host string
+	id, port  int32
+}
+
+// coordinatorSearch recognizes a librdkafka client that keeps using the former address of its coordinator.
+//
+// librdkafka takes the address only when the coordinator's id changes. If the same node gets another address, the client asks
+// for ever and ignores the response. COORDINATOR_NOT_AVAILABLE makes it forget the id.
+type coordinatorSearch struct {
+	told        toldCoordinator
+	first, last time.Time
+	refused     bool
+}
+
+// isLost records a response, and reports whether to refuse the request instead. It does so once for each search, because the
+// refusal also interrupts a client that is merely slow to connect.
+func (s *coordinatorSearch) isLost(told toldCoordinator, now time.Time) bool {
+	if told != s.told || now.Sub(s.last) >= searchPause {
+		*s = coordinatorSearch{told: told, first: now}
+	}
+	if s.last = now; s.refused || now.Sub(s.first) < lostAfter {
+		return false
+	}
+	s.refused = true
+	return true
+}
