@@ -20,7 +20,7 @@ TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{
 # Half of a first make test is compiling, so it leaves out the tools of developers, and large packages with few tests of
 # their own, whose features it tests through whole nodes.
 LONG_PACKAGES = $(addprefix $(MODULE)/,test/clients test/gate test/packages test/runner \
-	$(addprefix internal/,tidy sim/mutate vsr/vsrtest broker/groups cluster/resize protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi shard/meta))
+	$(addprefix internal/,tidy sim/mutate broker/groups protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi shard/meta))
 test: LEFT_OUT = $(if $(filter file,$(origin TESTS)),$(LONG_PACKAGES))
 TEST_SEED ?= 1
 # The same KEY chooses the same sample of mutations and clients.

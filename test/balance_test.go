@@ -105,7 +105,6 @@ func TestSurvivorsSharePrimaries(t *testing.T) {
 }
 
 func TestNodeThatIsBackGetsItsShare(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	b := newBalanced(t, 3, 300, "GALGO_CLUSTER_REBALANCE_SETTLED=1s")
 	b.fleet[0].kill()

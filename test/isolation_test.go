@@ -100,7 +100,6 @@ func TestClientsLeaveANodeThatIsCutOff(t *testing.T) {
 // Two nodes cannot reach each other, and one of them leads the metadata. Both reach the third, so the clients of all
 // three must go on.
 func TestOneLinkIsCut(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	c := newCuttable(t, 3)
 	c.start()

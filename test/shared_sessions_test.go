@@ -47,7 +47,6 @@ func (f fleet) killAndStart() {
 func textMessage(text string) galgo.Message { return galgo.Message{Payload: []byte(text)} }
 
 func TestRepeatedWritesGetTheirFirstResult(t *testing.T) {
-	testenv.Long(t)
 	oneAndThree(t, 1, func(t *testing.T, f fleet) {
 		c := loginShared(f[0])
 		route, consumer := c.route(), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}

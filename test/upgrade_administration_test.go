@@ -10,12 +10,10 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
 )
 
 // Node 0 holds the level back. It runs the earlier release, if there is one.
 func TestAdministrationInAMixedCluster(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	r, ctx, app := newRelease(t, 3), t.Context(), galgo.NamedID("app")
 	old, env := r.fleet[0], r.fleet[0].env

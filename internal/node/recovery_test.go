@@ -265,7 +265,6 @@ func TestRecoveryOfFounders(t *testing.T) {
 
 // The metadata keeps its only voter, and the partitions of the other node have no copy.
 func TestPartitionWithoutACopy(t *testing.T) {
-	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)

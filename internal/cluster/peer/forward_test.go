@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"galgo/internal/membership"
-	"galgo/internal/testenv"
 	"galgo/internal/vsr"
 )
 
@@ -55,7 +54,6 @@ func (h *leading) HandleCall(_ membership.NodeID, _ uint8, request []byte, respo
 // frame from the asker. There is no deadlock, since requests beyond the bound do not stop a
 // connection from being read.
 func TestForwardingBothWaysDoesNotStopFrames(t *testing.T) {
-	testenv.Long(t)
 	la, lb := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
 	var hs [2]*leading
 	for i, l := range []net.Listener{la, lb} {

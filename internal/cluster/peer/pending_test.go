@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"galgo/internal/membership"
-	"galgo/internal/testenv"
 )
 
 // fakeAddr is an address in a network that exists in the test only.
@@ -82,7 +81,6 @@ func (d *fakeListener) connect(ctx context.Context, from fakeAddr) (net.Conn, er
 //   - those from one source are bounded, and an IPv6 network is one source
 //   - sources where nodes were seen have slots of their own
 func TestIdleConnectionsDoNotKeepNodesOut(t *testing.T) {
-	testenv.Long(t)
 	for _, c := range []struct {
 		name      string
 		addresses [2]string            // of the membership
