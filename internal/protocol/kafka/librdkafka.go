@@ -53,12 +53,9 @@ func (c *connection) forgetOffsets() {
 	}
 }
 
-const (
-	// lostAfter is how long librdkafka may keep asking for a coordinator that it has been told. It normally stops once it is connected.
-	lostAfter = 10 * time.Second
-	// searchPause ends a search. The client asks every few seconds, but over any of its connections.
-	searchPause = time.Minute
-)
+// lostAfter is how long librdkafka may keep asking for a coordinator that it has been told. It asks about once a second until it
+// is connected, so a pause of this length ends a search.
+const lostAfter = 10 * time.Second
 
 // toldCoordinator is a request for a coordinator with its response.
 type toldCoordinator struct {
@@ -79,7 +76,7 @@ type coordinatorSearch struct {
 // isLost records a response, and reports whether to refuse the request instead. It does so once for each search, because the
 // refusal also interrupts a client that is merely slow to connect.
 func (s *coordinatorSearch) isLost(told toldCoordinator, now time.Time) bool {
-	if told != s.told || now.Sub(s.last) >= searchPause {
+	if told != s.told || now.Sub(s.last) >= lostAfter {
 		*s = coordinatorSearch{told: told, first: now}
 	}
 	if s.last = now; s.refused || now.Sub(s.first) < lostAfter {

@@ -12,9 +12,9 @@ func TestOnlyALastingSearchForACoordinatorIsRefused(t *testing.T) {
 		movesAt       int64
 	}{
 		"a client that connects":        {seconds: []int64{1, 2, 3}},
-		"the regular query":             {seconds: []int64{1, 601, 1201}},
-		"a client at an old address":    {seconds: []int64{1, 4, 11, 12, 30, 50}, want: []int64{11}},
-		"a coordinator that moves anew": {seconds: []int64{1, 11, 20, 25, 30}, movesAt: 20, want: []int64{11, 30}},
+		"the regular query":             {seconds: []int64{1, 31, 61}},
+		"a client at an old address":    {seconds: []int64{1, 4, 11, 12, 20, 28}, want: []int64{11}},
+		"a coordinator that moves anew": {seconds: []int64{1, 6, 11, 20, 25, 30}, movesAt: 20, want: []int64{11, 30}},
 	} {
 		var s coordinatorSearch
 		var refused []int64
