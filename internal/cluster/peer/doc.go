@@ -11,7 +11,7 @@
 // The handshake negotiates the protocol version and checks that both nodes have the same cluster ID
 // and membership. With a shared secret, each node proves that it knows the secret, and the
 // connection continues under TLS, to whose session the proofs are bound. The nodes also exchange boot
-// numbers and marks, by which package formation recognizes a replica that runs twice, and a data
+// numbers and generations, by which package formation recognizes a replica that runs twice, and a data
 // directory that was restored from an old copy.
 //
 // Once the metadata stores the nodes, a [Table] of their disks takes the place of the configured membership, and peers
