@@ -185,7 +185,7 @@ func timing(t *config.ClusterTiming) vsr.Timing {
 	return vsr.Timing{
 		HeartbeatTicks: ticks(t.CommitBroadcast), RetransmitTicks: ticks(t.PrepareRetransmit), ElectionTicks: ticks(t.HeartbeatTimeout),
 		ViewChangeTicks: ticks(t.ViewChangeStatus), RepeatTicks: ticks(t.ViewChangeRetransmit), ProbeTicks: ticks(t.Probe),
-		ProbeAttempts: t.ProbeAttempts, RepairTicks: ticks(t.Repair), CommitTicks: 1,
+		ProbeAttempts: t.ProbeAttempts, RepairTicks: ticks(t.Repair), CommitTicks: 1, ContactTicks: 1,
 	}
 }
 

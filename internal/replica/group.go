@@ -202,6 +202,7 @@ func (g *Group[R]) Lagging() bool {
 // took part. But a member id other than 0 must precede the ops, so that a start can tell them from
 // those of a former replica (G7).
 func (g *Group[R]) Begin() {
+	g.rawCore.SeekContact()
 	if g.self.ID == 0 && (g.Alone() || g.Core().Primary() != g.members.self) {
 		g.beginning = false
 		return

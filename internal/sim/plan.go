@@ -196,6 +196,7 @@ func draw(o Options) (plan, error) {
 	p.config.Partition.WriteOnceFrom = pick[config.ByteSize](settings, 1, 1, 600, 4<<10, 256<<10)
 	p.segments = pick[uint64](settings, 0, 0, 4<<10, 32<<10)
 	p.timing = drawTiming(rng)
+	p.timing.ContactTicks = pick(stream(o.Seed, partContact), 1, 0, 0)
 	if keys := stream(o.Seed, partKeys); oneIn(keys, 3) {
 		p.encrypted = 1 + keys.IntN(p.replicas)
 	}

@@ -48,6 +48,7 @@ const (
 	partShared   part = 1 << 45
 	partFailover part = 1 << 47
 	partBackups  part = 1 << 49
+	partContact  part = 1<<60 + 229276836
 )
 
 // partBackupPlan decides which runs make backups.

@@ -227,6 +227,7 @@ type Core struct {
 	withheld, frozen bool // see Withhold and Freeze
 	declining        bool // see SetDeclining
 
+	seeking bool   // see SeekContact
 	acking  bool   // the next Ready must carry an acknowledgement
 	heard   bool   // a peer has confirmed since startup that the view is running; a group that looks new may have moved on
 	reads   int    // reads of the log for peers that the host has not completed yet
@@ -468,6 +469,7 @@ func (c *Core) Step(m Message) {
 		return
 	}
 	if m.View == c.view && m.Kind != MessageRequestStartView { // a replica that is probing for the view cannot acknowledge in it
+		c.noteFirstContact(from)
 		c.peers[from].heardAt = c.now
 	}
 	c.Wake()

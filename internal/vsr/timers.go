@@ -16,6 +16,9 @@ type Timing struct {
 	// prepare has carried, so that clients can read those ops from backups. 0 means with the next
 	// heartbeat.
 	CommitTicks int
+	// ContactTicks is the delay after which the replicas of a new group contact each other. 0 means with the first
+	// heartbeat, as in earlier releases.
+	ContactTicks int
 }
 
 // Defaults of Timing.
@@ -155,6 +158,7 @@ func (c *Core) Tick() {
 		c.tickLearner()
 	}
 	c.tickCommitPoint()
+	c.tickNewGroup()
 	c.tickNewEpoch()
 	c.tickQuorumCheck()
 	c.tickSuspicion()
