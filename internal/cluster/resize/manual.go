@@ -25,9 +25,10 @@ const SubjectElect uint8 = 40
 const electionsMax = 1000
 
 var (
-	errMoving    = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved already, and galgo cluster moves says why; wait for that, or cancel it")
-	errNotMoving = galgo.Errorf(galgo.CodeResourceNotFound, "the partition is not being moved")
-	errDeleted   = galgo.Errorf(galgo.CodePartitionNotFound, "the partition has been deleted")
+	errMoving      = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved already, and galgo cluster moves says why; wait for that, or cancel it")
+	errNotReplaced = galgo.Errorf(galgo.CodeLifecycleBusy, "the partition is being moved automatically, and that move could not be replaced in time; repeat the request, or see galgo cluster moves")
+	errNotMoving   = galgo.Errorf(galgo.CodeResourceNotFound, "the partition is not being moved")
+	errDeleted     = galgo.Errorf(galgo.CodePartitionNotFound, "the partition has been deleted")
 )
 
 // moveWaitMax is how long a request waits for the end of the reassignments that it has cancelled.
@@ -37,25 +38,28 @@ const moveWaitMax = 5 * time.Second
 // in between, and then the request is retried.
 func (s *Service) Move(ctx context.Context, moves []backend.PartitionMove) []error {
 	deadline := s.o.Clock.Now().Add(moveWaitMax)
-	s.cancelAutomatic(ctx, moves, deadline)
-	errs := s.tryMoves(ctx, moves)
-	if slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Replicas > 0 }) {
-		return errs // Until the caller has raised the topic's number, the allocator would take the new replicas away again.
-	}
+	errs, settled := make([]error, len(moves)), make([]bool, len(moves))
 	for {
 		var indexes []int
-		var refused []backend.PartitionMove
+		var left []backend.PartitionMove
 		for i, m := range moves {
-			if errors.Is(errs[i], errMoving) && !s.o.Engine.View().IsPinned(m.Group) {
-				indexes, refused = append(indexes, i), append(refused, m)
+			if !settled[i] {
+				indexes, left = append(indexes, i), append(left, m)
 			}
 		}
-		if len(refused) == 0 || !s.pauseBefore(ctx, deadline) {
-			return errs
+		s.cancelAutomatic(ctx, left, deadline)
+		raised := false
+		for i, err := range s.tryMoves(ctx, left) {
+			if errors.Is(err, errMoving) && !s.o.Engine.View().IsPinned(left[i].Group) {
+				errs[indexes[i]] = errNotReplaced
+				continue
+			}
+			errs[indexes[i]], settled[indexes[i]] = err, true
+			raised = raised || err == nil && left[i].Replicas > 0
 		}
-		s.cancelAutomatic(ctx, refused, deadline)
-		for i, err := range s.tryMoves(ctx, refused) {
-			errs[indexes[i]] = err
+		// Until the caller has raised the topic's number, the allocator would take new replicas away again.
+		if raised || !slices.Contains(settled, false) || !s.pauseBefore(ctx, deadline) {
+			return errs
 		}
 	}
 }
