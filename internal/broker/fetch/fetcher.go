@@ -143,11 +143,15 @@ func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.Po
 	return s, span, code
 }
 
-// CountBack returns the offset of the first message in the n offsets before end. Gaps after lost messages do not count.
-func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, end, n uint64) (offset uint64, span Span, code galgo.Code) {
-	offset = math.MaxUint64
-	request := backend.PollRequest{Strategy: galgo.FromOffset(end - min(n, end)), Below: end, Count: 1}
+// CountBack returns the offset of the first message in the last n offsets of a span. Gaps after lost messages do not count,
+// unless the batch there is corrupt: that is for the poll to report, whose reader can pass it.
+func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, of Span, n uint64) (offset uint64, span Span, code galgo.Code) {
+	offset, from := uint64(math.MaxUint64), of.End-min(n, of.End)
+	request := backend.PollRequest{Strategy: galgo.FromOffset(from), Below: of.End, Count: 1}
 	span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { offset = m.First })
+	if code == galgo.CodeCannotReadMessage {
+		return max(from, of.First), of, galgo.CodeOK
+	}
 	return min(offset, span.End), span, code
 }
 

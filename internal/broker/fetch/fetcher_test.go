@@ -89,3 +89,21 @@ func TestStatsAreThoseAfterTheWait(t *testing.T) {
 		t.Error("the statistics are those from before the wait")
 	}
 }
+
+type corruptBackend struct{ lateBackend }
+
+func (*corruptBackend) Poll(_ backend.PollRequest, done func(backend.PollReply)) {
+	done(backend.PollReply{Code: galgo.CodeCannotReadMessage})
+}
+
+func TestCountingBackOntoACorruptBatch(t *testing.T) {
+	waiter := await.NewWaiter(clock.System{}, time.Hour, func() bool { return false }, nil)
+	waiter.Begin()
+	f := New(Config{Backend: &corruptBackend{}}).NewFetcher(&waiter)
+	whole := Span{First: 4, End: 10}
+	for n, want := range map[uint64]uint64{3: 7, 20: 4} {
+		if offset, span, code := f.CountBack(t.Context(), &metadata.Partition{}, whole, n); offset != want || span != whole || code != galgo.CodeOK {
+			t.Errorf("the last %d begin at %d of %+v, %v; want %d", n, offset, span, code, want)
+		}
+	}
+}
