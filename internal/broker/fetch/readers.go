@@ -28,13 +28,13 @@ type Readers struct {
 	turn   *semaphore.Weighted // one search runs at a time
 	rested time.Time           // when the next search may run; guarded by turn
 	// Only one search of a user waits for the turn, so users take turns however many searches each has.
-	users limits.PerUser
+	users *limits.PerUser
 }
 
 // NewReaders must be called only once for a node.
 func (s *Service) NewReaders() *Readers {
 	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
-	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1), users: limits.PerUser{Slots: 1}}
+	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
 }
 
 // acquire takes the memory for a round of wanted bytes. When memory is short the capacity is smaller, but never below

@@ -13,7 +13,7 @@ import (
 )
 
 func TestASearchThatWaitsLetsOthersRun(t *testing.T) {
-	rs := &Readers{cfg: &Config{Clock: clock.System{}}, turn: semaphore.NewWeighted(1), users: limits.PerUser{Slots: 1}}
+	rs := &Readers{cfg: &Config{Clock: clock.System{}}, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
 	ran := false
 	rs.paced(t.Context(), 0, func(turn *searchTurn) {
 		if rs.turn.TryAcquire(1) {
@@ -32,7 +32,7 @@ func TestASearchThatWaitsLetsOthersRun(t *testing.T) {
 func TestUsersTakeTurnsAtSearching(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := &Config{Clock: clock.System{}, Limits: limits.New(slog.New(slog.DiscardHandler), clock.System{})}
-		rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1), users: limits.PerUser{Slots: 1}}
+		rs := &Readers{cfg: cfg, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
 		var order []uint32
 		rs.paced(t.Context(), 1, func(*searchTurn) {
 			for _, user := range []uint32{1, 1, 1, 2} {

@@ -39,7 +39,7 @@ func (m *Metrics) Handler(names bool) http.Handler {
 // those topics that the user may read.
 func (m *Metrics) Route(path string) httpapi.Route {
 	slots := semaphore.NewWeighted(scrapesMax)
-	users := limits.PerUser{Slots: scrapesMax / 2}
+	users := limits.NewPerUser(scrapesMax / 2)
 	return httpapi.Route{Pattern: "GET " + path, Uncounted: true, Serve: func(r *httpapi.Request) error {
 		if err := authorize(r); err != nil {
 			return err
