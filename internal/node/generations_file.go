@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"io"
 
 	"github.com/zeebo/xxh3"
 
@@ -41,12 +40,7 @@ func decodeGenerationsFile(b []byte) (peer.Generations, error) {
 }
 
 func readGenerationsFile(d disk.Disk) (peer.Generations, error) {
-	f, err := d.Open(generationsFile)
-	if err != nil {
-		return peer.Generations{}, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.NewSectionReader(f, 0, generationsFileMax))
+	b, err := disk.ReadFile(d, generationsFile, generationsFileMax)
 	if err != nil {
 		return peer.Generations{}, err
 	}

@@ -40,7 +40,7 @@ func groupAPIs() []api {
 
 func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 	n, err, why := r.coordinator(q.CoordinatorType)
-	if err == nil && r.link.librdkafka && q.CoordinatorKey != "" && r.link.search.isLost(toldCoordinator{q.CoordinatorKey, n.host, n.id, n.port}, time.Now()) {
+	if err == nil && r.link.librdkafka && q.CoordinatorKey != "" && r.link.search.record(toldCoordinator{q.CoordinatorKey, n.host, n.id, n.port}, time.Now()) {
 		err, why = kerr.CoordinatorNotAvailable, "this client may be using a former address of its coordinator; ask again"
 	}
 	a := &kmsg.FindCoordinatorResponse{NodeID: n.id, Host: n.host, Port: n.port}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"log/slog"
 	"strings"
 	"time"
 
@@ -42,6 +43,7 @@ func (c *connection) awaitOffsets(id string) {
 	c.offsetsDue = time.AfterFunc(offsetsTime, func() {
 		view := c.conn.View()
 		if begun := view.TransactionalID(id).OpenTransaction(); begun != 0 && !view.HasOffsetsAfter(begun, announced) {
+			c.conn.Warn("connection closed at kafka.address: a transaction of librdkafka has announced offsets and sent none, which a new connection mends; the transaction stays open", slog.String("transactional_id", id))
 			c.Close()
 		}
 	})
@@ -73,9 +75,9 @@ type coordinatorSearch struct {
 	refused     bool
 }
 
-// isLost records a response, and reports whether to refuse the request instead. It does so once for each search, because the
+// record notes a response, and reports whether to refuse the request instead. It does so once for each search, because the
 // refusal also interrupts a client that is merely slow to connect.
-func (s *coordinatorSearch) isLost(told toldCoordinator, now time.Time) bool {
+func (s *coordinatorSearch) record(told toldCoordinator, now time.Time) (refuse bool) {
 	if told != s.told || now.Sub(s.last) >= lostAfter {
 		*s = coordinatorSearch{told: told, first: now}
 	}

@@ -23,7 +23,7 @@ func TestOnlyALastingSearchForACoordinatorIsRefused(t *testing.T) {
 			if second == c.movesAt {
 				told.host = "new"
 			}
-			if s.isLost(told, time.Unix(second, 0)) {
+			if s.record(told, time.Unix(second, 0)) {
 				refused = append(refused, second)
 			}
 		}

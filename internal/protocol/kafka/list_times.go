@@ -44,7 +44,8 @@ type timeIndex struct {
 	count int
 
 	loaded map[indexedLog][]block // from an earlier process, and not confirmed yet
-	grown  bool                   // since the last save
+	added  uint64                 // counts the blocks that were ever added
+	saved  uint64                 // what added was at the last save; only SaveTimes uses it
 }
 
 // blocks returns the blocks of a log that end after its first offset, and drops the others.
@@ -81,7 +82,7 @@ func (x *timeIndex) add(l indexedLog, b block) {
 	}
 	x.logs[l] = append(all, b)
 	x.count++
-	x.grown = true
+	x.added++
 }
 
 type timeSearch struct {

@@ -28,7 +28,7 @@ import (
 const (
 	savedTimesMagic = "galgotm1"
 	savedBlockSize  = 64
-	// SavedTimesMax limits the result of SaveTimes, in bytes.
+	// SavedTimesMax limits what SaveTimes writes, in bytes.
 	SavedTimesMax = len(savedTimesMagic) + blocksMax*savedBlockSize + 8
 )
 
@@ -71,7 +71,7 @@ func decodeTimes(b []byte) (all []savedBlock, _ error) {
 	return all, nil
 }
 
-// LoadTimes takes what SaveTimes has returned in an earlier process. It must precede Serve.
+// LoadTimes takes what SaveTimes has written in an earlier process. It must precede Serve.
 func (s *Server) LoadTimes(b []byte) error {
 	all, err := decodeTimes(b)
 	x := &s.data.times
@@ -82,16 +82,27 @@ func (s *Server) LoadTimes(b []byte) error {
 	return err
 }
 
-// SaveTimes encodes what searches by time have scanned in the logs that still exist. It returns nil if they have added
-// nothing since the last call.
-func (s *Server) SaveTimes(exists func(group, generation uint64) bool) []byte {
+// SaveTimes writes what searches by time have scanned in the logs that still exist, unless they have added nothing since
+// the last successful write. Calls must not overlap.
+func (s *Server) SaveTimes(exists func(group, generation uint64) bool, write func([]byte) error) error {
 	x := &s.data.times
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if !x.grown {
+	b, added := x.encodeUnsaved(exists)
+	if b == nil {
 		return nil
 	}
-	x.grown = false
+	if err := write(b); err != nil {
+		return err
+	}
+	x.saved = added
+	return nil
+}
+
+func (x *timeIndex) encodeUnsaved(exists func(group, generation uint64) bool) (_ []byte, added uint64) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.added == x.saved {
+		return nil, 0
+	}
 	var all []savedBlock
 	for _, logs := range []map[indexedLog][]block{x.logs, x.loaded} {
 		for l, blocks := range logs {
@@ -102,7 +113,7 @@ func (s *Server) SaveTimes(exists func(group, generation uint64) bool) []byte {
 			}
 		}
 	}
-	return encodeTimes(all[:min(len(all), blocksMax)])
+	return encodeTimes(all[:min(len(all), blocksMax)]), x.added
 }
 
 // confirmLoaded indexes the blocks of an earlier process that still describe the log. A crash or a recovery may have given

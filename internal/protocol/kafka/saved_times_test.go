@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"io"
 	"testing"
 
 	"github.com/zeebo/xxh3"
@@ -33,4 +34,18 @@ func FuzzSavedTimes(f *testing.F) {
 			t.Fatalf("%x decodes as %+v, which has other bytes", b, all)
 		}
 	})
+}
+
+func TestTimesAreSavedUntilAWriteSucceeds(t *testing.T) {
+	s := Server{data: &dataState{}}
+	s.data.times.add(indexedLog{}, block{to: 1})
+	writes := 0
+	for _, result := range []error{io.ErrShortWrite, nil, nil} {
+		if err := s.SaveTimes(func(_, _ uint64) bool { return true }, func([]byte) error { writes++; return result }); err != result {
+			t.Errorf("%v, want %v", err, result)
+		}
+	}
+	if writes != 2 {
+		t.Errorf("%d writes, want the failed one and its retry", writes)
+	}
 }

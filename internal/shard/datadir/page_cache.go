@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"io"
 	"sync/atomic"
 
 	"github.com/zeebo/xxh3"
@@ -44,15 +43,12 @@ func encodePageCache(id, machine uint64) []byte {
 // ReadPageCache writes nothing. machine identifies the present boot of the machine, and is not 0.
 func ReadPageCache(d disk.Disk, machine, random uint64) *PageCache {
 	c := &PageCache{disk: d, id: max(random, 1), unused: max(random, 1), machine: machine}
-	f, err := d.Open(layout.PageCache)
-	if err != nil {
+	b, err := disk.ReadFile(d, layout.PageCache, pageCacheSize)
+	if err != nil || len(b) < pageCacheSize {
 		return c
 	}
-	defer f.Close()
-	b := make([]byte, pageCacheSize)
-	_, err = io.ReadFull(io.NewSectionReader(f, 0, pageCacheSize), b)
 	id, running := binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint64(b[16:])
-	if err == nil && bytes.Equal(b, encodePageCache(id, running)) && (running == 0 || running == machine) {
+	if bytes.Equal(b, encodePageCache(id, running)) && (running == 0 || running == machine) {
 		c.id = id
 		c.dirty.Store(running != 0)
 	}
