@@ -35,12 +35,15 @@ func Short(t testing.TB) bool {
 	return testing.Short()
 }
 
+// LongReason is the reason for which make test leaves out a test or a package.
+const LongReason = "long; make test-all runs it"
+
 // Long skips a test with -short. It is for tests that take seconds of CPU, or wait for long, and whose feature a quicker
 // test covers too.
 func Long(t testing.TB) {
 	t.Helper()
 	if Short(t) {
-		t.Skip("long; make test-all runs it")
+		t.Skip(LongReason)
 	}
 }
 

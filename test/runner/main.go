@@ -13,6 +13,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"galgo/internal/testenv"
 )
 
 func main() {
@@ -45,8 +47,7 @@ func run(out io.Writer, skipsFile, shortenedFile string, leftOut, command []stri
 	}
 	r := newReport(out, allowed)
 	for _, pkg := range leftOut {
-		const reason = "long; make test-all runs it"
-		r.skipped[reason] = append(r.skipped[reason], testID{Package: pkg, Test: "the whole package"})
+		r.skipped[testenv.LongReason] = append(r.skipped[testenv.LongReason], testID{Package: pkg, Test: "the whole package"})
 	}
 	err = errors.Join(r.read(events), tests.Wait())
 	if verdict := r.summarize(); verdict != nil {
