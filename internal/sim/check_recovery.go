@@ -50,6 +50,7 @@ func (l *lostMajority) check() {
 	for p := range view.AllPartitions() {
 		l.checkPartition(view, p, planned[p.Group])
 	}
+	w.cover.Recoveries++
 	w.logf("the survivors serve")
 }
 

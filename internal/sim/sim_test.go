@@ -44,6 +44,7 @@ var aims = []aim{
 	{"^MoveScenarios/|^ReconfigurationsCorrupt", "grow,fork,holes", 4, nil},
 	{"^EarlyCommitsRead|^LateEndsRefused", "transactions,none", 3, nil},
 	{"^ForgedMoves", "grow,decay", 4, nil},
+	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }
 
