@@ -140,13 +140,13 @@ func (b *backups) mustSucceed() bool { return b.w.model.metadata.View().Level() 
 
 // mayBePartial reports whether a backup may then still be partial. A single node cannot repair a segment.
 func (b *backups) mayBePartial() bool {
-	return len(b.w.nodes) == 1 && b.w.atlas.mayBeCorrupt(b.w.nodes[0])
+	return b.w.excused(excuseOnlyCopy, len(b.w.nodes) == 1 && b.w.atlas.mayBeCorrupt(b.w.nodes[0]))
 }
 
 // progress checks that a restore ends and a backup completes while the load goes on, once the faults have ended.
 func (b *backups) progress() {
 	b.store.endFaults()
-	if len(b.w.memoryFaults.groups) == 0 && b.restoreEnds() && b.mustSucceed() { // A corrupt state may need an operator.
+	if !b.w.excused(excuseSpoiled, len(b.w.memoryFaults.groups) > 0) && b.restoreEnds() && b.mustSucceed() {
 		b.w.awaitUnderLoad(b.completes())
 	}
 	b.wanted = false

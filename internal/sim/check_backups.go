@@ -286,11 +286,22 @@ func (c *backupCheck) comparePartition(b *checkedBackup, p *archive.Partition) e
 	err := fmt.Errorf("generation %d with the offsets %d to %d and the stored offsets %v is not the state at any of the ops %d to %d",
 		p.Generation, p.First, p.Next, p.Offsets, first, last)
 	for op := first; op <= last && err != nil; op++ {
-		if sends, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
-			b.sends[p.Group], err = slices.Clone(sends), g.compareBatches(op, c.batches(p))
+		if _, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
+			b.sends[p.Group] = c.w.model.transactions.backedUp(g, op, vsr.Op(b.view.Op()))
+			err = cmp.Or(g.compareBatches(op, c.batches(p)), g.compareAborted(op, b.sends[p.Group], p))
 		}
 	}
 	return err
+}
+
+// compareAborted returns an error unless a backup hides exactly the batches whose transactions its metadata has not committed.
+func (g *groupModel) compareAborted(op vsr.Op, sends []storedSend, p *archive.Partition) error {
+	for _, s := range sends {
+		if hidden := len(p.Aborted.Within(s.base, s.base+1)) > 0; hidden != (s.begun == abortedInBackup) && s.base >= p.First && g.has(op, s.base) {
+			return fmt.Errorf("the batch at offset %d is hidden: %t, and its transaction says otherwise", s.base, hidden)
+		}
+	}
+	return nil
 }
 
 func (g *groupModel) hasOffsetsAt(op vsr.Op, offsets []archive.StoredOffset) bool {

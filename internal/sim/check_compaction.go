@@ -95,7 +95,7 @@ func (w *world) compactsWhenIdle() {
 		spill := func(name string) bool {
 			return strings.HasSuffix(name, strings.TrimPrefix(layout.ShardSpill(0), layout.Shard(0)))
 		}
-		if slices.ContainsFunc(n.disk.Names(), spill) && !n.faulted {
+		if slices.ContainsFunc(n.disk.Names(), spill) && !w.excused(excuseLeftFile, n.faulted) {
 			w.fail("compaction", "%v has the temporary file of a pass, but runs none", n)
 		}
 	}

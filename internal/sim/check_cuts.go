@@ -152,7 +152,7 @@ func (r *checkedReplicas) checkPinned(p pinnedState) {
 		return
 	}
 	err := p.Read(0, 0, s.Base, s.Size, func(batch.Batch) error { return nil })
-	if errors.Is(err, partition.ErrStale) || err != nil && !r.n.faulted && !w.atlas.mayBeCorrupt(r.n) && !w.plan.faults[faultTail] {
+	if errors.Is(err, partition.ErrStale) || err != nil && !w.excused(excuseFailedIO, r.n.faulted || w.atlas.mayBeCorrupt(r.n) || w.plan.faults[faultTail]) {
 		w.fail("cut", "%v has not kept the segment at offset %d of group %d for its backup: %v", r.n, s.Base, p.group, err)
 	}
 }

@@ -150,7 +150,7 @@ func (w *world) checkStagedRemoved() {
 		}
 		for _, name := range n.disk.Names() {
 			var group vsr.GroupID
-			if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && w.model.exists(group) && isStagedSegment(name) && !n.faulted {
+			if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && w.model.exists(group) && isStagedSegment(name) && !w.excused(excuseLeftFile, n.faulted) {
 				w.fail("transfer", "%v has caught up, but still has %s", n, name)
 			}
 		}

@@ -63,16 +63,16 @@ func (m *model) learnAssignment(before *metadata.View, c metadata.Change) {
 // isOnQuorum checks that a replication quorum is durably in an epoch when the metadata records it, because the other
 // replicas are deleted then (G7). A disk that was lost or corrupted since the primary's report still counts.
 func (k *checks) isOnQuorum(group vsr.GroupID, a metadata.Assignment) {
-	entered := 0
+	entered, lost := 0, 0
 	for m := range a.Recorded.All() {
 		n := k.w.nodes[m.Node]
 		if n.corrupt || m.ID < n.admission.memberID || n.admission.pending {
-			entered++
+			lost++
 		} else if s, err := n.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
 			entered++
 		}
 	}
-	if entered < vsr.QuorumsOf(a.Recorded.Len()).Replication {
+	if quorum := vsr.QuorumsOf(a.Recorded.Len()).Replication; entered < quorum && !k.w.excused(excuseLostMember, entered+lost >= quorum) {
 		k.w.fail("epochs", "the metadata records epoch %d of group %d, but only %d of %v are durably in it", a.Epoch, group, entered, a.Recorded)
 	}
 }
@@ -128,7 +128,7 @@ func (w *world) checkMovedRemoved() {
 	for _, n := range w.nodes {
 		for _, name := range n.disk.Names() {
 			var group vsr.GroupID
-			if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && w.model.exists(group) && !n.isMember(group) && !n.faulted {
+			if _, err := fmt.Sscanf(name, "groups/%d/", &group); err == nil && w.model.exists(group) && !n.isMember(group) && !w.excused(excuseLeftFile, n.faulted) {
 				w.fail("epochs", "%v is no member of group %d, but still has %s", n, group, name)
 			}
 		}

@@ -55,7 +55,7 @@ func (c checkedRemote) Read(r backend.Read, done func(backend.ReadResult)) {
 	c.Remote.Read(r, func(result backend.ReadResult) {
 		if g, s := w.model.group(vsr.GroupID(r.Group)), &result.Stats; exists && result.Outcome == backend.ReadServed {
 			w.cover.RemoteReads++
-			if s.Generation < p.PurgeGeneration || s.Generation == p.PurgeGeneration && s.FirstOffset < p.DeletedBelow && !g.wentBack(p.DeletedBelow) {
+			if s.Generation < p.PurgeGeneration || s.Generation == p.PurgeGeneration && s.FirstOffset < p.DeletedBelow && !w.checks.mayKeep(g, p.DeletedBelow) {
 				w.fail("remote", "%v reads %+v from group %d, although its metadata had purge %d and deleted segments below %d", n, *s, g.id, p.PurgeGeneration, p.DeletedBelow)
 			}
 		}

@@ -246,7 +246,8 @@ func (c *restoreCheck) leavesNothing(v *metadata.View) {
 func (c *restoreCheck) leavesNoFiles() {
 	for _, n := range c.w.nodes {
 		for _, name := range n.disk.Names() {
-			if !n.faulted && slices.ContainsFunc(c.removed, func(g vsr.GroupID) bool { return strings.HasPrefix(name, segment.Dir(uint64(g))+"/") }) {
+			left := slices.ContainsFunc(c.removed, func(g vsr.GroupID) bool { return strings.HasPrefix(name, segment.Dir(uint64(g))+"/") })
+			if left && !c.w.excused(excuseLeftFile, n.faulted) {
 				c.w.fail("restore", "%v still has %s, of a restore that has not completed", n, name)
 			}
 		}

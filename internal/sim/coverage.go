@@ -72,6 +72,7 @@ type Coverage struct {
 	Compressed                                                        int // committed batches that are stored compressed
 	TransactionsCommitted, TransactionsAborted, OffsetsInTransactions int
 	ProducersFenced, LateEndsRefused, AbortedRemoved                  int // of transactions; the last counts messages
+	AbortedRestored                                                   int // ranges of aborted or open transactions in restored partitions
 	EarlyCommitsRead                                                  int // that include a transaction before its end is applied
 	Swaps, RewritesOutdated, Compacted, TombstonesRemoved             int // segments replaced; ops that came too late; messages removed
 	Oversized, Raises                                                 int // truncations by size; partitions that switched to level 3

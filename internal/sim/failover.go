@@ -173,7 +173,7 @@ func (f *failover) excuse() {
 		degraded := n.cluster.Monitor.Lagging(n.id) && slices.ContainsFunc(statuses, func(s replica.Status) bool { return s.Transferring })
 		for _, s := range statuses {
 			elected := s.Status == vsr.StatusViewChange && f.w.primaryIn(s.Group, s.State.View) == n.id
-			if degraded || elected && s.Transferring {
+			if f.w.excused(excuseTransfer, degraded || elected && s.Transferring) {
 				f.excused[replicaID{n.id, s.Group}] = true
 			}
 		}

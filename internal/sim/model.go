@@ -50,7 +50,7 @@ type groupModel struct {
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation
-	deletions   map[uint64]vsr.Op // the oldest state of a replica when a deletion of segments was requested, by its offset
+	deletions   map[uint64]requestedDeletion // of segments, by its offset
 	offsets     map[consumerKey][]storedOffset
 	fences      map[uint32][]ownerFence // by consumer group
 	next        uint64                  // offset of the next message

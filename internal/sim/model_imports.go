@@ -98,6 +98,7 @@ func (m *model) endImport(g *groupModel, op vsr.Op, end *partition.ImportEnd) {
 			err := want.compare(&g.imports, end)
 			if err == nil {
 				g.takeOver(op, end, want)
+				m.w.cover.AbortedRestored += len(end.Aborted)
 				return
 			}
 			errs = append(errs, fmt.Errorf("group %d: %w", group, err))
@@ -170,7 +171,7 @@ func (s importSource) batches(first uint64) (all []decodedBatch) {
 			all, next = append(all, b), b.end
 		}
 	}
-	if s.earlier == nil || s.from == nil || s.from.Generation != s.earlier.Generation {
+	if s.earlier == nil || s.from == nil || s.from.Generation != s.earlier.Generation || s.earlier.Transactional || s.from.Transactional {
 		return all
 	}
 	for _, b := range s.from.batches {
@@ -219,6 +220,9 @@ func (g *groupModel) takeOver(op vsr.Op, end *partition.ImportEnd, s importSourc
 		send.keys = send.keys[:min(len(send.keys), int(send.count))]
 		at.op, at.generation, at.send = op, 0, &send
 		g.sends = append(g.sends, at)
+		if at.begun == abortedInBackup {
+			g.ends, g.transactional = map[uint64]storedEnd{abortedInBackup: {op: op}}, true
+		}
 	}
 	g.gaps.lost = []uint64{0}
 	im := &g.imports

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"galgo/internal/metadata"
@@ -15,13 +16,17 @@ import (
 type transactionLedger struct {
 	sent      map[uint64]*sentTransaction
 	committed map[uint64]bool // of those that are decided
+	decidedAt map[uint64]vsr.Op
 	pending   map[uint64][]metadata.Commit
 	fencedAt  map[string]int64 // when the last acknowledged init of a new instance began
 	acked     []*sentTransaction
 }
 
 func newTransactionLedger() transactionLedger {
-	return transactionLedger{sent: map[uint64]*sentTransaction{}, committed: map[uint64]bool{}, pending: map[uint64][]metadata.Commit{}, fencedAt: map[string]int64{}}
+	return transactionLedger{
+		sent: map[uint64]*sentTransaction{}, committed: map[uint64]bool{}, decidedAt: map[uint64]vsr.Op{},
+		pending: map[uint64][]metadata.Commit{}, fencedAt: map[string]int64{},
+	}
 }
 
 func (l *transactionLedger) fence(name string, began int64) {
@@ -47,7 +52,7 @@ func (l *transactionLedger) learn(m *model, p *vsr.Prepare, before *metadata.Vie
 	if begun == 0 {
 		return
 	}
-	l.committed[begun] = committed
+	l.committed[begun], l.decidedAt[begun] = committed, p.Op
 	switch x := l.sent[begun]; {
 	case !committed:
 		m.w.cover.TransactionsAborted++
@@ -147,6 +152,22 @@ func (g *groupModel) fate(op vsr.Op, s *storedSend) (open, aborted bool) {
 	end, ended := g.ends[s.begun]
 	ended = ended && end.op <= op
 	return !ended, ended && !end.committed
+}
+
+// abortedInBackup stands for all transactions that a backup has not committed. Their own numbers would not do, because
+// the original may still commit them, and a restored cluster gives the numbers out again.
+const abortedInBackup = math.MaxUint64
+
+// backedUp returns the batches of a partition as of an op, with the transactions ended as of an op of the metadata.
+func (l *transactionLedger) backedUp(g *groupModel, op, metadataOp vsr.Op) []storedSend {
+	sends, _ := g.at(op)
+	sends = slices.Clone(sends)
+	for i, s := range sends {
+		if sends[i].begun = 0; s.begun > 0 && (!l.committed[s.begun] || l.decidedAt[s.begun] > metadataOp) {
+			sends[i].begun = abortedInBackup
+		}
+	}
+	return sends
 }
 
 // isAborted reports whether the message at an offset is known to be aborted as of an op.

@@ -421,7 +421,7 @@ func (n *node) stop() {
 	if n.diedOfDisk() {
 		return
 	}
-	if err != nil && !n.faulted {
+	if err != nil && !n.w.excused(excuseFailedIO, n.faulted) {
 		n.w.fail("stop", "node %d: %v", n.id, err)
 	}
 	n.tap.dead = true

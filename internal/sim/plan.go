@@ -138,9 +138,6 @@ func (o *Options) takeFault(name string) bool {
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	rng, transacts := stream(o.Seed, partPlan), o.takeFault(transactionsName)
-	if transacts && slices.ContainsFunc(o.Faults, excludesTransactions) {
-		return plan{}, fmt.Errorf("the faults %s and %s cannot be combined with %s; leave out one or the other", faultFork, faultRestore, transactionsName)
-	}
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
 		clients:  2 + rng.IntN(6),
@@ -182,7 +179,9 @@ func draw(o Options) (plan, error) {
 	if err := p.only(o.Faults); err != nil {
 		return p, err
 	}
-	p.faults[faultFork] = p.faults[faultFork] && !transacts
+	if transacts && len(o.Faults) == 0 { // A scenario would take most of the steps.
+		p.faults[faultFork] = false
+	}
 	if p.replicas == 1 {
 		for _, f := range betweenNodes {
 			p.faults[f] = false

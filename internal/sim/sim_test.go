@@ -44,6 +44,7 @@ var aims = []aim{
 	{"^MoveScenarios/|^ReconfigurationsCorrupt", "grow,fork,holes", 4, nil},
 	{"^EarlyCommitsRead|^LateEndsRefused", "transactions,none", 3, nil},
 	{"^ForgedMoves", "grow,decay", 4, nil},
+	{"^AbortedRestored", "transactions,restore", 1, nil},
 	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }
@@ -52,7 +53,9 @@ var aims = []aim{
 const aimedRunsMax = 200
 
 // firstSeeds has the seeds that last reached a counter, as go test -v shows them. They only save time.
-var firstSeeds = map[string]uint64{"Ambushes/overwrite": 113, "FailoverKills": 102, "MoveScenarios/disk lost": 113, "MoveScenarios/returned": 102}
+var firstSeeds = map[string]uint64{
+	"Ambushes/install": 108, "Ambushes/overwrite": 113, "Ambushes/staged": 106, "FailoverKills": 102, "MoveScenarios/disk lost": 113, "MoveScenarios/returned": 102,
+}
 
 // aimedAt yields the runs for a counter.
 func aimedAt(counter string) iter.Seq[Options] {
@@ -232,7 +235,10 @@ func TestOptionsThatAreRefused(t *testing.T) {
 	if _, err := Run(Options{Seed: 1, Faults: []string{"gremlins"}}); err == nil || !strings.Contains(err.Error(), "gremlins") {
 		t.Errorf("unknown fault: %v", err)
 	}
-	if _, err := Run(Options{Seed: 1, Faults: []string{transactionsName, "fork"}}); err == nil || !strings.Contains(err.Error(), "cannot be combined") {
-		t.Errorf("transactions with fork: %v", err)
-	}
+}
+
+func TestTransactionsInScenarios(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	run(t, Options{Seed: 1, Replicas: 3, Steps: 20000, Faults: []string{transactionsName, "fork"}})
 }

@@ -93,7 +93,7 @@ func (m member) commit(ctx context.Context, conn *broker.Conn, last lastPolled) 
 	}
 	// A commit of protocol 0.11 names no epoch. If the member has lost the partition and got it back since its poll, the
 	// server cannot tell the commit from a seek, so the member drops it.
-	if epoch := m.ownerEpoch(conn.View()); epoch != 0 && epoch != last.ownerEpoch {
+	if epoch := m.ownerEpoch(conn.View()); m.c.w.excused(excuseLateCommit, epoch != 0 && epoch != last.ownerEpoch) {
 		return galgo.CodeConsumerGroupPartitionNotOwned
 	}
 	to, code := conn.Consumer().OffsetTarget(m.caller, consumer, stream, topic, id)
@@ -228,27 +228,39 @@ func (k *checks) delivered(req backend.PollRequest) {
 	k.w.fail("members", "%v is given messages of partition %d, which is not assigned to it in consumer group %d", req.Member, p.ID, req.Key)
 }
 
-// requestDeletion records that a client has requested the deletion of the segments below an offset. A node responds
-// by the stored offsets in its own replica, so the request counts from the state of the replica that is furthest behind.
+// requestedDeletion has the ops of a partition at the time when a deletion of its segments was requested.
+type requestedDeletion struct {
+	head vsr.Op
+	// oldest is that of the replica furthest behind. A node responds by the stored offsets in its own replica, so it may
+	// take segments for held, which the primary then deletes.
+	oldest vsr.Op
+}
+
+// requestDeletion records that a client has requested the deletion of the segments below an offset.
 func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 	if _, known := g.deletions[below]; known {
 		return
 	}
 	if g.deletions == nil {
-		g.deletions = map[uint64]vsr.Op{}
+		g.deletions = map[uint64]requestedDeletion{}
 	}
-	g.deletions[below] = g.head()
+	d := requestedDeletion{g.head(), g.head()}
 	for _, n := range nodes {
-		if op, ok := n.applied[g.id]; ok && n.engine != nil && n.w.excused(excuseDeletion, op < g.deletions[below]) {
-			g.deletions[below] = op
+		if op, ok := n.applied[g.id]; ok && n.engine != nil {
+			d.oldest = min(d.oldest, op)
 		}
 	}
+	g.deletions[below] = d
 }
 
-// wentBack reports whether a consumer still had unread messages below an offset when the deletion
-// of those segments was requested, or at any later time.
-func (g *groupModel) wentBack(below uint64) bool {
-	from := g.deletions[below]
+// mayKeep reports whether a consumer explains why segments below an offset are left after the response to their deletion.
+func (k *checks) mayKeep(g *groupModel, below uint64) bool {
+	d := g.deletions[below]
+	return g.wasHeld(below, d.head) || k.w.excused(excuseDeletion, g.wasHeld(below, d.oldest))
+}
+
+// wasHeld reports whether a consumer had unread messages below an offset as of an op, or at any later time.
+func (g *groupModel) wasHeld(below uint64, from vsr.Op) bool {
 	for k, all := range g.offsets { // order-free: any match ends the search.
 		if k.kind == galgo.ConsumerExternal {
 			continue
@@ -271,7 +283,7 @@ func (k *checks) truncated(change metadata.Change) {
 	if g.volatile && len(k.w.nodes) == 1 && g.compaction.editionAt(g.head(), change.Generation, change.Below) > 0 {
 		return // See partition.Machine.Bounded.
 	}
-	if g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && !g.wentBack(change.Below) && k.w.model.exists(id) {
+	if g.generation() <= change.Generation && !g.forgot && g.lowAt(g.head()) < change.Below && k.w.model.exists(id) && !k.mayKeep(g, change.Below) {
 		k.w.fail("truncated", "segments of group %d below offset %d are acknowledged as deleted, but no replica has deleted them", id, change.Below)
 	}
 }

@@ -312,12 +312,10 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 
 // attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
-	if s.routed && s.number > 0 && s.refused < s.attempts && len(s.stored) > 0 && s.stored[0].op < k.w.model.group(s.group).producersFrom() {
-		// The router retries an idempotent batch by itself, and a purge below level 5 between two of its attempts
-		// forgets the first. The check "once" allows one copy between two purges.
-		return
-	}
-	if len(s.stored) > s.attempts-s.refused {
+	// The router retries an idempotent batch by itself, and a purge below level 5 between two of its attempts
+	// forgets the first. The check "once" allows one copy between two purges.
+	forgotten := s.routed && s.number > 0 && s.refused < s.attempts && len(s.stored) > 0 && s.stored[0].op < k.w.model.group(s.group).producersFrom()
+	if len(s.stored) > s.attempts-s.refused && !k.w.excused(excuseOldPurge, forgotten) {
 		k.w.fail("refused", "batch %d to group %d was tried %d times and refused %d times, but is stored %d times: %s",
 			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
 	}

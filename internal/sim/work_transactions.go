@@ -22,10 +22,6 @@ const partTransactions part = 1 << 52
 // transactionsName is the name among the faults that gives every run transactions.
 const transactionsName = "transactions"
 
-func excludesTransactions(name string) bool {
-	return fault(name) == faultFork || fault(name) == faultRestore
-}
-
 // transactionPlan adds transactional producers to a run.
 type transactionPlan struct {
 	producers int // 0: the run has no transactions
@@ -39,7 +35,7 @@ func (p *plan) drawTransactions(o Options, named bool) {
 	if drawn := oneIn(rng, 2) && !p.faults[faultFork] && !p.faults[faultRestore]; !drawn && !named {
 		return
 	}
-	p.faults[faultRestore] = false
+	p.faults[faultRestore] = p.faults[faultRestore] && len(o.Faults) > 0
 	t := transactionPlan{producers: 1 + rng.IntN(4), timeout: pick(rng, 300*time.Millisecond, 2*time.Second, 10*time.Second)}
 	if t.ids = pick(rng, t.producers, t.producers, max(t.producers-1, 1)); p.work.compaction.keys > 0 {
 		t.ranges = partition.RangeLimits{Transaction: 3, Partition: 24, Shard: 48, Aborted: 4, Few: 4}
