@@ -7,28 +7,19 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
-func guardAt(n uint32) *copyGuard { return &copyGuard{place: &Place{Disk: 1, Files: n, Location: n}} }
+func guardAt(n uint32) *copyGuard {
+	return &copyGuard{place: &Fingerprint{Disk: 1, Files: n, Location: n}}
+}
 
 func TestASeriesStaysOpenForAnOlderRelease(t *testing.T) {
-	for _, c := range []struct {
-		level          schema.Level
-		places, closed bool
-	}{{4, true, false}, {5, false, false}, {5, true, true}} {
-		ctx, series, g := t.Context(), newSeries(t), guardAt(1)
-		if c.places {
-			guardAt(1).record(ctx, series)
-		}
-		if err := g.enter(ctx, series); err != nil {
-			t.Fatal(err)
-		}
-		g.record(ctx, series)
-		g.closeSeries(ctx, series, c.level)
-		if _, err := checkOwners(ctx, series, metadata.Backups{}); errors.Is(err, errShared) != c.closed {
-			t.Errorf("%+v: got %v", c, err)
-		}
+	records := metadata.Backups{Attempts: []metadata.BackupAttempt{{Number: 1}}}
+	if !isForgotten(closingOwner, records) {
+		t.Error("an older release takes the closing owner for that of a copy")
+	}
+	if _, err := checkOwners(t.Context(), newSeries(t, closingOwner.Number, 1), records); !errors.Is(err, errShared) {
+		t.Errorf("this release finds %v", err)
 	}
 }
 

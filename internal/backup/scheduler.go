@@ -42,7 +42,10 @@ type Options struct {
 	Spend func(bytes uint64) (wait uint64)
 
 	ClusterName, Host, Release string // for manifests
-	Place                      *Place // nil if the node has no real directory
+
+	Fingerprint *Fingerprint // nil if the node has no real directory
+	// WatchInterval is how often Watch looks for another writer. With 0 no series is closed, and no deletion waits for that.
+	WatchInterval time.Duration
 
 	Metadata Metadata
 	Holder   *Holder
@@ -69,6 +72,10 @@ type Scheduler struct {
 	scrubber  scrubber
 	pins      pinMirror
 	copies    copyGuard
+	// After the first backup of this process, the deletions in the series held wait until holdUntil; see watch.go.
+	backedUp  bool
+	held      *archive.Series
+	holdUntil time.Time
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
 	expiryFailure atomic.Value // string
 	left          atomic.Pointer[LeftSeries]
@@ -79,7 +86,7 @@ func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
 	o.Expiry.Interval = uint64(o.Interval.Microseconds())
 	log := metadataLog{o.Metadata, o.Clock}
-	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}, copies: copyGuard{place: o.Place, log: o.Log}}
+	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}, copies: copyGuard{place: o.Fingerprint, log: o.Log}}
 }
 
 // Run makes backups until ctx ends.
@@ -96,6 +103,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 			s.backUp(ctx, view.Backups())
 		}
 		s.storePlace(ctx)
+		s.collectHeld(ctx)
 	}
 }
 
@@ -104,6 +112,7 @@ func (s *Scheduler) storePlace(ctx context.Context) {
 	records := s.o.Metadata.View().Backups()
 	if id := archive.SeriesID(records.Series); records.Created && s.copies.isDue(records, s.o.Clock.Now()) {
 		if series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys); err == nil {
+			_ = s.copies.enter(ctx, series) // This node is no copy, so only the place that it may have there matters.
 			s.copies.record(ctx, series)
 		}
 	}
@@ -197,11 +206,11 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 			s.o.Log.Error("the backup is partial", "id", m.ID, "err", s.o.Metadata.View().Backups().Failure.Reason)
 		}
 		s.uploaded += m.Uploaded
-		s.collect(ctx, a.series, before.Requested || s.uploaded > m.Bytes/collectPart)
+		s.collectOrHold(ctx, a.series, before, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
 		if !errors.Is(err, errCopied) {
-			s.copies.closeSeries(ctx, a.series, s.o.Metadata.View().Level())
+			s.closeSeries(ctx, a.series, a.records)
 		}
 		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
@@ -214,7 +223,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		}
 		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
 		if s.log.propose(ctx, fail) == nil && a.claimed {
-			s.collect(ctx, a.series, true)
+			s.collect(ctx, a.series, s.o.Metadata.View().Backups(), true)
 		}
 	}
 }
@@ -243,9 +252,8 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 }
 
 // collect deletes what has expired, and what failed attempts have left. With packs it does not wait for collectInterval.
-func (s *Scheduler) collect(ctx context.Context, series *archive.Series, packs bool) {
-	view, now := s.o.Metadata.View(), s.o.Clock.Now()
-	records, restore := view.Backups(), view.Restore()
+func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records metadata.Backups, packs bool) {
+	restore, now := s.o.Metadata.View().Restore(), s.o.Clock.Now()
 	if records.Running || archive.SeriesID(records.Series) != series.ID() {
 		return
 	}

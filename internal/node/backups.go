@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zeebo/xxh3"
 
@@ -19,6 +20,9 @@ import (
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/objstore"
 )
+
+// seriesWatchInterval is backup.Options.WatchInterval. Each look costs one request to the store.
+const seriesWatchInterval = 20 * time.Second
 
 // backups is this node's part in backups and restores.
 type backups struct {
@@ -64,24 +68,24 @@ func newBackups(n *Node) (*backups, error) {
 	o := backup.Options{
 		Store: objstore.Retrying(store, system, randomUint64), Keys: keys, Rate: uint64(c.Store.Rate),
 		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
-		ClusterName: c.Cluster.Name, Release: n.version, Spend: n.engine.Replicas().Background().Spend,
+		ClusterName: c.Cluster.Name, Release: n.version, Spend: n.engine.Replicas().Background().Spend, WatchInterval: seriesWatchInterval,
 		Metadata: n.engine, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
 	}
 	o.Host, _ = os.Hostname() // A manifest does without it.
 	if n.owned != nil {
-		o.Place = placeOf(n.engine.Replicas().DiskID(), o.Host, c.System.Path)
+		o.Fingerprint = fingerprintOf(n.engine.Replicas().DiskID(), o.Host, c.System.Path)
 	}
 	b.scheduler = backup.NewScheduler(o)
 	return b, nil
 }
 
-// placeOf takes the inode of a subdirectory, because the roots of all volumes have the same.
-func placeOf(id metadata.DiskID, host, dir string) *backup.Place {
+// fingerprintOf takes the inode of a subdirectory, because the roots of all volumes have the same.
+func fingerprintOf(id metadata.DiskID, host, dir string) *backup.Fingerprint {
 	if absolute, err := filepath.Abs(dir); err == nil {
 		dir = absolute
 	}
 	inode := inodeOf(filepath.Join(dir, layout.Metadata))
-	return &backup.Place{Disk: xxh3.Hash(id[:]), Files: uint32(inode ^ inode>>32), Location: uint32(xxh3.HashString(host + ":" + dir))}
+	return &backup.Fingerprint{Disk: xxh3.Hash(id[:]), Files: uint32(inode ^ inode>>32), Location: uint32(xxh3.HashString(host + ":" + dir))}
 }
 
 // expiryFailure is backup.Scheduler.ExpiryFailure, also for a node without a store.
@@ -97,6 +101,7 @@ func (b *backups) run(ctx context.Context) {
 	var jobs sync.WaitGroup
 	if b.scheduler != nil {
 		jobs.Go(func() { b.scheduler.Run(ctx) })
+		jobs.Go(func() { b.scheduler.Watch(ctx) })
 	}
 	b.restore.Run(ctx)
 	jobs.Wait()

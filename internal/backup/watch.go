@@ -1,0 +1,96 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/clock"
+	"galgo/internal/metadata"
+)
+
+// A start on a snapshot of a disk looks like a restart, and only the original knows better. So a cluster watches its series, and
+// closes it when another has written there. A new process leaves it the time for that before it deletes anything. Both then
+// start a new series, and the old one no longer expires.
+
+// watchesPerHold is the number of Options.WatchInterval for which a new process holds its deletions back.
+const watchesPerHold = 3
+
+// closingOwner is an attempt that no cluster has made. Earlier releases ignore it as too old, which matters because they would
+// not leave a closed series, but fail every backup.
+var closingOwner = archive.Object{}
+
+// Watch looks for another writer in the cluster's series until ctx ends. It runs beside Run, whose attempts may take hours, and
+// leaves it to those to report the errors of the store.
+func (s *Scheduler) Watch(ctx context.Context) {
+	var series *archive.Series
+	var closed archive.SeriesID
+	for s.o.WatchInterval > 0 && clock.Sleep(ctx, s.o.Clock, s.o.WatchInterval) {
+		records := s.o.Metadata.View().Backups()
+		id := archive.SeriesID(records.Series)
+		if !records.Created || id == closed || !s.leads() {
+			continue
+		}
+		if series == nil || series.ID() != id {
+			opened, err := archive.Open(ctx, s.o.Store, id, s.o.Keys)
+			if err != nil {
+				continue
+			}
+			series = opened
+		}
+		if _, err := checkOwners(ctx, series, records); errors.Is(err, errShared) && s.closeSeries(ctx, series, records) {
+			closed = id
+			s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
+			s.o.Log.Warn("the next backup starts a new series; give any copy of this cluster its own store.url", "store", s.o.Store.String(), "reason", err)
+		}
+	}
+}
+
+// closeSeries ends all writing and expiry in a series that has an owner which the records lack. It reports whether it has.
+func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series, records metadata.Backups) bool {
+	if s.o.WatchInterval == 0 {
+		return false
+	}
+	if _, err := s.o.Fingerprint.findIn(ctx, series); errors.Is(err, errCopied) || !s.knowsAllAttempts(ctx, records) {
+		return false
+	}
+	err := series.WriteOwner(ctx, closingOwner)
+	if err != nil && ctx.Err() == nil {
+		s.o.Log.Error("cannot keep a copy of this cluster from expiring the older backups; stop the copy, or give it another store.url", "series", series.ID(), "err", err)
+	}
+	return err == nil
+}
+
+// knowsAllAttempts reports whether the cluster has claimed its series no more often than the records say. A primary may have been
+// replaced without knowing it, so this commits an op without an effect: the progress of an attempt that does not exist.
+func (s *Scheduler) knowsAllAttempts(ctx context.Context, records metadata.Backups) bool {
+	err := s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupProgress})
+	return errors.Is(err, errReplaced) && slices.Equal(s.o.Metadata.View().Backups().Attempts, records.Attempts)
+}
+
+// collectOrHold follows a backup. before has the records from before its attempt.
+func (s *Scheduler) collectOrHold(ctx context.Context, series *archive.Series, before metadata.Backups, packs bool) {
+	records, hold := s.o.Metadata.View().Backups(), watchesPerHold*s.o.WatchInterval
+	switch {
+	case !s.backedUp && before.Created && hold > 0:
+		s.holdUntil = s.o.Clock.Now().Add(hold)
+		// An earlier process may have ended during its hold. Without this, short-lived processes would never delete anything.
+		if records.Started > before.Started+uint64(hold.Microseconds()) {
+			before.Attempts = records.Attempts
+			s.collect(ctx, series, before, true)
+		}
+		s.held = series
+	case s.held == nil || s.held.ID() != series.ID():
+		s.collect(ctx, series, records, packs)
+	}
+	s.backedUp = true
+}
+
+// collectHeld ends the hold when its time is over.
+func (s *Scheduler) collectHeld(ctx context.Context) {
+	if s.held != nil && !s.o.Clock.Now().Before(s.holdUntil) {
+		s.collect(ctx, s.held, s.o.Metadata.View().Backups(), true)
+		s.held = nil
+	}
+}
