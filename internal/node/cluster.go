@@ -95,7 +95,7 @@ func (n *Node) joinCluster(ctx, work context.Context, d disk.Disk, o *engine.Opt
 	c.setIdentity(o)
 	links := c.linkOptions()
 	links.Self, links.Admit, links.Refused, links.OtherCluster = c.self, c.admit, c.refused, c.otherClusterDials
-	links.HasQuorum, links.GenerationSeen = c.hasQuorum, func() { notify(c.generations.changed) }
+	links.HasQuorum, links.FounderStopped, links.GenerationSeen = c.hasQuorum, c.founderStopped, func() { notify(c.generations.changed) }
 	if c.memberID > 0 {
 		links.JoinedAs = c.ownInfo().Name
 	}
@@ -268,9 +268,6 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		c.serveReport(question, answer)
 	case subject == router.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
-	case subject == subjectSecondCluster:
-		answer(nil)
-		c.stopAsSecondCluster(fmt.Sprintf("%.1000s", question))
 	case subject == backup.Subject && holder != nil:
 		holder.HandleCall(question, answer)
 	case s != nil:

@@ -85,7 +85,7 @@ func TestSurvivorOfAnotherClusterIsAProblem(t *testing.T) {
 	watch(t, 3, func(w *watched) {
 		nodes := w.startAll()
 		c := w.openShop()
-		nodes[1].node.cluster.otherClusterDials(peer.Node{Name: "old", Address: "old:9090"}, peer.DialerState{})
+		nodes[1].node.cluster.otherClusterDials(peer.Node{Name: "old", Address: "old:9090"}, peer.DialerState{}, true)
 		w.wantText(w.awaitProblems(c, "second_cluster@n1"), "old:9090")
 		w.awaitProblems(c, "")
 	})
@@ -156,14 +156,18 @@ func TestSecretFileIsReloaded(t *testing.T) {
 
 // startUnlisted starts a node whose settings list no other, and waits until it serves.
 func (w *watched) startUnlisted(i int, d *memdisk.Disk, join ...string) *running {
+	p := w.beginUnlisted(i, d, join...)
+	p.serves(w.T)
+	return p
+}
+
+func (w *watched) beginUnlisted(i int, d *memdisk.Disk, join ...string) *running {
 	o := w.options
 	c := &o.Config.Cluster
 	self := c.Nodes[i]
 	self.ReplicaID, o.Network = 0, w.network.Host(hostOf(i))
 	c.Nodes, c.Join, c.Auth = []config.Node{self}, join, config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)}
-	p := beginWith(w.T, o, d)
-	p.serves(w.T)
-	return p
+	return beginWith(w.T, o, d)
 }
 
 // wantEnd returns the disk of a node that stops itself with an error.
@@ -178,19 +182,33 @@ func (w *watched) wantEnd(p *running, want error) *memdisk.Disk {
 }
 
 func TestGrownSecondClusterStops(t *testing.T) {
-	watch(t, 3, func(w *watched) {
+	watch(t, 4, func(w *watched) {
 		first := w.startUnlisted(0, empty())
 		w.halt(w.startUnlisted(1, empty(), "n0:9090"))
 		away := w.halt(first)
 		founder := w.startUnlisted(1, w.halt(w.startUnlisted(1, empty())))
 		joined := w.startUnlisted(2, empty(), "n1:9090")
-		first = w.startUnlisted(0, away)
-		for _, p := range []*running{founder, joined} {
-			if w.wantEnd(p, ErrSecondCluster).Bytes(secondClusterFile) == nil {
+		wantStopped := func(p *running) *memdisk.Disk {
+			w.Helper()
+			d := w.wantEnd(p, ErrSecondCluster)
+			if d.Bytes(secondClusterFile) == nil {
 				w.Error("a restart would serve again")
 			}
+			return d
 		}
+		down := w.halt(w.startUnlisted(3, empty(), "n1:9090"))
+		first = w.startUnlisted(0, away)
+		wantStopped(joined)
 		w.halt(first)
+		time.Sleep(time.Minute)
+		wantStopped(w.beginUnlisted(3, down.Clone()))
+		time.Sleep(2 * peer.RedialWithin)
+		if len(founder.ended) == 0 {
+			w.Error("the founder stays, although it has told all nodes")
+		}
+		founder = w.beginUnlisted(1, wantStopped(founder))
+		wantStopped(w.beginUnlisted(3, down))
+		wantStopped(founder)
 	})
 }
 

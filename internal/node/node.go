@@ -123,7 +123,8 @@ func randomUint64() uint64 {
 // wraps ErrFailed if the node stopped itself.
 //
 // Run returns at most shutdown_timeout after the shutdown began. Work that is stuck then keeps the
-// lock of the data directory, so the caller should exit the process.
+// lock of the data directory, so the caller should exit the process. Only the founder of a second
+// cluster stays longer, until ctx ends at the latest.
 func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost}
 	n.log = n.warnings.Beside(n.log, generatedMark)
@@ -131,7 +132,11 @@ func Run(ctx context.Context, o Options) error {
 	n.fatal = fatal
 	n.certificates.log, n.certificates.metrics = n.log, &n.metrics
 	n.clock = newClockWatch(n.log, wallClock{}.Now)
-	return n.boundStop(ctx, work, func(grace context.Context) error { return n.run(ctx, work, grace, o) })
+	err := n.boundStop(ctx, work, func(grace context.Context) error { return n.run(ctx, work, grace, o) })
+	if errors.Is(err, ErrSecondCluster) {
+		return errors.Join(err, n.cluster.stopJoinedNodes(ctx))
+	}
+	return err
 }
 
 // run starts the node and stops it again. Clients are served until ctx ends, the last checkpoints

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -22,9 +23,6 @@ const secondClusterAdvice = "move the directory away, and mount the node's forme
 
 var errStoppedAsSecond = fmt.Errorf("%w; %s", ErrSecondCluster, secondClusterAdvice)
 
-// subjectSecondCluster is that of a request which stops the receiver. Its body is the reason, and the response is empty.
-const subjectSecondCluster uint8 = 48
-
 // collisionLasts is how long a collision is reported. A node that still runs dials again sooner.
 const collisionLasts = 3 * peer.RedialWithin
 
@@ -41,38 +39,48 @@ func (c *cluster) hasQuorum() bool {
 }
 
 // otherClusterDials implements peer.Options.OtherCluster.
-func (c *cluster) otherClusterDials(by peer.Node, other peer.DialerState) {
+func (c *cluster) otherClusterDials(by peer.Node, other peer.DialerState, claimed bool) {
 	facts := formation.Collision{
 		Nodes: 1 + c.links.Peers().Len(), FoundedAlone: c.memberID == 0 && c.founders == 1, Starts: c.links.Starts(),
 		OtherHasQuorum: other.HasQuorum, OtherStarts: other.Starts,
 	}
-	if facts.IsSecondCluster() {
+	// Without a claim, an outdated DNS record may have led the dialer to a cluster that has nothing to do with it.
+	if claimed && facts.IsSecondCluster() {
 		c.stopAsSecondCluster(fmt.Sprintf("its node %q at %s dials node %q", by.Name, by.Address, c.links.Name(c.self)))
 		return
 	}
 	c.collision.Store(&collision{by, time.Now()})
 }
 
-// stopAsSecondCluster also stops the other nodes of this cluster, which the first one does not know. It does not block.
+// founderStopped implements peer.Options.FounderStopped.
+func (c *cluster) founderStopped(founder peer.Node) {
+	c.stopAsSecondCluster(fmt.Sprintf("that founder, node %q at %s, says so", founder.Name, founder.Address))
+}
+
+// stopAsSecondCluster does not block.
 func (c *cluster) stopAsSecondCluster(reason string) {
 	stop := func() {
 		err := fmt.Errorf("%w: %s; %s", ErrSecondCluster, reason, secondClusterAdvice)
 		err = errors.Join(err, disk.Replace(c.disk, secondClusterFile, [][]byte{[]byte(err.Error() + "\n")}))
-		c.awaitPeers()
-		c.callPeers(subjectSecondCluster, []byte(reason), time.Second)
 		c.node.fail(err)
 	}
 	c.yielding.Do(func() { c.running.Go(stop) })
 }
 
-// awaitPeers gives a node that has only just started a second to connect to its peers.
-func (c *cluster) awaitPeers() {
-	deadline := time.Now().Add(time.Second)
-	for id := range c.links.Peers().Nodes() {
-		for !c.links.Status(id).Accepted && time.Now().Before(deadline) {
-			time.Sleep(bootstrapRetry)
-		}
+// stopJoinedNodes runs after this node has stopped as part of a second cluster. The first cluster does not know the nodes that
+// have joined it, so the founder stays until it has told each. After a refused start it does not know them either, and tells
+// those that run.
+func (c *cluster) stopJoinedNodes(ctx context.Context) error {
+	if c == nil || c.memberID > 0 || c.engine.Load() != nil && c.links.Peers().Empty() {
+		return nil
 	}
+	self, _ := c.node.cfg.Cluster.Self()
+	listener, err := c.node.listenStream(self.PeerBind())
+	if err != nil {
+		return fmt.Errorf("cannot tell the other nodes of the second cluster, so stop them yourself: %w", err)
+	}
+	c.node.log.Warn("this node serves nothing, and exits once it has stopped the nodes that have joined it; if you end it sooner, stop them yourself")
+	return c.links.StopCluster(ctx, listener)
 }
 
 // reportCollision adds a recent collision that has not stopped this node.

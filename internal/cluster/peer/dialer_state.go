@@ -7,25 +7,26 @@ import "galgo/internal/cluster/formation"
 //	size  field
 //	   1  has quorum  0 or 1
 //	 1+n  dialed      the name of the node that it expects; empty in a discovery
+//	 1+n              the address that it has dialed; likewise
 //	   n  starts      as in Generations
 type DialerState struct {
 	HasQuorum bool // See Options.HasQuorum.
-	dialed    string
+	dialed    Node
 	Starts    formation.Starts
 }
 
-// introduceTo is introduce for a member that dials the node with a name.
-func (l *Links) introduceTo(name string) introduction {
-	in, b := l.introduce(), []byte{0, byte(len(name))}
+// introduceTo is introduce for a member that dials a node.
+func (l *Links) introduceTo(dialed Node) introduction {
+	in, b := l.introduce(), []byte{0}
 	if l.o.HasQuorum != nil && l.o.HasQuorum() {
 		b[0] = 1
 	}
-	in.body = string(appendStarts(append(b, name...), l.Starts()))
+	in.body = string(appendStarts(appendNode(b, dialed), l.Starts()))
 	return in
 }
 
 // dialerState has zeros for the fields that the body lacks, from which no refusal follows.
 func (in *introduction) dialerState() DialerState {
 	r := fields{rest: []byte(in.body)}
-	return DialerState{r.u8() == 1, r.text(), r.starts()}
+	return DialerState{r.u8() == 1, r.node(), r.starts()}
 }

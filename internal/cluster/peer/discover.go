@@ -23,7 +23,7 @@ func (l *Links) Discover(ctx context.Context, address string) error {
 	defer conn.Close()
 	h := l.newHello(l.o.Self, Control)
 	h.versionMin = VersionNodes
-	_, other, err := l.greet(conn, &h, l.introduceTo(""))
+	_, other, err := l.greet(conn, &h, l.introduceTo(Node{}))
 	if !errors.Is(err, ErrReplica) {
 		return explainClose(err)
 	}

@@ -51,7 +51,10 @@ func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 // acceptor has seen of this node.
 func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Channel) (verdict, error) {
 	h := l.newHello(to, channel)
-	v, other, err := l.greet(conn, &h, l.introduceTo(l.Name(to)))
+	v, other, err := l.greet(conn, &h, l.introduceTo(l.peers[to].node()))
+	if errors.Is(err, ErrSecondCluster) && l.o.FounderStopped != nil && l.isMember(other.disk) {
+		l.o.FounderStopped(other.Node)
+	}
 	if l.o.Refused != nil && (errors.Is(err, ErrRemoved) || errors.Is(err, ErrNotAdmitted)) && !l.hasRemoved(&other) {
 		l.o.Refused(err)
 	}
@@ -257,38 +260,44 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	switch {
 	case d.cluster != l.o.Cluster:
 		return verdict{status: statusCluster}, ""
+	case l.stopping.Load() != nil:
+		l.noteStopped(d, in)
+		return verdict{status: statusSecondCluster}, ""
 	case l.serveRecovery != nil:
 		v.status, body = l.verdictOnRecovery(d, in)
 		return v, body
 	case d.joins:
 		v.status, body = l.verdictOnJoin(d, in)
 		return v, body
-	case d.isDiscovery(in):
-		if _, v.status, body = l.recognize(d.from, l.credible(d, in), false, true); v.status == statusAccepted {
+	}
+	state, credible := in.dialerState(), *in
+	seen, age := l.judge(d, in.disk, state.Starts)
+	if age != formation.Current { // A clone must not divert the connections to its original.
+		credible.Address = ""
+	}
+	if d.isDiscovery(in) {
+		if _, v.status, body = l.recognize(d.from, &credible, false, true); v.status == statusAccepted {
 			v.status = statusReplica
 		}
 		return v, body
 	}
 	isFounder := l.o.JoinedAs == "" && d.membership == l.membership
-	if d.term, v.status, body = l.recognize(d.from, l.credible(d, in), isFounder, d.to == l.o.Self); v.status != statusAccepted {
+	if d.term, v.status, body = l.recognize(d.from, &credible, isFounder, d.to == l.o.Self); v.status != statusAccepted {
 		if v.status == statusUnknownDisk && in.admitted > 0 && l.introduce().disk == (DiskID{}) && l.o.Refused != nil {
 			l.o.Refused(fmt.Errorf("%w; node %q of that cluster dials this address", ErrNotAdmitted, in.Name))
 		}
 		if v.status == statusCluster && in.admitted > 0 && d.proves && l.o.OtherCluster != nil {
-			// A node that founds a cluster takes the id 0, whichever it had before.
-			if s := in.dialerState(); d.to == l.o.Self || s.dialed == l.self.Name {
-				l.o.OtherCluster(in.Node, s)
-			}
+			// A node that founds a cluster takes the id 0, whichever it had before, and may take its name from a new host.
+			l.o.OtherCluster(in.Node, state, d.to == l.o.Self || state.dialed.Name == l.self.Name || state.dialed.Address == l.self.Address)
 		}
 		return v, body
 	}
 	v.own, _ = l.state()
-	seen := l.peers[d.from].lastSeen()
 	v.boot = seen.Boot
 	if d.phase != Joined {
 		return v, ""
 	}
-	switch seen.Judge(in.disk, d.boot, d.last, in.dialerState().Starts) {
+	switch age {
 	case formation.OutdatedBoot:
 		v.status = statusOutdatedBoot
 	case formation.OutdatedDisk:
@@ -301,15 +310,13 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	return v, body
 }
 
-// credible leaves out the address of an outdated process, so that a clone cannot divert the connections to its original.
-func (l *Links) credible(d *dialer, in *introduction) *introduction {
-	if d.phase != Joined || int(d.from) >= len(l.peers) || l.peers[d.from] == nil {
-		return in
+// judge compares a dialer with the earlier processes of the node that it claims to be.
+func (l *Links) judge(d *dialer, disk DiskID, starts formation.Starts) (seen formation.LastSeen, _ formation.Verdict) {
+	if int(d.from) < len(l.peers) && l.peers[d.from] != nil {
+		seen = l.peers[d.from].lastSeen()
 	}
-	if seen := l.peers[d.from].lastSeen(); seen.Judge(in.disk, d.boot, d.last, in.dialerState().Starts) == formation.Current {
-		return in
+	if d.phase != Joined {
+		return seen, formation.Current
 	}
-	unplaced := *in
-	unplaced.Address = ""
-	return &unplaced
+	return seen, seen.Judge(disk, d.boot, d.last, starts)
 }

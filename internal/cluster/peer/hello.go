@@ -163,6 +163,7 @@ const (
 	statusUnknownDisk
 	statusDenied
 	statusLater
+	statusSecondCluster
 	statuses
 )
 
@@ -188,11 +189,13 @@ var (
 	ErrNoTLS             = errors.New("peer: cluster.tls.enabled is set, and the other node runs an earlier release without it; upgrade that node first")
 	ErrDenied            = errors.New("peer: the cluster refuses to admit the node")
 	ErrLater             = errors.New("peer: the other node cannot admit a node now")
+	ErrSecondCluster     = errors.New("peer: the other node has founded a second cluster, and has stopped; its log says what to do")
 )
 
 var statusErrors = [...]error{
 	statusAccepted: nil, statusCluster: ErrCluster, statusMembership: ErrMembership, statusReplica: ErrReplica, statusOutdatedBoot: ErrOutdatedBoot, statusOutdatedDisk: ErrOutdatedDisk,
 	statusRemoved: ErrRemoved, statusNotAdmitted: ErrNotAdmitted, statusUnknownDisk: ErrUnknownDisk, statusDenied: ErrDenied, statusLater: ErrLater,
+	statusSecondCluster: ErrSecondCluster,
 }
 
 func (s status) err() error {

@@ -37,8 +37,10 @@ type Options struct {
 	// when an admitted node dials this one while it has no disk. It must not block.
 	Refused func(error)
 	// OtherCluster, if set, is called when an admitted node of another cluster with the same name and secret dials this one as
-	// a member. It must not block.
-	OtherCluster func(Node, DialerState)
+	// a member. claimed says that this member has the id, the name or the announced address of this node. It must not block.
+	OtherCluster func(by Node, state DialerState, claimed bool)
+	// FounderStopped, if set, is called when this node has dialed a member that runs Links.StopCluster. It must not block.
+	FounderStopped func(Node)
 	// HasQuorum, if set, reports whether this node has contact with a primary of its metadata. It must not block.
 	HasQuorum func() bool
 	// GenerationSeen, if set, is called when Links.Generations may have changed. It must not block.
@@ -88,7 +90,8 @@ type Handler interface {
 
 // Links connect a node to its peers.
 type Links struct {
-	serveRecovery func(net.Conn) // See AwaitRecovery.
+	serveRecovery func(net.Conn)           // See AwaitRecovery.
+	stopping      atomic.Pointer[stopping] // See StopCluster.
 
 	o          Options
 	keys       atomic.Pointer[keys]

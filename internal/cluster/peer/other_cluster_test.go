@@ -10,17 +10,17 @@ func TestAnotherClusterMustMeanThisNode(t *testing.T) {
 	o := options(0, "a:1")
 	for _, c := range []struct {
 		to   membership.NodeID
-		name string
+		node Node
 		want bool
-	}{{0, "other", true}, {2, "other", false}, {2, o.Nodes[0].Name, true}} {
-		reported := false
-		o.OtherCluster = func(Node, DialerState) { reported = true }
+	}{{0, Node{"other", "x:1"}, true}, {2, Node{"other", "x:1"}, false}, {2, Node{o.Nodes[0].Name, "x:1"}, true}, {2, Node{"other", "a:1"}, true}} {
+		var reported, claimed bool
+		o.OtherCluster = func(_ Node, _ DialerState, is bool) { reported, claimed = true, is }
 		l := mustNew(t, o)
 		l.SetTable(Table{ClusterID: [16]byte{1}})
-		in := introduction{clusterID: [16]byte{2}, admitted: 9, body: l.introduceTo(c.name).body}
+		in := introduction{clusterID: [16]byte{2}, admitted: 9, body: l.introduceTo(c.node).body}
 		l.verdictOn(&dialer{hello: hello{cluster: o.Cluster, from: 1, to: c.to, proves: true}}, &in)
-		if reported != c.want {
-			t.Errorf("dialed as node %d, %q: reported is %v", c.to, c.name, reported)
+		if !reported || claimed != c.want {
+			t.Errorf("dialed as node %d, %q: reported is %v, and claimed %v", c.to, c.node, reported, claimed)
 		}
 	}
 }

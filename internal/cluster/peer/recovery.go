@@ -24,12 +24,17 @@ func AwaitRecovery(ctx context.Context, o Options, listener net.Listener, serve 
 		return err
 	}
 	l.serveRecovery = serve
+	return l.acceptOnly(ctx, listener)
+}
+
+// acceptOnly takes the place of Run for a node that dials nobody. It closes the listener.
+func (l *Links) acceptOnly(ctx context.Context, listener net.Listener) error {
 	closed := make(chan struct{})
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { listener.Close(); close(closed) })
-	err = l.accept(ctx, listener)
+	err := l.accept(ctx, listener)
 	cancel()
-	<-closed // The caller is about to listen on the same port.
+	<-closed // The caller may be about to listen on the same port.
 	return err
 }
 
