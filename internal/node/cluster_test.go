@@ -314,7 +314,7 @@ func TestLivesGrow(t *testing.T) {
 	for _, p := range all {
 		p.serves(t)
 	}
-	if l, _, err := superblock.ReadBoot(all[0].disk); all[0].node.cluster.boot != future+1 || l.Number <= future || err != nil {
+	if l, _, err := superblock.ReadBoot(all[0].disk); all[0].node.cluster.boot <= future || l.Number <= future || err != nil {
 		t.Errorf("life %d, %v", l.Number, err)
 	}
 }

@@ -23,7 +23,7 @@ func TestRottenLivesAreMended(t *testing.T) {
 	}
 	for _, p := range all[:2] {
 		p.serves(t)
-		if l, _, err := superblock.ReadBoot(p.disk); p.node.cluster.boot != future+1 || l.Number <= future || err != nil {
+		if l, _, err := superblock.ReadBoot(p.disk); p.node.cluster.boot <= future || l.Number <= future || err != nil {
 			t.Errorf("life %d, %v", l.Number, err)
 		}
 	}

@@ -58,6 +58,7 @@ func (s *startup) run(ctx, work context.Context) error {
 	defer remind.Stop()
 	for err == nil {
 		r := s.reports()
+		r.Random = randomUint64()
 		r.Started, r.Listened = s.started, !s.listening.IsZero() && time.Since(s.listening) >= peer.RedialWithin
 		switch step := formation.Next(d, s.flags(), r); step.Action {
 		case formation.Format:

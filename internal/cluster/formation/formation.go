@@ -56,6 +56,7 @@ type Peer struct {
 // Reports are what a process has learned since its start. Older ones would prove nothing.
 type Reports struct {
 	Started  uint64 // the time of the start, in µs
+	Random   uint64
 	Peers    []Peer
 	BootSeen uint64 // the highest boot number of this node that a peer knows
 	Refused  bool   // A cluster that admits its disks has refused this one, or has dialed it while it was empty.
@@ -91,9 +92,15 @@ type Step struct {
 	Boot, Last uint64
 }
 
+// bootSpread limits the random part of a boot number. It is 17 s, so that a clock which was set back a little soon passes it.
+const bootSpread = 1 << 24
+
 // Next decides what a node does that does not take part yet.
 func Next(d Disk, f Flags, r Reports) Step {
 	s := Step{Action: action(d, f, r), Boot: max(r.Started, d.Generation+1, r.BootSeen+1), Last: d.Generation}
+	if r.Started <= d.Generation { // A copy would otherwise count through the very generations that its original has had.
+		s.Boot += r.Random % bootSpread
+	}
 	if s.Action == Replace || s.Action == TakePart && d.Generation == 0 && (d.Admitted || f.Founders > 1) {
 		s.Last = s.Boot - 1 // A new disk owes nothing to the boots of a former one with its node id.
 	}

@@ -77,6 +77,23 @@ func TestRulesOfGenerations(t *testing.T) {
 	}
 }
 
+func TestCopyWithARevertedClock(t *testing.T) {
+	disk := [16]byte{1}
+	start := func(generation, random uint64) Start {
+		return Start{generation, Next(Disk{Formatted: true, Generation: generation}, Flags{}, Reports{Started: 5, Random: random}).Boot}
+	}
+	first := start(104, 7000)
+	second := start(first.Boot+50, 9000)
+	restarted := start(104, 3000).Boot
+	for _, seen := range []LastSeen{{100, disk, 110}, {restarted, disk, restarted + 6}} {
+		for _, s := range []Start{first, second} {
+			if got := seen.Judge(disk, s.Boot, s.Found, Starts{first}.With(s)); got != OutdatedDisk {
+				t.Errorf("a peer that knows %v gives the start %v the verdict %d", seen, s, got)
+			}
+		}
+	}
+}
+
 func TestRulesOfCollisions(t *testing.T) {
 	early, late := Starts{{0, 100}}, Starts{{0, 200}}
 	for name, c := range map[string]struct {

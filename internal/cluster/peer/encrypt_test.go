@@ -90,7 +90,9 @@ func TestRevertedProcess(t *testing.T) {
 	a, b := mustNew(t, options(0, "a:1", "b:1")), mustNew(t, options(1, "a:1", "b:1"))
 	a.SetDisk(DiskID{1})
 	b.peers[0].seen.Note(DiskID{1}, 100, 105)
-	for generation, want := range map[uint64]error{104: ErrOutdatedDisk, 105: nil, 106: nil} {
+	for i, want := range []error{ErrOutdatedDisk, ErrOutdatedDisk, ErrOutdatedDisk, nil} {
+		generation := 104 + uint64(i)
+		a.peers[1].out[Control].queue.reopen(i == 0 || want == nil) // In between, it counts without a connection.
 		a.SetGeneration(generation)
 		if _, err, _ := shakeOver(t, a, b, Control, nil); !errors.Is(err, want) {
 			t.Errorf("with the generation %d: %v, want %v", generation, err, want)

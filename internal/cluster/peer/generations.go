@@ -21,7 +21,11 @@ func (k *link) sendGeneration() {
 	if generation := k.links.generation.Load(); generation > 0 {
 		le, disk := binary.LittleEndian, k.links.introduce().disk
 		boot, _ := k.links.state()
-		k.out[Control].queue.put(dataEntry(recordGeneration, le.AppendUint64(le.AppendUint64(disk[:], boot), generation), nil), priorityConsensus)
+		k.telling.Lock()
+		defer k.telling.Unlock()
+		if k.out[Control].queue.put(dataEntry(recordGeneration, le.AppendUint64(le.AppendUint64(disk[:], boot), generation), nil), priorityConsensus) {
+			k.told = max(k.told, generation)
+		}
 	}
 }
 
@@ -39,11 +43,14 @@ func (k *link) generationReceived(record []byte) {
 	}
 }
 
-// checkGeneration compares this node with the generation that an accepting peer knows of its disk. That finds a process
-// which was reverted with its memory, and so has its former boot number. The acceptor cannot compare, because a newer
-// generation may overtake a handshake.
-func (l *Links) checkGeneration(body string) error {
-	if boot, _ := l.state(); len(body) == 8 && binary.LittleEndian.Uint64([]byte(body)) > max(boot, l.generation.Load()) {
+// checkGeneration compares the generation that an accepting peer knows of this disk with the last one that this process has
+// sent it. That finds a process which was reverted with its memory, and so has its former boot number, however far it has
+// counted since. The acceptor cannot compare, because a newer generation may overtake a handshake.
+func (k *link) checkGeneration(body string) error {
+	boot, _ := k.links.state()
+	k.telling.Lock()
+	defer k.telling.Unlock()
+	if len(body) == 8 && binary.LittleEndian.Uint64([]byte(body)) > max(boot, k.told) {
 		return ErrOutdatedDisk
 	}
 	return nil

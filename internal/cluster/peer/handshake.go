@@ -65,7 +65,7 @@ func (l *Links) dialerHandshake(conn net.Conn, to membership.NodeID, channel Cha
 	if _, s, why := l.recognize(to, &other, l.o.JoinedAs == "", true); s != statusAccepted {
 		return v, fmt.Errorf("this node refuses the one at that address: %w", s.because(why))
 	}
-	return v, l.checkGeneration(other.body)
+	return v, l.peers[to].checkGeneration(other.body)
 }
 
 // greet exchanges the messages of the dialer's side, and returns the acceptor's verdict and introduction.

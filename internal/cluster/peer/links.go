@@ -272,6 +272,9 @@ type link struct {
 
 	prepares atomic.Int64 // See queue.prepareBytes.
 
+	telling sync.Mutex
+	told    uint64 // the highest generation of this node that was queued on a connection
+
 	// Links.nodes guards these fields.
 	peer   Member // Its address is the one that it has announced, or else the stored one.
 	stored string // the address in the last table
