@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +34,7 @@ Without --yes the command only prints what it would do. It may be interrupted, a
 				fs.Lookup(f.Name).Hidden = f.Name != "config" && f.Name != "replica-id" && !f.Many
 			}
 			fs.StringSliceVar(&r.Lost, "lost", nil, "the names of the nodes that will never return")
-			fs.StringSliceVar(&r.Empty, "empty", nil, "TOPIC or TOPIC:PARTITION: let these partitions begin again at offset 0 if they have no copy")
+			fs.StringSliceVar(&r.Empty, "empty", nil, "TOPIC or TOPIC:PARTITION: let these partitions begin again without messages if they have no copy")
 			fs.BoolVar(&r.AcceptCorruption, "accept-corruption", false, "let a log end at a corrupt op, even if later ones were committed")
 			fs.BoolVar(&r.Cancel, "cancel", false, "drop an unfinished recovery that has changed nothing yet, and let the survivors start")
 			fs.BoolVar(&r.Yes, "yes", false, "do it")
@@ -123,9 +122,6 @@ func skipWarnings(r *recovery.Report) (warnings []string) {
 	if r.ClockBehind {
 		warnings = append(warnings, "the clock is behind the last write, and new messages may get the offsets of lost ones"+skips+
 			"Correct the clocks before producers return, or reset such positions.")
-	}
-	if slices.ContainsFunc(r.Partitions, func(g recovery.Group) bool { return g.Action == recovery.Emptied }) {
-		warnings = append(warnings, "new messages in an emptied partition begin at offset 0"+skips+"Reset such positions before consumers return.")
 	}
 	return warnings
 }

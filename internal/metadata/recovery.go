@@ -171,11 +171,17 @@ func (e recoverer) lowerOffsets(p *Partition, end uint64) (highest uint64) {
 	return highest
 }
 
+// WasEmptied reports whether a recovery has created the partition in place of one without a copy. Such a partition gets a round
+// revision from those that the recovery skips, which marks it at every level without a field of its own.
+func (p *Partition) WasEmptied() bool {
+	return p.CreatedRevision > 0 && p.CreatedRevision%counterJump == 0
+}
+
 func (e recoverer) empty(g EmptiedGroup) {
 	old, _ := e.catalog.PartitionOf(g.Group)
 	p := &Partition{
 		Stream: old.Stream, Topic: old.Topic, ID: old.ID,
-		Group: e.catalog.nextGroup, CreatedAt: e.timestamp, CreatedRevision: e.revision, OffsetEpoch: old.nextEpoch(schema.Level4),
+		Group: e.catalog.nextGroup, CreatedAt: e.timestamp, CreatedRevision: e.revision - e.revision%counterJump, OffsetEpoch: old.nextEpoch(schema.Level4),
 	}
 	e.catalog.nextGroup++
 	e.assignments.dropGroup(old.Group)

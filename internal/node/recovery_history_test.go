@@ -29,11 +29,11 @@ func (d *disaster) backUp(c *client.Client) {
 	})
 }
 
-// resumes checks what a consumer of partition 0 gets from its own position, and returns its next one.
-func (d *disaster) resumes(c *client.Client, position uint64, want string) uint64 {
+// resumes checks what a consumer of a partition gets from its own position, and returns its next one.
+func (d *disaster) resumes(c *client.Client, partition uint32, position uint64, want string) uint64 {
 	d.Helper()
 	b, err := c.Poll(d.Context(), client.PollRequest{
-		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: streamS, Topic: topicT, Strategy: galgo.FromOffset(position), Count: 100,
+		Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: streamS, Topic: topicT, Partition: partition, Strategy: galgo.FromOffset(position), Count: 100,
 	})
 	d.must(nil, err)
 	var got []byte
@@ -72,7 +72,7 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	d.kill(2)
 	d.send(c, 0, "cd")
 	d.backUp(c)
-	position := d.resumes(c, 0, "abcd")
+	position := d.resumes(c, 0, 0, "abcd")
 	c.Close()
 	d.kill(0, 1)
 
@@ -92,14 +92,14 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	}
 	c = d.dial(2)
 	d.send(c, 0, "Efg")
-	d.resumes(c, position, "Efg")
-	d.resumes(c, 1, "bEfg")
+	d.resumes(c, 0, position, "Efg")
+	d.resumes(c, 0, 1, "bEfg")
 
 	for _, letters := range []string{"hij", "klmn"} { // The second restore must pass the offsets of the first.
 		d.must(nil, c.DeleteTopic(t.Context(), streamS, topicT))
 		d.must(c.Admin().StartRestore(t.Context(), client.RestoreRequest{Stream: "s", Topic: "t", Backup: r.Backup.ID}))
 		d.has(2, 0, "abcd")
 		d.send(c, 0, letters)
-		position = d.resumes(c, position, letters)
+		position = d.resumes(c, 0, position, letters)
 	}
 }

@@ -296,6 +296,7 @@ func TestPartitionWithoutACopy(t *testing.T) {
 	c = d.dial(0)
 	d.send(c, closed[0], "b")
 	d.has(0, closed[0], "b")
+	d.resumes(c, closed[0], 1, "b")
 	d.has(0, closed[0]^1, "a")
 	d.must(nil, c.DeleteTopic(t.Context(), streamS, topicT))
 	eventuallyNil(t, func() error {

@@ -29,6 +29,8 @@ type GroupSpec struct {
 	PurgeGeneration uint64
 	// Deleted covers the segments whose deletion has been requested since the last purge.
 	Deleted partition.Bound
+	// Emptied means that a recovery has created the group in place of a lost one.
+	Emptied bool
 	// Doubtful means that the node's previous disk may have voted in the group. Unless this disk
 	// has a view state for the group, the replica starts without the right to vote; see vsr.State.
 	Doubtful bool
@@ -53,6 +55,6 @@ func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bo
 		ID: vsr.GroupID(p.Group), Incarnation: p.CreatedRevision, Stream: p.Stream, Topic: p.Topic, Partition: p.ID,
 		SegmentSize: o.SegmentSize, MessagesToSave: o.MessagesRequiredToSave, BytesToSave: o.SizeOfMessagesRequiredToSave,
 		Preallocate: o.PreallocateSegments, PurgeGeneration: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil},
-		Restoring: v.IsRestoring(t),
+		Restoring: v.IsRestoring(t), Emptied: p.WasEmptied(),
 	}, o, true
 }

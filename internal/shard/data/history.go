@@ -27,6 +27,9 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 		return false
 	}
 	recoveries := uint32(g.replica.Core().View().Epoch / replica.ForcedEpochJump)
+	if g.spec.Emptied {
+		recoveries++
+	}
 	h, due := f.DueHistory(partition.Circumstances{Recoveries: recoveries, Cache: hs.Cache(), Syncs: g.sync, Now: now, Gap: hs.Gap})
 	if !due {
 		return false
