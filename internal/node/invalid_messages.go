@@ -1,10 +1,13 @@
 package node
 
 import (
+	"errors"
 	"sync"
 	"time"
 
 	"galgo/internal/membership"
+	"galgo/internal/problem"
+	"galgo/internal/vsr"
 )
 
 // invalidLogInterval limits how often invalid messages from one peer are logged.
@@ -15,6 +18,8 @@ type invalidMessages struct {
 	mu     sync.Mutex
 	count  [membership.NodesMax]int
 	logged [membership.NodesMax]time.Time
+
+	contradicted time.Time // when the last vsr.ErrContradiction came
 }
 
 // logInvalid logs the sender of a message that no correct node sends. The handshake has
@@ -27,10 +32,25 @@ func (c *cluster) logInvalid(from membership.NodeID, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.count[from]++
+	message := "dropped an invalid message from a peer; restart that node, and check its RAM if this continues"
+	if errors.Is(err, vsr.ErrContradiction) {
+		f.contradicted, message = time.Now(), "a peer contradicts committed ops of this node; "+vsr.ContradictionAdvice
+	}
 	if time.Since(f.logged[from]) < invalidLogInterval {
 		return
 	}
 	f.logged[from] = time.Now()
-	c.node.log.Error("dropped an invalid message from a peer; restart that node, and check its RAM if this continues",
-		"node", c.links.Name(from), "replica", from, "refused so far", f.count[from], "err", err)
+	c.node.log.Error(message, "node", c.links.Name(from), "replica", from, "refused so far", f.count[from], "err", err)
+}
+
+// reportContradiction adds a problem while a peer keeps contradicting committed ops.
+func (c *cluster) reportContradiction(l *problem.List, node string) {
+	if c == nil {
+		return
+	}
+	c.invalid.mu.Lock()
+	defer c.invalid.mu.Unlock()
+	if time.Since(c.invalid.contradicted) < invalidLogInterval {
+		l.Add(problem.Corruption, node, "the other nodes lack committed ops of node %q: %s", node, vsr.ContradictionAdvice)
+	}
 }

@@ -223,6 +223,7 @@ type Core struct {
 	responderView View
 
 	lastStartView startViewReceipt // see KnownPrimary
+	shortLog      startViewReceipt // See noteLogLength.
 
 	withheld, frozen bool // see Withhold and Freeze
 	declining        bool // see SetDeclining

@@ -150,7 +150,7 @@ func (c *Core) meetTarget() {
 		return
 	case here && have == want:
 	case low == c.log.base && low <= t.commit && c.status != StatusLearner: // The only member may lose an op that its learner has.
-		panic(fmt.Sprintf("vsr: bug: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v", c.cfg.Group, c.replica, low, have, c.view, want))
+		panic(fmt.Sprintf("vsr: group %d replica %d: op %d is applied as %v, the log of view %d has committed %v; %s", c.cfg.Group, c.replica, low, have, c.view, want, ContradictionAdvice))
 	case low == c.log.base:
 		c.target = nil
 		return

@@ -100,6 +100,7 @@ func (c *Core) follow(m *Message) {
 // and then vote with the new log_view and only a part of that log, which would override votes that
 // have the committed ops.
 func (c *Core) adopt(m *Message) {
+	c.noteLogLength(m)
 	c.setView(m.View)
 	c.status = StatusNormal
 	c.restartElectionClock()

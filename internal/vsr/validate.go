@@ -29,7 +29,11 @@ func (c *Core) Check(m *Message) error {
 	if flaw == "" {
 		return nil
 	}
-	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", ErrInvalidMessage, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
+	kind := ErrInvalidMessage
+	if flaw == flawContradiction {
+		kind = ErrContradiction
+	}
+	return fmt.Errorf("%w: %v of group %d with view %d, commit point %d, op %d: %s", kind, m.Kind, m.Group, m.View, m.Commit, m.Op, flaw)
 }
 
 // flawOfContent checks a message that only members exchange if both ends are members of this epoch. Otherwise only its
@@ -90,7 +94,7 @@ func (c *Core) flawOfKind(m *Message) string {
 	case MessageDoViewChange:
 		return c.flawOfVote(m)
 	case MessageStartView:
-		return cmp.Or(c.flawOfPrimary(m), c.flawOfLog(m), c.flawOfEcho(m))
+		return cmp.Or(c.flawOfPrimary(m), c.flawOfLog(m), c.flawOfEcho(m), c.flawOfLength(m))
 	case MessagePresentView:
 		return c.flawOfEcho(m)
 	case MessageRequestStartView:
@@ -235,7 +239,7 @@ func (c *Core) flawOfLog(m *Message) string {
 	case !m.chained():
 		return "the headers do not form a chain from the commit point to the head"
 	case m.Commit <= c.commitOut && c.holdsAnother(m.Commit, m.CommitIdentity):
-		return "a different prepare is committed at the commit point"
+		return flawContradiction
 	}
 	return cmp.Or(flawOfName(m.Commit, m.CommitIdentity), c.flawOfHeaders(m))
 }
