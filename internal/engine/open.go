@@ -234,7 +234,7 @@ func (o *Options) format() datadir.Config {
 	c := o.Config
 	format := datadir.Config{
 		Identity:  superblock.Identity{Cluster: ClusterID(c.Cluster.Name), Replica: uint8(o.Node), ReplicaCount: o.founders(), MemberID: o.MemberID, CreatedAt: o.Clock.Now()},
-		InCluster: o.inCluster(), Shards: c.System.Shards, DefaultShards: o.defaultShards(), WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
+		InCluster: o.inCluster(), Shards: c.System.Shards, DefaultShards: DefaultShards(&o.Config, o.Space), WALFileSize: int64(c.WAL.FileSize), Salt: o.Random(), Ring: o.Keys, Replace: o.Replace,
 	}
 	binary.LittleEndian.PutUint64(format.Identity.Node[:], o.Random())
 	binary.LittleEndian.PutUint64(format.Identity.Node[8:], o.Random())

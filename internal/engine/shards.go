@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 
+	"galgo/internal/config"
 	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -14,6 +15,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/overlay"
 	"galgo/internal/storage/segment"
+	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
 )
 
@@ -26,11 +28,11 @@ const (
 	diskPerShard = 40
 )
 
-// defaultShards returns the number of shards for a new directory, unless system.shards is set.
-func (o *Options) defaultShards() int {
-	n := min(o.Config.CPUs/CPUsPerShard, defaultShardsMax)
-	if total := o.Space.Total(); total > 0 {
-		n = min(n, int(total/diskPerShard/uint64(o.Config.WAL.Limit)))
+// DefaultShards returns the number of shards for a new directory, unless system.shards is set.
+func DefaultShards(c *config.Config, m *space.Manager) int {
+	n := min(c.CPUs/CPUsPerShard, defaultShardsMax)
+	if total := m.Total(); total > 0 {
+		n = min(n, int(total/diskPerShard/uint64(c.WAL.Limit)))
 	}
 	// Groups go to shards, and their primaries to three or five nodes, by the remainder of the same number. With three
 	// shards, all primaries of a node would be in one.

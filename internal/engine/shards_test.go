@@ -157,8 +157,8 @@ func TestDefaultShardsFollowCPUsAndDisk(t *testing.T) {
 		want int
 	}{{0, 1000, 1}, {7, 1000, 1}, {8, 1000, 2}, {12, 1000, 2}, {32, 1000, 8}, {192, 1000, 16}, {64, 100, 4}, {64, 10, 1}} {
 		o := Options{Config: config.Default(), Space: space.New(space.Options{Free: func() (free, total uint64, _ error) { return 0, c.gib << 30, nil }})}
-		if o.Config.CPUs = c.cpus; o.defaultShards() != c.want {
-			t.Errorf("%d CPUs and %d GiB: %d shards, want %d", c.cpus, c.gib, o.defaultShards(), c.want)
+		if o.Config.CPUs = c.cpus; DefaultShards(&o.Config, o.Space) != c.want {
+			t.Errorf("%d CPUs and %d GiB: %d shards, want %d", c.cpus, c.gib, DefaultShards(&o.Config, o.Space), c.want)
 		}
 	}
 }

@@ -15,10 +15,10 @@ const (
 )
 
 // settleByRecord counts the time for which earlier processes have seen the wall clock run without a jump. Otherwise a node
-// that restarts more often than clockSettle would never delete or compact by age.
+// that restarts more often than clockSettle would never delete or compact by age. Call it until the clock is trusted.
 func (w *clockWatch) settleByRecord(path string, boot uint64, machineUptime time.Duration) {
 	uptime, wall := machineUptime.Microseconds(), int64(w.wall())
-	if uptime == 0 || w.earliest() > 0 {
+	if uptime == 0 {
 		return
 	}
 	var bootThen uint64

@@ -70,7 +70,7 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		next := fmt.Sprintf("free %d MiB on it, outside the data directory, or enlarge it", spaceToStart(&n.cfg)>>20)
+		next := fmt.Sprintf("free %d MiB on it, outside the data directory, or enlarge it", spaceToStart(&n.cfg, n.space)>>20)
 		n.health.waitsFor("disk space: " + n.fullDisk() + "; " + next)
 		if time.Since(logged) >= spaceLogInterval {
 			logged = time.Now()
@@ -89,11 +89,11 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 // spaceToStart returns the free bytes with which a start gets through. The failed call does not tell, because it may be a
 // small one before a large one. A start creates the logs that are missing, and copies the last file of the others, one
 // after the other. Those files may be larger than today's wal.file_size.
-func spaceToStart(c *config.Config) int64 {
+func spaceToStart(c *config.Config, m *space.Manager) int64 {
 	const smallFiles = 8 << 20
 	logs := []string{layout.MetadataLog}
 	shards, _ := os.ReadDir(filepath.Join(c.System.Path, layout.Shards))
-	for i := range uint32(cmp.Or(c.System.Shards, len(shards), c.CPUs/engine.CPUsPerShard, 1)) {
+	for i := range uint32(cmp.Or(c.System.Shards, len(shards), engine.DefaultShards(c, m))) {
 		logs = append(logs, layout.ShardLog(i))
 	}
 	created, copied := int64(0), int64(c.WAL.FileSize)

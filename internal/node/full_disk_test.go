@@ -100,7 +100,7 @@ func TestSpaceToStartCoversTheFilesOfAnEarlierRelease(t *testing.T) {
 	c.System.Path, c.System.Shards, c.WAL.FileSize = t.TempDir(), 2, 4<<20
 	file := filepath.Join(c.System.Path, layout.ShardLog(1), "1.wal")
 	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 64<<20))
-	if got := spaceToStart(&c) >> 20; got != 2*4+64+8 || err != nil {
+	if got := spaceToStart(&c, nil) >> 20; got != 2*4+64+8 || err != nil {
 		t.Errorf("%d MiB for two new logs and a copy of 64 MiB (%v)", got, err)
 	}
 }

@@ -21,10 +21,9 @@ const firstPassAfter = time.Minute
 func (n *Node) retain(work context.Context) {
 	// The record does not say that the clock was ahead of the others, so it counts only once they have all responded.
 	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links) > 0
-	if n.owned != nil && surveyed {
+	if n.owned != nil && surveyed && n.clock.earliest() == 0 {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
-	n.engine.Replicas().EraseInheritedLogs()
 	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
 }
 

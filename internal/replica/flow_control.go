@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"math"
 	"slices"
 
 	"galgo/internal/membership"
@@ -42,10 +41,10 @@ type FlowControl struct {
 	followers []follower
 	proposed  uint64 // bytes
 
-	credit     float64 // bytes that may be proposed now; negative after an op that has exceeded it
-	refilled   uint64  // tick
-	unheldRate float64 // bytes per tick of the producers, when they were last not held back
-	heldAt     uint64  // the last tick at which they were
+	credit   float64 // bytes that may be proposed now; negative after an op that has exceeded it
+	refilled uint64  // tick
+	demand   float64 // bytes per tick of the producers, when they were last not held back
+	heldAt   uint64  // the last tick at which they were
 }
 
 // follower is a replica that is far behind.
@@ -72,23 +71,6 @@ type follower struct {
 type flowSample struct {
 	tick, proposed uint64
 	op, head       vsr.Op
-}
-
-// progressOf returns the op up to which the sender of a message has the log, and whether the message acknowledges that.
-func progressOf(m *vsr.Message) (op vsr.Op, acknowledges, ok bool) {
-	switch {
-	case m.Kind == vsr.MessagePrepareOk:
-		return m.Op, true, true
-	case m.Kind == vsr.MessageRequestCommitPoint:
-		return m.Low, true, true
-	case m.Kind == vsr.MessageRequestOffer:
-		return m.Op, false, true
-	case m.Kind == vsr.MessageRequestHeaders && m.Low > 0 && m.Op < math.MaxUint64: // not a quorum check
-		return m.Low - 1, false, true
-	case m.Kind == vsr.MessageRequestPrepares && len(m.Refs) > 0: // A replica that still lacks the log of the view acknowledges nothing.
-		return m.Refs[0].Op - 1, false, true
-	}
-	return 0, false, false
 }
 
 // observe takes a message to the primary of a term, whose committed log ends at head.
@@ -146,8 +128,8 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	// In a busy partition a few milliseconds are hundreds of ops. That harms no member, but keeps a learner from joining.
 	follows := !learner && r.installedAt <= r.sample.tick && now.op >= r.sample.head
 	r.sample, r.until = now, now.tick+ticks+memory
-	if !held || rate > f.unheldRate {
-		f.unheldRate = rate
+	if !held || rate > f.demand {
+		f.demand = rate
 	}
 	undecided := f.undecided(r)
 	if added == 0 || (follows || gained >= gainMin*added && !undecided) && (r.limit == 0 || !held) {
@@ -166,7 +148,7 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	default:
 		r.pace += (pace - r.pace) * float64(ticks) / float64(memory)
 	}
-	least := f.unheldRate / slowdownMax
+	least := f.demand / slowdownMax
 	if r.pace <= least {
 		r.limit = 0
 		if !f.undecided(r) {

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"math"
 	"slices"
 
 	"galgo/internal/vsr"
@@ -40,24 +39,20 @@ type keptCheckpoint struct {
 // observe learns from a message what its sender needs.
 func (r *LogRetention) observe(m *vsr.Message) {
 	at := slices.IndexFunc(r.peers, func(p peerNeed) bool { return p.node == m.From })
-	var op vsr.Op
+	op, acknowledges, ok := progressOf(m)
 	switch {
-	case m.Kind == vsr.MessagePrepareOk && at >= 0:
-		r.peers[at].op = m.Op
-		return
-	case m.Kind == vsr.MessageRequestCommitPoint && at >= 0:
-		r.peers[at].op = max(r.peers[at].op, m.Low)
-		return
-	case m.Kind == vsr.MessageRequestOffer:
-		op = m.Op
-	case m.Kind == vsr.MessageRequestChunk:
+	case m.Kind == vsr.MessageRequestChunk: // The peer will go on from the checkpoint that it is fetching.
 		op = m.Offer.Op
-	case m.Kind == vsr.MessageRequestHeaders && m.Low > 0 && m.Op < math.MaxUint64: // not a quorum check
-		op = m.Low - 1
-	case m.Kind == vsr.MessageRequestPrepares && len(m.Refs) > 0:
-		op = m.Refs[0].Op - min(m.Refs[0].Op, 2*vsr.HeadersMax) // responses to earlier requests may get lost
-	default:
+	case !ok, acknowledges && at < 0:
 		return
+	case m.Kind == vsr.MessagePrepareOk:
+		r.peers[at].op = op
+		return
+	case acknowledges:
+		r.peers[at].op = max(r.peers[at].op, op)
+		return
+	case m.Kind == vsr.MessageRequestPrepares: // Responses to earlier requests may get lost.
+		op -= min(op, 2*vsr.HeadersMax-1)
 	}
 	if at < 0 {
 		at, r.peers = len(r.peers), append(r.peers, peerNeed{})
