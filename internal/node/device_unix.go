@@ -18,3 +18,9 @@ func inodeOf(path string) uint64 {
 	}
 	return uint64(s.Ino)
 }
+
+// isSparse reports whether a file lacks most of the blocks for its length.
+func isSparse(path string) bool {
+	var s syscall.Stat_t
+	return syscall.Stat(path, &s) == nil && s.Blocks*512 < s.Size/2
+}

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/space"
+	"galgo/internal/storage/wal"
 )
 
 const (
@@ -38,7 +39,10 @@ func newSpaceManager(d disk.Disk, dir *disk.OS, c *config.Config, sources config
 	if _, total, err := dir.Free(); err == nil && total > 0 && fitLogs(c, sources, total) {
 		log.Info("using smaller logs than the default, because the disk is small", "wal.file_size", c.WAL.FileSize, "wal.limit", c.WAL.Limit)
 	}
-	return space.New(space.Options{Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: TailsBytes, Note: log.Warn})
+	return space.New(space.Options{
+		Disk: d, Free: dir.Free, LogFile: int64(c.WAL.FileSize), Unwritten: TailsBytes, Note: log.Warn,
+		IsSparse: func(name string) bool { return isSparse(filepath.Join(dir.Dir(), name)) },
+	})
 }
 
 // fitLogs lowers the default sizes of the logs on a disk of less than 16 GiB, and reports whether it has. They would take
@@ -64,13 +68,16 @@ func fitLogs(c *config.Config, sources config.Sources, total uint64) bool {
 func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) error {
 	defer n.health.waitsFor("")
 	var logged time.Time
-	for {
+	for first := true; ; first = false {
 		began := time.Now()
 		err := step()
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		next := fmt.Sprintf("free %d MiB on it, outside the data directory, or enlarge it", spaceToStart(&n.cfg, n.space)>>20)
+		if first && releaseLogSpace(&n.cfg, n.space, n.log) {
+			continue
+		}
+		next := fmt.Sprintf("free %d MiB on it, outside the data directory, enlarge it, or move the directory to a larger one", spaceToStart(&n.cfg, n.space)>>20)
 		n.health.waitsFor("disk space: " + n.fullDisk() + "; " + next)
 		if time.Since(logged) >= spaceLogInterval {
 			logged = time.Now()
@@ -86,18 +93,45 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 	}
 }
 
+// releaseLogSpace gives a start the space that the logs hold in advance, and reports whether another attempt is of use.
+// That is the last resort of a directory without a reserve, such as one that an earlier release has filled: only a running
+// node can delete a topic.
+func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) bool {
+	if m == nil {
+		return false
+	}
+	d := m.Disk()
+	if partitions, _ := d.List(layout.Groups); len(partitions) == 0 {
+		return false
+	}
+	m.AllowSparseFiles()
+	for _, dir := range logDirs(c, m) {
+		if freed, err := wal.RemoveSpares(d, dir); err != nil {
+			log.Warn("cannot remove the spare files of a log to start on a full disk", "log", dir, "err", err)
+		} else if freed > 0 {
+			log.Info("removed the spare files of a log to start on a full disk", "log", dir, "bytes", freed)
+		}
+	}
+	return true
+}
+
+// logDirs returns the directories of the logs that a start opens or creates.
+func logDirs(c *config.Config, m *space.Manager) []string {
+	dirs := []string{layout.MetadataLog}
+	shards, _ := os.ReadDir(filepath.Join(c.System.Path, layout.Shards))
+	for i := range uint32(cmp.Or(c.System.Shards, len(shards), engine.DefaultShards(c, m))) {
+		dirs = append(dirs, layout.ShardLog(i))
+	}
+	return dirs
+}
+
 // spaceToStart returns the free bytes with which a start gets through. The failed call does not tell, because it may be a
 // small one before a large one. A start creates the logs that are missing, and copies the last file of the others, one
 // after the other. Those files may be larger than today's wal.file_size.
 func spaceToStart(c *config.Config, m *space.Manager) int64 {
 	const smallFiles = 8 << 20
-	logs := []string{layout.MetadataLog}
-	shards, _ := os.ReadDir(filepath.Join(c.System.Path, layout.Shards))
-	for i := range uint32(cmp.Or(c.System.Shards, len(shards), engine.DefaultShards(c, m))) {
-		logs = append(logs, layout.ShardLog(i))
-	}
 	created, copied := int64(0), int64(c.WAL.FileSize)
-	for _, dir := range logs {
+	for _, dir := range logDirs(c, m) {
 		entries, _ := os.ReadDir(filepath.Join(c.System.Path, dir))
 		if len(entries) == 0 {
 			created += int64(c.WAL.FileSize)

@@ -81,11 +81,25 @@ func (d managedDisk) create(name string, size int64, create func(disk.Disk, stri
 		f.File, err = create(d.Disk, name, size)
 		return err
 	})
+	if errors.Is(err, disk.ErrNoSpace) && c != optional && size > 0 && d.m.sparse.Load() && !d.m.started.Load() {
+		f.File, err = createSparse(d.Disk, name, size)
+	}
 	if err != nil {
 		return nil, err
 	}
 	if size > 0 {
 		d.m.measure()
+	}
+	return f, nil
+}
+
+func createSparse(d disk.Disk, name string, size int64) (disk.File, error) {
+	f, err := d.Create(name, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.Truncate(size); err != nil {
+		return nil, errors.Join(err, f.Close(), d.Remove(name))
 	}
 	return f, nil
 }

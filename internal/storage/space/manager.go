@@ -43,6 +43,8 @@ type Options struct {
 	// LogFile is the size of a file of a write-ahead log. Unwritten is the most bytes of messages that a checkpoint may
 	// have to write to segments. The size of the reserve follows from both.
 	LogFile, Unwritten int64
+	// IsSparse reports whether a file lacks the blocks for its length. It may be nil.
+	IsSparse func(name string) bool
 	// Note logs an event for the operator.
 	Note func(msg string, args ...any)
 }
@@ -60,13 +62,19 @@ type Manager struct {
 	promised    atomic.Int64 // an estimate of the bytes that were admitted, but are not in segments yet
 	oversized   atomic.Int64 // the size of the last batch that would not have fitted even alone
 	started     atomic.Bool  // Tend has run
+	sparse      atomic.Bool  // see AllowSparseFiles
 
 	measuring sync.Mutex
-	noted     Level // Only Tend uses it.
+
+	// Only Tend uses these.
+	noted       Level
+	notedSparse bool
 }
 
 // New returns a manager. It does no I/O.
-func New(o Options) *Manager { return &Manager{o: o, reserve: reserve{disk: o.Disk}} }
+func New(o Options) *Manager {
+	return &Manager{o: o, reserve: reserve{disk: o.Disk, isSparse: o.IsSparse}}
+}
 
 // Level returns the result of the last measurement. It does not block.
 func (m *Manager) Level() Level {
@@ -142,6 +150,10 @@ func (m *Manager) CoversStart() bool {
 	floor, _ := m.reserveSize()
 	return min(floor, m.reserve.size()) >= 2*m.o.LogFile
 }
+
+// AllowSparseFiles lets the rest of the start create log files without their blocks, if there is no room for those. The copy
+// that a start makes of a log file then takes only the space of its records. Later writes to it may need the reserve.
+func (m *Manager) AllowSparseFiles() { m.sparse.Store(true) }
 
 // Total returns the size of the disk, or 0 if that is unknown. It asks the filesystem.
 func (m *Manager) Total() uint64 {
@@ -252,6 +264,10 @@ func (m *Manager) report() {
 		note("the disk has space again, and the node takes messages")
 	case m.noted == Low:
 		note("the disk is nearly full; below the watermark the node takes no messages: " + Remedy)
+	}
+	if !m.notedSparse && m.reserve.useless.Load() {
+		m.notedSparse = true
+		m.o.Note("the filesystem allocates no blocks in advance, so the reserve has no effect; keep other programs from filling the disk, for example with a reservation of ZFS")
 	}
 	if size := m.oversized.Swap(0); size > 0 {
 		m.o.Note("refused a batch that is too large for the free disk space; send smaller ones, or "+Remedy, "batch", megabytes(size), "free", megabytes(m.free.Load()))

@@ -199,3 +199,18 @@ func TestQuotaWithRoomOnlyForWhatWasSpent(t *testing.T) {
 		t.Errorf("level %d; the reserve has %d of %d bytes", r.Level(), r.reserve.held.Load(), r.reserve.peak.Load())
 	}
 }
+
+func TestSparseReserveCountsForNothing(t *testing.T) {
+	r := newRig(t)
+	r.restart()
+	r.reserve.isSparse = func(string) bool { return true }
+	if r.CoversStart() {
+		t.Error("a start counts on files without blocks")
+	}
+	r.raw.LeaveFree(mark / 2)
+	r.Tend()
+	r.Tend()
+	if held := r.reserve.held.Load(); held != smallFiles || strings.Count(strings.Join(r.notes, ""), "no effect") != 1 {
+		t.Errorf("the new reserve on a full disk has %d bytes, with the notes %q", held, r.notes)
+	}
+}

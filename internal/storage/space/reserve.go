@@ -18,7 +18,9 @@ const slack = 64 << 10
 // reserve holds disk blocks in files without content. None of its changes has to be durable, and its errors only leave
 // it smaller than wanted. It has several files, because a Disk allocates blocks only when it creates one.
 type reserve struct {
-	disk disk.Disk
+	disk     disk.Disk
+	isSparse func(name string) bool // see Options
+	useless  atomic.Bool            // A file was sparse right after its creation.
 
 	held atomic.Int64 // bytes in the files
 	peak atomic.Int64 // the most that they have held since the start
@@ -29,7 +31,7 @@ type reserve struct {
 	last   int // the highest number that names a file
 }
 
-// load finds the files of the previous process.
+// load finds the files of the previous process. In a copy of the directory they may have their length but no blocks.
 func (r *reserve) load() {
 	if r.loaded {
 		return
@@ -39,9 +41,17 @@ func (r *reserve) load() {
 	for _, e := range entries {
 		if number, err := strconv.Atoi(e.Name); err == nil && !e.Dir {
 			r.last = max(r.last, number)
-			r.add(e)
+			if r.lacksBlocks(e) {
+				r.disk.Remove(path.Join(layout.Reserve, e.Name))
+			} else {
+				r.add(e)
+			}
 		}
 	}
+}
+
+func (r *reserve) lacksBlocks(e disk.Entry) bool {
+	return r.isSparse != nil && r.isSparse(path.Join(layout.Reserve, e.Name))
 }
 
 // size is like held, but counts the files of the previous process before their first use too.
@@ -57,8 +67,8 @@ func (r *reserve) add(e disk.Entry) {
 	r.peak.Store(max(r.peak.Load(), r.held.Add(e.Size)))
 }
 
-// renew replaces the files of the previous process if there is room for a new one. If the directory was copied, they may have
-// their length but no blocks.
+// renew replaces the files of the previous process if there is room for a new one. If the directory was copied, they may share
+// their blocks with the copy.
 func (r *reserve) renew(room int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,7 +92,8 @@ func (r *reserve) fill(floor, size, free, watermark int64) bool {
 	if held < peak { // Sends wait for these bytes, and a quota may have room for no more.
 		lacking = peak - held
 	}
-	n := max(min(lacking, free-watermark*3/4), min(min(floor, peak)-held, free-slack))
+	least := max(peak, min(smallFiles, watermark/4)) // A directory that has never had a reserve must be able to record a deletion.
+	n := max(min(lacking, free-watermark*3/4), min(min(floor, least)-held, free-slack))
 	if !r.loaded || n <= 0 || n < slack && held+n != peak {
 		return false
 	}
@@ -100,6 +111,7 @@ func (r *reserve) create(size int64) (_ disk.Entry, ok bool) {
 	f, err := disk.CreateReserved(r.disk, path.Join(layout.Reserve, e.Name), size)
 	if err == nil {
 		f.Close()
+		r.useless.Store(r.lacksBlocks(e))
 	}
 	return e, err == nil
 }

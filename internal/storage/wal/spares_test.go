@@ -1,0 +1,25 @@
+package wal
+
+import (
+	"testing"
+
+	"galgo/internal/storage/disk/memdisk"
+)
+
+func TestOnlySparesAreRemoved(t *testing.T) {
+	d, p := memdisk.New(memdisk.Options{}), newPrepares()
+	l, _ := mustOpen(t, d)
+	for range 24 {
+		must(t, l.Write([]Record{p.next(1, int(FileSizeMin/8))}, true))
+	}
+	l.Release(1, 10)
+	must(t, l.Reclaim()) // A recycled file still has its former records.
+	must(t, l.EnsureSpare(2))
+	d = d.Kill()
+	if freed, err := RemoveSpares(d, testDir); freed != 2*FileSizeMin || err != nil {
+		t.Errorf("freed %d bytes, want two files: %v", freed, err)
+	}
+	if _, rec := mustOpen(t, d.PowerLoss(nil)); rec.Groups[0].Last != 24 {
+		t.Errorf("recovered %+v", rec.Groups)
+	}
+}

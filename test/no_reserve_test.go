@@ -1,0 +1,29 @@
+//go:build linux
+
+package test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"galgo/internal/storage/layout"
+	"galgo/internal/testenv"
+)
+
+// An earlier release keeps no reserve, and fills its disk to the last byte. Nothing but a topic can be deleted from it.
+func TestFullDirectoryWithoutAReserveFreesItself(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newSmallCluster(t, "tmpfs", 1, 64<<20)
+	s := r.fleet[0]
+	sendBulk(t.Context(), r.c, 50)
+	r.dial(0) // If the log of the metadata ends with a login, the start has to copy its file.
+	s.kill()
+	check(t, os.RemoveAll(filepath.Join(s.dir, layout.Reserve)))
+	r.disks[0].fill()
+	r.start()
+	r.eventually(0, "topic delete s.t --yes", "")
+	r.eventually(0, "topic create s.t", "")
+	r.awaitSends()
+}
