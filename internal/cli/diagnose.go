@@ -23,7 +23,7 @@ const (
 	// problemsInHint limits the problems that follow the error of another command.
 	problemsInHint = 3
 
-	hintStalled = "Its disk may be full, it may be cut off from the other nodes, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes respond; galgo health and the node's log show what it is waiting for."
+	hintStalled = "Its disk may be full or slow, it may be cut off from the other nodes, or its cluster has no majority. galgo cluster status -a A,B,C shows which nodes respond; galgo health and the node's log show what it is waiting for."
 )
 
 // isTransient reports whether err has a retriable code, which means that the call was retried until

@@ -87,6 +87,7 @@ type Monitor struct {
 	timeout  int // in rounds
 
 	isolated    atomic.Bool
+	leftBehind  atomic.Bool // The metadata has been stale for long, while another node has been healthy.
 	responsive  atomicvalue.Of[membership.NodeSet]
 	unreachable atomicvalue.Of[membership.NodeSet]
 
@@ -148,6 +149,10 @@ func (m *Monitor) Interval() time.Duration { return m.interval }
 // Isolated reports whether this node has been cut off from a quorum for an election timeout. Its clients
 // should go to another node.
 func (m *Monitor) Isolated() bool { return m.isolated.Load() }
+
+// CannotServe reports whether clients should go to another node: this one is isolated, or another is healthy while this
+// one has long been without current metadata, for example because its disk hangs.
+func (m *Monitor) CannotServe() bool { return m.Isolated() || m.leftBehind.Load() }
 
 // Responsive reports whether a node has responded recently.
 func (m *Monitor) Responsive(id membership.NodeID) bool {
@@ -267,6 +272,7 @@ func (m *Monitor) endRound() State {
 		n.missed = countIf(reached.Minus(responsive).Has(r), n.missed)
 		n.healthier = countIf((m.lags() || m.o.Local.DiskFull()) && healthy.Has(r), n.healthier)
 	}
+	m.leftBehind.Store(m.stale >= 3*m.timeout && !m.where(m.isHealthier).Empty())
 	m.noteLag()
 	m.publish()
 	return m.state

@@ -249,8 +249,11 @@ func TestNodeThatStaysBehindHandsOverItsPrimaries(t *testing.T) {
 		if c.run(2, nil); n.last.Better != membership.SetOf(3, 4) || c.nodes[3].last.Degraded != membership.SetOf(0, 1) {
 			t.Errorf("%s stays behind: %+v, and at another node %+v", name, n.last, c.nodes[3].last)
 		}
+		if n.CannotServe() == behind.current {
+			t.Errorf("%s stays behind: the node sends its clients away: %t", name, n.CannotServe())
+		}
 		n.lagging, n.current = false, true
-		if c.run(1, nil); !n.last.Better.Empty() {
+		if c.run(1, nil); !n.last.Better.Empty() || n.CannotServe() {
 			t.Errorf("%s has caught up: %+v", name, n.last)
 		}
 	}
@@ -267,7 +270,7 @@ func TestPrimariesStayIfAllNodesAreBehind(t *testing.T) {
 			}
 			c.run(rounds, func() {
 				for i, n := range c.nodes {
-					if !n.last.Better.Empty() {
+					if !n.last.Better.Empty() || n.CannotServe() {
 						t.Fatalf("node %d: %+v", i, n.last)
 					}
 				}

@@ -28,11 +28,32 @@ func (r *Router) Fresh(done func(ok bool)) {
 		pending: func(*freshness) bool { return false },
 		failure: func(galgo.Code) freshness { return freshness{} },
 		beforeResponse: func(v freshness, respond func(freshness)) {
-			r.Reached(v.op, func(there bool) { respond(freshness{v.op, there}) })
+			r.reach(v.op, reachAttempts, func(there bool) { respond(freshness{v.op, there}) })
 		},
 		done: func(v freshness) { done(v.ok) },
 	}
 	fwd.start()
+}
+
+// reachAttempts is how many timeouts of Local.Reached, of a second each, Fresh waits for its op.
+const reachAttempts = 5
+
+// reach keeps waiting for the same op while this node hears the primary. An op is applied only after a sync, which can
+// take seconds on a slow disk. A client's retry would not help, because it would have to wait for a later op.
+func (r *Router) reach(op uint64, attempts int, done func(there bool)) {
+	r.Reached(op, func(there bool) {
+		if there || attempts == 1 || r.stopped.Load() {
+			done(there)
+			return
+		}
+		r.Leader(uint64(vsr.MetadataGroup), func(_ membership.NodeID, known bool) {
+			if known {
+				r.reach(op, attempts-1, done)
+			} else {
+				done(false)
+			}
+		})
+	})
 }
 
 // localFreshness reports this node's last applied op. The result is ok only on a primary whose metadata

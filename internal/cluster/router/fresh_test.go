@@ -68,3 +68,22 @@ func TestFreshOfWhoDecides(t *testing.T) {
 		t.Errorf("asked %v", p.asked)
 	}
 }
+
+// slowDisk applies an op only after some timeouts.
+type slowDisk struct {
+	Local
+	timeouts int
+}
+
+func (d *slowDisk) Reached(_ uint64, done func(bool)) {
+	d.timeouts--
+	done(d.timeouts < 0)
+}
+
+func TestFreshWaitsForASlowDisk(t *testing.T) {
+	r, p := twoNodes(&fakeNode{leader: []int{1}}, &fakeNode{leader: []int{1}})
+	r.Local = &slowDisk{r.Local, 3}
+	if fresh := r.askFresh(); !fresh || len(p.asked) != 1 {
+		t.Errorf("fresh: %t, after asking %v", fresh, p.asked)
+	}
+}
