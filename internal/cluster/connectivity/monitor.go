@@ -97,6 +97,7 @@ type Monitor struct {
 	nodes       [membership.NodesMax]node // This node's entry has its own report.
 	lagging     int                       // consecutive rounds in which a replica of this node was far behind
 	stale       int                       // consecutive rounds in which the metadata of this node was not current
+	foundFull   membership.NodeSet        // see SetFull
 	state       State
 	cutNoted    bool // The log has a line about the current cut.
 	lagNoted    bool // The log has a line about the current lag.
@@ -170,6 +171,25 @@ func (m *Monitor) Lagging(id membership.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.nodes[id].report.flags&flagLagging != 0
+}
+
+// AssumedToHaveSpace returns the other nodes that respond, and do not report a full disk. It returns
+// none unless some node does report one, because only then does anything depend on them.
+func (m *Monitor) AssumedToHaveSpace() membership.NodeSet {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	full := m.where(isFull)
+	if full.Empty() {
+		return full
+	}
+	return m.where(isResponsive).Minus(full).Without(m.o.Self)
+}
+
+// SetFull names the nodes whose disks are full, but whose release does not report that.
+func (m *Monitor) SetFull(nodes membership.NodeSet) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.foundFull = nodes
 }
 
 // Run probes until ctx ends, and passes the result of each round to observe.
@@ -326,7 +346,7 @@ func (m *Monitor) publish() {
 	isolated := m.isIsolated()
 	m.reportSelf(responsive, isolated)
 	m.state = State{
-		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive), Full: responsive.Intersect(m.where(isFull))},
+		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive), Full: responsive.Intersect(m.where(isFull).Union(m.foundFull))},
 		Down:     silent.Union(m.where(func(n *node) bool { return !n.up })), Better: m.better(responsive),
 	}
 	m.responsive.Store(responsive)
@@ -378,7 +398,7 @@ func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSe
 		case !responsive.Has(r):
 		case !n.report.cut.Empty() && !inMinority(n):
 			set = set.With(r).Union(n.report.cut)
-		case n.report.flags&(flagLagging|flagIsolated|flagFull) != 0:
+		case n.report.flags&(flagLagging|flagIsolated|flagFull) != 0, m.foundFull.Has(r):
 			set = set.With(r)
 		}
 	}

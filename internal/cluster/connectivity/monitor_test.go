@@ -319,3 +319,17 @@ func FuzzReport(f *testing.F) {
 		}
 	})
 }
+
+func TestFullNodeOfAnEarlierReleaseIsNoPartOfAQuorumWithSpace(t *testing.T) {
+	c := newCluster(3)
+	n := c.nodes[0]
+	if nodes := n.AssumedToHaveSpace(); !nodes.Empty() {
+		t.Errorf("without a full disk, the space of %v matters", nodes)
+	}
+	n.full = true
+	n.SetFull(membership.SetOf(1))
+	c.run(2*roundsPerTimeout, nil)
+	if !n.last.LacksSpace(membership.All(3)) || n.last.Better != membership.SetOf(2) || n.AssumedToHaveSpace() != membership.SetOf(1, 2) {
+		t.Errorf("%+v, and the space of %v matters", n.last, n.AssumedToHaveSpace())
+	}
+}

@@ -1,0 +1,36 @@
+package node
+
+import (
+	"context"
+
+	"galgo/internal/cluster/resize"
+	"galgo/internal/membership"
+	"galgo/internal/storage/space"
+)
+
+// watchEarlierDisks tells the failure detector which nodes of an earlier release are full. A full replica drops messages
+// while the others seem to have a quorum with space. If one of those is full too, nothing commits, not even a purge.
+func (c *cluster) watchEarlierDisks(work context.Context) {
+	s := c.services.Load()
+	disks := earlierDisks{ask: func(id membership.NodeID) resize.DiskUsage { return s.Resize.DiskUsageOf(work, id) }}
+	every(work, tendInterval, func() { s.Monitor.SetFull(disks.findFull(s.Monitor.AssumedToHaveSpace())) })
+}
+
+// earlierDisks asks the nodes whose probes say nothing about their disks.
+type earlierDisks struct {
+	ask func(membership.NodeID) resize.DiskUsage
+	// reporting nodes are not asked again until they have been away, because each response visits all their replicas.
+	reporting membership.NodeSet
+}
+
+func (d *earlierDisks) findFull(nodes membership.NodeSet) (full membership.NodeSet) {
+	d.reporting = d.reporting.Intersect(nodes)
+	for id := range nodes.Minus(d.reporting).Nodes() {
+		if usage := d.ask(id); usage.InProbes {
+			d.reporting = d.reporting.With(id)
+		} else if usage.Free < space.Watermark(usage.Total) {
+			full = full.With(id)
+		}
+	}
+	return full
+}
