@@ -220,15 +220,19 @@ func (r *Request) retryWrite(write func() galgo.Code) galgo.Code {
 	a := r.attempt
 	for range retryRounds {
 		r.Conn.Begin()
-		code := r.Conn.Retry(r.Context(), func() galgo.Code {
-			code := write()
+		var code galgo.Code
+		r.Conn.Retry(r.Context(), func() galgo.Code {
+			code = write()
 			a.outcomeUnknown = a.outcomeUnknown || code == galgo.CodeTransientNotCommitted
+			if r.whyFull != "" { // This ends the retries. The disk would outlast them, while the body holds memory.
+				return galgo.CodeOK
+			}
 			return code
 		})
 		if !code.Retriable() || !a.hadEffect() {
 			return code
 		}
-		if r.Context().Err() != nil {
+		if r.Context().Err() != nil || r.whyFull != "" {
 			break
 		}
 	}

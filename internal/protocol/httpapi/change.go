@@ -18,9 +18,13 @@ type changing struct {
 // Change runs a metadata change once, however often the request is retried, and returns the payload
 // of its result. A route makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
-	return r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
+	run := func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.Change(r.Context(), s, once, broker.ChangeOf(op, fields))
-	})
+	}
+	if why := whyDeletionMayWait(r, op, fields); why != "" {
+		return deleteOnFullDisks(r, why, run)
+	}
+	return r.ChangeBy(run)
 }
 
 // ChangeBy is Change for a change that has its own broker method, such as CreateUser. run may be

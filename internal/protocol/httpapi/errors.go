@@ -169,6 +169,9 @@ func (r *Request) refusal(code galgo.Code, detail string) *Error {
 	if code == galgo.CodeTransientNotAccepted && r.whyFull != "" {
 		return Coded(code, "%s%s", things, r.whyFull).Advise(broker.FullDiskAdvice)
 	}
+	if code == galgo.CodeTransientNotCommitted && r.whyFull != "" {
+		return Coded(code, "%s%s; %s", things, m.reason, r.whyFull).Advise(broker.FullDiskAdvice + "; " + m.next)
+	}
 	return Coded(code, "%s%s", things, cmp.Or(detail, m.reason, code.Text()))
 }
 

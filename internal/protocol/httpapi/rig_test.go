@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -19,6 +20,7 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
+	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/issuer"
 )
@@ -36,6 +38,7 @@ type rig struct {
 	pipes *pipes
 	token string
 	end   func()
+	full  *atomic.Uint64 // the partitions up to this group lack disk space
 }
 
 // inRig runs a test in virtual time. The topic has three partitions.
@@ -59,8 +62,15 @@ func newRig(t *testing.T, node *brokertest.Node, changes ...func(*config.Config)
 		t.Fatal(err)
 	}
 	log := slog.New(slog.DiscardHandler)
-	b := broker.New(broker.Options{Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget}, node)
-	r := &rig{T: t, Server: New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log), node: node, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
+	full := new(atomic.Uint64)
+	fullDisks := func(group uint64) (nodes membership.NodeSet) {
+		if group <= full.Load() {
+			nodes = membership.SetOf(0)
+		}
+		return nodes
+	}
+	b := broker.New(broker.Options{FullDisks: fullDisks, Hasher: hasher, Logger: log, Connections: c.Limits.Connections, ByteBudget: testBudget, ResponseMax: testBudget}, node)
+	r := &rig{T: t, Server: New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log), node: node, full: full, pipes: &pipes{incoming: make(chan net.Conn), closed: make(chan struct{})}}
 	r.Handle(testRoutes...)
 	ctx, cancel := context.WithCancel(t.Context())
 	var serving sync.WaitGroup
@@ -98,6 +108,10 @@ var testRoutes = []Route{
 	{Pattern: "POST /send/{stream}/{topic}", Serve: sendWords},
 	{Pattern: "POST /grow", Serve: func(r *Request) error {
 		_, err := r.Change(schema.OperationCreatePartitions, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: 1})
+		return tell(r, nil, err)
+	}},
+	{Pattern: "POST /purge", Serve: func(r *Request) error {
+		_, err := r.Change(schema.OperationPurgeStream, schema.StreamRequest{Stream: stream})
 		return tell(r, nil, err)
 	}},
 	{Pattern: "GET /next", Serve: func(r *Request) error {
