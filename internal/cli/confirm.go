@@ -72,6 +72,9 @@ const onlyContent = "all messages and stored offsets of "
 // before is empty or onlyContent.
 func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done string, change func(*client.Client, context.Context, galgo.Identifier) error) error {
 	return e.inStream(ctx, arg, func(limited context.Context, c *client.Client, stream galgo.Identifier) error {
+		if before == onlyContent {
+			warnOfUnavailable(limited, e, c)
+		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeStream(ctx, c, stream)
 			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, escape.Text(d.Name),
@@ -90,6 +93,9 @@ func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done s
 // confirmOnTopic is confirmOnStream for a topic, which the first two arguments name.
 func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, before, done string, change func(*client.Client, context.Context, galgo.Identifier, galgo.Identifier) error) error {
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		if before == onlyContent {
+			warnOfUnavailable(limited, e, c)
+		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeTopic(ctx, c, stream, topic)
 			return fmt.Sprintf("%s%s: %s, %s, %s", before, topicIn(ctx, c, stream, d),

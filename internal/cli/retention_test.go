@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"galgo/client/clienttest"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 func TestHeldRetentionIsExplained(t *testing.T) {
@@ -31,6 +34,9 @@ func TestHeldRetentionIsExplained(t *testing.T) {
 	if r := must(t, environ, "segment delete orders small 0 1 --yes"); !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "consumer 7 is at offset 0") {
 		t.Errorf("behind a consumer: %s", r.stderr)
 	}
+	if r := must(t, environ, "topic update orders small --retention 1s"); !strings.Contains(r.stderr, "consumer 7 is 20 messages behind") {
+		t.Errorf("a lower retention: %s", r.stderr)
+	}
 }
 
 func TestCompressionHasItsEffect(t *testing.T) {
@@ -55,5 +61,18 @@ func TestSegmentDeleteCounts(t *testing.T) {
 	}
 	if r := must(t, environ, "segment delete orders small 0 5 --yes"); !strings.Contains(r.stderr, "Deleted 2 segments with 4 messages") || !strings.Contains(r.stderr, "The active segment is not deleted") {
 		t.Error(r.stderr)
+	}
+}
+
+func TestDeletionsWarnOfPartitionsWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	s, environ := start(t)
+	nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b"}}
+	s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "two", Nodes: nodes}.Append(nil)))
+	s.Script(wire.CommandListProblems, listed(`{"severity":"error","code":"partitions_unavailable","reason":"unavailable: 1","next":"start b"}`))
+	for _, line := range []string{"stream purge orders", "topic purge orders events", "segment delete orders events 0 1", "topic update orders events --retention 1h"} {
+		if r := must(t, environ, line); !strings.Contains(r.stderr, "Unavailable: 1. Start b.") {
+			t.Errorf("galgo %s: %s", line, r.stderr)
+		}
 	}
 }

@@ -237,6 +237,7 @@ func topicUpdateCommand() *command {
 				err := c.UpdateTopic(ctx, stream, topic, name, options...)
 				if err == nil {
 					warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(name), options)
+					warnOfKeptMessages(ctx, e, c, stream, galgo.NamedID(name), options)
 				}
 				return explainOptions(err, options, schema.CheckTopicUpdate)
 			})
