@@ -113,6 +113,9 @@ func TestFetchWaitsForDiskSpace(t *testing.T) {
 	if s := r.cfg.Transfers.Status(); s.NoSpace != 1 || s.Left == 0 || s.Left > 700 {
 		t.Errorf("the status is %+v", s)
 	}
+	if s, _ := r.Status(1); !s.NoSpace {
+		t.Error("between two fetches, the status of the group does not say that it lacks space")
+	}
 	r.free = 1000
 	for r.groups.byID[1].replica.Core().Transferring() {
 		r.host.Retries().Tick()

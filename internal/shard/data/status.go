@@ -71,8 +71,9 @@ func (d *Shard) status(g *dataGroup) replica.Status {
 	s.Readable = g.readable()
 	s.DiskFull = d.writer.DiskFull() || d.throttle.diskFull(g)
 	s.Bytes = g.machine.Store().Bytes()
+	s.NoSpace = g.catchUp != nil && g.catchUp.counted.NoSpace > 0 // Such a replica spends nearly all its time between two fetches.
 	if c := g.catchUp; c != nil && c.fetch != nil {
-		s.Fetching, s.NoSpace, s.BytesLeft = true, c.counted.NoSpace > 0, uint64(max(c.counted.Left, 0))
+		s.Fetching, s.BytesLeft = true, uint64(max(c.counted.Left, 0))
 	}
 	return s
 }
