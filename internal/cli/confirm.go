@@ -30,7 +30,9 @@ func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(cont
 		return change(limited)
 	}
 	what, err := loss(limited)
-	if err != nil {
+	if errors.Is(err, errCatchingUp) && what != "" && !hasNextAddress(e) { // The deletion may be what a full node needs to catch up.
+		what += ", or more: some partitions cannot be counted now"
+	} else if err != nil {
 		return err
 	}
 	if err := e.confirm(ctx, what); err != nil {

@@ -10,6 +10,10 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"galgo/client/clienttest"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
 )
 
 // openTerminal returns both ends of a terminal: that of the person, and that of the program.
@@ -134,5 +138,16 @@ func TestLegacyShorthandIsExplainedOnATerminal(t *testing.T) {
 		if status != 0 || strings.Contains(shown, "--password") != details {
 			t.Errorf("%s: exit %d, %q", flag, status, shown)
 		}
+	}
+}
+
+func TestTopicThatCannotBeCountedCanBeDeletedAtATerminal(t *testing.T) {
+	t.Parallel()
+	s, environ := start(t)
+	topic := topicDetails()
+	topic.AddMark(schema.MarkCatchingUp)
+	s.Script(wire.CommandGetTopic, clienttest.OK(topic.Append(nil)))
+	if status, shown := atTerminal(t, t.Context(), environ, "topic delete orders events", say("y")); status != 0 || !strings.Contains(shown, "cannot be counted") {
+		t.Errorf("exit %d, %q", status, shown)
 	}
 }

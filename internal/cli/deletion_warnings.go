@@ -13,6 +13,8 @@ import (
 // warnOfUnavailable says at once why a deletion of messages may wait. The deletion goes ahead, because it frees the other
 // partitions, which may give a full node the room to catch up.
 func warnOfUnavailable(ctx context.Context, e *env, c *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout/3) // The rest is for the deletion.
+	defer cancel()
 	if m, err := c.ClusterMetadata(ctx); err != nil || len(m.Nodes) < 2 {
 		return
 	}
