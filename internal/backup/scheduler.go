@@ -110,7 +110,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 // storePlace leaves it to the backups to report a series that does not open.
 func (s *Scheduler) storePlace(ctx context.Context) {
 	records := s.o.Metadata.View().Backups()
-	if id := archive.SeriesID(records.Series); records.Created && s.copies.isDue(records, s.o.Clock.Now()) {
+	if id := archive.SeriesID(records.Series); records.Created && s.copies.takeTurn(records, s.o.Clock.Now()) {
 		if series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys); err == nil {
 			_ = s.copies.enter(ctx, series) // This node is no copy, so only the place that it may have there matters.
 			s.copies.record(ctx, series)

@@ -51,7 +51,7 @@ type Options struct {
 	ExpiryFailure func() string
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
-	// Isolated reports whether this node has no contact with a quorum; nil: never.
+	// Isolated reports whether this node has no contact with a quorum, or stays without current metadata; nil: never.
 	Isolated func() bool
 	// OwnStats returns the statistics of this node's replica of a partition, also while it is catching up; nil: those of the backend.
 	OwnStats func(group uint64) (partition.Snapshot, bool)

@@ -210,9 +210,11 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.problems.Store(&problemFinder{node: n, work: work, started: time.Now()})
 	n.broker.SetProblemFinder(n.problems.Load())
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
+	n.engine.Replicas().EraseInheritedLogs()
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
 	if c := n.cluster; c != nil {
 		loops.Go(func() error { c.services.Load().Watch(work); return nil })
+		loops.Go(func() error { c.watchEarlierDisks(work); return nil })
 		loops.Go(func() error { c.services.Load().HandOver(work, c.revoking, n.members.NewScanner()); return nil })
 	}
 	loops.Go(func() error { n.cluster.followNodes(work); return nil })

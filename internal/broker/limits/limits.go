@@ -85,7 +85,7 @@ func (l *Registry) Refused(name string, attrs ...slog.Attr) {
 	l.mu.Lock()
 	h := l.historyOf(name)
 	h.refusals++
-	refusals, due := h.refusals, l.isDue(&h.refusalLoggedAt, limitRefusalInterval)
+	refusals, due := h.refusals, l.takeTurn(&h.refusalLoggedAt, limitRefusalInterval)
 	l.mu.Unlock()
 	if due {
 		attrs = append([]slog.Attr{slog.String("limit", name), slog.Uint64("refusals", refusals)}, attrs...)
@@ -160,7 +160,7 @@ func (l *Registry) Run(ctx context.Context) {
 func (l *Registry) isWarningDue(name string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.isDue(&l.historyOf(name).warnedAt, limitWarnInterval)
+	return l.takeTurn(&l.historyOf(name).warnedAt, limitWarnInterval)
 }
 
 // historyOf is called with the lock held.
@@ -171,8 +171,8 @@ func (l *Registry) historyOf(name string) *limitHistory {
 	return l.history[name]
 }
 
-// isDue reports whether the interval has passed since last, and if so sets last to now.
-func (l *Registry) isDue(last *time.Time, interval time.Duration) bool {
+// takeTurn reports whether the interval has passed since last, and if so sets last to now.
+func (l *Registry) takeTurn(last *time.Time, interval time.Duration) bool {
 	if !last.IsZero() && l.clock.Now().Sub(*last) < interval {
 		return false
 	}
