@@ -17,7 +17,7 @@ import (
 // watchesPerHold is the number of Options.WatchInterval for which a new process holds its deletions back.
 const watchesPerHold = 3
 
-// closingOwner is an attempt that no cluster has made. Earlier releases ignore it as too old, which matters because they would
+// closingOwner is an attempt that no cluster has made. Earlier releases delete it as too old, which matters because they would
 // not leave a closed series, but fail every backup.
 var closingOwner = archive.Object{}
 
@@ -26,10 +26,13 @@ var closingOwner = archive.Object{}
 func (s *Scheduler) Watch(ctx context.Context) {
 	var series *archive.Series
 	var closed archive.SeriesID
+	inherited := s.o.Metadata.View().Backups().Last
 	for s.o.WatchInterval > 0 && clock.Sleep(ctx, s.o.Clock, s.o.WatchInterval) {
 		records := s.o.Metadata.View().Backups()
 		id := archive.SeriesID(records.Series)
-		if !records.Created || id == closed || !s.leads() {
+		// A copy that is only inspected harms nobody, and must not take its original for the intruder.
+		writes := s.o.Interval > 0 || records.Last > inherited
+		if !writes || !records.Created || id == closed || !s.leads() {
 			continue
 		}
 		if series == nil || series.ID() != id {
@@ -52,7 +55,7 @@ func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series, rec
 	if s.o.WatchInterval == 0 {
 		return false
 	}
-	if _, err := s.o.Fingerprint.findIn(ctx, series); errors.Is(err, errCopied) || !s.knowsAllAttempts(ctx, records) {
+	if _, err := s.o.Fingerprint.findIn(ctx, series); err != nil || !s.knowsAllAttempts(ctx, records) {
 		return false
 	}
 	err := series.WriteOwner(ctx, closingOwner)

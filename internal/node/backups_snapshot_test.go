@@ -45,11 +45,13 @@ func TestSnapshotExpiresNoBackupOfARunningOriginal(t *testing.T) {
 		const afterHold = 3*seriesWatchInterval + time.Second
 
 		d := w.halt(startAndBackUp(0, w.halt(startAndBackUp(0, empty()))))
+		inspected := w.start(2, d.Clone())
 		time.Sleep(afterHold)
 		original := startAndBackUp(0, d)
 		wantStored("23") // The process that has expired the first did not live to delete it.
 		time.Sleep(afterHold)
-		wantStored("3")
+		wantStored("3") // A copy that makes no backup has left the series open.
+		w.halt(inspected)
 
 		startAndBackUp(1, original.disk.Clone())
 		time.Sleep(afterHold)
