@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,6 +123,10 @@ func skipWarnings(r *recovery.Report) (warnings []string) {
 	if r.ClockBehind {
 		warnings = append(warnings, "the clock is behind the last write, and new messages may get the offsets of lost ones"+skips+
 			"Correct the clocks before producers return, or reset such positions.")
+	}
+	if !r.ReusesOffsets && slices.ContainsFunc(r.Partitions, func(g recovery.Group) bool { return g.Action == recovery.Emptied }) {
+		warnings = append(warnings, "if an emptied partition had gaps from earlier restores or recoveries, new messages may get lower offsets than the lost ones"+skips+
+			"In that case, reset such positions before consumers return.")
 	}
 	return warnings
 }
