@@ -92,8 +92,9 @@ type Step struct {
 	Boot, Last uint64
 }
 
-// bootSpread limits the random part of a boot number. It is 17 s, so that a clock which was set back a little soon passes it.
-const bootSpread = 1 << 24
+// bootSpread limits the random part of a boot number. It is 66 ms, so that restarts do not outrun the clock, from which
+// a replacement of the disk takes its number.
+const bootSpread = 1 << 16
 
 // Next decides what a node does that does not take part yet.
 func Next(d Disk, f Flags, r Reports) Step {
