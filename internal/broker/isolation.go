@@ -14,10 +14,10 @@ const isolationLinger = await.IsolationInterval * 7 / 4
 // login until the connection closes, and may come back to this node twice on their way to another.
 const loginLinger = 25 * time.Millisecond
 
-// Isolated reports whether this node is cut off from a quorum. Requests then fail without waiting.
-func (b *Broker) Isolated() bool { return b.options.Isolated() }
+// CannotServe is Options.CannotServe.
+func (b *Broker) CannotServe() bool { return b.options.CannotServe() }
 
-// CloseIfIsolated closes the connection shortly, if this node is isolated. A protocol calls it after it has
+// CloseIfIsolated closes the connection shortly, if this node cannot serve. A protocol calls it after it has
 // refused a request, from any goroutine.
 //
 // A retriable code makes most clients retry on the same connection for as long as the node is isolated. A
@@ -28,9 +28,9 @@ func (c *Conn) CloseIfIsolated() { c.closeIfIsolated(isolationLinger) }
 func (c *Conn) CloseLoginIfIsolated() { c.closeIfIsolated(loginLinger) }
 
 func (c *Conn) closeIfIsolated(linger time.Duration) {
-	if c.broker.Isolated() && !c.closing.Swap(true) {
+	if c.broker.CannotServe() && !c.closing.Swap(true) {
 		c.broker.clock.AfterFunc(linger, func() {
-			if c.closing.Store(false); c.broker.Isolated() {
+			if c.closing.Store(false); c.broker.CannotServe() {
 				c.link.Close()
 			}
 		})

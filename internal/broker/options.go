@@ -51,8 +51,10 @@ type Options struct {
 	ExpiryFailure func() string
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
-	// Isolated reports whether this node has no contact with a quorum, or stays without current metadata; nil: never.
+	// Isolated reports whether this node has no contact with a quorum; nil: never. Requests then fail without waiting.
 	Isolated func() bool
+	// CannotServe reports whether a client whose request has failed should go to another node; nil: Isolated.
+	CannotServe func() bool
 	// OwnStats returns the statistics of this node's replica of a partition, also while it is catching up; nil: those of the backend.
 	OwnStats func(group uint64) (partition.Snapshot, bool)
 	// FullDisks returns the nodes whose full disks keep a partition from storing messages; nil: none.
@@ -119,6 +121,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Isolated == nil {
 		o.Isolated = func() bool { return false }
+	}
+	if o.CannotServe == nil {
+		o.CannotServe = o.Isolated
 	}
 	if o.FullDisks == nil {
 		o.FullDisks = noFullDisks

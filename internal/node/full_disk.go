@@ -74,7 +74,9 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		if first && releaseLogSpace(&n.cfg, n.space, n.log) {
+		if released, err := releaseLogSpace(&n.cfg, n.space, n.log); err != nil {
+			return err
+		} else if released && first {
 			continue
 		}
 		next := fmt.Sprintf("free %d MiB on it, outside the data directory, enlarge it, or move the directory to a larger one", spaceToStart(&n.cfg, n.space)>>20)
@@ -96,23 +98,27 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 // releaseLogSpace gives a start the space that the logs hold in advance, and reports whether another attempt is of use.
 // That is the last resort of a directory without a reserve, such as one that an earlier release has filled: only a running
 // node can delete a topic.
-func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) bool {
+func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) (bool, error) {
 	if m == nil {
-		return false
+		return false, nil
 	}
 	d := m.Disk()
 	if partitions, _ := d.List(layout.Groups); len(partitions) == 0 {
-		return false
+		return false, nil
 	}
 	m.AllowSparseFiles()
 	for _, dir := range logDirs(c, m) {
+		if names, _ := d.List(dir); len(names) == 0 {
+			continue
+		}
+		// A start must not follow a removal that may not be durable.
 		if freed, err := wal.RemoveSpares(d, dir); err != nil {
-			log.Warn("cannot remove the spare files of a log to start on a full disk", "log", dir, "err", err)
+			return false, fmt.Errorf("the disk is full, and the spare files of the log %s cannot be removed; free some space, and check the disk: %w", dir, err)
 		} else if freed > 0 {
 			log.Info("removed the spare files of a log to start on a full disk", "log", dir, "bytes", freed)
 		}
 	}
-	return true
+	return true, nil
 }
 
 // logDirs returns the directories of the logs that a start opens or creates.

@@ -138,7 +138,7 @@ func (n *Node) makeBroker() error {
 		Connections:   n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
-		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
+		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
 	}, n.backend)
 	if n.cluster != nil {
@@ -151,7 +151,7 @@ func (n *Node) makeBroker() error {
 	return nil
 }
 
-// cannotServe has the broker treat a node that stays without current metadata like an isolated one. c may be nil.
+// cannotServe implements broker.Options.CannotServe. c may be nil.
 func (c *cluster) cannotServe() bool { return c != nil && c.services.Load().Monitor.CannotServe() }
 
 // heartbeat returns the configured interval, or 0 if the check for silent clients is off.

@@ -21,6 +21,7 @@ type earlierDisks struct {
 	ask func(membership.NodeID) resize.DiskUsage
 	// reporting nodes are not asked again until they have been away, because each response visits all their replicas.
 	reporting membership.NodeSet
+	full      membership.NodeSet // A node stays in it while it does not respond.
 }
 
 func (d *earlierDisks) findFull(nodes membership.NodeSet) (full membership.NodeSet) {
@@ -28,9 +29,10 @@ func (d *earlierDisks) findFull(nodes membership.NodeSet) (full membership.NodeS
 	for id := range nodes.Minus(d.reporting).Nodes() {
 		if usage := d.ask(id); usage.InProbes {
 			d.reporting = d.reporting.With(id)
-		} else if usage.Free < space.Watermark(usage.Total) {
+		} else if usage.Free < space.Watermark(usage.Total) || usage.Total == 0 && d.full.Has(id) {
 			full = full.With(id)
 		}
 	}
+	d.full = full
 	return full
 }

@@ -13,6 +13,7 @@ func TestOnlyEarlierReleasesAreAskedForTheirDisksAgain(t *testing.T) {
 	disks := earlierDisks{ask: func(id membership.NodeID) resize.DiskUsage { asked[id]++; return usage[id] }}
 	all := membership.All(len(usage)).Set()
 	disks.findFull(all)
+	usage[0] = resize.DiskUsage{}
 	if full := disks.findFull(all); full != membership.SetOf(0) || asked != [...]int{2, 2, 2, 1} {
 		t.Errorf("%v are full, after %v requests", full, asked)
 	}

@@ -137,7 +137,7 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	if refusal != nil && !cut {
 		adapted := r.Client.adapt(refusal)
 		r.status = adapted.Status
-		if code.Retriable() && s.Broker.Isolated() { // A load balancer may pass the next connection to another node.
+		if code.Retriable() && s.Broker.CannotServe() { // A load balancer may pass the next connection to another node.
 			w.Header().Set("Connection", "close")
 		}
 		writeError(w, adapted)

@@ -9,13 +9,16 @@ import (
 )
 
 // RemoveSpares removes the files without a record at the end of a log that is not open, and returns their size. It goes
-// from the last to the first, and syncs after each, so that a crash leaves no gap.
+// from the last to the first, and syncs after each, so that a crash leaves no gap. It also removes what a failed Open has copied.
 func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 	names, err := listDir(d, dir)
 	if err != nil {
 		return 0, err
 	}
-	l := &Log{dir: dir}
+	l := &Log{d: d, dir: dir}
+	if err := l.dropTemps(names.temps); err != nil {
+		return 0, err
+	}
 	for i, sequence := range slices.Backward(names.sequences) {
 		// Open needs the evidence of a loss: a gap before the file, or a heads file, which shows that it has had records.
 		if i == 0 || names.sequences[i-1] != sequence-1 || slices.Contains(names.heads, sequence) {
