@@ -1,0 +1,251 @@
+package data
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/membership"
+	"galgo/internal/partition"
+	"galgo/internal/replica"
+	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/storage/space"
+	"galgo/internal/vsr"
+)
+
+const smallDisk = 4 << 20
+
+// tendedSpace returns the manager of a small disk after its first measurement.
+func tendedSpace(d *memdisk.Disk, free func() uint64) *space.Manager {
+	m := space.New(space.Options{Disk: d, Note: func(string, ...any) {}, Free: func() (uint64, uint64, error) { return min(free(), smallDisk), smallDisk, nil }})
+	m.Tend()
+	return m
+}
+
+// spaceAtLevel returns a manager that stays at a level, whatever a shard writes.
+func spaceAtLevel(t *testing.T, level space.Level) *space.Manager {
+	t.Helper()
+	free, mark := uint64(smallDisk), space.Watermark(smallDisk)
+	if level == space.Exhausted { // It gets no reserve.
+		free = 0
+	}
+	m := tendedSpace(memdisk.New(memdisk.Options{}), func() uint64 { return free })
+	free = map[space.Level]uint64{space.Ample: smallDisk, space.Low: mark, space.Full: mark - 1}[level]
+	if m.Tend(); m.Level() != level {
+		t.Fatalf("level %d, want %d", m.Level(), level)
+	}
+	return m
+}
+
+// threeWithFull describes three nodes that respond, of which some are full.
+func threeWithFull(nodes ...membership.NodeID) membership.Liveness {
+	return membership.Liveness{Responsive: membership.All(3).Set(), Full: membership.SetOf(nodes...)}
+}
+
+func fixedLiveness(l membership.Liveness) func() membership.Liveness {
+	return func() membership.Liveness { return l }
+}
+
+// learnerShard has a replica of group 1 that is not among its three members.
+func learnerShard(t *testing.T) *Shard {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), func(c *Config) {
+		c.Replication = replica.Replication{Founders: 4, Node: 3, Peers: peersOf(3, 4), Boot: 1, Network: &sent{}}
+	})
+	d.Create(clusterSpec(1))
+	drive(d, exec)
+	return d
+}
+
+func bytesInSegments(d *memdisk.Disk) (n uint64) {
+	for _, name := range d.Names() {
+		if isSegment(name) {
+			n += uint64(len(d.Bytes(name)))
+		}
+	}
+	return n
+}
+
+func TestSendNeedsAQuorumWithSpace(t *testing.T) {
+	cluster, all := newIdleCluster(t, 1), membership.All(3).Set()
+	primary, first, last := cluster.shards[1], membership.SetOf(0), membership.SetOf(2)
+	for name, c := range map[string]struct {
+		own   space.Level
+		nodes membership.Liveness
+		want  galgo.Code
+	}{
+		"one backup is full":            {space.Low, threeWithFull(0), galgo.CodeOK},
+		"the primary is full":           {space.Full, threeWithFull(1), galgo.CodeTransientNotAccepted},
+		"both backups are full":         {space.Ample, threeWithFull(0, 2), galgo.CodeTransientNotAccepted},
+		"one is full, and one silent":   {space.Ample, membership.Liveness{Responsive: all.Minus(last), Full: first}, galgo.CodeTransientNotAccepted},
+		"one is full, and one degraded": {space.Ample, membership.Liveness{Responsive: all, Degraded: last, Full: first}, galgo.CodeTransientNotAccepted},
+		"the full node is no member":    {space.Ample, membership.Liveness{Responsive: all, Degraded: all, Full: membership.SetOf(3)}, galgo.CodeOK},
+	} {
+		primary.cfg.Space, primary.cfg.Liveness = spaceAtLevel(t, c.own), fixedLiveness(c.nodes)
+		got := primary.store(1, 10)
+		if cluster.run(idleHeartbeat); *got != c.want {
+			t.Errorf("%s: got %v, want %v", name, *got, c.want)
+		}
+	}
+}
+
+func TestWhichMessagesAFullReplicaDrops(t *testing.T) {
+	cluster := newIdleCluster(t, 1)
+	backup, primary := cluster.shards[0], cluster.shards[1]
+	primary.store(1, 10)
+	cluster.run(idleHeartbeat)
+	cluster.lost = func(m *vsr.Message) bool { return m.To == 0 && m.Prepare != nil }
+	primary.store(1, 10)
+	cluster.run(2 * idleHeartbeat)
+	committed, allFull := primary.groups.byID[1].replica.Core().Head(), threeWithFull(0, 1, 2)
+	oneDown := membership.Liveness{Responsive: membership.SetOf(0, 1), Full: membership.SetOf(0, 1)}
+	for name, c := range map[string]struct {
+		at    *Shard
+		own   space.Level
+		nodes membership.Liveness
+		op    vsr.Op
+		want  bool
+	}{
+		"just below the watermark":     {backup, space.Full, threeWithFull(0), committed, false},
+		"the others are a quorum":      {backup, space.Critical, threeWithFull(0), committed, true},
+		"an op within its log":         {backup, space.Critical, threeWithFull(0), committed - 1, false},
+		"the primary":                  {primary, space.Critical, threeWithFull(1), committed + 1, false},
+		"a learner":                    {learnerShard(t), space.Critical, allFull, committed, true},
+		"a deletion will need it":      {backup, space.Critical, allFull, committed, false},
+		"it is too far behind":         {backup, space.Exhausted, allFull, committed, true},
+		"the op needs it for a quorum": {backup, space.Exhausted, allFull, committed + 1, false},
+		"another replica is down":      {backup, space.Exhausted, oneDown, committed, false},
+	} {
+		c.at.cfg.Space, c.at.cfg.Liveness = spaceAtLevel(t, c.own), fixedLiveness(c.nodes)
+		if got := c.at.cfg.declines(c.at.groups.byID[1], c.op); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestReplicaThatDropsMessagesServesNoReads(t *testing.T) {
+	cluster := newIdleCluster(t, 1)
+	backup := cluster.shards[0]
+	backup.cfg.Liveness = fixedLiveness(threeWithFull(0))
+	cluster.shards[1].store(1, 10)
+	for _, level := range []space.Level{space.Critical, space.Ample} {
+		backup.cfg.Space = spaceAtLevel(t, level)
+		cluster.run(10 * idleElection)
+		lacks, absent := backup.Machine(1).NextOffset() == 0, backup.PartitionStats(1).CatchingUp.Load()
+		if full := level == space.Critical; lacks != full || absent != full {
+			t.Errorf("at level %d it lacks the message: %t; readers go elsewhere: %t", level, lacks, absent)
+		}
+	}
+}
+
+func TestOnlyANeededTransferCountsOnTheReserve(t *testing.T) {
+	member := newIdleCluster(t, 1).shards[0]
+	for name, c := range map[string]struct {
+		at    *Shard
+		nodes membership.Liveness
+		want  space.Use
+	}{
+		"sends go on":        {member, threeWithFull(0), space.Copying},
+		"sends have stopped": {member, threeWithFull(0, 1), space.Freeing},
+		"a learner":          {learnerShard(t), threeWithFull(0, 1), space.Copying},
+	} {
+		c.at.cfg.Liveness = fixedLiveness(c.nodes)
+		if got := c.at.cfg.transferUse(c.at.groups.byID[1]); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestFullReplicaEmptiesAPurgedSegmentForItsTransfer(t *testing.T) {
+	const purged = 5000
+	r := newFetchRig(t)
+	source, exec := newData(t, memdisk.New(memdisk.Options{}), nil)
+	transfer := func(size int) {
+		stored(t, source, exec, 1, size)
+		if err := checkpointed(t, source, exec); err != nil {
+			t.Fatal(err)
+		}
+		r.offer, r.bytes = offerOf(t, source, 1)
+		r.fetch()
+	}
+	source.Create(spec(1))
+	transfer(purged)
+	r.cfg.Space = tendedSpace(memdisk.New(memdisk.Options{}), func() uint64 {
+		if bytesInSegments(r.cfg.Disk.(*memdisk.Disk)) >= purged {
+			return 0
+		}
+		return smallDisk
+	})
+	source.Purge(1, 1, func() {})
+	if transfer(10); r.Machine(1).Generation() != 1 {
+		t.Errorf("the replica lacks the purge: %+v", r.cfg.Transfers.Status())
+	}
+}
+
+// If the primary is full too, compaction may be what frees all disks.
+func TestPassStopsOnlyIfTheQuorumIsFullerThanThePrimary(t *testing.T) {
+	for own, want := range map[space.Level]bool{space.Ample: false, space.Full: true} {
+		s := newCompactedShard(t)
+		s.cfg.Space, s.cfg.Liveness = spaceAtLevel(t, own), fixedLiveness(threeWithFull(0, 1, 2))
+		if s.retain(); s.PartitionStats(1).Snapshot().Messages < 40 != want {
+			t.Errorf("at level %d: %+v; want a pass: %t", own, s.Stats().Cleaner, want)
+		}
+	}
+}
+
+func TestSegmentsAreDeletedWithoutAFreeByte(t *testing.T) {
+	raw := memdisk.New(memdisk.Options{})
+	m := tendedSpace(raw, func() uint64 { free, _, _ := raw.Free(); return free })
+	d, exec := newData(t, raw, func(c *Config) { c.Disk, c.Space = m.Disk(), m })
+	s := spec(1)
+	s.SegmentSize = 100 << 10
+	d.Create(s)
+	for range 10 {
+		stored(t, d, exec, 1, 50<<10)
+	}
+	if err := checkpointed(t, d, exec); err != nil {
+		t.Fatal(err)
+	}
+	raw.LeaveFree(0)
+	m.Tend()
+	before, refused, deleted := bytesInSegments(raw), d.store(1, 10), false
+	generation, bound, _ := d.Oldest(1, 4)
+	d.Truncate(1, generation, bound, func() { deleted = true })
+	for range 2 * dropCheckpointTicks {
+		d.Tick()
+		drive(d, exec)
+	}
+	if left := bytesInSegments(raw); *refused != galgo.CodeTransientNotAccepted || !deleted || left > before/2 {
+		t.Fatalf("a send gets %v; the deletion has ended: %t, and left %d of %d bytes", *refused, deleted, left, before)
+	}
+	m.Tend()
+	stored(t, d, exec, 1, 10)
+}
+
+func TestPurgedValueLeavesTheLogInTimeOrOnAFullDisk(t *testing.T) {
+	retain := func(d *Shard) { d.Retain(func(vsr.GroupID) partition.Retention { return partition.Retention{} }) }
+	for name, erase := range map[string]func(*Shard){"the second pass": retain, "a full disk": func(d *Shard) { d.Eraser.NoteFullDisk() }} {
+		raw, value := memdisk.New(memdisk.Options{}), []byte("private")
+		d, exec := newData(t, raw, func(c *Config) { c.EraseAfter = 2 })
+		isStored := func() bool {
+			drive(d, exec)
+			return slices.ContainsFunc(raw.Names(), func(name string) bool { return bytes.Contains(raw.Bytes(name), value) })
+		}
+		d.Create(spec(1))
+		b, _ := batch.Append(nil, []galgo.Message{{ID: galgo.MessageID{1}, Payload: value}})
+		d.Send(partition.SendRequest{Group: 1, Batch: b}, func(partition.SendReply) {})
+		d.Purge(1, 1, func() {})
+		drive(d, exec)
+		retain(d)
+		before := isStored()
+		if erase(d); !before || isStored() {
+			t.Errorf("a file has the value before %s: %t, and after it: %t", name, before, isStored())
+		}
+		files := raw.Names()
+		erase(d)
+		if drive(d, exec); !slices.Equal(raw.Names(), files) {
+			t.Errorf("after %s, a log without new records is replaced again", name)
+		}
+	}
+}
