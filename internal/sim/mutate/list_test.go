@@ -100,7 +100,7 @@ func TestSampleDependsOnlyOnTheKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	seen := map[string]bool{}
-	for key := range 50 {
+	for key := range len(all) / 5 {
 		first, second := sample(all, 100, strconv.Itoa(key)), sample(all, 100, strconv.Itoa(key))
 		if len(first) != 100 || !reflect.DeepEqual(first, second) {
 			t.Fatalf("key %d chose %v and then %v", key, first, second)
