@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"galgo/internal/cli"
+	"galgo/internal/engine"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/wal"
 )
@@ -88,10 +89,13 @@ func (c *chaos) rotNode(i int) {
 	c.say("rot in a %v; one bit: %v, running: %v", s, flips, c.f[i].cmd != nil)
 }
 
-// refusedToStart reports whether a process has ended with an error before it served. That is allowed if a file is
+// refusedToStart reports whether a process has ended with an error before it served its partitions. That is allowed if a file is
 // corrupted between two reads of one start. The next start must repair it.
 func refusedToStart(err error, said string) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
+	if ok && exit.ExitCode() == int(cli.ExitFailed) {
+		return strings.Contains(said, engine.ErrLateRecovery.Error())
+	}
 	return ok && exit.ExitCode() == int(cli.ExitError) && !strings.Contains(said, "msg=listening")
 }
 

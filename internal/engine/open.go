@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -343,6 +344,10 @@ func (e *Engine) recovery(i, shards int) func() error {
 	}
 }
 
+// ErrLateRecovery is a failure of the part of a start that had to wait for a repair of the metadata. The logs were checked
+// before that wait, so another start may be able to repair them.
+var ErrLateRecovery = errors.New("cannot open the partitions after the repair of the metadata; first start the node again")
+
 // recoverLate recovers the partitions of a node that started with corrupt ops in its metadata log,
 // after those ops are repaired. Each event loop does the I/O itself, so that all later changes and
 // requests queue behind the recovery.
@@ -359,7 +364,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 		run := e.recovery(i, len(e.data))
 		l.Post(func() {
 			if err := run(); err != nil {
-				o.Fail(err)
+				o.Fail(fmt.Errorf("%w: %w", ErrLateRecovery, err))
 			}
 		})
 	}
