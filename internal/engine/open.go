@@ -372,7 +372,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // histories returns data.Config.Histories.
 func (o *Options) histories(e *Engine) *data.Histories {
-	h := &data.Histories{Enabled: func() bool { return e.View().Level() >= schema.LevelUniqueOffsets }, Cache: o.cache.ID, Gap: partition.GapSize}
+	h := &data.Histories{Enabled: func() bool { return e.View().Level() >= schema.Level5 }, Cache: o.cache.ID, Gap: partition.GapSize}
 	if gap := o.Gap; gap > 0 {
 		h.Gap = func(_, _ uint64) uint64 { return gap }
 	}

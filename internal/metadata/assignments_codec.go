@@ -28,7 +28,7 @@ const (
 	ReassignPin
 	// ReassignUnpin leaves a partition to the allocator again.
 	ReassignUnpin
-	// ReassignUnlessPinned is ReassignRequest from a proposer that has seen no pin. It needs schema.LevelUniqueOffsets.
+	// ReassignUnlessPinned is ReassignRequest from a proposer that has seen no pin. It needs schema.Level5.
 	ReassignUnlessPinned
 )
 

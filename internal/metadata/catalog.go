@@ -48,7 +48,7 @@ func (c *catalog) size(level schema.Level) int {
 	if level >= schema.Level3 {
 		n += 4 * (cow.Len(c.topics) + cow.Len(c.partitions)) // offset epochs
 	}
-	if level >= schema.LevelUniqueOffsets {
+	if level >= schema.Level5 {
 		n += cow.Len(c.topics) // Topic.GroupsExpire
 	}
 	return n

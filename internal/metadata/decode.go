@@ -189,7 +189,7 @@ func (r *reader) topic(stream, topicsMax uint32, level schema.Level) *Topic {
 	}
 	t.Name = r.name(1, NameMax)
 	t.CreatedAt = r.u64()
-	t.GroupsExpire = level >= schema.LevelUniqueOffsets && r.bool()
+	t.GroupsExpire = level >= schema.Level5 && r.bool()
 	t.Options = r.topicOptions()
 	return t
 }

@@ -166,7 +166,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
-	if s.level >= schema.LevelUniqueOffsets {
+	if s.level >= schema.Level5 {
 		b = appendBool(b, t.GroupsExpire)
 	}
 	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)

@@ -10,7 +10,7 @@ import (
 )
 
 func (r *rig) raiseToLevel5() {
-	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.LevelUniqueOffsets, ClusterID{9}, testNodes(1)}.Encode()})
+	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: RaiseLevel{schema.Level5, ClusterID{9}, testNodes(1)}.Encode()})
 }
 
 func TestAllocatorUndoesNoLaterPin(t *testing.T) {

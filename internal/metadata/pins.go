@@ -16,7 +16,7 @@ func (at *assignmentTable) IsPinned(group uint64) bool { return cow.Has(at.pinne
 // RequestStep returns the step with which the allocator requests other members for a group. A pin on the present members
 // changes no epoch, so a plain request would undo one that was made after this view.
 func (v *View) RequestStep(group uint64) ReassignStep {
-	if v.s.level < schema.LevelUniqueOffsets || v.IsPinned(group) {
+	if v.s.level < schema.Level5 || v.IsPinned(group) {
 		return ReassignRequest
 	}
 	return ReassignUnlessPinned

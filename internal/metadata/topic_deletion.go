@@ -30,8 +30,8 @@ func decodeTopicDeletion(body []byte) (TopicDeletion, error) {
 }
 
 func (v *View) admitTopicDeletion(d TopicDeletion) ([]byte, error) {
-	if v.s.level < schema.LevelUniqueOffsets {
-		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade --level %[2]d", schema.OperationDeleteTopicByID, schema.LevelUniqueOffsets)
+	if v.s.level < schema.Level5 {
+		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade --level %[2]d", schema.OperationDeleteTopicByID, schema.Level5)
 	}
 	return canonical(d)
 }

@@ -87,7 +87,7 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 		t.Error("the recovery continues the series of the lost nodes")
 	}
 	if r.ReusesOffsets {
-		raise := metadata.RaiseLevel{Level: schema.LevelUniqueOffsets, ID: e.View().ClusterID(), Founders: []metadata.NodeInfo{{Name: "n0", Disk: metadata.DiskID{1}}}}
+		raise := metadata.RaiseLevel{Level: schema.Level5, ID: e.View().ClusterID(), Founders: []metadata.NodeInfo{{Name: "n0", Disk: metadata.DiskID{1}}}}
 		d.must(nil, backup.Propose(t.Context(), clock.System{}, e, schema.OperationRaiseLevel, raise.Encode()))
 	}
 	c = d.dial(2)

@@ -123,7 +123,7 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 			}
 		}
 	}
-	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.LevelUniqueOffsets; planned.Action == recovery.Forced && skips != must {
+	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.Level5; planned.Action == recovery.Forced && skips != must {
 		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, planned.End, sent.Base, must)
 	}
 }

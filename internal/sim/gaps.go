@@ -13,7 +13,7 @@ import (
 // gapOffsets replaces partition.GapSize, because the checks visit every offset.
 const gapOffsets = 40
 
-// reachesLevel5 reports whether the run raises the cluster to schema.LevelUniqueOffsets. Three in four do among single nodes
+// reachesLevel5 reports whether the run raises the cluster to schema.Level5. Three in four do among single nodes
 // and clusters that grow. The others keep the rules of existing clusters under test.
 func (w *world) reachesLevel5() bool { return (w.plan.grows || w.plan.replicas == 1) && w.seed%4 != 0 }
 
@@ -24,7 +24,7 @@ func (w *world) highestRaise(id metadata.ClusterID) metadata.RaiseLevel {
 	if w.plan.replicas > 1 || !w.reachesLevel5() || err != nil {
 		return metadata.RaiseLevel{Level: schema.LevelMax, ID: id}
 	}
-	return metadata.RaiseLevel{Level: schema.LevelUniqueOffsets, ID: id, Founders: []metadata.NodeInfo{{Name: n.String(), Disk: disk.Node}}}
+	return metadata.RaiseLevel{Level: schema.Level5, ID: id, Founders: []metadata.NodeInfo{{Name: n.String(), Disk: disk.Node}}}
 }
 
 // machineBoot returns engine.Options.MachineBoot. Only a single node has topics that do not sync.
@@ -56,7 +56,7 @@ type storedGap struct {
 }
 
 func (m *model) checkLevel5(g *groupModel, p *vsr.Prepare) {
-	if level := m.metadata.View().Level(); level < schema.LevelUniqueOffsets || !g.raised {
+	if level := m.metadata.View().Level(); level < schema.Level5 || !g.raised {
 		m.w.fail("level", "op %d of group %d has operation %d at level %d, or before the partition's raise", p.Op, g.id, p.Operation, level)
 	}
 }

@@ -204,7 +204,7 @@ func (g *growth) underReplicated() string {
 func (g *growth) raise() {
 	o := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
 	if g.w.reachesLevel5() {
-		o.Level = schema.LevelUniqueOffsets
+		o.Level = schema.Level5
 	}
 	for _, n := range g.w.nodes[:g.w.plan.founders] {
 		id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))

@@ -120,7 +120,7 @@ func (p *planner) run() error {
 		p.planPartition(q, byGroup[vsr.GroupID(q.Group)])
 	}
 	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
-	p.report.ReusesOffsets = p.view.Level() < schema.LevelUniqueOffsets
+	p.report.ReusesOffsets = p.view.Level() < schema.Level5
 	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
 	lowered := p.machine.Recover(&p.change)
 	for i := range p.report.Partitions {

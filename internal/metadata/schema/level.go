@@ -18,12 +18,12 @@ const (
 	Level3 Level = 3
 	// Level4 stores the nodes, and the members of each consensus group.
 	Level4 Level = 4
-	// LevelUniqueOffsets keeps a partition that has lost its last messages from giving out their offsets again. docs/upgrades.md
+	// Level5 keeps a partition that has lost its last messages from giving out their offsets again. docs/upgrades.md
 	// lists what else it changes.
-	LevelUniqueOffsets Level = 5
+	Level5 Level = 5
 
 	// LevelMax is the highest level to which a cluster of this release raises itself.
 	LevelMax = Level3
 	// LevelKnown is the highest level that the state machine can apply. It takes galgo cluster upgrade to go beyond LevelMax.
-	LevelKnown = LevelUniqueOffsets
+	LevelKnown = Level5
 )

@@ -89,7 +89,7 @@ const (
 	OperationAlterTopic            Operation = 121
 	// OperationAlterPrincipal changes the ACLs and quotas of a user name. It needs Level3.
 	OperationAlterPrincipal Operation = 122
-	// OperationDeleteTopicByID deletes a topic unless it has been created again. It needs LevelUniqueOffsets.
+	// OperationDeleteTopicByID deletes a topic unless it has been created again. It needs Level5.
 	OperationDeleteTopicByID Operation = 123
 )
 

@@ -158,7 +158,7 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
 	}
-	if err := o.checkSizes(0, level >= LevelUniqueOffsets); err != nil {
+	if err := o.checkSizes(0, level >= Level5); err != nil {
 		return TopicOptions{}, err
 	}
 	return o, nil

@@ -190,7 +190,7 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 				return d
 			}
 			t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
-			if item.TopicID != [16]byte{} && r.conn.View().Level() >= schema.LevelUniqueOffsets {
+			if item.TopicID != [16]byte{} && r.conn.View().Level() >= schema.Level5 {
 				deletion := metadata.TopicDeletion{Stream: e.Stream.ID, Topic: e.Topic.ID, CreatedAt: e.Topic.CreatedAt}
 				return r.brokerError(r.change(schema.OperationDeleteTopicByID, deletion), *t.Topic)
 			}
