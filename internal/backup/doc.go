@@ -45,5 +45,5 @@
 //   - B9: A node gives a kept state only to the cut that has marked it. The node that uploads verifies each batch that it
 //     receives, and has it hashed by a third.
 //
-// No rule depends on a clock. Only the protection from a snapshot of the cluster does; see watch.go.
+// No rule depends on a clock, except the protection from a snapshot of the cluster; see watch.go.
 package backup

@@ -26,12 +26,12 @@ var closingOwner = archive.Object{}
 func (s *Scheduler) Watch(ctx context.Context) {
 	var series *archive.Series
 	var closed archive.SeriesID
-	inherited := s.o.Metadata.View().Backups().Last
+	inherited, started := s.o.Metadata.View().Backups().Last, uint64(s.o.Clock.Now().UnixMicro())
 	for s.o.WatchInterval > 0 && clock.Sleep(ctx, s.o.Clock, s.o.WatchInterval) {
 		records := s.o.Metadata.View().Backups()
 		id := archive.SeriesID(records.Series)
 		// A copy that is only inspected harms nobody, and must not take its original for the intruder.
-		writes := s.o.Interval > 0 || records.Last > inherited
+		writes := s.o.Interval > 0 || records.Last > inherited && records.Started >= started
 		if !writes || !records.Created || id == closed || !s.leads() {
 			continue
 		}
@@ -55,10 +55,13 @@ func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series, rec
 	if s.o.WatchInterval == 0 {
 		return false
 	}
-	if _, err := s.o.Fingerprint.findIn(ctx, series); err != nil || !s.knowsAllAttempts(ctx, records) {
+	_, err := s.o.Fingerprint.findIn(ctx, series)
+	if errors.Is(err, errCopied) || !s.knowsAllAttempts(ctx, records) {
 		return false
 	}
-	err := series.WriteOwner(ctx, closingOwner)
+	if err == nil {
+		err = series.WriteOwner(ctx, closingOwner)
+	}
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Error("cannot keep a copy of this cluster from expiring the older backups; stop the copy, or give it another store.url", "series", series.ID(), "err", err)
 	}
