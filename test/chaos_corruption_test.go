@@ -94,7 +94,7 @@ func (c *chaos) rotNode(i int) {
 func refusedToStart(err error, said string) bool {
 	exit, ok := errors.AsType[*exec.ExitError](err)
 	if ok && exit.ExitCode() == int(cli.ExitFailed) {
-		return strings.Contains(said, engine.ErrLateRecovery.Error())
+		return strings.Contains(said, engine.ErrLateRecovery.Error()) && strings.Contains(said, wal.ErrDamaged.Error())
 	}
 	return ok && exit.ExitCode() == int(cli.ExitError) && !strings.Contains(said, "msg=listening")
 }
