@@ -108,12 +108,10 @@ func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) (bool
 	}
 	m.AllowSparseFiles()
 	for _, dir := range logDirs(c, m) {
-		if names, _ := d.List(dir); len(names) == 0 {
-			continue
-		}
-		// A start must not follow a removal that may not be durable.
-		if freed, err := wal.RemoveSpares(d, dir); err != nil {
+		if freed, err := wal.RemoveSpares(d, dir); errors.Is(err, wal.ErrPoisoned) { // A start must not follow a removal that may not be durable.
 			return false, fmt.Errorf("the disk is full, and the spare files of the log %s cannot be removed; free some space, and check the disk: %w", dir, err)
+		} else if err != nil {
+			log.Debug("cannot remove the spare files of a log to start on a full disk", "log", dir, "err", err)
 		} else if freed > 0 {
 			log.Info("removed the spare files of a log to start on a full disk", "log", dir, "bytes", freed)
 		}

@@ -44,13 +44,10 @@ func (c *cluster) logInvalid(from membership.NodeID, err error) {
 }
 
 // reportContradiction adds a problem while a peer keeps contradicting committed ops.
-func (c *cluster) reportContradiction(l *problem.List, node string) {
-	if c == nil {
-		return
-	}
-	c.invalid.mu.Lock()
-	defer c.invalid.mu.Unlock()
-	if time.Since(c.invalid.contradicted) < invalidLogInterval {
+func (f *invalidMessages) reportContradiction(l *problem.List, node string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if time.Since(f.contradicted) < invalidLogInterval {
 		l.Add(problem.Corruption, node, "the other nodes lack committed ops of node %q: %s", node, vsr.ContradictionAdvice)
 	}
 }

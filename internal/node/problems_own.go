@@ -58,7 +58,9 @@ func (f *problemFinder) examine() *problem.Report {
 		x.Add(problem.DiskReplaced, x.name, "node %q has a new disk, and still lacks %d of the replicas that the former one had", x.name, lacking)
 	}
 	n.cluster.reportCollision(&x.List, x.name)
-	n.cluster.reportContradiction(&x.List, x.name)
+	if n.cluster != nil {
+		n.cluster.invalid.reportContradiction(&x.List, x.name)
+	}
 	x.checkFollowers(m)
 	x.checkSpace(n.space.Level())
 	x.checkStorage()

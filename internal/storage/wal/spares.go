@@ -10,6 +10,7 @@ import (
 
 // RemoveSpares removes the files without a record at the end of a log that is not open, and returns their size. It goes
 // from the last to the first, and syncs after each, so that a crash leaves no gap. It also removes what a failed Open has copied.
+// After ErrPoisoned a removal may not be durable.
 func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 	names, err := listDir(d, dir)
 	if err != nil {
@@ -34,8 +35,8 @@ func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 		if err := errors.Join(err, f.f.Close()); err != nil || found.frames > 0 || f.sequence != sequence {
 			return freed, err
 		}
-		if err := errors.Join(d.Remove(f.name), d.SyncDir(dir)); err != nil {
-			return freed, fmt.Errorf("wal: remove a spare file: %w", err)
+		if err := l.remove(f.name); err != nil {
+			return freed, fmt.Errorf("remove a spare file: %w", err)
 		}
 		freed += f.size
 	}
