@@ -93,6 +93,7 @@ func TestStalledClientsAreDisconnectedOnlyForOthers(t *testing.T) {
 		if waited := waitFor(t, p, 40<<20); waited > stallGrace {
 			t.Errorf("waited for %v", waited)
 		}
+		synctest.Wait() // The refusal is counted after the disconnection that has freed the memory.
 		if limits, waits := p.limits.Read(), p.limits.Waits(); len(limits) != 1 || len(waits) != 1 {
 			t.Errorf("refusals %v and waits %v, want one of each", limits, waits)
 		}
