@@ -30,8 +30,8 @@ func (c *nameChange) durable() bool {
 // recordName adds a change to the journal. The caller has changed the live tree.
 func (d *Disk) recordName(c nameChange) { d.names = append(d.names, &c) }
 
-// syncNames makes the changes of one directory durable. Then it applies the changes at the
-// front of the journal that are durable to the base tree, and drops them.
+// syncNames makes the changes of one directory durable. Then it applies the durable changes that depend on no pending one to
+// the base tree, and drops them. A directory that is never synced must not make the journal grow, because each clone copies it.
 func (d *Disk) syncNames(dir *node) {
 	for _, c := range d.names {
 		if c.stuck {
@@ -40,12 +40,25 @@ func (d *Disk) syncNames(dir *node) {
 		c.synced[0] = c.synced[0] || c.dir == dir
 		c.synced[1] = c.synced[1] || c.oldDir == dir
 	}
-	done := 0
-	for done < len(d.names) && d.names[done].durable() {
-		applyName(d.root, d.names[done])
-		done++
+	pending := d.names[:0]
+	for _, c := range d.names {
+		if c.durable() && (len(pending) == 0 || c.dir == dir && !slices.ContainsFunc(pending, c.dependsOn)) {
+			applyName(d.root, c)
+		} else {
+			pending = append(pending, c)
+		}
 	}
-	d.names = slices.Delete(d.names, 0, done)
+	clear(d.names[len(pending):])
+	d.names = pending
+}
+
+// dependsOn reports whether the order of two changes may matter. That of a directory decides which files can be reached.
+func (c *nameChange) dependsOn(earlier *nameChange) bool {
+	return c.node.isDir || c.node == earlier.node || earlier.touches(c.dir, c.name) || c.kind == nameRenamed && earlier.touches(c.oldDir, c.oldName)
+}
+
+func (c *nameChange) touches(dir *node, name string) bool {
+	return c.dir == dir && c.name == name || c.oldDir == dir && c.oldName == name
 }
 
 // dropNames is a SyncDir that failed: a power loss may undo the pending changes in dir
