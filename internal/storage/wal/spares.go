@@ -17,8 +17,10 @@ func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 		return 0, err
 	}
 	l := &Log{d: d, dir: dir}
-	if err := l.dropTemps(names.temps); err != nil {
-		return 0, err
+	for _, name := range names.temps {
+		if err := l.remove(name); err != nil {
+			return 0, fmt.Errorf("remove a temporary file: %w", err)
+		}
 	}
 	for i, sequence := range slices.Backward(names.sequences) {
 		// Open needs the evidence of a loss: a gap before the file, or a heads file, which shows that it has had records.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
@@ -21,5 +22,17 @@ func TestOnlySparesAreRemoved(t *testing.T) {
 	}
 	if _, rec := mustOpen(t, d.PowerLoss(nil)); rec.Groups[0].Last != 24 {
 		t.Errorf("recovered %+v", rec.Groups)
+	}
+}
+
+func TestRemovalThatIsNotDurablePoisons(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	l, _ := mustOpen(t, d)
+	_, err := d.Create(l.fileName(9, tempSuffix), 0)
+	must(t, err)
+	d = d.Kill()
+	d.Inject(memdisk.Fault{Class: memdisk.SyncFailure})
+	if _, err := RemoveSpares(d, testDir); !errors.Is(err, ErrPoisoned) {
+		t.Errorf("got %v, want %v", err, ErrPoisoned)
 	}
 }
