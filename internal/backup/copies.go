@@ -68,12 +68,12 @@ func (g *copyGuard) start(records metadata.Backups, c clock.Clock) {
 	}
 }
 
-// takeTurn reports whether a node should call record now, and if so starts the pause before the next try.
+// startRecording reports whether a node should call record now, and if so starts the pause before the next try.
 // Every node does, because any may be the primary in a copy.
 //
 // Only an attempt that the series has accepted since the start shows that this node is in the cluster which owns it. The
 // number alone does not tell, because a node of a copy may still be catching up with the attempts of the original.
-func (g *copyGuard) takeTurn(records metadata.Backups, now time.Time) bool {
+func (g *copyGuard) startRecording(records metadata.Backups, now time.Time) bool {
 	if g.place == nil || g.settled == archive.SeriesID(records.Series) || now.Before(g.retryAt) {
 		return false
 	}

@@ -47,7 +47,7 @@ func TestAMovedNodeIsRecordedAfterANewAttempt(t *testing.T) {
 		guardAt(1).record(ctx, series)
 		moved.started, moved.inherited = 100, 3
 		records := metadata.Backups{Series: 1, Last: c.last, Started: c.started, Attempts: []metadata.BackupAttempt{{Number: c.accepted}}}
-		if moved.takeTurn(records, time.UnixMicro(120)) {
+		if moved.startRecording(records, time.UnixMicro(120)) {
 			moved.record(ctx, series)
 		}
 		if err := moved.enter(ctx, series); !errors.Is(err, c.want) {

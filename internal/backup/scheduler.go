@@ -72,8 +72,8 @@ type Scheduler struct {
 	scrubber  scrubber
 	pins      pinMirror
 	copies    copyGuard
-	// After the first backup of this process, the deletions in the series held wait until holdUntil; see watch.go.
-	backedUp  bool
+	// After the first attempt of this process, the deletions in the series held wait until holdUntil; see watch.go.
+	claimed   bool
 	held      *archive.Series
 	holdUntil time.Time
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
@@ -110,7 +110,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 // storePlace leaves it to the backups to report a series that does not open.
 func (s *Scheduler) storePlace(ctx context.Context) {
 	records := s.o.Metadata.View().Backups()
-	if id := archive.SeriesID(records.Series); records.Created && s.copies.takeTurn(records, s.o.Clock.Now()) {
+	if id := archive.SeriesID(records.Series); records.Created && s.copies.startRecording(records, s.o.Clock.Now()) {
 		if series, err := archive.Open(ctx, s.o.Store, id, s.o.Keys); err == nil {
 			_ = s.copies.enter(ctx, series) // This node is no copy, so only the place that it may have there matters.
 			s.copies.record(ctx, series)
@@ -223,7 +223,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		}
 		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
 		if s.log.propose(ctx, fail) == nil && a.claimed {
-			s.collect(ctx, a.series, s.o.Metadata.View().Backups(), true)
+			s.collectOrHold(ctx, a.series, before, true)
 		}
 	}
 }

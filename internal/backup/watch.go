@@ -22,17 +22,15 @@ const watchesPerHold = 3
 var closingOwner = archive.Object{}
 
 // Watch looks for another writer in the cluster's series until ctx ends. It runs beside Run, whose attempts may take hours, and
-// leaves it to those to report the errors of the store.
+// leaves it to those to report the errors of the store. An idle cluster watches too. If it is the copy, that costs the original
+// a new series; if it is the original, it would otherwise lose backups.
 func (s *Scheduler) Watch(ctx context.Context) {
 	var series *archive.Series
 	var closed archive.SeriesID
-	inherited, started := s.o.Metadata.View().Backups().Last, uint64(s.o.Clock.Now().UnixMicro())
 	for s.o.WatchInterval > 0 && clock.Sleep(ctx, s.o.Clock, s.o.WatchInterval) {
 		records := s.o.Metadata.View().Backups()
 		id := archive.SeriesID(records.Series)
-		// A copy that is only inspected harms nobody, and must not take its original for the intruder.
-		writes := s.o.Interval > 0 || records.Last > inherited && records.Started >= started
-		if !writes || !records.Created || id == closed || !s.leads() {
+		if !records.Created || id == closed || !s.leads() {
 			continue
 		}
 		if series == nil || series.ID() != id {
@@ -75,11 +73,11 @@ func (s *Scheduler) knowsAllAttempts(ctx context.Context, records metadata.Backu
 	return errors.Is(err, errReplaced) && slices.Equal(s.o.Metadata.View().Backups().Attempts, records.Attempts)
 }
 
-// collectOrHold follows a backup. before has the records from before its attempt.
+// collectOrHold follows an attempt that has claimed the series, even a failed one. before has the records from before it.
 func (s *Scheduler) collectOrHold(ctx context.Context, series *archive.Series, before metadata.Backups, packs bool) {
 	records, hold := s.o.Metadata.View().Backups(), watchesPerHold*s.o.WatchInterval
 	switch {
-	case !s.backedUp && before.Created && hold > 0:
+	case !s.claimed && before.Created && hold > 0:
 		s.holdUntil = s.o.Clock.Now().Add(hold)
 		// An earlier process may have ended during its hold. Without this, short-lived processes would never delete anything.
 		if records.Started > before.Started+uint64(hold.Microseconds()) {
@@ -90,7 +88,7 @@ func (s *Scheduler) collectOrHold(ctx context.Context, series *archive.Series, b
 	case s.held == nil || s.held.ID() != series.ID():
 		s.collect(ctx, series, records, packs)
 	}
-	s.backedUp = true
+	s.claimed = true
 }
 
 // collectHeld ends the hold when its time is over.

@@ -45,14 +45,14 @@ func TestSnapshotExpiresNoBackupOfARunningOriginal(t *testing.T) {
 		const afterHold = 3*seriesWatchInterval + time.Second
 
 		d := w.halt(startAndBackUp(0, w.halt(startAndBackUp(0, empty()))))
-		inspected := w.start(2, d.Clone())
 		time.Sleep(afterHold)
 		original := startAndBackUp(0, d)
 		wantStored("23") // The process that has expired the first did not live to delete it.
 		time.Sleep(afterHold)
-		wantStored("3") // A copy that makes no backup has left the series open.
-		w.halt(inspected)
+		wantStored("3")
 
+		original = w.start(0, w.halt(original)) // It must watch without having made a backup.
+		original.serves(w.T)
 		startAndBackUp(1, original.disk.Clone())
 		time.Sleep(afterHold)
 		wantStored("34")
