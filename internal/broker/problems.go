@@ -22,11 +22,8 @@ type ProblemFinder interface {
 // SetProblemFinder must be called before clients are served.
 func (b *Broker) SetProblemFinder(f ProblemFinder) { b.problems = f }
 
-// namedMax limits the topics or clients that a problem names, and heldTopicsMax a node's problems about retention.
-const (
-	namedMax      = 5
-	heldTopicsMax = 10
-)
+// heldTopicsMax limits a node's problems about retention.
+const heldTopicsMax = 10
 
 // Problems lists what is wrong with the cluster, or with a single node. It needs no quorum.
 func (n ClusterNodes) Problems() (problem.List, galgo.Code) {
@@ -54,7 +51,7 @@ func (n ClusterNodes) nameExamples(p *problem.Problem) bool {
 	p.Examples, p.Private = nil, false
 	var names []string
 	for _, group := range examples {
-		if e, id, ok := n.q.FindPartition(group); ok && len(names) < namedMax && (!private || n.q.May(metadata.RuleGetTopic, e)) {
+		if e, id, ok := n.q.FindPartition(group); ok && len(names) < problem.NamedMax && (!private || n.q.May(metadata.RuleGetTopic, e)) {
 			p.Topics, names = append(p.Topics, e.TopicName()), append(names, fmt.Sprintf("partition %d of %q", id, e.FullName()))
 		}
 	}
@@ -116,6 +113,6 @@ func (b *Broker) CheckStrandedClients(l *problem.List, node string) {
 	}
 	if n := len(addresses); n > 0 {
 		l.Add(problem.StrandedClients, node, "clients that connected while %q was the only node, and were told of no other: %d, such as %s",
-			node, n, strings.Join(addresses[:min(n, namedMax)], ", "))
+			node, n, strings.Join(addresses[:min(n, problem.NamedMax)], ", "))
 	}
 }

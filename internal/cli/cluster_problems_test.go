@@ -55,3 +55,28 @@ func TestStatusFollowsTheProblems(t *testing.T) {
 		}
 	}
 }
+
+func TestPurgeWarnsOnlyOfItsOwnPartitions(t *testing.T) {
+	t.Parallel()
+	const orders = `{"stream":"shop","name":"orders"}`
+	for _, c := range []struct {
+		command, topics string
+		warns           bool
+	}{
+		{"topic purge shop orders", orders, true},
+		{"topic purge shop carts", orders, false},
+		{"topic purge shop carts", orders + strings.Repeat(","+orders, 4), true},
+		{"stream purge shop", orders, true},
+		{"stream purge bank", orders, false},
+	} {
+		s, environ := start(t)
+		nodes := []wire.ClusterNode{{Name: "a", Address: "127.0.0.1"}, {Name: "b", Address: "127.0.0.1"}}
+		s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "two", Nodes: nodes}.Append(nil)))
+		s.Script(wire.CommandListProblems, listed(`{"severity":"error","code":"partitions_unavailable","reason":"r","next":"n","topics":[`+c.topics+`]}`))
+		s.Script(wire.CommandPurgeTopic, clienttest.OK(nil))
+		s.Script(wire.CommandPurgeStream, clienttest.OK(nil))
+		if r := run(strings.Fields(c.command), environ, ""); r.status != 0 || strings.Contains(r.stderr, "quorum") != c.warns {
+			t.Errorf("%s with the unavailable topics %s: exit %d\n%s", c.command, c.topics, r.status, r.stderr)
+		}
+	}
+}

@@ -75,7 +75,7 @@ const onlyContent = "all messages and stored offsets of "
 func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done string, change func(*client.Client, context.Context, galgo.Identifier) error) error {
 	return e.inStream(ctx, arg, func(limited context.Context, c *client.Client, stream galgo.Identifier) error {
 		if before == onlyContent {
-			warnOfUnavailable(limited, e, c)
+			warnOfUnavailable(limited, e, c, stream, galgo.Identifier{})
 		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeStream(ctx, c, stream)
@@ -96,7 +96,7 @@ func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done s
 func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, before, done string, change func(*client.Client, context.Context, galgo.Identifier, galgo.Identifier) error) error {
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		if before == onlyContent {
-			warnOfUnavailable(limited, e, c)
+			warnOfUnavailable(limited, e, c, stream, topic)
 		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeTopic(ctx, c, stream, topic)

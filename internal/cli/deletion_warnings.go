@@ -11,16 +11,26 @@ import (
 )
 
 // warnOfUnavailable says at once why a deletion of messages may wait. The deletion goes ahead, because it frees the other
-// partitions, which may give a full node the room to catch up.
-func warnOfUnavailable(ctx context.Context, e *env, c *client.Client) {
+// partitions, which may give a full node the room to catch up. A zero topic stands for all of the stream.
+func warnOfUnavailable(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier) {
 	ctx, cancel := context.WithTimeout(ctx, e.globals.timeout/3) // The rest is for the deletion.
 	defer cancel()
 	if m, err := c.ClusterMetadata(ctx); err != nil || len(m.Nodes) < 2 {
 		return
 	}
-	for _, line := range queryProblems(ctx, c).of(problem.Unavailable).lines() {
+	concerned := func(p client.Problem) bool { return mayConcern(p, stream, topic) }
+	for _, line := range queryProblems(ctx, c).of(problem.Unavailable).where(concerned).lines() {
 		e.say("Warning: A partition deletes messages only when it has a quorum. %s", line)
 	}
+}
+
+// mayConcern is false if a problem names all its topics, and these are others. It names no ids, so an id matches any topic.
+func mayConcern(p client.Problem, stream, topic galgo.Identifier) bool {
+	mayBe := func(id galgo.Identifier, name string) bool {
+		return id.Kind != galgo.IdentifierNamed || id.Name == name
+	}
+	return len(p.Topics) == 0 || len(p.Topics) >= problem.NamedMax ||
+		slices.ContainsFunc(p.Topics, func(t client.ProblemTopic) bool { return mayBe(stream, t.Stream) && mayBe(topic, t.Name) })
 }
 
 // warnOfKeptMessages says why a new limit of retention may free nothing.
@@ -30,7 +40,7 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	}) {
 		return
 	}
-	warnOfUnavailable(ctx, e, c)
+	warnOfUnavailable(ctx, e, c, stream, topic)
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	list, _ := c.TopicOffsets(ctx, stream, topic) // The update has succeeded, whatever happens here.

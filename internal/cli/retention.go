@@ -96,7 +96,7 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 // deleteSegments deletes up to n segments of a partition, and prints how many were deleted and why
 // any were kept.
 func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error {
-	warnOfUnavailable(ctx, e, p.client)
+	warnOfUnavailable(ctx, e, p.client, p.stream, p.topic)
 	before, err := p.stats(ctx)
 	if err != nil {
 		return err

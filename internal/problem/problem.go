@@ -79,6 +79,9 @@ func (l List) Sort() {
 	})
 }
 
+// NamedMax limits the topics or clients that a problem names.
+const NamedMax = 5
+
 // examplesMax limits Problem.Examples. It is more than a caller is shown, because the caller may see only some topics.
 const examplesMax = 50
 
