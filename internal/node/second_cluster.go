@@ -54,7 +54,7 @@ func (c *cluster) otherClusterDials(by peer.Node, other peer.DialerState, claime
 
 // founderStopped implements peer.Options.FounderStopped.
 func (c *cluster) founderStopped(founder peer.Node) {
-	c.stopAsSecondCluster(fmt.Sprintf("that founder, node %q at %s, says so", founder.Name, founder.Address))
+	c.stopAsSecondCluster(fmt.Sprintf("its founder, node %q at %s, has stopped for that reason", founder.Name, founder.Address))
 }
 
 // stopAsSecondCluster does not block.

@@ -12,19 +12,19 @@ import (
 // while the others seem to have a quorum with space. If one of those is full too, nothing commits, not even a purge.
 func (c *cluster) watchEarlierDisks(work context.Context) {
 	s := c.services.Load()
-	disks := earlierDisks{ask: func(id membership.NodeID) resize.DiskUsage { return s.Resize.DiskUsageOf(work, id) }}
+	disks := diskSurvey{ask: func(id membership.NodeID) resize.DiskUsage { return s.Resize.DiskUsageOf(work, id) }}
 	every(work, tendInterval, func() { s.Monitor.SetFull(disks.findFull(s.Monitor.AssumedToHaveSpace())) })
 }
 
-// earlierDisks asks the nodes whose probes say nothing about their disks.
-type earlierDisks struct {
+// diskSurvey asks the nodes whose probes say nothing about their disks.
+type diskSurvey struct {
 	ask func(membership.NodeID) resize.DiskUsage
 	// reporting nodes are not asked again until they have been away, because each response visits all their replicas.
 	reporting membership.NodeSet
 	full      membership.NodeSet // A node stays in it while it does not respond.
 }
 
-func (d *earlierDisks) findFull(nodes membership.NodeSet) (full membership.NodeSet) {
+func (d *diskSurvey) findFull(nodes membership.NodeSet) (full membership.NodeSet) {
 	d.reporting = d.reporting.Intersect(nodes)
 	for id := range nodes.Minus(d.reporting).Nodes() {
 		if usage := d.ask(id); usage.InProbes {

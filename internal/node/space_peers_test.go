@@ -10,7 +10,7 @@ import (
 func TestOnlyEarlierReleasesAreAskedForTheirDisksAgain(t *testing.T) {
 	usage := [...]resize.DiskUsage{{Free: 4, Total: 100}, {Free: 5, Total: 100}, {}, {Total: 100, InProbes: true}}
 	var asked [len(usage)]int
-	disks := earlierDisks{ask: func(id membership.NodeID) resize.DiskUsage { asked[id]++; return usage[id] }}
+	disks := diskSurvey{ask: func(id membership.NodeID) resize.DiskUsage { asked[id]++; return usage[id] }}
 	all := membership.All(len(usage)).Set()
 	disks.findFull(all)
 	usage[0] = resize.DiskUsage{}

@@ -48,7 +48,7 @@ const (
 	partShared   part = 1 << 45
 	partFailover part = 1 << 47
 	partBackups  part = 1 << 49
-	partContact  part = 1<<60 + 229276836
+	partContact  part = 1<<60 + 229276836 // Any stream would do. With this one, the seeds of the rarest hints draw no first contact.
 )
 
 // partBackupPlan decides which runs make backups.

@@ -41,14 +41,14 @@ func (n *node) startServices(members *groups.Members) {
 	e := n.engine
 	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
 	var b backend.Backend = e
-	var isolated func() bool
+	var isolated, cannotServe func() bool
 	if w.plan.replicas > 1 {
 		n.startCluster(members, rng)
-		b, isolated = n.cluster.Router, n.cluster.Monitor.Isolated
+		b, isolated, cannotServe = n.cluster.Router, n.cluster.Monitor.Isolated, n.cluster.Monitor.CannotServe
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
 	n.broker = broker.New(broker.Options{
-		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated,
+		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated, CannotServe: cannotServe,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
 		FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)

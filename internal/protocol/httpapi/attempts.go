@@ -218,21 +218,23 @@ func (a *attempt) key() string {
 // effect.
 func (r *Request) retryWrite(write func() galgo.Code) galgo.Code {
 	a := r.attempt
+	retries, giveUp := context.WithCancel(r.Context())
+	defer giveUp()
 	for range retryRounds {
 		r.Conn.Begin()
 		var code galgo.Code
-		r.Conn.Retry(r.Context(), func() galgo.Code {
+		r.Conn.Retry(retries, func() galgo.Code {
 			code = write()
 			a.outcomeUnknown = a.outcomeUnknown || code == galgo.CodeTransientNotCommitted
-			if r.whyFull != "" { // This ends the retries. The disk would outlast them, while the body holds memory.
-				return galgo.CodeOK
+			if r.whyFull != "" { // The disk would outlast the retries, while the body holds memory.
+				giveUp()
 			}
 			return code
 		})
 		if !code.Retriable() || !a.hadEffect() {
 			return code
 		}
-		if r.Context().Err() != nil || r.whyFull != "" {
+		if retries.Err() != nil {
 			break
 		}
 	}

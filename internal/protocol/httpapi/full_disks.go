@@ -64,7 +64,7 @@ func deleteOnFullDisks(r *Request, why string, run func(*broker.Session, broker.
 	r.Request = original
 	if e := r.asError(err); e != nil && e.Code.Retriable() {
 		e.Reason += "; " + why + ", and in a cluster a deletion needs a majority of replicas that have had room to catch up"
-		return nil, e.Advise("the deletion may still end; if not, start any nodes that are down, delete a whole topic, remove other files or enlarge the disk; galgo cluster status names the partitions that wait")
+		return nil, e.Advise("the deletion may still succeed; if not, start any nodes that are down, delete a whole topic, remove other files or enlarge the disk; galgo cluster status names the partitions that wait")
 	}
 	return payload, err
 }

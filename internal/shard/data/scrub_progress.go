@@ -3,7 +3,6 @@ package data
 import (
 	"bytes"
 	"encoding/binary"
-	"io"
 	"slices"
 
 	"github.com/zeebo/xxh3"
@@ -94,11 +93,6 @@ func decodeScrubProgress(b []byte) (p scrubProgress) {
 }
 
 func readScrubProgress(d disk.Disk, shard uint32) scrubProgress {
-	f, err := d.Open(layout.ShardScrub(shard))
-	if err != nil {
-		return scrubProgress{}
-	}
-	defer f.Close()
-	b, _ := io.ReadAll(io.NewSectionReader(f, 0, scrubHead+(1+rangesMax)*(scrubRow+8)+8)) // a partial read fails to decode
+	b, _ := disk.ReadFile(d, layout.ShardScrub(shard), scrubHead+(1+rangesMax)*(scrubRow+8)+8) // Without it the scrub begins anew.
 	return decodeScrubProgress(b)
 }
