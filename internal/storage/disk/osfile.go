@@ -216,8 +216,20 @@ func (o *osFile) allocate(size int64) (bool, error) {
 	return err == nil, err
 }
 
+// zeroStep is how many zeros go to the device at a time. It is a multiple of zeroChunk.
+const zeroStep = 512 << 10
+
+// writeZeros leaves at most two steps to the device. If one sync wrote a whole spare file, those of the logs would queue
+// behind it, on a slow disk for longer than an election timeout.
 func (o *osFile) writeZeros(size int64) error {
+	fd := int(o.f.Fd())
 	for off := int64(0); off < size; off += zeroChunk {
+		if off%zeroStep == 0 && off >= 2*zeroStep {
+			beginWrite(fd, off-zeroStep, zeroStep) // This keeps the device busy during the next writes.
+			if err := AwaitWrite(fd, off-2*zeroStep, zeroStep); err != nil {
+				return err
+			}
+		}
 		if _, err := o.f.WriteAt(zeros[:min(zeroChunk, size-off)], off); err != nil {
 			return err
 		}

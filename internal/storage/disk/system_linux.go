@@ -1,6 +1,10 @@
 package disk
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+
+	"golang.org/x/sys/unix"
+)
 
 // syncData puts the contents of a file on the device, and of its metadata only what is
 // needed to read them back.
@@ -15,6 +19,16 @@ func reserveBlocks(fd int, off, n int64) { unix.Fallocate(fd, unix.FALLOC_FL_KEE
 
 // beginWrite starts asynchronous writeback of a range.
 func beginWrite(fd int, off, n int64) { unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) }
+
+// AwaitWrite waits until the device has taken a range of an open file, which does not make it durable. It consumes an error of
+// the device, which a later sync would not report, so the caller must then give the file up.
+func AwaitWrite(fd int, off, n int64) error {
+	err := unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+	if errors.Is(err, errors.ErrUnsupported) || err == unix.EINTR || err == unix.EPERM { // Some sandboxes forbid the call.
+		return nil
+	}
+	return err
+}
 
 // dropCache takes a range that is on the device out of the page cache.
 func dropCache(fd int, off, n int64) { unix.Fadvise(fd, off, n, unix.FADV_DONTNEED) }

@@ -1,11 +1,12 @@
 package dirstore
 
 import (
-	"errors"
 	"os"
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"galgo/internal/storage/disk"
 )
 
 // writeStep is the size in bytes of a write to a local device.
@@ -25,9 +26,7 @@ func write(f *os.File, data []byte) error {
 		if _, err := f.Write(step); err != nil {
 			return err
 		}
-		// This call consumes an error of the device, which the sync would then not report.
-		err := unix.SyncFileRange(fd, off, int64(len(step)), unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
-		if err != nil && !errors.Is(err, errors.ErrUnsupported) && err != unix.EINTR {
+		if err := disk.AwaitWrite(fd, off, int64(len(step))); err != nil {
 			return &os.PathError{Op: "sync", Path: f.Name(), Err: err}
 		}
 		off += int64(len(step))
