@@ -25,8 +25,8 @@ var replicaProblems = []struct {
 	text string
 	has  func(*replica.Status) bool
 }{
-	{problem.Leaderless, "partitions in which node %q hears no leader", func(g *replica.Status) bool { return !g.Moving && !g.Led }},
-	{problem.Behind, "partitions in which node %q is catching up", func(g *replica.Status) bool { return !g.Moving && g.Led && (g.Transferring || !g.Readable) }},
+	{problem.Leaderless, "partitions in which node %q hears no leader", func(g *replica.Status) bool { return !g.Moving && !g.Led && !g.Transferring }},
+	{problem.Behind, "partitions in which node %q is catching up", func(g *replica.Status) bool { return !g.Moving && (g.Transferring || g.Led && !g.Readable) }},
 	{problem.NoRoomToCatchUp, "partitions that node %q has no room to catch up in", func(g *replica.Status) bool { return g.NoSpace }},
 }
 
@@ -64,7 +64,9 @@ func (f *problemFinder) examine() *problem.Report {
 	x.checkFollowers(m)
 	x.checkSpace(n.space.Level())
 	x.checkStorage()
-	if rate, overloaded := n.engine.Replicas().Background().Overloaded(); overloaded {
+	if rate, overloaded := n.engine.Replicas().Background().Overloaded(); overloaded && rate == 0 {
+		x.Add(problem.DiskSlow, x.name, "writes to the disk of node %q keep being slow", x.name)
+	} else if overloaded {
 		x.Add(problem.DiskSlow, x.name, "writes to the disk of node %q keep being slow, so compaction, backups, the scrub and catching up share %d MiB a second", x.name, rate>>20)
 	}
 	n.certificates.report(&x.List, x.name)

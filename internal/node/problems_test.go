@@ -236,6 +236,7 @@ func TestProblemsOfOwnState(t *testing.T) {
 			{want: problem.CheckpointFailed, shard: shard.Stats{CheckpointFailures: 1}},
 			{want: problem.Leaderless, shard: shard.Stats{Groups: make([]replica.Status, 10_000)}},
 			{want: problem.Behind, shard: shard.Stats{Groups: []replica.Status{{Led: true}}}},
+			{want: problem.Behind, shard: shard.Stats{Groups: []replica.Status{{Transferring: true}}}},
 			{want: problem.SlowReplica, shard: shard.Stats{Groups: []replica.Status{{Led: true, Readable: true, Slow: membership.SetOf(0)}}}},
 			{want: problem.NoRoomToCatchUp, shard: shard.Stats{Groups: []replica.Status{{Moving: true, NoSpace: true}}}},
 		} {

@@ -69,7 +69,7 @@ func (b *Budget) NoteSlowWrite() {
 	}
 }
 
-// Overloaded returns the rate in bytes per second, and reports whether writes keep being slow in spite of it.
+// Overloaded returns the rate in bytes per second, which is 0 without a limit, and reports whether writes keep being slow.
 func (b *Budget) Overloaded() (rate uint64, overloaded bool) {
 	if b == nil {
 		return 0, false
@@ -77,7 +77,7 @@ func (b *Budget) Overloaded() (rate uint64, overloaded bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance()
-	return b.rate, b.rate > 0 && b.slowPeriods >= overloadedFrom && b.calm < overloadedUntil
+	return b.rate, b.slowPeriods >= overloadedFrom && b.calm < overloadedUntil
 }
 
 // NoteProduced counts bytes of messages. Background work gets at least as many, because it must keep up with producers that

@@ -87,6 +87,13 @@ func TestLimitLastsWhileWritesAreSlow(t *testing.T) {
 	if rate, overloaded := d.budget.Overloaded(); rate > 0 || overloaded {
 		t.Errorf("the rate is %d when they are not; overloaded: %t", rate, overloaded)
 	}
+	for range overloadedFrom {
+		d.now += budgetPeriod
+		d.budget.NoteSlowWrite()
+	}
+	if rate, overloaded := d.budget.Overloaded(); rate > 0 || !overloaded {
+		t.Errorf("the rate is %d on a slow disk without background work; overloaded: %t", rate, overloaded)
+	}
 }
 
 func TestJobGetsItsShareBesideWorkThatDoesNotWait(t *testing.T) {
