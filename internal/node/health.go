@@ -166,6 +166,8 @@ func whyBehind(g *replica.Status) string {
 		return fmt.Sprintf("its log has %d corrupt ops", g.Holes)
 	case !g.Verdict.Sound() || g.Holes > 0:
 		return "" // The partition serves no reads, perhaps on any node. The other partitions must stay reachable.
+	case g.NoSpace:
+		return "its disk has no room for what it must copy from another node"
 	case g.Transferring:
 		return "it is receiving a checkpoint from another node"
 	case !g.Led:
