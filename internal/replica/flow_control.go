@@ -14,8 +14,10 @@ const (
 	gainMin = 1.25
 	// lossesMin is the number of consecutive samples in which a replica must lose ground. A single one may span an outage.
 	lossesMin = 2
-	// memoryPeriods is for how many periods a sample counts. An overloaded disk alternates between stalls and bursts.
+	// An overloaded disk alternates between stalls and bursts. So a sample counts for memoryPeriods, and for at least
+	// memoryStalls times the longest one. Otherwise a single stall would pass for a failing disk, and end the limit.
 	memoryPeriods = 10
+	memoryStalls  = 4
 	// burstTicks is for how long producers can save up an unused rate.
 	burstTicks = 10
 	// A send is held back for holdPeriods, and never for more than holdTicksMax, which is half of the time after which
@@ -59,12 +61,13 @@ type follower struct {
 	goal        vsr.Op
 	installedAt uint64 // the tick at which its last transfer ended, or 0
 
-	sample flowSample
-	losses int     // see lossesMin
-	pace   float64 // its average bytes per tick, since it began to lose ground
-	span   uint64  // ticks since then
-	limit  float64 // bytes per tick for the producers, or 0
-	until  uint64  // the tick at which the last sample is too old to act on
+	sample  flowSample
+	losses  int     // see lossesMin
+	pace    float64 // its average bytes per tick, since it began to lose ground
+	span    uint64  // ticks since then
+	longest uint64  // ticks of the longest sample since then
+	limit   float64 // bytes per tick for the producers, or 0
+	until   uint64  // the tick at which the last sample is too old to act on
 }
 
 // flowSample is the state at the start of a period in which a replica's pace is compared with that of the producers.
@@ -101,7 +104,7 @@ func (f *FlowControl) observe(m *vsr.Message, term vsr.Term, head vsr.Op) {
 		r.op = op
 		if r.transfers {
 			if r.installedAt == 0 { // The first transfer says nothing, because it may be limited to spare the producers.
-				r.sample, r.losses, r.limit = now, 0, 0
+				r.sample, r.losses, r.limit, r.longest = now, 0, 0, 0
 			}
 			r.transfers, r.goal, r.installedAt = false, head, now.tick
 		}
@@ -123,30 +126,34 @@ func (f *FlowControl) period() uint64 { return uint64(f.host.cfg.Timing.Repair()
 // The limit is in bytes, because producers that wait send fewer and larger batches.
 func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	ticks, gained, added := now.tick-r.sample.tick, float64(now.op-r.sample.op), float64(now.head-r.sample.head)
-	rate, memory := float64(now.proposed-r.sample.proposed)/float64(ticks), max(memoryPeriods*f.period(), ticks)
-	held := f.heldAt > now.tick-min(now.tick, memory)
+	rate := float64(now.proposed-r.sample.proposed) / float64(ticks)
+	held := f.heldAt > now.tick-min(now.tick, max(f.memory(r), ticks))
+	installed := r.installedAt > r.sample.tick
 	// In a busy partition a few milliseconds are hundreds of ops. That harms no member, but keeps a learner from joining.
-	follows := !learner && r.installedAt <= r.sample.tick && now.op >= r.sample.head
-	r.sample, r.until = now, now.tick+ticks+memory
+	follows := !learner && !installed && now.op >= r.sample.head
+	r.sample = now
 	if !held || rate > f.demand {
 		f.demand = rate
 	}
 	undecided := f.undecided(r)
 	if added == 0 || (follows || gained >= gainMin*added && !undecided) && (r.limit == 0 || !held) {
-		r.losses, r.limit = 0, 0
+		r.losses, r.limit, r.longest = 0, 0, 0
 		return
 	}
 	if r.losses++; r.losses < lossesMin {
 		return
 	}
-	r.span += ticks
+	r.span, r.longest = r.span+ticks, max(r.longest, ticks)
+	r.until = now.tick + max(ticks+memoryPeriods*f.period(), 2*r.longest)
 	switch pace := rate * gained / added; {
 	case r.losses == lossesMin:
 		r.pace, r.span = pace, ticks
 	case undecided:
 		r.pace += (pace - r.pace) * float64(ticks) / float64(r.span)
+	case installed && pace < r.pace: // A transfer is long, but no stall that a burst would make up for.
+		r.pace += (pace - r.pace) * float64(ticks) / float64(max(memoryPeriods*f.period(), ticks))
 	default:
-		r.pace += (pace - r.pace) * float64(ticks) / float64(memory)
+		r.pace += (pace - r.pace) * float64(ticks) / float64(f.memory(r))
 	}
 	least := f.demand / slowdownMax
 	if r.pace <= least {
@@ -160,9 +167,14 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	f.note(r, "slowing the producers of a partition until a replica has caught up; if this repeats, check the disk and the network of its node")
 }
 
+// memory returns the ticks over which the pace of a replica is averaged.
+func (f *FlowControl) memory(r *follower) uint64 {
+	return max(memoryPeriods*f.period(), memoryStalls*r.longest)
+}
+
 // undecided reports whether a replica seems too slow to wait for, but may be in a stall that its next burst makes up for.
 func (f *FlowControl) undecided(r *follower) bool {
-	return r.losses >= lossesMin && r.limit == 0 && r.span < memoryPeriods*f.period()
+	return r.losses >= lossesMin && r.limit == 0 && r.span < f.memory(r)
 }
 
 func (f *FlowControl) note(r *follower, msg string) {

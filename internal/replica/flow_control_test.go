@@ -164,3 +164,18 @@ func TestReplicaThatStallsAndBurstsIsWaitedFor(t *testing.T) {
 		}
 	}
 }
+
+// The stalls of a very slow disk are longer than memoryPeriods. Its average is a fifth of what the producer wants.
+func TestReplicaWithLongStallsIsWaitedFor(t *testing.T) {
+	r, lag := newFlowRig(), vsr.Op(0)
+	for range 20 {
+		r.produce(2500)
+		for _, pace := range []vsr.Op{1, 5 * freeOps, 20, 20, 20} {
+			r.repair(pace)
+		}
+		lag = max(lag, r.head-r.replica)
+	}
+	if most := vsr.Op(4 * 3000 * freeOps); lag > most {
+		t.Errorf("the replica lacks up to %d ops, want at most %d", lag, most)
+	}
+}
