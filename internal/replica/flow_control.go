@@ -14,6 +14,9 @@ const (
 	gainMin = 1.25
 	// lossesMin is the number of consecutive samples in which a replica must lose ground. A single one may span an outage.
 	lossesMin = 2
+	// followPeriods limits the sample of a member that keeps up. An overloaded disk takes all that has piled up in each of
+	// its ever longer syncs.
+	followPeriods = 4
 	// An overloaded disk alternates between stalls and bursts. So a sample counts for memoryPeriods, and for at least
 	// memoryStalls times the longest one. Otherwise a single stall would pass for a failing disk, and end the limit.
 	memoryPeriods = 10
@@ -130,7 +133,7 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	held := f.heldAt > now.tick-min(now.tick, max(f.memory(r), ticks))
 	installed := r.installedAt > r.sample.tick
 	// In a busy partition a few milliseconds are hundreds of ops. That harms no member, but keeps a learner from joining.
-	follows := !learner && !installed && now.op >= r.sample.head
+	follows := !learner && !installed && now.op >= r.sample.head && ticks <= followPeriods*f.period()
 	r.sample = now
 	if !held || rate > f.demand {
 		f.demand = rate

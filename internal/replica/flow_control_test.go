@@ -179,3 +179,15 @@ func TestReplicaWithLongStallsIsWaitedFor(t *testing.T) {
 		t.Errorf("the replica lacks up to %d ops, want at most %d", lag, most)
 	}
 }
+
+func TestReplicaWithEverLongerSyncsIsWaitedFor(t *testing.T) {
+	r := newFlowRig()
+	for _, ticks := range []int{200, 300, 450, 700} {
+		r.replica = r.head
+		r.produce(ticks)
+		r.hears(vsr.MessagePrepareOk)
+	}
+	if _, limit := r.slow(r.needed); limit == 0 {
+		t.Error("the producers are not slowed")
+	}
+}
