@@ -89,6 +89,7 @@ func printRecovery(e *env, r *recovery.Report) error {
 		e.say("The metadata has a quorum, and loses nothing.")
 	} else {
 		e.say("The metadata goes on from op %d on %s. Unknown: later changes of topics, users and Kafka's offsets, which are lost.", m.End, escape.Text(m.Winner))
+		e.say("If a purge is among them, seek the Kafka consumers of that topic that keep their own positions, or they may skip to its end.")
 	}
 	t := table{{"Topic", "Partition", "Action", "Winner", "Copies", "End", "Lost", "Last write"}}
 	for _, g := range r.Partitions {

@@ -62,5 +62,7 @@ func sayRestart(e *env, r *client.Restore) {
 	if orElse(r.AsStream, r.Stream) == r.Stream && orElse(r.AsTopic, r.Topic) == r.Topic {
 		e.say("Restart the consumers that have run since before the restore. If any has read from the restore of an older backup in another cluster, " +
 			"also reset the positions that it keeps outside galgo, or it may skip new messages.")
+		e.say("If a topic was purged after the backup, or a partition removed and added, its Kafka offsets go back. Seek the Kafka consumers that " +
+			"keep their own positions, or they get OFFSET_OUT_OF_RANGE, and by default skip to the end.")
 	}
 }

@@ -109,7 +109,7 @@ func TestClientsCrossGaps(t *testing.T) {
 	}
 
 	r.all("topic delete shop.orders")
-	r.expect("restore --topic shop.orders", ExitOK, "an earlier restore may have")
+	r.expect("restore --topic shop.orders", ExitOK, "an earlier restore may have", "purged after the backup")
 }
 
 func TestARecoveryWarnsIfConsumersMaySkip(t *testing.T) {

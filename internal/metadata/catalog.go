@@ -49,7 +49,7 @@ func (c *catalog) size(level schema.Level) int {
 		n += 4 * (cow.Len(c.topics) + cow.Len(c.partitions)) // offset epochs
 	}
 	if level >= schema.Level5 {
-		n += cow.Len(c.topics) // Topic.GroupsExpire
+		n += cow.Len(c.topics) // the flags
 	}
 	return n
 }
@@ -90,13 +90,14 @@ func (c *catalog) removeTopic(t *Topic, changes []Change) []Change {
 	return changes
 }
 
-// purge increments the purge generation of each partition of a topic, and appends a Change for
+// purge raises the purge generation of each partition of a topic, and appends a Change for
 // each.
 func (c *catalog) purge(t *Topic, level schema.Level, changes []Change) []Change {
 	for _, old := range slices.Collect(c.Partitions(t)) {
 		p := *old
-		p.PurgeGeneration++
-		p.OffsetEpoch = old.nextEpoch(level)
+		skipped := t.epochsToSkip(old)
+		p.PurgeGeneration += 1 + uint64(skipped) // EpochBaseAt and recoveries rely on equal steps of generation and epoch.
+		p.OffsetEpoch = old.nextEpoch(level) + skipped
 		p.DeletedBelow, p.DeletedUntil = 0, 0
 		cow.Set(&c.partitions, p.key(), &p)
 		changes = append(changes, p.change(GroupPurged))

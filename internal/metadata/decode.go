@@ -189,7 +189,13 @@ func (r *reader) topic(stream, topicsMax uint32, level schema.Level) *Topic {
 	}
 	t.Name = r.name(1, NameMax)
 	t.CreatedAt = r.u64()
-	t.GroupsExpire = level >= schema.Level5 && r.bool()
+	if level >= schema.Level5 {
+		flags := r.u8()
+		t.GroupsExpire, t.LostEpochs = flags&topicGroupsExpire != 0, flags&topicLostEpochs != 0
+		if flags != t.flags() {
+			r.fail(ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
+		}
+	}
 	t.Options = r.topicOptions()
 	return t
 }

@@ -145,7 +145,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   4  id
 //	 1+n  name
 //	   8  created_at
-//	   1  groups_expire   from level 5: 0 or 1
+//	   1  flags           from level 5: 1 groups expire, 2 lost epochs
 //	44+n  options         schema.TopicOptions.AppendState
 //	   4  offset_epoch    from version 3
 //	   4  partitions      count; each, ids from 0 up:
@@ -167,7 +167,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = appendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
 	if s.level >= schema.Level5 {
-		b = appendBool(b, t.GroupsExpire)
+		b = append(b, t.flags())
 	}
 	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
@@ -263,4 +263,19 @@ func (r *Reply) append(b []byte) []byte {
 	b = le.AppendUint32(b, r.partitions)
 	b = le.AppendUint32(b, uint32(len(r.body)))
 	return append(b, r.body...)
+}
+
+const (
+	topicGroupsExpire = 1 << iota
+	topicLostEpochs
+)
+
+func (t *Topic) flags() (flags uint8) {
+	if t.GroupsExpire {
+		flags |= topicGroupsExpire
+	}
+	if t.LostEpochs {
+		flags |= topicLostEpochs
+	}
+	return flags
 }

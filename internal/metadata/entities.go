@@ -33,6 +33,9 @@ type Topic struct {
 	// OffsetEpoch is the offset epoch for new partitions. It is above the offset epoch of every
 	// deleted partition; see offset_epoch.go.
 	OffsetEpoch uint32
+	// LostEpochs says that a restore or a recovery has raised OffsetEpoch above the epochs of a lost history. A purge then
+	// takes each partition at least that far. It needs level 5.
+	LostEpochs bool
 	// GroupsExpire says that no idle consumer group holds back retention. It is set if the topic was created from level 5 on,
 	// and not by a restore. The owners of other topics may count on the earlier rule.
 	GroupsExpire bool
@@ -51,7 +54,7 @@ type Partition struct {
 	// CreatedRevision is the metadata revision that created the partition. Its consensus group uses
 	// it as its incarnation number.
 	CreatedRevision uint64
-	// PurgeGeneration counts the purges of the partition.
+	// PurgeGeneration counts the purges of the partition, and the offset epochs that they have skipped.
 	PurgeGeneration uint64
 	// OffsetEpoch grows whenever the offsets of the partition with this id begin at 0 again: see EpochBase.
 	OffsetEpoch uint32

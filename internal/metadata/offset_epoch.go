@@ -58,6 +58,45 @@ func (p *Partition) nextEpoch(level schema.Level) uint32 {
 	return p.OffsetEpoch + 1
 }
 
+// Nothing that survives a restore or a recovery says how many epochs the lost history has used, so that is estimated. The
+// estimate is modest, because JavaScript cannot represent the offsets beyond epoch 9,007.
+const (
+	// epochsPerLoss is added for each restore and recovery of the cluster, so that a second one passes the epochs of the first.
+	epochsPerLoss = 16
+	lossesMax     = 64
+	// One more epoch is added for each hour of the lost history.
+	microsPerHour = 3600_000_000
+	lostHoursMax  = 1000
+)
+
+// passLostEpochs raises the offset epoch of a topic above those that it may have used between two times, in µs.
+// The partitions keep their epochs, and so their messages keep their offsets.
+func (t *Topic) passLostEpochs(s *state, since, until uint64) {
+	if s.level < schema.Level5 {
+		return
+	}
+	losses, hours := s.restore.last.Number+s.applied/counterJump, (until-min(since, until))/microsPerHour
+	lost := epochsPerLoss*min(losses, lossesMax) + min(hours, lostHoursMax)
+	t.OffsetEpoch, t.LostEpochs = s.catalog.highestEpoch(t)+uint32(lost)+1, true
+}
+
+// highestEpoch returns the highest offset epoch of a topic and its partitions.
+func (c *catalog) highestEpoch(t *Topic) uint32 {
+	highest := t.OffsetEpoch
+	for p := range c.Partitions(t) {
+		highest = max(highest, p.OffsetEpoch)
+	}
+	return highest
+}
+
+// epochsToSkip returns how many epochs after that of a partition may belong to a lost history.
+func (t *Topic) epochsToSkip(p *Partition) uint32 {
+	if !t.LostEpochs || t.OffsetEpoch <= p.OffsetEpoch {
+		return 0
+	}
+	return t.OffsetEpoch - p.OffsetEpoch - 1
+}
+
 // appendEpoch appends an offset epoch to a snapshot. Snapshots below Level3 have none.
 func appendEpoch(level schema.Level, b []byte, epoch uint32) []byte {
 	if level < schema.Level3 {

@@ -55,6 +55,8 @@ type Recovery struct {
 	Emptied []EmptiedGroup
 	// Known has what the copies of partitions know.
 	Known []KnownGroup
+	// LostOps says that the metadata itself has lost its quorum, and so perhaps its last ops.
+	LostOps bool
 	// NewSeries starts a new series of backups, so that the old one, which may have what is lost, no longer expires.
 	NewSeries bool
 }
@@ -81,6 +83,7 @@ type KnownGroup struct{ Group, PurgeGeneration, NextConsumerGroup uint64 }
 func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	s, jump := &m.s, uint64(r.Attempt)*counterJump
 	m.view, m.permissionsOp = nil, 0
+	lastOpAt := s.timestamp
 	s.applied, s.timestamp, s.revision = s.applied+jump, r.Timestamp, s.revision+jump
 	s.assignments.lastMemberID += jump
 	s.catalog.nextGroup += uint64(r.Attempt) * groupJump
@@ -89,6 +92,9 @@ func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	transactor(e).fenceAll()
 	for _, k := range r.Known {
 		e.catchUp(k)
+	}
+	if r.LostOps {
+		e.raiseOffsetEpochs(lastOpAt)
 	}
 	for _, a := range slices.Collect(newView(s).Reassignments()) {
 		reassigner(e).cancel(a)
@@ -125,6 +131,19 @@ func (e recoverer) raiseGenerations(jump uint64) {
 		}
 		return true
 	})
+}
+
+// raiseOffsetEpochs covers the purges and the partitions of which no survivor knows.
+func (e recoverer) raiseOffsetEpochs(lastOpAt uint64) {
+	var topics []*Topic
+	cow.Each(e.catalog.topics, func(_ topicKey, t *Topic) bool {
+		topics = append(topics, new(*t))
+		return true
+	})
+	for _, t := range topics {
+		t.passLostEpochs(e.state, lastOpAt, e.timestamp)
+		e.catalog.putTopic(t)
+	}
 }
 
 func (e recoverer) catchUp(k KnownGroup) {
@@ -179,9 +198,11 @@ func (p *Partition) WasEmptied() bool {
 
 func (e recoverer) empty(g EmptiedGroup) {
 	old, _ := e.catalog.PartitionOf(g.Group)
+	t, _ := e.catalog.TopicOf(old)
 	p := &Partition{
 		Stream: old.Stream, Topic: old.Topic, ID: old.ID,
-		Group: e.catalog.nextGroup, CreatedAt: e.timestamp, CreatedRevision: e.revision - e.revision%counterJump, OffsetEpoch: old.nextEpoch(schema.Level4),
+		Group: e.catalog.nextGroup, CreatedAt: e.timestamp, CreatedRevision: e.revision - e.revision%counterJump,
+		OffsetEpoch: old.nextEpoch(schema.Level4) + t.epochsToSkip(old),
 	}
 	e.catalog.nextGroup++
 	e.assignments.dropGroup(old.Group)

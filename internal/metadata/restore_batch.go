@@ -159,6 +159,7 @@ func (s restorer) addRestoredTopic(e *RestoredTopic, placed topicPlacement, chan
 	}
 	s.assignments.addPlaced(changes[len(changes)-len(e.Epochs):], placed)
 	t.OffsetEpoch = e.OffsetEpoch
+	t.passLostEpochs(s.state, s.restore.last.Time, s.restore.last.Started)
 	s.catalog.putTopic(&t)
 	return changes, nil
 }

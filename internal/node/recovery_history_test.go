@@ -86,6 +86,9 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	if e.View().Backups().Series == r.Backup.Metadata.Backups().Series {
 		t.Error("the recovery continues the series of the lost nodes")
 	}
+	if topic, _ := e.View().Topic(streamS, topicT); topic.LostEpochs == r.ReusesOffsets {
+		t.Errorf("at level %d the recovery leaves the topic %+v", e.View().Level(), topic)
+	}
 	if r.ReusesOffsets {
 		raise := metadata.RaiseLevel{Level: schema.Level5, ID: e.View().ClusterID(), Founders: []metadata.NodeInfo{{Name: "n0", Disk: metadata.DiskID{1}}}}
 		d.must(nil, backup.Propose(t.Context(), clock.System{}, e, schema.OperationRaiseLevel, raise.Encode()))

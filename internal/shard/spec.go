@@ -25,7 +25,7 @@ type GroupSpec struct {
 	// Sync makes an op count towards the quorum only once it is synced. Without it, an acknowledged
 	// message survives a crash of the process, but not a power loss.
 	Sync bool
-	// PurgeGeneration is the number of purges that the metadata has committed for the partition.
+	// PurgeGeneration is that of the last purge that the metadata has committed for the partition.
 	PurgeGeneration uint64
 	// Deleted covers the segments whose deletion has been requested since the last purge.
 	Deleted partition.Bound

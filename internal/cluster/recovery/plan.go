@@ -121,6 +121,7 @@ func (p *planner) run() error {
 	}
 	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
 	p.report.ReusesOffsets = p.view.Level() < schema.Level5
+	p.change.LostOps = p.report.Metadata.Action == Forced || p.report.Metadata.Corrupt > 0
 	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
 	lowered := p.machine.Recover(&p.change)
 	for i := range p.report.Partitions {
