@@ -17,7 +17,8 @@ const (
 	DeleteRecords
 	// ReadBarrier changes nothing. After CodeOK, reads of this node include everything that any
 	// node had returned for the partition before the call. Only a transaction that a primary had
-	// returned because of PollRequest.EarlyCommits may still be open.
+	// returned because of PollRequest.EarlyCommits may still be open. Found in the reply says that the
+	// next message follows a gap (see partition.Lineage), which needs level 5.
 	ReadBarrier
 	// EndTransaction applies req.End. It has no user, because a decided transaction must end whatever the permissions are.
 	EndTransaction

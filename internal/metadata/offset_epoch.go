@@ -23,6 +23,9 @@ func baseOfEpoch(epoch uint32) uint64 { return uint64(epoch%epochsMax) * epochOf
 // EpochBase is the monotonic offset that corresponds to offset 0.
 func (p *Partition) EpochBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
 
+// InEpoch reports whether a monotonic offset is in the range of the partition's current epoch.
+func (p *Partition) InEpoch(offset uint64) bool { return offset-offset%epochOffsets == p.EpochBase() }
+
 // EpochBaseAt returns the EpochBase of an earlier purge generation. It returns false if the base
 // has not moved since.
 func (p *Partition) EpochBaseAt(generation uint64) (uint64, bool) {

@@ -119,6 +119,14 @@ func (f *Frontier) DueHistory(c Circumstances) (h History, due bool) {
 	return h, true
 }
 
+// GapDue reports whether the next batch that m applies follows a gap. It ignores c.Now and c.Gap.
+func (c Circumstances) GapDue(m *Machine) bool {
+	applied := Frontier{next: m.NextOffset(), imports: m.imports, history: m.history.History}
+	c.Gap = GapSize
+	h, _ := applied.DueHistory(c)
+	return max(h.ResumeAt, applied.NextBase()) > applied.next
+}
+
 // NoteHistory records that an OpHistory was appended to the replicated log.
 func (f *Frontier) NoteHistory(h History) { f.history = h }
 

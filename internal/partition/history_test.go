@@ -37,7 +37,12 @@ func TestOnlyAPossibleLossLeavesAGap(t *testing.T) {
 		{"a failover", Circumstances{Recoveries: 1, Syncs: true}, 0},
 	} {
 		end := r.m.NextOffset()
-		if r.meet(step.Circumstances, 100); r.send(1, 8).Base != end+step.gap {
+		before := step.GapDue(r.m)
+		r.meet(step.Circumstances, 100)
+		if after := step.GapDue(r.m); before != (step.gap > 0) || after != before {
+			t.Errorf("%s: GapDue is %t before OpHistory and %t after it, with a gap of %d", step.name, before, after, step.gap)
+		}
+		if r.send(1, 8).Base != end+step.gap {
 			t.Errorf("%s: the partition goes from offset %d to %d, want a gap of %d", step.name, end, r.m.NextOffset()-1, step.gap)
 		}
 	}

@@ -125,8 +125,10 @@ func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
 }
 
 // ReadBarrier makes the next read include every message that any node has returned from the partition; see backend.ReadBarrier.
-func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) galgo.Code {
-	return f.writeLog(ctx, backend.ReadBarrier, l, 0)
+// gapDue says that the partition may have lost its last messages, and has had no send since.
+func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) (gapDue bool, _ galgo.Code) {
+	reply := f.writeLog(ctx, backend.ReadBarrier, l, 0)
+	return reply.Found, reply.Code
 }
 
 // DeleteRecords deletes the messages below an offset, or all of them with partition.DeleteAllRecords. It returns
@@ -139,17 +141,17 @@ func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo
 	if below != partition.DeleteAllRecords {
 		below -= min(below, l.Base())
 	}
-	return f.writeLog(ctx, backend.DeleteRecords, l, below)
+	return f.writeLog(ctx, backend.DeleteRecords, l, below).Code
 }
 
-func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset uint64) galgo.Code {
+func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset uint64) partition.OffsetReply {
 	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: l.actor.User, Born: l.actor.Born}
 	GuardAgainstPurge(&request, f.backend.View(), l.partition.PurgeGeneration)
 	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(op, request, done) }, nil)
 	if !ok {
-		return galgo.CodeTransientNotCommitted
+		return partition.OffsetReply{Code: galgo.CodeTransientNotCommitted}
 	}
-	return reply.Code
+	return reply
 }
 
 // GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset

@@ -42,6 +42,7 @@ type connection struct {
 	producers producerStates // used only by the reader
 	fetches   fetchSession
 	starved   *partitionName // see fetching.noteStarved
+	gaps      dueGaps
 	stalls    stalls
 	refusals  refusals
 

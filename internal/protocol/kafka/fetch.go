@@ -156,7 +156,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 			stats := &p.log.Stats
 			p.log.Uncommitted, p.log.EarlyCommits = f.uncommitted, true
 			p.has = offsetsOf(p.log.KnownSpan(), f.uncommitted)
-			if p.nearer < 0 && p.hasNewRecords() {
+			if p.nearer < 0 && f.hasNewRecords(&p) {
 				expected, messageSize = expected+w.bytes, max(messageSize, fetch.MeanSize(stats))
 			}
 		}
@@ -172,7 +172,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 	for i := range f.parts {
 		p := &f.parts[(first+i)%len(f.parts)]
 		f.urgent = f.urgent || p.nearer >= 0
-		if p.code == 0 && p.nearer < 0 && (last || p.hasNewRecords()) && f.lacking == 0 && f.ctx.Err() == nil {
+		if p.code == 0 && p.nearer < 0 && (last || f.hasNewRecords(p)) && f.lacking == 0 && f.ctx.Err() == nil {
 			p.code = f.read(p)
 		}
 		if p.code != 0 {
@@ -232,8 +232,8 @@ func (f *fetching) noteStarved(inSession bool) {
 	}
 }
 
-func (p *fetched) hasNewRecords() bool {
-	return p.offset < p.has.end || p.offset > p.has.high || p.log.Stats.Behind
+func (f *fetching) hasNewRecords(p *fetched) bool {
+	return p.offset < p.has.end || p.offset > p.has.high && !f.link.gaps.cover(p) || p.log.Stats.Behind
 }
 
 // read reads one partition. It returns OFFSET_OUT_OF_RANGE only after the primary has confirmed the
@@ -251,12 +251,27 @@ func (f *fetching) read(p *fetched) int16 {
 	}
 	code := f.readHere(p)
 	if code == galgo.CodeInvalidOffset && p.offset >= 0 {
-		code = f.conn.Fetcher().ReadBarrier(f.ctx, &p.log.Log)
-		if code == galgo.CodeOK {
-			code = f.readHere(p)
-		}
+		code = f.readOutOfRange(p)
 	}
 	return f.readCode(code)
+}
+
+// readOutOfRange reads again after a barrier. A consumer that may have read lost messages gets no error, and waits like
+// one at the end, because the next record comes after its offset.
+func (f *fetching) readOutOfRange(p *fetched) galgo.Code {
+	if f.link.gaps.cover(p) {
+		return galgo.CodeOK
+	}
+	end := p.has.high
+	gapDue, code := f.conn.Fetcher().ReadBarrier(f.ctx, &p.log.Log)
+	if code == galgo.CodeOK {
+		code = f.readHere(p)
+	}
+	if code == galgo.CodeInvalidOffset && gapDue && p.mayBeInGap() {
+		f.link.gaps.note(p.log.Group(), end) // The end of the second read may already be after the gap.
+		return galgo.CodeOK
+	}
+	return code
 }
 
 func (f *fetching) readHere(p *fetched) galgo.Code {

@@ -102,7 +102,11 @@ func (r *request) span(l *partitionLog) (span fetch.Span, errorCode int16) {
 }
 
 func (r *request) confirmedSpan(l *partitionLog) (fetch.Span, int16) {
-	if code := r.conn.Retry(r.ctx, func() galgo.Code { return r.conn.Fetcher().ReadBarrier(r.ctx, &l.Log) }); code != galgo.CodeOK {
+	code := r.conn.Retry(r.ctx, func() galgo.Code {
+		_, code := r.conn.Fetcher().ReadBarrier(r.ctx, &l.Log)
+		return code
+	})
+	if code != galgo.CodeOK {
 		return fetch.Span{}, r.readCode(code)
 	}
 	return r.span(l)

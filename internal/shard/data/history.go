@@ -19,6 +19,19 @@ type Histories struct {
 
 func (hs *Histories) enabled() bool { return hs != nil && hs.Enabled() }
 
+func (hs *Histories) circumstances(g *dataGroup, now uint64) partition.Circumstances {
+	recoveries := uint32(g.replica.Core().View().Epoch / replica.ForcedEpochJump)
+	if g.spec.Emptied {
+		recoveries++
+	}
+	return partition.Circumstances{Recoveries: recoveries, Cache: hs.Cache(), Syncs: g.sync, Now: now, Gap: hs.Gap}
+}
+
+// gapDue reports whether the next message of a group follows a gap.
+func (hs *Histories) gapDue(g *dataGroup) bool {
+	return hs.enabled() && hs.circumstances(g, 0).GapDue(g.machine)
+}
+
 // propose proposes an op that must precede the next send, and reports whether there was one.
 func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 	f := g.machine.Frontier()
@@ -26,11 +39,7 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 	if !hs.enabled() || f.Generation() < g.spec.PurgeGeneration {
 		return false
 	}
-	recoveries := uint32(g.replica.Core().View().Epoch / replica.ForcedEpochJump)
-	if g.spec.Emptied {
-		recoveries++
-	}
-	h, due := f.DueHistory(partition.Circumstances{Recoveries: recoveries, Cache: hs.Cache(), Syncs: g.sync, Now: now, Gap: hs.Gap})
+	h, due := f.DueHistory(hs.circumstances(g, now))
 	if !due {
 		return false
 	}

@@ -310,10 +310,18 @@ func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done
 // that any replica had served before. A single node needs none.
 func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
 	if !d.cfg.InCluster() {
-		done(partition.OffsetReply{})
+		g := d.groups.byID[vsr.GroupID(req.Group)]
+		done(partition.OffsetReply{Found: g != nil && g.readable() && d.cfg.Histories.gapDue(g)})
 		return
 	}
-	d.writeOffset(req, allowed, partition.OpNone, nil, noCheck, done)
+	// The gap is looked up before the no-op, so that the barrier covers any send that has already left it.
+	gapDue := false
+	check := func(g *dataGroup) galgo.Code {
+		gapDue = d.cfg.Histories.gapDue(g)
+		return galgo.CodeOK
+	}
+	d.writeOffset(req, allowed, partition.OpNone, nil, check, func(r partition.OffsetReply) {
+		r.Found = gapDue
+		done(r)
+	})
 }
-
-func noCheck(*dataGroup) galgo.Code { return galgo.CodeOK }
