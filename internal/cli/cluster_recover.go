@@ -22,8 +22,8 @@ func recoverCommand() *command {
 		use: "recover [ADDRESS...]", short: "Go on without a majority that is lost for good, which may lose messages", args: atLeast(0),
 		long: `Make a cluster run again whose metadata or partitions have lost their majority for good. First restart
 every surviving node with --await-recovery. Then run this command with the settings of one of them:
-its configuration file, environment and flags. ADDRESS is the peer address of a survivor that has
-moved, or that the others do not know yet.
+its configuration file, environment and flags, such as --host. ADDRESS is the peer address of a
+survivor that has moved, or that the others do not know yet.
 
 Each group without a quorum goes on from its best surviving copy. What was acknowledged after that
 copy's end is lost, and the lost nodes are refused for ever. The cluster is then at level 4 or above.
@@ -32,7 +32,7 @@ Without --yes the command only prints what it would do. It may be interrupted, a
 		flags: func(fs *flagSet) {
 			s.register(fs)
 			for _, f := range config.ServerFlags() { // They are accepted, so that the flags of a server can be pasted.
-				fs.Lookup(f.Name).Hidden = f.Name != "config" && f.Name != "replica-id" && !f.Many
+				fs.Lookup(f.Name).Hidden = f.Name != "config" && f.Name != "host" && f.Name != "replica-id" && !f.Many
 			}
 			fs.StringSliceVar(&r.Lost, "lost", nil, "the names of the nodes that will never return")
 			fs.StringSliceVar(&r.Empty, "empty", nil, "TOPIC or TOPIC:PARTITION: let these partitions begin again without messages if they have no copy")
@@ -72,6 +72,7 @@ var recoveryEndings = map[recovery.Outcome]string{
 	recovery.Cancelled:       "The recovery is cancelled, and the survivors are starting as they were.",
 	recovery.NothingToCancel: "None of these nodes has a plan to drop, so nothing is undone: a recovery that they have committed stays in effect. They are starting.",
 	recovery.Recovered: "The survivors are starting. Remove --await-recovery before their next start, and restart all consumers.\n" +
+		"Restart Kafka's idempotent producers too: one whose records are lost gets OUT_OF_ORDER_SEQUENCE_NUMBER, which is fatal in librdkafka.\n" +
 		"Add nodes with empty data directories and --join; galgo cluster moves shows the partitions grow again.\n" +
 		"A survivor keeps its copies that were not chosen in " + layout.Displaced + "/ of its data directory; delete that when you have checked the topics.",
 }

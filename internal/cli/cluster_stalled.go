@@ -47,7 +47,8 @@ func loginStalledHint(statuses []nodeStatus) string {
 	case len(statuses) < 3: // not a whole cluster
 		return "The server responds, but did not commit the login in time. " + hintStalled
 	case 2*len(silent) >= len(statuses):
-		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not respond. Start these nodes."
+		return "The cluster has no majority: " + strings.Join(silent, " and ") + " do not respond. Start these nodes. " +
+			"If they are lost for good, the last resort is galgo cluster recover."
 	}
 	return "Most nodes respond, but did not commit the login in time. Their disks may be full, or they cannot reach each other: see galgo health and the log on each node."
 }

@@ -15,6 +15,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
+	"galgo/internal/problem"
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
@@ -122,6 +123,21 @@ func TestARecoveryWarnsIfConsumersMaySkip(t *testing.T) {
 	} {
 		if got := skipWarnings(&r); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestTheWayThroughARecoveryIsNamed(t *testing.T) {
+	r := newBackupRig(t)
+	r.expect("cluster recover --help", ExitOK, "--host string")
+	r.expect("cluster recover --lost n1", ExitError, "its --host")
+	for text, want := range map[string]string{
+		loginStalledHint(make([]nodeStatus, 3)): "galgo cluster recover",
+		problem.NoQuorum.Next:                   "galgo cluster recover",
+		recoveryEndings[recovery.Recovered]:     "idempotent producers",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q lacks %q", text, want)
 		}
 	}
 }

@@ -90,7 +90,7 @@ func (c *cluster) serveRecovery(ctx context.Context, s *recovery.Survivor) error
 func Recover(ctx context.Context, cfg config.Config, network Network, r recovery.Request) (recovery.Report, error) {
 	self, ok := cfg.Cluster.Self()
 	if !ok || !cfg.Cluster.Enabled || !cfg.Cluster.Auth.Enabled {
-		return recovery.Report{}, errors.New("these settings have no cluster with a shared secret; run the command with the configuration file and the environment of a survivor")
+		return recovery.Report{}, errors.New("these settings have no cluster with a shared secret; run the command with the configuration file, the environment and the flags of a survivor, including its --host")
 	}
 	n := &Node{cfg: cfg, network: network, log: slog.New(slog.DiscardHandler)}
 	n.certificates.log, n.certificates.metrics = n.log, new(metrics.Metrics)

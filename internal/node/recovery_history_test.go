@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"path"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -97,6 +98,12 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	d.send(c, 0, "Efg")
 	d.resumes(c, 0, position, "Efg")
 	d.resumes(c, 0, 1, "bEfg")
+	eventuallyNil(t, func() error {
+		if all, err := c.Admin().Problems(t.Context()); !strings.Contains(fmt.Sprint(all), "not redundant") {
+			return fmt.Errorf("the only survivor does not warn of single copies: %v, %v", all, err)
+		}
+		return nil
+	})
 
 	for _, letters := range []string{"hij", "klmn"} { // The second restore must pass the offsets of the first.
 		d.must(nil, c.DeleteTopic(t.Context(), streamS, topicT))

@@ -119,6 +119,7 @@ func (c *Cluster) checkReplicas(l *List) {
 	var unavailable, under, single Partitions
 	var needed, lacking membership.NodeSet
 	rules, voters := c.View.ReplicaRules(len(c.Nodes), 0), 0
+	wantsCopies := len(c.Nodes) > 1 || c.View.HasLostNodes() // The only survivor of a recovery has not chosen to be alone.
 	for _, g := range c.Replicas {
 		members, absent := g.Members.Len(), g.Members.Minus(g.CaughtUp)
 		if g.Group == uint64(vsr.MetadataGroup) {
@@ -136,14 +137,14 @@ func (c *Cluster) checkReplicas(l *List) {
 		case !absent.Empty() || members < rules.Of(&t.Options):
 			under.Add(c.View, g.Group)
 			lacking = lacking.Union(absent)
-		case members == 1 && len(c.Nodes) > 1 && t.Options.ReplicasIn(schema.TopicReplicasMax) > 1:
+		case members == 1 && wantsCopies && t.Options.ReplicasIn(schema.TopicReplicasMax) > 1:
 			single.Add(c.View, g.Group)
 		}
 	}
 	unavailable.Report(l, c.blame(Unavailable, needed), "", "unavailable partitions, which have no quorum")
 	under.Report(l, c.blame(UnderReplicated, lacking), "", "under-replicated partitions, which work but lack a copy")
 	lone := NoRedundancy
-	if len(c.Nodes) == 2 {
+	if len(c.Nodes) <= 2 {
 		lone = TwoNodes
 	}
 	single.Report(l, lone, "", "partitions that are not redundant, so that the loss of one disk loses them")
