@@ -93,6 +93,6 @@ func decodeScrubProgress(b []byte) (p scrubProgress) {
 }
 
 func readScrubProgress(d disk.Disk, shard uint32) scrubProgress {
-	b, _ := disk.ReadFile(d, layout.ShardScrub(shard), scrubHead+(1+rangesMax)*(scrubRow+8)+8) // Without it the scrub begins anew.
+	b, _ := disk.ReadFile(d, layout.ShardScrub(shard), scrubHead+(1+rangesMax)*(scrubRow+8)+8) // Without it the scrub starts over.
 	return decodeScrubProgress(b)
 }

@@ -226,7 +226,7 @@ func (o *osFile) writeZeros(size int64) error {
 	for off := int64(0); off < size; off += zeroChunk {
 		if off%zeroStep == 0 && off >= 2*zeroStep {
 			beginWrite(fd, off-zeroStep, zeroStep) // This keeps the device busy during the next writes.
-			if err := AwaitWrite(fd, off-2*zeroStep, zeroStep); err != nil {
+			if err := awaitWrite(fd, off-2*zeroStep, zeroStep); err != nil {
 				return err
 			}
 		}

@@ -32,8 +32,8 @@ func reserveBlocks(int, int64, int64) {}
 func beginWrite(int, int64, int64)    {}
 func dropCache(int, int64, int64)     {}
 
-// AwaitWrite does nothing, because only Linux can wait for a range.
-func AwaitWrite(int, int64, int64) error { return nil }
+// awaitWrite does nothing, because only Linux can wait for a range.
+func awaitWrite(int, int64, int64) error { return nil }
 
 // bypassCache keeps reads of a descriptor from filling the page cache. Pages that are already
 // cached are still read from the cache.

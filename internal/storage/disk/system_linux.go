@@ -20,9 +20,9 @@ func reserveBlocks(fd int, off, n int64) { unix.Fallocate(fd, unix.FALLOC_FL_KEE
 // beginWrite starts asynchronous writeback of a range.
 func beginWrite(fd int, off, n int64) { unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) }
 
-// AwaitWrite waits until the device has taken a range of an open file, which does not make it durable. It consumes an error of
+// awaitWrite waits until the device has taken a range of an open file, which does not make it durable. It consumes an error of
 // the device, which a later sync would not report, so the caller must then give the file up.
-func AwaitWrite(fd int, off, n int64) error {
+func awaitWrite(fd int, off, n int64) error {
 	err := unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 	if errors.Is(err, errors.ErrUnsupported) || err == unix.EINTR || err == unix.EPERM { // Some sandboxes forbid the call.
 		return nil

@@ -1,12 +1,11 @@
 package dirstore
 
 import (
+	"errors"
 	"os"
 	"slices"
 
 	"golang.org/x/sys/unix"
-
-	"galgo/internal/storage/disk"
 )
 
 // writeStep is the size in bytes of a write to a local device.
@@ -26,7 +25,9 @@ func write(f *os.File, data []byte) error {
 		if _, err := f.Write(step); err != nil {
 			return err
 		}
-		if err := disk.AwaitWrite(fd, off, int64(len(step))); err != nil {
+		// This call consumes an error of the device, which the sync would then not report.
+		err := unix.SyncFileRange(fd, off, int64(len(step)), unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) && err != unix.EINTR {
 			return &os.PathError{Op: "sync", Path: f.Name(), Err: err}
 		}
 		off += int64(len(step))
