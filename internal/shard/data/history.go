@@ -27,9 +27,9 @@ func (hs *Histories) circumstances(g *dataGroup, now uint64) partition.Circumsta
 	return partition.Circumstances{Recoveries: recoveries, Cache: hs.Cache(), Syncs: g.sync, Now: now, Gap: hs.Gap}
 }
 
-// gapDue reports whether the next message of a group follows a gap.
+// gapDue reports whether the next message of a group follows a gap. A new primary may have yet to apply the end of an import.
 func (hs *Histories) gapDue(g *dataGroup) bool {
-	return hs.enabled() && hs.circumstances(g, 0).GapDue(g.machine)
+	return hs.enabled() && (g.lacksImport() || hs.circumstances(g, 0).GapDue(g.machine))
 }
 
 // propose proposes an op that must precede the next send, and reports whether there was one.
