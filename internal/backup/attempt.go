@@ -36,6 +36,7 @@ type attempt struct {
 	records  metadata.Backups // as of its beginning
 	series   *archive.Series
 	claimed  bool // The series has no other writer.
+	signed   bool // The series shows the attempt to any other writer.
 	scrubber *scrubber
 	pins     *pinMirror
 	copies   *copyGuard
@@ -112,6 +113,7 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	if err := a.series.WriteOwner(ctx, archive.Object{Number: a.records.Last, Random: a.records.Token}); err != nil {
 		return err
 	}
+	a.signed = true
 	a.copies.record(ctx, a.series)
 	return a.series.AddKey(ctx, a.Keys)
 }

@@ -72,8 +72,8 @@ type Scheduler struct {
 	scrubber  scrubber
 	pins      pinMirror
 	copies    copyGuard
-	// After the first attempt of this process, the deletions in the series held wait until holdUntil; see watch.go.
-	claimed   bool
+	// Up to the first signed attempt of this process, the deletions in the series held wait until holdUntil; see watch.go.
+	signed    bool
 	held      *archive.Series
 	holdUntil time.Time
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
@@ -206,7 +206,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 			s.o.Log.Error("the backup is partial", "id", m.ID, "err", s.o.Metadata.View().Backups().Failure.Reason)
 		}
 		s.uploaded += m.Uploaded
-		s.collectOrHold(ctx, a.series, before, before.Requested || s.uploaded > m.Bytes/collectPart)
+		s.collectOrHold(ctx, a, before, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
 		if !errors.Is(err, errCopied) {
@@ -223,7 +223,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		}
 		// If the op is lost, the next attempt ends this one. The store may be full of objects that nothing needs.
 		if s.log.propose(ctx, fail) == nil && a.claimed {
-			s.collectOrHold(ctx, a.series, before, true)
+			s.collectOrHold(ctx, a, before, true)
 		}
 	}
 }

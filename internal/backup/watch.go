@@ -74,10 +74,10 @@ func (s *Scheduler) knowsAllAttempts(ctx context.Context, records metadata.Backu
 }
 
 // collectOrHold follows an attempt that has claimed the series, even a failed one. before has the records from before it.
-func (s *Scheduler) collectOrHold(ctx context.Context, series *archive.Series, before metadata.Backups, packs bool) {
-	records, hold := s.o.Metadata.View().Backups(), watchesPerHold*s.o.WatchInterval
+func (s *Scheduler) collectOrHold(ctx context.Context, a *attempt, before metadata.Backups, packs bool) {
+	series, records, hold := a.series, s.o.Metadata.View().Backups(), watchesPerHold*s.o.WatchInterval
 	switch {
-	case !s.claimed && before.Created && hold > 0:
+	case !s.signed && before.Created && hold > 0 && (a.signed || s.held == nil): // The failures on a full store must not prolong the hold.
 		s.holdUntil = s.o.Clock.Now().Add(hold)
 		// An earlier process may have ended during its hold. Without this, short-lived processes would never delete anything.
 		if records.Started > before.Started+uint64(hold.Microseconds()) {
@@ -88,7 +88,7 @@ func (s *Scheduler) collectOrHold(ctx context.Context, series *archive.Series, b
 	case s.held == nil || s.held.ID() != series.ID():
 		s.collect(ctx, series, records, packs)
 	}
-	s.claimed = true
+	s.signed = s.signed || a.signed
 }
 
 // collectHeld ends the hold when its time is over.
