@@ -14,6 +14,9 @@ const (
 	gainMin = 1.25
 	// lossesMin is the number of consecutive samples in which a replica must lose ground. A single one may span an outage.
 	lossesMin = 2
+	// winsMin is the number of consecutive samples above the producers' own rate that show a stall to have been an outage.
+	// The bursts of a slow disk are shorter.
+	winsMin = 4
 	// followPeriods limits the sample of a member that keeps up. An overloaded disk takes all that has piled up in each of
 	// its ever longer syncs.
 	followPeriods = 4
@@ -66,6 +69,7 @@ type follower struct {
 
 	sample  flowSample
 	losses  int     // see lossesMin
+	wins    int     // see winsMin
 	pace    float64 // its average bytes per tick, since it began to lose ground
 	span    uint64  // ticks since then
 	longest uint64  // ticks of the longest sample since then
@@ -138,8 +142,11 @@ func (f *FlowControl) endSample(r *follower, now flowSample, learner bool) {
 	if !held || rate > f.demand {
 		f.demand = rate
 	}
-	undecided := f.undecided(r)
-	if added == 0 || (follows || gained >= gainMin*added && !undecided) && (r.limit == 0 || !held) {
+	if r.wins++; rate*gained <= f.demand*added {
+		r.wins = 0
+	}
+	undecided, recovered := f.undecided(r), r.wins >= winsMin && r.longest > memoryPeriods*f.period()
+	if added == 0 || recovered || (follows || gained >= gainMin*added && !undecided) && (r.limit == 0 || !held) {
 		r.losses, r.limit, r.longest = 0, 0, 0
 		return
 	}

@@ -191,3 +191,15 @@ func TestReplicaWithEverLongerSyncsIsWaitedFor(t *testing.T) {
 		t.Error("the producers are not slowed")
 	}
 }
+
+func TestFastReplicaSlowsNobodyAfterAnOutage(t *testing.T) {
+	r := newFlowRig()
+	r.repair(freeOps / 2)
+	r.repair(freeOps / 2)
+	r.produce(6000)
+	for second := range 20 {
+		if ops := r.repair(3 * freeOps); second > winsMin && ops != 100*freeOps {
+			t.Fatalf("%d ops in second %d", ops, second)
+		}
+	}
+}
