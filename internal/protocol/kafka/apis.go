@@ -68,7 +68,7 @@ func frontAPIs() []api {
 const groupFeature = "group.version"
 
 func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
-	r.link.librdkafka = isLibrdkafka(q)
+	r.link.librdkafka, r.link.franz = isLibrdkafka(q), q.ClientSoftwareName == franzName
 	response := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(r.server.apis)) {
 		a := r.server.apis[key]

@@ -49,9 +49,11 @@ type connection struct {
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
 	search       coordinatorSearch
+	lookup       repeatedLookup
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions
+	franz       bool   // the same for franz-go
 	listsGroups bool   // It has sent ListGroups.
 }
 
