@@ -194,8 +194,9 @@ func TestReplicaWithEverLongerSyncsIsWaitedFor(t *testing.T) {
 
 func TestFastReplicaSlowsNobodyAfterAnOutage(t *testing.T) {
 	r := newFlowRig()
-	r.repair(freeOps / 2)
-	r.repair(freeOps / 2)
+	for range 4 {
+		r.repair(freeOps / 4)
+	}
 	r.produce(6000)
 	for second := range 20 {
 		if ops := r.repair(3 * freeOps); second > winsMin && ops != 100*freeOps {
