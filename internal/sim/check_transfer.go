@@ -247,6 +247,9 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	t.proposed, t.lastProposed, t.oldestOffer = 0, map[vsr.GroupID]vsr.Op{}, map[vsr.GroupID]vsr.Op{}
 	old := t.batches
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
+	if missed < 1<<10 { // The limit also applies to what is sent before the first offer, which would take minutes at such a rate.
+		rate = 0
+	}
 	n.engine.SetTransferRate(uint64(rate))
 	victim, behind := pick(t.rng, nil, n, pick(t.rng, w.nodes...)), w.catchingUp()
 	w.awaitUnderLoad(func() string {
