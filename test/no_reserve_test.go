@@ -22,7 +22,7 @@ func TestFullDirectoryWithoutAReserveFreesItself(t *testing.T) {
 	s.kill()
 	check(t, os.RemoveAll(filepath.Join(s.dir, layout.Reserve)))
 	r.disks[0].fill()
-	r.start()
+	s.launch()
 	r.eventually(0, "topic delete s.t --yes", "")
 	r.eventually(0, "topic create s.t", "")
 	r.awaitSends()

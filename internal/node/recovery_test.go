@@ -415,7 +415,7 @@ func TestLostNodeCannotExpelASurvivor(t *testing.T) {
 	starting.refused(peer.ErrRemoved)
 }
 
-// The partition has applied a purge that the surviving metadata lacks.
+// The partition has applied purges that the surviving metadata lacks.
 func TestMetadataOlderThanAPurge(t *testing.T) {
 	t.Parallel()
 	d := newDisaster(t, members(t, 3))
@@ -424,7 +424,9 @@ func TestMetadataOlderThanAPurge(t *testing.T) {
 	d.createTopic(c, 1)
 	d.send(c, 0, "ab")
 	old := d.disks[0].Clone().Files()
-	d.must(nil, c.PurgeTopic(t.Context(), streamS, topicT))
+	for range 20 { // more than the generations that the first purge after a recovery skips anyway
+		d.must(nil, c.PurgeTopic(t.Context(), streamS, topicT))
+	}
 	d.send(c, 0, "c")
 	d.has(0, 0, "c")
 	c.Close()
