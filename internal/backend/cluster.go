@@ -1,6 +1,8 @@
 package backend
 
 import (
+	"time"
+
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -39,6 +41,8 @@ type Node struct {
 	Zone           string // empty below schema.Level4
 	Role           NodeRole
 	Status         NodeStatus
+	// MovedAt is when the local node has last seen the addresses change, or zero if it has not since its start.
+	MovedAt time.Time
 	// CatchingUp means that the node says that some of its replicas are far behind. It is not a NodeStatus,
 	// because the node forwards writes and may lead other groups, so clients must still be told of it.
 	CatchingUp bool

@@ -53,6 +53,7 @@ type cluster struct {
 	holder   atomic.Pointer[backup.Holder]
 	services atomic.Pointer[services.Services]
 
+	addresses   addressChanges
 	generations generations
 	collision   atomic.Pointer[collision] // the last that has not stopped this node
 	yielding    sync.Once                 // See stopAsSecondCluster.

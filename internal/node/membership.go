@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/netip"
+	"time"
 
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
@@ -26,7 +27,9 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 	}
 	for i, m := range advertised {
 		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
+		var movedAt time.Time
 		if n.cluster != nil {
+			movedAt = n.cluster.addresses.last(membership.NodeID(m.ReplicaID))
 			if m.ReplicaID == int(n.cluster.self) {
 				members.Self = i
 			} else {
@@ -36,7 +39,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		}
 		zone, external := announced(view, membership.NodeID(m.ReplicaID))
 		members.Nodes = append(members.Nodes, backend.Node{
-			Zone: zone, BrokerExternal: external,
+			Zone: zone, BrokerExternal: external, MovedAt: movedAt,
 			Name: m.Name, Replica: membership.NodeID(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
 			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Broker: uint16(m.Ports.Kafka), Role: role, Status: status, Level: level,
 			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),

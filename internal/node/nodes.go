@@ -120,6 +120,7 @@ func (c *cluster) followNodes(work context.Context) {
 
 // updateTable passes the nodes of the metadata to the links if they have changed, unless the admission is newer.
 func (c *cluster) updateTable() {
+	c.addresses.observe(c.node.engine.View())
 	t := resize.TableOf(c.node.engine)
 	// A snapshot may cover both the admission and the removal of a node that has connected meanwhile.
 	hasStrangers := len(t.Members) > 0 && c.links.Peers().Len() >= len(t.Members)

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"galgo/internal/backend"
 	"galgo/internal/config"
@@ -15,6 +16,8 @@ type node struct {
 	host string
 	port int32
 	zone string
+
+	movedAt time.Time
 }
 
 // rack returns the zone as a response has it.
@@ -42,7 +45,7 @@ func (r *request) cluster() cluster {
 	local := r.link.socket.LocalAddr().String()
 	for i, m := range members.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}, KafkaExternal: m.BrokerExternal}, local)
-		n := node{int32(m.Replica), host, int32(port), m.Zone}
+		n := node{int32(m.Replica), host, int32(port), m.Zone, m.MovedAt}
 		c.all = c.all.With(m.Replica)
 		if i == members.Self {
 			c.self = n

@@ -30,7 +30,7 @@ func TestLeaderIsANodeThatClientsCanUse(t *testing.T) {
 }
 
 func TestClientWithoutABetterWayIsServed(t *testing.T) {
-	balanced := cluster{self: node{0, "lb", 9092, ""}, live: []node{{1, "lb", 9092, ""}, {2, "lb", 9093, ""}}}
+	balanced := cluster{self: node{id: 0, host: "lb", port: 9092}, live: []node{{id: 1, host: "lb", port: 9092}, {id: 2, host: "lb", port: 9093}}}
 	_, same := balanced.other(1)
 	_, different := balanced.other(2)
 	var r refusals

@@ -48,8 +48,7 @@ type connection struct {
 
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
-	search       coordinatorSearch
-	lookup       repeatedLookup
+	searches     [len(searchTimesOf)]coordinatorSearch
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions

@@ -43,12 +43,8 @@ const ofGroup, ofTransaction = 0, 1
 
 func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 	n, err, why := r.coordinator(q.CoordinatorType)
-	if err == nil && r.link.librdkafka && q.CoordinatorKey != "" && r.link.search.record(toldCoordinator{q.CoordinatorKey, n.host, n.id, n.port}, time.Now()) {
-		err, why = kerr.CoordinatorNotAvailable, "this client may be using a former address of its coordinator; ask again"
-	}
-	if err == nil && r.link.franz && q.CoordinatorType == ofTransaction && len(q.CoordinatorKeys) == 1 &&
-		r.link.lookup.record(toldCoordinator{q.CoordinatorKeys[0], n.host, n.id, n.port}, time.Now()) {
-		n.id = unlistedBroker
+	if err == nil {
+		n, err, why = r.correctFormerAddress(q, n, time.Now())
 	}
 	a := &kmsg.FindCoordinatorResponse{NodeID: n.id, Host: n.host, Port: n.port}
 	if err != nil {

@@ -54,36 +54,3 @@ func (c *connection) forgetOffsets() {
 		c.offsetsDue.Stop()
 	}
 }
-
-// lostAfter is how long librdkafka may keep asking for a coordinator that it has been told. It asks about once a second until it
-// is connected, so a pause of this length ends a search.
-const lostAfter = 10 * time.Second
-
-// toldCoordinator is a request for a coordinator with its response.
-type toldCoordinator struct {
-	key, host string
-	id, port  int32
-}
-
-// coordinatorSearch recognizes a librdkafka client that keeps using the former address of its coordinator.
-//
-// librdkafka takes the address only when the coordinator's id changes. If the same node gets another address, the client asks
-// for ever and ignores the response. COORDINATOR_NOT_AVAILABLE makes it forget the id.
-type coordinatorSearch struct {
-	told        toldCoordinator
-	first, last time.Time
-	refused     bool
-}
-
-// record notes a response, and reports whether to refuse the request instead. It does so once for each search, because the
-// refusal also interrupts a client that is merely slow to connect.
-func (s *coordinatorSearch) record(told toldCoordinator, now time.Time) (refuse bool) {
-	if told != s.told || now.Sub(s.last) >= lostAfter {
-		*s = coordinatorSearch{told: told, first: now}
-	}
-	if s.last = now; s.refused || now.Sub(s.first) < lostAfter {
-		return false
-	}
-	s.refused = true
-	return true
-}
