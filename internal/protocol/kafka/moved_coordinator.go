@@ -30,7 +30,7 @@ func (r *request) correctFormerAddress(q *kmsg.FindCoordinatorRequest, n node, n
 	}
 	times, moved := searchTimesOf[kind], kind == ofTransaction && now.Sub(n.movedAt) < metadataAge
 	if r.link.librdkafka && moved { // If the former address drops packets, it asks only every 30 s.
-		times.patience = 0
+		times.grace = 0
 	}
 	switch {
 	case key == "" || !r.link.librdkafka && !(r.link.franz && moved):
@@ -45,15 +45,15 @@ func (r *request) correctFormerAddress(q *kmsg.FindCoordinatorRequest, n node, n
 
 // searchTimes tell the lookups of a client that cannot reach its coordinator from ordinary ones.
 type searchTimes struct {
-	patience time.Duration // how long a client may ask while it connects
-	pause    time.Duration // without a lookup, which ends a search
+	grace time.Duration // how long a client may ask while it connects
+	pause time.Duration // without a lookup, which ends a search
 }
 
 // searchTimesOf is indexed by the kind of coordinator. A consumer asks about once a second until it is connected, and
 // rarely from then on. A producer asks only after a failed dial, and at any of its connections.
 var searchTimesOf = [...]searchTimes{
-	ofGroup:       {patience: 10 * time.Second, pause: 10 * time.Second},
-	ofTransaction: {patience: 3 * time.Second, pause: 2 * time.Minute},
+	ofGroup:       {grace: 10 * time.Second, pause: 10 * time.Second},
+	ofTransaction: {grace: 3 * time.Second, pause: 2 * time.Minute},
 }
 
 // toldCoordinator is a request for a coordinator with its response.
@@ -66,19 +66,19 @@ type toldCoordinator struct {
 type coordinatorSearch struct {
 	told      toldCoordinator
 	last, due time.Time
-	patience  time.Duration
+	grace     time.Duration
 }
 
 // record notes a lookup, and reports whether the client needs a correction. One may not be enough, because its
 // response may be lost. But each interrupts a client that is merely slow to connect, so they become rarer.
 func (s *coordinatorSearch) record(told toldCoordinator, times searchTimes, now time.Time) (stuck bool) {
 	if told != s.told || now.Sub(s.last) >= times.pause {
-		*s = coordinatorSearch{told: told, due: now.Add(times.patience), patience: times.patience}
+		*s = coordinatorSearch{told: told, due: now.Add(times.grace), grace: times.grace}
 	}
 	if s.last = now; now.Before(s.due) {
 		return false
 	}
-	s.patience = max(4*s.patience, 10*time.Second)
-	s.due = now.Add(s.patience)
+	s.grace = max(4*s.grace, 10*time.Second)
+	s.due = now.Add(s.grace)
 	return true
 }
