@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"strings"
 	"time"
 
 	"galgo"
@@ -60,7 +61,7 @@ type options struct {
 // Option configures a Client. If two options set the same thing, the last one wins.
 type Option func(*options)
 
-// WithPassword logs in with a user name (3..50 bytes) and a password (3..100 bytes). It replaces
+// WithPassword logs in with a user name (1..255 bytes) and a password (3..100 bytes). It replaces
 // WithToken. Without WithPassword or WithToken the client does not log in, and servers accept only
 // Ping.
 func WithPassword(username, password string) Option {
@@ -175,13 +176,15 @@ func (o *options) validateLogin() error {
 		}
 	}
 	switch {
+	case strings.HasPrefix(o.token, "eyJ") && strings.Count(o.token, ".") == 2:
+		return badOption("the token is a JWT, which works only over HTTP and Kafka's OAUTHBEARER; use an access token (galgo token create), a password or a certificate")
 	case o.token != "":
-		if err := galgo.ValidateName(o.token); err != nil {
-			return badOption("token: %v", err)
+		if galgo.ValidateName(o.token) != nil {
+			return badOption("token has %d bytes, want an access token of at most %d bytes of UTF-8", len(o.token), galgo.NameMax)
 		}
 	case o.username != "" || o.password != "":
-		if n := len(o.username); n < galgo.UsernameMin || n > galgo.UsernameMax {
-			return badOption("user name has %d bytes, want %d..%d", n, galgo.UsernameMin, galgo.UsernameMax)
+		if n := len(o.username); n < 1 || n > galgo.NameMax {
+			return badOption("user name has %d bytes, want 1..%d", n, galgo.NameMax)
 		}
 		if n := len(o.password); n < galgo.PasswordMin || n > galgo.PasswordMax {
 			return badOption("password has %d bytes, want %d..%d", n, galgo.PasswordMin, galgo.PasswordMax)

@@ -24,11 +24,13 @@ type UserDetails struct {
 
 // UserSpec describes a new user.
 type UserSpec struct {
-	Name     string // 3..50 bytes
+	Name     string // 1..255 bytes; 3..50 below feature level 5
 	Password string // 3..100 bytes
 	Inactive bool   // the user cannot log in
 	// Permissions are what the user may do. With nil the user can only log in.
 	Permissions *galgo.Permissions
+	// NoPassword creates a user that logs in only with tokens or certificates. Password must be empty.
+	NoPassword bool
 }
 
 // UserUpdate has the new values of a user. Fields that are zero do not change.
@@ -74,16 +76,19 @@ func (c *Client) User(ctx context.Context, user galgo.Identifier) (UserDetails, 
 // CreateUser creates a user. If the name is taken the error has CodeUserAlreadyExists.
 func (c *Client) CreateUser(ctx context.Context, spec UserSpec) (UserDetails, error) {
 	call := describe("create user", spec.Name)
-	if err := checkAccount(call, spec.Name, spec.Password); err != nil {
-		return UserDetails{}, err
+	if err := spec.validate(); err != nil {
+		return UserDetails{}, &Error{Call: call, Err: err}
 	}
 	status := galgo.UserActive
 	if spec.Inactive {
 		status = galgo.UserInactive
 	}
-	return query(ctx, c, call, wire.CommandCreateUser, wire.CreateUserRequest{
-		Username: spec.Name, Password: spec.Password, Status: status, Permissions: spec.Permissions,
-	}, decodeUser)
+	request := wire.CreateUserRequest{Username: spec.Name, Password: spec.Password, Status: status, Permissions: spec.Permissions}
+	if spec.NoPassword || schema.ValidateIggyUsername(spec.Name) != nil {
+		request.Options = []byte(wire.ExtendedUser)
+	}
+	user, err := query(ctx, c, call, wire.CommandCreateUser, request, decodeUser)
+	return user, explainExtendedUser(call, spec.Name, err)
 }
 
 // UpdateUser renames, activates or deactivates a user. A deactivated user keeps its open sessions.
@@ -98,11 +103,14 @@ func (c *Client) UpdateUser(ctx context.Context, user galgo.Identifier, update U
 			return &Error{Call: call, Err: err}
 		}
 		request.Username = &update.Name
+		if schema.ValidateIggyUsername(update.Name) != nil {
+			request.Options = []byte(wire.ExtendedUser)
+		}
 	}
 	if update.Status != 0 {
 		request.Status = &update.Status
 	}
-	return c.change(ctx, call, wire.CommandUpdateUser, request)
+	return explainExtendedUser(call, update.Name, c.change(ctx, call, wire.CommandUpdateUser, request))
 }
 
 // DeleteUser removes a user with its access tokens, and ends its sessions.
@@ -139,14 +147,26 @@ func (c *Client) UpdatePermissions(ctx context.Context, user galgo.Identifier, p
 	return c.change(ctx, call, wire.CommandUpdatePermissions, wire.UpdatePermissionsRequest{User: user, Permissions: permissions})
 }
 
-// checkAccount refuses names and passwords of invalid length.
-func checkAccount(call, name, password string) error {
-	err := schema.ValidateUsername(name)
-	if err == nil {
-		err = schema.ValidatePassword(password)
-	}
-	if err != nil {
-		return &Error{Call: call, Err: err}
+func (s *UserSpec) validate() error {
+	switch err := schema.ValidateUsername(s.Name); {
+	case err != nil:
+		return err
+	case !s.NoPassword:
+		return schema.ValidatePassword(s.Password)
+	case s.Password != "":
+		return galgo.Errorf(galgo.CodeInvalidPassword, "a password is given for a user without a password")
 	}
 	return nil
+}
+
+// explainExtendedUser says why an earlier release or feature level has refused a request with wire.ExtendedUser.
+func explainExtendedUser(call, name string, err error) error {
+	code, _ := galgo.CodeOf(err)
+	switch tooEarly := schema.ValidateUsernameAt(schema.Level4, name); {
+	case tooEarly != nil && (code == galgo.CodeInvalidUsername || code == galgo.CodeUnsupportedOptionKey):
+		return &Error{Call: call, Err: tooEarly}
+	case code == galgo.CodeUnsupportedOptionKey:
+		return &Error{Call: call, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "this server has no users without a password; upgrade it")}
+	}
+	return err
 }

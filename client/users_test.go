@@ -78,10 +78,10 @@ func TestInvalidAccounts(t *testing.T) {
 			_, err := c.CreateUser(ctx, UserSpec{Name: name, Password: password})
 			return err
 		}
-		wantCode(t, create("ab", "secret"), galgo.CodeInvalidUsername, NotApplied)
+		wantCode(t, create("*", "secret"), galgo.CodeInvalidUsername, NotApplied)
 		wantCode(t, create("ann", "pw"), galgo.CodeInvalidPassword, NotApplied)
 		wantCode(t, create("ann", long), galgo.CodeInvalidPassword, NotApplied)
-		wantCode(t, c.UpdateUser(ctx, ann, UserUpdate{Name: "ab"}), galgo.CodeInvalidUsername, NotApplied)
+		wantCode(t, c.UpdateUser(ctx, ann, UserUpdate{Name: long + long + long}), galgo.CodeInvalidUsername, NotApplied)
 		wantCode(t, c.ChangePassword(ctx, ann, "secret", "pw"), galgo.CodeInvalidPassword, NotApplied)
 		_, err := c.CreateToken(ctx, "ci", -1)
 		wantCode(t, err, galgo.CodeInvalidPersonalAccessTokenExpiry, NotApplied)
@@ -126,4 +126,11 @@ func TestLostTokens(t *testing.T) {
 		_, err = c.CreateToken(t.Context(), "ci", 0)
 		wantCode(t, err, galgo.CodePersonalAccessTokenAlreadyExists, NotApplied)
 	})
+}
+
+func TestAJWTIsRefusedByName(t *testing.T) {
+	o := options{name: "test", version: "1", token: "eyJhbGciOiJFUzI1NiJ9.e30." + strings.Repeat("x", 400)}
+	if err := o.validateLogin(); err == nil || !strings.Contains(err.Error(), "OAUTHBEARER") {
+		t.Errorf("got %v, want the protocols that take a JWT", err)
+	}
 }

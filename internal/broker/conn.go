@@ -48,7 +48,7 @@ type Conn struct {
 	Transport Transport
 	Address   string // of the client; empty for a connection inside the process
 	Protocol  string // empty for Iggy's; set before the first request, or by Fork
-	// Certificate is the common name of the client's verified certificate, if it has one. It is set like Protocol.
+	// Certificate is the user name in the client's verified certificate, if it has one. It is set like Protocol.
 	Certificate string
 
 	broker        *Broker
@@ -97,7 +97,7 @@ func (b *Broker) newConn(id uint32, transport Transport, address string, link Li
 
 // Auth returns the authenticator for the request that the connection is serving.
 func (c *Conn) Auth() authn.Authenticator {
-	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate}, c.mark)
+	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate}, c.mark, c.createAtFirstLogin)
 }
 
 // Fetcher returns the connection's reader of partitions.

@@ -25,6 +25,7 @@ import (
 type NewUser struct {
 	Name        string
 	Password    string
+	NoPassword  bool // The user signs in only by tokens and certificates. It needs feature level 3.
 	Active      bool
 	Permissions *galgo.Permissions
 	// ExistingOnly refuses permissions on a stream or topic that does not exist. It needs feature level 3.
@@ -44,7 +45,15 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	user.Permissions = u.Permissions
 	c.link.Flush()
 	var err error
-	if user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password); err != nil {
+	switch {
+	case !u.NoPassword:
+		user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password)
+	case view.Level() < schema.Level3: // Earlier releases read only a hash.
+		return refused(op, galgo.CodeFeatureUnavailable)
+	default:
+		user.PasswordHash = auth.StoredPassword{}.Encode()
+	}
+	if err != nil {
 		return refused(op, galgo.CodeTransientNotAccepted)
 	}
 	return c.changeWithSecret(ctx, s, r, op, []byte(u.Name), user)

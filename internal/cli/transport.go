@@ -121,7 +121,8 @@ func (e *env) tlsConfig() (config *tls.Config, err error) {
 	if err != nil {
 		return nil, usagef("--tls-cert-file %q and --tls-key-file %q: %v", certFile, keyFile, err)
 	}
-	config.Certificates = []tls.Certificate{pair}
+	// From Certificates, crypto/tls would silently omit one whose CA the server does not name, and nobody would say why.
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil }
 	return config, nil
 }
 

@@ -37,6 +37,7 @@ func userCommand() *command {
 
 func userCreateCommand() *command {
 	var rights permissionFlags
+	var noPassword bool
 	status := "active"
 	return &command{
 		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
@@ -45,10 +46,11 @@ func userCreateCommand() *command {
 		legacyShorthands: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
 			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may log in")
+			fs.BoolVar(&noPassword, "no-password", false, "the user logs in only with tokens or certificates")
 			rights.register(fs)
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
-			spec := client.UserSpec{Name: args[0]}
+			spec := client.UserSpec{Name: args[0], NoPassword: noPassword}
 			parsed, err := parseStatus(status)
 			if err != nil {
 				return err
@@ -58,10 +60,15 @@ func userCreateCommand() *command {
 			if err != nil {
 				return err
 			}
-			if len(args) == 1 && e.globals.password != "" && e.globals.username == "" {
+			if len(args) == 1 && !noPassword && e.globals.password != "" && e.globals.username == "" {
 				e.say("--password is your own, to log in; that of %s is the second argument.", escape.Text(args[0]))
 			}
-			if spec.Password, err = e.passwordArg(args, 1, "Password for "+args[0]); err != nil {
+			if !noPassword {
+				spec.Password, err = e.passwordArg(args, 1, "Password for "+args[0])
+			} else if len(args) > 1 {
+				err = usagef("--no-password and a password exclude each other")
+			}
+			if err != nil {
 				return err
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {

@@ -9,18 +9,26 @@ const (
 
 // ClientAuth is how a listener treats the certificates of clients.
 type ClientAuth struct {
-	Mode   string
-	CAFile string // PEM, reloaded when it changes
+	Mode     string
+	CAFile   string // PEM, reloaded when it changes
+	Username string // the field of a certificate that names its user
 }
 
 func clientAuthKey(section string, of func(*Config) *ClientAuth) key {
 	return key{name: section + ".client_auth", def: ClientAuthNone, oneOf: []string{ClientAuthNone, ClientAuthOptional, ClientAuthRequired},
-		at: func(c *Config) any { return &of(c).Mode }, help: "whether clients may or must have a certificate. With one, a client can sign in as the user that its common name names, except root"}
+		at: func(c *Config) any { return &of(c).Mode }, help: "whether clients may or must have a certificate. With one, a client can sign in as the user that it names, except root"}
 }
 
 func clientCAKey(section string, of func(*Config) *ClientAuth) key {
 	return key{name: section + ".client_ca_file", def: "",
 		at: func(c *Config) any { return &of(c).CAFile }, help: "PEM file of the CAs that sign the certificates of clients; reloaded when it changes"}
+}
+
+const clientUsernameDefault = "common_name"
+
+func clientUsernameKey(section string, of func(*Config) *ClientAuth) key {
+	return key{name: section + ".client_username", def: clientUsernameDefault, oneOf: []string{clientUsernameDefault, "subject", "san_uri", "san_dns", "san_email"},
+		at: func(c *Config) any { return &of(c).Username }, help: "the field of a client's certificate that is the name of its user"}
 }
 
 func tcpClients(c *Config) *ClientAuth       { return &c.TCP.TLS.Clients }
@@ -45,6 +53,8 @@ func (v *validation) clientAuth(c *Config) {
 		switch mode, file := l.section+".client_auth", l.section+".client_ca_file"; {
 		case l.Mode == ClientAuthNone && l.CAFile != "":
 			v.add(mode, l.Mode, "want optional or required, as "+file+" is set")
+		case l.Mode == ClientAuthNone && l.Username != clientUsernameDefault:
+			v.add(mode, l.Mode, "want optional or required, as "+l.section+".client_username is set")
 		case l.Mode == ClientAuthNone:
 		case l.CAFile == "":
 			v.add(file, "", "want the PEM file of the CAs that sign the certificates of clients, as "+mode+" is "+l.Mode)

@@ -18,17 +18,30 @@ const issuersMax = 16
 // user Username, the user that the claim UsernameClaim names, or the user UserID. Only one of them is set.
 type TrustedIssuer struct {
 	Issuer, Audience string
-	JWKSURL          string // of its public keys
-	UserID           int
-	Username         string
-	UsernameClaim    string
+	AudienceClaim    string // has the Audience; empty means aud
+
+	// Its public keys are at JWKSURL or in JWKSFile. The other two files are for the URL.
+	JWKSURL, JWKSFile         string
+	JWKSCAFile, JWKSTokenFile string
+
+	UserID         int
+	Username       string
+	UsernameClaim  string
+	UsernamePrefix string   // is put before the value of UsernameClaim
+	AllowedUsers   []string // the values that UsernameClaim may have, where a final * matches any rest; empty means all
 }
 
-var issuerFields = []string{"issuer", "audience", "jwks_url", "user_id", "username", "username_claim"}
+var issuerFields = []string{
+	"issuer", "audience", "audience_claim", "jwks_url", "jwks_file", "jwks_ca_file", "jwks_token_file",
+	"user_id", "username", "username_claim", "username_prefix", "allowed_users",
+}
 
 // values are in the order of issuerFields.
 func (t *TrustedIssuer) values() []any {
-	return []any{&t.Issuer, &t.Audience, &t.JWKSURL, &t.UserID, &t.Username, &t.UsernameClaim}
+	return []any{
+		&t.Issuer, &t.Audience, &t.AudienceClaim, &t.JWKSURL, &t.JWKSFile, &t.JWKSCAFile, &t.JWKSTokenFile,
+		&t.UserID, &t.Username, &t.UsernameClaim, &t.UsernamePrefix, &t.AllowedUsers,
+	}
 }
 
 func issuerKey(index any, field string) string {
@@ -92,18 +105,38 @@ func (v *validation) issuers(j *JWT) {
 			v.add(issuerKey(i, "issuer"), "", "want the iss claim of the issuer's tokens")
 		}
 		if t.Audience == "" {
-			v.add(issuerKey(i, "audience"), "", "want the aud claim of the issuer's tokens for this server")
+			v.add(issuerKey(i, "audience"), "", "want the aud claim of the issuer's tokens for this server; if they have none, the value of another claim, which audience_claim names")
 		}
-		if !isProtectedURL(t.JWKSURL) {
-			v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address")
-		}
-		switch {
-		case t.UsernameClaim != "" && (t.UserID != 0 || t.Username != ""):
-			v.add(issuerKey(i, "username_claim"), t.UsernameClaim, "want only one of username_claim, username and user_id")
-		case t.UserID == 0 && t.Username == "" && t.UsernameClaim == "":
-			v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username, or the claim that names it in username_claim")
-		case t.UserID != 0 && t.Username != "":
-			v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want either user_id or username, not both")
+		v.issuerKeys(i, &t)
+		v.issuerUsers(i, &t)
+	}
+}
+
+func (v *validation) issuerKeys(i int, t *TrustedIssuer) {
+	switch {
+	case t.JWKSFile != "" && t.JWKSURL+t.JWKSCAFile+t.JWKSTokenFile != "":
+		v.add(issuerKey(i, "jwks_file"), t.JWKSFile, "want either jwks_file, or jwks_url with its jwks_ca_file and jwks_token_file")
+	case t.JWKSFile == "" && !isProtectedURL(t.JWKSURL):
+		v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address without a password; http:// only at a loopback address; or set jwks_file")
+	case t.JWKSCAFile != "" && !strings.HasPrefix(strings.ToLower(t.JWKSURL), "https:"):
+		v.add(issuerKey(i, "jwks_url"), t.JWKSURL, "want an https:// address, as jwks_ca_file is set")
+	}
+}
+
+func (v *validation) issuerUsers(i int, t *TrustedIssuer) {
+	switch {
+	case t.UsernameClaim != "" && (t.UserID != 0 || t.Username != ""):
+		v.add(issuerKey(i, "username_claim"), t.UsernameClaim, "want only one of username_claim, username and user_id")
+	case t.UserID == 0 && t.Username == "" && t.UsernameClaim == "":
+		v.add(issuerKey(i, "user_id"), "0", "want the id of a user other than root, or better its name in username, or the claim that names it in username_claim")
+	case t.UserID != 0 && t.Username != "":
+		v.add(issuerKey(i, "user_id"), strconv.Itoa(t.UserID), "want either user_id or username, not both")
+	case t.UsernameClaim == "" && (t.UsernamePrefix != "" || len(t.AllowedUsers) > 0):
+		v.add(issuerKey(i, "username_claim"), "", "want the claim to which username_prefix and allowed_users apply")
+	}
+	for _, name := range t.AllowedUsers {
+		if name == "" || strings.Contains(strings.TrimSuffix(name, "*"), "*") {
+			v.add(issuerKey(i, "allowed_users"), name, "want names, or beginnings of names with one * at the end")
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 type HTTP struct {
 	Transport
 	MaxRequestSize ByteSize
+	MaxHeaderSize  ByteSize
 	Console        string // auto, on or off
 	WebUI          bool   // makes auto mean on
 	CORS           CORS
@@ -54,6 +55,8 @@ var httpKeys = []key{
 		help: "host and port to bind for HTTP; port 0 picks a free port. If the address is in use, the server runs without HTTP"},
 	{name: "http.max_request_size", def: "2 MB", min: "16 KiB", max: "64 MiB", at: func(c *Config) any { return &c.HTTP.MaxRequestSize },
 		help: "maximum size of a request body"},
+	{name: "http.max_header_size", def: "64 KiB", min: "8 KiB", max: "1 MiB", at: func(c *Config) any { return &c.HTTP.MaxHeaderSize },
+		help: "maximum size of the headers of a request, its token included; more gets status 431. Each connection can hold this much before it signs in"},
 	{name: "http.console", def: "auto", oneOf: []string{"auto", "on", "off"}, at: func(c *Config) any { return &c.HTTP.Console },
 		help: "serve the console at /; auto: if http.address is a loopback address, or http.web_ui is true"},
 	{name: "http.web_ui", def: "false", at: func(c *Config) any { return &c.HTTP.WebUI },
@@ -108,6 +111,7 @@ var httpKeys = []key{
 		help: keyHelp},
 	clientAuthKey("http.tls", httpClients),
 	clientCAKey("http.tls", httpClients),
+	clientUsernameKey("http.tls", httpClients),
 }
 
 var routeForm = regexp.MustCompile(`^(/[\w-][\w.-]*)+$`)

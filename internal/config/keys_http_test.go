@@ -1,6 +1,7 @@
 package config
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,10 +13,10 @@ var issuerVariables = []string{
 }
 
 func TestTrustedIssuers(t *testing.T) {
-	want := []TrustedIssuer{{"idp", "galgo", "https://example.com/keys", 7, "", ""}}
+	want := []TrustedIssuer{{Issuer: "idp", Audience: "galgo", JWKSURL: "https://example.com/keys", UserID: 7, AllowedUsers: []string{}}}
 	fromVariables, _ := mustLoad(t, LoadInput{Env: issuerVariables})
 	fromFile, _ := mustLoad(t, LoadInput{File: writeFile(t, CurrentTOML(fromVariables, Bound{}))})
-	if got := fromFile.HTTP.JWT.TrustedIssuers; !slices.Equal(got, want) {
+	if got := fromFile.HTTP.JWT.TrustedIssuers; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	mustLoad(t, LoadInput{Env: []string{"GALGO_HTTP_JWT_TRUSTED_ISSUERS=[]"}, File: writeFile(t, "[http.jwt]\ntrusted_issuers = []\n")})
@@ -26,6 +27,9 @@ func TestHTTPSettingsThatAreRefused(t *testing.T) {
 		"JWT_TRUSTED_ISSUERS_0_USER_ID=0":                        "other than root",
 		"JWT_TRUSTED_ISSUERS_0_JWKS_URL=http://example.com/keys": "https://",
 		"JWT_TRUSTED_ISSUERS_0_URL=x":                            "jwks_url",
+		"JWT_TRUSTED_ISSUERS_0_JWKS_FILE=keys.json":              "either jwks_file",
+		"JWT_TRUSTED_ISSUERS_0_ALLOWED_USERS=ann,bob":            "username_claim",
+		"TLS_CLIENT_USERNAME=subject":                            "optional or required",
 		"JWT_TRUSTED_ISSUERS_16_ISSUER=x":                        "0 to 15",
 		"JWT_ENCODING_SECRET=hunter2":                            "at least 32 bytes",
 		"JWT_ACCESS_TOKEN_EXPIRY=server_default":                 "never_expire",

@@ -51,6 +51,7 @@ var kafkaKeys = []key{
 		help: keyHelp},
 	clientAuthKey("kafka.tls", kafkaClients),
 	clientCAKey("kafka.tls", kafkaClients),
+	clientUsernameKey("kafka.tls", kafkaClients),
 }
 
 // KafkaOptional reports whether the server starts without the Kafka listener if its address is in

@@ -277,10 +277,16 @@ the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 | --- | --- |
 | ^issuer^ | the ^iss^ of its tokens |
 | ^audience^ | the ^aud^ of its tokens for this server |
+| ^audience_claim^ | the claim that has the audience, if not ^aud^: ^client_id^ for Cognito. With ^iss^, and the issuer as ^audience^, its tokens for any server pass |
 | ^jwks_url^ | the address of its public keys; ^https://^, or ^http://^ at a loopback address |
+| ^jwks_ca_file^ | PEM file of the CAs for that address, instead of the system's; read for each fetch |
+| ^jwks_token_file^ | file with a bearer token for that address; read for each fetch |
+| ^jwks_file^ | instead of the address, a file with a JSON Web Key Set, or with PEM public keys or certificates; read every 10 s |
 | ^username^ | the user that its tokens act as; not root |
 | ^username_claim^ | instead, the claim that has the name of the user, such as ^sub^ or ^client_id^ |
-| ^user_id^ | instead, the user by id, which is [less safe](security.md#tokens) |
+| ^username_prefix^ | is put before the value of that claim, such as ^partner/^, so that the issuer has users of its own |
+| ^allowed_users^ | the values that the claim may have, without the prefix; a final ^*^ matches any rest. Empty allows all |
+| ^user_id^ | instead of a name, the user by id, which is [less safe](security.md#tokens) |
 `
 
 func markdownAliases() string {

@@ -66,7 +66,8 @@ func DecodeCredential(body []byte) (Credential, error) {
 // NewUser is the body of CreateUser in the log.
 //
 //	off  size   field
-//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics
+//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics;
+//	                         3, from level 5: the name must have an ACL that allows something
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5   1+n   username
 //	        2+n password     encoded argon2id hash; empty with a refusal
@@ -83,7 +84,12 @@ type NewUser struct {
 	Permissions  *galgo.Permissions
 	// ExistingOnly refuses permissions on a stream or topic that does not exist. It needs Level3.
 	ExistingOnly bool
+	// FirstLogin refuses the user unless View.AwaitsFirstLogin still holds. It needs Level5, and excludes ExistingOnly.
+	FirstLogin bool
 }
+
+// newUserVersionFirstLogin is the version of a NewUser with FirstLogin.
+const newUserVersionFirstLogin = 3
 
 // grantVersionExisting is the version of a NewUser or NewPermissions with ExistingOnly.
 const grantVersionExisting = 2
@@ -97,7 +103,11 @@ func grantVersion(existingOnly bool) byte {
 
 // Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewUser) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, grantVersion(n.ExistingOnly)), uint32(n.Refusal))
+	version := grantVersion(n.ExistingOnly)
+	if n.FirstLogin {
+		version = newUserVersionFirstLogin
+	}
+	b = le.AppendUint32(append(b, version), uint32(n.Refusal))
 	b = appendName(b, n.Username)
 	b = appendHash(b, n.PasswordHash)
 	b = appendBool(b, n.Active)
@@ -107,7 +117,8 @@ func (n NewUser) Append(b []byte) []byte {
 // DecodeNewUser reads the body of CreateUser in the log.
 func DecodeNewUser(body []byte) (NewUser, error) {
 	r := reader{part: "create user body", b: body}
-	n := NewUser{ExistingOnly: r.versionUpTo(grantVersionExisting) == grantVersionExisting}
+	version := r.versionUpTo(newUserVersionFirstLogin)
+	n := NewUser{ExistingOnly: version == grantVersionExisting, FirstLogin: version == newUserVersionFirstLogin}
 	n.Refusal = r.refusal(galgo.CodeUnauthorized)
 	n.Username = r.name(1, NameMax)
 	n.PasswordHash = r.hashUnless(n.Refusal)

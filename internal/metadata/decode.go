@@ -122,7 +122,7 @@ func (s *state) decodeUsers(r *reader) {
 
 func (r *reader) user() *User {
 	u := &User{ID: r.u32()}
-	u.Name = r.name(UsernameMin, UsernameMax)
+	u.Name = r.name(1, NameMax)
 	u.CreatedAt = r.u64()
 	u.Born = r.u64()
 	u.PasswordHash = r.passwordHash()

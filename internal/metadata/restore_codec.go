@@ -124,7 +124,7 @@ func (r *reader) restoreBatch() RestoreBatch {
 		readList(r, RestoreBatchMax, 1, func() RestoredStream { return RestoredStream{r.below(StreamsMax), r.name(1, NameMax)} }),
 		readList(r, RestoreBatchMax, 1, r.restoredTopic),
 		readList(r, 1, 1, func() RestoredUser {
-			return RestoredUser{r.below(UsersMax), r.below(UsersMax + 1), r.name(UsernameMin, UsernameMax), r.u64(), r.passwordHash(), r.bool(), r.permissions()}
+			return RestoredUser{r.below(UsersMax), r.below(UsersMax + 1), r.name(1, NameMax), r.u64(), r.passwordHash(), r.bool(), r.permissions()}
 		}),
 		readList(r, RestoreBatchMax, 1, r.restoredToken),
 		readList(r, RestoreBatchMax, 1, r.restoredGroup),
@@ -159,7 +159,7 @@ func (r *reader) restoredTopic() RestoredTopic {
 }
 
 func (r *reader) restoredToken() RestoredToken {
-	e := RestoredToken{User: r.name(UsernameMin, UsernameMax), Name: r.name(1, NameMax)}
+	e := RestoredToken{User: r.name(1, NameMax), Name: r.name(1, NameMax)}
 	copy(e.Hash[:], r.bytes(uint64(len(e.Hash))))
 	e.ExpiresAt = r.u64()
 	return e
@@ -168,7 +168,7 @@ func (r *reader) restoredToken() RestoredToken {
 func (r *reader) restoredGroup() RestoredGroup {
 	e := RestoredGroup{
 		r.name(1, NameMax), r.name(1, NameMax), r.name(1, NameMax), r.u32(), r.bool(), Origin(r.u8()),
-		r.name(0, UsernameMax), r.name(0, UsernameMax), r.name(0, UsernameMax), r.committedOffsets(PartitionsMax),
+		r.name(0, NameMax), r.name(0, NameMax), r.name(0, NameMax), r.committedOffsets(PartitionsMax),
 	}
 	if e.Origin > OriginCoordinator || e.Origin == OriginExisting && len(e.Offsets) > 0 {
 		r.fail(ErrCorrupt, "consumer group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", e.Name, len(e.Offsets), e.Origin)

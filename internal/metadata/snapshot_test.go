@@ -381,6 +381,7 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(Credential{Kind: CredentialToken, Op: 7, Home: Home{2, 9}}.Append(nil))
 	f.Add(Departure{Home{2, 9}, 7}.Encode())
 	f.Add(NewUser{Username: "ann", PasswordHash: "$h", Permissions: scoped()}.Append(nil))
+	f.Add(NewUser{Username: "a", PasswordHash: "$h", FirstLogin: true}.Append(nil))
 	f.Add(NewUser{Refusal: galgo.CodeUnauthorized, Username: "ann"}.Append(nil))
 	f.Add(NewPassword{Verified: 9, User: name("ann"), PasswordHash: "$h"}.Append(nil))
 	f.Add(NewPassword{Refusal: galgo.CodeInvalidCredentials, User: id(3)}.Append(nil))

@@ -17,10 +17,12 @@ func (m *Machine) createUser(c call, req NewUser) result {
 		return rejected(galgo.CodeUnauthorized)
 	case req.Refusal != galgo.CodeOK:
 		return outdated() // the permission was granted after the broker's check
-	case !usernameFits(req.Username):
+	case !usernameFits(s.level, req.Username):
 		return rejected(galgo.CodeInvalidUsername)
 	case cow.Has(s.users.names, req.Username):
 		return rejected(galgo.CodeUserAlreadyExists)
+	case req.FirstLogin && !awaitsFirstLogin(s, req.Username):
+		return rejected(galgo.CodeResourceNotFound)
 	case cow.Len(s.users.records) >= UsersMax:
 		return rejected(galgo.CodeUsersLimitReached)
 	}
@@ -44,7 +46,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	u := *old
 	if req.Username != nil {
 		u.Name = *req.Username
-		if !usernameFits(u.Name) {
+		if !usernameFits(s.level, u.Name) {
 			return rejected(galgo.CodeInvalidUsername)
 		}
 		if owner, taken := cow.Get(s.users.names, u.Name); taken && owner != u.ID {
@@ -163,7 +165,12 @@ func (s *state) missingUser(c call) galgo.Code {
 	return galgo.CodeResourceNotFound
 }
 
-func usernameFits(name string) bool { return len(name) >= UsernameMin && len(name) <= UsernameMax }
+func usernameFits(level schema.Level, name string) bool {
+	if level >= schema.Level5 {
+		return schema.ValidateUsername(name) == nil
+	}
+	return len(name) >= galgo.UsernameMin && len(name) <= galgo.UsernameMax
+}
 
 // sorted sorts permissions in place, streams and topics by id, which is the order in the state. The
 // permissions must not be shared with anything else.

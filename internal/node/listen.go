@@ -11,7 +11,6 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/protocol/issuer"
 	"galgo/internal/protocol/transport"
 )
 
@@ -28,7 +27,9 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 			}
 		}
 	}()
-	n.issuers = issuer.NewSet(&n.cfg.HTTP.JWT, n.log)
+	if err := n.issuers.CheckFiles(); err != nil {
+		return nil, err
+	}
 	if n.owned != nil {
 		if err := n.issuers.KeepUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName)); err != nil {
 			return nil, err
@@ -131,6 +132,7 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) error {
 	all, ctx := errgroup.WithContext(ctx)
 	defer n.issuers.Watch(ctx, n.broker)()
+	all.Go(func() error { n.issuers.RefreshKeys(ctx); return nil })
 	for _, l := range listeners {
 		all.Go(func() error { return n.iggy.Serve(ctx, l) })
 	}

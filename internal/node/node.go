@@ -131,6 +131,7 @@ func Run(ctx context.Context, o Options) error {
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
 	n.certificates.log, n.certificates.metrics = n.log, &n.metrics
+	n.issuers = issuer.NewSet(&n.cfg.HTTP.JWT, n.log)
 	n.clock = newClockWatch(n.log, wallClock{}.Now)
 	err := n.boundStop(ctx, work, func(grace context.Context) error { return n.run(ctx, work, grace, o) })
 	if errors.Is(err, ErrSecondCluster) {

@@ -17,6 +17,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
+	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/storage/disk"
 )
@@ -147,6 +148,11 @@ func (n *Node) makeBroker() error {
 	n.iggy = iggy.New(iggy.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,
 		InflightSends: l.RequestsPerConnection, InflightBytes: int64(l.BytesPerConnection),
+		ClientUsername: map[wire.Transport]string{
+			wire.TransportTCP:       n.cfg.TCP.TLS.Clients.Username,
+			wire.TransportQUIC:      n.cfg.QUIC.Certificate.Clients.Username,
+			wire.TransportWebSocket: n.cfg.WebSocket.TLS.Clients.Username,
+		},
 	}, n.broker)
 	return nil
 }

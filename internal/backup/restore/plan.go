@@ -60,7 +60,9 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 	case err != nil:
 		return nil, err
 	case source.Whole():
-		p.addUsers()
+		if err := p.addUsers(); err != nil {
+			return nil, err
+		}
 		p.addPrincipals()
 	case len(p.plan.streams) == 0:
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)

@@ -2,20 +2,25 @@ package restore
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/permission"
 )
 
 // addUsers adds the users of the backup. For a point in time they are those of the later backup, with its names and
 // passwords, less what the earlier one did not have yet. No backup says when a right was granted or revoked in between.
-func (p *planner) addUsers() {
+func (p *planner) addUsers() error {
 	for u := range p.from.Users() {
 		then, existed := p.earlierUser(u)
 		if u.ID == metadata.RootUser || !existed {
 			continue
+		}
+		if err := schema.ValidateUsernameAt(p.target.Level(), u.Name); err != nil {
+			return fmt.Errorf("the user %q of the backup: %w", u.Name, err)
 		}
 		granted := p.permissions(p.from, u.Permissions)
 		if p.earlier != nil {
@@ -29,6 +34,7 @@ func (p *planner) addUsers() {
 	for i := range p.users {
 		p.users[i].SpareID = p.users[len(p.users)-1].ID + 1
 	}
+	return nil
 }
 
 // addPrincipals adds quotas and ACLs. For a point in time, an ACL must be in both backups.
@@ -115,7 +121,7 @@ func (p *planner) userName(born uint64) string {
 			if here, taken := p.target.User(galgo.NamedID(u.Name)); u.ID == metadata.RootUser {
 				root, _ := p.target.User(galgo.NumericID(metadata.RootUser))
 				p.usersByBirth[u.Born] = root.Name
-			} else if !taken || here.CreatedAt == u.CreatedAt {
+			} else if taken && here.CreatedAt == u.CreatedAt || !taken && schema.ValidateUsernameAt(p.target.Level(), u.Name) == nil {
 				p.usersByBirth[u.Born] = u.Name
 			}
 		}

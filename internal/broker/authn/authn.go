@@ -113,16 +113,17 @@ type Authenticator struct {
 	waiter  *await.Waiter
 	client  Client
 	mark    Marker
+	create  UserCreator
 }
 
 // Client is what the transport knows of a client.
 type Client struct {
 	Address     string // A client without one is not throttled.
-	Certificate string // the common name of its verified certificate, if it has one
+	Certificate string // the user name in its verified certificate, if it has one
 }
 
-func (s *Service) NewAuthenticator(w *await.Waiter, c Client, mark Marker) Authenticator {
-	return Authenticator{s, s.cfg.Backend, w, c, mark}
+func (s *Service) NewAuthenticator(w *await.Waiter, c Client, mark Marker, create UserCreator) Authenticator {
+	return Authenticator{s, s.cfg.Backend, w, c, mark, create}
 }
 
 func (a Authenticator) refresh(ctx context.Context) bool {
@@ -134,6 +135,9 @@ func (a Authenticator) refresh(ctx context.Context) bool {
 func (a Authenticator) Authenticate(ctx context.Context, by Credentials) (Identity, Refusal) {
 	a.waiter.Flush()
 	if !a.refresh(ctx) {
+		return Identity{}, busy
+	}
+	if by.Token != nil && *by.Token == auth.CertificateToken && !a.Provision(ctx, a.client.Certificate) {
 		return Identity{}, busy
 	}
 	if by.Password == nil { // A token cannot be guessed and costs no password hash, so it is not throttled.

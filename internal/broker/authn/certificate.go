@@ -9,7 +9,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Certified identifies a client by the common name of its certificate. Root is excluded, or whoever can get a
+// Certified identifies a client by the user name in its certificate. Root is excluded, or whoever can get a
 // certificate with that name from the CA would have every permission.
 func (a Authenticator) Certified() (Identity, bool) {
 	if a.client.Certificate == "" {
@@ -23,9 +23,9 @@ func (a Authenticator) checkCertificate() (Identity, Refusal) {
 	if who, ok := a.Certified(); ok {
 		return who, Refusal{}
 	}
-	if name := a.client.Certificate; name != "" {
-		a.service.cfg.Warn("a client certificate signs nobody in: its common name must be the name of an active user other than root",
-			slog.String("common_name", fmt.Sprintf("%.100s", name)), slog.String("address", a.client.Address))
+	if name := a.client.Certificate; !a.backend.View().AwaitsFirstLogin(name) {
+		a.service.cfg.Warn("a client certificate signs nobody in: the field that the listener's client_username selects must name an active user other than root, or from feature level 5 a principal with ACLs",
+			slog.String("name", fmt.Sprintf("%.255s", name)), slog.String("address", a.client.Address))
 	}
 	return Identity{}, Refusal{End: schema.EndInvalidToken}
 }

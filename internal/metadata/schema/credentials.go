@@ -6,9 +6,31 @@ import (
 	"galgo"
 )
 
-// ValidateUsername returns a CodeInvalidUsername Error unless the name has 3..50
-// bytes of UTF-8.
+// NoUsername is the one name that no user can have at any level, because in an ACL it means all users.
+const NoUsername = "*"
+
+// ValidateUsername returns a CodeInvalidUsername Error unless a user can have the name at some feature level.
 func ValidateUsername(name string) error {
+	switch {
+	case name == NoUsername:
+		return galgo.Errorf(galgo.CodeInvalidUsername, "the user name %s means all users; choose another", name)
+	case galgo.ValidateName(name) != nil:
+		return galgo.Errorf(galgo.CodeInvalidUsername, "user name has %d bytes, want 1..%d of UTF-8", len(name), galgo.NameMax)
+	}
+	return nil
+}
+
+// ValidateUsernameAt is ValidateUsername for a name that a cluster at this level is to store.
+func ValidateUsernameAt(level Level, name string) error {
+	if err := ValidateUsername(name); err != nil || level >= Level5 || ValidateIggyUsername(name) == nil {
+		return err
+	}
+	return galgo.Errorf(galgo.CodeInvalidUsername, "user name has %d bytes, want %d..%d below feature level %d; galgo cluster upgrade raises the level",
+		len(name), galgo.UsernameMin, galgo.UsernameMax, Level5)
+}
+
+// ValidateIggyUsername returns a CodeInvalidUsername Error unless Iggy's protocols allow a user to get the name.
+func ValidateIggyUsername(name string) error {
 	if len(name) < galgo.UsernameMin || len(name) > galgo.UsernameMax || !utf8.ValidString(name) {
 		return galgo.Errorf(galgo.CodeInvalidUsername, "user name has %d bytes, want %d..%d of UTF-8", len(name), galgo.UsernameMin, galgo.UsernameMax)
 	}

@@ -7,7 +7,7 @@ import (
 
 func TestUsernamesAndPasswords(t *testing.T) {
 	for n, want := range map[int]bool{0: false, 2: false, 3: true, 50: true, 51: false} {
-		if err := ValidateUsername(strings.Repeat("u", n)); (err == nil) != want {
+		if err := ValidateIggyUsername(strings.Repeat("u", n)); (err == nil) != want {
 			t.Errorf("user name of %d bytes: %v", n, err)
 		}
 	}

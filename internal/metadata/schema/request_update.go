@@ -152,7 +152,7 @@ func (u *Update) parseField(scope galgo.OptionScope, e galgo.Header) error {
 func validateName(scope galgo.OptionScope, name string) error {
 	switch err := galgo.ValidateName(name); {
 	case scope == galgo.ScopeUser:
-		return ValidateUsername(name)
+		return ValidateIggyUsername(name)
 	case err == nil:
 		return nil
 	case scope == galgo.ScopeStream:

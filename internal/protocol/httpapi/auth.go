@@ -3,6 +3,7 @@ package httpapi
 import (
 	"cmp"
 	"crypto/rand"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"strings"
@@ -43,10 +44,10 @@ func (r *Request) authenticate() (err error) {
 	return nil
 }
 
-// certificateOf returns the common name of the client's certificate. A browser sends its certificate whichever page makes
+// certificateOf returns the user name in the client's certificate. A browser sends its certificate whichever page makes
 // the request, so it does not count for a page that is not allowed, nor for a link or an image of another site.
 func (s *Server) certificateOf(r *http.Request) string {
-	name := transport.CommonName(r.TLS)
+	name := transport.CertificateName(r.TLS, s.Config.HTTP.TLS.Clients.Username)
 	if name == "" || s.guard.Check(r) != nil || r.Header.Get("Origin") == "" && strings.HasSuffix(r.Header.Get("Sec-Fetch-Site"), "-site") {
 		return ""
 	}
@@ -125,11 +126,20 @@ func (r *Request) checkBearer() (authn.Identity, error) {
 	case scheme == "" && r.Conn.Certificate != "":
 		return r.checkAccessToken(auth.CertificateToken)
 	case token == "" || !strings.EqualFold(scheme, "Bearer"):
-		return authn.Identity{}, Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
+		return authn.Identity{}, noCredentials(r.TLS, r.Server.Config.HTTP.TLS.Clients.Username)
 	case strings.Count(token, ".") == 2: // an access token has no dot
 		return r.checkJWT(token)
 	}
 	return r.checkAccessToken(token)
+}
+
+// noCredentials also says if the client's certificate lacks the field that names its user.
+func noCredentials(state *tls.ConnectionState, field string) *Error {
+	if state != nil && len(state.PeerCertificates) > 0 && transport.CertificateName(state, field) == "" {
+		return Coded(galgo.CodeAccessTokenMissing, "the request has no credentials, and its certificate has no %s", field).
+			Advise("set http.tls.client_username to the field that names the user")
+	}
+	return Coded(galgo.CodeAccessTokenMissing, "the request has no credentials")
 }
 
 func (r *Request) checkAccessToken(token string) (who authn.Identity, err error) {
@@ -140,7 +150,7 @@ func (r *Request) checkAccessToken(token string) (who authn.Identity, err error)
 	})
 	switch {
 	case no.End != 0 && token == auth.CertificateToken:
-		return who, Coded(galgo.CodeUnauthenticated, "the request has no client certificate whose common name is an active user other than root").
+		return who, Coded(galgo.CodeUnauthenticated, "the request has no client certificate whose %s names an active user other than root; it names %.255q", r.Server.Config.HTTP.TLS.Clients.Username, r.Conn.Certificate).
 			Advise("send each request with such a certificate, and without a login")
 	case no.End == schema.EndUserInactive:
 		return who, Coded(galgo.CodeUserInactive, "the user of the access token is inactive").Advise("ask an administrator to activate the user: galgo user status")

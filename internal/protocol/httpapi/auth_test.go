@@ -176,7 +176,7 @@ func (p *provider) rotate(t *testing.T, audience string) string {
 
 func TestTokensOfATrustedIssuer(t *testing.T) {
 	p := new(provider)
-	const keySetTTL = 10 * time.Minute
+	const pause = 10 * time.Second
 	inRig(t, func(r *rig) {
 		r.issuers.Client.Transport = p
 		r.with(p.rotate(t, "other")).want(401, me, "")
@@ -192,12 +192,13 @@ func TestTokensOfATrustedIssuer(t *testing.T) {
 		if p.fetches != 1 {
 			t.Errorf("%d fetches at one time", p.fetches)
 		}
-		time.Sleep(keySetTTL)
+		time.Sleep(pause)
+		next.want(200, me, "")
 		old.want(401, me, "")
 		p.down = true
+		time.Sleep(20 * time.Minute)
 		next.want(200, me, "")
-		time.Sleep(keySetTTL)
-		next.want(503, me, "")
+		r.with(p.rotate(t, "galgo")).want(503, me, "")
 	}, func(c *config.Config) {
 		c.HTTP.JWT.TrustedIssuers = []config.TrustedIssuer{{Issuer: "idp", Audience: "galgo", JWKSURL: "https://idp.example/keys", UserID: 1}}
 	})

@@ -23,7 +23,6 @@ import (
 
 // Bounds of a connection.
 const (
-	requestHeaderMax  = 32 << 10
 	requestHeaderTime = 10 * time.Second
 	// keepAliveTime exceeds the 60 to 90 s after which common proxies and clients close an idle
 	// connection. If the server closed first, it could race with a write request.
@@ -87,7 +86,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	defer s.Broker.Serve()()
 	requests, abort := context.WithCancel(context.WithoutCancel(ctx))
 	server := &http.Server{
-		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: requestHeaderMax, ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,
+		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: int(s.Config.HTTP.MaxHeaderSize), ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,
 		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: streamsMax, WriteByteTimeout: StallTime},
 		ErrorLog:    slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return requests },
@@ -98,6 +97,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	if counted := (&limited{l, s.enter}); secure == nil {
 		err = server.Serve(counted)
 	} else {
+		secure.NextProtos = []string{"h2", "http/1.1"} // ServeTLS sets them only in a copy, which GetConfigForClient does not see.
 		err = server.ServeTLS(counted, "", "")
 	}
 	s.stop()

@@ -168,7 +168,7 @@ func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 func (r *Request) checkIssuerToken(text string) (who authn.Identity, _ error) {
 	token, no := r.Server.issuers.Verify(text)
 	if no == nil {
-		who, no = r.Server.issuers.Identify(r.Conn.Auth(), token)
+		who, no = r.Server.issuers.Identify(r.Context(), r.Conn.Auth(), token)
 	}
 	if no != nil {
 		return who, tokenRefusal(no)

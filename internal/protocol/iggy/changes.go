@@ -61,19 +61,11 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 			return r.worker.Change(ctx, r.session, repeat, broker.ChangeOf(schema.OperationCreateTopic, m)), true
 		}
 	case wire.OperationCreateUser:
-		m, err := wire.DecodeCreateUserRequest(r.body)
-		switch {
-		case err != nil:
-			return c.undecodable(r)
-		case refusedOptions(c, r, galgo.ScopeUser, m.Options):
-			return result, false
-		case len(m.Options) > 0:
-			c.refuse(r, galgo.CodeUnsupportedOptionKey)
-			return result, false
+		return serveCreateUser(ctx, c, r, repeat)
+	case wire.OperationUpdateUser:
+		if m, err := schema.DecodeUpdateUserRequest(r.body); err == nil {
+			return r.worker.Change(ctx, r.session, repeat, broker.ChangeOf(schema.OperationUpdateUser, userUpdate(m))), true
 		}
-		return r.worker.CreateUser(ctx, r.session, repeat, broker.NewUser{
-			Name: m.Username, Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions, ExistingOnly: c.v012,
-		}), true
 	case wire.OperationChangePassword:
 		m, err := wire.DecodeChangePasswordRequest(r.body)
 		if err != nil {

@@ -120,7 +120,7 @@ func groupChange(m *classic.GroupRequest) schema.Body { return schema.GroupReque
 func userChange(m *classic.UserRequest) schema.Body { return schema.UserRequest(*m) }
 
 func userUpdateChange(m *classic.UpdateUserRequest) schema.Body {
-	return schema.UpdateUserRequest{User: m.User, Username: m.Username, Status: m.Status}
+	return userUpdate(schema.UpdateUserRequest{User: m.User, Username: m.Username, Status: m.Status})
 }
 
 func tokenChange(m *classic.DeleteTokenRequest) schema.Body { return schema.DeleteTokenRequest(*m) }

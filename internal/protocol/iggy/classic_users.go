@@ -1,6 +1,7 @@
 package iggy
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 
@@ -20,13 +21,18 @@ const (
 	tokenNameMax = 30
 )
 
-// login signs in with a password. A malformed name or password gets its own error code.
+// login signs in with a password. If that fails, a name or password that Iggy does not allow gets its own error code.
 func (c *classicConn) login(ctx context.Context, r *classicRequest, m *classic.LoginRequest) galgo.Code {
-	if code := checkSecrets(&m.Username, m.Password); code != galgo.CodeOK {
-		return code
+	malformed := checkSecrets(&m.Username, m.Password)
+	if schema.ValidatePassword(m.Password) != nil {
+		return malformed
 	}
 	by := authn.Credentials{Password: &authn.Password{Name: m.Username, Password: m.Password}}
-	return c.signIn(ctx, r, by, m.Version)
+	code := c.signIn(ctx, r, by, m.Version)
+	if code == galgo.CodeInvalidCredentials {
+		return cmp.Or(malformed, code)
+	}
+	return code
 }
 
 func (c *classicConn) loginWithToken(ctx context.Context, r *classicRequest, m *classic.TokenLoginRequest) galgo.Code {
@@ -35,7 +41,7 @@ func (c *classicConn) loginWithToken(ctx context.Context, r *classicRequest, m *
 
 // checkSecrets returns the error code for a malformed name or password. name may be nil.
 func checkSecrets(name *string, password string) galgo.Code {
-	if name != nil && schema.ValidateUsername(*name) != nil {
+	if name != nil && schema.ValidateIggyUsername(*name) != nil {
 		return galgo.CodeInvalidUsername
 	}
 	if schema.ValidatePassword(password) != nil {

@@ -61,6 +61,9 @@ type Options struct {
 	WriteTimeout time.Duration
 	// HandshakeTimeout limits the TLS handshake or the upgrade to WebSocket. 0: 10 s.
 	HandshakeTimeout time.Duration
+
+	// ClientUsername is the setting client_username of each listener. Missing: the common name.
+	ClientUsername map[wire.Transport]string
 }
 
 func (o Options) withDefaults() Options {

@@ -3,7 +3,9 @@
 package issuer
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -17,12 +19,11 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // Algorithms are those with which an issuer may sign.
 var Algorithms = []jose.SignatureAlgorithm{
-	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512,
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }
 
 // Set is the trusted issuers of a node. It is safe for concurrent use.
@@ -49,6 +50,7 @@ func NewSet(cfg *config.JWT, log *slog.Logger) *Set {
 	for _, t := range cfg.TrustedIssuers {
 		s.issuers = append(s.issuers, &issuer{TrustedIssuer: t})
 	}
+	warnOfSharedNames(s.issuers, log)
 	return s
 }
 
@@ -78,17 +80,29 @@ type Token struct {
 	username string // empty if the issuer has a user_id
 }
 
+// claims stay encoded until they are needed, because anybody can send a large token.
+type claims map[string]json.RawMessage
+
+func (c claims) hasAudience(i *issuer) bool {
+	var audience jwt.Audience
+	return json.Unmarshal(c[cmp.Or(i.AudienceClaim, "aud")], &audience) == nil && audience.Contains(i.Audience)
+}
+
 // Verify checks a token. It may wait for the keys of its issuer.
 func (s *Set) Verify(text string) (Token, *Refusal) {
 	var standard jwt.Claims
-	var all map[string]any
+	var all claims
 	token, err := jwt.ParseSigned(text, Algorithms)
 	if err != nil || token.UnsafeClaimsWithoutVerification(&standard, &all) != nil {
 		return Token{}, refuse("is not a JWT with an accepted algorithm")
 	}
-	at := slices.IndexFunc(s.issuers, func(i *issuer) bool { return i.Issuer == standard.Issuer && standard.Audience.Contains(i.Audience) })
+	at := slices.IndexFunc(s.issuers, func(i *issuer) bool { return i.Issuer == standard.Issuer && all.hasAudience(i) })
 	if at < 0 {
-		return Token{}, refuse("has an issuer or an audience that is not among http.jwt.trusted_issuers")
+		no := refuse("has an issuer or an audience that is not among http.jwt.trusted_issuers")
+		if len(standard.Audience) == 0 {
+			no.advise("for tokens without aud, set audience_claim")
+		}
+		return Token{}, no
 	}
 	i := s.issuers[at]
 	if no := s.checkSignature(i, token); no != nil {
@@ -97,13 +111,11 @@ func (s *Set) Verify(text string) (Token, *Refusal) {
 	if no := CheckTimes(&standard, s.clockSkew); no != nil {
 		return Token{}, no
 	}
-	t := Token{Deadline: standard.Expiry.Time().Add(s.clockSkew), issuer: i, username: i.Username}
-	if i.UsernameClaim != "" {
-		if t.username, _ = all[i.UsernameClaim].(string); schema.ValidateUsername(t.username) != nil {
-			return Token{}, refuse("has no claim %q with a user name of %d to %d bytes", i.UsernameClaim, galgo.UsernameMin, galgo.UsernameMax).advise("correct username_claim")
-		}
+	username, no := i.usernameIn(all)
+	if no != nil {
+		return Token{}, no
 	}
-	return t, nil
+	return Token{Deadline: standard.Expiry.Time().Add(s.clockSkew), issuer: i, username: username}, nil
 }
 
 // CheckTimes refuses a token that is not valid now, or never expires.
@@ -118,12 +130,15 @@ func CheckTimes(c *jwt.Claims, clockSkew time.Duration) *Refusal {
 }
 
 // Identify returns the user that a token acts as, which is never root.
-func (s *Set) Identify(a authn.Authenticator, t Token) (authn.Identity, *Refusal) {
+func (s *Set) Identify(ctx context.Context, a authn.Authenticator, t Token) (authn.Identity, *Refusal) {
 	i := t.issuer
 	if t.username != "" {
+		if !a.Provision(ctx, t.username) {
+			return authn.Identity{}, &Refusal{Reason: "the user of the token cannot be looked up or created now", Temporary: true}
+		}
 		who, ok := a.Trust(galgo.NamedID(t.username))
 		if !ok || who.Actor.User == metadata.RootUser {
-			return authn.Identity{}, refuse("maps to user %q, who does not exist, is inactive or is root", t.username).advise("create the user, or correct username or username_claim")
+			return authn.Identity{}, refuse("maps to user %q, who does not exist, is inactive or is root", t.username).advise("run galgo user create --no-password, or from feature level 5 give the name an ACL, or correct username or username_claim")
 		}
 		return who, nil
 	}

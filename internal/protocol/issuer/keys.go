@@ -1,11 +1,9 @@
 package issuer
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,10 +14,13 @@ import (
 )
 
 const (
-	keySetMax   = 1 << 20
-	keySetTime  = 5 * time.Second  // for a fetch
-	keySetPause = 10 * time.Second // between fetches: anybody can send a token that names an unknown key
-	keySetTTL   = 10 * time.Minute // after this time, a key that the issuer has withdrawn is rejected
+	// keySetRefresh is how long a key still works after the issuer has withdrawn it.
+	keySetRefresh = 5 * time.Minute
+	// keySetPause separates retries, reads of a file, and the fetches that tokens cause: anybody can send one with an unknown key.
+	keySetPause = 10 * time.Second
+	// keySetTTL is how long keys outlast an outage of their issuer. Whoever can cut the issuer off must not keep a stolen key
+	// valid for ever.
+	keySetTTL = 24 * time.Hour
 )
 
 // keyCache has the public keys of one issuer.
@@ -27,78 +28,115 @@ type keyCache struct {
 	set atomic.Pointer[keySet]
 
 	fetching sync.Mutex
-	lastTry  time.Time
+	demanded time.Time // when a token last caused a fetch
+	warned   time.Time
 }
 
+// keySet is the result of the last successful fetch.
 type keySet struct {
 	keys    []jose.JSONWebKey
-	fetched time.Time
+	expires time.Time
+	failure error // of the last fetch
 }
 
-func (s *Set) checkSignature(i *issuer, token *jwt.JSONWebToken) *Refusal {
-	if i.set.Load().verifies(token) {
-		return nil
+func (c *keyCache) current() keySet {
+	if set := c.set.Load(); set != nil {
+		return *set
 	}
-	switch set := s.updateKeys(i); {
-	case !set.isRecent():
-		return &Refusal{Reason: fmt.Sprintf("the keys of the issuer %q cannot be fetched", i.Issuer), Temporary: true}
-	case !set.verifies(token):
-		return refuse("was not signed by its issuer")
-	}
-	return nil
+	return keySet{}
 }
 
-func (s *keySet) isRecent() bool { return s != nil && time.Since(s.fetched) < keySetTTL }
+func (s keySet) usable() bool { return time.Now().Before(s.expires) }
 
-func (s *keySet) verifies(token *jwt.JSONWebToken) bool {
-	return s.isRecent() && slices.ContainsFunc(s.keys, func(k jose.JSONWebKey) bool {
-		return k.KeyID == token.Headers[0].KeyID && token.Claims(k.Key) == nil
+// verifies tries all keys that an id does not rule out. Both tokens and keys may lack one.
+func (s keySet) verifies(token *jwt.JSONWebToken) bool {
+	id := token.Headers[0].KeyID
+	return s.usable() && slices.ContainsFunc(s.keys, func(k jose.JSONWebKey) bool {
+		return (k.KeyID == id || k.KeyID == "" || id == "") && token.Claims(k.Key) == nil
 	})
 }
 
-// updateKeys fetches the keys, unless a fetch was tried within keySetPause, and returns the newest key set.
-func (s *Set) updateKeys(i *issuer) *keySet {
+func (s *Set) checkSignature(i *issuer, token *jwt.JSONWebToken) *Refusal {
+	if i.current().verifies(token) {
+		return nil
+	}
+	switch set := s.demandKeys(i); {
+	case set.verifies(token):
+		return nil
+	case set.failure != nil: // The token may have a new key, and clients do not retry a final refusal.
+		return &Refusal{Reason: fmt.Sprintf("the keys of the issuer %q cannot be fetched", i.Issuer), Temporary: true}
+	}
+	return refuse("was not signed by its issuer")
+}
+
+// demandKeys fetches the keys, unless a token has caused that within keySetPause, and returns the newest ones.
+func (s *Set) demandKeys(i *issuer) keySet {
 	i.fetching.Lock()
 	defer i.fetching.Unlock()
-	if time.Since(i.lastTry) >= keySetPause {
-		i.lastTry = time.Now()
-		if set, err := fetchKeys(s.stopping, &s.Client, i.JWKSURL); err != nil {
-			s.log.Warn("the keys of a trusted issuer cannot be fetched; its tokens are refused unless a cached key verifies them: check the URL and the network", "issuer", i.Issuer, "url", i.JWKSURL, "err", err)
-		} else {
-			i.set.Store(set)
-		}
+	if time.Since(i.demanded) >= keySetPause {
+		i.demanded = time.Now()
+		s.updateKeysLocked(s.stopping, i)
 	}
-	return i.set.Load()
+	return i.current()
 }
 
-// newKeyClient returns a client that follows no redirect, which could lead to plain HTTP.
-func newKeyClient() http.Client {
-	return http.Client{Timeout: keySetTime, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+// RefreshKeys keeps the keys of all issuers current until ctx ends.
+func (s *Set) RefreshKeys(ctx context.Context) {
+	var all sync.WaitGroup
+	for _, i := range s.issuers {
+		all.Go(func() { s.refreshKeysOf(ctx, i) })
+	}
+	all.Wait()
 }
 
-func fetchKeys(ctx context.Context, client *http.Client, address string) (*keySet, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
-	if err != nil {
-		return nil, err
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the issuer responded with status %s, want 200", response.Status)
-	}
-	var listed struct{ Keys []json.RawMessage }
-	if err := json.NewDecoder(io.LimitReader(response.Body, keySetMax)).Decode(&listed); err != nil {
-		return nil, fmt.Errorf("the response is not a JSON Web Key Set of at most %d bytes: %w", keySetMax, err)
-	}
-	set := &keySet{fetched: time.Now()}
-	for _, text := range listed.Keys {
-		// RFC 7517, section 5: keys of unknown types are ignored.
-		if k := new(jose.JSONWebKey); k.UnmarshalJSON(text) == nil && k.IsPublic() && k.Use != "enc" {
-			set.keys = append(set.keys, *k)
+func (s *Set) refreshKeysOf(ctx context.Context, i *issuer) {
+	var due time.Time
+	for ctx.Err() == nil {
+		if i.JWKSFile != "" || i.current().failure != nil || !time.Now().Before(due) {
+			due = time.Now().Add(keySetRefresh)
+			i.fetching.Lock()
+			s.updateKeysLocked(ctx, i)
+			i.fetching.Unlock()
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(keySetPause):
 		}
 	}
-	return set, nil
+}
+
+func (s *Set) updateKeysLocked(ctx context.Context, i *issuer) {
+	set := i.current()
+	keys, err := loadKeys(ctx, s.Client, &i.TrustedIssuer)
+	switch {
+	case err == nil:
+		if set.failure != nil {
+			s.log.Info("the keys of a trusted issuer can be fetched again", "issuer", i.Issuer)
+		}
+		set.keys, set.expires = keys, time.Now().Add(keySetTTL)
+	case ctx.Err() == nil && time.Since(i.warned) >= keySetRefresh:
+		i.warned = time.Now()
+		s.log.Warn("the keys of a trusted issuer cannot be fetched: check the issuer, the network and http.jwt.trusted_issuers",
+			"issuer", i.Issuer, "url", cmp.Or(i.JWKSURL, i.JWKSFile), "effect", set.outlook(), "err", err)
+	}
+	set.failure = err
+	i.set.Store(&set)
+}
+
+// outlook says what becomes of tokens if no fetch succeeds.
+func (s keySet) outlook() string {
+	if s.usable() {
+		return "its known keys work until " + s.expires.UTC().Format(time.RFC3339)
+	}
+	return "its tokens are refused"
+}
+
+// Failures describes each issuer whose keys could not be fetched at the last attempt.
+func (s *Set) Failures() (all []string) {
+	for _, i := range s.issuers {
+		if set := i.current(); set.failure != nil {
+			all = append(all, fmt.Sprintf("%q (%s): %v", i.Issuer, set.outlook(), set.failure))
+		}
+	}
+	return all
 }

@@ -126,7 +126,7 @@ func alterSCRAMCredentials(r *request, q *kmsg.AlterUserSCRAMCredentialsRequest)
 // alterSCRAM creates a user that does not exist, without permissions, because Kafka has no other request for that.
 func (a usersAdmin) alterSCRAM(name string, c *scramChange) apiError {
 	view, d := a.viewToChange(metadata.RuleManageUsers)
-	switch err := schema.ValidateUsername(name); {
+	switch err := schema.ValidateUsernameAt(a.conn.View().Level(), name); {
 	case d.failed():
 		return d
 	case !a.server.cfg.Kafka.SCRAM:

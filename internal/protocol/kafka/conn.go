@@ -68,7 +68,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	c.login.overdue = time.AfterFunc(loginTime, cancel)
 	defer c.login.overdue.Stop()
 	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
-	c.conn.Protocol, c.conn.Certificate = "kafka", transport.ClientName(socket)
+	c.conn.Protocol, c.conn.Certificate = "kafka", transport.ClientName(socket, s.cfg.Kafka.TLS.Clients.Username)
 	c.stalls = newStalls(c)
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)

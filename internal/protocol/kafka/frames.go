@@ -41,6 +41,9 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
+	if size > unauthenticatedFrameMax && c.login.expectsToken(r.api.key) {
+		return readLargeToken(c, r, size)
+	}
 	if r.api.key == kmsg.Produce.Int16() {
 		if err := c.awaitSendQuota(r); err != nil {
 			return err
@@ -124,6 +127,8 @@ func (c *connection) readStart(r *request) (size int, err error) {
 
 func (c *connection) frameMax(key int16) (_ int, why string) {
 	switch {
+	case c.login.expectsToken(key):
+		return tokenFrameMax, "with its token: have the issuer leave out claims, such as groups"
 	case c.login.session == nil && c.needsSASL():
 		return unauthenticatedFrameMax, "without a login: " + signInAdvice
 	case key == kmsg.Produce.Int16():

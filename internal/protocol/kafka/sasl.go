@@ -35,6 +35,7 @@ const (
 type login struct {
 	sentRequest bool // a valid request has arrived
 	step        step
+	mechanism   string   // of the exchange
 	next        saslStep // serves the next SaslAuthenticate, unless step is stepNone
 	overdue     *time.Timer
 	claims      authn.Claims
@@ -158,9 +159,9 @@ func saslHandshake(r *request, q *kmsg.SASLHandshakeRequest) kmsg.Response {
 		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		r.hangUp(fmt.Errorf("the mechanism %.20q is not offered: set sasl.mechanism in the client to one of %s; SCRAM needs kafka.scram", q.Mechanism, strings.Join(offered, ", ")))
 	case q.Version == 0:
-		l.step, l.next = stepBareToken, first
+		l.step, l.next, l.mechanism = stepBareToken, first, q.Mechanism
 	default:
-		l.step, l.next = stepToken, first
+		l.step, l.next, l.mechanism = stepToken, first, q.Mechanism
 	}
 	return response
 }

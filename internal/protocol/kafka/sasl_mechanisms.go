@@ -24,7 +24,7 @@ type saslStep func(r *request, message string) kmsg.Response
 
 // mechanismsOf returns the first step of each mechanism that a node offers.
 func mechanismsOf(cfg *config.Kafka) map[string]saslStep {
-	all := map[string]saslStep{"PLAIN": signInByPlain, "OAUTHBEARER": signInByBearer}
+	all := map[string]saslStep{"PLAIN": signInByPlain, bearerMechanism: signInByBearer}
 	if cfg.SCRAM {
 		for _, m := range scramMechanisms {
 			all[string(m)] = signInBySCRAM(m)
@@ -122,7 +122,7 @@ func checkBearer(r *request, text string) (result saslResult, _ *issuer.Refusal)
 	case !r.refresh(): // Another node may just have created the user.
 		result.no.Code = galgo.CodeTransientNotAccepted
 	default:
-		result.who, no = r.server.issuers.Identify(r.conn.Auth(), token)
+		result.who, no = r.server.issuers.Identify(r.ctx, r.conn.Auth(), token)
 		result.deadline = token.Deadline
 	}
 	return result, no

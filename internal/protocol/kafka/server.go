@@ -31,6 +31,7 @@ type Server struct {
 	// memory while it waits for its group. If another request could wait for the whole pool, the
 	// joins of the other members would queue behind it forever.
 	reservationMax int64
+	tokenMemory    *limits.MemoryPool // see readLargeToken
 }
 
 func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
@@ -38,6 +39,7 @@ func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Lo
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
 	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
 	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
+	s.tokenMemory = b.Limits().NewMemoryPool("kafka_token_memory", tokenMemoryMax)
 	s.reservationMax = most / 2
 	s.add(frontAPIs())
 	s.data = newDataState(cfg, b)

@@ -10,7 +10,7 @@ import (
 	"galgo"
 )
 
-const signInAdvice = "sign in with SASL or the certificate of a user, or set kafka.anonymous_user of the server to the user that clients without SASL act as"
+const signInAdvice = "sign in with SASL or a certificate that names a user in the field kafka.tls.client_username, or set kafka.anonymous_user of the server to the user that clients without SASL act as"
 
 // refuseUnauthenticated responds to a client that has not authenticated. Kafka closes the
 // connection, which clients treat as a network error and retry forever. Here the requests that

@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"sync/atomic"
 )
 
 // Authorities is the CA pool that verifies the certificates of peers. It is reloaded when its file
 // changes.
-type Authorities struct{ reloadable[*x509.CertPool] }
+type Authorities struct {
+	reloadable[*x509.CertPool]
+	named atomic.Pointer[x509.CertPool] // the last pool that canBeNamed
+}
 
 // OpenAuthorities reads a PEM file. Without a file it loads the system's CA pool, which is never
 // reloaded.
@@ -46,6 +50,9 @@ func (a *Authorities) readPool() (*x509.CertPool, []*x509.Certificate, error) {
 	}
 	if len(all) == 0 {
 		return nil, nil, fmt.Errorf("%s contains no PEM certificate", a.files[0])
+	}
+	if canBeNamed(all) {
+		a.named.Store(pool)
 	}
 	return pool, all, nil
 }

@@ -1,10 +1,10 @@
 package transport
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 )
 
 // VerifyClients makes a server ask for client certificates, and accept only those of these authorities.
@@ -15,6 +15,13 @@ func (a *Authorities) VerifyClients(config *tls.Config, required bool) {
 	config.ClientAuth = tls.RequestClientCert
 	if required {
 		config.ClientAuth = tls.RequireAnyClientCert
+	}
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		current := config.Clone()
+		if pool := a.Current(); pool == a.named.Load() {
+			current.ClientCAs = pool // A client with several keys chooses by these names.
+		}
+		return current, nil
 	}
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		chain := state.PeerCertificates
@@ -32,26 +39,18 @@ func (a *Authorities) VerifyClients(config *tls.Config, required bool) {
 	}
 }
 
-// CommonName returns the common name of the client's certificate, or "" if there is none. state may be nil. A server gets
-// a certificate only after VerifyClients, so it is verified.
-func CommonName(state *tls.ConnectionState) string {
-	if state == nil || len(state.PeerCertificates) == 0 {
-		return ""
-	}
-	return state.PeerCertificates[0].Subject.CommonName
-}
+// authorityNamesMax keeps a request for a certificate below the 32 KiB that Java accepts.
+const authorityNamesMax = 24 << 10
 
-// ClientName is CommonName for a connection of a server.
-func ClientName(conn net.Conn) string {
-	switch c := conn.(type) {
-	case tlsStream:
-		return ClientName(c.Conn)
-	case *webSocketConn:
-		return ClientName(c.Conn)
-	case *tls.Conn:
-		return CommonName(new(c.ConnectionState()))
-	case *quicServerConn:
-		return CommonName(new(c.conn.ConnectionState().TLS))
+// canBeNamed reports whether a server may send the names of these authorities. Clients then offer only a certificate that
+// one of them has issued, which would lock out a client whose own certificate is listed in place of its CA.
+func canBeNamed(authorities []*x509.Certificate) bool {
+	size := 0
+	for _, c := range authorities {
+		if !c.IsCA && !bytes.Equal(c.RawIssuer, c.RawSubject) {
+			return false
+		}
+		size += 2 + len(c.RawSubject)
 	}
-	return ""
+	return size <= authorityNamesMax
 }

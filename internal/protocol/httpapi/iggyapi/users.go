@@ -66,7 +66,7 @@ func createUser(r *httpapi.Request) error {
 	}{Status: "active"}
 	p := paramsOf(r)
 	p.body(&in)
-	p.fail(schema.ValidateUsername(in.Username))
+	p.fail(schema.ValidateIggyUsername(in.Username))
 	p.fail(schema.ValidatePassword(in.Password))
 	p.noOptions(galgo.ScopeUser, in.Options)
 	u := broker.NewUser{Name: in.Username, Password: in.Password, Active: p.status(in.Status) == galgo.UserActive, Permissions: p.permissions(in.Permissions)}
@@ -89,7 +89,7 @@ func userUpdate(p *params) schema.Body {
 	p.noOptions(galgo.ScopeUser, in.Options)
 	update := schema.UpdateUserRequest{User: p.user(), Username: in.Username}
 	if in.Username != nil {
-		p.fail(schema.ValidateUsername(*in.Username))
+		p.fail(schema.ValidateIggyUsername(*in.Username))
 	}
 	if in.Status != nil {
 		update.Status = new(p.status(*in.Status))

@@ -73,20 +73,23 @@ func getUser(r *request) error {
 func createUser(r *request) error {
 	in := struct {
 		Name     string      `json:"name"`
-		Password string      `json:"password"`
+		Password *string     `json:"password"`
 		Active   bool        `json:"active"`
 		Grants   []sentGrant `json:"grants"`
 	}{Active: true}
 	if err := r.decode(&in); err != nil {
 		return err
 	}
-	r.check("name", schema.ValidateUsername(in.Name))
-	r.check("password", schema.ValidatePassword(in.Password))
+	r.check("name", schema.ValidateUsernameAt(r.Conn.View().Level(), in.Name))
+	u := broker.NewUser{Name: in.Name, NoPassword: in.Password == nil, Active: in.Active}
+	if !u.NoPassword {
+		u.Password = *in.Password
+		r.check("password", schema.ValidatePassword(u.Password))
+	}
 	if r.paramErr != nil {
 		return r.paramErr
 	}
 	r.SetPathValue("user", in.Name) // for error responses
-	u := broker.NewUser{Name: in.Name, Password: in.Password, Active: in.Active}
 	var err error
 	if u.Permissions, u.ExistingOnly, err = r.permissionsOf(schema.OperationCreateUser, in.Grants); err != nil {
 		return err
@@ -118,7 +121,7 @@ func updateUser(r *request) error {
 	update := schema.UpdateUserRequest{Username: in.Name}
 	switch {
 	case in.Name != nil:
-		r.check("name", schema.ValidateUsername(*in.Name))
+		r.check("name", schema.ValidateUsernameAt(r.Conn.View().Level(), *in.Name))
 	case in.Active == nil:
 		r.refuse("", "want name, active or both")
 	}

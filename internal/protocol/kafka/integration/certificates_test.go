@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,9 +31,9 @@ import (
 )
 
 // certify returns a certificate that a CA has signed, or a new CA.
-func certify(t *testing.T, name string, ca *tls.Certificate) *tls.Certificate {
+func certify(t *testing.T, name string, ca *tls.Certificate, uris ...*url.URL) *tls.Certificate {
 	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(100 * 24 * time.Hour), IsCA: ca == nil, BasicConstraintsValid: true}
+	c := &x509.Certificate{Subject: pkix.Name{CommonName: name}, URIs: uris, NotAfter: time.Now().Add(100 * 24 * time.Hour), IsCA: ca == nil, BasicConstraintsValid: true}
 	if ca == nil {
 		ca = &tls.Certificate{Leaf: c, PrivateKey: key}
 	}

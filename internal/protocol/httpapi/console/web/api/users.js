@@ -26,7 +26,10 @@ export const getUser = (user) => ({ path: pathOf(user), command: galgo('user get
 
 /** @type {(name: string, password: string) => Action} */
 export const createUser = (name, password) =>
-  withPasswords({ method: 'POST', path: ['users'], body: { name }, command: galgo('user create', [name]) }, { password });
+  withPasswords(
+    { method: 'POST', path: ['users'], body: { name }, command: galgo('user create', [name], { 'no-password': !password }) },
+    { password: password || undefined },
+  );
 
 /** @type {(user: User, name: string) => Action} */
 export const renameUser = (user, name) => ({ method: 'PATCH', path: pathOf(user), body: { name }, command: galgo('user name', [user, name]) });

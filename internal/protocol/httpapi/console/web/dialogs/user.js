@@ -9,11 +9,11 @@ import { Field, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { Notice, tell } from '../ui/notice.js';
 
-/** @param {{name: string, bind: (name: string) => object}} props */
-const NewPassword = ({ name, bind }) => html`
+/** @param {{name: string, bind: (name: string) => object, required?: boolean}} props */
+const NewPassword = ({ name, bind, required = true }) => html`
   <div class="row">
-    <${Field} label=${name} type="password" autocomplete="new-password" required ...${bind('password')} />
-    <${Field} label="${name} again" type="password" autocomplete="new-password" required ...${bind('again')} />
+    <${Field} label=${name} type="password" autocomplete="new-password" required=${required} ...${bind('password')} />
+    <${Field} label="${name} again" type="password" autocomplete="new-password" required=${required} ...${bind('again')} />
   </div>`;
 
 /** @param {{password: string, again: string}} values */
@@ -30,7 +30,8 @@ export function NewUser() {
   return html`
     <${ActionDialog} title="New user" verb="Create" build=${build} done=${(/** @type {User} */ user) => go(href(userPath(user)))}>
       <${Field} label="Name" required ...${bind('name')} />
-      <${NewPassword} name="Password" bind=${bind} />
+      <${NewPassword} name="Password" bind=${bind} required=${false} />
+      <p class="dim">Leave both empty for a user that signs in only with tokens or certificates.</p>
       <p class="dim">A new user has no permissions. Its page opens next, where you grant them and create tokens.</p>
     <//>`;
 }

@@ -1,0 +1,18 @@
+package metadata
+
+import (
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+)
+
+// AwaitsFirstLogin reports whether a client that proves this name by a certificate or an issuer's token gets a new user.
+// Kafka has no users, so its administrators admit a principal only by giving it ACLs. Deleting a user removes its ACLs, and
+// an inactive user keeps its name, so neither comes back this way.
+func (v *View) AwaitsFirstLogin(name string) bool { return awaitsFirstLogin(&v.s, name) }
+
+func awaitsFirstLogin(s *state, name string) bool {
+	if s.level < schema.Level5 || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
+		return false
+	}
+	return len(s.principals.Principal(name).ACLs) > 0
+}
