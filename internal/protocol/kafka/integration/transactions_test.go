@@ -2,10 +2,8 @@ package integration
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"slices"
 	"strings"
@@ -62,9 +60,7 @@ func (x *transactor) add(partitions ...int32) (codes []int16) {
 // produce does not add the partition in version 1.
 func (x *transactor) produce(value string) int16 {
 	b := producedBy(x.producer, x.epoch, x.sequence, []kmsg.Record{{Key: []byte(value[:1]), Value: []byte(value)}})
-	b[22] |= 0x10
-	binary.BigEndian.PutUint32(b[17:], crc32.Checksum(b[21:], crc32.MakeTable(crc32.Castagnoli)))
-	q := produceOf(1, b)
+	q := produceOf(1, markTransactional(b))
 	q.Version, q.TransactionID, q.Topics[0].Topic = int16(10+x.version), &x.id, crewTopic
 	code := producedIn(x.conn.Ask(q)).ErrorCode
 	if code == 0 {

@@ -104,13 +104,19 @@ const responseTimeout = 55 * time.Second
 // Dial opens a connection. A response must be read within responseTimeout of the last request.
 func (n *Node) Dial() *Conn {
 	n.t.Helper()
-	c, err := net.Dial("tcp", n.Addr)
+	return Dial(n.t, n.Addr)
+}
+
+// Dial is Node.Dial for any server of Kafka's protocol.
+func Dial(t testing.TB, addr string) *Conn {
+	t.Helper()
+	c, err := net.Dial("tcp", addr)
 	if err != nil {
-		n.t.Fatal(err)
+		t.Fatal(err)
 	}
 	c.SetDeadline(time.Now().Add(responseTimeout))
-	n.t.Cleanup(func() { c.Close() })
-	return &Conn{Conn: c, t: n.t}
+	t.Cleanup(func() { c.Close() })
+	return &Conn{Conn: c, t: t}
 }
 
 // Send sends a request, and returns a function that reads its response. The response is nil if the
