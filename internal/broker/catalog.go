@@ -100,9 +100,14 @@ func (q *Query) sees(e Entry) bool {
 	case e.Topic == nil:
 		return q.May(metadata.RuleGetStream, e)
 	case e.Group != nil:
-		return q.view.MayUseGroup(q.by.Actor, e.Group)
+		return q.view.MayDescribeGroup(q.by.Actor, e.Group)
 	}
-	return q.May(metadata.RuleDescribeConfigs, e)
+	return seesTopic(q, e.Topic)
+}
+
+// seesTopic needs two of Kafka's operations, because galgo shows the options of a topic together with its partitions.
+func seesTopic(q *Query, t *metadata.Topic) bool {
+	return q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID) && q.view.MayDescribeTopic(q.by.Actor, t)
 }
 
 // Listing selects entries.

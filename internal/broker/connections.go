@@ -115,7 +115,7 @@ type connectionDescriber struct {
 func (d *connectionDescriber) indexSubscribers() {
 	d.subscribed = map[string][]string{}
 	for g := range d.view.AllConsumerGroups() {
-		if len(g.Subscribers()) > 0 && d.view.MayUseGroup(d.by, g) {
+		if len(g.Subscribers()) > 0 && d.view.MayDescribeGroup(d.by, g) {
 			for _, m := range g.Subscribers() {
 				d.subscribed[m.Address] = append(d.subscribed[m.Address], g.Name)
 			}
@@ -139,7 +139,7 @@ func (d *connectionDescriber) describe(c *Conn) reportedConnection {
 		out.Session = s.Epoch
 		for g := range d.view.Memberships(s.Client) {
 			out.Memberships++
-			if d.view.MayUseGroup(d.by, g) {
+			if d.view.MayDescribeGroup(d.by, g) {
 				out.Groups = append(out.Groups, g.Name)
 			}
 		}

@@ -61,7 +61,7 @@ func Sections() (all []Section) {
 // CanSnapshot checks that the session may take a snapshot, and that the node offers snapshots.
 func (q *Query) CanSnapshot() galgo.Code {
 	switch {
-	case !q.allows(metadata.RuleServerInfo, 0, 0):
+	case !q.allows(metadata.RuleDiagnostics, 0, 0):
 		return galgo.CodeUnauthorized
 	case q.conn.broker.options.Diagnostics == nil:
 		return galgo.CodeFeatureUnavailable

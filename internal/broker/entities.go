@@ -2,6 +2,7 @@ package broker
 
 import (
 	"iter"
+	"slices"
 
 	"galgo"
 	"galgo/internal/broker/fetch"
@@ -85,7 +86,9 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 		return schema.StreamDetails{}, galgo.CodeTransientNotAccepted
 	}
 	details := schema.StreamDetails{StreamInfo: metadata.StreamInfo(s)}
-	for t := range q.view.Topics(s) {
+	topics := describedTopics(q, s)
+	details.TopicsCount = uint32(len(topics))
+	for _, t := range topics {
 		info := q.topicInfo(t)
 		details.Size += info.Size
 		details.MessagesCount += info.MessagesCount
@@ -134,7 +137,7 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 	switch {
 	case code != galgo.CodeOK:
 		return schema.TopicDetails{}, code
-	case !q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID):
+	case !seesTopic(q, t):
 		return schema.TopicDetails{}, galgo.CodeUnauthorized
 	case q.strict && q.incomplete(q.view.Partitions(t)), !q.reserve(int(t.Partitions)*partitionSize + topicSize):
 		return schema.TopicDetails{}, galgo.CodeTransientNotAccepted
@@ -176,7 +179,13 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 	case q.strict && q.incompleteStream(s), !q.reserve(int(s.Topics) * topicSize):
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
-	return int(s.Topics), each(q.view.Topics(s), q.topicInfo), galgo.CodeOK
+	topics := describedTopics(q, s)
+	return len(topics), each(slices.Values(topics), q.topicInfo), galgo.CodeOK
+}
+
+// describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.
+func describedTopics(q *Query, s *metadata.Stream) []*metadata.Topic {
+	return slices.DeleteFunc(slices.Collect(q.view.Topics(s)), func(t *metadata.Topic) bool { return !seesTopic(q, t) })
 }
 
 func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
@@ -200,7 +209,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 	}
 	g, ok := q.view.ConsumerGroup(t, group)
 	switch {
-	case ok && !q.view.MayUseGroup(q.by.Actor, g), !ok && !q.view.MayNameGroup(q.by.Actor, t, group.Name):
+	case ok && !q.view.MayDescribeGroup(q.by.Actor, g), !ok && !q.view.AllowsGroup(q.by.Actor, metadata.ACLDescribe, t, group.Name):
 		return schema.ConsumerGroupDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound
@@ -219,7 +228,8 @@ func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInf
 	if !q.reserve(int(min(t.NextConsumerGroup, 1<<20)) * groupSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	return each(q.view.ConsumerGroups(t), func(g *metadata.ConsumerGroup) schema.GroupInfo { return metadata.GroupInfo(t, g) }), galgo.CodeOK
+	seen := slices.DeleteFunc(slices.Collect(q.view.ConsumerGroups(t)), func(g *metadata.ConsumerGroup) bool { return !q.view.MayDescribeGroup(q.by.Actor, g) })
+	return each(slices.Values(seen), func(g *metadata.ConsumerGroup) schema.GroupInfo { return metadata.GroupInfo(t, g) }), galgo.CodeOK
 }
 
 // visibleTopic finds a topic that the session may describe.

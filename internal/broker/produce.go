@@ -52,7 +52,7 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 	if !b.backend.Current() {
 		return Destination{}, galgo.CodeTransientNotAccepted
 	}
-	view := b.backend.View()
+	view := c.View()
 	t, code := fetch.FindServedTopic(view, stream, topic)
 	switch {
 	case code != galgo.CodeOK:
@@ -206,7 +206,7 @@ func (c *Conn) Recheck(s *Session, to PartitionRef) galgo.Code {
 	if !c.broker.backend.Current() {
 		return galgo.CodeTransientNotAccepted
 	}
-	view := c.broker.backend.View()
+	view := c.View()
 	switch _, exists := view.PartitionOf(to.group); {
 	case !exists:
 		return galgo.CodePartitionNotFound

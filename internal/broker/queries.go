@@ -42,7 +42,7 @@ func (c *Conn) Query(ctx context.Context, s *Session) (*Query, galgo.Code) {
 // QueryNode starts a read that may be out of date. It is for the status of this node, and for what
 // a client needs to find another node.
 func (c *Conn) QueryNode(ctx context.Context, s *Session) *Query {
-	return &Query{ctx: ctx, conn: c, view: c.broker.backend.View(), by: s}
+	return &Query{ctx: ctx, conn: c, view: c.View(), by: s}
 }
 
 // Reserve returns a Query that only holds memory for a response of n bytes. It returns false if ctx

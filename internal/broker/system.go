@@ -102,7 +102,7 @@ func (c *Conn) client(view *metadata.View) Client {
 
 // ConsensusGroups returns the status of this node's replicas. It works even if this node reaches no other node.
 func (q *Query) ConsensusGroups() (replica membership.NodeID, groups []backend.GroupStatus, code galgo.Code) {
-	if !q.allows(metadata.RuleServerInfo, 0, 0) {
+	if !q.allows(metadata.RuleDescribeCluster, 0, 0) {
 		return 0, nil, galgo.CodeUnauthorized
 	}
 	type response struct {
@@ -134,7 +134,7 @@ func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code 
 }
 
 // View returns the metadata of this node. It checks no permission.
-func (c *Conn) View() *metadata.View { return c.broker.backend.View() }
+func (c *Conn) View() *metadata.View { return c.broker.ViewFrom(c.broker.backend.View(), c.Address) }
 
 // LevelStatus is the cluster's feature level as one node sees it. All protocols report it as JSON.
 type LevelStatus struct {

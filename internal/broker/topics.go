@@ -15,12 +15,9 @@ import (
 // Kafka's clients must look up a topic and the leaders of its partitions before they can produce or
 // fetch.
 
-// accessRules are the rules of which every permission or ACL on a topic passes one, except an ACL to create it.
-var accessRules = [...]metadata.Rule{metadata.RulePoll, metadata.RuleSend, metadata.RuleDescribeTopic, metadata.RuleDescribeConfigs}
-
 // mayAccess reports whether a session has any permission on a topic.
 func mayAccess(view *metadata.View, s *Session, t *metadata.Topic) bool {
-	return slices.ContainsFunc(accessRules[:], func(rule metadata.Rule) bool { return view.Allows(s.Actor, rule, t.Stream, t.ID) })
+	return view.MayAccessTopic(s.Actor, t)
 }
 
 // FindTopic finds a topic on which the session has any permission. It returns CodeTopicIDNotFound
@@ -66,14 +63,14 @@ func (q *Query) TopicRef(stream, topic galgo.Identifier) (TopicRef, galgo.Code) 
 // WouldAccess reports whether the session would have any permission on a topic that is created at a
 // path.
 func WouldAccess(view *metadata.View, s *Session, p Path) bool {
-	return slices.ContainsFunc(accessRules[:], func(rule metadata.Rule) bool { return view.WouldAllow(s.Actor, rule, p.Stream, p.Topic) })
+	return slices.ContainsFunc(metadata.AccessRules[:], func(rule metadata.Rule) bool { return view.WouldAllow(s.Actor, rule, p.Stream, p.Topic) })
 }
 
-// AccessibleTopics lists the topics that FindTopic finds, by path.
+// AccessibleTopics lists the topics that the session may describe, by path.
 func AccessibleTopics(view *metadata.View, s *Session) (topics []Entry) {
 	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
-		if mayAccess(view, s, e.Topic) {
+		if view.MayDescribeTopic(s.Actor, e.Topic) {
 			topics = append(topics, e)
 		}
 		return true
@@ -137,7 +134,7 @@ func (c *Conn) lookUpLeaders(groups []backend.GroupStatus, done func([]backend.G
 // CanCreate predicts the result of creating a topic, and its stream if the stream is missing. It keeps the refusals of
 // clients that retry forever out of the metadata log.
 func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
-	view := c.broker.backend.View()
+	view := c.View()
 	e, _ := lookUp(view, p)
 	hasStream = e.Stream != nil
 	switch {

@@ -15,7 +15,7 @@ import (
 
 // Transaction returns a request of a session about a transactional id. It has the timeout of the connection's request.
 func Transaction(ctx context.Context, c *Conn, s *Session, id string) transactions.Call {
-	return c.broker.transactions.NewCall(ctx, &c.waiter, s.Actor, id)
+	return c.broker.transactions.NewCall(ctx, &c.waiter, s.Actor, id).From(c)
 }
 
 // AwaitTransactions is transactions.Service.Barrier for the request that the connection is serving.
@@ -46,10 +46,13 @@ func TopicsOfTransaction(view *metadata.View, who metadata.Actor, t *metadata.Tr
 	index := map[*metadata.Topic]int{}
 	for _, group := range t.Partitions {
 		p, ok := view.PartitionOf(group)
-		if !ok || !view.Allows(who, view.OffsetsRule(who, p.Stream, p.Topic), p.Stream, p.Topic) {
+		if !ok {
 			continue
 		}
 		topic, _ := view.TopicOf(p)
+		if !view.MayDescribeTopic(who, topic) {
+			continue
+		}
 		if _, listed := index[topic]; !listed {
 			stream, _ := view.Stream(galgo.NumericID(p.Stream))
 			index[topic], topics = len(topics), append(topics, TransactionTopic{Entry: Entry{Stream: stream, Topic: topic}})
@@ -147,7 +150,7 @@ func (x Transactions) Abort(id string, number uint64) error {
 	case transactions.UnknownProducer, transactions.WrongState:
 		return galgo.Errorf(refusal.Code(), "the id %q has no open transaction, or has gone on to another; galgo transaction list shows the open ones", id)
 	case transactions.Unauthorized:
-		return galgo.Errorf(refusal.Code(), "the transactional id %q belongs to another user; aborting its transaction needs manage_topics for all streams", id)
+		return galgo.Errorf(refusal.Code(), "the transactional id %q is not the user's; aborting its transaction needs a Write ACL on it, or manage_topics for all streams", id)
 	default:
 		return galgo.Errorf(refusal.Code(), "%v", refusal)
 	}

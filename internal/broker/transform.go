@@ -110,7 +110,7 @@ func (t *transformation) findSource() error {
 
 // position reads the newest metadata of this node.
 func (t *transformation) position() (TransformPosition, error) {
-	view := t.conn.broker.backend.View()
+	view := t.conn.View()
 	p, ok := view.PartitionOf(t.source.Group)
 	if !ok {
 		return TransformPosition{}, &galgo.Error{Code: galgo.CodeTransientNotAccepted}

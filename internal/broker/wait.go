@@ -30,5 +30,8 @@ func (c *Conn) Reach(ctx context.Context, op uint64) bool {
 
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.
 func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Response)) (metadata.Response, bool) {
+	if c.View().DependsOnOrigin() && c.View().RefusesAhead(&request) {
+		return refused(request.Operation, galgo.CodeUnauthorized), true
+	}
 	return Await(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)
 }

@@ -90,7 +90,7 @@ func (q *Query) GroupParts(name string) ([]Entry, galgo.Code) {
 func (q *Query) partsByName(wanted func(*metadata.ConsumerGroup) bool) map[string][]Entry {
 	all := map[string][]Entry{}
 	for g := range q.view.AllConsumerGroups() {
-		if wanted(g) && q.view.MayUseGroup(q.by.Actor, g) {
+		if wanted(g) && q.view.MayDescribeGroup(q.by.Actor, g) {
 			stream, _ := q.view.Stream(galgo.NumericID(g.Stream))
 			all[g.Name] = append(all[g.Name], Entry{stream, q.view.TopicOfGroup(g), g})
 		}

@@ -3,17 +3,22 @@ package metadata
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"galgo/internal/topicname"
 )
 
-// ACL is an allow binding of Kafka, without its principal. Unlike a permission it refers to names, so it may precede its topic.
+// ACL is a binding of Kafka, without its principal. Unlike a permission it refers to names, so it may precede its topic.
 type ACL struct {
 	Resource  ACLResource
 	Prefixed  bool
 	Name      string // Wildcard unless Prefixed: every resource
 	Operation ACLOperation
+	Deny      bool
+	Host      string // an IP address or a network; empty for all hosts
 }
 
 // Wildcard is the name of every resource in an ACL, and of every user in a Principal.
@@ -33,6 +38,8 @@ const (
 	ACLOnGroup
 	ACLOnCluster
 	ACLOnTransactionalID
+	ACLOnDelegationToken
+	ACLOnUser
 )
 
 const (
@@ -43,20 +50,27 @@ const (
 	ACLDelete
 	ACLAlter
 	ACLDescribe
-	_ // ClusterAction, for Kafka's own brokers
+	ACLClusterAction
 	ACLDescribeConfigs
 	ACLAlterConfigs
 	ACLIdempotentWrite
+	ACLCreateTokens
+	ACLDescribeTokens
+	ACLTwoPhaseCommit
 )
 
 // aclOperations is a set with a bit for each ACLOperation.
 type aclOperations uint16
 
 var (
-	aclResourceNames  = map[ACLResource]string{ACLOnTopic: "topic", ACLOnGroup: "group", ACLOnCluster: "cluster", ACLOnTransactionalID: "transactional id"}
+	aclResourceNames = map[ACLResource]string{
+		ACLOnTopic: "topic", ACLOnGroup: "group", ACLOnCluster: "cluster", ACLOnTransactionalID: "transactional id",
+		ACLOnDelegationToken: "delegation token", ACLOnUser: "user",
+	}
 	aclOperationNames = map[ACLOperation]string{
 		ACLAll: "All", ACLRead: "Read", ACLWrite: "Write", ACLCreate: "Create", ACLDelete: "Delete", ACLAlter: "Alter", ACLDescribe: "Describe",
 		ACLDescribeConfigs: "DescribeConfigs", ACLAlterConfigs: "AlterConfigs", ACLIdempotentWrite: "IdempotentWrite",
+		ACLClusterAction: "ClusterAction", ACLCreateTokens: "CreateTokens", ACLDescribeTokens: "DescribeTokens", ACLTwoPhaseCommit: "TwoPhaseCommit",
 	}
 )
 
@@ -65,6 +79,36 @@ func (r ACLResource) String() string {
 }
 func (o ACLOperation) String() string {
 	return cmp.Or(aclOperationNames[o], fmt.Sprint("operation ", uint8(o)))
+}
+
+// ParseACLResource ignores case, spaces, hyphens and underscores.
+func ParseACLResource(text string) (ACLResource, error) {
+	return parseACLWord(text, "kind of resource", ACLOnTopic, aclResourceNames)
+}
+
+// ParseACLOperation ignores case, spaces, hyphens and underscores.
+func ParseACLOperation(text string) (ACLOperation, error) {
+	return parseACLWord(text, "operation", ACLAll, aclOperationNames)
+}
+
+func parseACLWord[T ~uint8](text, what string, first T, names map[T]string) (T, error) {
+	bare := strings.NewReplacer(" ", "", "-", "", "_", "").Replace
+	var known []string
+	for word := first; names[word] != ""; word++ {
+		if strings.EqualFold(bare(text), bare(names[word])) {
+			return word, nil
+		}
+		known = append(known, names[word])
+	}
+	return 0, fmt.Errorf("%.100q is no %s; want one of %s", text, what, strings.Join(known, ", "))
+}
+
+// operations returns what the ACL allows or denies. A denial implies no other operation.
+func (a ACL) operations() aclOperations {
+	if a.Deny && a.Operation != ACLAll {
+		return 1 << a.Operation
+	}
+	return a.Operation.implied()
 }
 
 // implied returns the operations that an ACL with this one allows, by Kafka's rules.
@@ -81,10 +125,45 @@ func (o ACLOperation) implied() aclOperations {
 }
 
 func (a ACL) String() string {
-	if a.Prefixed {
-		return fmt.Sprintf("%v on %v prefix %q", a.Operation, a.Resource, a.Name)
+	var deny, prefix, host string
+	if a.Deny {
+		deny = "Deny "
 	}
-	return fmt.Sprintf("%v on %v %q", a.Operation, a.Resource, a.Name)
+	if a.Prefixed {
+		prefix = " prefix"
+	}
+	if a.Host != "" {
+		host = fmt.Sprintf(" from host %q", a.Host)
+	}
+	return fmt.Sprintf("%s%v on %v%s %q%s", deny, a.Operation, a.Resource, prefix, a.Name, host)
+}
+
+// needsLevel5 reports whether earlier levels cannot store the ACL.
+func (a ACL) needsLevel5() bool {
+	return a.Deny || a.Host != "" || a.Resource > ACLOnTransactionalID || a.Operation == ACLClusterAction || a.Operation > ACLIdempotentWrite
+}
+
+// network returns the addresses of Host. It is not valid, and contains nothing, for a host name.
+func (a ACL) network() netip.Prefix {
+	if strings.Contains(a.Host, "/") {
+		network, _ := netip.ParsePrefix(a.Host)
+		return network
+	}
+	address, _ := netip.ParseAddr(a.Host)
+	return netip.PrefixFrom(address.Unmap(), address.Unmap().BitLen())
+}
+
+// appliesTo reports whether the ACL counts for a request. An unknown host gets the fewest rights.
+func (a ACL) appliesTo(o *RequestOrigin) bool {
+	switch {
+	case a.Host == "":
+		return true
+	case o.hostChecked:
+		return !a.Deny
+	case !o.Host.IsValid():
+		return a.Deny
+	}
+	return a.network().Contains(o.Host)
 }
 
 // Check says why an ACL cannot be stored.
@@ -93,11 +172,13 @@ func (a ACL) Check() error {
 	case aclResourceNames[a.Resource] == "":
 		return fmt.Errorf("resources of %v are not supported; want a topic, a group, the cluster or a transactional id", a.Resource)
 	case aclOperationNames[a.Operation] == "":
-		return fmt.Errorf("%v is not supported: galgo has no request that it would allow", a.Operation)
+		return fmt.Errorf("%v cannot be allowed or denied", a.Operation)
 	case len(a.Name) < 1 || len(a.Name) > NameMax || !utf8.ValidString(a.Name):
 		return fmt.Errorf("the name of the %v has %d bytes, want 1 to %d of UTF-8", a.Resource, len(a.Name), NameMax)
 	case a.Resource == ACLOnCluster && a.Name != ACLCluster:
 		return fmt.Errorf("the name of the cluster is %q, want %s", a.Name, ACLCluster)
+	case len(a.Host) > NameMax || !utf8.ValidString(a.Host) || a.Host == Wildcard, strings.Contains(a.Host, "/") && (!a.network().IsValid() || a.network().Addr().Is4In6()):
+		return fmt.Errorf("the host is %.100q, want an IP address, or a network such as 10.0.0.0/8", a.Host)
 	}
 	return nil
 }
@@ -110,36 +191,61 @@ func (a ACL) Matches(name string) bool {
 	return a.Name == name || a.Name == Wildcard
 }
 
+// reachesInto reports whether the ACL applies to some topic that a stream could have.
+func (a ACL) reachesInto(stream string) bool {
+	name := a.Name
+	if a.Prefixed {
+		name += "x"
+	}
+	of, _, _ := topicname.Split(name)
+	return of == stream || !strings.Contains(stream, ".") && a.Matches(stream+".x")
+}
+
+func (a ACL) isForAllNames() bool { return !a.Prefixed && a.Name == Wildcard }
+
 // reserves reports whether the ACL gives its user some groups or transactional ids. One for all names reserves none, because
 // it would stop the new programs of all other users.
 func (a ACL) reserves() bool {
 	uses := a.Resource == ACLOnGroup && a.Operation.implied()&(1<<ACLRead) != 0 || a.Resource == ACLOnTransactionalID && a.Operation.implied()&(1<<ACLWrite) != 0
-	return uses && (a.Prefixed || a.Name != Wildcard)
+	return uses && !a.Deny && !a.isForAllNames()
 }
 
 // CompareACLs is the order in which ACLs are stored.
 func CompareACLs(a, b ACL) int {
-	switch {
-	case a.Resource != b.Resource:
-		return cmp.Compare(a.Resource, b.Resource)
-	case a.Prefixed != b.Prefixed && b.Prefixed:
-		return -1
-	case a.Prefixed != b.Prefixed:
-		return 1
+	if pattern := cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.flags()&aclPrefixed, b.flags()&aclPrefixed), strings.Compare(a.Name, b.Name)); pattern != 0 {
+		return pattern
 	}
-	return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Operation, b.Operation))
+	return cmp.Or(cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.flags(), b.flags()), strings.Compare(a.Host, b.Host))
+}
+
+// The flags of a stored ACL.
+const (
+	aclPrefixed = 1 << iota
+	aclDenies
+	aclHasHost
+)
+
+func (a ACL) flags() (flags uint8) {
+	for bit, set := range [...]bool{a.Prefixed, a.Deny, a.Host != ""} {
+		if set {
+			flags |= 1 << bit
+		}
+	}
+	return flags
 }
 
 // aclList is sorted by CompareACLs. It is searched for each batch, and for each topic of a listing, so no lookup scans it.
 type aclList []ACL
 
-// granted returns the operations that the list allows on a resource.
-func (l aclList) granted(resource ACLResource, name string) aclOperations {
-	all := l.exactly(ACL{Resource: resource, Name: name}) | l.exactly(ACL{Resource: resource, Name: Wildcard})
+// each visits the ACLs whose pattern matches a resource.
+func (l aclList) each(resource ACLResource, name string, visit func(ACL)) {
+	if l.exactly(ACL{Resource: resource, Name: name}, visit); name != Wildcard {
+		l.exactly(ACL{Resource: resource, Name: Wildcard}, visit)
+	}
 	// Any shorter prefix of name that is in the list is also a prefix of the entry that sorts just before name.
 	for name != "" {
 		key := ACL{Resource: resource, Prefixed: true, Name: name}
-		all |= l.exactly(key)
+		l.exactly(key, visit)
 		i, _ := slices.BinarySearchFunc(l, key, CompareACLs)
 		if i == 0 || l[i-1].Resource != resource || !l[i-1].Prefixed {
 			break
@@ -150,14 +256,12 @@ func (l aclList) granted(resource ACLResource, name string) aclOperations {
 		}
 		name = name[:n]
 	}
-	return all
 }
 
-// exactly returns the operations of the ACLs that have the pattern of key, whose operation is 0.
-func (l aclList) exactly(key ACL) (all aclOperations) {
+// exactly visits the ACLs that have the pattern of key, whose operation is 0.
+func (l aclList) exactly(key ACL, visit func(ACL)) {
 	i, _ := slices.BinarySearchFunc(l, key, CompareACLs)
-	for ; i < len(l) && l[i] == (ACL{key.Resource, key.Prefixed, key.Name, l[i].Operation}); i++ {
-		all |= l[i].Operation.implied()
+	for ; i < len(l) && l[i].Resource == key.Resource && l[i].Prefixed == key.Prefixed && l[i].Name == key.Name; i++ {
+		visit(l[i])
 	}
-	return all
 }

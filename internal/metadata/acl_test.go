@@ -21,7 +21,7 @@ func TestSearchOfACLsAgreesWithAScan(t *testing.T) {
 	for range 2000 {
 		var list aclList
 		for range rng.IntN(20) {
-			list = append(list, ACL{ACLOnTopic + ACLResource(rng.IntN(2)), rng.IntN(3) > 0, name(), ACLRead + ACLOperation(rng.IntN(9))})
+			list = append(list, ACL{ACLOnTopic + ACLResource(rng.IntN(2)), rng.IntN(3) > 0, name(), ACLRead + ACLOperation(rng.IntN(9)), false, ""})
 		}
 		slices.SortFunc(list, CompareACLs)
 		for range 20 {
@@ -32,7 +32,8 @@ func TestSearchOfACLsAgreesWithAScan(t *testing.T) {
 					want |= a.Operation.implied()
 				}
 			}
-			if got := list.granted(resource, asked); got != want {
+			var got aclOperations
+			if list.each(resource, asked, func(a ACL) { got |= a.operations() }); got != want {
 				t.Fatalf("%v %q in %v: %b, want %b", resource, asked, list, got, want)
 			}
 		}
@@ -41,7 +42,7 @@ func TestSearchOfACLsAgreesWithAScan(t *testing.T) {
 
 func TestPrincipalsInASnapshot(t *testing.T) {
 	s := newState()
-	read, write := ACL{ACLOnTopic, true, "a.", ACLRead}, ACL{ACLOnTopic, false, "b", ACLWrite}
+	read, write := ACL{ACLOnTopic, true, "a.", ACLRead, false, ""}, ACL{ACLOnTopic, false, "b", ACLWrite, false, ""}
 	for _, c := range []PrincipalChange{
 		{Name: "ann", Add: []ACL{read, write, read}}, {Name: "*", SetRate: [2]bool{Consume: true}, Rates: Rates{9, 7}},
 		{Name: "bob", Add: []ACL{read}}, {Name: "bob", Remove: []ACL{write, read}},
@@ -64,16 +65,16 @@ func TestPrincipalsInASnapshot(t *testing.T) {
 func TestACLsOfAUserAreLimited(t *testing.T) {
 	s, all := newState(), PrincipalChange{Name: "ann"}
 	for i := range ACLsMax {
-		all.Add = append(all.Add, ACL{ACLOnTopic, false, strconv.Itoa(i), ACLRead})
+		all.Add = append(all.Add, ACL{ACLOnTopic, false, strconv.Itoa(i), ACLRead, false, ""})
 	}
-	more := PrincipalChange{Name: "ann", Add: []ACL{{ACLOnTopic, false, "more", ACLRead}}}
+	more := PrincipalChange{Name: "ann", Add: []ACL{{ACLOnTopic, false, "more", ACLRead, false, ""}}}
 	if s.principals.apply(&all) != galgo.CodeOK || s.principals.apply(&more) == galgo.CodeOK || s.principals.mostACLs() != ACLsMax {
 		t.Errorf("the user has %d ACLs", s.principals.mostACLs())
 	}
 }
 
 func FuzzPrincipalChange(f *testing.F) {
-	f.Add(PrincipalChange{Name: "ann", Add: []ACL{{ACLOnCluster, false, ACLCluster, ACLAll}}}.Append(nil))
+	f.Add(PrincipalChange{Name: "ann", Add: []ACL{{ACLOnCluster, false, ACLCluster, ACLAll, false, ""}}}.Append(nil))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if c, err := decodePrincipalChange(body); err == nil && !bytes.Equal(c.Append(nil), body) {
 			t.Errorf("%+v encodes differently", c)
@@ -82,7 +83,7 @@ func FuzzPrincipalChange(f *testing.F) {
 }
 
 func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
-	s, read, write := newState(), []ACL{{ACLOnTopic, false, "t", ACLRead}}, []ACL{{ACLOnTopic, false, "t", ACLWrite}}
+	s, read, write := newState(), []ACL{{ACLOnTopic, false, "t", ACLRead, false, ""}}, []ACL{{ACLOnTopic, false, "t", ACLWrite, false, ""}}
 	s.users.put(&User{ID: 1, Name: "here"})
 	s.principals.apply(&PrincipalChange{Name: "planned", Add: read})
 	s.restore.last.Number = 1
@@ -104,7 +105,7 @@ func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
 }
 
 func TestReservationsFollowTheACLs(t *testing.T) {
-	s, group := newState(), []ACL{{ACLOnGroup, true, "pay", ACLRead}}
+	s, group := newState(), []ACL{{ACLOnGroup, true, "pay", ACLRead, false, ""}}
 	s.principals.apply(&PrincipalChange{Name: "ann", Add: group})
 	s.principals.apply(&PrincipalChange{Name: "bob", Add: group})
 	s.principals.rename("ann", "anna")

@@ -1,156 +1,241 @@
 package metadata
 
 import (
+	"math/bits"
+	"net/netip"
 	"slices"
-	"strings"
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/topicname"
 )
 
-// authorizer decides what a user may do. A user passes a rule by a permission or by an ACL; nothing denies.
-type authorizer struct{ s *state }
-
-func authorizerOf(s *state) authorizer { return authorizer{s} }
-
-// ruleACLs has the operations of which an ACL must allow one to pass a rule. No ACL passes the other rules.
-var ruleACLs = [ruleEnd]struct {
-	resource   ACLResource
-	operations aclOperations
-}{
-	RuleServerInfo:   {ACLOnCluster, 1<<ACLDescribe | 1<<ACLDescribeConfigs},
-	RuleReadUsers:    {ACLOnCluster, 1 << ACLDescribe},
-	RuleManageUsers:  {ACLOnCluster, 1 << ACLAlter},
-	RuleManageServer: {ACLOnCluster, 1 << ACLAlter},
-	RuleReadQuotas:   {ACLOnCluster, 1 << ACLDescribeConfigs},
-	RuleManageQuotas: {ACLOnCluster, 1 << ACLAlterConfigs},
-
-	RuleManageTopic:     {ACLOnTopic, 1 << ACLAll},
-	RulePoll:            {ACLOnTopic, 1 << ACLRead},
-	RuleSend:            {ACLOnTopic, 1 << ACLWrite},
-	RuleDescribeTopic:   {ACLOnTopic, 1 << ACLDescribe},
-	RuleDescribeConfigs: {ACLOnTopic, 1 << ACLDescribeConfigs},
-	RuleConfigureTopic:  {ACLOnTopic, 1 << ACLAlterConfigs},
-	RuleAddPartitions:   {ACLOnTopic, 1 << ACLAlter},
-	RuleDeleteTopic:     {ACLOnTopic, 1 << ACLDelete},
+// authorizer decides what a user may do. Root may do everything. For others, the first of these decides:
+//
+//  1. An ACL denies the action.
+//  2. An ACL allows it.
+//  3. galgo's own rules allow it: a permission, or what needs none, such as the first use of a name. They do not apply to
+//     a user without permissions while ACLs are enforced.
+type authorizer struct {
+	s      *state
+	origin *RequestOrigin
 }
 
-// allows reports whether the user passes the rule. Root passes every rule, a user that does not exist passes none.
-func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
-	if user == RootUser {
-		return true
-	}
-	u, ok := cow.Get(a.s.users.records, user)
-	if ok && permits(u.Permissions, rule.broadened(), stream, topic) {
-		return true
-	}
-	needed := ruleACLs[rule]
-	if !ok || cow.Len(a.s.principals.byName) == 0 || needed.operations == 0 {
-		return false
-	}
-	name := ACLCluster
-	if needed.resource == ACLOnTopic {
-		t, exists := cow.Get(a.s.catalog.topics, keyOfTopic(stream, topic))
-		if topic == anyTopic || !exists {
-			return false
-		}
-		owner, _ := cow.Get(a.s.catalog.streams, stream)
-		name = topicname.Of(owner.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))
-	}
-	return a.granted(user, needed.resource, name)&needed.operations != 0
+// RequestOrigin is where requests come from.
+type RequestOrigin struct {
+	// Host is the client's address, without a zone and not mapped to IPv6. It is zero if that is unknown.
+	Host netip.Addr
+	// Tolerated, if set, is called for an action that is allowed only because ACLs are not enforced.
+	Tolerated func(*User, Action)
+
+	hostChecked bool // the node of the client decides about ACLs for a host
+	outsideLog  bool // the decision is not part of an op, whose effect depends on the level
 }
+
+// Action is what an ACL allows or denies.
+type Action struct {
+	Operation ACLOperation
+	Resource  ACLResource
+	Name      string
+}
+
+// On returns the action of the operation on a resource.
+func (o ACLOperation) On(resource ACLResource, name string) Action { return Action{o, resource, name} }
+
+// OnCluster returns the action of the operation on the cluster.
+func (o ACLOperation) OnCluster() Action { return o.On(ACLOnCluster, ACLCluster) }
+
+// ACL returns the narrowest ACL that allows the action from all hosts.
+func (x Action) ACL() ACL { return ACL{Resource: x.Resource, Name: x.Name, Operation: x.Operation} }
+
+func authorizerOf(s *state) authorizer { return authorizer{s, &s.principals.origin} }
+
+var anyHostInLog, anyHost = RequestOrigin{hostChecked: true}, RequestOrigin{hostChecked: true, outsideLog: true}
+
+// atAnyHost is for questions about a user whose host is not known here. It reports nothing as tolerated.
+func (a authorizer) atAnyHost() authorizer {
+	if a.origin.outsideLog {
+		return authorizer{a.s, &anyHost}
+	}
+	return authorizer{a.s, &anyHostInLog}
+}
+
+// keepsOldRules reports whether the decision must be that of earlier releases, which may apply the same op.
+func (a authorizer) keepsOldRules() bool { return a.s.level < schema.Level5 && !a.origin.outsideLog }
 
 // acls returns the ACLs of a user, and those of all users.
 func (a authorizer) acls(user uint32) (lists [2]aclList) {
+	if a.s.principals.acls == 0 || user == RootUser {
+		return lists
+	}
 	if u, ok := cow.Get(a.s.users.records, user); ok {
 		return [2]aclList{a.s.principals.Principal(u.Name).ACLs, a.s.principals.Principal(Wildcard).ACLs}
 	}
 	return lists
 }
 
-func (a authorizer) granted(user uint32, resource ACLResource, name string) aclOperations {
-	lists := a.acls(user)
-	return lists[0].granted(resource, name) | lists[1].granted(resource, name)
+// match returns what the ACLs of a user say about a resource. No operation is in both sets.
+func (a authorizer) match(user uint32, resource ACLResource, name string) (allowed, denied aclOperations) {
+	for _, list := range a.acls(user) {
+		list.each(resource, name, func(acl ACL) {
+			switch {
+			case !acl.appliesTo(a.origin):
+			case acl.Deny:
+				denied |= acl.operations()
+			default:
+				allowed |= acl.operations()
+			}
+		})
+	}
+	return allowed &^ denied, denied
 }
 
-// hasTopicACL reports whether an ACL of the user allows one of the operations on topics, and is wanted.
+func (a authorizer) grants(user uint32, x Action) bool {
+	allowed, _ := a.match(user, x.Resource, x.Name)
+	return allowed&(1<<x.Operation) != 0
+}
+
+func (a authorizer) denies(user uint32, x Action) bool {
+	_, denied := a.match(user, x.Resource, x.Name)
+	return denied&(1<<x.Operation) != 0
+}
+
+func (a authorizer) hasPermissions(user uint32) bool {
+	u, ok := cow.Get(a.s.users.records, user)
+	return user == RootUser || ok && !permitsNothing(u.Permissions)
+}
+
+// tolerates decides an action that only an ACL, which the user lacks, allows once ACLs are enforced.
+func (a authorizer) tolerates(user uint32, x Action) bool {
+	u, ok := cow.Get(a.s.users.records, user)
+	if !ok || a.s.principals.ACLsEnforced() {
+		return false
+	}
+	if a.origin.Tolerated != nil {
+		a.origin.Tolerated(u, x)
+	}
+	return true
+}
+
+// decide takes the three steps. ownRules reports whether galgo's own rules allow the action.
+func (a authorizer) decide(user uint32, x Action, ownRules func() bool) bool {
+	if allowed, denied := a.match(user, x.Resource, x.Name); (allowed|denied)&(1<<x.Operation) != 0 {
+		return allowed&(1<<x.Operation) != 0
+	}
+	return ownRules() && (a.hasPermissions(user) || a.tolerates(user, x))
+}
+
+// Decide reports whether a user may take an action. ownRules is the verdict without an ACL on it.
+func (a authorizer) Decide(who Actor, x Action, ownRules bool) bool {
+	return a.s.users.exists(who) && a.decide(who.User, x, func() bool { return ownRules })
+}
+
+// Grants reports whether an ACL allows an action, and none denies it.
+func (a authorizer) Grants(who Actor, x Action) bool {
+	return a.s.users.exists(who) && a.grants(who.User, x)
+}
+
+// Denies reports whether an ACL denies an action.
+func (a authorizer) Denies(who Actor, x Action) bool { return a.denies(who.User, x) }
+
+// IsConfined reports whether a user may do nothing but what its ACLs allow.
+func (a authorizer) IsConfined(who Actor) bool {
+	return !a.hasPermissions(who.User) && a.s.principals.ACLsEnforced()
+}
+
+const (
+	describing = 1<<ACLDescribe | 1<<ACLDescribeConfigs
+	managing   = describing | 1<<ACLAll | 1<<ACLRead | 1<<ACLWrite | 1<<ACLDelete | 1<<ACLAlter | 1<<ACLAlterConfigs
+)
+
+// ruleACLs says how ACLs bear on each rule. They have no effect on the other rules.
+var ruleACLs = [ruleEnd]struct {
+	resource   ACLResource
+	operations aclOperations // all of them pass the rule, and the denial of one fails it
+	tolerated  aclOperations // one of them passes it while ACLs are not enforced
+	onlyDeny   bool          // the rule allows more than the operations
+}{
+	RuleServerInfo:      {ACLOnCluster, describing, describing, false},
+	RuleDescribeCluster: {ACLOnCluster, 1 << ACLDescribe, describing, false},
+	RuleDiagnostics:     {ACLOnCluster, 1 << ACLAlter, describing, false},
+	RuleReadUsers:       {ACLOnCluster, 1 << ACLDescribe, 0, false},
+	RuleManageUsers:     {ACLOnCluster, 1 << ACLAlter, 0, false},
+	RuleManageServer:    {ACLOnCluster, 1 << ACLAlter, 0, false},
+	RuleReadQuotas:      {ACLOnCluster, 1 << ACLDescribeConfigs, 0, false},
+	RuleManageQuotas:    {ACLOnCluster, 1 << ACLAlterConfigs, 0, false},
+	RuleCreateStream:    {ACLOnCluster, 1 << ACLCreate, 0, true},
+
+	RuleGetTopic:        {ACLOnTopic, 1 << ACLDescribe, 0, true},
+	RuleManageTopic:     {ACLOnTopic, managing, 0, false},
+	RulePoll:            {ACLOnTopic, 1 << ACLRead, 0, false},
+	RuleSend:            {ACLOnTopic, 1 << ACLWrite, 0, false},
+	RuleDescribeTopic:   {ACLOnTopic, 1 << ACLDescribe, 0, false},
+	RuleDescribeConfigs: {ACLOnTopic, 1 << ACLDescribeConfigs, 0, false},
+	RuleConfigureTopic:  {ACLOnTopic, 1 << ACLAlterConfigs, 0, false},
+	RuleAddPartitions:   {ACLOnTopic, 1 << ACLAlter, 0, false},
+	RuleDeleteTopic:     {ACLOnTopic, 1 << ACLDelete, 0, false},
+}
+
+// permitted reports whether the permissions of a user pass a rule, whatever its ACLs say.
+func (a authorizer) permitted(user uint32, rule Rule, stream, topic uint32) bool {
+	if user == RootUser {
+		return true
+	}
+	u, ok := cow.Get(a.s.users.records, user)
+	return ok && permits(u.Permissions, rule.broadened(), stream, topic)
+}
+
+// allows reports whether the user passes the rule. Root passes every rule, a user that does not exist passes none.
+func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
+	permitted := a.permitted(user, rule, stream, topic)
+	if lists := a.acls(user); len(lists[0])+len(lists[1]) == 0 {
+		return permitted
+	}
+	switch ruleACLs[rule].resource {
+	case ACLOnCluster:
+		return a.passes(user, rule, ACLCluster, permitted)
+	case ACLOnTopic:
+		if t, exists := cow.Get(a.s.catalog.topics, keyOfTopic(stream, topic)); exists && topic != anyTopic {
+			return a.passes(user, rule, a.nameOf(t), permitted)
+		}
+	}
+	return permitted
+}
+
+// passes is allows for the name of a resource.
+func (a authorizer) passes(user uint32, rule Rule, name string, permitted bool) bool {
+	row := &ruleACLs[rule]
+	allowed, denied := a.match(user, row.resource, name)
+	switch lacking := row.operations &^ allowed; {
+	case denied&row.operations != 0:
+		return false
+	case permitted || row.onlyDeny || row.operations == 0:
+		return permitted
+	default:
+		return lacking == 0 || allowed&row.tolerated != 0 && a.tolerates(user, ACLOperation(bits.TrailingZeros16(uint16(lacking))).On(row.resource, name))
+	}
+}
+
+func (a authorizer) nameOf(t *Topic) string {
+	owner, _ := cow.Get(a.s.catalog.streams, t.Stream)
+	return topicname.Of(owner.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))
+}
+
+// hasTopicACL reports whether an ACL of the user allows one of the operations on some topic, and is wanted.
 func (a authorizer) hasTopicACL(user uint32, operations aclOperations, wanted func(ACL) bool) bool {
 	matches := func(acl ACL) bool {
-		return acl.Resource == ACLOnTopic && acl.Operation.implied()&operations != 0 && wanted(acl)
+		if acl.Resource != ACLOnTopic || acl.Deny || acl.operations()&operations == 0 || !wanted(acl) {
+			return false
+		}
+		if acl.Prefixed { // Only a denial of the whole prefix matches this name.
+			acl.Name += "\xff"
+		}
+		allowed, _ := a.match(user, ACLOnTopic, acl.Name)
+		return allowed&operations != 0
 	}
 	lists := a.acls(user)
 	return slices.ContainsFunc(lists[0], matches) || slices.ContainsFunc(lists[1], matches)
-}
-
-// mayCreateTopic reports whether a user may create a topic, and its stream if that is missing.
-func (a authorizer) mayCreateTopic(user uint32, stream, topic string) bool {
-	owner, exists := a.s.catalog.Stream(galgo.NamedID(stream))
-	return exists && a.allows(user, RuleCreateTopic, owner.ID, 0) || a.allows(user, RuleCreateStream, 0, 0) ||
-		(a.granted(user, ACLOnCluster, ACLCluster)|a.granted(user, ACLOnTopic, topicname.Join(stream, topic)))&(1<<ACLCreate) != 0
-}
-
-// mayCreateStream also admits a user whose ACLs allow it to create some topic in the stream.
-func (a authorizer) mayCreateStream(user uint32, stream string) bool {
-	inStream := func(acl ACL) bool {
-		name := acl.Name
-		if acl.Prefixed {
-			name += "x"
-		}
-		of, _, _ := topicname.Split(name)
-		return of == stream || !strings.Contains(stream, ".") && acl.Matches(stream+".x")
-	}
-	return a.allows(user, RuleCreateStream, 0, 0) || a.granted(user, ACLOnCluster, ACLCluster)&(1<<ACLCreate) != 0 || a.hasTopicACL(user, 1<<ACLCreate, inStream)
-}
-
-// mayRenameTopic requires an ACL on both names. Otherwise a user could put its messages under a name that others expect to read.
-func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
-	u, _ := cow.Get(a.s.users.records, user)
-	owner, _ := cow.Get(a.s.catalog.streams, t.Stream)
-	return a.allows(user, RuleManageTopic, t.Stream, t.ID) && (user == RootUser || permits(u.Permissions, RuleManageTopic, t.Stream, t.ID) ||
-		a.granted(user, ACLOnTopic, topicname.Join(owner.Name, name))&(1<<ACLAll) != 0)
-}
-
-// mayNameGroup reports whether a user may create and use the consumer group of a name, whoever owns it.
-func (a authorizer) mayNameGroup(user, stream, topic uint32, group string) bool {
-	return a.allows(user, RuleGetTopic, stream, topic) || a.granted(user, ACLOnGroup, group)&(1<<ACLRead) != 0 && a.allows(user, RulePoll, stream, topic)
-}
-
-// MayCreateTopic reports whether the user may create a topic, and its stream if that is missing.
-func (a authorizer) MayCreateTopic(who Actor, stream, topic string) bool {
-	return a.s.users.exists(who) && a.mayCreateTopic(who.User, stream, topic)
-}
-
-// MayNameGroup reports whether the user may create and use the consumer group of a name in a topic, whoever owns it.
-func (a authorizer) MayNameGroup(who Actor, t *Topic, group string) bool {
-	return a.s.users.exists(who) && a.mayNameGroup(who.User, t.Stream, t.ID, group)
-}
-
-// HasGroupACL reports whether an ACL allows the user to read as a member of the group.
-func (a authorizer) HasGroupACL(who Actor, group string) bool {
-	return a.s.users.exists(who) && a.granted(who.User, ACLOnGroup, group)&(1<<ACLRead) != 0
-}
-
-// MayUseTransactionalID reports whether a user may run transactions under a name, and so fence its current producer. The id
-// belongs to the user who initialised it first. If that user is deleted, others may use it only for a request that aborts.
-// Nobody takes an id that an ACL gives to another user.
-func (a authorizer) MayUseTransactionalID(who Actor, name string, aborts bool) bool {
-	id := a.s.transactions.TransactionalID(name)
-	switch {
-	case !a.s.users.exists(who):
-		return false
-	case id != nil && id.Owner == who, a.granted(who.User, ACLOnTransactionalID, name)&(1<<ACLWrite) != 0:
-		return true
-	case (id == nil || aborts && a.s.users.isDeleted(id.Owner)) && !a.s.principals.isReserved(ACLOnTransactionalID, name):
-		return a.AllowsSomewhere(who, RuleSend) || a.AllowsSomewhere(who, RulePoll)
-	}
-	return a.AllowsEverywhere(who, RuleManageTopic)
-}
-
-// MayDescribeTransactionalID reports whether a user may see an id and its transaction.
-func (a authorizer) MayDescribeTransactionalID(who Actor, name string) bool {
-	return a.MayUseTransactionalID(who, name, false) || a.Allows(who, RuleServerInfo, 0, 0) ||
-		a.s.users.exists(who) && a.granted(who.User, ACLOnTransactionalID, name)&(1<<ACLDescribe) != 0
 }
 
 // Allows reports whether the user exists, is active and passes the rule. stream and topic are
@@ -159,28 +244,36 @@ func (a authorizer) Allows(who Actor, rule Rule, stream, topic uint32) bool {
 	return a.s.users.exists(who) && a.allows(who.User, rule, stream, topic)
 }
 
+// AllowsForwarded is Allows for a request that another node has checked with the address of its client.
+func (a authorizer) AllowsForwarded(who Actor, rule Rule, stream, topic uint32) bool {
+	if a = a.atAnyHost(); rule == RuleDescribeTopic {
+		rule = a.OffsetsRule(who, stream, topic)
+	}
+	return a.Allows(who, rule, stream, topic)
+}
+
 // WouldAllow reports whether the user would pass a rule on a topic that is created with these names.
 func (a authorizer) WouldAllow(who Actor, rule Rule, stream, topic string) bool {
 	owner, exists := a.s.catalog.Stream(galgo.NamedID(stream))
-	return exists && a.Allows(who, rule, owner.ID, anyTopic) || a.AllowsEverywhere(who, rule) ||
-		a.s.users.exists(who) && a.granted(who.User, ACLOnTopic, topicname.Join(stream, topic))&ruleACLs[rule].operations != 0
+	permitted := exists && a.permitted(who.User, rule, owner.ID, anyTopic) || a.AllowsEverywhere(who, rule)
+	return a.s.users.exists(who) && a.passes(who.User, rule, topicname.Join(stream, topic), permitted)
 }
 
-// AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones.
+// AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones. It ignores ACLs.
 func (a authorizer) AllowsEverywhere(who Actor, rule Rule) bool {
 	u, ok := cow.Get(a.s.users.records, who.User)
 	return ok && a.s.users.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
 }
 
-// AllowsSomewhere reports whether the user passes a rule on any topic, which need not exist.
+// AllowsSomewhere reports whether the user passes RulePoll or RuleSend on any topic, which need not exist.
 func (a authorizer) AllowsSomewhere(who Actor, rule Rule) bool {
 	u, ok := cow.Get(a.s.users.records, who.User)
 	inStream := func(s galgo.StreamPermissions) bool {
-		return a.Allows(who, rule, s.StreamID, 0) ||
+		return a.Allows(who, rule, s.StreamID, anyTopic) ||
 			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return a.Allows(who, rule, s.StreamID, t.TopicID) })
 	}
-	return a.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, inStream) ||
-		a.s.users.exists(who) && a.hasTopicACL(who.User, ruleACLs[rule].operations, func(ACL) bool { return true })
+	permitted := a.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, inStream)
+	return a.s.users.exists(who) && (a.passes(who.User, rule, Wildcard, permitted) || a.hasTopicACL(who.User, ruleACLs[rule].operations, func(ACL) bool { return true }))
 }
 
 // OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's

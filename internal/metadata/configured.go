@@ -67,7 +67,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
-	case !authorizerOf(&m.s).allows(c.user, rule, old.Stream, old.ID):
+	case !authorizerOf(&m.s).allows(c.user, rule, old.Stream, old.ID) && !authorizerOf(&m.s).mayRaiseReplicas(c.user, &a):
 		return rejected(galgo.CodeUnauthorized)
 	case m.s.restore.has(old):
 		return rejected(CodeRestoring)

@@ -80,7 +80,7 @@ type Subscription struct {
 	Used    uint64 // when it last had a commit or members, µs
 	Members []Subscriber
 	Offsets []CommittedOffset // ascending by partition; see rewoundFrom for deleted partitions
-	Owner   Actor             // see MayUseGroup; zero below Level3, and unless the origin is OriginCoordinator
+	Owner   Actor             // see OwnsGroup; zero below Level3, and unless the origin is OriginCoordinator
 }
 
 // Subscriber is a member of a coordinated group that reads a topic. It is stored for display.

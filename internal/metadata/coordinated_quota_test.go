@@ -106,7 +106,7 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 
 func (r *rig) mayUse(who Actor, group string) bool {
 	g, _ := r.m.View().ConsumerGroup(r.topic(id(0), id(0)), name(group))
-	return r.m.View().MayUseCoordinatedGroup(who, g)
+	return r.m.View().mayUseThroughCoordinator(who, g)
 }
 
 // The coordinator writes an empty round as root, and an operator resets offsets. Neither has made the group.

@@ -190,13 +190,13 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 		return CommitNotAdopted
 	case c.Transaction > 0:
 		transactor{e.s}.storePending(e.of(g), &c, e.name)
-		e.takeOwnershipByCommit(g, by)
+		e.takeOwnershipByCommit(g, &c, by)
 		return CommitDone
 	case c.Forget:
 		e.of(g).forget(p.ID)
 	default:
 		e.of(g).store(c.CommittedOffset)
-		e.takeOwnershipByCommit(g, by)
+		e.takeOwnershipByCommit(g, &c, by)
 	}
 	e.s.transactions.supersede(p.Group, e.name, e.s.applied)
 	return CommitDone

@@ -7,49 +7,94 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// All protocols use one authorization rule for consumer groups: a user may describe, join, seek and
-// delete a group if they may read the group's topic (RuleGetTopic), or have an ACL on it. Kafka clients create a group
+// galgo's own rule for consumer groups is the same in all protocols: a user may describe, join, seek and
+// delete a group if they may read the group's topic (RuleGetTopic), or have a Read ACL on it. Kafka clients create a group
 // implicitly, with only the permission to poll. So the user whose client created a group may use it
 // too, as its owner.
 
-// MayUseGroup reports whether a user may describe, join, seek and delete a consumer group.
-func (v *View) MayUseGroup(who Actor, g *ConsumerGroup) bool {
-	return v.s.users.exists(who) && v.s.mayUseGroup(who.User, g)
+// mayNameGroup reports whether a user may create and use the consumer group of a name, whoever owns it.
+func (a authorizer) mayNameGroup(user, stream, topic uint32, group string) bool {
+	return a.allows(user, RuleGetTopic, stream, topic) || a.grants(user, ACLRead.On(ACLOnGroup, group)) && a.allows(user, RulePoll, stream, topic)
 }
 
-// MayUseCoordinatedGroup is MayUseGroup for a client of the group coordinator. Below Level3 no
-// owners are recorded, so any user who may poll can use the groups that the coordinator has
-// created.
-func (v *View) MayUseCoordinatedGroup(who Actor, g *ConsumerGroup) bool {
-	if v.s.level < schema.Level3 && g.madeByCoordinator() {
-		return v.Allows(who, RulePoll, g.Stream, g.Topic)
-	}
-	return v.MayUseGroup(who, g)
-}
-
-func (s *state) mayUseGroup(user uint32, g *ConsumerGroup) bool {
-	if authorizerOf(s).mayNameGroup(user, g.Stream, g.Topic, g.Name) {
+func (a authorizer) mayUseGroup(user uint32, g *ConsumerGroup) bool {
+	s := a.s
+	if a.mayNameGroup(user, g.Stream, g.Topic, g.Name) {
 		return true
 	}
-	if s.level < schema.Level3 || !g.madeByCoordinator() || !authorizerOf(s).allows(user, RulePoll, g.Stream, g.Topic) {
+	if s.level < schema.Level3 || !g.madeByCoordinator() || !a.allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
 	u, _ := cow.Get(s.users.records, user)
-	return g.Subscription.Owner == u.Actor() || !s.hasOwner(g) && !s.principals.isReserved(ACLOnGroup, g.Name)
+	return a.OwnsGroup(u.Actor(), g) || !a.hasOwner(g) && !s.principals.isReserved(ACLOnGroup, g.Name)
 }
 
-// IsGroupReservedForOthers reports whether a user may not create a group, because ACLs give its name only to other users.
-// A user who has had the group before them keeps it.
-func (a authorizer) IsGroupReservedForOthers(who Actor, name string) bool {
-	s := a.s
-	if !s.principals.isReserved(ACLOnGroup, name) || a.HasGroupACL(who, name) || a.AllowsEverywhere(who, RuleGetTopic) {
+// OwnsGroup reports whether a user is the owner of a group that a coordinator uses.
+func (a authorizer) OwnsGroup(who Actor, g *ConsumerGroup) bool {
+	return g.Subscription.Owner == who && a.keepsName(who.User, ACLRead.On(ACLOnGroup, g.Name))
+}
+
+// keepsName reports whether it still counts that a user was the first to use a group or a transactional id. A user without
+// permissions loses the name when ACLs give it only to others, because its own ACL may have been withdrawn.
+func (a authorizer) keepsName(user uint32, use Action) bool {
+	pt := &a.s.principals
+	return a.keepsOldRules() || a.grants(user, use) ||
+		!a.denies(user, use) && (a.hasPermissions(user) || !pt.ACLsEnforced() && !pt.isReserved(use.Resource, use.Name))
+}
+
+// mayUseThroughCoordinator is mayUseGroup for a client of the group coordinator. Below Level3 no
+// owners are recorded, so any user who may poll can use the groups that the coordinator has
+// created.
+func (a authorizer) mayUseThroughCoordinator(who Actor, g *ConsumerGroup) bool {
+	if a.s.level < schema.Level3 && g.madeByCoordinator() {
+		return a.Allows(who, RulePoll, g.Stream, g.Topic)
+	}
+	return a.s.users.exists(who) && a.mayUseGroup(who.User, g)
+}
+
+// mayUseAny reports whether a user may use a group in one of its topics, or the group has no topic.
+func (a authorizer) mayUseAny(who Actor, parts []*ConsumerGroup) bool {
+	return len(parts) == 0 || slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return a.mayUseThroughCoordinator(who, g) })
+}
+
+// mayCallCoordinator reports whether a user may send requests to the coordinator of a group.
+//
+// While the group has members, the user must be allowed to use it in every topic that they read. Members that read no
+// topic, such as the workers of Kafka Connect, admit their own user, users who may see every topic, and those with an ACL.
+// An empty group is open to every user who may poll some topic, because its offsets are protected topic by topic,
+// unless an ACL gives it to another user.
+func (a authorizer) mayCallCoordinator(who Actor, name string) bool {
+	parts, reads := a.s.groups.Subscriptions(name), false
+	if a.s.level < schema.Level3 && !a.mayUseAny(who, parts) { // Below that level, the owner could not take the group back.
+		return false
+	}
+	for _, g := range parts {
+		if len(g.Subscribers()) == 0 {
+			continue
+		}
+		if !a.mayUseThroughCoordinator(who, g) {
+			return false
+		}
+		reads = true
+	}
+	if k, ok := a.s.coordinated.CoordinatedGroup(name); ok && k.Members > 0 && !reads && k.By != who {
+		return a.AllowsEverywhere(who, RuleGetTopic) || a.Grants(who, ACLRead.On(ACLOnGroup, name))
+	}
+	return reads || a.AllowsSomewhere(who, RulePoll) && !a.isGroupReservedForOthers(who, name)
+}
+
+// isGroupReservedForOthers reports whether a user may not create a group, because ACLs give its name only to other users.
+// A user who has had the group before them may keep it.
+func (a authorizer) isGroupReservedForOthers(who Actor, name string) bool {
+	s, use := a.s, ACLRead.On(ACLOnGroup, name)
+	if !s.principals.isReserved(ACLOnGroup, name) || a.Grants(who, use) || a.AllowsEverywhere(who, RuleGetTopic) {
 		return false
 	}
 	if parts := s.groups.Subscriptions(name); len(parts) > 0 {
-		return !slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return s.users.exists(who) && s.mayUseGroup(who.User, g) })
+		return !a.mayUseAny(who, parts)
 	}
 	k, ok := cow.Get(s.coordinated.records, name)
-	return !ok || k.account.creator != who.Born
+	return !ok || k.account.creator != who.Born || !a.keepsName(who.User, use)
 }
 
 func (g *ConsumerGroup) madeByCoordinator() bool {
@@ -59,23 +104,33 @@ func (g *ConsumerGroup) madeByCoordinator() bool {
 // hasOwner reports whether a group's owner still excludes other users. That ends when the owner is
 // deleted or may no longer poll, or the group is abandoned, so that a group name is never blocked
 // for ever.
-func (s *state) hasOwner(g *ConsumerGroup) bool {
-	u, ok := cow.Get(s.users.records, g.Subscription.Owner.User)
-	return ok && u.Born == g.Subscription.Owner.Born && authorizerOf(s).allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(s.timestamp)
+func (a authorizer) hasOwner(g *ConsumerGroup) bool {
+	a = a.atAnyHost()
+	u, ok := cow.Get(a.s.users.records, g.Subscription.Owner.User)
+	return ok && a.OwnsGroup(u.Actor(), g) && a.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(a.s.timestamp)
+}
+
+// isOwnable reports whether the first user of a group becomes its owner. If it has the name from an ACL, that would outlast the ACL.
+func (s *state) isOwnable(name string, by Actor) bool {
+	byACL := s.principals.isReserved(ACLOnGroup, name) && authorizerOf(s).atAnyHost().grants(by.User, ACLRead.On(ACLOnGroup, name))
+	return s.level >= schema.Level3 && (s.level < schema.Level5 || !byACL)
 }
 
 // takeOwnership makes a user the owner of a group that has none.
 func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 	k := e.of(g)
-	if e.s.level >= schema.Level3 && k.Origin == OriginCoordinator && (k.Owner == Actor{} || g.Subscription != nil && !e.s.hasOwner(g)) {
+	if e.s.isOwnable(g.Name, by) && k.Origin == OriginCoordinator && (k.Owner == Actor{} || g.Subscription != nil && !authorizerOf(e.s).hasOwner(g)) {
 		k.Owner = by
 	}
 }
 
 // takeOwnershipByCommit is takeOwnership for a commit. An operator who resets the offsets of an
-// existing group must not become its owner, which would lock out the group's own application.
-func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, by Actor) {
-	if g.Subscription == nil || !authorizerOf(e.s).mayNameGroup(by.User, g.Stream, g.Topic, g.Name) {
+// existing group must not become its owner, which would lock out the group's own application. From Level5 on, nor does
+// a manager of the topic who prepares the offsets of a new group, which nobody does in a transaction.
+func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, c *Commit, by Actor) {
+	a := authorizerOf(e.s).atAnyHost()
+	prepares := !a.keepsOldRules() && c.Transaction == 0 && a.allows(by.User, RuleManageTopic, g.Stream, g.Topic)
+	if g.Subscription == nil && !prepares || !a.mayNameGroup(by.User, g.Stream, g.Topic, g.Name) {
 		e.takeOwnership(g, by)
 	}
 }
@@ -91,17 +146,17 @@ func (v *View) MayReclaimGroup(who Actor, name string) bool {
 	}
 	return slices.ContainsFunc(v.s.groups.Subscriptions(name), func(g *ConsumerGroup) bool {
 		first := k.account.creator == who.Born || k.account.creator == 0 && g.Subscription.Owner == Actor{}
-		return first && len(g.Subscription.Members) == 0 && v.MayUseGroup(who, g) && !v.MayUseGroup(k.By, g)
+		return first && len(g.Subscription.Members) == 0 && v.AllowsGroup(who, ACLRead, v.TopicOfGroup(g), name) && !v.atAnyHost().mayUseThroughCoordinator(k.By, g)
 	})
 }
 
 // recordCreator records the user who creates a group. For a group from before Level3, that is the
 // first user who may use all of its consumer groups.
 func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
-	if s.level < schema.Level3 || k.account.creator != 0 {
+	if !s.isOwnable(k.Name, by) || k.account.creator != 0 {
 		return
 	}
-	if !slices.ContainsFunc(s.groups.Subscriptions(k.Name), func(g *ConsumerGroup) bool { return !s.mayUseGroup(by.User, g) }) {
+	if !slices.ContainsFunc(s.groups.Subscriptions(k.Name), func(g *ConsumerGroup) bool { return !authorizerOf(s).atAnyHost().mayUseGroup(by.User, g) }) {
 		k.account.creator = by.Born
 	}
 }
@@ -111,6 +166,6 @@ func (s *state) recordCreator(k *CoordinatedGroup, by Actor) {
 func (s *state) isUseOfGroup(w *GroupWrite, by Actor) bool {
 	return w.Rebalance != nil && w.Rebalance.Members > 0 || slices.ContainsFunc(w.Commits, func(c Commit) bool {
 		p, ok := s.catalog.PartitionOf(c.Group)
-		return ok && !authorizerOf(s).mayNameGroup(by.User, p.Stream, p.Topic, w.Name)
+		return ok && !authorizerOf(s).atAnyHost().mayNameGroup(by.User, p.Stream, p.Topic, w.Name)
 	})
 }

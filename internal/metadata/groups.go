@@ -15,13 +15,13 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return rejected(code)
 	}
 	switch u, _ := cow.Get(s.users.records, c.user); {
-	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name):
+	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name), !authorizerOf(s).allowsGroup(c.user, ACLRead, old, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
 		return outdated()
 	case cow.Has(s.groups.names, groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
-	case authorizerOf(s).IsGroupReservedForOthers(u.Actor(), req.Name):
+	case authorizerOf(s).isGroupReservedForOthers(u.Actor(), req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:
 		return rejected(fullCode(schema.OperationCreateConsumerGroup))
@@ -44,7 +44,7 @@ func (s *state) addConsumerGroup(old *Topic, name string) *ConsumerGroup {
 
 func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	t, g, code := s.groupFor(c, req)
+	t, g, code := authorizerOf(s).groupFor(c.user, ACLDelete, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}

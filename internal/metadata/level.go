@@ -79,6 +79,9 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.removeDanglingPermissions()
 		s.upgradeCoordinatedGroups()
 	}
+	if s.level >= schema.Level5 && !s.rooted { // A new cluster has no user who could be locked out.
+		s.principals.enforce(true)
+	}
 	out := Output{Body: schema.AppendResultOK(nil)}
 	if s.level >= schema.Level4 && !s.assignments.used() {
 		out.Changes = nodeEditor{s}.found(o.Founders)

@@ -119,7 +119,7 @@ func (g *ConsumerGroup) Assignment(m *Member) schema.GroupAssignment {
 // joinConsumerGroup makes a client a member. It changes nothing if the client is one already.
 func (m *Machine) joinConsumerGroup(c call, req join) result {
 	s := &m.s
-	t, old, code := s.groupFor(c, req.GroupRequest)
+	t, old, code := authorizerOf(s).groupFor(c.user, ACLRead, req.GroupRequest)
 	topic, found := s.catalog.topic(req.GroupRequest.Stream, req.GroupRequest.Topic)
 	if found == galgo.CodeOK && s.restore.has(topic) && code != galgo.CodeUnauthorized { // The group may be in a later batch.
 		return outdated()
@@ -147,7 +147,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 
 func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	t, g, code := s.groupFor(c, req)
+	t, g, code := authorizerOf(s).groupFor(c.user, ACLRead, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -156,22 +156,6 @@ func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	}
 	s.groups.leave(g, t.Partitions, c.client)
 	return result{}
-}
-
-// groupFor finds the consumer group of a request, and checks that the user may use it. A user who
-// may not read the topic does not learn whether the group exists.
-func (s *state) groupFor(c call, req schema.GroupRequest) (*Topic, *ConsumerGroup, galgo.Code) {
-	t, code := s.catalog.topic(req.Stream, req.Topic)
-	if code != galgo.CodeOK {
-		return nil, nil, code
-	}
-	switch g, ok := s.groups.ConsumerGroup(t, req.Group); {
-	case ok && s.mayUseGroup(c.user, g):
-		return t, g, galgo.CodeOK
-	case !ok && authorizerOf(s).mayNameGroup(c.user, t.Stream, t.ID, req.Group.Name):
-		return nil, nil, galgo.CodeConsumerGroupIDNotFound
-	}
-	return nil, nil, galgo.CodeUnauthorized
 }
 
 // leaveAll removes clients from all their groups. Each group is reassigned once, even if several of

@@ -50,7 +50,7 @@ func (v *View) PermissionsAsACLs(u *User) (acls []ACL) {
 			add(ACL{Resource: ACLOnTopic, Prefixed: true, Name: prefix}, topicACLs, inStream)
 		}
 		addTopic := func(t *Topic, passes func(Rule) bool) {
-			add(ACL{Resource: ACLOnTopic, Name: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))}, topicACLs, passes)
+			add(ACL{Resource: ACLOnTopic, Name: v.nameOf(t)}, topicACLs, passes)
 		}
 		if !hasPrefix && (inStream(RulePoll) || inStream(RuleSend)) { // Every permission on a stream includes one of the two.
 			for t := range v.Topics(stream) {

@@ -13,7 +13,7 @@ type Rule uint8
 // The rules. A rule on a stream checks the user's global permissions and the permissions for the
 // stream. A rule on a topic also checks the permissions for the topic.
 const (
-	RuleServerInfo   Rule = iota // statistics, clients, snapshots of the server
+	RuleServerInfo   Rule = iota // statistics, clients, settings
 	RuleReadUsers                // see users other than oneself
 	RuleManageUsers              // change users
 	RuleGetStreams               // list all streams
@@ -39,6 +39,8 @@ const (
 	RuleDeleteTopic                        // delete a topic or its messages
 	RuleReadQuotas                         //
 	RuleManageQuotas                       //
+	RuleDescribeCluster                    // see the consensus groups
+	RuleDiagnostics                        // take a snapshot of the server, which has its log
 	ruleEnd
 )
 
@@ -49,12 +51,23 @@ func (r Rule) broadened() Rule {
 		return RuleGetTopic
 	case RuleConfigureTopic, RuleAddPartitions, RuleDeleteTopic:
 		return RuleManageTopic
+	case RuleDescribeCluster, RuleDiagnostics:
+		return RuleServerInfo
 	case RuleReadQuotas:
 		return RuleReadUsers
 	case RuleManageQuotas:
 		return RuleManageUsers
 	}
 	return r
+}
+
+// permitsNothing also holds for what remains when each permission has been revoked.
+func permitsNothing(p *galgo.Permissions) bool {
+	// Every permission on a stream or a topic includes polling or sending.
+	onTopic := func(t galgo.TopicPermissions) bool { return permitsInTopic(t, RulePoll) || permitsInTopic(t, RuleSend) }
+	return p == nil || p.Global == galgo.GlobalPermissions{} && !slices.ContainsFunc(p.Streams, func(s galgo.StreamPermissions) bool {
+		return permitsInStream(&s, RulePoll) || permitsInStream(&s, RuleSend) || slices.ContainsFunc(s.Topics, onTopic)
+	})
 }
 
 // permits reports whether p passes the rule. stream and topic are ignored unless the rule applies

@@ -1,8 +1,11 @@
 package metadata
 
 import (
+	"fmt"
 	"iter"
 	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"galgo"
 	"galgo/internal/metadata/cow"
@@ -14,6 +17,10 @@ const (
 	ACLsMax = 1 << 14
 	// ACLsPerChangeMax limits each list of a PrincipalChange.
 	ACLsPerChangeMax = 1000
+
+	// principalNameMaxV1 limits the name in version 1 of a PrincipalChange.
+	principalNameMaxV1 = 50
+	principalChangeV2  = 2
 
 	aclSizeMin       = 5
 	principalSizeMin = 2 + 3*8 + 4
@@ -46,7 +53,7 @@ func (d Direction) String() string { return [...]string{"producer_byte_rate", "c
 func (p *Principal) size() int {
 	n := principalSizeMin - 1 + len(p.Name)
 	for i := range p.ACLs {
-		n += aclSizeMin - 1 + len(p.ACLs[i].Name)
+		n += aclSizeMin - 1 + len(p.ACLs[i].Name) + min(1, len(p.ACLs[i].Host)) + len(p.ACLs[i].Host)
 	}
 	return n
 }
@@ -55,34 +62,63 @@ func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.ACLs) ==
 
 // principalTable holds the principals that are not empty.
 type principalTable struct {
-	byName   cow.Map[string, *Principal]
-	reserved cow.Map[string, int] // the number of ACLs, by their reservationKey
+	byName         cow.Map[string, *Principal]
+	reserved       cow.Map[string, int] // the number of ACLs, by their reservationKey
+	acls, hostACLs int                  // the number of all ACLs, and of those for a host
+
+	// origin is that of the op which is being applied, or of the requests for which a view is. It is not stored.
+	origin RequestOrigin
+}
+
+// enforcedMark is the name of an empty principal, which is stored while ACLs are enforced.
+const enforcedMark = ""
+
+// ACLsEnforced reports whether ACLs allow no more than they do in Kafka. Otherwise they also allow what they did below Level5.
+func (pt *principalTable) ACLsEnforced() bool { return cow.Has(pt.byName, enforcedMark) }
+
+func (pt *principalTable) enforce(on bool) {
+	if pt.remove(enforcedMark); on {
+		cow.Set(&pt.byName, enforcedMark, &noPrincipal)
+	}
+}
+
+// HasHostACLs reports whether any decision depends on the address of a client.
+func (pt *principalTable) HasHostACLs() bool { return pt.hostACLs > 0 }
+
+// DependsOnOrigin reports whether View.From makes any difference.
+func (pt *principalTable) DependsOnOrigin() bool {
+	return pt.HasHostACLs() || pt.acls > 0 && !pt.ACLsEnforced()
 }
 
 func newPrincipalTable() principalTable {
-	return principalTable{newTable[string, *Principal](), cow.New[string, int]()}
+	return principalTable{byName: newTable[string, *Principal](), reserved: cow.New[string, int]()}
 }
 
 func (pt *principalTable) copied() principalTable {
-	return principalTable{cow.Clone(pt.byName), cow.Clone(pt.reserved)}
+	c := *pt
+	c.byName, c.reserved = cow.Clone(pt.byName), cow.Clone(pt.reserved)
+	return c
 }
 
 func (pt *principalTable) put(p *Principal) {
 	if pt.remove(p.Name); !p.isEmpty() {
 		cow.Set(&pt.byName, p.Name, p)
-		pt.countReservations(p, 1)
+		pt.countACLs(p, 1)
 	}
 }
 
 func (pt *principalTable) remove(name string) {
 	if old, ok := cow.Get(pt.byName, name); ok {
 		cow.Delete(&pt.byName, name)
-		pt.countReservations(old, -1)
+		pt.countACLs(old, -1)
 	}
 }
 
-func (pt *principalTable) countReservations(p *Principal, sign int) {
+func (pt *principalTable) countACLs(p *Principal, sign int) {
 	for _, a := range p.ACLs {
+		if pt.acls += sign; a.Host != "" {
+			pt.hostACLs += sign
+		}
 		if !a.reserves() {
 			continue
 		}
@@ -126,13 +162,13 @@ func (pt *principalTable) Principal(name string) *Principal {
 // Principals yields the principals by name.
 func (pt *principalTable) Principals() iter.Seq[*Principal] {
 	return func(yield func(*Principal) bool) {
-		cow.Each(pt.byName, func(_ string, p *Principal) bool { return yield(p) })
+		cow.Each(pt.byName, func(name string, p *Principal) bool { return name == enforcedMark || yield(p) })
 	}
 }
 
 // Rate returns the quota of a user, or else the default for all users.
 func (v *View) Rate(user uint32, d Direction) uint64 {
-	if cow.Len(v.s.principals.byName) == 0 {
+	if n := cow.Len(v.s.principals.byName); n == 0 || n == 1 && v.ACLsEnforced() {
 		return 0
 	}
 	if u, ok := cow.Get(v.s.users.records, user); ok {
@@ -146,24 +182,69 @@ func (v *View) Rate(user uint32, d Direction) uint64 {
 // PrincipalChange is the body of schema.OperationAlterPrincipal. Repeating it does no harm.
 //
 //	size  field
-//	   1  version  1
-//	 1+n  name     of a user, or *
+//	   1  version  1, or 2 if the change needs level 5
+//	 1+n  name     as in the snapshot; empty in a change of the enforcement
 //	  18  rates    for producing and for consuming: 1 if the rate is set, and the rate as u64
 //	 4+n  remove   count, at most 1000; each as in the snapshot
 //	 4+n  add      the same
+//	   1  enforce  only with an empty name, and then the rest is empty: 0 or 1
 type PrincipalChange struct {
 	Name        string
 	SetRate     [2]bool
 	Rates       Rates
 	Remove, Add []ACL
+
+	enforce bool
+}
+
+// EnforceACLs returns the change that turns the enforcement of ACLs on or off.
+func EnforceACLs(on bool) PrincipalChange { return PrincipalChange{Name: enforcedMark, enforce: on} }
+
+// Enforcement reports whether the change is from EnforceACLs, and its argument.
+func (c PrincipalChange) Enforcement() (on, is bool) { return c.enforce, c.Name == enforcedMark }
+
+// Level returns the lowest feature level that has the change.
+func (c PrincipalChange) Level() schema.Level {
+	if c.Name == enforcedMark || len(c.Name) > principalNameMaxV1 || strings.HasPrefix(c.Name, notAUser) ||
+		slices.ContainsFunc(c.Add, ACL.needsLevel5) || slices.ContainsFunc(c.Remove, ACL.needsLevel5) {
+		return schema.Level5
+	}
+	return schema.Level3
+}
+
+// CheckLevel returns a *galgo.Error if a cluster at a level cannot store the change.
+func (c PrincipalChange) CheckLevel(level schema.Level) error {
+	switch {
+	case level >= c.Level():
+		return nil
+	case c.Level() == schema.Level3:
+		return needsLevel3("a change of ACLs or quotas")
+	}
+	what := fmt.Sprintf("the principal %q", PrincipalOf(c.Name))
+	if acls := slices.Concat(c.Add, c.Remove); c.Name == enforcedMark {
+		what = "the enforcement of ACLs"
+	} else if i := slices.IndexFunc(acls, ACL.needsLevel5); i >= 0 {
+		what = fmt.Sprint("the ACL ", acls[i])
+	}
+	return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs a cluster at level %d, and this one is at level %d; see galgo cluster upgrade", what, c.Level(), level)
+}
+
+func (c PrincipalChange) version() uint8 {
+	if c.Level() >= schema.Level5 {
+		return principalChangeV2
+	}
+	return internalVersion
 }
 
 func (c PrincipalChange) Append(b []byte) []byte {
-	b = appendName(append(b, internalVersion), c.Name)
+	b = appendName(append(b, c.version()), c.Name)
 	for d, rate := range c.Rates {
 		b = le.AppendUint64(appendBool(b, c.SetRate[d]), rate)
 	}
-	return appendList(appendList(b, c.Remove, appendACL), c.Add, appendACL)
+	if b = appendList(appendList(b, c.Remove, appendACL), c.Add, appendACL); c.Name == enforcedMark {
+		b = appendBool(b, c.enforce)
+	}
+	return b
 }
 
 func decodePrincipalChange(body []byte) (PrincipalChange, error) {
@@ -173,28 +254,51 @@ func decodePrincipalChange(body []byte) (PrincipalChange, error) {
 }
 
 func readPrincipalChange(r *reader) PrincipalChange {
-	r.version(internalVersion)
-	c := PrincipalChange{Name: r.name(1, UsernameMax)}
+	version := r.u8()
+	c := PrincipalChange{Name: readPrincipalName(r)}
 	for d := range c.Rates {
 		c.SetRate[d], c.Rates[d] = r.bool(), r.u64()
 	}
 	c.Remove, c.Add = readACLs(r, ACLsPerChangeMax), readACLs(r, ACLsPerChangeMax)
+	if c.Name == enforcedMark {
+		if c.enforce = r.bool(); len(c.Add)+len(c.Remove) > 0 || c.SetRate != [2]bool{} {
+			r.fail(ErrCorrupt, "a change of ACLs or quotas has no name")
+		}
+	}
+	if version != c.version() {
+		r.fail(ErrVersion, "the change of a principal has version %d, want %d", version, c.version())
+	}
 	return c
+}
+
+func readPrincipalName(r *reader) string {
+	name := string(r.bytes(uint64(r.u8())))
+	if !utf8.ValidString(strings.TrimPrefix(name, notAUser)) {
+		r.fail(ErrCorrupt, "the principal %q is not UTF-8", name)
+	}
+	return name
 }
 
 func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
 	rule := RuleManageQuotas
-	if len(change.Add)+len(change.Remove) > 0 {
+	if len(change.Add)+len(change.Remove) > 0 || change.Name == enforcedMark {
 		rule = RuleManageUsers
 	}
 	a := authorizerOf(&m.s)
 	if !a.allows(c.user, rule, 0, 0) || change.SetRate != [2]bool{} && !a.allows(c.user, RuleManageQuotas, 0, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if change.Level() > max(m.s.level, schema.Level3) {
+		return rejected(galgo.CodeFeatureUnavailable)
+	}
 	return result{code: m.s.principals.apply(&change)}
 }
 
 func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
+	if on, is := c.Enforcement(); is {
+		pt.enforce(on)
+		return galgo.CodeOK
+	}
 	p := *pt.Principal(c.Name)
 	p.Name = c.Name
 	for d, set := range c.SetRate {
@@ -261,27 +365,41 @@ func principalsSize(s *state) int {
 //
 //	size  field
 //	   4  principals   count; each, ascending by name:
-//	 1+n    name       of a user, or *
+//	 1+n    name       of a user, or *, or the byte 255 and a principal of another type; empty, like the rest, if ACLs are enforced
 //	  16    rates      bytes a second for producing and for consuming, u64 each; 0: none
-//	   4    acls       count; each, ascending by these fields:
+//	   4    acls       count; each, ascending by resource, prefixed, name, operation, flags and host:
 //	   1      resource   Kafka's number
-//	   1      prefixed   0 or 1
+//	   1      flags      1: prefixed; from level 5 also 2: deny, 4: has a host
 //	 1+n      name
 //	   1      operation  Kafka's number
+//	 1+n      host       only with its flag
 //	   8    restore    number of the restore that has created it, or 0
 func appendPrincipals(s *state, b []byte) []byte {
-	return appendList(b, slices.Collect(s.principals.Principals()), func(b []byte, p *Principal) []byte {
+	var all []*Principal
+	cow.Each(s.principals.byName, func(_ string, p *Principal) bool { all = append(all, p); return true })
+	return appendList(b, all, func(b []byte, p *Principal) []byte {
 		return le.AppendUint64(appendList(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.ACLs, appendACL), p.restore)
 	})
 }
 
 func appendACL(b []byte, a ACL) []byte {
-	return append(appendName(appendBool(append(b, uint8(a.Resource)), a.Prefixed), a.Name), uint8(a.Operation))
+	b = append(appendName(append(b, uint8(a.Resource), a.flags()), a.Name), uint8(a.Operation))
+	if a.Host != "" {
+		b = appendName(b, a.Host)
+	}
+	return b
 }
 
 func readACLs(r *reader, most uint64) []ACL {
 	return readList(r, most, aclSizeMin, func() ACL {
-		a := ACL{ACLResource(r.u8()), r.bool(), r.name(1, NameMax), ACLOperation(r.u8())}
+		resource, flags := ACLResource(r.u8()), r.u8()
+		a := ACL{Resource: resource, Prefixed: flags&aclPrefixed != 0, Deny: flags&aclDenies != 0, Name: r.name(1, NameMax), Operation: ACLOperation(r.u8())}
+		if flags&aclHasHost != 0 {
+			a.Host = r.name(1, NameMax)
+		}
+		if flags != a.flags() {
+			r.fail(ErrCorrupt, "an ACL has the unknown flags %#x", flags)
+		}
 		if err := a.Check(); err != nil {
 			r.fail(ErrCorrupt, "ACL: %v", err)
 		}
@@ -291,8 +409,12 @@ func readACLs(r *reader, most uint64) []ACL {
 
 func decodePrincipals(s *state, r *reader) {
 	before := ""
-	for range r.count(StateMax, principalSizeMin) {
-		p := &Principal{r.name(1, UsernameMax), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax), r.u64()}
+	for i := range r.count(StateMax, principalSizeMin-1) {
+		p := &Principal{readPrincipalName(r), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax), r.u64()}
+		if i == 0 && p.Name == enforcedMark && p.isEmpty() && p.restore == 0 {
+			s.principals.enforce(true)
+			continue
+		}
 		if p.Name <= before || p.isEmpty() || !slices.IsSortedFunc(p.ACLs, CompareACLs) || len(slices.Compact(p.ACLs)) < len(p.ACLs) {
 			r.fail(ErrCorrupt, "the principal %q is empty, or it or its ACLs are out of order", p.Name)
 			return

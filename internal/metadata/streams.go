@@ -33,7 +33,7 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).allows(c.user, RuleManageStream, old.ID, 0) {
+	if !authorizerOf(s).mayRenameStream(c.user, old, req.Name) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(old) {
@@ -57,7 +57,7 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).allows(c.user, RuleManageStream, stream.ID, 0) {
+	if !authorizerOf(s).mayManageStream(c.user, stream, RuleDeleteTopic) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	return result{changes: dropStream(s, stream)}
@@ -80,7 +80,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).allows(c.user, RuleManageStream, stream.ID, 0) {
+	if !authorizerOf(s).mayManageStream(c.user, stream, RuleDeleteTopic) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(stream) {

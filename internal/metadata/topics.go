@@ -85,7 +85,7 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
+	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) && !authorizerOf(s).mayDeleteAnyTopic(c.user) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	return result{changes: dropTopic(s, t, nil)}

@@ -95,7 +95,8 @@ func (id *TransactionalID) raise(spare int64, cause epochCause) {
 
 func (x transactor) init(id *TransactionalID, op *TransactionOp) TransactionOutcome {
 	resumes := id.Version > 0 && op.Producer != NoProducer
-	takes := id.Version == 0 || x.users.isDeleted(id.Owner) // An operator who fences a producer leaves the id to its owner.
+	// An operator who fences a producer leaves the id to its owner.
+	takes := id.Version == 0 || x.users.isDeleted(id.Owner) || authorizerOf(x.state).takesTransactionalID(op.By, id)
 	switch {
 	case takes && !x.hasRoom(op.By, id.size()):
 		return TransactionsFull

@@ -32,11 +32,21 @@ func newView(s *state) *View { return viewOf(s.copied()) }
 
 func viewOf(s state) *View {
 	v := &View{s: s}
+	v.s.principals.origin.outsideLog = true
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
 	v.nodeTable, v.assignmentTable = &v.s.nodes, &v.s.assignments
 	v.principalTable, v.transactionTable, v.authorizer = &v.s.principals, &v.s.transactions, authorizerOf(&v.s)
 	return v
+}
+
+// From returns the same state for requests of an origin. Other views decide as for an unknown host.
+func (v *View) From(o RequestOrigin) *View {
+	s := v.s
+	s.principals.origin = o
+	from := viewOf(s)
+	from.permissionsOp = v.permissionsOp
+	return from
 }
 
 // Op is the last op that the view includes, or 0 if no op was applied.
@@ -101,7 +111,7 @@ func (v *View) Joining(client galgo.ClientID, req schema.GroupRequest) (*Consume
 	if !ok {
 		return nil, false
 	}
-	_, g, code := v.s.groupFor(call{user: session.User, client: client}, req)
+	_, g, code := v.atAnyHost().groupFor(session.User, ACLRead, req)
 	if code != galgo.CodeOK {
 		return nil, false
 	}

@@ -124,7 +124,7 @@ func (c *client) changeGroup(h *groups.Host[*singleMember], sent *sentCommits) {
 	partitions, m := slices.Collect(h.View().AllPartitions()), h.Group()
 	switch {
 	case oneIn(c.rng, 20):
-		h.Delete(c.actor)
+		h.Delete(c.actor, "")
 		return
 	case len(partitions) == 0:
 	case oneIn(c.rng, 6):
@@ -147,7 +147,7 @@ func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, se
 	commit := metadata.CommitIn(p, known[p.Group], int32(c.index), c.String())
 	commit.Forget = oneIn(c.rng, 20)
 	t, _ := h.View().TopicOf(p)
-	h.BeginCommits(c.actor)
+	h.BeginCommits(c.actor, "")
 	accepted := h.Commit(t, commit, func(result metadata.CommitResult) {
 		sent.pending--
 		if result == metadata.CommitDone {

@@ -275,7 +275,7 @@ func (t *transactor) count(x *sentTransaction) {
 		}
 		return onHost(func(h *groups.Host[*singleMember]) {
 			if h.Group().member == member {
-				h.BeginCommits(t.actor)
+				h.BeginCommits(t.actor, "")
 				h.Commit(topic, commit, func(result metadata.CommitResult) { counted = result == metadata.CommitDone })
 			}
 		}) && counted

@@ -19,6 +19,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/batch"
+	"galgo/internal/broker/access"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
@@ -53,16 +54,20 @@ type Config struct {
 
 // Service creates the fetchers of a node. It is safe for concurrent use.
 type Service struct {
+	access     *access.Service
 	cfg        Config
 	readAheads *semaphore.Weighted // never waited for
 }
 
 func New(cfg Config) *Service {
-	return &Service{cfg, semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
+	return &Service{access.New(cfg.Clock, cfg.Warn), cfg, semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
 }
 
 // Fetcher reads for one connection. Only the goroutine that serves its requests may use it.
 type Fetcher struct {
+	// Address is that of the client, or empty.
+	Address string
+
 	service   *Service
 	backend   backend.Backend
 	waiter    *await.Waiter
@@ -74,6 +79,12 @@ type Fetcher struct {
 func (s *Service) NewFetcher(w *await.Waiter) Fetcher {
 	return Fetcher{service: s, backend: s.cfg.Backend, waiter: w, responses: s.cfg.Memory}
 }
+
+// Access returns the source of the clients' views.
+func (s *Service) Access() *access.Service { return s.access }
+
+// View returns the metadata as it decides for the client.
+func (f *Fetcher) View() *metadata.View { return f.service.access.From(f.backend.View(), f.Address) }
 
 // ResponsePool returns the pool that the responses of the connection are charged to.
 func (f *Fetcher) ResponsePool() *limits.MemoryPool { return f.responses }

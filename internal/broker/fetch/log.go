@@ -35,7 +35,7 @@ func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule
 	if !f.backend.Current() {
 		return Log{}, galgo.CodeTransientNotAccepted
 	}
-	view := f.backend.View()
+	view := f.View()
 	if view.IsRestoring(t) {
 		return Log{}, galgo.CodeTransientNotAccepted
 	}
@@ -146,7 +146,7 @@ func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo
 
 func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset uint64) partition.OffsetReply {
 	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: l.actor.User, Born: l.actor.Born}
-	GuardAgainstPurge(&request, f.backend.View(), l.partition.PurgeGeneration)
+	GuardAgainstPurge(&request, f.View(), l.partition.PurgeGeneration)
 	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(op, request, done) }, nil)
 	if !ok {
 		return partition.OffsetReply{Code: galgo.CodeTransientNotCommitted}

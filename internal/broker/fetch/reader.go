@@ -87,7 +87,7 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	f.responses = rs.pool
-	r, view := &Reader{reading: reading, all: rs, fetcher: f, actor: who}, f.backend.View()
+	r, view := &Reader{reading: reading, all: rs, fetcher: f, actor: who}, f.View()
 	t, code := r.topic(view)
 	if code != galgo.CodeOK {
 		return nil, code

@@ -68,7 +68,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	if !ok || !r.fetcher.backend.Current() { // A node that is cut off must not look like an idle topic.
 		return galgo.CodeTransientNotAccepted
 	}
-	if code := r.follow(ctx, r.fetcher.backend.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.cursors, r.mayHaveMessages) {
+	if code := r.follow(ctx, r.fetcher.View(), galgo.FromFirst()); code != galgo.CodeOK || !slices.ContainsFunc(r.cursors, r.mayHaveMessages) {
 		return code
 	}
 	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)

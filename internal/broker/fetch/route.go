@@ -24,7 +24,7 @@ func (f *Fetcher) Route(ctx context.Context, who metadata.Actor, stream, topic g
 		if !f.backend.Current() {
 			return galgo.CodeTransientNotAccepted
 		}
-		view := f.backend.View()
+		view := f.View()
 		t, code := FindServedTopic(view, stream, topic)
 		if code != galgo.CodeOK {
 			return code

@@ -70,8 +70,9 @@ type Consumer struct {
 	seeks   seekDetector
 }
 
-// NewConsumer returns the consumer for a connection from the given address.
+// NewConsumer returns the consumer for a connection from the given address, which it passes on to the fetcher.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
+	f.Address = address
 	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, waiter: w, fetcher: f, address: address}
 }
 
@@ -132,7 +133,7 @@ func idOf(g *metadata.ConsumerGroup) ID { return ID{g.Stream, g.Topic, g.ID} }
 
 // Assignment returns the partitions of a member, or CodeConsumerGroupMemberNotFound if the caller is not a member.
 func (c *Consumer) Assignment(who Caller, stream, topic, group galgo.Identifier) (Assignment, galgo.Code) {
-	view := c.cfg.Backend.View()
+	view := c.fetcher.View()
 	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return Assignment{}, c.notFound(code)

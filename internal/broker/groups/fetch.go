@@ -152,7 +152,7 @@ func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Secti
 
 // resolve looks the targets up in the current metadata. It returns the errors that concern all of them.
 func (f *fetching) resolve() galgo.Code {
-	view := f.c.cfg.Backend.View()
+	view := f.c.fetcher.View()
 	switch {
 	case !f.c.cfg.Backend.Current():
 		return galgo.CodeTransientNotAccepted
@@ -171,6 +171,9 @@ func (f *fetching) resolve() galgo.Code {
 	key, g, code := offsetKey(view, t, f.Consumer)
 	if code != galgo.CodeOK {
 		return code
+	}
+	if !mayConsume(view, f.who.Actor, t, f.Consumer, g, f.Commit) {
+		return galgo.CodeUnauthorized
 	}
 	for i := range f.Targets {
 		p, exists := view.Partition(t, f.Targets[i].Partition)

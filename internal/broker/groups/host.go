@@ -57,6 +57,7 @@ type Host[M Membership] struct {
 	commits   []metadata.Commit
 	reports   []func(metadata.CommitResult) // one for each commit
 	by        metadata.Actor
+	address   string // of the current request
 	responses []*call
 }
 
@@ -67,6 +68,11 @@ func (h *Host[M]) Group() M { return h.group }
 
 // View returns the metadata on which the current batch decides.
 func (h *Host[M]) View() *metadata.View { return h.view }
+
+// ViewFrom is View as it decides for a client's address.
+func (h *Host[M]) ViewFrom(address string) *metadata.View {
+	return h.coordinator.service.cfg.Fetch.Access().From(h.view, address)
+}
 
 // Now returns the time of the node's clock.
 func (h *Host[M]) Now() time.Time { return h.coordinator.service.cfg.Clock.Now() }
@@ -234,16 +240,16 @@ func (h *Host[M]) endOnError(code galgo.Code) {
 
 // Admit checks a join again if the members belong to another user, because they may have joined after the caller's
 // check. If the joining user owns the group, those members are removed, and evicted is true.
-func (h *Host[M]) Admit(who metadata.Actor) (ok, evicted bool) {
+func (h *Host[M]) Admit(who metadata.Actor, address string) (ok, evicted bool) {
 	if members, first := h.group.Size(); members == 0 || first == who {
 		return true, false
 	}
 	h.flush()
 	h.refreshView()
-	switch {
-	case MayUse(h.view, who, h.name):
+	switch view := h.ViewFrom(address); {
+	case view.AllowsCoordinatedGroup(who, metadata.ACLRead, h.name):
 		return true, false
-	case h.view.MayReclaimGroup(who, h.name):
+	case view.MayReclaimGroup(who, h.name):
 		h.group.RemoveAll()
 		return true, true
 	}
@@ -252,19 +258,23 @@ func (h *Host[M]) Admit(who metadata.Actor) (ok, evicted bool) {
 
 // BeginCommits must precede the commits of a request. One write holds the commits of only one user, who becomes the
 // owner of the groups that they create, so the commits of another user are flushed first.
-func (h *Host[M]) BeginCommits(by metadata.Actor) {
+func (h *Host[M]) BeginCommits(by metadata.Actor, address string) {
 	if by != h.by && len(h.commits) > 0 {
 		h.flush()
 		h.refreshView()
 	}
-	h.by = by
+	h.by, h.address = by, address
 }
 
 // Commit adds a commit in a topic that the user may poll to the batch. report gets its outcome before the response is
 // released. Commit returns false, and does not call report, if the user may not use the group in that topic.
 func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metadata.CommitResult)) bool {
+	op := metadata.ACLRead
+	if c.Forget {
+		op = metadata.ACLDelete
+	}
 	switch {
-	case IsForbidden(h.view, h.by, t, h.name):
+	case !h.ViewFrom(h.address).AllowsCoordinatedGroupIn(h.by, op, t, h.name):
 		return false
 	case HasNativeMembers(h.view, t, h.name): // The metadata would refuse it too, but would leave an empty group behind.
 		report(metadata.CommitGroupOccupied)
@@ -276,12 +286,14 @@ func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metad
 
 // Delete flushes the batch and deletes the group. In topics where the group belongs to other users its offsets remain,
 // and the user no longer sees the group.
-func (h *Host[M]) Delete(by metadata.Actor) Refusal {
+func (h *Host[M]) Delete(by metadata.Actor, address string) Refusal {
 	h.flush()
-	view := h.coordinator.service.cfg.Backend.View()
+	h.refreshView()
+	view := h.ViewFrom(address)
 	all := view.Subscriptions(h.name)
 	own := slices.DeleteFunc(slices.Clone(all), func(g *metadata.ConsumerGroup) bool {
-		return !view.MayUseCoordinatedGroup(by, g) && g.Subscription.Owner != by // An owner may clean up after losing the permission.
+		// An owner may clean up after losing the permission.
+		return !view.AllowsCoordinatedGroupIn(by, metadata.ACLDelete, view.TopicOfGroup(g), h.name) && !view.OwnsGroup(by, g)
 	})
 	switch {
 	case h.refusal != 0:

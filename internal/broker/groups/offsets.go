@@ -35,7 +35,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	if !c.cfg.Backend.Current() {
 		return OffsetTarget{}, galgo.CodeTransientNotAccepted
 	}
-	view := c.cfg.Backend.View()
+	view := c.fetcher.View()
 	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return OffsetTarget{}, code
@@ -48,7 +48,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	if code != galgo.CodeOK {
 		return OffsetTarget{}, code
 	}
-	if !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) {
+	if !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) || !view.MayStoreOffset(who.Actor, t, consumer, group) {
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
@@ -152,10 +152,9 @@ type Offset struct {
 	Found       bool // false if no offset is stored
 }
 
-// Offset reads the stored offset of a consumer or a group. Every user who may poll the topic may read it. An absent
-// partition means 0.
+// Offset reads the stored offset of a consumer or a group. An absent partition means 0.
 func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (Offset, galgo.Code) {
-	view := c.cfg.Backend.View()
+	view := c.fetcher.View()
 	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {
 		return Offset{}, c.notFound(code)
@@ -164,11 +163,11 @@ func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galg
 	if !ok {
 		return Offset{}, galgo.CodePartitionNotFound
 	}
-	key, _, code := offsetKey(view, t, consumer)
+	key, group, code := offsetKey(view, t, consumer)
 	if code != galgo.CodeOK {
 		return Offset{}, c.notFound(code)
 	}
-	if !view.Allows(who, metadata.RulePoll, t.Stream, t.ID) {
+	if !view.MayReadOffset(who, t, consumer, group) {
 		return Offset{}, galgo.CodeUnauthorized
 	}
 	reply, ok := await.Call(ctx, c.waiter, func(done func(partition.OffsetReply)) { c.offsets.read(p.Group, consumer.Kind, key, done) }, nil)

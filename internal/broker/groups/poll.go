@@ -43,7 +43,7 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	if !ok {
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	view := c.cfg.Backend.View()
+	view := c.fetcher.View()
 	from, code := findSource(view, who.Actor, p)
 	if code != galgo.CodeOK {
 		return nil, c.notFound(code)
@@ -89,7 +89,7 @@ func (c *Consumer) CanPoll(who metadata.Actor, p *Poll) galgo.Code {
 	if !c.cfg.Backend.Current() {
 		return galgo.CodeTransientNotAccepted
 	}
-	_, code := findSource(c.cfg.Backend.View(), who, p)
+	_, code := findSource(c.fetcher.View(), who, p)
 	return code
 }
 
@@ -110,6 +110,8 @@ func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, g
 		return pollSource{}, galgo.CodeUnauthorized
 	case code != galgo.CodeOK:
 		return pollSource{}, code
+	case !mayConsume(view, who, t, p.Consumer, g, p.Commit):
+		return pollSource{}, galgo.CodeUnauthorized
 	case !exists:
 		return pollSource{}, galgo.CodePartitionNotFound
 	}

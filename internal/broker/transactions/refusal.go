@@ -36,7 +36,7 @@ var reasons = map[Refusal]string{
 	Busy:              "the previous transaction of the id is still ending; retry, and if that lasts, see galgo cluster status",
 	Reconnect:         "the request may be a late copy of an earlier one; a client that still wants it sends it on a new connection",
 	NeedsUpgrade:      "transactions need this release on every node; see galgo cluster status",
-	Unauthorized:      "the transactional id belongs to another user, is reserved for one by an ACL, or begins with " + ReservedPrefix + ", or this user may neither send nor poll; choose another id, or add an ACL for it",
+	Unauthorized:      "the user lacks a Write ACL on the transactional id, or the id belongs to another user, or begins with " + ReservedPrefix + ", or this user may neither send nor poll; choose another id, or add an ACL for it",
 	InvalidID:         "a transactional id must have 1 to 255 bytes of UTF-8",
 	InvalidTimeout:    "the timeout of a transaction must be between 1 ms and 1 hour",
 	UnknownProducer:   "the transactional id does not have this producer id, or was forgotten: after 7 days without use, or earlier if its user has over 32,768 unused ids; start the producer again",

@@ -65,14 +65,24 @@ type Call struct {
 	by      metadata.Actor
 	name    string
 	checked bool // the caller has checked the right to the id
+	views   Views
 }
+
+// Views has the metadata as it decides for a client.
+type Views interface{ View() *metadata.View }
 
 // ReservedPrefix begins the ids that galgo uses itself, for the transformations of its Go client. No producer may use them.
 const ReservedPrefix = "galgo-transform-"
 
 // NewCall returns a request of a user, which has the timeout of the waiter.
 func (s *Service) NewCall(ctx context.Context, w *await.Waiter, by metadata.Actor, name string) Call {
-	return Call{s, ctx, w, by, name, false}
+	return Call{s, ctx, w, by, name, false, s.cfg.Backend}
+}
+
+// From returns the request of a client whose host is known.
+func (c Call) From(views Views) Call {
+	c.views = views
+	return c
 }
 
 // Reserved returns a request about an id with ReservedPrefix, for a user whose right the caller has checked.
@@ -85,7 +95,14 @@ func (c Call) isAllowed(view *metadata.View, kind metadata.TransactionOpKind) bo
 	if c.checked || kind != metadata.TransactionAbort && strings.HasPrefix(c.name, ReservedPrefix) {
 		return c.checked
 	}
-	return view.MayUseTransactionalID(c.by, c.name, kind == metadata.TransactionInit || kind == metadata.TransactionAbort)
+	return kind == metadata.TransactionAbort && view.MayAbortAnyTransaction(c.by) ||
+		view.MayUseTransactionalID(c.by, c.name, kind == metadata.TransactionInit || kind == metadata.TransactionAbort)
+}
+
+// Authorize checks only that the user may produce under the id.
+func (c Call) Authorize() Refusal {
+	_, refusal := c.view(metadata.TransactionAdd)
+	return refusal
 }
 
 // view returns metadata in which the user may make a request of a kind about the id.
@@ -94,13 +111,13 @@ func (c Call) view(kind metadata.TransactionOpKind) (*metadata.View, Refusal) {
 	if galgo.ValidateName(c.name) != nil {
 		return nil, InvalidID
 	}
-	if view := b.View(); b.Current() && view.Level() >= schema.Level3 && c.isAllowed(view, kind) {
+	if view := c.views.View(); b.Current() && view.Level() >= schema.Level3 && c.isAllowed(view, kind) {
 		return view, 0
 	}
 	if !await.True(c.ctx, c.waiter, b.Fresh) {
 		return nil, Unavailable
 	}
-	switch view := b.View(); {
+	switch view := c.views.View(); {
 	case view.Level() < schema.Level3:
 		return nil, NeedsUpgrade
 	case !c.isAllowed(view, kind):

@@ -119,20 +119,17 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 		r.Local.Write(op, req, reply)
 		return
 	}
-	r.ifAllowed(w, req.User, req.Born, r.ruleOf(op, &req), req.Seen, respond, func() { r.Local.Write(op, req, reply) },
+	r.ifAllowed(w, req.User, req.Born, ruleOf(op), req.Seen, respond, func() { r.Local.Write(op, req, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
 }
 
 // ruleOf returns the permission that a user needs for a write.
-func (r *Router) ruleOf(op backend.Op, req *partition.OffsetRequest) metadata.Rule {
+func ruleOf(op backend.Op) metadata.Rule {
 	switch op {
 	case backend.DeleteRecords:
 		return metadata.RuleDeleteTopic
 	case backend.ReadBarrier:
-		view := r.View()
-		if p, ok := view.PartitionOf(req.Group); ok {
-			return view.OffsetsRule(metadata.Actor{User: req.User, Born: req.Born}, p.Stream, p.Topic)
-		}
+		return metadata.RuleDescribeTopic
 	}
 	return metadata.RulePoll
 }
@@ -169,7 +166,7 @@ func (r *Router) authorize(group uint64, who metadata.Actor, rule metadata.Rule,
 	if !r.Current() || view.Op() < seen {
 		return unknown
 	}
-	if p, ok := view.PartitionOf(group); ok && !view.Allows(who, rule, p.Stream, p.Topic) {
+	if p, ok := view.PartitionOf(group); ok && !view.AllowsForwarded(who, rule, p.Stream, p.Topic) {
 		return denied
 	}
 	return allowed

@@ -3,35 +3,31 @@ package kafka
 import (
 	"cmp"
 	"errors"
-	"fmt"
-	"maps"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/permission"
 )
 
-const (
-	principalPrefix = "User:"
-	anyHost         = "*"
-	// aclFiltersMax limits the filters of a request, each of which may be compared with every binding.
-	aclFiltersMax = 1000
-)
+// aclFiltersMax limits the filters of a request, each of which may be compared with every binding.
+const aclFiltersMax = 1000
 
-// binding is an ACL of a user. It is stored, or stands for a permission.
-type binding struct {
-	metadata.ACL
-	user         string
-	isPermission bool
+func hostOf(b *metadata.Binding) string { return cmp.Or(b.Host, metadata.Wildcard) }
+
+func permissionOf(b *metadata.Binding) kmsg.ACLPermissionType {
+	if b.Deny {
+		return kmsg.ACLPermissionTypeDeny
+	}
+	return kmsg.ACLPermissionTypeAllow
 }
 
-func (b *binding) pattern() kmsg.ACLResourcePatternType {
+func patternOf(b *metadata.Binding) kmsg.ACLResourcePatternType {
 	if b.Prefixed {
 		return kmsg.ACLResourcePatternTypePrefixed
 	}
@@ -41,54 +37,31 @@ func (b *binding) pattern() kmsg.ACLResourcePatternType {
 // aclFilter selects bindings. Version 0 has no pattern type, and kmsg then gives it the literal one.
 type aclFilter kmsg.DeleteACLsRequestFilter
 
-func (f *aclFilter) selects(b *binding) bool {
+func (f *aclFilter) selects(b *metadata.Binding) bool {
 	byName := f.ResourceName == nil || *f.ResourceName == b.Name
 	switch f.ResourcePatternType {
 	case kmsg.ACLResourcePatternTypeAny:
 	case kmsg.ACLResourcePatternTypeMatch:
 		byName = f.ResourceName == nil || b.Matches(*f.ResourceName)
 	default:
-		byName = byName && f.ResourcePatternType == b.pattern()
+		byName = byName && f.ResourcePatternType == patternOf(b)
 	}
 	return byName &&
 		(f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == kmsg.ACLResourceType(b.Resource)) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == kmsg.ACLOperation(b.Operation)) &&
-		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == kmsg.ACLPermissionTypeAllow) &&
-		(f.Host == nil || *f.Host == anyHost)
+		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == permissionOf(b)) &&
+		(f.Host == nil || *f.Host == hostOf(b)) && (f.Principal == nil || *f.Principal == b.Principal)
 }
 
 // bindings returns what the filter selects: first the stored ACLs, then the permissions. It fails if they are too many for a response.
-func (f *aclFilter) bindings(view *metadata.View, most int) (found []binding, _ apiError) {
-	principals, users := view.Principals(), view.Users()
-	if f.Principal != nil {
-		name, isUser := strings.CutPrefix(*f.Principal, principalPrefix)
-		if !isUser {
-			return nil, apiError{}
+func (f *aclFilter) bindings(view *metadata.View, most int) (found []metadata.Binding, _ apiError) {
+	for b := range view.Bindings(textOf(f.Principal)) {
+		if !f.selects(&b) {
+			continue
 		}
-		principals = slices.Values([]*metadata.Principal{view.Principal(name)})
-		users = func(yield func(*metadata.User) bool) {
-			if u, known := view.User(galgo.NamedID(name)); known {
-				yield(u)
-			}
+		if found = append(found, b); len(found) > most {
+			return nil, newAPIError(kerr.PolicyViolation, "the request matches more than %d ACLs: name a principal or a resource", entriesMax)
 		}
-	}
-	add := func(user string, acls []metadata.ACL, isPermission bool) {
-		for _, a := range acls {
-			if b := (binding{a, user, isPermission}); len(found) <= most && f.selects(&b) {
-				found = append(found, b)
-			}
-		}
-	}
-	for p := range principals {
-		add(p.Name, p.ACLs, false)
-	}
-	for u := range users {
-		if u.ID != metadata.RootUser && len(found) <= most { // Like one of Kafka's super users, root needs no ACL.
-			add(u.Name, view.PermissionsAsACLs(u), true)
-		}
-	}
-	if len(found) > most {
-		return nil, newAPIError(kerr.PolicyViolation, "the request matches more than %d ACLs: name a principal or a resource", entriesMax)
 	}
 	return found, apiError{}
 }
@@ -98,26 +71,26 @@ func describeACLs(r *request, q *kmsg.DescribeACLsRequest) kmsg.Response {
 		ResourceType: q.ResourceType, ResourceName: q.ResourceName, ResourcePatternType: q.ResourcePatternType,
 		Principal: q.Principal, Host: q.Host, Operation: q.Operation, PermissionType: q.PermissionType,
 	}
-	var found []binding
+	var found []metadata.Binding
 	view, d := usersAdmin{r}.view(metadata.RuleReadUsers, permission.ReadUsers)
 	if !d.failed() {
 		found, d = filter.bindings(view, entriesMax)
 	}
 	response := &kmsg.DescribeACLsResponse{ErrorCode: d.code, ErrorMessage: d.text}
-	slices.SortStableFunc(found, func(a, b binding) int {
-		return cmp.Or(metadata.CompareACLs(a.ACL, b.ACL), strings.Compare(a.user, b.user))
+	slices.SortStableFunc(found, func(a, b metadata.Binding) int {
+		return cmp.Or(metadata.CompareACLs(a.ACL, b.ACL), strings.Compare(a.Principal, b.Principal))
 	})
 	var pattern metadata.ACL
-	for _, b := range slices.CompactFunc(found, func(a, b binding) bool { return a.ACL == b.ACL && a.user == b.user }) {
+	for _, b := range slices.CompactFunc(found, func(a, b metadata.Binding) bool { return a.ACL == b.ACL && a.Principal == b.Principal }) {
 		if next := (metadata.ACL{Resource: b.Resource, Prefixed: b.Prefixed, Name: b.Name}); next != pattern {
 			pattern = next
 			response.Resources = append(response.Resources, kmsg.DescribeACLsResponseResource{
-				ResourceType: kmsg.ACLResourceType(b.Resource), ResourceName: b.Name, ResourcePatternType: b.pattern(),
+				ResourceType: kmsg.ACLResourceType(b.Resource), ResourceName: b.Name, ResourcePatternType: patternOf(&b),
 			})
 		}
 		last := &response.Resources[len(response.Resources)-1]
 		last.ACLs = append(last.ACLs, kmsg.DescribeACLsResponseResourceACL{
-			Principal: principalPrefix + b.user, Host: anyHost, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionTypeAllow,
+			Principal: b.Principal, Host: hostOf(&b), Operation: kmsg.ACLOperation(b.Operation), PermissionType: permissionOf(&b),
 		})
 	}
 	return response
@@ -129,45 +102,40 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 		_, d := admin.viewToChange(metadata.RuleManageUsers)
 		return d
 	})
-	// A deny binding is an exception to the allow bindings beside it. Storing only those would grant what it forbids.
-	if !refusal.failed() && slices.ContainsFunc(q.Creations, func(c kmsg.CreateACLsRequestCreation) bool { return c.PermissionType == kmsg.ACLPermissionTypeDeny }) {
-		refusal = newAPIError(kerr.InvalidRequest, "the request has a deny binding, which is not supported, so none of its bindings is stored")
-	}
 	var changes aclChanges
 	for i := range q.Creations {
-		b, d := bindingOf(&q.Creations[i])
-		if outcomes[i] = cmp.Or(refusal, d); !outcomes[i].failed() {
-			changes.add(b, &outcomes[i])
+		b, d := bindingOf(&q.Creations[i], r.conn.View().Level())
+		if outcomes[i] = cmp.Or(refusal, d); outcomes[i].failed() {
+			changes.lacksLimit = changes.lacksLimit || b.Deny
+			continue
+		}
+		if changes.add(b, &outcomes[i]); b.Warning() != "" {
+			r.conn.Warn("a new ACL has no effect", slog.String("acl", b.String()), slog.String("reason", b.Warning()))
 		}
 	}
-	changes.commit(admin, func(user string, acls []metadata.ACL) metadata.PrincipalChange {
-		return metadata.PrincipalChange{Name: user, Add: acls}
-	})
+	changes.commit(admin, false)
 	return &kmsg.CreateACLsResponse{Results: mapped(outcomes, func(d apiError) kmsg.CreateACLsResponseResult {
 		return kmsg.CreateACLsResponseResult{ErrorCode: d.code, ErrorMessage: d.text}
 	})}
 }
 
-func bindingOf(c *kmsg.CreateACLsRequestCreation) (b binding, _ apiError) {
-	b.ACL = metadata.ACL{
+func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (metadata.Binding, apiError) {
+	b := metadata.Binding{Principal: c.Principal, ACL: metadata.ACL{
 		Resource: metadata.ACLResource(c.ResourceType), Prefixed: c.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
-		Name: c.ResourceName, Operation: metadata.ACLOperation(c.Operation),
+		Name: c.ResourceName, Operation: metadata.ACLOperation(c.Operation), Deny: c.PermissionType == kmsg.ACLPermissionTypeDeny,
+	}}
+	if c.Host != metadata.Wildcard {
+		b.Host = c.Host
 	}
-	var isUser bool
-	b.user, isUser = strings.CutPrefix(c.Principal, principalPrefix)
-	err := b.Check()
+	err := b.Check(level)
 	switch {
-	case c.PermissionType != kmsg.ACLPermissionTypeAllow || c.ResourcePatternType != b.pattern():
-		err = errors.New("want an allow binding with a literal or a prefixed pattern")
-	case c.Host != anyHost:
-		err = errors.New("bindings for a host are not supported; want the host *")
-	case strings.HasPrefix(b.user, "CN="):
-		err = fmt.Errorf("the principal is %.100q, but a certificate signs in as its common name alone; want User: and that name", c.Principal)
-	case !isUser || b.user != metadata.Wildcard && schema.ValidateUsername(b.user) != nil:
-		err = fmt.Errorf("the principal is %.100q; want User:* or User: and a name of %d to %d bytes", c.Principal, galgo.UsernameMin, galgo.UsernameMax)
+	case c.PermissionType != permissionOf(&b) || c.ResourcePatternType != patternOf(&b):
+		err = errors.New("want an allow or a deny binding with a literal or a prefixed pattern")
+	case c.Host == "":
+		err = errors.New("the host is empty; want *, an IP address or a network")
 	}
 	if err != nil {
-		return b, newAPIError(kerr.InvalidRequest, "%v", err)
+		return b, newAPIError(kerr.InvalidRequest, "%s", detailOf(err))
 	}
 	return b, apiError{}
 }
@@ -184,7 +152,7 @@ func deleteACLs(r *request, q *kmsg.DeleteACLsRequest) kmsg.Response {
 	}
 	var changes aclChanges
 	response, room := &kmsg.DeleteACLsResponse{Results: make([]kmsg.DeleteACLsResponseResult, len(q.Filters))}, entriesMax
-	found, outcomes := make([][]binding, len(q.Filters)), make([][]apiError, len(q.Filters))
+	found, outcomes := make([][]metadata.Binding, len(q.Filters)), make([][]apiError, len(q.Filters))
 	for i := range q.Filters {
 		d := refusal
 		if !d.failed() {
@@ -193,21 +161,19 @@ func deleteACLs(r *request, q *kmsg.DeleteACLsRequest) kmsg.Response {
 		response.Results[i].ErrorCode, response.Results[i].ErrorMessage = d.code, d.text
 		room, outcomes[i] = room-len(found[i]), make([]apiError, len(found[i]))
 		for j, b := range found[i] {
-			if b.isPermission {
+			if b.IsPermission {
 				outcomes[i][j] = permissionStays
 			} else {
 				changes.add(b, &outcomes[i][j])
 			}
 		}
 	}
-	changes.commit(admin, func(user string, acls []metadata.ACL) metadata.PrincipalChange {
-		return metadata.PrincipalChange{Name: user, Remove: acls}
-	})
+	changes.commit(admin, true)
 	for i := range found {
 		for j, b := range found[i] {
 			response.Results[i].MatchingACLs = append(response.Results[i].MatchingACLs, kmsg.DeleteACLsResponseResultMatchingACL{
-				ErrorCode: outcomes[i][j].code, ErrorMessage: outcomes[i][j].text, ResourceType: kmsg.ACLResourceType(b.Resource), ResourceName: b.Name, ResourcePatternType: b.pattern(),
-				Principal: principalPrefix + b.user, Host: anyHost, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionTypeAllow,
+				ErrorCode: outcomes[i][j].code, ErrorMessage: outcomes[i][j].text, ResourceType: kmsg.ACLResourceType(b.Resource), ResourceName: b.Name, ResourcePatternType: patternOf(&b),
+				Principal: b.Principal, Host: hostOf(&b), Operation: kmsg.ACLOperation(b.Operation), PermissionType: permissionOf(&b),
 			})
 		}
 	}
@@ -216,29 +182,29 @@ func deleteACLs(r *request, q *kmsg.DeleteACLsRequest) kmsg.Response {
 
 var permissionStays = newAPIError(kerr.PolicyViolation, "this binding shows a permission of the user, which stays: see galgo user revoke")
 
-// aclChanges collects the bindings that a request creates or deletes, by user.
-type aclChanges map[string][]aclChange
-
-type aclChange struct {
-	acl     metadata.ACL
-	outcome *apiError
+// aclChanges collects the bindings that a request creates or deletes.
+type aclChanges struct {
+	bindings []metadata.Binding
+	outcomes []*apiError
+	// lacksLimit means that a part of the request which takes rights away has failed. The rest would grant what that forbids.
+	lacksLimit bool
 }
 
-func (all *aclChanges) add(b binding, outcome *apiError) {
-	if *all == nil {
-		*all = aclChanges{}
-	}
-	(*all)[b.user] = append((*all)[b.user], aclChange{b.ACL, outcome})
+var unlimitedGrant = newAPIError(kerr.InvalidRequest, "this binding is left as it is, because another one of the request, which takes rights away, has failed")
+
+func (all *aclChanges) add(b metadata.Binding, outcome *apiError) {
+	all.bindings, all.outcomes = append(all.bindings, b), append(all.outcomes, outcome)
 }
 
-func (all aclChanges) commit(admin usersAdmin, changeOf func(user string, acls []metadata.ACL) metadata.PrincipalChange) {
-	for _, user := range slices.Sorted(maps.Keys(all)) {
-		for part := range slices.Chunk(all[user], metadata.ACLsPerChangeMax) {
-			change := changeOf(user, mapped(part, func(c aclChange) metadata.ACL { return c.acl }))
-			d := admin.retry(func() apiError { return admin.change(schema.OperationAlterPrincipal, change) })
-			for _, c := range part {
-				*c.outcome = d
-			}
+func (all *aclChanges) commit(admin usersAdmin, remove bool) {
+	for _, c := range metadata.ChangesOfBindings(all.bindings, remove) {
+		d := unlimitedGrant
+		if c.Narrows || !all.lacksLimit {
+			d = admin.retry(func() apiError { return admin.change(schema.OperationAlterPrincipal, c.PrincipalChange) })
+		}
+		all.lacksLimit = all.lacksLimit || c.Narrows && d.failed()
+		for _, i := range c.Indexes {
+			*all.outcomes[i] = d
 		}
 	}
 }

@@ -66,7 +66,18 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	case kmsg.ConfigResourceTypeBroker:
 		return r.describeNode(name)
 	}
-	return nil, newAPIError(kerr.InvalidRequest, "only topics and brokers have configs")
+	return nil, cmp.Or(checkOtherConfigs(r, metadata.ACLDescribeConfigs, kind, name), newAPIError(kerr.InvalidRequest, "only topics and brokers have configs"))
+}
+
+// checkOtherConfigs checks the ACLs for the configs of anything but a topic.
+func checkOtherConfigs(r *request, op metadata.ACLOperation, kind kmsg.ConfigResourceType, name string) apiError {
+	if kind != kmsg.ConfigResourceTypeGroupConfig {
+		return checkCluster(r, op)
+	}
+	if x := op.On(metadata.ACLOnGroup, name); refuses(r, x) {
+		return newAPIError(kerr.GroupAuthorizationFailed, "%s", whyRefused(r, x, "the user is inactive"))
+	}
+	return apiError{}
 }
 
 // defaultConfigs returns the config defaults that depend on the server or the topic.
@@ -99,7 +110,7 @@ func (s *Server) describeTopic(o *schema.TopicOptions, partitions uint32) []desc
 func (r *request) describeNode(name string) (all []describedConfig, _ apiError) {
 	s, self := r.server, r.cluster().self
 	switch {
-	case !r.mayReadServer():
+	case !r.mayReadServer(metadata.ACLDescribeConfigs):
 		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ReadServers))
 	case name == "": // the cluster-wide dynamic configs, of which there are none
 		return nil, apiError{}
@@ -173,7 +184,9 @@ func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest)
 	response := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	for _, item := range q.Resources {
 		var d apiError
-		if !clearsThrottles(&item) {
+		if clearsThrottles(&item) {
+			d = checkCluster(r, metadata.ACLAlterConfigs)
+		} else {
 			d = r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
 				for _, c := range item.Configs {
 					if d := editConfig(configs, &c); d.failed() {
@@ -232,6 +245,9 @@ func editConfig(configs map[string]string, edit *kmsg.IncrementalAlterConfigsReq
 // concurrently.
 func (r *request) editConfigs(kind kmsg.ConfigResourceType, name string, validateOnly bool, edit func(map[string]string) apiError) apiError {
 	if kind != kmsg.ConfigResourceTypeTopic {
+		if d := checkOtherConfigs(r, metadata.ACLAlterConfigs, kind, name); d.failed() {
+			return d
+		}
 		return newAPIError(kerr.InvalidRequest, "only the configs of topics can be changed; a node reads its settings when it starts, such as kafka.retention for log.retention.ms. "+
 			"Instead of a throttle, use galgo cluster balance --rate")
 	}

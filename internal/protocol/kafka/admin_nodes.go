@@ -18,8 +18,8 @@ const brokerEndpoints = 1
 // replicas returns the replication factor of a topic with these options.
 func (s *Server) replicas(o *schema.TopicOptions) int { return s.broker.ReplicaRules().Of(o) }
 
-func (r *request) mayReadServer() bool {
-	if r.conn.View().Allows(r.session.Actor, metadata.RuleServerInfo, 0, 0) {
+func (r *request) mayReadServer(op metadata.ACLOperation) bool {
+	if r.conn.View().May(r.session.Actor, op.OnCluster()) {
 		return true
 	}
 	r.outcome = galgo.CodeUnauthorized
@@ -34,7 +34,7 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	}
 	c := r.cluster()
 	response.ClusterID, response.ControllerID = c.id, c.orSelf(c.primary)
-	response.ClusterAuthorizedOperations = r.clusterOperations(q.IncludeClusterAuthorizedOperations)
+	response.ClusterAuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, metadata.ACLOnCluster, metadata.ACLCluster)
 	for _, n := range c.live {
 		response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack()})
 	}
@@ -43,16 +43,16 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 
 func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeLogDirsResponse()
-	if !r.mayReadServer() {
+	if !r.mayReadServer(metadata.ACLDescribe) {
 		response.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return response
 	}
 	r.refresh()
-	topics := broker.AccessibleTopics(r.conn.View(), r.session)
+	topics := broker.AccessibleTopics(r.conn.View(), finder(r))
 	if !r.reserve(partitionsOf(topics)) {
 		return nil
 	}
-	query := r.conn.QueryNode(r.ctx, r.session)
+	query := r.conn.QueryNode(r.ctx, finder(r))
 	defer query.Done()
 	total, free := broker.ReplicasOf(query).Disk()
 	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(total), UsableBytes: int64(free)}

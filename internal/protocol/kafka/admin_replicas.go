@@ -53,6 +53,10 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = q.Version < 1 || q.AllowReplicationFactorChange
+	if d := checkCluster(r, metadata.ACLAlter); d.failed() {
+		response.ErrorCode, response.ErrorMessage = d.code, d.text
+		return response
+	}
 	all := reassignments{request: r, nodes: r.cluster(), rules: r.server.broker.ReplicaRules(), anyFactor: response.AllowReplicationFactorChange, named: map[uint64]bool{}}
 	for _, item := range q.Topics {
 		response.Topics = append(response.Topics, all.addTopic(&item))
@@ -251,6 +255,10 @@ func partitionOf(view *metadata.View, e broker.Entry, index int32, refusal apiEr
 func listReassignments(r *request, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
 	r.refresh()
 	response, view := kmsg.NewPtrListPartitionReassignmentsResponse(), r.conn.View()
+	if d := checkCluster(r, metadata.ACLDescribe); d.failed() {
+		response.ErrorCode, response.ErrorMessage = d.code, d.text
+		return response
+	}
 	if view.CountReassignments() == 0 || !r.reserve(view.CountReassignments()) {
 		return response
 	}
@@ -270,7 +278,7 @@ func listReassignments(r *request, q *kmsg.ListPartitionReassignmentsRequest) km
 		if !ok || q.Topics != nil && !named[a.Group] {
 			continue
 		}
-		e, code := broker.FindTopic(view, r.session, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+		e, code := broker.FindTopic(view, finder(r), galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
 		if code != galgo.CodeOK {
 			continue
 		}
@@ -322,6 +330,9 @@ func (e *election) end(d apiError) { e.result.ErrorCode, e.result.ErrorMessage =
 // they are there. It never starts an unclean election.
 func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	r.refresh()
+	if d := checkCluster(r, metadata.ACLAlter); d.failed() {
+		return refusedElections(q, d.code)
+	}
 	all := q.Topics == nil
 	if all {
 		q.Topics = managedPartitions(r)
@@ -353,6 +364,15 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	}
 	response.Topics = slices.DeleteFunc(response.Topics, func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 })
 	return response
+}
+
+// refusedElections repeats the code for each partition, because version 0 has no other place for it.
+func refusedElections(q *kmsg.ElectLeadersRequest, code int16) kmsg.Response {
+	return &kmsg.ElectLeadersResponse{ErrorCode: code, Topics: mapped(q.Topics, func(t kmsg.ElectLeadersRequestTopic) kmsg.ElectLeadersResponseTopic {
+		return kmsg.ElectLeadersResponseTopic{Topic: t.Topic, Partitions: mapped(t.Partitions, func(p int32) kmsg.ElectLeadersResponseTopicPartition {
+			return kmsg.ElectLeadersResponseTopicPartition{Partition: p, ErrorCode: code}
+		})}
+	})}
 }
 
 // findElections adds the requested partitions to the response, and returns those that exist and their topics.
@@ -426,8 +446,8 @@ func electionResult(kind int8, leader, preferred int32) apiError {
 // managedPartitions lists the partitions of all topics that the user may change.
 func managedPartitions(r *request) (list []kmsg.ElectLeadersRequestTopic) {
 	view := r.conn.View()
-	for _, e := range broker.AccessibleTopics(view, r.session) {
-		if view.Allows(r.session.Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
+	for _, e := range broker.AccessibleTopics(view, finder(r)) {
+		if view.Allows(finder(r).Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
 			t := kmsg.ElectLeadersRequestTopic{Topic: e.FullName()}
 			for p := range int32(e.Topic.Partitions) {
 				t.Partitions = append(t.Partitions, p)
@@ -446,7 +466,7 @@ const quorumTopic = "__cluster_metadata"
 func describeQuorum(r *request, q *kmsg.DescribeQuorumRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeQuorumResponse()
 	switch {
-	case !r.mayReadServer():
+	case !r.mayReadServer(metadata.ACLDescribe):
 		response.ErrorCode, response.ErrorMessage = kerr.ClusterAuthorizationFailed.Code, new(permission.Lacking(permission.ReadServers))
 		return response
 	case len(q.Topics) != 1 || q.Topics[0].Topic != quorumTopic || len(q.Topics[0].Partitions) != 1 || q.Topics[0].Partitions[0].Partition != 0:

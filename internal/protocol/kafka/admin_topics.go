@@ -52,10 +52,15 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 }
 
 func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
-	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas(&plan.options))
-	if e, code := r.lookUp(plan.name, [16]byte{}); code == galgo.CodeOK {
-		t.TopicID = topicID(e.Topic)
+	path, _ := pathOf(plan.name)
+	if created, err := r.conn.View().Topic(galgo.NamedID(path.Stream), galgo.NamedID(path.Topic)); err == nil {
+		t.TopicID = topicID(created)
 	}
+	if !r.conn.View().Decide(r.session.Actor, metadata.ACLDescribeConfigs.On(metadata.ACLOnTopic, plan.name), true) {
+		t.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
+		return
+	}
+	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas(&plan.options))
 	for _, c := range r.server.describeTopic(&plan.options, plan.partitions) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: c.Name, Value: c.Value, Source: int8(c.Source)})
 	}
@@ -163,7 +168,8 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
-		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) {
+		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) &&
+			r.conn.View().Decide(r.session.Actor, metadata.ACLCreate.On(metadata.ACLOnTopic, name), true) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",

@@ -151,6 +151,7 @@ func describeProducers(r *request, q *kmsg.DescribeProducersRequest) kmsg.Respon
 // writeTxnMarkers serves kafka-transactions.sh abort. It aborts the whole transaction of the producer, and not only its part
 // in the named partitions, which would tear it.
 func writeTxnMarkers(r *request, q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
+	allowed := r.conn.View().MayAbortAnyTransaction(r.session.Actor) || !refuses(r, metadata.ACLAlter.OnCluster())
 	open := map[metadata.Producer]*metadata.Transaction{}
 	for t := range r.readGroups().view.AllUnfinished() {
 		if t.Decided == 0 {
@@ -159,7 +160,7 @@ func writeTxnMarkers(r *request, q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
 	}
 	return &kmsg.WriteTxnMarkersResponse{Markers: mapped(q.Markers, func(m kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
 		p, err := metadata.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, kerr.InvalidProducerEpoch
-		if t := open[p]; m.Committed {
+		if t := open[p]; m.Committed || !allowed {
 			r.outcome, err = galgo.CodeUnauthorized, kerr.ClusterAuthorizationFailed
 		} else if t != nil {
 			delete(open, p)

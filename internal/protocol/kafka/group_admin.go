@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker/groups"
+	"galgo"
+	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -36,7 +37,7 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 		if summary.Assigns {
 			g.GroupType = "consumer"
 		}
-		if states(g.GroupState) && types(g.GroupType) && groups.MaySee(s.view, r.session.Actor, name) {
+		if states(g.GroupState) && types(g.GroupType) && mayOnGroup(r, s.view, name) {
 			a.Groups = append(a.Groups, g)
 		}
 	}
@@ -56,7 +57,7 @@ func describeGroups(r *request, q *kmsg.DescribeGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.DescribeGroupsResponse)
 	for _, name := range q.Groups {
 		g, err := s.group(name, false)
-		result := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		result := kmsg.DescribeGroupsResponseGroup{Group: name, State: "Dead", AuthorizedOperations: groupOperations(r, name, q.IncludeAuthorizedOperations, err)}
 		switch {
 		case err == nil:
 			describeClassic(g, &result)
@@ -86,19 +87,26 @@ func clientHost(m *coordinator.Member) string {
 	return "/" + host
 }
 
-// groupOperations reports that a user who may see a group may do everything with it.
-func groupOperations(requested bool, err *kerr.Error) int32 {
-	if !requested || err != nil && err != kerr.GroupIDNotFound {
-		return operationsNotRequested
-	}
-	return 1<<kmsg.ACLOperationRead | 1<<kmsg.ACLOperationDelete | 1<<kmsg.ACLOperationDescribe
+func groupOperations(r *request, name string, requested bool, err *kerr.Error) int32 {
+	return authorizedOperations(r, requested && (err == nil || err == kerr.GroupIDNotFound), metadata.ACLOnGroup, name)
+}
+
+// hidesAssignment reports whether the user may not describe a topic that a member has or will get.
+func (s *groupReader) hidesAssignment(m *coordinator.Member) bool {
+	return slices.ContainsFunc(slices.Concat(coordinator.SortedIDs(m.Assigned), coordinator.SortedIDs(m.Target)), func(id coordinator.TopicID) bool {
+		_, code := s.lookUpID(id)
+		return code == galgo.CodeUnauthorized
+	})
 }
 
 func consumerGroupDescribe(r *request, q *kmsg.ConsumerGroupDescribeRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.ConsumerGroupDescribeResponse)
 	for _, name := range q.Groups {
 		g, err := s.group(name, true)
-		result := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, AuthorizedOperations: groupOperations(q.IncludeAuthorizedOperations, err)}
+		if err == nil && slices.ContainsFunc(g.Members, s.hidesAssignment) {
+			err = kerr.TopicAuthorizationFailed
+		}
+		result := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, AuthorizedOperations: groupOperations(r, name, q.IncludeAuthorizedOperations, err)}
 		if err == nil {
 			s.describeConsumers(g, &result)
 		} else {
@@ -136,7 +144,7 @@ func (s *groupReader) assignment(partitions coordinator.Assignment) (a kmsg.Assi
 func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
-		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor)] })
+		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor, r.conn.Address)] })
 		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // Native groups have only their name in common, and are deleted topic by topic.
 			err = kerr.GroupAuthorizationFailed
 		}

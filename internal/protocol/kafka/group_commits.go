@@ -39,7 +39,7 @@ func (r *request) offsetTopic(view *metadata.View, name string, id [16]byte) (*m
 	switch {
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
 		return nil, kerr.UnknownTopicID.Code
-	case code == galgo.CodeOK && !r.mayPoll(view, e.Topic):
+	case code == galgo.CodeOK && !r.mayPoll(view, e.Topic) && (needsOf(r).topic != metadata.ACLDescribe || !seesOffsets(view, r.session.Actor, e.Topic)):
 		code = galgo.CodeUnauthorized
 	}
 	return e.Topic, r.code(code)
@@ -68,7 +68,7 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
 	forbidden := false
 	err := r.runOnGroup(group, func(h *groupHost) *kerr.Error {
-		h.BeginCommits(r.session.Actor)
+		h.BeginCommits(r.session.Actor, r.conn.Address)
 		err := check(h)
 		for i := range list {
 			c := &list[i]

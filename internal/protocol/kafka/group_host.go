@@ -23,6 +23,8 @@ type hostedGroup struct {
 	host   *groupHost
 	server *Server
 	conn   *broker.Conn // for looking up topics
+
+	authorizedAt uint64 // the PermissionsOp at which the members were last checked
 }
 
 func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *hostedGroup {
@@ -39,6 +41,17 @@ func (g *hostedGroup) mayMix() bool { return g.host.View().Level() >= schema.Lev
 
 func (g *hostedGroup) logRefusal(why string) {
 	g.server.broker.Warn("a Kafka client cannot join its consumer group", slog.String("group", g.host.Name()), slog.String("reason", why))
+}
+
+// Tick also removes the members that have lost the right to the group. They would hold their partitions until they time out.
+func (g *hostedGroup) Tick() {
+	if op := g.host.View().PermissionsOp(); op != g.authorizedAt {
+		g.authorizedAt = op
+		g.Remove(func(m *coordinator.Member) bool {
+			return !g.host.ViewFrom(m.Address).AllowsCoordinatedGroup(m.Actor(), metadata.ACLRead, g.host.Name())
+		})
+	}
+	g.Group.Tick()
 }
 
 func (g *hostedGroup) Snapshot() (uint32, []byte) { return uint32(g.Generation), g.Encode() }
@@ -70,18 +83,15 @@ var groupErrors = map[groups.Refusal]*kerr.Error{
 	groups.NotFound:       kerr.GroupIDNotFound,
 }
 
-// groupRule is a permission check for a group.
-type groupRule func(view *metadata.View, who metadata.Actor, name string) bool
-
 const groupOfAnotherUser = "the group has members or offsets of another user, or an ACL gives it to one: choose another group.id, or give the user a Read ACL on the group; unless an ACL names the group, read_topic on its topics is enough"
 
 // checkGroup validates the name of a group, and checks the user's permission.
-func (r *request) checkGroup(view *metadata.View, name string, may groupRule) *kerr.Error {
+func (r *request) checkGroup(view *metadata.View, name string) *kerr.Error {
 	if galgo.ValidateName(name) != nil {
 		r.outcome = galgo.CodeInvalidIdentifier
 		return kerr.InvalidGroupID
 	}
-	if !may(view, r.session.Actor, name) {
+	if !mayOnGroup(r, view, name) {
 		r.refuseGroup(name)
 		return kerr.GroupAuthorizationFailed
 	}
@@ -96,7 +106,7 @@ func (r *request) refuseGroup(name string) {
 	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RulePoll) {
 		reason = "the user may poll no topic"
 	}
-	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", reason))
+	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", whyRefused(r, needsOf(r).group.On(metadata.ACLOnGroup, name), reason)))
 }
 
 // callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.
@@ -105,11 +115,7 @@ func callGroup[T any](r *request, name string, run func(h *groupHost, respond fu
 	if !here {
 		return none, kerr.NotCoordinator
 	}
-	may := groups.MayUse
-	if r.joins() {
-		may = groups.MayJoin
-	}
-	if err := r.checkGroup(view, name, may); err != nil {
+	if err := r.checkGroup(r.server.broker.ViewFrom(view, r.conn.Address), name); err != nil {
 		return none, err
 	}
 	response, refusal, aborted := groups.Do(r.ctx, r.server.groups, name, func(h *groupHost, respond func(T)) {

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
 	"galgo/internal/permission"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -46,16 +47,24 @@ func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 	if err == nil {
 		n, err, why = r.correctFormerAddress(q, n, time.Now())
 	}
-	a := &kmsg.FindCoordinatorResponse{NodeID: n.id, Host: n.host, Port: n.port}
-	if err != nil {
-		a = &kmsg.FindCoordinatorResponse{ErrorCode: err.Code, ErrorMessage: &why, NodeID: -1, Port: -1}
+	resource, refusal := metadata.ACLOnGroup, kerr.GroupAuthorizationFailed
+	if q.CoordinatorType == ofTransaction {
+		resource, refusal = metadata.ACLOnTransactionalID, kerr.TransactionalIDAuthorizationFailed
 	}
-	for _, key := range q.CoordinatorKeys {
-		a.Coordinators = append(a.Coordinators, kmsg.FindCoordinatorResponseCoordinator{
-			Key: key, NodeID: a.NodeID, Host: a.Host, Port: a.Port, ErrorCode: a.ErrorCode, ErrorMessage: a.ErrorMessage,
-		})
+	find := func(key string) kmsg.FindCoordinatorResponseCoordinator {
+		switch {
+		case err != nil:
+			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: err.Code, ErrorMessage: &why, NodeID: -1, Port: -1}
+		case refuses(r, metadata.ACLDescribe.On(resource, key)):
+			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: refusal.Code, NodeID: -1, Port: -1}
+		}
+		return kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: n.id, Host: n.host, Port: n.port}
 	}
-	return a
+	if q.Version >= 4 {
+		return &kmsg.FindCoordinatorResponse{Coordinators: mapped(q.CoordinatorKeys, find)}
+	}
+	a := find(q.CoordinatorKey)
+	return &kmsg.FindCoordinatorResponse{NodeID: a.NodeID, Host: a.Host, Port: a.Port, ErrorCode: a.ErrorCode, ErrorMessage: a.ErrorMessage}
 }
 
 func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
@@ -118,7 +127,7 @@ func (r *request) admit(h *groupHost) *kerr.Error {
 	if !r.joins() {
 		return nil
 	}
-	ok, evicted := h.Admit(r.session.Actor)
+	ok, evicted := h.Admit(r.session.Actor, r.conn.Address)
 	if evicted {
 		r.conn.Warn("the owner of a Kafka consumer group has evicted another user's members: give the evicted consumers another group.id", slog.String("group", h.Name()))
 	}
@@ -131,8 +140,8 @@ func (r *request) admit(h *groupHost) *kerr.Error {
 // checkTopics returns, and logs, why a member cannot read these topics in the group.
 func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, why string) {
 	for _, name := range topics {
-		switch t := r.polled(h.View(), name, [16]byte{}); {
-		case t != nil && groups.IsForbidden(h.View(), r.session.Actor, t, h.Name()):
+		switch t := r.polled(h.ViewFrom(r.conn.Address), name, [16]byte{}); {
+		case t != nil && groups.IsForbidden(h.ViewFrom(r.conn.Address), r.session.Actor, t, h.Name()):
 			err, why = kerr.GroupAuthorizationFailed, "was created by another user or through another protocol: give the user read_topic"
 		case t != nil && groups.HasNativeMembers(h.View(), t, h.Name()):
 			err, why = kerr.InconsistentGroupProtocol, "has members that are not Kafka clients: stop them first"
@@ -189,6 +198,9 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 		}
 		respond(h.Group().ConsumerHeartbeat(r.groupClient(), q))
 	})
+	if err == kerr.GroupAuthorizationFailed {
+		return coordinator.RefusedHeartbeat(err, whyRefused(r, metadata.ACLRead.On(metadata.ACLOnGroup, q.Group), groupOfAnotherUser))
+	}
 	if err != nil {
 		return coordinator.RefusedHeartbeat(err, refusalTexts[err])
 	}
@@ -212,7 +224,7 @@ func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeat
 		}
 	}
 	for _, name := range q.SubscribedTopicNames {
-		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !r.mayPoll(h.View(), e.Topic) {
+		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !seesOffsets(h.ViewFrom(r.conn.Address), r.session.Actor, e.Topic) {
 			return kerr.TopicAuthorizationFailed, permission.Lacking(permission.PollMessages) + " on topic " + name
 		}
 	}

@@ -61,14 +61,8 @@ func (s *groupReader) offsetsOfOne(q *kmsg.OffsetFetchRequest) kmsg.Response {
 	return a
 }
 
-// mayReadOffsets leaves the decision to each topic. In every protocol, a user who may poll a topic
-// may read its stored offsets.
-func mayReadOffsets(view *metadata.View, who metadata.Actor, _ string) bool {
-	return view.AllowsSomewhere(who, metadata.RulePoll)
-}
-
 func (s *groupReader) offsets(q kmsg.OffsetFetchRequestGroup) (list []fetchedOffsets, err *kerr.Error) {
-	if err = s.check(q.Group, mayReadOffsets); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
+	if err = s.check(q.Group); err == nil && q.MemberID != nil && q.MemberEpoch >= 0 && s.summary(q.Group).Assigns {
 		err = s.runOnGroup(q.Group, func(h *groupHost) *kerr.Error { return h.Group().HasEpoch(*q.MemberID, q.MemberEpoch) })
 	}
 	if err != nil {

@@ -39,17 +39,17 @@ type groupReader struct {
 func (r *request) readGroups() *groupReader {
 	r.refresh()
 	view, here := r.server.broker.Groups().Coordinating()
-	return &groupReader{request: r, view: view, here: here}
+	return &groupReader{request: r, view: r.server.broker.ViewFrom(view, r.conn.Address), here: here}
 }
 
-func (s *groupReader) check(name string, may groupRule) *kerr.Error {
+func (s *groupReader) check(name string) *kerr.Error {
 	switch {
 	case !s.refresh():
 		return kerr.NotCoordinator
 	case s.spent > groupResponseMax:
 		return kerr.InvalidRequest
 	}
-	return s.checkGroup(s.view, name, may)
+	return s.checkGroup(s.view, name)
 }
 
 func (s *groupReader) spend(bytes int) bool {
@@ -65,7 +65,7 @@ func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
 		for g := range s.view.AllConsumerGroups() {
-			if g.Subscription == nil && s.view.MayUseGroup(s.session.Actor, g) {
+			if g.Subscription == nil && s.view.MayDescribeGroup(finder(s.request).Actor, g) {
 				s.named[g.Name] = append(s.named[g.Name], g)
 			}
 		}
@@ -76,7 +76,9 @@ func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 // parts returns the per-topic consumer groups that are shown under a name.
 func (s *groupReader) parts(name string) []*metadata.ConsumerGroup {
 	if _, ok := s.view.CoordinatedGroup(name); ok {
-		return slices.DeleteFunc(s.view.Subscriptions(name), func(g *metadata.ConsumerGroup) bool { return !s.mayPoll(s.view, s.view.TopicOfGroup(g)) })
+		return slices.DeleteFunc(s.view.Subscriptions(name), func(g *metadata.ConsumerGroup) bool {
+			return !seesOffsets(s.view, s.session.Actor, s.view.TopicOfGroup(g))
+		})
 	}
 	return s.native()[name]
 }
@@ -103,7 +105,7 @@ func (s *groupReader) summary(name string) coordinator.Summary {
 // group returns a read-only copy of a group, if its protocol is "consumer" (assigns) or classic, as
 // requested.
 func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *kerr.Error) {
-	if err := s.check(name, groups.MaySee); err != nil {
+	if err := s.check(name); err != nil {
 		return nil, err
 	}
 	summary, k := s.summary(name), groups.Stored(s.view, name)
@@ -115,7 +117,7 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 	g.Summary = summary
 	if k.Members == 0 {
 		for _, part := range s.parts(name) {
-			if s.view.MayUseCoordinatedGroup(s.session.Actor, part) {
+			if s.view.AllowsCoordinatedGroupIn(s.session.Actor, metadata.ACLDescribe, s.view.TopicOfGroup(part), name) {
 				g.Members = append(g.Members, s.nativeMembers(part)...)
 			}
 		}

@@ -31,7 +31,7 @@ func repeatsRestoredCommit(view *metadata.View, who metadata.Actor, t *metadata.
 	}
 	g, exists := view.ConsumerGroup(t, galgo.NamedID(group))
 	p, ok := partitionIn(view, t, q.Partition)
-	if !exists || !ok || !g.KeepsOffsets() || !view.MayUseCoordinatedGroup(who, g) {
+	if !exists || !ok || !g.KeepsOffsets() || !view.AllowsCoordinatedGroupIn(who, metadata.ACLRead, t, group) {
 		return false
 	}
 	o, stored := g.Subscription.Offset(p.ID)

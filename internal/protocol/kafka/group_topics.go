@@ -16,7 +16,11 @@ import (
 
 // as returns a request that looks up topics with the permissions of a member.
 func (g *hostedGroup) as(m *coordinator.Member) *request {
-	return &request{server: g.server, conn: g.conn, session: &broker.Session{Actor: m.Actor()}}
+	conn := g.conn
+	if conn.View().DependsOnOrigin() {
+		conn = g.server.broker.NewRequestConn(0, m.Address)
+	}
+	return &request{server: g.server, conn: conn, session: &broker.Session{Actor: m.Actor()}}
 }
 
 func (r *request) mayPoll(view *metadata.View, t *metadata.Topic) bool {
@@ -35,7 +39,7 @@ func (r *request) polled(view *metadata.View, name string, id [16]byte) *metadat
 func (g *hostedGroup) topicsOf(m *coordinator.Member) map[coordinator.TopicID]int32 {
 	r, topics := g.as(m), map[coordinator.TopicID]int32{}
 	for _, name := range slices.Concat(m.Topics, r.matching(m.Regex)) {
-		if t := r.polled(g.host.View(), name, [16]byte{}); t != nil && !groups.HasNativeMembers(g.host.View(), t, g.host.Name()) && !groups.IsForbidden(g.host.View(), m.Actor(), t, g.host.Name()) {
+		if t := r.polled(g.host.ViewFrom(m.Address), name, [16]byte{}); t != nil && !groups.HasNativeMembers(g.host.View(), t, g.host.Name()) && !groups.IsForbidden(g.host.ViewFrom(m.Address), m.Actor(), t, g.host.Name()) {
 			topics[topicID(t)] = int32(t.Partitions)
 		}
 	}
@@ -44,7 +48,7 @@ func (g *hostedGroup) topicsOf(m *coordinator.Member) map[coordinator.TopicID]in
 
 // topicID is coordinator.Env.TopicID.
 func (g *hostedGroup) topicID(m *coordinator.Member, name string) (id coordinator.TopicID, ok bool) {
-	if t := g.as(m).polled(g.host.View(), name, [16]byte{}); t != nil {
+	if t := g.as(m).polled(g.host.ViewFrom(m.Address), name, [16]byte{}); t != nil {
 		return topicID(t), true
 	}
 	return id, false
@@ -78,7 +82,7 @@ func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, [
 	r := g.as(m)
 	if g.Assigns {
 		for _, id := range coordinator.SortedIDs(m.Reads) {
-			if t := r.polled(g.host.View(), "", id); t != nil {
+			if t := r.polled(g.host.ViewFrom(m.Address), "", id); t != nil {
 				do(t, slices.Concat(m.Assigned[id], m.Revoked[id]))
 			}
 		}
@@ -86,7 +90,7 @@ func (g *hostedGroup) eachRead(m *coordinator.Member, do func(*metadata.Topic, [
 	}
 	assigned := coordinator.PartitionsIn(m.Assignment)
 	for _, name := range g.Subscribed(m) {
-		if t := r.polled(g.host.View(), name, [16]byte{}); t != nil && !groups.IsForbidden(g.host.View(), m.Actor(), t, g.host.Name()) {
+		if t := r.polled(g.host.ViewFrom(m.Address), name, [16]byte{}); t != nil && !groups.IsForbidden(g.host.ViewFrom(m.Address), m.Actor(), t, g.host.Name()) {
 			do(t, assigned[name])
 		}
 	}

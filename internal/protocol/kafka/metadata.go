@@ -51,13 +51,13 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	}
 	for i, e := range found {
 		t := c.describe(r.conn.View(), e, leaders[i])
-		t.AuthorizedOperations = r.topicOperations(q.IncludeTopicAuthorizedOperations, e.Topic)
+		t.AuthorizedOperations = authorizedOperations(r, q.IncludeTopicAuthorizedOperations, metadata.ACLOnTopic, *t.Topic)
 		response.Topics = append(response.Topics, t)
 	}
 	if wantsAllTopics(q) && listsOffsetsTopic(r) {
 		response.Topics = append(response.Topics, describeOffsetsTopic(r))
 	}
-	response.AuthorizedOperations = r.clusterOperations(q.IncludeClusterAuthorizedOperations)
+	response.AuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, metadata.ACLOnCluster, metadata.ACLCluster)
 	return response
 }
 

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"cmp"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"
@@ -52,10 +55,15 @@ func isOffsetsTopic(r *request, name string, id [16]byte) bool {
 
 func offsetsEnd(view *metadata.View) int64 { return int64(view.Op()) * offsetsPerOp }
 
+func mayUseOffsetsTopic(r *request) bool {
+	view, who, op := r.conn.View(), r.session.Actor, cmp.Or(needsOf(r).topic, metadata.ACLDescribe)
+	return finder(r) == everyTopic || view.Decide(who, op.On(metadata.ACLOnTopic, metadata.OffsetsTopic), view.AllowsSomewhere(who, metadata.RulePoll))
+}
+
 // checkOffsetsTopic returns a Kafka error code. The groups and topics in the records are checked one by one.
 func checkOffsetsTopic(r *request, partition int32) int16 {
 	switch {
-	case !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RulePoll):
+	case !mayUseOffsetsTopic(r):
 		return r.code(galgo.CodeUnauthorized)
 	case partition != 0:
 		return r.code(galgo.CodePartitionNotFound)
@@ -85,8 +93,7 @@ func describeOffsetsTopic(r *request) kmsg.MetadataResponseTopic {
 func listsOffsetsTopic(r *request) bool {
 	view := r.conn.View()
 	return r.version > 0 && !r.link.librdkafka && isOffsetsTopic(r, metadata.OffsetsTopic, [16]byte{}) &&
-		view.AllowsSomewhere(r.session.Actor, metadata.RulePoll) &&
-		broker.WouldAccess(view, r.session, broker.Path{Stream: topicname.DefaultStream, Topic: metadata.OffsetsTopic})
+		broker.WouldAccess(view, r.session, broker.Path{Stream: topicname.DefaultStream, Topic: metadata.OffsetsTopic}) && mayUseOffsetsTopic(r)
 }
 
 // offsetsTopicConfigs describes the topic as a compacted one whose configs cannot be changed.
@@ -183,22 +190,33 @@ func fetchOffsetsTopic(r *request, q kmsg.FetchRequestTopicPartition, limit int,
 
 // offsetsCursor is how far a connection has read the offsets topic.
 type offsetsCursor struct {
-	user *metadata.User // the permissions that its records were chosen by
-	next int64
-	from *metadata.View // what the reader knows; nil before the end of the first pass
-	to   *metadata.View // what it will know after this pass; nil between passes
-	sent groupPosition  // within the pass
-	due  time.Time      // of the next pass
+	rights readerRights // the permissions that its records were chosen by
+	next   int64
+	from   *metadata.View // what the reader knows; nil before the end of the first pass
+	to     *metadata.View // what it will know after this pass; nil between passes
+	sent   groupPosition  // within the pass
+	due    time.Time      // of the next pass
 }
 
-func userOf(r *request) *metadata.User {
-	u, _ := r.conn.View().User(galgo.NumericID(r.session.Actor.User))
-	return u
+// readerRights differs after any change of what a user may see.
+type readerRights struct {
+	user        *metadata.User
+	own, shared *metadata.Principal
+	enforced    bool
+	host        netip.Addr
+}
+
+func rightsOf(r *request) (rights readerRights) {
+	view := r.conn.View()
+	if u, ok := view.User(galgo.NumericID(r.session.Actor.User)); ok {
+		rights = readerRights{u, view.Principal(u.Name), view.Principal(metadata.Wildcard), view.ACLsEnforced(), access.HostOf(r.conn.Address)}
+	}
+	return rights
 }
 
 // newOffsetsCursor starts a reader whose past is unknown. Unless it is at the end, it gets all groups again.
 func newOffsetsCursor(offset int64, r *request) *offsetsCursor {
-	c := &offsetsCursor{user: userOf(r), next: offset}
+	c := &offsetsCursor{rights: rightsOf(r), next: offset}
 	if view := r.conn.View(); offset == offsetsEnd(view) {
 		c.from = view
 	}
@@ -206,7 +224,7 @@ func newOffsetsCursor(offset int64, r *request) *offsetsCursor {
 }
 
 func (c *offsetsCursor) continuesAt(offset int64, r *request) bool {
-	return c != nil && c.next == offset && c.user == userOf(r)
+	return c != nil && c.next == offset && c.rights == rightsOf(r)
 }
 
 // end returns the high watermark, which is ahead of the reader only while a pass has more records.

@@ -11,7 +11,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/records"
@@ -84,10 +83,11 @@ func visibleGroupIn(view *metadata.View, who metadata.Actor, name string) visibl
 	if view == nil {
 		return g
 	}
-	if k, ok := view.CoordinatedGroup(name); ok && groups.MaySee(view, who, name) {
+	all := view.Grants(who, metadata.ACLRead.On(metadata.ACLOnTopic, metadata.OffsetsTopic))
+	if k, ok := view.CoordinatedGroup(name); ok && (all || view.AllowsCoordinatedGroup(who, metadata.ACLDescribe, name)) {
 		g.stored, g.topics = k, map[string]*metadata.ConsumerGroup{}
 		for _, part := range view.Subscriptions(name) {
-			if part.KeepsOffsets() && view.Allows(who, metadata.RulePoll, part.Stream, part.Topic) {
+			if part.KeepsOffsets() && (all || seesOffsets(view, who, view.TopicOfGroup(part))) {
 				g.topics[kafkaNameIn(view, view.TopicOfGroup(part))] = part
 			}
 		}

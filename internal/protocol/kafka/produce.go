@@ -105,6 +105,10 @@ func (d *delivery) start(ctx context.Context, redirects *redirector, n partition
 	p, err := records.Parse(raw)
 	session, b, checked := r.number(n, &p)
 	d.log, d.response.ErrorCode = r.openLog(n, metadata.RuleSend)
+	if x := d.transaction; x != nil && x.refusal == kerr.TransactionalIDAuthorizationFailed && p.Transactional {
+		d.refuse(r, x.refusal, x.why)
+		return
+	}
 	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
 	}

@@ -26,6 +26,10 @@ func joinTransaction(r *request, q *kmsg.ProduceRequest) *producedTransaction {
 		return nil
 	}
 	x := &producedTransaction{groups: map[uint64]bool{}}
+	if refusesTransactionalID(r, *q.TransactionID) {
+		x.refusal, x.why = kerr.TransactionalIDAuthorizationFailed, transactions.Unauthorized.String()
+		return x
+	}
 	var groups []uint64
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {

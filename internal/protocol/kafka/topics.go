@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/topicname"
 )
 
@@ -35,8 +36,8 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 		return r.lookUpID(id)
 	}
 	if p, ok := pathOf(name); ok {
-		e, code := broker.FindTopic(r.conn.View(), r.session, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
-		if code == galgo.CodeTopicIDNotFound && !broker.WouldAccess(r.conn.View(), r.session, p) {
+		e, code := findTopic(r, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
+		if code == galgo.CodeTopicIDNotFound && finder(r) != everyTopic && (!broker.WouldAccess(r.conn.View(), r.session, p) || hidesTopic(r, name)) {
 			code = galgo.CodeUnauthorized // as in Kafka, a user without permission does not learn which topics exist
 		}
 		return e, code
@@ -51,9 +52,19 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 
 func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 	stream, topic := topicname.Numbers(id)
-	e, code := broker.FindTopic(r.conn.View(), r.session, galgo.NumericID(stream), galgo.NumericID(topic))
+	e, code := findTopic(r, galgo.NumericID(stream), galgo.NumericID(topic))
 	if code == galgo.CodeOK && topicID(e.Topic) != id {
 		return broker.Entry{}, galgo.CodeTopicIDNotFound
+	}
+	return e, code
+}
+
+// findTopic also checks Describe if the API needs that.
+func findTopic(r *request, stream, topic galgo.Identifier) (broker.Entry, galgo.Code) {
+	view, as := r.conn.View(), finder(r)
+	e, code := broker.FindTopic(view, as, stream, topic)
+	if code == galgo.CodeOK && needsOf(r).topic == metadata.ACLDescribe && !view.MayDescribeTopic(as.Actor, e.Topic) {
+		return broker.Entry{}, galgo.CodeUnauthorized
 	}
 	return e, code
 }

@@ -80,6 +80,11 @@ func transactionOf(r *request, id string) transactions.Call {
 	return broker.Transaction(r.ctx, r.conn, r.session, id)
 }
 
+// refusesTransactionalID is for requests that name other resources too, whose errors come second in Kafka.
+func refusesTransactionalID(r *request, id string) bool {
+	return transactionOf(r, id).Authorize() == transactions.Unauthorized && transactionError(r, id, transactions.Unauthorized, false) != nil
+}
+
 func initTransactions(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	resumed := metadata.NoProducer
 	if q.Version >= 3 && q.ProducerID >= 0 {
@@ -106,9 +111,13 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	}
 	response, err := new(kmsg.AddPartitionsToTxnResponse), (*kerr.Error)(nil)
 	var groups []uint64
+	refused := refusesTransactionalID(r, q.TransactionalID)
 	for _, t := range q.Topics {
 		partitions := mapped(t.Partitions, func(p int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
 			l, code := r.openLog(partitionName{topic: t.Topic, index: p}, metadata.RuleSend)
+			if refused {
+				code = kerr.TransactionalIDAuthorizationFailed.Code
+			}
 			switch code {
 			case 0:
 				groups = append(groups, l.Group())
@@ -134,13 +143,27 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	return response
 }
 
-// addOffsetsToTxn only begins the transaction. TxnOffsetCommit checks the group.
+// addOffsetsToTxn only begins the transaction. TxnOffsetCommit checks who owns the group.
 func addOffsetsToTxn(r *request, q *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
+	if err := checkIDAndGroup(r, q.TransactionalID, q.Group); err != nil {
+		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: err.Code}
+	}
 	err := addToTransaction(r, q.TransactionalID, metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil)
 	if err == nil {
 		r.link.awaitOffsets(q.TransactionalID)
 	}
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: coordinator.Code(err)}
+}
+
+// checkIDAndGroup keeps a request that ACLs refuse from beginning a transaction.
+func checkIDAndGroup(r *request, id, group string) *kerr.Error {
+	switch {
+	case refusesTransactionalID(r, id):
+		return kerr.TransactionalIDAuthorizationFailed
+	case refuses(r, needsOf(r).group.On(metadata.ACLOnGroup, group)):
+		return kerr.GroupAuthorizationFailed
+	}
+	return nil
 }
 
 func txnOffsetCommit(r *request, q *kmsg.TxnOffsetCommitRequest) kmsg.Response {
@@ -169,6 +192,9 @@ func txnOffsetCommit(r *request, q *kmsg.TxnOffsetCommitRequest) kmsg.Response {
 
 // commitInTransaction is request.commit for the offsets of a transaction.
 func commitInTransaction(r *request, q *kmsg.TxnOffsetCommitRequest, list []commit) *kerr.Error {
+	if err := checkIDAndGroup(r, q.TransactionalID, q.Group); err != nil {
+		return err
+	}
 	proof, refusal := transactionOf(r, q.TransactionalID).Join(metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, q.Version >= commitAddsFrom)
 	if refusal == transactions.Busy { // The Java client before 4 does not expect CONCURRENT_TRANSACTIONS here.
 		return kerr.CoordinatorLoadInProgress

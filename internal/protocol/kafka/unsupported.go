@@ -1,10 +1,13 @@
 package kafka
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 )
 
 // unsupportedAPIs are about features that galgo does not have: their lists are empty, and their changes are refused. They
@@ -38,12 +41,13 @@ func mapped[T, R any](items []T, f func(T) R) []R {
 	return results
 }
 
-func alterReplicaLogDirs(_ *request, q *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+func alterReplicaLogDirs(r *request, q *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+	code := cmp.Or(checkCluster(r, metadata.ACLAlter).code, kerr.PolicyViolation.Code)
 	response := new(kmsg.AlterReplicaLogDirsResponse)
 	for _, dir := range q.Dirs {
 		for _, t := range dir.Topics {
 			partitions := mapped(t.Partitions, func(p int32) kmsg.AlterReplicaLogDirsResponseTopicPartition {
-				return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: kerr.PolicyViolation.Code}
+				return kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: p, ErrorCode: code}
 			})
 			response.Topics = append(response.Topics, kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic, Partitions: partitions})
 		}

@@ -1,0 +1,113 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// The operations on a consumer group are ACLRead to join, commit and seek, ACLDescribe and ACLDelete. galgo's own rules, in
+// group_owner.go, do not tell them apart.
+
+// AllowsGroup reports whether a user may take an operation on the group of a name in one topic, which need not exist.
+func (a authorizer) AllowsGroup(who Actor, op ACLOperation, t *Topic, name string) bool {
+	return a.s.users.exists(who) && a.allowsGroup(who.User, op, t, name)
+}
+
+// MayDescribeGroup reports whether a user may see a group, its members and its offsets.
+func (a authorizer) MayDescribeGroup(who Actor, g *ConsumerGroup) bool {
+	return a.AllowsGroup(who, ACLDescribe, a.s.catalog.TopicOfGroup(g), g.Name)
+}
+
+func (a authorizer) allowsGroup(user uint32, op ACLOperation, t *Topic, name string) bool {
+	ownRules := func() bool {
+		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
+			return a.mayUseGroup(user, g)
+		}
+		return a.mayNameGroup(user, t.Stream, t.ID, name)
+	}
+	if a.keepsOldRules() {
+		return ownRules()
+	}
+	onTopic := op == ACLDelete || a.allows(user, RulePoll, t.Stream, t.ID) || op == ACLDescribe && a.allows(user, RuleDescribeTopic, t.Stream, t.ID)
+	return onTopic && a.decide(user, op.On(ACLOnGroup, name), ownRules)
+}
+
+// groupFor finds the consumer group of a request, and checks an operation on it. A user who may not take it does not learn
+// whether the group exists.
+func (a authorizer) groupFor(user uint32, op ACLOperation, req schema.GroupRequest) (*Topic, *ConsumerGroup, galgo.Code) {
+	t, code := a.s.catalog.topic(req.Stream, req.Topic)
+	if code != galgo.CodeOK {
+		return nil, nil, code
+	}
+	switch g, ok := a.s.groups.ConsumerGroup(t, req.Group); {
+	case ok && a.allowsGroup(user, op, t, g.Name):
+		return t, g, galgo.CodeOK
+	case !ok && a.allowsGroup(user, op, t, req.Group.Name):
+		return nil, nil, galgo.CodeConsumerGroupIDNotFound
+	}
+	return nil, nil, galgo.CodeUnauthorized
+}
+
+// RefusesAhead checks a request to join or delete a group before it is proposed, which reports what is only tolerated. It is
+// true if the user has lost the group, although the op would still succeed at the level of the cluster.
+func (a authorizer) RefusesAhead(r *Request) bool {
+	op := ACLRead
+	if r.Operation == schema.OperationDeleteConsumerGroup {
+		op = ACLDelete
+	} else if r.Operation != schema.OperationJoinConsumerGroup {
+		return false
+	}
+	req, err := schema.DecodeGroupRequest(r.Body)
+	if err != nil {
+		return false
+	}
+	_, _, now := a.groupFor(r.User, op, req)
+	_, _, inLog := authorizer{a.s, &RequestOrigin{Host: a.origin.Host}}.groupFor(r.User, op, req)
+	return now == galgo.CodeUnauthorized && inLog == galgo.CodeOK
+}
+
+// AllowsCoordinatedGroup reports whether a user may take an operation on a group as a whole, through its coordinator.
+func (a authorizer) AllowsCoordinatedGroup(who Actor, op ACLOperation, name string) bool {
+	return a.s.users.exists(who) && a.decide(who.User, op.On(ACLOnGroup, name), func() bool {
+		return a.mayCallCoordinator(who, name) && (op != ACLDescribe || a.mayUseAny(who, a.s.groups.Subscriptions(name)))
+	})
+}
+
+// AllowsCoordinatedGroupIn is AllowsCoordinatedGroup for the part of the group in a topic, which a client creates by using it.
+// The caller checks the right on the topic.
+func (a authorizer) AllowsCoordinatedGroupIn(who Actor, op ACLOperation, t *Topic, name string) bool {
+	return a.s.users.exists(who) && a.decide(who.User, op.On(ACLOnGroup, name), func() bool {
+		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
+			return a.mayUseThroughCoordinator(who, g)
+		}
+		return !a.isGroupReservedForOthers(who, name)
+	})
+}
+
+// MayStoreOffset reports whether a user who may poll a topic may write the offset of a consumer in it. g is nil for a single
+// consumer, whose name or number counts as that of a group, as it would in Kafka.
+func (a authorizer) MayStoreOffset(who Actor, t *Topic, c galgo.Consumer, g *ConsumerGroup) bool {
+	if a.s.principals.acls == 0 {
+		return true
+	}
+	x := ACLRead.On(ACLOnGroup, consumerName(c, g))
+	return a.decide(who.User, x, func() bool {
+		if g != nil { // Only members write the offsets of a group.
+			return a.mayUseGroup(who.User, g)
+		}
+		return !a.s.principals.isReserved(ACLOnGroup, x.Name) || a.allows(who.User, RuleGetTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
+	})
+}
+
+// MayReadOffset reports whether a user may read the stored offset of a consumer. g is as for MayStoreOffset.
+func (a authorizer) MayReadOffset(who Actor, t *Topic, c galgo.Consumer, g *ConsumerGroup) bool {
+	polls := a.Allows(who, RulePoll, t.Stream, t.ID)
+	return (polls || a.Allows(who, RuleDescribeTopic, t.Stream, t.ID)) && a.Decide(who, ACLDescribe.On(ACLOnGroup, consumerName(c, g)), polls)
+}
+
+func consumerName(c galgo.Consumer, g *ConsumerGroup) string {
+	if g != nil {
+		return g.Name
+	}
+	return c.ID.String()
+}

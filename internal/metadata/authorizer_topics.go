@@ -1,0 +1,105 @@
+package metadata
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/cow"
+	"galgo/internal/topicname"
+)
+
+// AccessRules are the rules of which every permission or ACL on a topic passes one, except an ACL to create it.
+var AccessRules = [...]Rule{RulePoll, RuleSend, RuleDescribeTopic, RuleDescribeConfigs, RuleConfigureTopic, RuleAddPartitions, RuleDeleteTopic}
+
+// MayAccessTopic reports whether a user has any right on a topic.
+func (a authorizer) MayAccessTopic(who Actor, t *Topic) bool {
+	if a.s.principals.acls > 0 && !a.hasPermissions(who.User) { // This searches the ACLs once, and not for each rule.
+		allowed, _ := a.match(who.User, ACLOnTopic, a.nameOf(t))
+		return a.s.users.exists(who) && allowed&managing&^(1<<ACLAll) != 0
+	}
+	return slices.ContainsFunc(AccessRules[:], func(rule Rule) bool { return a.Allows(who, rule, t.Stream, t.ID) })
+}
+
+// MayDescribeTopic reports whether a user may see a topic in a list, with its partitions and their offsets.
+func (a authorizer) MayDescribeTopic(who Actor, t *Topic) bool {
+	return a.MayAccessTopic(who, t) && (a.s.principals.acls == 0 || a.Decide(who, ACLDescribe.On(ACLOnTopic, a.nameOf(t)), true))
+}
+
+// MayCreateTopic reports whether the user may create a topic, and its stream if that is missing.
+func (a authorizer) MayCreateTopic(who Actor, stream, topic string) bool {
+	return a.s.users.exists(who) && a.mayCreateTopic(who.User, stream, topic)
+}
+
+// As in Kafka, Create on the cluster wins over a denial on the topic.
+func (a authorizer) mayCreateTopic(user uint32, stream, topic string) bool {
+	return a.grants(user, ACLCreate.OnCluster()) || a.decide(user, ACLCreate.On(ACLOnTopic, topicname.Join(stream, topic)), func() bool {
+		owner, exists := a.s.catalog.Stream(galgo.NamedID(stream))
+		return exists && a.allows(user, RuleCreateTopic, owner.ID, 0) || a.allows(user, RuleCreateStream, 0, 0)
+	})
+}
+
+// mayCreateStream also admits a user whose ACLs allow it to create some topic in the stream.
+func (a authorizer) mayCreateStream(user uint32, stream string) bool {
+	return a.allows(user, RuleCreateStream, 0, 0) || a.grants(user, ACLCreate.OnCluster()) ||
+		a.hasTopicACL(user, 1<<ACLCreate, func(acl ACL) bool { return acl.reachesInto(stream) })
+}
+
+// mayDeleteAnyTopic is like Create on the cluster. It waits for the enforcement, because such an ACL used to allow nothing.
+func (a authorizer) mayDeleteAnyTopic(user uint32) bool {
+	return a.s.principals.ACLsEnforced() && a.grants(user, ACLDelete.OnCluster())
+}
+
+// mayManageStream is RuleManageStream for a request that has the effect of another rule on each topic, which an ACL may deny.
+func (a authorizer) mayManageStream(user uint32, stream *Stream, onTopics Rule) bool {
+	if !a.allows(user, RuleManageStream, stream.ID, 0) {
+		return false
+	}
+	for t := range a.s.catalog.Topics(stream) {
+		if !a.allows(user, onTopics, t.Stream, t.ID) {
+			return false
+		}
+	}
+	return true
+}
+
+// Permissions follow a renamed stream or topic, and ACLs do not. So a new name must neither escape a denial, nor take a name
+// under which ACLs let others send or read, unless the user could have created it.
+
+func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
+	owner, _ := cow.Get(a.s.catalog.streams, t.Stream)
+	full := topicname.Join(owner.Name, name)
+	if !a.allows(user, RuleManageTopic, t.Stream, t.ID) || !a.passes(user, RuleManageTopic, full, a.permitted(user, RuleManageTopic, t.Stream, t.ID)) {
+		return false
+	}
+	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !a.namesTopic(func(acl ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
+}
+
+func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bool {
+	if a.keepsOldRules() || name == stream.Name {
+		return a.allows(user, RuleManageStream, stream.ID, 0)
+	}
+	if !a.mayManageStream(user, stream, RuleManageTopic) {
+		return false
+	}
+	for t := range a.s.catalog.Topics(stream) {
+		if _, denied := a.match(user, ACLOnTopic, topicname.Join(name, t.Name)); denied != 0 {
+			return false
+		}
+	}
+	return a.allows(user, RuleCreateStream, 0, 0) || !a.namesTopic(func(acl ACL) bool { return acl.reachesInto(name) })
+}
+
+// namesTopic reports whether any user has a wanted ACL on topics, other than one for all names.
+func (a authorizer) namesTopic(wanted func(ACL) bool) bool {
+	for p := range a.s.principals.Principals() {
+		if slices.ContainsFunc(p.ACLs, func(acl ACL) bool { return acl.Resource == ACLOnTopic && !acl.isForAllNames() && wanted(acl) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayRaiseReplicas admits the change that follows a reassignment to more nodes, for which Kafka asks no right on the topic.
+func (a authorizer) mayRaiseReplicas(user uint32, c *TopicAlteration) bool {
+	return !a.keepsOldRules() && c.Added == 0 && c.To == c.From.WithReplicas(int(c.To.Replicas)) && a.grants(user, ACLAlter.OnCluster())
+}

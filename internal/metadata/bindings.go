@@ -1,0 +1,132 @@
+package metadata
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+const (
+	// UserPrefix begins the principal of a user.
+	UserPrefix = "User:"
+	// notAUser begins the stored name of a principal of another type. It is not UTF-8, so no user has such a name.
+	notAUser = "\xff"
+)
+
+// PrincipalOf returns the principal, as Kafka writes it, of the name of a Principal.
+func PrincipalOf(name string) string {
+	if other, ok := strings.CutPrefix(name, notAUser); ok {
+		return other
+	}
+	return UserPrefix + name
+}
+
+// storedName is the inverse of PrincipalOf.
+func storedName(principal string) string {
+	if name, ok := strings.CutPrefix(principal, UserPrefix); ok {
+		return name
+	}
+	return notAUser + principal
+}
+
+// Binding is an ACL with its principal.
+type Binding struct {
+	Principal string // such as User:ann or User:*
+	ACL
+	// IsPermission marks a binding that is not stored, and shows a permission of the user.
+	IsPermission bool
+}
+
+func (b Binding) String() string { return fmt.Sprintf("%v for %q", b.ACL, b.Principal) }
+
+// Check says why a cluster at a level cannot store a binding.
+func (b Binding) Check(level schema.Level) error {
+	name := storedName(b.Principal)
+	if !strings.Contains(b.Principal, ":") || name == "" || len(name) > NameMax || !utf8.ValidString(b.Principal) {
+		return fmt.Errorf("the principal is %.100q; want User:* or User: and a name of 1 to %d bytes", b.Principal, NameMax)
+	}
+	return cmp.Or(b.ACL.Check(), PrincipalChange{Name: name, Add: []ACL{b.ACL}}.CheckLevel(level))
+}
+
+// Warning says why a valid binding has no effect, or is empty.
+func (b Binding) Warning() string {
+	switch {
+	case !strings.HasPrefix(b.Principal, UserPrefix):
+		return "every client is a principal that begins with " + UserPrefix
+	case b.Host != "" && !b.network().IsValid():
+		return "its host is compared with the IP addresses of clients, and names are not resolved"
+	case b.Resource > ACLOnTransactionalID:
+		return "there are no delegation tokens"
+	case b.Operation != ACLAll && !slices.Contains(b.Resource.Operations(), b.Operation) && b.operations()&(1<<ACLDescribe) == 0:
+		return fmt.Sprintf("no request needs %v on a %v", b.Operation, b.Resource)
+	}
+	return ""
+}
+
+// Bindings yields the stored bindings, and then the permissions as the closest bindings. principal selects those of one
+// principal, unless it is empty.
+func (v *View) Bindings(principal string) iter.Seq[Binding] {
+	principals, users := v.Principals(), v.Users()
+	if name := storedName(principal); principal != "" {
+		principals = slices.Values([]*Principal{v.Principal(name)})
+		users = func(yield func(*User) bool) {
+			if u, known := v.User(galgo.NamedID(name)); known {
+				yield(u)
+			}
+		}
+	}
+	return func(yield func(Binding) bool) {
+		ends := func(name string, acls []ACL, isPermission bool) bool {
+			of := PrincipalOf(name)
+			return slices.ContainsFunc(acls, func(a ACL) bool { return !yield(Binding{of, a, isPermission}) })
+		}
+		for p := range principals {
+			if ends(p.Name, p.ACLs, false) {
+				return
+			}
+		}
+		for u := range users {
+			if u.ID != RootUser && ends(u.Name, v.PermissionsAsACLs(u), true) { // Like one of Kafka's super users, root needs no ACL.
+				return
+			}
+		}
+	}
+}
+
+// BindingsChange is one of the ops that add or remove some bindings.
+type BindingsChange struct {
+	PrincipalChange
+	Indexes []int // of its bindings
+	// Narrows means that it takes rights away. If it fails, the later ops must not run.
+	Narrows bool
+}
+
+// ChangesOfBindings returns the ops that add or remove valid bindings. Those that take rights away come first, so that no
+// allow binding is ever in force without the denial that limits it.
+func ChangesOfBindings(bindings []Binding, remove bool) (changes []BindingsChange) {
+	for _, narrows := range [...]bool{true, false} {
+		open := map[string]int{}
+		for i, b := range bindings {
+			if (b.Deny != remove) != narrows {
+				continue
+			}
+			if at, ok := open[b.Principal]; !ok || len(changes[at].Indexes) == ACLsPerChangeMax {
+				open[b.Principal] = len(changes)
+				changes = append(changes, BindingsChange{PrincipalChange: PrincipalChange{Name: storedName(b.Principal)}, Narrows: narrows})
+			}
+			c := &changes[open[b.Principal]]
+			if c.Indexes = append(c.Indexes, i); remove {
+				c.Remove = append(c.Remove, b.ACL)
+			} else {
+				c.Add = append(c.Add, b.ACL)
+			}
+		}
+	}
+	return changes
+}
