@@ -49,10 +49,9 @@ type AuditRecord struct {
 	Details map[string]string `json:"details"`
 }
 
-// AuditRecords returns the newest of the audit records that the nodes have in memory, newest first: up to limit, or all
-// if that is 0. It needs the permission manage_servers.
+// AuditRecords is [Admin.Audit] without a filter.
 func (a Admin) AuditRecords(ctx context.Context, limit int) ([]AuditRecord, []ReportingNode, error) {
-	all, err := a.pages(ctx, "list audit records", wire.CommandListAudit, pageRequest{Limit: max(limit, 0)})
+	all, err := a.Audit(ctx, AuditFilter{}, limit)
 	return all.Records, all.Nodes, err
 }
 
@@ -135,6 +134,7 @@ func (r jsonRequest) Append(b []byte) []byte {
 }
 
 type pageRequest struct {
+	AuditFilter
 	Cursor   string `json:"cursor,omitempty"`
 	Limit    int    `json:"limit,omitempty"`
 	AllNodes bool   `json:"all_nodes,omitempty"`
@@ -148,6 +148,7 @@ type listPage struct {
 	Groups       []WholeGroup    `json:"groups"`
 	Cursor       string          `json:"cursor"`
 	Nodes        []ReportingNode `json:"nodes"`
+	AuditCoverage
 }
 
 // pages reads a list to its end, or to the limit of the request. A node counts as having answered only if it did for every
@@ -165,6 +166,7 @@ func (a Admin) pages(ctx context.Context, call string, command wire.Command, r p
 		}
 		all.Clients, all.Records, all.Groups = append(all.Clients, page.Clients...), append(all.Records, page.Records...), append(all.Groups, page.Groups...)
 		all.Transactions, all.Nodes, r.Cursor = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
+		all.AuditCoverage = page.AuditCoverage
 		rows := len(all.Clients) + len(all.Records) + len(all.Groups) + len(all.Transactions)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil

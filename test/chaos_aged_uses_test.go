@@ -28,6 +28,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useIggy,
 	(*agedChaos).useRestoredTopic,
 	(*agedChaos).useACLs,
+	(*agedChaos).useAudit,
 }
 
 // age gives the metadata a past: reused ids, idle groups and transactional ids, a backup, and more ops than its log keeps.
@@ -108,6 +109,15 @@ func (c *agedChaos) useACLs() {
 		defer cancel()
 		if err := k.ProduceSync(ctx, &kgo.Record{Topic: "private.topic"}).FirstErr(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
 			c.t.Fatalf("a send to a topic without an ACL: %v", err)
+		}
+	})
+}
+
+// useAudit checks after each step, and so after the last one, that a record from before all of them is still listed.
+func (c *agedChaos) useAudit() {
+	c.afterStep = append(c.afterStep, func() {
+		if out, err := c.run("audit --user iggy --target-user app"); err != nil || !strings.Contains(out, "create user") {
+			c.t.Fatalf("the audit records lack the creation of the user app: %v\n%s", err, out)
 		}
 	})
 }

@@ -70,7 +70,6 @@ func New(o Options, node backend.Backend) *Broker {
 	b := &Broker{
 		options: o, clock: o.Clock, backend: node,
 		limits:      limits.New(o.Logger, o.Clock),
-		audit:       audit.New(o.Logger, o.Clock),
 		registry:    newRegistry(),
 		roundRobin:  newRoundRobin(),
 		sharedLogin: await.NewSignal(),
@@ -78,6 +77,7 @@ func New(o Options, node backend.Backend) *Broker {
 		detacher:    &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
 		warnings:    warningLog{log: o.Logger, clock: o.Clock},
 	}
+	b.audit = audit.New(audit.Config{Logger: o.Logger, Clock: o.Clock, View: node.View, Propose: node.Metadata, Node: sync.OnceValue(func() string { return nodeName(node) }), Warn: b.Warn})
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)
 	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits)
@@ -201,6 +201,9 @@ func (b *Broker) Serve() (done func()) {
 		c.running.Go(b.clock, b.detacher.run)
 		c.running.Go(b.clock, func() { b.watchSessions(ctx) })
 		c.running.Go(b.clock, func() { newSessionReporter(b).run(ctx) })
+		if b.audit.Enabled() {
+			c.running.Go(b.clock, func() { b.audit.Run(ctx) })
+		}
 	}
 	return b.served
 }

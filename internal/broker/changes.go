@@ -55,7 +55,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	})
 	reply, ok := c.propose(ctx, metadata.Request{
 		Operation: change.Operation, Client: s.Client, Session: s.Epoch,
-		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body,
+		Request: r.Number, RequestSum: r.Sum, User: s.Actor.User, Body: change.Body, Audit: audited.Records(),
 	}, audited.Write)
 	if !ok {
 		reply = metadata.Response{Outcome: metadata.OutcomeResult, Operation: change.Operation, Code: galgo.CodeTransientNotCommitted}

@@ -90,7 +90,10 @@ func (c *Conn) attrs(more []slog.Attr) []slog.Attr {
 }
 
 // Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change,
-// Seek and offset writes write their own audit records. Any goroutine may call it.
+// Seek and offset writes write their own audit records. If the action was done, it waits until the record is replicated.
 func (c *Conn) Audit(who metadata.Actor, action string, code galgo.Code, about ...slog.Attr) {
 	c.broker.audit.Begin(c.broker.backend.View(), who, c.Address, action, about...).Write(code)
+	if code == galgo.CodeOK {
+		c.broker.audit.Sync()
+	}
 }

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata"
 )
 
-// Connections, audit records, loads and settings are not replicated. The node that lists them requests a report from every node, and
+// Connections, loads, settings and some audit records are not replicated. The node that lists them requests a report from every node, and
 // merges the reports.
 
 // reportTimeout limits the wait for the reports of other nodes.
@@ -34,7 +34,7 @@ func newTurns(n int) chan struct{} {
 type reportRequest struct {
 	By          metadata.Actor      `json:"by"`
 	Connections *ConnectionsRequest `json:"connections,omitempty"`
-	Audit       *PageRequest        `json:"audit,omitempty"`
+	Audit       *AuditRequest       `json:"audit,omitempty"`
 	Load        bool                `json:"load,omitempty"`
 	Backups     bool                `json:"backups,omitempty"`
 }
@@ -44,6 +44,7 @@ type report struct {
 	Connections   []reportedConnection `json:"connections,omitempty"`
 	Audit         []reportedRecord     `json:"audit,omitempty"`
 	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
+	AuditSince    uint64               `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
 	Load          *Load                `json:"load,omitempty"`
 	Backups       *BackupSettings      `json:"backups,omitempty"`
 }
@@ -65,14 +66,19 @@ func (b *Broker) Report(request []byte) []byte {
 	return response
 }
 
+func nodeName(node backend.Backend) string {
+	cluster := node.Cluster(netip.Addr{})
+	return cluster.Nodes[cluster.Self].Name
+}
+
 func (b *Broker) report(r *reportRequest) (out report) {
-	cluster := b.backend.Cluster(netip.Addr{})
-	node := cluster.Nodes[cluster.Self].Name
+	node := nodeName(b.backend)
 	if r.Connections != nil {
 		out.Connections = b.reportConnections(node, r.By, r.Connections)
 	}
 	if r.Audit != nil {
-		out.Audit, out.AuditDisabled = b.reportAudit(node, *r.Audit), !b.audit.Enabled()
+		out.Audit, out.AuditSince = b.reportAudit(r.Audit)
+		out.AuditDisabled = !b.audit.Enabled()
 	}
 	if r.Load {
 		out.Load = b.reportLoad()
@@ -109,6 +115,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 			answered = json.Unmarshal(<-responses[i], &one) == nil // An earlier release responds with no bytes.
 		}
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
+		all.AuditSince = max(all.AuditSince, one.AuditSince)
 		nodes = append(nodes, ReportingNode{n.Name, answered, one.AuditDisabled})
 	}
 	return all, nodes, galgo.CodeOK

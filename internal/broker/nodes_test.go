@@ -30,7 +30,7 @@ func TestListsOfAllNodesTakeTurns(t *testing.T) {
 					c, _ := r.connect()
 					q := c.QueryNode(ctx, c.Sessionless(&who, ""))
 					defer q.Done()
-					if page, code := q.AuditRecords(broker.PageRequest{Limit: 1}); code == galgo.CodeOK && page.Nodes[1].Answered {
+					if page, code := q.AuditRecords(broker.AuditRequest{PageRequest: broker.PageRequest{Limit: 1}}); code == galgo.CodeOK && page.Nodes[1].Answered {
 						served.Add(1)
 					}
 				})

@@ -146,14 +146,18 @@ func (c *Conn) closeSession(ctx context.Context, s *Session) {
 
 // auditSeek records the moves that a seek has made, and the one that failed.
 func (c *Conn) auditSeek(who metadata.Actor, plans []SeekPlan, made int, code galgo.Code) {
+	if made > 0 {
+		defer c.broker.audit.Sync()
+	}
 	for _, p := range plans {
 		for _, m := range p.Moves {
 			about := append(aboutGroup(p.Entry), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
+			record := c.broker.audit.Begin(c.View(), who, c.Address, "seek", about...)
 			if made == 0 {
-				c.Audit(who, "seek", code, about...)
+				record.Write(code)
 				return
 			}
-			c.Audit(who, "seek", galgo.CodeOK, about...)
+			record.Write(galgo.CodeOK)
 			made--
 		}
 	}

@@ -6,30 +6,89 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"galgo/client"
+	"galgo/internal/topicname"
+	"galgo/internal/when"
 )
 
+type auditFlags struct {
+	filter       client.AuditFilter
+	since, until string
+	limit        int
+}
+
 func auditCommand() *command {
-	limit := 50
+	var f auditFlags
 	return &command{
 		use: "audit", short: "Show who has recently changed what", args: exactly(0), connects: true,
-		long: `Show the recent audit records of all nodes, newest first. Each node keeps its last 1,000
-changes and 1,000 refusals in memory, until it stops; its log has all. Needs manage_servers.`,
-		flags: func(fs *flagSet) { fs.IntVar(&limit, "limit", limit, "how many records; 0 for all") },
+		long: `Show the audit records, newest first, and from when they are complete. From feature level 5
+on, the newest 1 MiB of records is replicated and survives restarts. Filters take the names
+that things had at the time. Needs manage_servers.`,
+		example: "  galgo audit --user ann --since 2h\n  galgo audit --topic shop.orders --limit 0",
+		flags: func(fs *flagSet) {
+			fs.IntVar(&f.limit, "limit", 50, "how many records; 0 for all")
+			fs.StringVar(&f.filter.User, "user", "", "only what this user has done or tried")
+			fs.StringVar(&f.filter.Stream, "stream", "", "only about this stream and its topics")
+			fs.StringVar(&f.filter.Topic, "topic", "", "only about this topic, such as shop.orders")
+			fs.StringVar(&f.filter.Group, "group", "", "only about this consumer group")
+			fs.StringVar(&f.filter.TargetUser, "target-user", "", "only about this user, its permissions and tokens")
+			fs.StringVar(&f.filter.Contains, "contains", "", "only records with this text in a field")
+			fs.StringVar(&f.since, "since", "", "only from this time on; times as for message poll")
+			fs.StringVar(&f.until, "until", "", "only before this time")
+		},
 		run: func(ctx context.Context, e *env, _ []string) error {
-			if limit < 0 {
-				return usagef("--limit %d: want 0 or more", limit)
+			if err := f.parse(time.Now()); err != nil {
+				return err
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				records, nodes, err := c.Admin().AuditRecords(ctx, limit)
+				log, err := c.Admin().Audit(ctx, f.filter, f.limit)
 				if err != nil {
 					return err
 				}
-				sayMissingNodes(e, nodes)
-				return e.print(append([]client.AuditRecord{}, records...), auditTable(records))
+				sayAuditCoverage(e, log)
+				return e.print(append([]client.AuditRecord{}, log.Records...), auditTable(log.Records))
 			})
 		},
+	}
+}
+
+// parse completes the filter.
+func (f *auditFlags) parse(now time.Time) (err error) {
+	if f.limit < 0 {
+		return usagef("--limit %d: want 0 or more", f.limit)
+	}
+	if stream, topic, ok := topicname.Split(f.filter.Topic); ok && (f.filter.Stream == "" || f.filter.Stream == stream) {
+		f.filter.Stream, f.filter.Topic = stream, topic
+	}
+	moment := func(flag, text string) time.Time {
+		if text == "" || err != nil {
+			return time.Time{}
+		}
+		var µs uint64
+		µs, err = parseWhen(flag, text, now)
+		return time.UnixMicro(int64(µs))
+	}
+	f.filter.Since, f.filter.Until = moment("--since", f.since), moment("--until", f.until)
+	if err == nil && f.until != "" && !f.filter.Since.Before(f.filter.Until) {
+		return usagef("--until %q is not later than --since %q, so no record can match", f.until, f.since)
+	}
+	return err
+}
+
+func sayAuditCoverage(e *env, log client.AuditLog) {
+	date := func(t time.Time) string { return when.Timestamp(uint64(t.UnixMicro())) }
+	// The other nodes have the replicated records of one that is down.
+	sayMissingNodes(e, slices.DeleteFunc(log.Nodes, func(n client.ReportingNode) bool { return log.Replicated && !n.Answered }))
+	if !log.CompleteSince.IsZero() {
+		e.say("The records are complete since %s. For older ones, search the logs of the nodes for log=audit.", date(log.CompleteSince))
+	}
+	for _, g := range log.Gaps {
+		e.say("User %q has more %s than are kept: some before %s are missing.", g.User, g.Kind, date(g.Before))
+	}
+	if !log.Replicated {
+		e.say("Below feature level 5 a node keeps its records in memory, and loses them when it stops. To replicate them, run galgo cluster upgrade --level 5.")
 	}
 }
 

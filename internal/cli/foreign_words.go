@@ -105,7 +105,6 @@ var flagHints = map[string]string{
 	"consume -k":            "galgo consume finds messages by --key.",
 	"consume -K":            "galgo consume prints keys with --format '%k %v\\n'.",
 	"consume -D":            "galgo consume prints values without a line ending with --format %v.",
-	"audit --topic":         "To find the records of a topic, use galgo audit --limit 0 | grep TOPIC.",
 	"token create --expiry": hintLifetime, "token create --expires": hintLifetime, "token create --ttl": hintLifetime,
 	"user password --reset": hintReset, "user password --new-password": hintReset,
 }

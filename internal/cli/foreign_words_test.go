@@ -13,7 +13,6 @@ func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
 		"topic --list":                           "is a subcommand",
 		"topic create s.a -c retention.ms=1":     "--retention",
 		"topic get --topic s.a":                  "The topic is an argument",
-		"audit --topic s.a":                      "grep",
 		"produce s.a -f a.csv":                   "--file",
 		"produce s.a -Z":                         "--tombstone",
 		"consume s.a -f %s":                      "takes --format",

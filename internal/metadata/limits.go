@@ -76,7 +76,7 @@ const (
 	// may hold an owner epoch for each.
 	ownedMax = 1 << 24
 	// SnapshotMax bounds the two parts of a snapshot together.
-	SnapshotMax = StateMax + growthMax + ClientTableMax + clientTableRest + 8*ownedMax
+	SnapshotMax = StateMax + growthMax + auditBytesMax + ClientTableMax + clientTableRest + 8*ownedMax
 )
 
 // levelLimits are the limits that depend on the feature level.

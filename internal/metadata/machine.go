@@ -128,10 +128,7 @@ func (m *Machine) Apply(in Input) Output {
 	}
 	m.s.applied, m.s.timestamp = in.Op, in.Timestamp
 	m.view = nil
-	in.placement = decoded(&in, func(body []byte) (p placement, err error) {
-		p, in.Body, err = splitPlacement(in.Operation, body)
-		return p, err
-	})
+	in.takePlacement()
 	switch in.Operation {
 	case vsr.OperationReconfigure: // It concerns only the consensus group.
 		return Output{}
@@ -153,6 +150,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onRestore(&in)
 	case schema.OperationBalance:
 		return m.onBalance(&in)
+	case schema.OperationAudit:
+		return m.onAudit(&in)
 	case schema.OperationNode:
 		return m.onNode(&in)
 	case schema.OperationReassign:
@@ -173,6 +172,13 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onTransaction(&in)
 	}
 	return m.onRequest(&in)
+}
+
+func (in *Input) takePlacement() {
+	in.placement = decoded(in, func(body []byte) (p placement, err error) {
+		p, in.Body, err = splitPlacement(in.Operation, body)
+		return p, err
+	})
 }
 
 // View returns an immutable copy of the current state in O(1). It is safe for concurrent use.

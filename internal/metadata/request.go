@@ -15,6 +15,8 @@ type Request struct {
 	RequestSum [16]byte
 	User       uint32
 	Body       []byte // must not be modified afterwards
+	// Audit has the records that commit with a change, from schema.Level5 on; see AuditOp.
+	Audit []AuditRecord
 }
 
 // Outcome is the type of a Response.

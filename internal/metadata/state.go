@@ -31,6 +31,7 @@ type state struct {
 
 	backups Backups
 	restore restoreTable
+	audit   auditTable
 
 	nodes       nodeTable
 	assignments assignmentTable
@@ -47,6 +48,7 @@ func newState() state {
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
 		restore:     newRestoreTable(),
+		audit:       newAuditTable(),
 		nodes:       newNodeTable(),
 		assignments: newAssignmentTable(),
 
@@ -64,6 +66,7 @@ func (s *state) copied() state {
 	c.coordinated = s.coordinated.copied()
 	c.transactions = s.transactions.copied()
 	c.restore = s.restore.copied()
+	c.audit = s.audit.copied()
 	c.nodes = s.nodes.copied()
 	c.assignments = s.assignments.copied()
 	return c

@@ -24,7 +24,8 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 // size returns the length in bytes of the state as EncodeState encodes it.
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
-		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s)
+		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s) +
+		s.audit.sectionSize()
 }
 
 func (u *User) size() int {

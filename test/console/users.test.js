@@ -171,6 +171,11 @@ test('clients and audit records are those of all nodes, and a node that is missi
   await tab.click('Command');
   for (const line of await tab.commands()) assert.match(await nodes[0].shell(line), /elsewhere/);
   await tab.press('Escape');
+  await tab.sees('Complete since');
+  await tab.field('By user').fill('nobody');
+  await tab.click('Apply');
+  await tab.sees('No records match');
+  await tab.follow('Clients');
   await nodes[2].kill();
   await tab.sees('Node node-c does not respond');
 });

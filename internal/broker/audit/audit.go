@@ -1,30 +1,49 @@
 // Package audit writes the audit log: who changed or tried to change what, and the outcome. Records never contain a
 // secret.
+//
+// From feature level 5 on, the metadata keeps the records too. A change carries its own in its op. Those of other actions
+// take a separate op, which the response to a successful action waits for.
 package audit
 
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strconv"
 	"time"
 
 	"galgo"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // refusalsMax is how many refusals of one user are recorded each minute. Without a bound, a user with no permissions at
 // all could push the records of others out of the log files.
 const refusalsMax = 1000
 
+// Config is what a Log needs from its node.
+type Config struct {
+	Logger  *slog.Logger
+	Clock   clock.Clock
+	View    func() *metadata.View
+	Propose func(metadata.Request, func(metadata.Response))
+	Node    func() string // its name
+	Warn    func(message string, attrs ...slog.Attr)
+}
+
 // Log is the audit log of a node. It is safe for concurrent use.
 type Log struct {
-	log     *slog.Logger
-	clock   clock.Clock
-	backlog backlog
-	recent  recent
+	log        *slog.Logger
+	cfg        Config
+	started    uint64 // µs
+	replicator *replicator
+	backlog    backlog
+	recent     recent
 
 	// Only the jobs of the backlog use these.
+	count      uint32
+	gaps       map[metadata.AuditOwner]bool // whose last record the replicator did not take
 	minute     int64
 	refusals   map[metadata.Actor]int // in this minute
 	suppressed map[metadata.Actor]int // since the user's last record
@@ -32,9 +51,10 @@ type Log struct {
 
 // New returns a log whose records have the attribute log=audit. The server's logger writes such records at every log
 // level.
-func New(log *slog.Logger, c clock.Clock) *Log {
+func New(cfg Config) *Log {
 	return &Log{
-		log: log.With("log", "audit"), clock: c, backlog: backlog{clock: c},
+		log: cfg.Logger.With("log", "audit"), cfg: cfg, started: uint64(cfg.Clock.Now().UnixMicro()),
+		replicator: newReplicator(cfg), backlog: backlog{clock: cfg.Clock}, gaps: map[metadata.AuditOwner]bool{},
 		refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{},
 	}
 }
@@ -44,6 +64,25 @@ func (l *Log) Flush() { l.backlog.flush() }
 
 // Enabled reports whether the node writes audit records.
 func (l *Log) Enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
+
+// Replicates reports whether the node stores its records in the metadata.
+func (l *Log) Replicates() bool { return l.Enabled() && l.cfg.View().Level() >= schema.Level5 }
+
+// Run replicates the records that no change carries, until ctx ends.
+func (l *Log) Run(ctx context.Context) {
+	l.replicator.run(ctx)
+	l.Flush()
+	l.replicator.store(context.WithoutCancel(ctx), l.cfg.Clock.Now().Add(stopTimeout))
+}
+
+// Sync waits until the records that were written are replicated, if the node does that. After syncTimeout it logs a warning
+// and returns, and the replication goes on.
+func (l *Log) Sync() {
+	if l.Replicates() {
+		l.Flush()
+		l.replicator.sync()
+	}
+}
 
 // admit reports whether a record is written, and how many of the user's records were suppressed before it.
 func (l *Log) admit(who metadata.Actor, at time.Time, refusal bool) (ok bool, suppressed int) {
@@ -70,6 +109,7 @@ type Record struct {
 	who                   metadata.Actor
 	action, user, address string
 	about                 []slog.Attr
+	carried               bool // the op of the change has stored the record
 }
 
 // Begin starts the record of an action. about names its object, and must not contain a secret.
@@ -86,7 +126,7 @@ func (l *Log) Begin(view *metadata.View, who metadata.Actor, address, action str
 // Write writes the record. CodeTransientNotAccepted is not recorded, because nothing happened and the client retries.
 func (r Record) Write(code galgo.Code, more ...slog.Attr) {
 	if r.log.Enabled() {
-		at := r.log.clock.Now()
+		at := r.log.cfg.Clock.Now()
 		r.log.backlog.add(0, callbackMax, func() { r.format(at, code, more) })
 	}
 }
@@ -99,28 +139,72 @@ func (r *Record) format(at time.Time, code galgo.Code, more []slog.Attr) {
 	refusal := code != galgo.CodeOK && !code.Retriable()
 	ok, suppressed := r.log.admit(r.who, at, refusal)
 	if !ok {
+		if !r.carried {
+			r.log.gaps[metadata.AuditOwner{Actor: r.who, Kind: metadata.AuditRefusal}] = true
+		}
 		return
 	}
 	var onStack [12]slog.Attr
 	attrs := append(onStack[:0], slog.String("action", r.action), slog.String("user", r.user), slog.String("address", r.address))
 	attrs = append(attrs, r.about...)
-	switch code {
-	case galgo.CodeOK:
-		attrs = append(attrs, slog.String("outcome", "done"))
-	case galgo.CodeTransientNotCommitted:
-		attrs = append(attrs, slog.String("outcome", "unknown"))
-	default:
-		attrs = append(attrs, slog.String("outcome", "refused"), slog.String("reason", code.String()))
+	outcome, reason := Outcome(code)
+	attrs = append(attrs, slog.String("outcome", outcome))
+	if reason != "" {
+		attrs = append(attrs, slog.String("reason", reason))
+	}
+	if suppressed > 0 {
+		more = append(slices.Clip(more), slog.Int("refusals_suppressed", suppressed))
 	}
 	attrs = append(attrs, more...)
-	if suppressed > 0 {
-		attrs = append(attrs, slog.Int("refusals_suppressed", suppressed))
+	if !r.carried {
+		r.log.keep(r.entry(code, more), at)
 	}
-	r.log.recent.add(r.who, at, attrs, refusal)
 	// The logger would look up the caller's source line, which no output shows.
 	record := slog.NewRecord(at, slog.LevelInfo, "audit", 0)
 	record.AddAttrs(attrs...)
 	r.log.log.Handler().Handle(context.Background(), record) // There is nowhere left to report an error.
+}
+
+// Outcome returns the words for the code of a record. Only a refusal has a reason.
+func Outcome(code galgo.Code) (outcome, reason string) {
+	switch code {
+	case galgo.CodeOK:
+		return "done", ""
+	case galgo.CodeTransientNotCommitted:
+		return "unknown", ""
+	}
+	return "refused", code.String()
+}
+
+// entry returns the record as it is kept, without its time and number.
+func (r *Record) entry(code galgo.Code, more []slog.Attr) metadata.AuditRecord {
+	e := metadata.AuditRecord{Code: code, Node: r.log.cfg.Node(), User: r.user, Address: r.address, Action: r.action}
+	e.Actor = r.who
+	for _, a := range slices.Concat(r.about, more) {
+		e.Details = append(e.Details, metadata.AuditDetail{Key: a.Key, Value: a.Value.String()})
+	}
+	has := func(key string) bool {
+		return slices.ContainsFunc(r.about, func(a slog.Attr) bool { return a.Key == key })
+	}
+	switch {
+	case code != galgo.CodeOK:
+		e.Kind = metadata.AuditRefusal
+	case has("offsets"), has("partition") && (has("group") || has("consumer")):
+		e.Kind = metadata.AuditSeek
+	}
+	return e
+}
+
+// keep makes a record available to lists. It runs in a job of the backlog.
+func (l *Log) keep(e metadata.AuditRecord, at time.Time) {
+	l.count++
+	e.Time, e.Number, e.AfterGap = uint64(at.UnixMicro()), l.count, l.gaps[e.AuditOwner]
+	delete(l.gaps, e.AuditOwner)
+	l.recent.add(&e)
+	if l.Replicates() && !l.replicator.add(e) {
+		l.gaps[e.AuditOwner] = true
+		l.cfg.Warn("an audit record is only in the log of this node, because too many of its user wait for replication", slog.String("user", e.User), slog.Int("limit_bytes", queueBytesMax))
+	}
 }
 
 // Offset returns the attributes that name a consumer's offset in a partition.

@@ -25,6 +25,7 @@ type Change struct {
 	who       metadata.Actor
 	address   string
 	operation Operation
+	carried   []Record // nil unless the op carries the records
 }
 
 // Operation is a metadata operation that a client has requested.
@@ -41,13 +42,25 @@ func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address strin
 	if o.Operation == schema.OperationJoinConsumerGroup || o.Operation == schema.OperationLeaveConsumerGroup || !l.Enabled() {
 		l = nil
 	}
-	return &Change{l, view, who, address, o}
+	c := &Change{log: l, view: view, who: who, address: address, operation: o}
+	if l != nil && l.Replicates() {
+		c.carried = c.describe()
+	}
+	return c
+}
+
+// Records returns the records for the request to carry.
+func (c *Change) Records() (records []metadata.AuditRecord) {
+	for i := range c.carried {
+		records = append(records, c.carried[i].entry(galgo.CodeOK, nil))
+	}
+	return records
 }
 
 // Write writes the records with the outcomes in the response.
 func (c *Change) Write(response metadata.Response) {
 	if c.log != nil {
-		at := c.log.clock.Now()
+		at := c.log.cfg.Clock.Now()
 		c.log.backlog.add(len(c.operation.Body)+len(response.Body), backlogMax, func() { c.format(at, response) })
 	}
 }
@@ -58,9 +71,29 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 	if response.Outcome == metadata.OutcomeReply {
 		more = []slog.Attr{slog.Uint64("op", response.Op)}
 	}
+	records := c.carried
+	if records == nil {
+		records = c.describe()
+	}
+	var results schema.Bundle
+	if c.operation.Operation == schema.OperationBundle && code == galgo.CodeOK {
+		results, _ = schema.DecodeBundle(payload)
+		records = records[:min(len(records), len(results))] // The other parts have not run.
+	}
+	for i, record := range records {
+		if results != nil {
+			code = results[i].Code
+		}
+		record.carried = c.carried != nil && response.Outcome == metadata.OutcomeReply
+		record.format(at, code, more)
+	}
+}
+
+// describe returns the record of the change, or of each part of a bundle.
+func (c *Change) describe() (records []Record) {
 	o := &c.operation
 	record := c.log.Begin(c.view, c.who, c.address, "")
-	format := func(op schema.Operation, fields schema.Body, code galgo.Code) {
+	add := func(op schema.Operation, fields schema.Body) {
 		if update, ok := fields.(schema.UpdateResourceRequest); ok {
 			op = updateActions[update.Scope]
 		}
@@ -69,27 +102,20 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))
 		}
-		record.format(at, code, more)
+		records = append(records, record)
 	}
 	switch {
 	case o.Operation == schema.OperationBundle:
 		parts, _ := schema.DecodeBundle(o.Body) // The metadata refuses a malformed bundle.
-		var results schema.Bundle
-		if code == galgo.CodeOK {
-			results, _ = schema.DecodeBundle(payload)
-		}
-		for i, part := range parts {
-			outcome := code
-			if i < len(results) {
-				outcome = results[i].Code
-			}
-			format(part.Operation, fieldsOf(part.Operation, part.Body), outcome)
+		for _, part := range parts {
+			add(part.Operation, fieldsOf(part.Operation, part.Body))
 		}
 	case o.Fields != nil:
-		format(o.Operation, o.Fields, code)
+		add(o.Operation, o.Fields)
 	default:
-		format(o.Operation, fieldsOf(o.Operation, o.Body), code)
+		add(o.Operation, fieldsOf(o.Operation, o.Body))
 	}
+	return records
 }
 
 // updateActions gives an update the same action whichever operation the client has used.

@@ -2,7 +2,6 @@ package audit
 
 import (
 	"testing"
-	"time"
 
 	"galgo/internal/metadata"
 )
@@ -15,19 +14,19 @@ func TestOneUserCannotPushOutTheRecordsOfAllOthers(t *testing.T) {
 		if i < recentMax {
 			who = admin
 		}
-		l.recent.add(who, time.Time{}, nil, false)
+		l.recent.add(&metadata.AuditRecord{AuditOwner: metadata.AuditOwner{Actor: who}, Number: uint32(i + 1)})
 	}
-	all := l.Recent()
+	all, _ := l.Recent()
 	if len(all) != recentMax {
 		t.Fatalf("%d records are kept, want %d", len(all), recentMax)
 	}
 	for i, e := range all {
-		want := uint64(recentMax/2 + i + 1) // the newest half of each user
+		want := uint32(recentMax/2 + i + 1) // the newest half of each user
 		if i >= recentMax/2 {
-			want = uint64(3*recentMax + i + 1)
+			want = uint32(3*recentMax + i + 1)
 		}
 		if e.Number != want {
-			t.Fatalf("place %d has record %d of user %d, want record %d", i, e.Number, e.who.User, want)
+			t.Fatalf("place %d has record %d of user %d, want record %d", i, e.Number, e.Actor.User, want)
 		}
 	}
 }

@@ -327,6 +327,9 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
+	case schema.OperationAudit:
+		in.Body = req.Body
+		return metadata.Response{Outcome: metadata.OutcomeReply, Body: n.Apply(in).Body, Op: n.CommitOp()}
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions, schema.OperationCompleteGroupRevocation:
 		in.Body = req.Body
 		n.Apply(in)
@@ -361,7 +364,8 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}
-	in.Operation, in.Body = op, body
+	logged := metadata.Request{Operation: op, Body: body, Audit: req.Audit}.WithAudit()
+	in.Operation, in.Body = logged.Operation, logged.Body
 	out := n.Apply(in)
 	return metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}
 }

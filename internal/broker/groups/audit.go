@@ -52,13 +52,20 @@ func (c *Consumer) audit(who metadata.Actor, action string, about ...slog.Attr) 
 	return c.cfg.Audit.Begin(c.cfg.Backend.View(), who, c.address, action, about...)
 }
 
-// audited returns a function that writes an audit record and then calls done.
+// audited returns a function that writes an audit record and then calls done: after a success, once the record is replicated.
 func (c *Consumer) audited(action string, to *OffsetTarget, done func(partition.OffsetReply), more ...slog.Attr) func(partition.OffsetReply) {
 	p := to.Partition
 	about := audit.Offset(c.cfg.Backend.View(), to.consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID)
 	record := c.audit(metadata.Actor{User: to.request.User, Born: to.request.Born}, action, append(about, more...)...)
 	return func(reply partition.OffsetReply) {
 		record.Write(reply.Code)
-		done(reply)
+		if reply.Code != galgo.CodeOK || !c.cfg.Audit.Replicates() {
+			done(reply)
+			return
+		}
+		c.cfg.Clock.Go(func() { // The caller is an event loop.
+			c.cfg.Audit.Sync()
+			done(reply)
+		})
 	}
 }

@@ -112,7 +112,7 @@ func decodeMetadata(b []byte) (r metadata.Request, err error) {
 	}
 	copy(r.Client[:], b[1:])
 	copy(r.RequestSum[:], b[33:])
-	return r, nil
+	return r.SplitAudit(), nil
 }
 
 // appendMetadataReply: 1 outcome, 1 operation, 1 reason, 8 op, 8 born, 8 timestamp,

@@ -123,7 +123,10 @@ func (r *Router) Stop() { r.stopped.Store(true) }
 func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 	fwd := &request[metadata.Response]{
 		router: r, channel: channelOf(len(req.Body)), subject: subjectMetadata,
-		encode:  func(uint64) (head, body []byte) { return appendMetadata(nil, &req), req.Body },
+		encode: func(uint64) (head, body []byte) {
+			sent := req.WithAudit()
+			return appendMetadata(nil, &sent), sent.Body
+		},
 		execute: func(_ partition.Gate, done func(metadata.Response)) { r.executeMetadata(req, done) },
 		decode:  decodeMetadataReply,
 		refused: refusedMetadata,

@@ -343,6 +343,7 @@ func FuzzQuestions(f *testing.F) {
 		switch subject {
 		case subjectMetadata:
 			if r, err := decodeMetadata(b); err == nil {
+				r = r.WithAudit()
 				again = append(appendMetadata(nil, &r), r.Body...)
 			}
 		case subjectSend:

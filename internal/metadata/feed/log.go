@@ -66,6 +66,7 @@ func (l *Log) Apply(identity [16]byte, in metadata.Input) metadata.Output {
 	h.head = in.Op
 	h.identities = append(h.identities[max(0, len(h.identities)+1-identitiesMax):], identity)
 
+	in.Operation = metadata.OperationOf(in.Operation, in.Body)
 	d := deriver{Diff: diff, in: &in}
 	actor, hasActor := d.actor()
 	at := Position{Op: in.Op, Checksum: identity}

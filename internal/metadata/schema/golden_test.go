@@ -224,6 +224,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationNode:                  105,
 		OperationReassign:              106,
 		OperationBalance:               107,
+		OperationAudit:                 108,
 		OperationGroupWrite:            110,
 		OperationMemberCommit:          111,
 		OperationTransaction:           113,

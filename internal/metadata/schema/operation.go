@@ -73,6 +73,8 @@ const (
 	OperationReassign Operation = 106
 	// OperationBalance pauses, resumes or throttles the moves of replicas. It needs Level4.
 	OperationBalance Operation = 107
+	// OperationAudit stores audit records, and runs the client's change that they describe, if any. It needs Level5.
+	OperationAudit Operation = 108
 
 	// OperationGroupWrite changes a coordinated group.
 	OperationGroupWrite Operation = 110
@@ -167,6 +169,7 @@ var operationNames = map[Operation]string{
 	OperationNode:                            "change node",
 	OperationReassign:                        "reassign",
 	OperationBalance:                         "balance",
+	OperationAudit:                           "audit",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationTransaction:                     "transaction",
 	OperationBundle:                          "bundle",

@@ -34,7 +34,7 @@ type refusedRequest struct {
 // note records an applied op if it was a client's request and failed with a final error. Only then does it take a view of
 // the machine, because the next op must copy whatever it changes in a view.
 func (rs *refusedRequests) note(machine *metadata.Machine, p *vsr.Prepare, out *metadata.Output) {
-	operation := schema.Operation(p.Operation)
+	operation := metadata.OperationOf(schema.Operation(p.Operation), p.Body)
 	if p.Request == 0 || out.Verdict.Kind != metadata.VerdictNew {
 		return
 	}

@@ -93,6 +93,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationBalance:
 		_, err := metadata.DecodeBalanceOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+	case schema.OperationAudit: // A change inside it would bypass Admit, so that has its records in Request.Audit.
+		o, err := metadata.DecodeAuditOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || o.Operation != 0 || view.Level() < schema.Level5
 	case schema.OperationNode:
 		_, err := metadata.DecodeNodeOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
@@ -186,9 +189,10 @@ func (m *Shard) propose() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
 		}
+		logged := metadata.Request{Operation: call.req.Operation, Body: body, Audit: call.req.Audit}.WithAudit()
 		err := m.group.Propose(vsr.Request{
 			Client: call.req.Client, RequestSum: call.req.RequestSum, Session: call.req.Session, Request: call.req.Request,
-			User: call.req.User, Operation: uint8(call.req.Operation), Body: body,
+			User: call.req.User, Operation: uint8(logged.Operation), Body: logged.Body,
 			Timestamp: m.group.Core().NextTimestamp(m.cfg.Clock.Now()),
 		}, func(p *vsr.Prepare, out metadata.Output) {
 			reply := committedReply(p, out)
@@ -223,7 +227,7 @@ func (m *Shard) recheck(req metadata.Request) (metadata.Response, bool) {
 }
 
 func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
-	op := schema.Operation(p.Operation)
+	op := metadata.OperationOf(schema.Operation(p.Operation), p.Body)
 	if out.Unplaced {
 		return resultOf(op, galgo.CodeTransientNotAccepted)
 	}
@@ -235,7 +239,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
-		schema.OperationBalance, schema.OperationTransaction:
+		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

@@ -2,6 +2,7 @@ package v1
 
 import (
 	"net/http"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -14,7 +15,23 @@ func getClients(r *request) error {
 }
 
 func getAudit(r *request) error {
-	return respondWithNodePage(r, broker.AuditPageMax, (*broker.Query).AuditRecords)
+	moment := func(name string) time.Time {
+		if text, given := r.value(name); given {
+			return time.UnixMicro(int64(r.time(name, text)))
+		}
+		return time.Time{}
+	}
+	filter := broker.AuditRequest{
+		User: r.name("user"), TargetUser: r.name("target_user"), Stream: r.path.Stream, Topic: r.path.Topic, Group: r.path.Group,
+		Since: moment("since"), Until: moment("until"),
+	}
+	if !filter.Until.IsZero() && !filter.Since.Before(filter.Until) {
+		r.refuse("until", "until is not later than since, so no record can match")
+	}
+	return respondWithNodePage(r, broker.AuditPageMax, func(q *broker.Query, p broker.PageRequest) (broker.AuditPage, galgo.Code) {
+		filter.PageRequest = p
+		return q.AuditRecords(filter)
+	})
 }
 
 // respondWithNodePage is respondWithPage for what the nodes have in memory, which needs no quorum.

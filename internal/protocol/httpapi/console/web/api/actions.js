@@ -17,7 +17,11 @@ const kinds = {
 export const overview = { path: ['overview'], command: galgo('cluster status') };
 export const settings = { path: ['config'] };
 export const listClients = { path: ['clients'], command: galgo('client list', [], { 'all-nodes': true }) };
-export const listAudit = { path: ['audit'], command: galgo('audit') };
+/** @param {Record<string, string | undefined>} query */
+export function listAudit(query) {
+  const { target_user, ...flags } = query;
+  return { path: ['audit'], query, command: galgo('audit', [], { ...flags, 'target-user': target_user }) };
+}
 export const stepDown = (node) => post(['cluster', 'step-down'], { node }, galgo('cluster step-down', [node]));
 
 export const get = (kind, thing) => ({ path: kinds[kind].path(thing), command: galgo(`${kind} get`, kinds[kind].args(thing)) });

@@ -100,6 +100,13 @@
  * @property {string} [reason]
  * @property {Record<string, string>} details
  */
+/**
+ * @typedef {object} AuditCoverage
+ * @property {boolean} replicated
+ * @property {string} complete_since
+ * @property {{user: string, kind: string, before: string}[]} gaps
+ * @property {ReportingNode[]} nodes
+ */
 
 export {};
 

@@ -1,13 +1,16 @@
 // @ts-check
-// The recent audit records of all nodes.
-/** @import {AuditRecord, Column, PageProps} from '../api/types.js' */
+// The audit records.
+/** @import {AuditCoverage, AuditRecord, Column, PageProps} from '../api/types.js' */
 import { listAudit } from '../api/actions.js';
 import { useTicks } from '../api/changes.js';
+import { address, go, here } from '../lib/address.js';
 import { label, sentence, shortTime } from '../lib/format.js';
+import { useStore } from '../lib/store.js';
 import { html } from '../lib/view.js';
+import { Button, Field, useForm } from '../ui/controls.js';
 import { Heading } from '../ui/layout.js';
 import { MissingNodes } from '../ui/missing-nodes.js';
-import { MissingRight } from '../ui/notice.js';
+import { MissingRight, Notice } from '../ui/notice.js';
 import { Listing } from '../ui/table.js';
 
 /** @param {AuditRecord} record */
@@ -33,11 +36,43 @@ const columns = [
   ['At node', (record) => label(record.node), 'dim wide'],
 ];
 
+/** The parameters of the address and of the request, with their labels. */
+const filters = { user: 'By user', stream: 'Stream', topic: 'Topic', group: 'Group', target_user: 'About user', since: 'Since (UTC, or 2h)', until: 'Until (UTC, or 1h)' };
+
+/** @param {{chosen: Record<string, string>}} props */
+function Filters({ chosen }) {
+  const [values, bind] = useForm(chosen);
+  /** @param {Event} event */
+  const apply = (event) => {
+    event.preventDefault();
+    go(here({ ...values, cursor: undefined }));
+  };
+  return html`
+    <form class="finder row" onSubmit=${apply}>
+      ${Object.entries(filters).map(([name, text]) => html`<${Field} label=${text} ...${bind(name)} />`)}
+      <${Button} type="submit">Apply<//>
+    </form>`;
+}
+
+/** @param {AuditCoverage} props */
+function Coverage({ replicated, complete_since, gaps, nodes }) {
+  const missing = gaps.map((gap) => `Some ${gap.kind} of ${label(gap.user)} before ${shortTime(gap.before)} are missing. `);
+  return html`
+    <${MissingNodes} nodes=${nodes.filter((node) => node.answered || !replicated)} />
+    <${Notice} tone=${replicated ? 'info' : 'warning'} title="Complete since ${shortTime(complete_since)}">
+      ${missing}${replicated ? 'The logs of the nodes may have older records.' : 'A node loses its records when it stops. To replicate them, run galgo cluster upgrade --level 5.'}
+    <//>`;
+}
+
 /** @param {PageProps} props */
 export function AuditPage({ can }) {
   useTicks(); // A refusal is recorded without an event.
-  const list = html`<${Listing} of="records" action=${listAudit} kinds=${['metadata', 'tick']} columns=${columns} above=${MissingNodes} empty="No records to show." />`;
+  const { query } = useStore(address);
+  const chosen = Object.fromEntries(Object.keys(filters).map((name) => [name, query[name] ?? '']));
+  const list = html`
+    <${Filters} key=${JSON.stringify(chosen)} chosen=${chosen} />
+    <${Listing} of="records" action=${listAudit(chosen)} kinds=${['metadata', 'tick']} columns=${columns} above=${Coverage} empty="No records to show." />`;
   return html`
-    <${Heading} title="Audit records" note=${['The last 1,000 changes and 1,000 refusals of each node since it started. Its log has the older ones.']} />
+    <${Heading} title="Audit records" note=${['Who has changed what, and what was refused.']} />
     ${can.manage_server ? list : html`<${MissingRight} to="see the audit records" right="manage_servers" />`}`;
 }

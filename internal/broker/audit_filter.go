@@ -1,0 +1,65 @@
+package broker
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"galgo/internal/metadata/schema"
+	"galgo/internal/topicname"
+)
+
+// AuditRequest selects the audit records that match all of its fields that are set. Names are those at the time of a record,
+// and a renaming matches both.
+type AuditRequest struct {
+	PageRequest
+	User       string    `json:"user,omitempty"` // who has acted
+	Stream     string    `json:"stream,omitempty"`
+	Topic      string    `json:"topic,omitempty"` // in Stream
+	Group      string    `json:"group,omitempty"`
+	TargetUser string    `json:"target_user,omitempty"`
+	Since      time.Time `json:"since,omitzero"`
+	Until      time.Time `json:"until,omitzero"` // exclusive
+}
+
+// selects ignores the PageRequest.
+func (f *AuditRequest) selects(r *AuditRecord) bool {
+	return (f.User == "" || f.User == r.User) &&
+		!r.Time.Before(f.Since) && (f.Until.IsZero() || r.Time.Before(f.Until)) &&
+		(f.Group == "" || f.Group == r.Details["group"]) &&
+		(f.TargetUser == "" || r.concernsUser(f.TargetUser)) &&
+		(f.Stream == "" && f.Topic == "" || r.concernsTopic(f.Stream, f.Topic))
+}
+
+func (r *AuditRecord) concernsUser(name string) bool {
+	if target, ok := r.Details["target_user"]; ok {
+		return name == target || name == r.Details["new_name"]
+	}
+	return r.Details["token_name"] != "" && name == r.User
+}
+
+// concernsTopic takes an empty name for any.
+func (r *AuditRecord) concernsTopic(stream, topic string) bool {
+	is := func(s, t string) bool { return (stream == "" || stream == s) && (topic == "" || topic == t) }
+	isFull := func(name string) bool {
+		s, t, ok := topicname.Split(name)
+		return ok && is(s, t)
+	}
+	d := r.Details
+	switch s, t := d["stream"], d["topic"]; {
+	case is(s, t), is(d["as_stream"], t), is(s, d["as_topic"]), is(d["as_stream"], d["as_topic"]):
+		return true
+	case s != "" && t != "":
+		return is(s, d["new_name"])
+	case r.Action == schema.OperationDeleteStream.String(), r.Action == schema.OperationPurgeStream.String():
+		return s == stream // Its topics have no records of their own.
+	case s != "":
+		return is(d["new_name"], "")
+	case t != "": // Kafka's requests have full names.
+		return isFull(t)
+	}
+	return slices.ContainsFunc(strings.Fields(d["offsets"]+" "+d["moves"]+" "+d["elections"]), func(partition string) bool {
+		name, _, _ := strings.Cut(partition, "/")
+		return isFull(name)
+	})
+}

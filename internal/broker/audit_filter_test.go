@@ -1,0 +1,38 @@
+package broker
+
+import (
+	"testing"
+	"time"
+)
+
+func TestAuditFilter(t *testing.T) {
+	type details = map[string]string
+	at, orders := time.Unix(100, 0), AuditRequest{Stream: "shop", Topic: "orders"}
+	for _, c := range []struct {
+		filter  AuditRequest
+		action  string
+		details details
+		want    bool
+	}{
+		{orders, "delete topic", details{"stream": "shop", "topic": "orders"}, true},
+		{orders, "delete topic", details{"stream": "other", "topic": "orders"}, false},
+		{orders, "update topic", details{"stream": "shop", "topic": "old", "new_name": "orders"}, true},
+		{orders, "delete stream", details{"stream": "shop"}, true},
+		{orders, "create stream", details{"stream": "shop"}, false},
+		{orders, "DeleteRecords", details{"topic": "shop.orders"}, true},
+		{orders, "OffsetCommit", details{"offsets": "a/0=1 shop.orders/0=1"}, true},
+		{orders, "OffsetCommit", details{"offsets": "shop.orders2/0=1"}, false},
+		{AuditRequest{Stream: "shop"}, "update user", details{"target_user": "bob", "new_name": "shop"}, false},
+		{AuditRequest{TargetUser: "ann"}, "create token", details{"token_name": "ci"}, true},
+		{AuditRequest{TargetUser: "ann"}, "create token", details{"target_user": "bob", "token_name": "ci"}, false},
+		{AuditRequest{Group: "g"}, "seek", details{"group": "h"}, false},
+		{AuditRequest{User: "an"}, "seek", nil, false},
+		{AuditRequest{User: "ann", Since: at}, "seek", nil, true},
+		{AuditRequest{Since: at.Add(1)}, "seek", nil, false},
+		{AuditRequest{Until: at}, "seek", nil, false},
+	} {
+		if got := c.filter.selects(&AuditRecord{Time: Time{at}, User: "ann", Action: c.action, Details: c.details}); got != c.want {
+			t.Errorf("%+v selects %s %v: %t, want %t", c.filter, c.action, c.details, got, c.want)
+		}
+	}
+}
