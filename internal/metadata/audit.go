@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"net/netip"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -48,18 +50,20 @@ type AuditDetail struct{ Key, Value string }
 //	size  field
 //	   1  version    1
 //	   1  operation  of the change; 0 if there is none
+//	 1+n  host       length, 0, 4 or 16; the address of the client, if ACLs depend on it
 //	   4  records    count, at most 256; each as appendAuditRecord says
 //	   n  body       of the change, with its placement, to the end
 type AuditOp struct {
 	Operation schema.Operation
+	Host      netip.Addr
 	Records   []AuditRecord
 	Body      []byte
 }
 
-// WithAudit returns the request as it is forwarded and logged: inside an AuditOp if it has records.
+// WithAudit returns the request as it is forwarded and logged: inside an AuditOp if it has records, or is a change with a host.
 func (r Request) WithAudit() Request {
-	if len(r.Audit) > 0 {
-		r.Operation, r.Body, r.Audit = schema.OperationAudit, AuditOp{r.Operation, r.Audit, r.Body}.Encode(), nil
+	if len(r.Audit) > 0 || r.Host.IsValid() && r.Operation.InSession() {
+		r.Operation, r.Body, r.Audit = schema.OperationAudit, AuditOp{r.Operation, r.Host, r.Audit, r.Body}.Encode(), nil
 	}
 	return r
 }
@@ -67,8 +71,8 @@ func (r Request) WithAudit() Request {
 // SplitAudit undoes WithAudit for a forwarded change. It returns any other request as it is.
 func (r Request) SplitAudit() Request {
 	if r.Operation == schema.OperationAudit && OperationOf(r.Operation, r.Body).InSession() {
-		if o, err := DecodeAuditOp(r.Body); err == nil && len(o.Records) > 0 {
-			r.Operation, r.Body, r.Audit = o.Operation, o.Body, o.Records
+		if o, err := DecodeAuditOp(r.Body); err == nil && (len(o.Records) > 0 || o.Host.IsValid()) {
+			r.Operation, r.Body, r.Audit, r.Host = o.Operation, o.Body, o.Records, o.Host
 		}
 	}
 	return r
@@ -88,7 +92,9 @@ func (m *Machine) onAudit(in *Input) Output {
 	if o.Operation != 0 {
 		in.Operation, in.Body = o.Operation, o.Body
 		in.takePlacement()
+		m.s.principals.origin = RequestOrigin{Host: o.Host}
 		out = m.onRequest(in)
+		m.s.principals.origin = RequestOrigin{}
 		o.Records = completed(o.Records, in, &out)
 	}
 	if m.s.level >= schema.Level5 {

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"net/netip"
+
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
@@ -18,11 +20,13 @@ const (
 
 // Encode returns the body.
 func (o AuditOp) Encode() []byte {
-	size := 6 + len(o.Body)
+	host := o.Host.AsSlice()
+	size := 7 + len(host) + len(o.Body)
 	for i := range o.Records {
 		size += o.Records[i].Size()
 	}
-	b := append(make([]byte, 0, size), internalVersion, uint8(o.Operation))
+	b := append(make([]byte, 0, size), internalVersion, uint8(o.Operation), uint8(len(host)))
+	b = append(b, host...)
 	return append(appendList(b, o.Records, appendAuditRecord), o.Body...)
 }
 
@@ -30,11 +34,20 @@ func (o AuditOp) Encode() []byte {
 func DecodeAuditOp(body []byte) (AuditOp, error) {
 	r := reader{part: "audit body", b: body}
 	r.version(internalVersion)
-	o := AuditOp{Operation: schema.Operation(r.u8()), Records: readList(&r, AuditRecordsPerOp, auditRecordSizeMin, r.auditRecord)}
+	o := AuditOp{Operation: schema.Operation(r.u8()), Host: r.clientHost(), Records: readList(&r, AuditRecordsPerOp, auditRecordSizeMin, r.auditRecord)}
 	if o.Operation != 0 {
 		o.Body = r.bytes(uint64(len(body) - r.off))
 	}
 	return o, r.end()
+}
+
+func (r *reader) clientHost() netip.Addr {
+	b := r.bytes(uint64(r.u8()))
+	host, ok := netip.AddrFromSlice(b)
+	if !ok && len(b) > 0 {
+		r.fail(ErrCorrupt, "a host has %d bytes, want 0, 4 or 16", len(b))
+	}
+	return host
 }
 
 // appendAuditRecord appends a record. A text is a length, u16, and at most 8000 bytes.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -43,7 +44,7 @@ func auditCounts(v *View) map[string]int {
 
 func TestGoldenAudit(t *testing.T) {
 	record := "01000000" + hexOfUint64s(2) + "01" + hexOfUint64s(3, 4) + "05000000" + "06000000" + "01" + "01006e010075010061010078" + "01000000" + "01006b010076"
-	checkGoldenOp(t, AuditOp{schema.OperationCreateStream, []AuditRecord{goldenAudit}, []byte{9}}, DecodeAuditOp, "0180"+"01000000"+record+"09")
+	checkGoldenOp(t, AuditOp{schema.OperationCreateStream, netip.MustParseAddr("10.0.0.7"), []AuditRecord{goldenAudit}, []byte{9}}, DecodeAuditOp, "0180"+"040a000007"+"01000000"+record+"09")
 	r := clusterRig(t)
 	if r.storeAudit(goldenAudit); r.m.s.audit.used() {
 		t.Error("a record was stored below level 5")

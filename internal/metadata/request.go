@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"net/netip"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -17,6 +19,8 @@ type Request struct {
 	Body       []byte // must not be modified afterwards
 	// Audit has the records that commit with a change, from schema.Level5 on; see AuditOp.
 	Audit []AuditRecord
+	// Host is the client's address, by which the op of a change is authorized. It needs schema.Level5, and may be zero.
+	Host netip.Addr
 }
 
 // Outcome is the type of a Response.

@@ -364,7 +364,7 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}
-	logged := metadata.Request{Operation: op, Body: body, Audit: req.Audit}.WithAudit()
+	logged := metadata.Request{Operation: op, Body: body, Audit: req.Audit, Host: req.Host}.WithAudit()
 	in.Operation, in.Body = logged.Operation, logged.Body
 	out := n.Apply(in)
 	return metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}

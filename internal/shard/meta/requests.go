@@ -189,7 +189,7 @@ func (m *Shard) propose() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
 		}
-		logged := metadata.Request{Operation: call.req.Operation, Body: body, Audit: call.req.Audit}.WithAudit()
+		logged := metadata.Request{Operation: call.req.Operation, Body: body, Audit: call.req.Audit, Host: call.req.Host}.WithAudit()
 		err := m.group.Propose(vsr.Request{
 			Client: call.req.Client, RequestSum: call.req.RequestSum, Session: call.req.Session, Request: call.req.Request,
 			User: call.req.User, Operation: uint8(logged.Operation), Body: logged.Body,
