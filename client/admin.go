@@ -22,8 +22,8 @@ type Admin struct{ c *Client }
 // Admin returns the administrative calls. It sends no request.
 func (c *Client) Admin() Admin { return Admin{c} }
 
-// ResetPassword sets the password of another user without the current one. It ends the sessions of that user, and keeps its
-// tokens. For the caller's own user the error has CodeInvalidCredentials: use [Client.ChangePassword].
+// ResetPassword sets the password of another user without the current one. It ends the sessions of that user, and from level 5
+// the tokens that it has made. For the caller's own user the error has CodeInvalidCredentials: use [Client.ChangePassword].
 func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, password string) error {
 	call := describe("reset password of user", user)
 	if err := a.checkChange(ctx, call, user); err != nil {

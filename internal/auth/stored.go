@@ -60,6 +60,9 @@ func (p StoredPassword) Encode() string {
 	return text
 }
 
+// IsEmpty reports whether no password signs the user in.
+func (p StoredPassword) IsEmpty() bool { return p.hash == nil && len(p.scram) == 0 }
+
 // Keys returns the keys for a mechanism.
 func (p StoredPassword) Keys(m SCRAMMechanism) (SCRAMKeys, bool) {
 	i := slices.IndexFunc(p.scram, func(k SCRAMKeys) bool { return k.Mechanism == m })

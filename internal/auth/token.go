@@ -25,3 +25,12 @@ func HashToken(token string) [sha256.Size]byte { return sha256.Sum256([]byte(tok
 // CertificateToken takes the place of an access token for a client that signs in with its TLS certificate. The protocols
 // have no other way to ask for that, and no real token is as short.
 const CertificateToken = "certificate"
+
+// SavedLoginName is the name of the access token that galgo login creates.
+const SavedLoginName = "galgo-cli-session"
+
+// OutlivingReason and OutlivingAdvice explain the refusal of the expiry of a new token.
+const (
+	OutlivingReason = "a token must not expire later than the token or certificate that makes it"
+	OutlivingAdvice = "choose a shorter expiry, sign in with the password, or have an administrator run galgo token create --user, or set personal_access_token.independent"
+)

@@ -49,7 +49,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 		(*notify)()
 	}
 	view := c.broker.backend.View()
-	s.token.noteChange(view, &change)
+	endTokenDeletion := s.beginTokenDeletion(ctx, c, &change)
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
 		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: isRetry(view, s, r),
 	})
@@ -62,6 +62,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	}
 	audited.Write(reply)
 	c.reportLimits(&reply)
+	endTokenDeletion(&reply)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
 		if change.Operation == schema.OperationLeaveConsumerGroup {

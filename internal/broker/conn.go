@@ -49,7 +49,8 @@ type Conn struct {
 	Address   string // of the client; empty for a connection inside the process
 	Protocol  string // empty for Iggy's; set before the first request, or by Fork
 	// Certificate is the user name in the client's verified certificate, if it has one. It is set like Protocol.
-	Certificate string
+	Certificate    string
+	CertifiedUntil uint64 // its expiry in µs, in the protocols that can make access tokens
 
 	broker        *Broker
 	link          Link
@@ -97,7 +98,7 @@ func (b *Broker) newConn(id uint32, transport Transport, address string, link Li
 
 // Auth returns the authenticator for the request that the connection is serving.
 func (c *Conn) Auth() authn.Authenticator {
-	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate}, c.mark, c.createAtFirstLogin)
+	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate, CertifiedUntil: c.CertifiedUntil}, c.mark, c.createAtFirstLogin)
 }
 
 // Fetcher returns the connection's reader of partitions.

@@ -37,8 +37,8 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 			if b.registry.unbind(c, s) {
 				c.link.SessionEnded(schema.EndSilent)
 			}
-		case s.token.isRevoked(view, b.clock): // Check now: once the token has expired, a deletion looks like the expiry.
-			c.EndSession(s)
+		case s.hasLostToken(view, b):
+			s.endWithToken()
 		case s.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
 			s.detach()
 			c.link.SessionEnded(schema.EndSilent)

@@ -92,6 +92,8 @@ type Options struct {
 	LoginsUnthrottled bool
 	// SCRAM stores the keys of SCRAM with each new password.
 	SCRAM bool
+	// IndependentTokens lets new access tokens outlive the credentials that make them.
+	IndependentTokens bool
 
 	// Encrypted says that the node encrypts its data. The broker only reports that.
 	Encrypted bool

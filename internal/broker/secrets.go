@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"bytes"
 	"context"
 
 	"galgo"
@@ -139,29 +138,4 @@ func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user 
 		}
 	}
 	return c.changeWithSecret(ctx, s, r, op, schema.UserRequest{User: user}.Append(nil), reset)
-}
-
-// NewToken describes an access token to create.
-type NewToken struct {
-	User   galgo.Identifier // zero for the caller; any other value needs feature level 3
-	Name   string
-	Expiry uint64 // µs from now; 0 and galgo.Never mean never
-}
-
-// CreateToken creates an access token. Only the request that has created the token returns it. A refusal or a retry
-// returns "".
-func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewToken) (a metadata.Response, token string) {
-	token = auth.NewToken()
-	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token)}
-	op, about, fields := schema.OperationCreateToken, []byte(t.Name), schema.Body(stored)
-	if t.User != (galgo.Identifier{}) {
-		op, about, fields = schema.OperationCreateUserToken, schema.UserRequest{User: t.User}.Append(nil), metadata.NewUserToken{User: t.User, Token: stored}
-		about = append(about, t.Name...)
-	}
-	a = c.changeWithSecret(ctx, s, r, op, about, fields)
-	var ok [4]byte
-	if a.Outcome != metadata.OutcomeReply || a.Operation != op || !bytes.Equal(a.Body, schema.AppendResultOK(ok[:0])) {
-		return a, ""
-	}
-	return a, token
 }

@@ -15,10 +15,10 @@ type Session struct {
 	Epoch  uint64 // the op of the login; a later login of the client has a higher one
 	Actor  metadata.Actor
 
-	conn   *Conn          // that logged in; nil unless SignIn created the session
-	fences *groups.Fences // shared with the connections that are attached to the session
-	token  *sessionToken  // nil after a login by password
-	side   bool           // see Sessions.OpenSide
+	conn       *Conn              // that logged in; nil unless SignIn created the session
+	fences     *groups.Fences     // shared with the connections that are attached to the session
+	credential *sessionCredential // nil unless the session can make changes, or is bound to a connection
+	side       bool               // see Sessions.OpenSide
 	// producer is zero unless the session is shared. Each of its connections then has a Session of its own.
 	producer  galgo.ClientID
 	releasing sync.Map // holds the groups.ID of each pending releaseRevoked
@@ -58,8 +58,8 @@ func (s *Session) Revalidate() bool {
 	switch view := c.broker.backend.View(); {
 	case !view.Holds(s.Actor, s.Epoch), s.isShared() && view.SharedSessionEnded(s.Epoch):
 		c.broker.registry.unbind(c, s)
-	case s.token.isRevoked(view, c.broker.clock):
-		c.EndSession(s) // The metadata does not record which sessions a token has opened, so it has not ended this one.
+	case s.hasLostToken(view, c.broker):
+		s.endWithToken()
 	default:
 		return true
 	}

@@ -29,7 +29,7 @@ func (b *Broker) NewRequestConn(transport Transport, address string) *Conn {
 // show the protocol in place of the transport.
 func (c *Conn) Fork(protocol string) *Conn {
 	r := c.broker.NewRequestConn(c.Transport, c.Address)
-	r.ID, r.Protocol, r.Certificate = c.ID, protocol, c.Certificate
+	r.ID, r.Protocol, r.Certificate, r.CertifiedUntil = c.ID, protocol, c.Certificate, c.CertifiedUntil
 	return r
 }
 

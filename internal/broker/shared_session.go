@@ -28,8 +28,8 @@ func hashSecret(client galgo.ClientID, secret [32]byte) metadata.SecretHash {
 	return sha256.Sum256(append(client[:], secret[:]...))
 }
 
-func newSharedSession(client galgo.ClientID, epoch uint64, actor metadata.Actor) *Session {
-	return &Session{Client: client, Epoch: epoch, Actor: actor, fences: new(groups.Fences), producer: partition.NewSharedProducer(epoch).ID}
+func newSharedSession(client galgo.ClientID, epoch uint64, actor metadata.Actor, by *sessionCredential) *Session {
+	return &Session{Client: client, Epoch: epoch, Actor: actor, credential: by, fences: new(groups.Fences), producer: partition.NewSharedProducer(epoch).ID}
 }
 
 // Supported reports whether the level of the cluster has shared sessions. With a code, that is not known now.
@@ -72,13 +72,16 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 	if ok {
 		actor, ok = c.broker.ActorOf(entry.User)
 	}
-	if !ok || actor.Born >= entry.Born { // The user may have been deleted since, and its id reused.
+	var bound *Session
+	if ok && actor.Born < entry.Born { // The user may have been deleted since, and its id reused.
+		bound = newSharedSession(client, entry.Epoch, actor, newSessionCredential(c.View(), actor.User, entry.Sharing.Token, entry.Sharing.ExpiresAt))
+	}
+	if bound == nil || bound.hasLostToken(c.View(), c.broker) {
 		c.Warn("a connection was not bound: the session has ended, or the secret is wrong; the client must sign in again", slog.String("client", client.String()))
 		clock.Sleep(ctx, c.broker.clock, refusedBindDelay)
 		return nil, galgo.CodeUnauthenticated
 	}
 	c.EndSession(c.Session())
-	bound := newSharedSession(client, entry.Epoch, actor)
 	bound.conn = c
 	c.broker.registry.bind(c, bound)
 	c.broker.slots.SignIn(c.Address, actor)

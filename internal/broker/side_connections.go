@@ -12,7 +12,6 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
-	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
 
@@ -36,11 +35,11 @@ func (s Sessions) OpenSide(ctx context.Context, by authn.Credentials, client gal
 		return nil, no.Code
 	}
 	view := c.View()
-	token := tokenOf(view, &who)
-	if no.Refused() || token == nil && who.Credential().Kind == metadata.CredentialToken {
+	credential := credentialOf(view, &who)
+	if no.Refused() || credential.token == nil && credential.tokenOp != 0 {
 		return nil, galgo.CodeUnauthenticated
 	}
-	side := &Session{Client: client, Epoch: epoch, Actor: who.Actor, conn: c, fences: new(groups.Fences), token: token, side: true}
+	side := &Session{Client: client, Epoch: epoch, Actor: who.Actor, conn: c, fences: new(groups.Fences), credential: credential, side: true}
 	if entry, ok := view.Client(client); !ok || entry.IsShared() || who.Actor.Born >= entry.Born || !s.IsAlive(side) {
 		return nil, galgo.CodeStaleClient
 	}

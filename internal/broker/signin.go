@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -79,7 +80,10 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	by := who.Credential()
 	by.Home, by.Secret = c.broker.options.Home, secret
 	shared := secret != metadata.SecretHash{}
-	token := tokenOf(c.broker.backend.View(), who) // If the token is already deleted, the metadata refuses the login.
+	credential := credentialOf(c.View(), who) // If its token is already deleted, the metadata refuses the login.
+	if shared && c.View().Level() >= schema.Level5 {
+		by.ExpiresAt = credential.expiresAt
+	}
 	if c.View().LoginEvicts(client) {
 		c.broker.limits.Refused(metadata.LimitSessions, slog.Uint64("user", uint64(who.Actor.User)), slog.String("address", c.Address))
 	}
@@ -97,9 +101,17 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 		return SignedIn{}, authn.Refusal{Code: galgo.CodeTransientNotCommitted}
 	case reply.Outcome == metadata.OutcomeReply && shared: // A repeated login has a later op than the session.
 		c.broker.sharedLogin.Notify()
-		return SignedIn{newSharedSession(client, reply.Born, who.Actor), reply.Born}, authn.Refusal{}
+		if reply.Op != reply.Born { // The session keeps the credential of its first login.
+			reached := c.Reach(ctx, reply.Born)
+			entry, ok := c.View().Client(client)
+			if !reached || !ok {
+				return SignedIn{}, authn.Refusal{Code: galgo.CodeTransientNotAccepted}
+			}
+			credential = newSessionCredential(c.View(), entry.User, entry.Sharing.Token, cmp.Or(entry.Sharing.ExpiresAt, credential.expiresAt))
+		}
+		return SignedIn{newSharedSession(client, reply.Born, who.Actor, credential), reply.Born}, authn.Refusal{}
 	case reply.Outcome == metadata.OutcomeReply:
-		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, fences: new(groups.Fences), token: token}, reply.Born}, authn.Refusal{}
+		return SignedIn{&Session{Client: client, Epoch: reply.Op, Actor: who.Actor, fences: new(groups.Fences), credential: credential}, reply.Born}, authn.Refusal{}
 	case reply.Outcome == metadata.OutcomeEvict:
 		return SignedIn{}, authn.Refusal{End: reply.Reason}
 	}

@@ -6,13 +6,10 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 )
 
-const (
-	// sessionToken is the name of the access token that galgo login creates.
-	sessionToken = "galgo-cli-session"
-	sessionTTL   = 15 * time.Minute
-)
+const sessionTTL = 15 * time.Minute
 
 func loginCommand() *command {
 	return &command{
@@ -56,14 +53,14 @@ func login(ctx context.Context, e *env, args []string) error {
 			session.Expires = time.Now().Add(ttl).UTC()
 		}
 		var err error
-		session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
+		session.Token, err = c.CreateToken(ctx, auth.SavedLoginName, ttl)
 		if code, _ := galgo.CodeOf(err); code == galgo.CodePersonalAccessTokenAlreadyExists { // left by an earlier login
-			if err = c.DeleteToken(ctx, sessionToken); err == nil {
-				session.Token, err = c.CreateToken(ctx, sessionToken, ttl)
+			if err = c.DeleteToken(ctx, auth.SavedLoginName); err == nil {
+				session.Token, err = c.CreateToken(ctx, auth.SavedLoginName, ttl)
 			}
 		}
 		if err != nil {
-			return err
+			return explainExpiry(err)
 		}
 		err = e.changeProfile(func(p *profile) error {
 			if p.Sessions == nil {
@@ -98,7 +95,7 @@ func logout(ctx context.Context, e *env, _ []string) error {
 	}
 	if session.valid(time.Now()) {
 		err = e.withLogin(ctx, client.WithToken(session.Token), func(ctx context.Context, c *client.Client) error {
-			return c.DeleteToken(ctx, sessionToken)
+			return c.DeleteToken(ctx, auth.SavedLoginName)
 		})
 		switch code, _ := galgo.CodeOf(err); code {
 		case galgo.CodeInvalidPersonalAccessToken, galgo.CodeResourceNotFound, galgo.CodeUserInactive: // the token is already unusable

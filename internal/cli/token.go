@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/auth"
 	"galgo/internal/cli/escape"
 	"galgo/internal/config"
 	"galgo/internal/when"
@@ -38,7 +39,7 @@ func tokenCommand() *command {
 		subs: []*command{
 			{
 				use: "create NAME [EXPIRY...]", aliases: []string{"c"}, short: "Create a token and print it", args: atLeast(1), connects: true,
-				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.",
+				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.\nIt ends with the credential that makes it, unless an administrator gives --user.",
 				example: "  galgo token create ci 30 days --user shop-service > token\n  galgo --token \"$(cat token)\" stream list",
 				flags:   userFlag, run: t.create,
 			},
@@ -122,7 +123,7 @@ func (t *tokenCommands) create(ctx context.Context, e *env, args []string) error
 	return t.with(ctx, e, func(ctx context.Context, c tokenStore) error {
 		token, err := c.CreateToken(ctx, args[0], ttl)
 		if err != nil {
-			return err
+			return explainExpiry(err)
 		}
 		e.say("Token %s is created. It is not shown again.", args[0])
 		if t.user == "" { // NAME is easily taken for the user, and a service would get the rights of its administrator.
@@ -133,6 +134,14 @@ func (t *tokenCommands) create(ctx context.Context, e *env, args []string) error
 			Token string `json:"token"`
 		}{args[0], token}, table{{token}})
 	})
+}
+
+// explainExpiry adds what the binary protocol has no room for.
+func explainExpiry(err error) error {
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidPersonalAccessTokenExpiry {
+		return withHint(err, "The server refuses the expiry, because "+auth.OutlivingReason+": "+auth.OutlivingAdvice+".")
+	}
+	return err
 }
 
 type tokenView struct {
@@ -162,7 +171,7 @@ func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
 func (t *tokenCommands) delete(ctx context.Context, e *env, yes bool, args []string) error {
 	return t.with(ctx, e, func(limited context.Context, c tokenStore) error {
 		loss := func(context.Context) (string, error) {
-			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them", nil
+			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, or with the tokens that they have made", nil
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			for _, name := range args {

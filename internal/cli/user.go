@@ -28,7 +28,7 @@ func userCommand() *command {
 			},
 			{
 				use: "reset-password USER [NEW]", short: "Set the password of another user without the current one", args: between(1, 2), connects: true,
-				long: "Set the password of another user without the current one, and end that user's sessions.\nIts access tokens stay valid. Needs manage_users and all permissions of the user, and\nworks neither for root nor for yourself.\nPrompts for the password if it is not given.",
+				long: "Set the password of another user without the current one, and end that user's sessions.\nFrom level 5 on, the access tokens that the user has made end too.\nNeeds manage_users and all permissions of the user, and\nworks neither for root nor for yourself.\nPrompts for the password if it is not given.",
 				run:  userResetPassword,
 			},
 		},
@@ -220,7 +220,7 @@ func userResetPassword(ctx context.Context, e *env, args []string) error {
 	if err != nil {
 		return err
 	}
-	const done = "The password of user %s is reset. Its access tokens stay valid: galgo token list --user %[1]s"
+	const done = "The password of user %s is reset. Check the access tokens that it still has: galgo token list --user %[1]s"
 	return e.changeUser(ctx, args[0], done, func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
 		err := c.Admin().ResetPassword(ctx, id, password)
 		if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCredentials {

@@ -37,7 +37,7 @@ type Config struct {
 	Cluster         Cluster
 }
 
-// Root has the credentials of the first user. They are used only while there is no user. Both
+// Root has the credentials of the first user. They are used only while there is no user, or with System.ResetRootPassword. Both
 // are set or both are empty; without them the server chooses.
 type Root struct {
 	Username string // 3 to 50 bytes
@@ -105,6 +105,8 @@ type System struct {
 	Encryption   Encryption
 	Runtime      Runtime
 	Logging      Logging
+
+	ResetRootPassword bool // to that of Root, at each start
 }
 
 // Encryption encrypts the data directory. Only one of Key and KeyFile may be set.

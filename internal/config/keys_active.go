@@ -129,6 +129,8 @@ const (
 var systemKeys = []key{
 	{name: "system.path", def: "local_data", check: checkPath, at: func(c *Config) any { return &c.System.Path },
 		help: "the data directory"},
+	{name: "system.reset_root_password", def: "false", at: func(c *Config) any { return &c.System.ResetRootPassword },
+		help: "at the start, give the root user the password of GALGO_ROOT_PASSWORD"},
 	{name: "system.memory_budget", def: "2 GiB", min: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
 		help: "maximum bytes of requests and polled messages buffered for all connections; at the limit the server stops reading sockets. The default is lower if the process has less than 5 GiB of memory"},
 	{name: "system.cached_behind", def: "0", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },

@@ -89,6 +89,9 @@ const (
 func (v *validation) root(c *Config) {
 	user, password := c.Root.Username, c.Root.Password
 	if user == "" && password == "" {
+		if c.System.ResetRootPassword {
+			v.add("system.reset_root_password", "true", "needs "+ownPrefix+"ROOT_USERNAME and the new password in "+ownPrefix+"ROOT_PASSWORD")
+		}
 		return
 	}
 	if user == "" || password == "" {

@@ -47,7 +47,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationCreateToken:
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:
-		return admitted(op, body, schema.DecodeDeleteTokenRequest, canonical[schema.DeleteTokenRequest])
+		return admitted(op, body, decodeTokenDeletion, v.admitTokenDeletion)
 	case schema.OperationResetPassword:
 		return admittedAtLevel3(v, op, body, DecodePasswordReset)
 	case schema.OperationCreateUserToken:

@@ -22,40 +22,52 @@ const (
 // replaced or deleted before the Register is applied, the login fails.
 //
 //	off  size  field
-//	  0     1  version  1; 2 for a shared session
+//	  0     1  version  1; 2 for a shared session; from level 5, 3 for one whose credential expires
 //	  1     1  kind     1 password, 2 token
 //	  2     8  op       that set the password, or made the token
 //	 10     1  replica  where the connection is
 //	 11     8  boot     boot number of that replica; 0 without a cluster
-//	 19    32  secret   only in version 2: see SecretHash; not zero
+//	 19    32  secret   from version 2: see SecretHash; not zero
+//	 51     8  expires  only in version 3: µs; not zero
 type Credential struct {
-	Kind   CredentialKind
-	Op     uint64
-	Home   Home       // node that has the connection
-	Secret SecretHash // zero unless the session is shared
+	Kind      CredentialKind
+	Op        uint64
+	Home      Home       // node that has the connection
+	Secret    SecretHash // zero unless the session is shared
+	ExpiresAt uint64     // see Sharing
 }
 
-// credentialVersionShared is the version of a Credential that has a secret.
-const credentialVersionShared = 2
+const credentialVersionShared, credentialVersionExpiry = 2, 3
 
 // PasswordOf returns the Credential for the user's current password.
 func PasswordOf(u *User) Credential { return Credential{Kind: CredentialPassword, Op: u.PasswordOp} }
 
 func (c Credential) Append(b []byte) []byte {
+	at := len(b)
+	b = c.Home.append(le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op))
 	if c.Secret == (SecretHash{}) {
-		return c.Home.append(le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op))
+		return b
 	}
-	b = c.Home.append(le.AppendUint64(append(b, credentialVersionShared, byte(c.Kind)), c.Op))
-	return append(b, c.Secret[:]...)
+	b[at] = credentialVersionShared
+	if b = append(b, c.Secret[:]...); c.ExpiresAt == 0 {
+		return b
+	}
+	b[at] = credentialVersionExpiry
+	return le.AppendUint64(b, c.ExpiresAt)
 }
 
 // DecodeCredential reads the body of Register.
 func DecodeCredential(body []byte) (Credential, error) {
 	r := reader{part: "register body", b: body}
-	version := r.versionUpTo(credentialVersionShared)
+	version := r.versionUpTo(credentialVersionExpiry)
 	c := Credential{Kind: CredentialKind(r.u8()), Op: r.u64(), Home: r.home()}
-	if version == credentialVersionShared {
+	if version >= credentialVersionShared {
 		c.Secret = r.secret()
+	}
+	if version == credentialVersionExpiry {
+		if c.ExpiresAt = r.u64(); c.ExpiresAt == 0 {
+			r.fail(ErrCorrupt, "version %d without an expiry", version)
+		}
 	}
 	if r.err == nil && c.Kind != CredentialPassword && c.Kind != CredentialToken {
 		r.fail(ErrCorrupt, "credential of unknown kind %d", c.Kind)
@@ -127,10 +139,19 @@ func DecodeNewUser(body []byte) (NewUser, error) {
 	return n, r.end()
 }
 
+// PasswordEffect says what ends with the former password. The numbers are stored.
+type PasswordEffect uint8
+
+const (
+	PasswordChanged   PasswordEffect = iota // the logins of the user, except the caller's
+	PasswordRotated                         // nothing, as in Kafka
+	PasswordWithdrawn                       // those logins, and the access tokens that logins have made
+)
+
 // NewPassword is the body of ChangePassword in the log.
 //
 //	off  size   field
-//	  0     1   version   1
+//	  0     1   version   1 plus the effect, which is 0 below level 5
 //	  1     4   refusal   code that the broker has found; 0: none
 //	  5     8   verified  op that set the hash which the current password was checked with
 //	 13     n   user      identifier as on the wire
@@ -143,10 +164,11 @@ type NewPassword struct {
 	Verified     uint64
 	User         galgo.Identifier
 	PasswordHash string
+	Effect       PasswordEffect
 }
 
 func (n NewPassword) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
+	b = le.AppendUint32(append(b, internalVersion+uint8(n.Effect)), uint32(n.Refusal))
 	b = le.AppendUint64(b, n.Verified)
 	b = schema.UserRequest{User: n.User}.Append(b)
 	return appendHash(b, n.PasswordHash)
@@ -155,8 +177,8 @@ func (n NewPassword) Append(b []byte) []byte {
 // DecodeNewPassword reads the body of ChangePassword in the log.
 func DecodeNewPassword(body []byte) (NewPassword, error) {
 	r := reader{part: "change password body", b: body}
-	r.version(internalVersion)
-	n := NewPassword{Refusal: r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized, galgo.CodeInvalidCredentials)}
+	effect := PasswordEffect(r.versionUpTo(internalVersion+uint8(PasswordWithdrawn)) - internalVersion)
+	n := NewPassword{Effect: effect, Refusal: r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized, galgo.CodeInvalidCredentials)}
 	n.Verified = r.u64()
 	n.User = r.identifier()
 	n.PasswordHash = r.hashUnless(n.Refusal)
@@ -202,34 +224,50 @@ func DecodeNewPermissions(body []byte) (NewPermissions, error) {
 // NewToken is the body of CreatePersonalAccessToken in the log.
 //
 //	off  size  field
-//	  0     1  version  1
+//	  0     1  version  1; 2 from level 5
 //	  1   1+n  name
 //	       8   expiry   µs from the timestamp on; 0 and 2^64-1: never
 //	      32   hash     SHA-256 of the token
+//	       n   origin   only in version 2: see TokenOrigin
 type NewToken struct {
 	Name   string
 	Expiry uint64
 	Hash   TokenHash
+	Origin TokenOrigin
 }
 
-func (n NewToken) Append(b []byte) []byte { return n.appendFields(append(b, internalVersion)) }
+const tokenVersionOrigin = 2
+
+func (n NewToken) version() byte {
+	if n.Origin.Maker != MadeByUnknown {
+		return tokenVersionOrigin
+	}
+	return internalVersion
+}
+
+func (n NewToken) Append(b []byte) []byte { return n.appendFields(append(b, n.version())) }
 
 func (n NewToken) appendFields(b []byte) []byte {
 	b = le.AppendUint64(appendName(b, n.Name), n.Expiry)
-	return append(b, n.Hash[:]...)
+	if b = append(b, n.Hash[:]...); n.version() == tokenVersionOrigin {
+		b = n.Origin.append(b)
+	}
+	return b
 }
 
 // DecodeNewToken reads the body of CreatePersonalAccessToken in the log.
 func DecodeNewToken(body []byte) (NewToken, error) {
 	r := reader{part: "create token body", b: body}
-	r.version(internalVersion)
-	n := r.newToken()
+	n := r.newToken(r.versionUpTo(tokenVersionOrigin))
 	return n, r.end()
 }
 
-func (r *reader) newToken() NewToken {
+func (r *reader) newToken(version uint8) NewToken {
 	n := NewToken{Name: r.name(1, NameMax), Expiry: r.u64()}
 	copy(n.Hash[:], r.bytes(uint64(len(n.Hash))))
+	if version == tokenVersionOrigin {
+		n.Origin = readTokenOrigin(r)
+	}
 	return n
 }
 

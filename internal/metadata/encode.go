@@ -220,7 +220,8 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 //	   4      partitions  how many partition records follow the body when it is sent
 //	 4+n      body
 //	   4  shared         only in version 2: count, at least 1; each, ascending by epoch:
-//	   4    slot
+//	   4    slot         from level 5, plus 2^31 if the next field is there
+//	   8    expires_at   µs, of the credential of the login
 //	  32    secret       see SecretHash
 //	   8    token        op that made the access token of the login; 0 after a password
 //	   8    detached_at  op that detached the session; 0 while it is attached

@@ -140,7 +140,12 @@ type Token struct {
 	// same name.
 	Op        uint64
 	ExpiresAt uint64 // µs since the Unix epoch; 0: never
+	Origin    TokenOrigin
 }
+
+// SparesItsDeleter reports whether a login with the token goes on if it deletes the token. Otherwise a login could escape the
+// deletion of the token's parent.
+func (t *Token) SparesItsDeleter() bool { return t.Origin.Maker != MadeByToken }
 
 // TokenHash is the SHA-256 of a token's text. A token has about 400 random bits, so a fast hash is
 // safe.

@@ -68,7 +68,7 @@ const (
 	ClientTableMax = 256 << 20
 	// clientTableRest is the size of a full client table that holds only error replies, which are
 	// cached even beyond ClientTableMax.
-	clientTableRest = ClientsMax * (clientSizeMin + sharingSize + RepliesMax*(replySizeMin+resultErrorSize))
+	clientTableRest = ClientsMax * (clientSizeMin + sharingSize + sharingExpirySize + RepliesMax*(replySizeMin+resultErrorSize))
 	// growthMax is more bytes than one request can add to the state, except for the operations in
 	// growsWith.
 	growthMax = 1 << 20

@@ -158,6 +158,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onReassign(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
+	case schema.OperationLogin:
+		return applyLoginOp(&m.s, decoded(&in, DecodeLoginOp))
 	case schema.OperationRegister:
 		return m.onRegister(&in)
 	case schema.OperationLogout:
@@ -292,7 +294,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.createToken(c, c.user, decoded(in, DecodeNewToken)) }
 	case schema.OperationDeleteToken:
 		return func(c call) result {
-			return m.deleteToken(c, c.user, decoded(in, schema.DecodeDeleteTokenRequest).Name)
+			return m.deleteToken(c, c.user, decoded(in, decodeTokenDeletion))
 		}
 	case schema.OperationResetPassword:
 		return func(c call) result { return m.resetPassword(c, decoded(in, DecodePasswordReset)) }

@@ -40,25 +40,26 @@ func DecodePasswordReset(body []byte) (PasswordReset, error) {
 // NewUserToken is the body of schema.OperationCreateUserToken.
 //
 //	off  size  field
-//	  0     1  version  1
+//	  0     1  version  as in NewToken
 //	  1     n  user     identifier as on the wire
 //	      1+n  name
 //	        8  expiry   µs from the timestamp on; 0 and 2^64-1: never
 //	       32  hash     SHA-256 of the token
+//	        n  origin   only in version 2
 type NewUserToken struct {
 	User  galgo.Identifier
 	Token NewToken
 }
 
 func (n NewUserToken) Append(b []byte) []byte {
-	return n.Token.appendFields(schema.UserRequest{User: n.User}.Append(append(b, internalVersion)))
+	return n.Token.appendFields(schema.UserRequest{User: n.User}.Append(append(b, n.Token.version())))
 }
 
 // DecodeNewUserToken reads the body of schema.OperationCreateUserToken.
 func DecodeNewUserToken(body []byte) (NewUserToken, error) {
 	r := reader{part: "create token of user body", b: body}
-	r.version(internalVersion)
-	n := NewUserToken{User: r.identifier(), Token: r.newToken()}
+	version := r.versionUpTo(tokenVersionOrigin)
+	n := NewUserToken{User: r.identifier(), Token: r.newToken(version)}
 	return n, r.end()
 }
 
@@ -130,7 +131,6 @@ func (a authorizer) MayResetPassword(who Actor, id galgo.Identifier) bool {
 	return a.s.users.exists(who) && code == galgo.CodeOK
 }
 
-// resetPassword ends the sessions of the user, and keeps its tokens, as changePassword does.
 func (m *Machine) resetPassword(c call, req PasswordReset) result {
 	u, code := authorizerOf(&m.s).resettable(c.user, req.User)
 	switch {
@@ -139,7 +139,7 @@ func (m *Machine) resetPassword(c call, req PasswordReset) result {
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
 	}
-	return m.s.setPassword(c, *u, req.PasswordHash)
+	return withdrawPassword(&m.s, c, u, req.PasswordHash)
 }
 
 func (m *Machine) createUserToken(c call, req NewUserToken) result {
@@ -155,5 +155,5 @@ func (m *Machine) deleteUserToken(c call, req schema.DeleteUserTokenRequest) res
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	return m.deleteToken(c, u.ID, req.Name)
+	return m.deleteToken(c, u.ID, TokenDeletion{Name: req.Name})
 }

@@ -12,7 +12,7 @@ import (
 var managedCredentialBodies = map[string]schema.Body{
 	"01 00000000 0203617070 0100 68":                                      PasswordReset{User: galgo.NamedID("app"), PasswordHash: "h"},
 	"01 29000000 010407000000 0000":                                       PasswordReset{Refusal: galgo.CodeUnauthorized, User: galgo.NumericID(7)},
-	"01 0203617070 026369 0500000000000000 09" + strings.Repeat("00", 31): NewUserToken{galgo.NamedID("app"), NewToken{"ci", 5, TokenHash{9}}},
+	"01 0203617070 026369 0500000000000000 09" + strings.Repeat("00", 31): NewUserToken{galgo.NamedID("app"), NewToken{"ci", 5, TokenHash{9}, TokenOrigin{}}},
 }
 
 func TestManagedCredentialBytes(t *testing.T) {
@@ -71,7 +71,7 @@ func TestManagedCredentialsSurviveRestartsAndRunOnce(t *testing.T) {
 		ended  int
 		tokens uint32
 	}{
-		{schema.OperationCreateUserToken, NewUserToken{id, NewToken{"ci", 0, TokenHash{9}}}, galgo.CodePersonalAccessTokenAlreadyExists, 0, 1},
+		{schema.OperationCreateUserToken, NewUserToken{id, NewToken{"ci", 0, TokenHash{9}, TokenOrigin{}}}, galgo.CodePersonalAccessTokenAlreadyExists, 0, 1},
 		{schema.OperationResetPassword, PasswordReset{User: id, PasswordHash: "new"}, galgo.CodeOK, 1, 1},
 		{schema.OperationDeleteUserToken, schema.DeleteUserTokenRequest{User: id, Name: "ci"}, galgo.CodeOK, 0, 0},
 	} {

@@ -60,6 +60,7 @@ type RestoredToken struct {
 	User, Name string
 	Hash       TokenHash
 	ExpiresAt  uint64
+	Origin     TokenOrigin // zero below Level5
 }
 
 // RestoredGroup is a new consumer group without members, or more offsets of it.
@@ -233,7 +234,8 @@ func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
 
 func (s restorer) addRestoredToken(e *RestoredToken) error {
 	old, ok := s.users.User(galgo.NamedID(e.User))
-	if !ok || !cow.Has(s.restore.users, old.ID) || cow.Has(s.users.tokens, keyOfToken(old.ID, e.Name)) || cow.Has(s.users.tokenHashes, string(e.Hash[:])) {
+	if !ok || !cow.Has(s.restore.users, old.ID) || cow.Has(s.users.tokens, keyOfToken(old.ID, e.Name)) || cow.Has(s.users.tokenHashes, string(e.Hash[:])) ||
+		s.users.isOrphaned(old.ID, e.Origin) {
 		return nil
 	}
 	if _, taken := s.users.TokenAt(old.ID, s.applied); taken || old.Born == s.applied {
@@ -245,7 +247,7 @@ func (s restorer) addRestoredToken(e *RestoredToken) error {
 	u := *old
 	u.Tokens++
 	s.users.put(&u)
-	s.users.putToken(&Token{User: u.ID, Name: e.Name, Hash: e.Hash, Op: s.applied, ExpiresAt: e.ExpiresAt})
+	s.users.putToken(&Token{User: u.ID, Name: e.Name, Hash: e.Hash, Op: s.applied, ExpiresAt: e.ExpiresAt, Origin: e.Origin})
 	return nil
 }
 

@@ -92,7 +92,7 @@ func appendNames(b []byte, names ...string) []byte {
 //	streams  id, name
 //	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
 //	users    id, spare_id, name, created_at, password, active, permissions
-//	tokens   user, name, hash, expires_at
+//	tokens   user, name, hash, expires_at; from level 5 perhaps after a 0 and the origin
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
 //	principals  as PrincipalChange; an empty list has no count either
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
@@ -107,6 +107,9 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 		return appendPermissions(appendBool(appendHash(b, e.PasswordHash), e.Active), e.Permissions)
 	})
 	b = appendList(b, batch.Tokens, func(b []byte, e RestoredToken) []byte {
+		if e.Origin.Maker != MadeByUnknown {
+			b = e.Origin.append(append(b, 0)) // No name of a user is empty.
+		}
 		return le.AppendUint64(append(appendNames(b, e.User, e.Name), e.Hash[:]...), e.ExpiresAt)
 	})
 	b = appendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
@@ -159,9 +162,14 @@ func (r *reader) restoredTopic() RestoredTopic {
 }
 
 func (r *reader) restoredToken() RestoredToken {
+	var origin TokenOrigin
+	if ahead := *r; ahead.u8() == 0 {
+		r.u8()
+		origin = readTokenOrigin(r)
+	}
 	e := RestoredToken{User: r.name(1, NameMax), Name: r.name(1, NameMax)}
 	copy(e.Hash[:], r.bytes(uint64(len(e.Hash))))
-	e.ExpiresAt = r.u64()
+	e.ExpiresAt, e.Origin = r.u64(), origin
 	return e
 }
 

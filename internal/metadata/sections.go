@@ -25,6 +25,7 @@ var sections = []section{
 	{6, func(s *state) bool { return cow.Len(s.assignments.pinned) > 0 }, appendPins, decodePins},
 	{7, func(s *state) bool { return cow.Len(s.principals.byName) > 0 }, appendPrincipals, decodePrincipals},
 	{8, func(s *state) bool { return s.transactions.totalBytes() > 0 }, appendTransactions, decodeTransactions},
+	{10, func(s *state) bool { return s.users.loginsSize() > 0 }, appendLogins, decodeLogins},
 	{11, func(s *state) bool { return s.audit.used() }, appendAudit, decodeAudit},
 }
 

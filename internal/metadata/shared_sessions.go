@@ -25,12 +25,17 @@ type Sharing struct {
 	Token uint64
 	// DetachedAt is the op that detached the session, or 0 while it is attached.
 	DetachedAt uint64
+	// ExpiresAt is when the credential of the login expires, in µs. It is 0 for never, and below Level5.
+	ExpiresAt uint64
 }
 
-const sharingSize = 4 + 32 + 8 + 8
+const sharingSize, sharingExpirySize = 4 + 32 + 8 + 8, 8
+
+// slotExpires marks the slot of a shared session whose expiry follows.
+const slotExpires = 1 << 31
 
 func (c Credential) sharing() Sharing {
-	s := Sharing{Secret: c.Secret}
+	s := Sharing{Secret: c.Secret, ExpiresAt: c.ExpiresAt}
 	if c.Secret != (SecretHash{}) && c.Kind == CredentialToken {
 		s.Token = c.Op
 	}
@@ -161,7 +166,12 @@ func (s *state) appendShared(b []byte) []byte {
 	}
 	b = le.AppendUint32(b, uint32(cow.Len(ct.shared)))
 	for c := range ct.SharedSessions() {
-		b = append(le.AppendUint32(b, c.Slot), c.Sharing.Secret[:]...)
+		if c.Sharing.ExpiresAt == 0 {
+			b = le.AppendUint32(b, c.Slot)
+		} else {
+			b = le.AppendUint64(le.AppendUint32(b, c.Slot|slotExpires), c.Sharing.ExpiresAt)
+		}
+		b = append(b, c.Sharing.Secret[:]...)
 		b = le.AppendUint64(le.AppendUint64(b, c.Sharing.Token), c.Sharing.DetachedAt)
 	}
 	for g, partition := range s.sharedOwnerships() {
@@ -197,7 +207,13 @@ func (s *state) decodeShared(r *reader) {
 		r.fail(ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
 	}
 	for range n {
-		slot, sharing := r.u32(), Sharing{Secret: r.secret(), Token: r.u64(), DetachedAt: r.u64()}
+		slot, expiresAt := r.u32(), uint64(0)
+		if slot&slotExpires != 0 && s.level >= schema.Level5 {
+			if slot, expiresAt = slot&^slotExpires, r.u64(); expiresAt == 0 {
+				r.fail(ErrCorrupt, "the shared session in slot %d lacks its expiry", slot)
+			}
+		}
+		sharing := Sharing{Secret: r.secret(), Token: r.u64(), DetachedAt: r.u64(), ExpiresAt: expiresAt}
 		old, ok := cow.Get(s.clients.records, slot)
 		if r.err != nil {
 			return

@@ -81,7 +81,7 @@ func TestGoldenBytesOfSharedSessions(t *testing.T) {
 	r.apply(Input{Operation: schema.OperationDetach, Client: clientID(2), Session: session})
 	clients, secret := r.m.View().EncodeClients(), "02"+strings.Repeat("00", 31)
 	for name, c := range map[string][2]string{
-		"register": {hex.EncodeToString(Credential{CredentialToken, 7, Home{2, 9}, SecretHash{2}}.Append(nil)), "02 02 0700000000000000 02 0900000000000000" + secret},
+		"register": {hex.EncodeToString(Credential{CredentialToken, 7, Home{2, 9}, SecretHash{2}, 0}.Append(nil)), "02 02 0700000000000000 02 0900000000000000" + secret},
 		"report": {
 			hex.EncodeToString(SessionReport{Home{2, 9}, 3, []uint64{4}, []uint64{5, 6}}.Encode()),
 			"01 02 0900000000000000 0300000000000000 01000000 0400000000000000 02000000 0500000000000000 0600000000000000",

@@ -60,6 +60,9 @@ func (c *Client) size() int {
 	if c.IsShared() {
 		n += sharingSize
 	}
+	if c.Sharing.ExpiresAt != 0 {
+		n += sharingExpirySize
+	}
 	for i := range c.Replies {
 		n += replySizeMin + len(c.Replies[i].body)
 	}

@@ -23,11 +23,16 @@ func (m *Machine) createToken(c call, user uint32, req NewToken) result {
 		return rejected(galgo.CodePersonalAccessTokenAlreadyExists)
 	case !inTime:
 		return rejected(galgo.CodeInvalidPersonalAccessTokenExpiry)
+	case s.users.isOrphaned(user, req.Origin): // It was deleted since the broker has checked the login.
+		return rejected(galgo.CodeUnauthorized)
+	}
+	if limit := req.Origin.ExpiresAt; limit != 0 && (expiresAt == 0 || expiresAt > limit) { // The broker has checked this by its own clock.
+		expiresAt = limit
 	}
 	u := *owner
 	u.Tokens++
 	s.users.put(&u)
-	s.users.putToken(&Token{User: u.ID, Name: req.Name, Hash: req.Hash, Op: c.op, ExpiresAt: expiresAt})
+	s.users.putToken(&Token{User: u.ID, Name: req.Name, Hash: req.Hash, Op: c.op, ExpiresAt: expiresAt, Origin: req.Origin})
 	return result{secret: true}
 }
 
@@ -40,17 +45,23 @@ func expiryAt(now, lifetime uint64) (at uint64, ok bool) {
 	return now + lifetime, now+lifetime > now
 }
 
-func (m *Machine) deleteToken(c call, user uint32, name string) result {
+// deleteToken also deletes the tokens that it has made, and ends the shared sessions of them all.
+func (m *Machine) deleteToken(c call, user uint32, d TokenDeletion) result {
 	s := &m.s
-	t, ok := cow.Get(s.users.tokens, keyOfToken(user, name))
+	t, ok := cow.Get(s.users.tokens, keyOfToken(user, d.Name))
 	if !ok {
 		return rejected(galgo.CodeResourceNotFound)
 	}
-	s.users.revokeToken(t)
-	if t.expiredAt(c.timestamp) {
+	u, _ := cow.Get(s.users.records, user)
+	s.users.promoteSuccessor(u, t, d.By)
+	gone := s.users.withdrawTokens(u, func(other *Token) bool { return other == t })
+	if s.level < schema.Level5 && t.expiredAt(c.timestamp) {
 		return result{}
 	}
-	return result{ended: s.endSharedSessions(func(o *Client) bool { return o.User == t.User && o.Sharing.Token == t.Op && o.ID != c.client })}
+	return result{ended: s.endSharedSessions(func(o *Client) bool {
+		spared := o.ID == c.client && o.Sharing.Token == t.Op && t.SparesItsDeleter()
+		return o.User == user && gone[o.Sharing.Token] && !spared
+	})}
 }
 
 // onSweepTokens removes tokens that have expired by now.

@@ -8,14 +8,17 @@ import (
 	"galgo/internal/metadata/cow"
 )
 
-// userTable holds the users by id and their personal access tokens.
+// userTable holds the users by id, with their personal access tokens and logouts.
 type userTable struct {
-	records cow.Map[uint32, *User]
-	tokens  cow.Map[tokenKey, *Token]
+	records    cow.Map[uint32, *User]
+	tokens     cow.Map[tokenKey, *Token]
+	logouts    logoutTable
+	issuerPins cow.Map[string, uint64] // see PinnedUser
 
 	names       cow.Map[string, uint32]
 	tokenHashes cow.Map[string, tokenKey]
 	expiries    cow.Map[string, tokenKey] // tokens that expire, by expiryKey
+	withOrigin  cow.Map[string, *Token]   // by hash
 }
 
 func newUserTable() userTable {
@@ -25,15 +28,21 @@ func newUserTable() userTable {
 		names:       cow.New[string, uint32](),
 		tokenHashes: cow.New[string, tokenKey](),
 		expiries:    cow.New[string, tokenKey](),
+		withOrigin:  cow.NewSized[string](originSize),
+		logouts:     newLogoutTable(),
+		issuerPins:  cow.New[string, uint64](),
 	}
 }
 
 func (ut *userTable) copied() userTable {
-	return userTable{cow.Clone(ut.records), cow.Clone(ut.tokens), cow.Clone(ut.names), cow.Clone(ut.tokenHashes), cow.Clone(ut.expiries)}
+	return userTable{
+		cow.Clone(ut.records), cow.Clone(ut.tokens), ut.logouts.copied(), cow.Clone(ut.issuerPins),
+		cow.Clone(ut.names), cow.Clone(ut.tokenHashes), cow.Clone(ut.expiries), cow.Clone(ut.withOrigin),
+	}
 }
 
-// size is the number of bytes that users and tokens take in a snapshot.
-func (ut *userTable) size() int { return ut.records.Bytes + ut.tokens.Bytes }
+// size is the number of bytes that the table takes in a snapshot.
+func (ut *userTable) size() int { return ut.records.Bytes + ut.tokens.Bytes + ut.loginsSize() }
 
 // put stores a new or changed user, who may have been renamed.
 func (ut *userTable) put(u *User) {
@@ -49,6 +58,7 @@ func (ut *userTable) remove(u *User) {
 	for _, t := range slices.Collect(ut.Tokens(u)) {
 		ut.removeToken(t)
 	}
+	ut.logouts.removeUser(u.ID)
 	cow.Delete(&ut.records, u.ID)
 	cow.Delete(&ut.names, u.Name)
 }
@@ -158,6 +168,11 @@ func (ut *userTable) TokenAt(user uint32, op uint64) (*Token, bool) {
 func (ut *userTable) putToken(t *Token) {
 	cow.Set(&ut.tokens, t.key(), t)
 	cow.Set(&ut.tokenHashes, string(t.Hash[:]), t.key())
+	if t.Origin.Maker == MadeByUnknown {
+		cow.Delete(&ut.withOrigin, string(t.Hash[:])) // A successor may have had one.
+	} else {
+		cow.Set(&ut.withOrigin, string(t.Hash[:]), t)
+	}
 	if t.ExpiresAt != 0 {
 		cow.Set(&ut.expiries, expiryKey(t), t.key())
 	}
@@ -166,6 +181,7 @@ func (ut *userTable) putToken(t *Token) {
 func (ut *userTable) removeToken(t *Token) {
 	cow.Delete(&ut.tokens, t.key())
 	cow.Delete(&ut.tokenHashes, string(t.Hash[:]))
+	cow.Delete(&ut.withOrigin, string(t.Hash[:]))
 	cow.Delete(&ut.expiries, expiryKey(t))
 }
 

@@ -99,8 +99,7 @@ func removeUser(s *state, u *User) (ended []galgo.ClientID) {
 
 // changePassword requires the user's current password, even from an administrator. The
 // broker has verified it against the hash that op Verified set, and must verify it again if the
-// password has changed since. All sessions of the user except the caller's end, because somebody
-// who knew the old password may have opened them.
+// password has changed since.
 func (m *Machine) changePassword(c call, req NewPassword) result {
 	s := &m.s
 	old, ok := s.users.User(req.User)
@@ -113,6 +112,15 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 		return outdated()
 	case req.Refusal != galgo.CodeOK:
 		return rejected(req.Refusal)
+	}
+	switch req.Effect {
+	case PasswordWithdrawn:
+		return withdrawPassword(s, c, old, req.PasswordHash)
+	case PasswordRotated:
+		u := *old
+		u.PasswordHash, u.PasswordOp = req.PasswordHash, c.op
+		s.users.put(&u)
+		return result{}
 	}
 	return s.setPassword(c, *old, req.PasswordHash)
 }

@@ -93,10 +93,8 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 	return t, u, ok
 }
 
-// WasDeleted reports whether a token from an earlier view was deleted, and has not merely expired.
-func (v *View) WasDeleted(t *Token) bool {
-	return !cow.Has(v.s.users.tokenHashes, string(t.Hash[:])) && !t.expiredAt(v.s.timestamp)
-}
+// TokenWithHash finds a token, whether it has expired or not.
+func (v *View) TokenWithHash(hash TokenHash) (*Token, bool) { return v.s.users.token(hash) }
 
 // IsExpired reports whether a token has expired and has not been swept yet.
 func (v *View) IsExpired(hash TokenHash) bool {

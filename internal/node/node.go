@@ -251,6 +251,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 		}
 		return err
 	}
+	resetRootPassword(ctx, n)
 	listeners, err := n.listen()
 	if err != nil {
 		return err

@@ -137,7 +137,7 @@ func (n *Node) makeBroker() error {
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Backups: backupSettings(&n.cfg),
 		UpgradeSingle: func(ctx context.Context, target schema.Level) error { return upgradeSingle(ctx, n, target) },
 		Connections:   n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
+		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM, IndependentTokens: n.cfg.Tokens.Independent,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},

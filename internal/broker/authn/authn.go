@@ -41,15 +41,33 @@ type Password struct{ Name, Password string }
 
 // Identity is an authenticated user.
 type Identity struct {
-	Actor      metadata.Actor
-	credential metadata.Credential
+	Actor metadata.Actor
+	// ExpiresAt is when the token of the login expires, in µs since the Unix epoch, or 0 for never.
+	ExpiresAt uint64
+	// CertifiedUntil is the same for a certificate. It ends no login, because clients keep their connections when they renew one.
+	CertifiedUntil uint64
+	credential     metadata.Credential
+}
+
+// TokenOp returns the op that made the access token of the login, or 0.
+func (i *Identity) TokenOp() uint64 {
+	if i.credential.Kind != metadata.CredentialToken {
+		return 0
+	}
+	return i.credential.Op
 }
 
 // Credential returns the password or token that proved the identity. The metadata refuses a login if that credential
 // has changed since it was checked.
 func (i *Identity) Credential() metadata.Credential { return i.credential }
 
-func passwordIdentity(u *metadata.User) Identity { return Identity{u.Actor(), metadata.PasswordOf(u)} }
+func passwordIdentity(u *metadata.User) Identity {
+	return Identity{Actor: u.Actor(), credential: metadata.PasswordOf(u)}
+}
+
+func tokenIdentity(u *metadata.User, t *metadata.Token) Identity {
+	return Identity{Actor: u.Actor(), ExpiresAt: t.ExpiresAt, credential: metadata.Credential{Kind: metadata.CredentialToken, Op: t.Op}}
+}
 
 // Refusal is the reason why a login failed. The zero value means success.
 type Refusal struct {
@@ -87,11 +105,13 @@ type Service struct {
 	cfg      Config
 	throttle *throttle
 	wrong    *wrongPasswords
+	logouts  *seenLogouts
 }
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
-	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock)}
+	logouts := &seenLogouts{ids: recent[galgo.ClientID, bool]{max: metadata.LogoutsMax}}
+	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), logouts}
 }
 
 const limitPasswordHashes = "password_hashes"
@@ -102,8 +122,8 @@ type hasherObserver struct{ limits *limits.Registry }
 func (o hasherObserver) Waiting() (done func()) { return o.limits.Wait(limitPasswordHashes) }
 func (o hasherObserver) Refused()               { o.limits.Refused(limitPasswordHashes) }
 
-// Marker adds an entry to the replicated client table. All nodes then know a fact about a signed token, such as its
-// revocation, for as long as the table keeps the entry.
+// Marker adds an entry to the replicated client table. All nodes then know a fact about a signed token, such as an
+// exemption, for as long as the table keeps the entry.
 type Marker func(ctx context.Context, who *Identity, id galgo.ClientID) galgo.Code
 
 // Authenticator authenticates one request.
@@ -118,8 +138,9 @@ type Authenticator struct {
 
 // Client is what the transport knows of a client.
 type Client struct {
-	Address     string // A client without one is not throttled.
-	Certificate string // the user name in its verified certificate, if it has one
+	Address        string // A client without one is not throttled.
+	Certificate    string // the user name in its verified certificate, if it has one
+	CertifiedUntil uint64 // see Identity
 }
 
 func (s *Service) NewAuthenticator(w *await.Waiter, c Client, mark Marker, create UserCreator) Authenticator {
@@ -232,7 +253,7 @@ func (a Authenticator) checkToken(token string) (Identity, Refusal) {
 	case !owner.Active:
 		return Identity{}, Refusal{End: schema.EndUserInactive}
 	}
-	return Identity{owner.Actor(), metadata.Credential{Kind: metadata.CredentialToken, Op: t.Op}}, Refusal{}
+	return tokenIdentity(owner, t), Refusal{}
 }
 
 // Bearer checks the access token of a sessionless request. No login goes through the metadata log, so the clock of this
@@ -242,15 +263,15 @@ func (a Authenticator) Bearer(ctx context.Context, token string) (Identity, Refu
 	if refusal.Refused() { // Another node may just have created the token.
 		who, refusal = a.Authenticate(ctx, Credentials{Token: &token})
 	}
-	if t, _, ok := a.backend.View().TokenOwner(auth.HashToken(token)); ok && HasExpired(t, a.service.cfg.Clock) {
+	if HasExpired(who.ExpiresAt, a.service.cfg.Clock) {
 		return Identity{}, tokenExpired
 	}
 	return who, refusal
 }
 
-// HasExpired reports whether an access token has expired by the clock.
-func HasExpired(t *metadata.Token, c clock.Clock) bool {
-	return t.ExpiresAt != 0 && t.ExpiresAt <= uint64(c.Now().UnixMicro())
+// HasExpired reports whether an expiry in µs, or 0 for never, has passed by the clock.
+func HasExpired(expiresAt uint64, c clock.Clock) bool {
+	return expiresAt != 0 && expiresAt <= uint64(c.Now().UnixMicro())
 }
 
 // Trust returns the identity of an active user without a credential, for a client that an identity provider has

@@ -16,6 +16,7 @@ func (a Authenticator) Certified() (Identity, bool) {
 		return Identity{}, false
 	}
 	who, ok := a.Trust(galgo.NamedID(a.client.Certificate))
+	who.CertifiedUntil = a.client.CertifiedUntil
 	return who, ok && who.Actor.User != metadata.RootUser
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -18,68 +19,92 @@ import (
 // Claims end as a session does: when the user is deleted, deactivated or given another password, or when the access
 // token of the login is deleted. A client that makes such a change itself can be exempted, and then stays signed in.
 type Claims struct {
-	ID      string // unique; the protocol chooses it
-	Actor   metadata.Actor
-	Op      uint64 // of the metadata at the login
-	TokenOp uint64 // that created the access token of the login; 0 for a password
-	Digest  string // of the signed token that the client presents
+	ID             string // unique; the protocol chooses it, or leaves it empty if it has no logout
+	Actor          metadata.Actor
+	Op             uint64 // of the metadata at the login
+	TokenOp        uint64 // that created the access token of the login; 0 for a password
+	TokenExpiresAt uint64 // of that token
+	Digest         string // of the signed token that the client presents
 }
 
 // NewClaims returns false if the credential of the identity has been replaced since it was checked.
 func (a Authenticator) NewClaims(who *Identity, id string) (Claims, bool) {
 	view := a.backend.View()
-	c := Claims{ID: id, Actor: who.Actor, Op: view.Op()}
-	if who.credential.Kind == metadata.CredentialToken {
-		c.TokenOp = who.credential.Op
+	c := Claims{ID: id, Actor: who.Actor, Op: view.Op(), TokenOp: who.TokenOp()}
+	if c.TokenOp != 0 {
+		c.TokenExpiresAt = who.ExpiresAt
 	}
 	return c, view.CheckRegister(galgo.ClientID{}, who.Actor.User, who.credential) == metadata.LoginAccepted
 }
 
 // Verify returns the identity behind the claims, or CodeUnauthenticated if they have ended.
 func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.Code) {
-	if a.backend.View().Op() < c.Op && !a.refresh(ctx) {
-		return Identity{}, galgo.CodeTransientNotAccepted
+	if code := a.reach(ctx, c.Op); code != galgo.CodeOK {
+		return Identity{}, code
 	}
 	view := a.backend.View()
 	u, known := view.User(galgo.NumericID(c.Actor.User))
-	_, revoked := view.Client(c.revocation())
-	if !known || revoked || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
+	if !known || a.isRevoked(view, c) || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
 		return Identity{}, galgo.CodeUnauthenticated
 	}
+	who := passwordIdentity(u)
 	if c.TokenOp == 0 {
-		return passwordIdentity(u), galgo.CodeOK
+		return who, galgo.CodeOK
 	}
-	if a.Renewable(c) {
-		return Identity{c.Actor, metadata.Credential{Kind: metadata.CredentialToken, Op: c.TokenOp}}, galgo.CodeOK
+	token, valid := view.TokenAt(u.ID, c.TokenOp)
+	if valid {
+		who = tokenIdentity(u, token)
+	} else {
+		who.ExpiresAt, valid = c.TokenExpiresAt, c.ID != "" && a.isMarked(ctx, c.tokenExemption())
 	}
-	if _, exempt := view.Client(c.tokenExemption()); exempt {
-		return passwordIdentity(u), galgo.CodeOK
+	if !valid || HasExpired(who.ExpiresAt, a.service.cfg.Clock) {
+		return Identity{}, galgo.CodeUnauthenticated
 	}
-	return Identity{}, galgo.CodeUnauthenticated
+	return who, galgo.CodeOK
+}
+
+// A backup may sign an op a moment before the primary has published it.
+const reachTries, reachPause = 5, 250 * time.Millisecond
+
+// reach waits for the op of a login. One that a current node does not reach is from another history, and no later change
+// of the password would end its login.
+func (a Authenticator) reach(ctx context.Context, op uint64) galgo.Code {
+	for try := 0; a.backend.View().Op() < op; try++ {
+		switch {
+		case try == reachTries:
+			return galgo.CodeUnauthenticated
+		case try > 0 && !clock.Sleep(ctx, a.service.cfg.Clock, reachPause), !a.refresh(ctx):
+			return galgo.CodeTransientNotAccepted
+		}
+	}
+	return galgo.CodeOK
+}
+
+// isMarked reports whether the client table has a mark, which another node may just have made.
+func (a Authenticator) isMarked(ctx context.Context, id galgo.ClientID) bool {
+	_, marked := a.backend.View().Client(id)
+	if !marked && a.refresh(ctx) {
+		_, marked = a.backend.View().Client(id)
+	}
+	return marked
 }
 
 // Renewable reports whether the access token of the login, if there was one, still exists and has not expired.
 func (a Authenticator) Renewable(c *Claims) bool {
 	token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp)
-	return c.TokenOp == 0 || ok && !HasExpired(token, a.service.cfg.Clock)
+	return c.TokenOp == 0 || ok && !HasExpired(token.ExpiresAt, a.service.cfg.Clock)
 }
 
-// Expiry returns when the access token of the login expires. It returns false for a password, and for a token without expiry.
-func (a Authenticator) Expiry(c *Claims) (time.Time, bool) {
-	token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp)
-	if !ok || c.TokenOp == 0 || token.ExpiresAt == 0 {
-		return time.Time{}, false
+// ExemptFromTokenDeletion lets the claims outlive the access token that their own client has deleted, until its expiry.
+func (a Authenticator) ExemptFromTokenDeletion(ctx context.Context, c *Claims) galgo.Code {
+	if !a.refresh(ctx) {
+		return galgo.CodeTransientNotAccepted
 	}
-	return time.UnixMicro(int64(min(token.ExpiresAt, 1<<63-1))), true
-}
-
-// ExemptFromTokenDeletion lets the claims outlive their access token, if it has that name. Call it before the client's own
-// request deletes the token, so that every node that knows of the deletion also knows of the exemption.
-func (a Authenticator) ExemptFromTokenDeletion(ctx context.Context, who *Identity, c *Claims, name string) galgo.Code {
-	if token, ok := a.backend.View().TokenAt(c.Actor.User, c.TokenOp); !ok || token.Name != name {
+	who, active := a.Trust(galgo.NumericID(c.Actor.User))
+	if _, exists := a.backend.View().TokenAt(c.Actor.User, c.TokenOp); exists || !active { // A retry may report an earlier deletion.
 		return galgo.CodeOK
 	}
-	return a.mark(ctx, who, c.tokenExemption())
+	return a.mark(ctx, &who, c.tokenExemption())
 }
 
 // ExemptFromPasswordChange lets the claims outlive the password change that their own client has made at op.
@@ -107,11 +132,6 @@ func (a Authenticator) IsExempt(ctx context.Context, c *Claims) bool {
 		return marked
 	}
 	return exempt() || a.refresh(ctx) && exempt()
-}
-
-// Revoke ends the claims on all nodes, for as long as the client table keeps the entry.
-func (a Authenticator) Revoke(ctx context.Context, who *Identity, c *Claims) galgo.Code {
-	return a.mark(ctx, who, c.revocation())
 }
 
 // UserSecret returns a secret that all nodes know and no client does: the salted hash of the user's password. It is empty

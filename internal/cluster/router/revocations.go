@@ -27,7 +27,7 @@ func revokes(req *metadata.Request) bool {
 	case schema.OperationUpdateResource:
 		update, err := schema.DecodeUpdateResourceRequest(req.Body)
 		return err == nil && update.Scope == galgo.ScopeUser
-	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword,
+	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword, schema.OperationLogin,
 		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
 		return true
 	}

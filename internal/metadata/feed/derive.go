@@ -169,6 +169,9 @@ func (d *deriver) user(old, now *metadata.User) {
 }
 
 func (d *deriver) token(old, now *metadata.Token) {
+	if old != nil && now != nil && old.Op == now.Op { // Only its origin has changed.
+		return
+	}
 	if old != nil {
 		why := tokenDeleted
 		if d.in.Operation == schema.OperationSweepTokens {

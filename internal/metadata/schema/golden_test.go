@@ -223,6 +223,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationRestore:               104,
 		OperationNode:                  105,
 		OperationReassign:              106,
+		OperationLogin:                 114,
 		OperationBalance:               107,
 		OperationAudit:                 108,
 		OperationGroupWrite:            110,

@@ -83,6 +83,9 @@ const (
 	OperationMemberCommit Operation = 111
 	// OperationTransaction changes a transactional id or its transaction. It needs Level3.
 	OperationTransaction Operation = 113
+
+	// OperationLogin records a fact about logins that have no session. It needs Level5.
+	OperationLogin Operation = 114
 )
 
 // The changes that only Kafka's protocol requests, within a session.
@@ -172,6 +175,7 @@ var operationNames = map[Operation]string{
 	OperationAudit:                           "audit",
 	OperationGroupWrite:                      "write Kafka group",
 	OperationTransaction:                     "transaction",
+	OperationLogin:                           "record login",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",
 }

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
+	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/transport"
@@ -81,13 +82,21 @@ func (r *Request) takeTokenFromQuery() error {
 func (r *Request) stillSignedIn() (holds bool) {
 	op := r.Server.Broker.AppliedOp()
 	switch {
-	case r.Session == nil || op == r.checkedAt:
+	case r.Session == nil:
+		return true
+	case authn.HasExpired(r.Who.ExpiresAt, clock.System{}):
+		return false
+	case op == r.checkedAt:
 		return true
 	case r.token != nil:
 		_, code := r.Conn.Auth().Verify(r.Context(), &r.token.verified)
 		holds = code == galgo.CodeOK
 	default:
 		_, holds = r.Conn.Auth().NewClaims(&r.Who, "") // avoids hashing the password again
+		if !holds {                                    // New keys for SCRAM end no login.
+			_, code := r.Conn.Auth().Verify(r.Context(), &authn.Claims{Actor: r.Who.Actor, Op: r.checkedAt, TokenOp: r.Who.TokenOp()})
+			holds = code == galgo.CodeOK
+		}
 	}
 	if holds {
 		r.checkedAt = op
@@ -229,6 +238,9 @@ func (r *Request) Renew(token string) (Login, error) {
 	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
+	if r.token.Login.Level < schema.Level5 && r.Conn.View().Level() >= schema.Level5 { // Its logout may have been forgotten.
+		return Login{}, invalidToken("is from before the upgrade of the cluster, and cannot be renewed").Advise("sign in again")
+	}
 	login := r.token.verified
 	login.Op = max(login.Op, checkedAt) // this login may have changed the password since it began
 	return r.sign(&login)
@@ -236,15 +248,13 @@ func (r *Request) Renew(token string) (Login, error) {
 
 // DeleteToken deletes an access token. That ends the logins made with it, except the caller's.
 func (r *Request) DeleteToken(req schema.DeleteTokenRequest) error {
-	if r.token != nil {
-		keep := func() galgo.Code {
-			return r.Conn.Auth().ExemptFromTokenDeletion(r.Context(), &r.Who, &r.token.verified, req.Name)
-		}
-		if code := r.Conn.Retry(r.Context(), keep); code != galgo.CodeOK {
-			return r.Refusal(galgo.CodeTransientNotAccepted)
-		}
-	}
+	own, _ := r.Conn.View().TokenAt(r.Who.Actor.User, r.Who.TokenOp())
 	_, err := r.Change(schema.OperationDeleteToken, req)
+	if err == nil && r.token != nil && own != nil && own.Name == req.Name && own.SparesItsDeleter() {
+		// The token is deleted even if this fails. The client then has to sign in again.
+		r.Conn.Begin()
+		r.Conn.Retry(r.Context(), func() galgo.Code { return r.Conn.Auth().ExemptFromTokenDeletion(r.Context(), &r.token.verified) })
+	}
 	return err
 }
 
@@ -270,9 +280,8 @@ func (r *Request) SignOut() error {
 		return nil
 	}
 	// Request.Try is not used: it would reject a retry after an earlier try has already ended the login.
-	code := r.Conn.Retry(r.Context(), func() galgo.Code { return r.Conn.Auth().Revoke(r.Context(), &r.Who, &r.token.verified) })
-	if code == galgo.CodeOK {
-		r.Server.tokens.signedOut.add(r.token.ID)
-	}
-	return r.Refusal(code)
+	return r.Refusal(r.Conn.Retry(r.Context(), func() galgo.Code {
+		t := r.Server.tokens
+		return r.Conn.Auth().Revoke(r.Context(), &r.Who, &r.token.verified, time.Now().Add(t.lifetime()+t.ClockSkew))
+	}))
 }

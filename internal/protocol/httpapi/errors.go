@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/permission"
 )
@@ -81,13 +82,14 @@ var (
 )
 
 var meanings = map[galgo.Code]meaning{
-	galgo.CodeUnauthenticated:            signIn,
-	galgo.CodeAccessTokenMissing:         signIn,
-	galgo.CodeInvalidAccessToken:         signIn,
-	galgo.CodeInvalidPersonalAccessToken: signIn,
-	galgo.CodePersonalAccessTokenExpired: {status: http.StatusUnauthorized, next: "create a new access token: galgo token create"},
-	galgo.CodeInvalidCredentials:         {next: "check the name and the password"},
-	galgo.CodeUnauthorized:               {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant"},
+	galgo.CodeUnauthenticated:                  signIn,
+	galgo.CodeAccessTokenMissing:               signIn,
+	galgo.CodeInvalidAccessToken:               signIn,
+	galgo.CodeInvalidPersonalAccessToken:       signIn,
+	galgo.CodePersonalAccessTokenExpired:       {status: http.StatusUnauthorized, next: "create a new access token: galgo token create"},
+	galgo.CodeInvalidPersonalAccessTokenExpiry: {reason: "the expiry is too late: " + auth.OutlivingReason, next: auth.OutlivingAdvice},
+	galgo.CodeInvalidCredentials:               {next: "check the name and the password"},
+	galgo.CodeUnauthorized:                     {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant"},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),

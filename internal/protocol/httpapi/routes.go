@@ -14,6 +14,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/permission"
+	"galgo/internal/protocol/transport"
 )
 
 const anyPath = "/"
@@ -125,7 +126,7 @@ func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 	r := &Request{Request: req, Server: s, Conn: s.Broker.NewRequestConn(broker.TransportHTTP, req.RemoteAddr), w: w, needs: route.needs()}
-	r.Conn.Certificate = s.certificateOf(req)
+	r.Conn.Certificate, r.Conn.CertifiedUntil = s.certificateOf(req), transport.CertificateExpiry(req.TLS)
 	defer r.release()
 	begun := r.Conn.Begun()
 	refusal := r.asError(r.run(route))

@@ -9,7 +9,6 @@ import (
 	"crypto/subtle"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/issuer"
 )
 
@@ -36,33 +36,10 @@ type tokens struct {
 	keys [][]byte
 	// secrets, if set, takes the place of keys. See Server.FollowSecrets.
 	secrets func() [2]string
-
-	signedOut logouts
 }
 
-// logoutsMin is the minimum number of recent logouts that a node remembers.
-const logoutsMin = 1 << 15
-
-// logouts holds the ids of the logins that were revoked at this node. The client table replicates
-// revocations to all nodes, but a full table evicts those entries first.
-type logouts struct {
-	mu           sync.RWMutex
-	newer, older map[string]bool
-}
-
-func (l *logouts) add(id string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.newer == nil || len(l.newer) == logoutsMin {
-		l.newer, l.older = map[string]bool{}, l.newer
-	}
-	l.newer[id] = true
-}
-
-func (l *logouts) has(id string) bool {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.newer[id] || l.older[id]
+func (t *tokens) lifetime() time.Duration {
+	return time.Duration(min(t.Expiry, config.Expiry(longestExpiry.Microseconds()))) * time.Microsecond
 }
 
 func newTokens(c *config.Config) *tokens {
@@ -102,10 +79,13 @@ func (r *Request) keysOf(user uint32) [][]byte {
 type claims struct {
 	jwt.Claims
 	Login struct {
-		Born    uint64 `json:"born"`
-		Op      uint64 `json:"op"`
-		TokenOp uint64 `json:"token_op,omitempty"`
-		Nonce   string `json:"nonce,omitempty"` // makes each token of a login differ from the others
+		Born           uint64       `json:"born"`
+		Op             uint64       `json:"op"`
+		TokenOp        uint64       `json:"token_op,omitempty"`
+		TokenExpiresAt uint64       `json:"token_expires_at,omitempty"`
+		Cluster        string       `json:"cluster,omitempty"` // its id; empty from an earlier release
+		Level          schema.Level `json:"level,omitempty"`
+		Nonce          string       `json:"nonce,omitempty"` // makes each token of a login differ from the others
 		Client
 	} `json:"galgo"`
 
@@ -114,15 +94,21 @@ type claims struct {
 	secrets  [2]string // with which it was verified
 }
 
+// isOf tells the tokens of clusters apart that have the same secrets, such as one for the rehearsal of a restore. Below level 5
+// a node of an earlier release may still sign tokens.
+func (c *claims) isOf(view *metadata.View) bool {
+	return c.Login.Cluster == view.ClusterID().String() || c.Login.Cluster == "" && view.Level() < schema.Level5
+}
+
 func (r *Request) sign(login *authn.Claims) (Login, error) {
 	t, now := r.Server.tokens, time.Now()
-	lifetime := time.Duration(min(t.Expiry, config.Expiry(longestExpiry.Microseconds()))) * time.Microsecond
 	c := claims{Claims: jwt.Claims{
 		ID: login.ID, Subject: strconv.FormatUint(uint64(login.Actor.User), 10), Issuer: t.Issuer, Audience: jwt.Audience{t.Audience},
-		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(lifetime)),
+		IssuedAt: jwt.NewNumericDate(now), NotBefore: jwt.NewNumericDate(now.Add(t.NotBefore)), Expiry: jwt.NewNumericDate(now.Add(t.lifetime())),
 	}}
 	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = login.Actor.Born, login.Op, login.TokenOp, r.Client
-	c.Login.Nonce = rand.Text()[:12]
+	c.Login.Nonce, c.Login.TokenExpiresAt = rand.Text()[:12], login.TokenExpiresAt
+	c.Login.Cluster, c.Login.Level = r.Conn.View().ClusterID().String(), r.Conn.View().Level()
 	keys := r.keysOf(login.Actor.User)
 	if len(keys) == 0 {
 		return Login{}, loginEnded()
@@ -154,12 +140,15 @@ func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 	if no := issuer.CheckTimes(&c.Claims, r.Server.tokens.ClockSkew); no != nil {
 		return who, tokenRefusal(no)
 	}
+	if !c.isOf(r.Conn.View()) && !(r.Conn.Refresh(r.Context()) && c.isOf(r.Conn.View())) { // The cluster may just have got its id.
+		return who, invalidToken("is from another cluster, or from before the upgrade of this one").Advise("sign in at this cluster")
+	}
 	r.token, r.Client = c, c.Login.Client
 	code := r.Try(func() (code galgo.Code) {
 		who, code = r.Conn.Auth().Verify(r.Context(), &c.verified)
 		return code
 	})
-	if code == galgo.CodeUnauthenticated || r.Server.tokens.signedOut.has(c.ID) {
+	if code == galgo.CodeUnauthenticated {
 		return who, loginEnded()
 	}
 	return who, r.Refusal(code)
@@ -173,6 +162,7 @@ func (r *Request) checkIssuerToken(text string) (who authn.Identity, _ error) {
 	if no != nil {
 		return who, tokenRefusal(no)
 	}
+	who.ExpiresAt = uint64(token.Deadline.UnixMicro())
 	return who, nil
 }
 
@@ -221,6 +211,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	digest := sha512.Sum512_256([]byte(c.text))
 	c.verified = authn.Claims{
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
+		TokenExpiresAt: c.Login.TokenExpiresAt,
 	}
 	switch {
 	case err != nil || c.ID == "":

@@ -56,6 +56,7 @@ func newBaseConn(s *Server, id uint32, socket transport.Conn, fail context.Cance
 	l.out = newOutbox(socket, s.options.WriteTimeout, fail, l.taken)
 	l.Conn = s.broker.Connect(id, broker.Transport(socket.Transport()), socket.RemoteAddr(), l)
 	l.Certificate = transport.ClientName(socket, s.options.ClientUsername[socket.Transport()])
+	l.CertifiedUntil = transport.CertificateExpiry(transport.TLSState(socket))
 	l.body = s.broker.Memory().NewTransfer(l.Address, fail)
 	l.out.transfer = l.NewResponseTransfer(fail)
 	l.in = bufio.NewReaderSize(l.Reader(socket), readBufferSize)

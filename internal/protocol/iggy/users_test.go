@@ -605,3 +605,21 @@ func TestFramesThatAreTooLongForTheirKind(t *testing.T) {
 	root.mustRead(wire.CommandGetStreams, nil)
 	root.wantEviction(root.ask(registerHeader(root.client), make([]byte, unboundFrameMax+1)), wire.EvictionMalformedLogin)
 }
+
+func TestNoSessionEscapesTheDeletionOfItsToken(t *testing.T) {
+	r := newRig(t)
+	root, expired, pretending := r.signedIn(), r.connect(), r.connect()
+	deletion := func(name string) []byte { return schema.DeleteTokenRequest{Name: name}.Append(nil) }
+	expired.loginBy(root.createToken("expired", 60e6))
+	pretending.loginBy(root.createToken("pretending", 0))
+	root.createToken("other", 0)
+	h := pretending.header(wire.OperationDeleteToken)
+	pretending.ask(h, deletion("other"))
+	pretending.ask(h, deletion("pretending")) // It gets the first response, and deletes nothing.
+	r.node.Advance(120e6)
+	for name, p := range map[string]*peer{"expired": expired, "pretending": pretending} {
+		p.mustRead(wire.CommandGetMe, nil)
+		root.must(wire.OperationDeleteToken, deletion(name))
+		p.wantEviction(p.ask(p.commandHeader(wire.CommandGetMe), nil), wire.EvictionNoSession)
+	}
+}

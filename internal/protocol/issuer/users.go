@@ -15,6 +15,7 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // watchInterval is how often a node checks whether the user of a trusted issuer has been
@@ -22,9 +23,11 @@ import (
 const watchInterval = time.Second
 
 // firstUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
-// users are given out again, and the issuer's tokens must not act as the later user.
+// users are given out again, and the issuer's tokens must not act as the later user. From level 5 on the nodes also
+// tell the metadata, so that a node with a new disk knows too.
 type firstUsers struct {
-	log *slog.Logger
+	log  *slog.Logger
+	view func() *metadata.View // nil before Watch
 
 	mu    sync.Mutex
 	path  string // empty: the users are kept only in memory
@@ -63,6 +66,8 @@ func (s *Set) Watch(ctx context.Context, b *broker.Broker) (stop func()) {
 	if len(byID) == 0 {
 		return func() {}
 	}
+	conn := b.NewRequestConn(broker.TransportTCP, "")
+	s.users.view = conn.View
 	note := func() {
 		for _, i := range byID {
 			if actor, exists := b.ActorOf(uint32(i.UserID)); exists {
@@ -76,6 +81,7 @@ func (s *Set) Watch(ctx context.Context, b *broker.Broker) (stop func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for {
+			s.users.replicate(ctx, conn)
 			select {
 			case <-ctx.Done():
 				return
@@ -87,9 +93,28 @@ func (s *Set) Watch(ctx context.Context, b *broker.Broker) (stop func()) {
 	return func() { cancel(); watching.Wait() }
 }
 
+// replicate records the users that the metadata lacks. The next call repeats what fails.
+func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
+	u.mu.Lock()
+	all := slices.Clone(u.first)
+	u.mu.Unlock()
+	for _, first := range all {
+		view, pin := conn.View(), metadata.IssuerPin(first.Issuer, first.UserID)
+		if born, ok := view.PinnedUser(pin); view.Level() >= schema.Level5 && (!ok || first.Born < born) {
+			conn.Begin()
+			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: metadata.Actor{User: first.UserID, Born: first.Born}, ID: pin})
+		}
+	}
+}
+
 // isFirst reports whether actor is the first user seen under its id for this issuer, and saves it to the file if it is
 // new.
 func (u *firstUsers) isFirst(issuer string, actor metadata.Actor) bool {
+	if u.view != nil {
+		if born, ok := u.view().PinnedUser(metadata.IssuerPin(issuer, actor.User)); ok {
+			return born == actor.Born
+		}
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, first := range u.first {

@@ -152,5 +152,32 @@ func (a usersAdmin) alterSCRAM(name string, c *scramChange) apiError {
 		return a.change(schema.OperationCreateUser, metadata.NewUser{Username: name, PasswordHash: next.Encode(), Active: true})
 	}
 	// Unlike a reset, this operation fails if the password has changed meanwhile, so concurrent requests for two mechanisms both take effect.
-	return a.change(schema.OperationChangePassword, metadata.NewPassword{User: galgo.NumericID(u.ID), Verified: u.PasswordOp, PasswordHash: next.Encode()})
+	change, effect := metadata.NewPassword{User: galgo.NumericID(u.ID), Verified: u.PasswordOp, PasswordHash: next.Encode()}, c.effect(next)
+	if view.Level() >= schema.Level5 {
+		change.Effect = effect
+	}
+	if effect == metadata.PasswordWithdrawn && !a.server.cfg.Tokens.Independent {
+		// The password may have made the tokens of unknown origin too. They go first, so that a retry finds the rest.
+		for t := range view.Tokens(u) {
+			if t.Origin.Maker != metadata.MadeByUnknown {
+				continue
+			}
+			if d := a.change(schema.OperationDeleteUserToken, schema.DeleteUserTokenRequest{User: change.User, Name: t.Name}); d.failed() {
+				return d
+			}
+		}
+	}
+	return a.change(schema.OperationChangePassword, change)
+}
+
+// effect says what ends with the change. New keys end nothing, because tools set the same password again and again, and
+// people change it before they deploy it.
+func (c *scramChange) effect(next auth.StoredPassword) metadata.PasswordEffect {
+	switch {
+	case next.IsEmpty():
+		return metadata.PasswordWithdrawn
+	case slices.Contains(slices.Collect(maps.Values(c.keys)), nil):
+		return metadata.PasswordChanged
+	}
+	return metadata.PasswordRotated
 }

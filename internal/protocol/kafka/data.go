@@ -19,7 +19,7 @@ func dataAPIs() []api {
 	return []api{
 		pipeline(0, 13, broker.KindSend, produce), // from version 0, or librdkafka before 2.11.1 does not compress
 		handle(0, 5, broker.KindRead, initProducerID),
-		handle(4, 18, broker.KindPoll, fetchAnyTopic),
+		handle(4, 18, broker.KindPoll, fetchWhileSignedIn),
 		handle(1, 10, broker.KindRead, listOffsets),
 		handle(0, 4, broker.KindRead, offsetForLeaderEpoch),
 		handle(0, 2, broker.KindChange, deleteRecords),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
+	"galgo/internal/metadata"
 )
 
 // loginTime is how long a connection may hold its slot without authenticating.
@@ -80,18 +82,42 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 			return refuse
 		}
 	}
-	who, code := r.conn.Auth().Verify(r.ctx, &c.login.claims)
-	if code != galgo.CodeOK {
-		return closing(errors.New("the connection's user was deleted, made inactive or given another password"))
-	}
-	if !r.conn.Auth().Renewable(&c.login.claims) {
-		return closing(errors.New("the connection's access token has expired or was deleted"))
-	}
-	if end := c.login.deadline; !end.IsZero() && time.Now().After(end.Add(min(c.login.throttled, throttledGraceMax))) {
-		return closing(errors.New("the connection's token has expired, and the client has not signed in again"))
+	who, err := c.login.verify(r)
+	if err != nil {
+		return closing(err)
 	}
 	r.who, r.session = &who, c.login.session
 	return nil
+}
+
+// verify says why a login has ended, or returns its identity.
+func (l *login) verify(r *request) (authn.Identity, error) {
+	who, code := r.conn.Auth().Verify(r.ctx, &l.claims)
+	switch {
+	case code != galgo.CodeOK && !r.conn.Auth().Renewable(&l.claims):
+		return who, errors.New("the connection's access token has expired or was deleted")
+	case code != galgo.CodeOK:
+		return who, errors.New("the connection's user was deleted, made inactive or given another password")
+	case !l.deadline.IsZero() && time.Now().After(l.deadline.Add(min(l.throttled, throttledGraceMax))):
+		return who, errors.New("the connection's token has expired, and the client has not signed in again")
+	}
+	return who, nil
+}
+
+// fetchWhileSignedIn withholds the response if the login was withdrawn during the wait, whose length the client chooses.
+// The wait ends before the login expires, so that the client can sign in again.
+func fetchWhileSignedIn(r *request, q *kmsg.FetchRequest) kmsg.Response {
+	l, before := &r.link.login, r.conn.View().PermissionsOp()
+	if !l.deadline.IsZero() {
+		q.MaxWaitMillis = int32(min(int64(q.MaxWaitMillis), max(0, time.Until(l.deadline).Milliseconds())))
+	}
+	response := fetchAnyTopic(r, q)
+	if r.conn.View().PermissionsOp() != before {
+		if _, code := r.conn.Auth().Verify(r.ctx, &l.claims); code != galgo.CodeOK {
+			return closing(errors.New("the login has ended while a fetch was waiting"))(r)
+		}
+	}
+	return response
 }
 
 func (c *connection) needsSASL() bool {
@@ -111,6 +137,10 @@ func (c *connection) signInWithoutSASL(r *request) (refuse func(*request) kmsg.R
 		}
 		if !no.Refused() && c.signIn(r, &who) {
 			return nil
+		}
+		// The anonymous user may have more rights than the one who was just deactivated.
+		if u, known := r.conn.View().User(galgo.NamedID(c.conn.Certificate)); known && u.ID != metadata.RootUser {
+			return closing(fmt.Errorf("the user %q of the certificate is inactive", u.Name))
 		}
 	}
 	name := c.server.cfg.Kafka.AnonymousUser
@@ -204,8 +234,8 @@ func (s saslResult) respond(r *request) kmsg.Response {
 	}
 	response := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(s.success)}
 	l.deadline, l.throttled = s.deadline, 0
-	if expiry, expires := r.conn.Auth().Expiry(&l.claims); expires {
-		l.deadline = expiry
+	if at := l.claims.TokenExpiresAt; at != 0 {
+		l.deadline = time.UnixMicro(int64(min(at, math.MaxInt64)))
 	}
 	if !l.deadline.IsZero() {
 		response.SessionLifetimeMillis = max(1, time.Until(l.deadline).Milliseconds()) // 0 would mean no expiry

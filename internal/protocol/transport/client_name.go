@@ -10,18 +10,29 @@ import (
 )
 
 // ClientName is CertificateName for a connection of a server.
-func ClientName(conn net.Conn, field string) string {
+func ClientName(conn net.Conn, field string) string { return CertificateName(TLSState(conn), field) }
+
+// TLSState returns nil for a connection without TLS.
+func TLSState(conn net.Conn) *tls.ConnectionState {
 	switch c := conn.(type) {
 	case tlsStream:
-		return ClientName(c.Conn, field)
+		return TLSState(c.Conn)
 	case *webSocketConn:
-		return ClientName(c.Conn, field)
+		return TLSState(c.Conn)
 	case *tls.Conn:
-		return CertificateName(new(c.ConnectionState()), field)
+		return new(c.ConnectionState())
 	case *quicServerConn:
-		return CertificateName(new(c.conn.ConnectionState().TLS), field)
+		return new(c.conn.ConnectionState().TLS)
 	}
-	return ""
+	return nil
+}
+
+// CertificateExpiry returns when the client's certificate expires, in µs since the Unix epoch, or 0 if there is none.
+func CertificateExpiry(state *tls.ConnectionState) uint64 {
+	if state == nil || len(state.PeerCertificates) == 0 {
+		return 0
+	}
+	return uint64(state.PeerCertificates[0].NotAfter.UnixMicro())
 }
 
 // CertificateName returns the field of the client's certificate that a value of the setting client_username selects, or ""

@@ -31,7 +31,8 @@ type Node struct {
 
 func asRoot(c *config.Config) { c.Kafka.AnonymousUser = auth.WellKnown }
 
-func wrap(t testing.TB, n *apitest.Node) *Node { return &Node{n, n.Node.Bound().Kafka, t} }
+// Wrap gives access to the Kafka listener of a running node.
+func Wrap(t testing.TB, n *apitest.Node) *Node { return &Node{n, n.Node.Bound().Kafka, t} }
 
 // Start runs a single node until the test ends.
 func Start(t testing.TB, change ...func(*config.Config)) *Node {
@@ -42,7 +43,7 @@ func Start(t testing.TB, change ...func(*config.Config)) *Node {
 // StartOn is Start with a disk of the caller; see apitest.StartOn.
 func StartOn(t testing.TB, d disk.Disk, change ...func(*config.Config)) *Node {
 	t.Helper()
-	return wrap(t, apitest.StartOn(t, d, slices.Insert(change, 0, asRoot)...))
+	return Wrap(t, apitest.StartOn(t, d, slices.Insert(change, 0, asRoot)...))
 }
 
 // StartCluster runs three nodes until the test ends. The index of each is its id.
@@ -59,7 +60,7 @@ func StartCluster(t testing.TB, change ...func(*config.Config)) (nodes []*Node) 
 		}
 	}
 	for _, n := range apitest.StartCluster(t, slices.Insert(change, 0, asRoot, withPorts)...) {
-		nodes = append(nodes, wrap(t, n))
+		nodes = append(nodes, Wrap(t, n))
 	}
 	return nodes
 }

@@ -1,0 +1,109 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+
+	"galgo"
+	"galgo/internal/auth"
+	"galgo/internal/broker/authn"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// sessionCredential is what a session has signed in with.
+//
+// A session ends when its access token is deleted, also by the cleaner after its expiry. Only if the session deletes the
+// token itself does it go on, because programs for Apache Iggy log in once and then replace their tokens.
+type sessionCredential struct {
+	tokenOp   uint64          // 0 without an access token
+	token     *metadata.Token // nil if it was gone when the connection joined the session
+	expiresAt uint64          // µs, of the token or certificate; 0: never
+	deletions atomic.Int32    // of the token by the session, which are in progress or have succeeded
+}
+
+func newSessionCredential(view *metadata.View, user uint32, tokenOp, expiresAt uint64) *sessionCredential {
+	c := &sessionCredential{tokenOp: tokenOp, expiresAt: expiresAt}
+	if tokenOp == 0 {
+		return c
+	}
+	if t, ok := view.TokenAt(user, tokenOp); ok {
+		c.token, c.expiresAt = t, t.ExpiresAt
+	}
+	return c
+}
+
+func credentialOf(view *metadata.View, who *authn.Identity) *sessionCredential {
+	return newSessionCredential(view, who.Actor.User, who.TokenOp(), cmp.Or(who.ExpiresAt, who.CertifiedUntil))
+}
+
+// currentToken returns the access token as a view has it, or nil.
+func (c *sessionCredential) currentToken(view *metadata.View) *metadata.Token {
+	if c == nil || c.token == nil {
+		return nil
+	}
+	t, _ := view.TokenWithHash(c.token.Hash)
+	return t
+}
+
+// hasLostToken reports whether the session has ended with its access token. The metadata itself ends a shared session
+// whose token another one deletes.
+func (s *Session) hasLostToken(view *metadata.View, b *Broker) bool {
+	c := s.credential
+	if c == nil || c.tokenOp == 0 || c.currentToken(view) != nil {
+		return false
+	}
+	if authn.HasExpired(c.expiresAt, b.clock) {
+		return !b.options.IndependentTokens && !c.standsForPassword()
+	}
+	return !s.isShared() && c.deletions.Load() == 0
+}
+
+// standsForPassword reports whether the session outlasts the expiry of a token that its user has made with the password.
+// Java's SDK goes on after it has deleted a token of 50 ms, and the end of galgo login must not break off a long export.
+func (c *sessionCredential) standsForPassword() bool {
+	t := c.token
+	byPassword := t != nil && (t.Origin == metadata.TokenOrigin{Maker: metadata.MadeByLogin} || t.Origin.Maker == metadata.MadeByUnknown)
+	return byPassword && (c.deletions.Load() > 0 || t.Name == auth.SavedLoginName)
+}
+
+// endWithToken ends a session that has lost its token. The metadata does not know of that.
+func (s *Session) endWithToken() {
+	if s.conn.EndSession(s); s.isShared() { // Otherwise another connection could join it.
+		s.conn.Forget(s)
+	}
+}
+
+// beginTokenDeletion prepares a change that may delete a token. The caller passes the response to end. The session is
+// exempted in advance, so that none of its other requests finds the token gone.
+func (s *Session) beginTokenDeletion(ctx context.Context, conn *Conn, change *Change) (end func(*metadata.Response)) {
+	view := conn.View()
+	own, name := s.credential.currentToken(view), ""
+	switch change.Operation {
+	case schema.OperationDeleteToken:
+		if req, err := schema.DecodeDeleteTokenRequest(change.Body); err == nil {
+			d := metadata.TokenDeletion{Name: req.Name}
+			if own != nil && view.Level() >= schema.Level5 {
+				d.By = own.Op
+			}
+			name, change.Body = d.Name, d.Append(nil) // This also drops any By that a client has appended.
+		}
+	case schema.OperationDeleteUserToken:
+		req, err := schema.DecodeDeleteUserTokenRequest(change.Body)
+		if u, known := view.User(req.User); err == nil && known && u.ID == s.Actor.User {
+			name = req.Name
+		}
+	}
+	if own == nil || own.Name != name || !own.SparesItsDeleter() {
+		return func(*metadata.Response) {}
+	}
+	s.credential.deletions.Add(1)
+	return func(reply *metadata.Response) {
+		// A repeated request number gets the success of an earlier request, so the view has to confirm it.
+		code, _, err := schema.SplitResult(reply.Body)
+		if err != nil || code != galgo.CodeOK || reply.Op <= view.Op() || !conn.Reach(ctx, reply.Op) || s.credential.currentToken(conn.View()) != nil {
+			s.credential.deletions.Add(-1)
+		}
+	}
+}

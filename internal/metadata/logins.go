@@ -1,0 +1,177 @@
+package metadata
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+)
+
+// LoginStep is what a LoginOp records. The numbers are stored.
+type LoginStep uint8
+
+const (
+	// LoginRevoke is the logout of a login that has no session.
+	LoginRevoke LoginStep = 1 + iota
+	// LoginPinIssuer records which user a trusted issuer means by an id. Ids are reused, so the oldest user wins.
+	LoginPinIssuer
+)
+
+// LoginOp is the body of schema.OperationLogin. Repeating it does no harm.
+//
+//	off  size  field
+//	  0     1  version     1
+//	  1     1  step
+//	  2     4  user
+//	  6     8  born        op that made the user
+//	 14    16  id          of the login, or IssuerPin
+//	 30     8  expires_at  µs, of the last token of the login; 0 for an issuer
+type LoginOp struct {
+	Step      LoginStep
+	User      Actor
+	ID        [16]byte
+	ExpiresAt uint64
+}
+
+func (o LoginOp) Encode() []byte {
+	b := le.AppendUint64(le.AppendUint32([]byte{internalVersion, uint8(o.Step)}, o.User.User), o.User.Born)
+	return le.AppendUint64(append(b, o.ID[:]...), o.ExpiresAt)
+}
+
+// DecodeLoginOp reads the body of schema.OperationLogin.
+func DecodeLoginOp(body []byte) (LoginOp, error) {
+	r := reader{part: "login body", b: body}
+	r.version(internalVersion)
+	o := LoginOp{LoginStep(r.u8()), Actor{r.u32(), r.u64()}, r.array16(), r.u64()}
+	if o.Step != LoginRevoke && o.Step != LoginPinIssuer {
+		r.fail(ErrCorrupt, "unknown step %d", o.Step)
+	}
+	return o, r.end()
+}
+
+// IssuerPin returns the id under which the user of a trusted issuer is recorded.
+func IssuerPin(issuer string, user uint32) [16]byte {
+	sum := sha256.Sum256(le.AppendUint32([]byte(issuer), user))
+	return [16]byte(sum[:])
+}
+
+// PinnedUser returns the op that made the user of an IssuerPin.
+func (ut *userTable) PinnedUser(pin [16]byte) (born uint64, ok bool) {
+	return cow.Get(ut.issuerPins, string(pin[:]))
+}
+
+func applyLoginOp(s *state, o LoginOp) Output {
+	ut := &s.users
+	switch {
+	case o.Step == LoginPinIssuer:
+		if born, ok := ut.PinnedUser(o.ID); !ok || o.User.Born < born {
+			cow.Set(&ut.issuerPins, string(o.ID[:]), o.User.Born)
+		}
+	case s.rooted && !ut.isDeleted(o.User):
+		most := LogoutsMax
+		if s.size() >= StateMax {
+			most = ut.CountLogouts(o.User.User)
+		}
+		ut.logouts.add(o.User.User, logout{o.ID, s.applied, o.ExpiresAt})
+		ut.logouts.trim(o.User.User, most, s.timestamp)
+	}
+	return Output{Body: schema.AppendResultOK(nil)}
+}
+
+const issuerPinSize = 16 + 8
+
+// originSize is what a token adds to the section of appendLogins.
+func originSize(t *Token) int { return len(t.Hash) + len(t.Origin.append(nil)) }
+
+// loginsSize is the number of bytes that the section of appendLogins adds to a snapshot.
+func (ut *userTable) loginsSize() int {
+	n := ut.withOrigin.Bytes + ut.logouts.size() + issuerPinSize*cow.Len(ut.issuerPins)
+	if n == 0 {
+		return 0
+	}
+	return 1 + 1 + 3*4 + n
+}
+
+// appendLogins appends
+//
+//	size  field
+//	   4  origins       count; each, ascending by hash:
+//	  32    hash        of a token
+//	   n    origin      see TokenOrigin
+//	   4  users         count; each, ascending by id:
+//	   4    id
+//	   8    floor       op; login tokens from before it are refused
+//	   4    logouts     count; each, ascending by op:
+//	  32      id, op, expires_at
+//	   4  issuers       count; each, ascending by pin:
+//	  16    pin         see IssuerPin
+//	   8    born        op that made the user
+func appendLogins(s *state, b []byte) []byte {
+	ut := &s.users
+	b = appendList(b, slices.Collect(cow.From(ut.withOrigin, "")), func(b []byte, t *Token) []byte { return t.Origin.append(append(b, t.Hash[:]...)) })
+	b = le.AppendUint32(b, uint32(cow.Len(ut.logouts.accounts)))
+	cow.Each(ut.logouts.accounts, func(user uint32, account logoutAccount) bool {
+		b = le.AppendUint32(le.AppendUint64(le.AppendUint32(b, user), account.floor), uint32(account.count))
+		for l := range cow.Values(ut.logouts.byAge, logoutKey(user, 0), logoutKey(user+1, 0)) {
+			b = appendUint64s(append(b, l.id[:]...), l.op, l.expiresAt)
+		}
+		return true
+	})
+	b = le.AppendUint32(b, uint32(cow.Len(ut.issuerPins)))
+	cow.Each(ut.issuerPins, func(pin string, born uint64) bool { b = le.AppendUint64(append(b, pin...), born); return true })
+	return b
+}
+
+func decodeLogins(s *state, r *reader) {
+	if s.level < schema.Level5 {
+		r.fail(ErrCorrupt, "logins are recorded at level %d", s.level)
+	}
+	s.users.decodeOrigins(r)
+	s.users.decodeLogouts(r, s.applied)
+	before := ""
+	for range r.count(StateMax, issuerPinSize) {
+		pin := string(r.bytes(16))
+		if pin <= before {
+			r.fail(ErrCorrupt, "the users of issuers are out of order")
+		}
+		cow.Set(&s.users.issuerPins, pin, r.u64())
+		before = pin
+	}
+}
+
+func (ut *userTable) decodeOrigins(r *reader) {
+	before := ""
+	for range r.count(StateMax, originSize(new(Token))) {
+		var hash TokenHash
+		copy(hash[:], r.bytes(uint64(len(hash))))
+		old, ok := ut.token(hash)
+		if !ok || string(hash[:]) <= before {
+			r.fail(ErrCorrupt, "an origin is out of order, or its token does not exist")
+			return
+		}
+		t := *old
+		t.Origin, before = readTokenOrigin(r), string(hash[:])
+		ut.putToken(&t)
+	}
+}
+
+func (ut *userTable) decodeLogouts(r *reader, applied uint64) {
+	var before uint32
+	for i := range r.count(UsersMax, logoutAccountSize) {
+		user, last := r.u32(), r.u64()
+		r.ascending("user with logouts", i, user, before)
+		cow.Set(&ut.logouts.accounts, user, logoutAccount{floor: last})
+		for range r.count(LogoutsMax, logoutSize) {
+			l := logout{r.array16(), r.u64(), r.u64()}
+			if l.op <= last || ut.IsLoggedOut(user, l.id, l.op) {
+				r.fail(ErrCorrupt, "a logout of user %d is repeated or out of order", user)
+			}
+			ut.logouts.add(user, l)
+			last = l.op
+		}
+		if before = user; last > applied || !cow.Has(ut.records, user) {
+			r.fail(ErrCorrupt, "user %d does not exist, or has a logout after the last op", user)
+		}
+	}
+}
