@@ -105,6 +105,11 @@ func (q *Query) sees(e Entry) bool {
 	return seesTopic(q, e.Topic)
 }
 
+// MayOnGroup reports whether the session may take an operation on the group of an entry.
+func MayOnGroup(q *Query, op metadata.ACLOperation, e Entry) bool {
+	return q.view.AllowsGroup(q.by.Actor, op, e.Topic, e.Group.Name)
+}
+
 // seesTopic needs two of Kafka's operations, because galgo shows the options of a topic together with its partitions.
 func seesTopic(q *Query, t *metadata.Topic) bool {
 	return q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID) && q.view.MayDescribeTopic(q.by.Actor, t)

@@ -75,6 +75,8 @@ func TestACLsOfAUserAreLimited(t *testing.T) {
 
 func FuzzPrincipalChange(f *testing.F) {
 	f.Add(PrincipalChange{Name: "ann", Add: []ACL{{ACLOnCluster, false, ACLCluster, ACLAll, false, ""}}}.Append(nil))
+	f.Add(hostDenial.Append(nil))
+	f.Add(EnforceACLs(true).Append(nil))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if c, err := decodePrincipalChange(body); err == nil && !bytes.Equal(c.Append(nil), body) {
 			t.Errorf("%+v encodes differently", c)
@@ -87,7 +89,7 @@ func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
 	s.users.put(&User{ID: 1, Name: "here"})
 	s.principals.apply(&PrincipalChange{Name: "planned", Add: read})
 	s.restore.last.Number = 1
-	for _, c := range []PrincipalChange{{Name: "here", Add: read}, {Name: "planned", Add: write}, {Name: "*", Add: read}, {Name: "*", Add: write}} {
+	for _, c := range []PrincipalChange{{Name: "here", Add: read}, {Name: "planned", Add: append(write, hostDenial.Add...)}, {Name: "*", Add: read}, {Name: "*", Add: write}} {
 		if err := (restorer{&s}).addRestoredPrincipal(&c); err != nil {
 			t.Fatal(err)
 		}
@@ -99,7 +101,7 @@ func TestARestoreOverwritesNoPrincipalAndRemovesItsOwn(t *testing.T) {
 		return all
 	}
 	restored := counts()
-	if (restorer{&s}).removeRestored(); !slices.Equal(restored, []int{0, 1, 2}) || !slices.Equal(counts(), []int{0, 1, 0}) {
+	if (restorer{&s}).removeRestored(); !slices.Equal(restored, []int{0, 2, 2}) || !slices.Equal(counts(), []int{0, 2, 0}) {
 		t.Errorf("%v ACLs after the restore, and %v after its removal", restored, counts())
 	}
 }

@@ -1,7 +1,11 @@
 package metadata
 
 import (
+	"maps"
+	"slices"
+
 	"galgo"
+	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
 
@@ -64,6 +68,35 @@ func (a authorizer) RefusesAhead(r *Request) bool {
 	_, _, now := a.groupFor(r.User, op, req)
 	_, _, inLog := authorizer{a.s, &RequestOrigin{Host: a.origin.Host}}.groupFor(r.User, op, req)
 	return now == galgo.CodeUnauthorized && inLog == galgo.CodeOK
+}
+
+// LostGroups returns the groups of which a client is a member, and which its user may no longer read.
+func (a authorizer) LostGroups(user uint32, client galgo.ClientID) []*ConsumerGroup {
+	return slices.DeleteFunc(slices.Collect(a.s.groups.Memberships(client)), func(g *ConsumerGroup) bool {
+		return a.allowsGroup(user, ACLRead, a.s.catalog.TopicOfGroup(g), g.Name)
+	})
+}
+
+// endLostMemberships follows a change of the rights of a user, or of all for Wildcard. A member that may not read would hold
+// its partitions. Below Level5, and after a denial for its host, the member's node ends its session instead.
+func endLostMemberships(s *state, name string) {
+	user, exists := cow.Get(s.users.names, name)
+	if s.level < schema.Level5 || !exists && name != Wildcard {
+		return
+	}
+	gone := map[groupKey][]galgo.ClientID{}
+	cow.Each(s.clients.records, func(_ uint32, c *Client) bool {
+		if name == Wildcard || c.User == user {
+			for _, g := range authorizerOf(s).atAnyHost().LostGroups(c.User, c.ID) {
+				gone[g.key()] = append(gone[g.key()], c.ID)
+			}
+		}
+		return true
+	})
+	for _, key := range slices.Sorted(maps.Keys(gone)) {
+		g, _ := cow.Get(s.groups.records, key)
+		s.groups.leave(g, s.catalog.TopicOfGroup(g).Partitions, gone[key]...)
+	}
 }
 
 // AllowsCoordinatedGroup reports whether a user may take an operation on a group as a whole, through its coordinator.

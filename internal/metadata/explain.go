@@ -94,6 +94,9 @@ func (v *View) Explain(u *User, host netip.Addr, x Action) (e Explanation) {
 	if x.Operation == ACLCreate && x.Resource == ACLOnTopic && a.grants(u.ID, ACLCreate.OnCluster()) {
 		x = ACLCreate.OnCluster()
 	}
+	if x.Operation == ACLDelete && x.Resource == ACLOnTopic && u.Active && a.mayDeleteAnyTopic(u.ID) {
+		e.Allowed, x = true, ACLDelete.OnCluster()
+	}
 	for i, name := range [...]string{u.Name, Wildcard} {
 		a.acls(u.ID)[i].each(x.Resource, x.Name, func(acl ACL) {
 			if acl.operations()&(1<<x.Operation) != 0 {

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"slices"
+
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
@@ -14,5 +16,5 @@ func awaitsFirstLogin(s *state, name string) bool {
 	if s.level < schema.Level5 || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
 		return false
 	}
-	return len(s.principals.Principal(name).ACLs) > 0
+	return slices.ContainsFunc(s.principals.Principal(name).ACLs, func(a ACL) bool { return !a.Deny })
 }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -291,7 +292,11 @@ func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
 	if change.Level() > max(m.s.level, schema.Level3) {
 		return rejected(galgo.CodeFeatureUnavailable)
 	}
-	return result{code: m.s.principals.apply(&change)}
+	code := m.s.principals.apply(&change)
+	if code == galgo.CodeOK && rule == RuleManageUsers {
+		endLostMemberships(&m.s, cmp.Or(change.Name, Wildcard))
+	}
+	return result{code: code}
 }
 
 func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {

@@ -219,13 +219,17 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
 	id, isUser := cow.Get(s.users.names, c.Name)
 	old, exists := cow.Get(s.principals.byName, c.Name)
-	if isUser && !cow.Has(s.restore.users, id) || exists && old.restore != s.restore.last.Number {
+	if isUser && !cow.Has(s.restore.users, id) {
 		return nil
+	}
+	kept := exists && old.restore != s.restore.last.Number
+	if kept { // Without the denials, restored users would have more rights than they had.
+		c = &PrincipalChange{Name: c.Name, Add: slices.DeleteFunc(slices.Clone(c.Add), func(a ACL) bool { return !a.Deny })}
 	}
 	if code := s.principals.apply(c); code != galgo.CodeOK {
 		return exceeds(code, LimitACLsPerUser, ACLsMax)
 	}
-	if p := *s.principals.Principal(c.Name); !p.isEmpty() {
+	if p := *s.principals.Principal(c.Name); !p.isEmpty() && !kept {
 		p.restore = s.restore.last.Number
 		s.principals.put(&p)
 	}

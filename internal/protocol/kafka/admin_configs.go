@@ -71,6 +71,9 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 
 // checkOtherConfigs checks the ACLs for the configs of anything but a topic.
 func checkOtherConfigs(r *request, op metadata.ACLOperation, kind kmsg.ConfigResourceType, name string) apiError {
+	if kind == kmsg.ConfigResourceTypeBrokerLogger && kmsg.Key(r.api.key) == kmsg.AlterConfigs { // It is invalid for everybody.
+		return apiError{}
+	}
 	if kind != kmsg.ConfigResourceTypeGroupConfig {
 		return checkCluster(r, op)
 	}

@@ -52,8 +52,11 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 
 func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 	stream, topic := topicname.Numbers(id)
+	if t, err := r.conn.View().Topic(galgo.NumericID(stream), galgo.NumericID(topic)); err != nil || topicID(t) != id {
+		return broker.Entry{}, galgo.CodeTopicIDNotFound
+	}
 	e, code := findTopic(r, galgo.NumericID(stream), galgo.NumericID(topic))
-	if code == galgo.CodeOK && topicID(e.Topic) != id {
+	if code == galgo.CodeOK && topicID(e.Topic) != id { // It has just been created again.
 		return broker.Entry{}, galgo.CodeTopicIDNotFound
 	}
 	return e, code

@@ -78,7 +78,7 @@ func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
-		Can: rights{"seek": q.May(metadata.RulePoll, e), "delete": true}, // a user who can see a group may delete it
+		Can: rights{"seek": broker.MayOnGroup(q, metadata.ACLRead, e), "delete": broker.MayOnGroup(q, metadata.ACLDelete, e)},
 	}
 }
 

@@ -17,13 +17,21 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
-// aclOf reads a binding such as "ann read topic shop.*", where a * after other characters makes a prefix.
+// aclOf reads a binding such as "ann read topic shop.*", where a * after other characters makes a prefix. A ! before the
+// operation denies it, and a fifth word is the host.
 func aclOf(text string) kmsg.CreateACLsRequestCreation {
 	f := strings.Fields(text)
 	c := kmsg.CreateACLsRequestCreation{
 		Principal: "User:" + f[0], ResourceName: f[3], Host: "*", PermissionType: kmsg.ACLPermissionTypeAllow, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 	}
-	c.Operation, _ = kmsg.ParseACLOperation(f[1])
+	operation, denies := strings.CutPrefix(f[1], "!")
+	if denies {
+		c.PermissionType = kmsg.ACLPermissionTypeDeny
+	}
+	if len(f) > 4 {
+		c.Host = f[4]
+	}
+	c.Operation, _ = kmsg.ParseACLOperation(operation)
 	c.ResourceType, _ = kmsg.ParseACLResourceType(f[2])
 	if prefix, ok := strings.CutSuffix(f[3], "*"); ok && prefix != "" {
 		c.ResourceName, c.ResourcePatternType = prefix, kmsg.ACLResourcePatternTypePrefixed
@@ -76,7 +84,7 @@ func TestAnACLAllowsOnlyItsOperation(t *testing.T) {
 	n := kafkatest.Start(t)
 	addAnn(n)
 	for operation, want := range map[string]string{
-		"describe": "list", "read": "list fetch", "write": "list produce", "describe_configs": "list configs", "alter_configs": "list configs alter", "alter": "list grow",
+		"describe": "list", "read": "list fetch", "write": "list produce", "describe_configs": "configs", "alter_configs": "configs alter", "alter": "list grow",
 		"delete": "list truncate delete", "create": "create", "all": "list fetch produce configs alter grow truncate create delete",
 	} {
 		allow(t, n, "ann "+operation+" topic "+operation+".*")
@@ -180,17 +188,28 @@ func TestACLsShowPermissions(t *testing.T) {
 	}
 }
 
-func TestACLsWithoutEffectAreRefused(t *testing.T) {
-	n := kafkatest.Start(t)
-	good := aclOf("ann read topic t")
-	deny, host, group := good, good, good
-	deny.PermissionType, host.Host, group.Principal = kmsg.ACLPermissionTypeDeny, "10.0.0.1", "Group:ann"
-	if codes := createACLs(n.Dial(), aclOf("* read topic t"), deny); slices.Contains(codes, 0) {
-		t.Errorf("beside a deny binding: %v", codes)
+func TestBindingsComeBackAsTheyWereCreated(t *testing.T) {
+	t.Parallel()
+	conn := kafkatest.Start(t).Dial()
+	group := aclOf("x read topic t")
+	group.Principal = "Group:ops"
+	for _, b := range []kmsg.CreateACLsRequestCreation{
+		group, aclOf("CN=app,OU=it !read topic t* 10.0.0.0/8"), aclOf("a cluster_action cluster kafka-cluster ::1"), aclOf(strings.Repeat("n", 255) + " all delegation_token x"),
+	} {
+		codes, filter := createACLs(conn, b, aclOf("ann any topic t")), everyACL()
+		filter.Principal, filter.Host, filter.PermissionType = &b.Principal, &b.Host, b.PermissionType
+		got := conn.Ask(&kmsg.DeleteACLsRequest{Version: 3, Filters: []kmsg.DeleteACLsRequestFilter{filter}}).(*kmsg.DeleteACLsResponse).Results[0].MatchingACLs
+		if fmt.Sprint(codes) != "[0 42]" || len(got) != 1 || got[0].ErrorCode != 0 || got[0].Principal != b.Principal || got[0].Host != b.Host || got[0].PermissionType != b.PermissionType {
+			t.Errorf("%+v has the codes %v, and comes back as %+v", b, codes, got)
+		}
 	}
-	codes := createACLs(n.Dial(), host, group, aclOf("CN=ann read topic t"), aclOf("ann cluster_action cluster kafka-cluster"), aclOf("ann all delegation_token x"), aclOf("ann any topic t"), good)
-	if got := listACLs(n, everyACL()); fmt.Sprint(codes) != "[42 42 42 42 42 42 0]" || got != "ann read topic t" {
-		t.Errorf("%v: %s", codes, got)
+}
+
+func TestNoBindingAllowsBesideARefusedDenial(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t, withoutEnforcement)
+	if codes := createACLs(n.Dial(), aclOf("* read topic t"), aclOf("ann !read topic t")); slices.Contains(codes, 0) || listACLs(n, everyACL()) != "" {
+		t.Errorf("codes %v, and %q is stored", codes, listACLs(n, everyACL()))
 	}
 }
 
