@@ -10,6 +10,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/permission"
+	"galgo/internal/problem"
 	"galgo/internal/topicname"
 )
 
@@ -91,11 +92,18 @@ func (a ACLs) Tolerated() ([]access.Tolerated, []ReportingNode, error) {
 	if err := a.check(metadata.RuleReadUsers, permission.ReadUsers); err != nil {
 		return nil, nil, err
 	}
-	_, nodes, code := a.q.gather(reportRequest{}, false)
+	all, nodes, code := a.q.gather(reportRequest{Tolerated: true}, true)
 	if code != galgo.CodeOK {
 		return nil, nil, errorOf(code)
 	}
-	return a.q.conn.broker.tolerated(), nodes, nil
+	return access.Merge(all.Tolerated), nodes, nil
+}
+
+// CheckACLs reports that this node has allowed what ACLs do not. It names no user, because read_servers may see problems.
+func (b *Broker) CheckACLs(l *problem.List, node string) {
+	if n := len(b.tolerated()); n > 0 {
+		l.Add(problem.ACLsNotEnforced, node, "actions that node %q allows only because ACLs are not enforced: %d", node, n)
+	}
 }
 
 func (b *Broker) tolerated() []access.Tolerated { return b.fetch.Access().Tolerated(b.backend.View()) }

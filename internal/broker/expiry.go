@@ -42,6 +42,10 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 		case s.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
 			s.detach()
 			c.link.SessionEnded(schema.EndSilent)
+		case len(c.View().LostGroups(s.Actor.User, s.Client)) > 0 && b.backend.Current() && b.registry.unbind(c, s):
+			c.Warn("a session is ended, because its user may no longer read in a consumer group of which it is a member")
+			c.Forget(s)
+			c.link.SessionEnded(schema.EndUnknown)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
 )
 
@@ -36,6 +37,7 @@ type reportRequest struct {
 	Connections *ConnectionsRequest `json:"connections,omitempty"`
 	Audit       *AuditRequest       `json:"audit,omitempty"`
 	Load        bool                `json:"load,omitempty"`
+	Tolerated   bool                `json:"tolerated,omitempty"`
 	Backups     bool                `json:"backups,omitempty"`
 }
 
@@ -46,6 +48,7 @@ type report struct {
 	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
 	AuditSince    uint64               `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
 	Load          *Load                `json:"load,omitempty"`
+	Tolerated     []access.Tolerated   `json:"tolerated,omitempty"`
 	Backups       *BackupSettings      `json:"backups,omitempty"`
 }
 
@@ -79,6 +82,9 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	if r.Audit != nil {
 		out.Audit, out.AuditSince = b.reportAudit(r.Audit)
 		out.AuditDisabled = !b.audit.Enabled()
+	}
+	if r.Tolerated {
+		out.Tolerated = b.tolerated()
 	}
 	if r.Load {
 		out.Load = b.reportLoad()
@@ -116,6 +122,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 		}
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		all.AuditSince = max(all.AuditSince, one.AuditSince)
+		all.Tolerated = append(all.Tolerated, one.Tolerated...)
 		nodes = append(nodes, ReportingNode{n.Name, answered, one.AuditDisabled})
 	}
 	return all, nodes, galgo.CodeOK

@@ -35,7 +35,7 @@ type NewUser struct {
 func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
 	user := metadata.NewUser{Username: u.Name, Active: u.Active, ExistingOnly: u.ExistingOnly}
-	view := c.broker.backend.View()
+	view := c.View()
 	if !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) || isRetry(view, s, r) {
 		// A refusal must not cost a hash.
 		user.Refusal = galgo.CodeUnauthorized
@@ -86,7 +86,7 @@ type Grant struct {
 
 // SetPermissions replaces the permissions of a user.
 func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, g Grant) metadata.Response {
-	view := c.broker.backend.View()
+	view := c.View()
 	change := metadata.NewPermissions{User: g.User, ExistingOnly: g.ExistingOnly}
 	switch _, known := view.User(g.User); {
 	case !known:
@@ -103,7 +103,7 @@ func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, g Gr
 // written to the metadata log with the change, so that it is stored and deduplicated like any other response.
 func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, current, next string) metadata.Response {
 	const op = schema.OperationChangePassword
-	view := c.broker.backend.View()
+	view := c.View()
 	password := metadata.NewPassword{User: user}
 	u, known := view.User(user)
 	switch {
@@ -126,7 +126,7 @@ func (c *Conn) ChangePassword(ctx context.Context, s *Session, r RequestID, user
 // ResetPassword sets the password of another user, without the current one.
 func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user galgo.Identifier, password string) metadata.Response {
 	const op = schema.OperationResetPassword
-	view := c.broker.backend.View()
+	view := c.View()
 	reset := metadata.PasswordReset{User: user}
 	if view.Level() < schema.Level3 || !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
 		reset.Refusal = galgo.CodeUnauthorized // A refusal must not cost a hash. The metadata finds the exact code.

@@ -56,7 +56,7 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy) ([]groups.Move, galgo.Code) {
-	if !q.May(metadata.RulePoll, e) {
+	if !MayOnGroup(q, metadata.ACLRead, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}

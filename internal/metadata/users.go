@@ -149,6 +149,7 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	u := *old
 	u.Permissions = req.Permissions
 	s.users.put(&u)
+	endLostMemberships(s, u.Name)
 	return result{}
 }
 

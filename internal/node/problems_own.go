@@ -88,6 +88,7 @@ func (f *problemFinder) examine() *problem.Report {
 	if reason := n.backups.expiryFailure(); reason != "" {
 		x.Add(problem.ExpiryFailed, x.name, "node %q cannot delete expired backups: %s", x.name, reason)
 	}
+	n.broker.CheckACLs(&x.List, x.name)
 	if len(m.Nodes) > 1 {
 		n.broker.CheckStrandedClients(&x.List, x.name)
 		if moves := n.cluster.services.Load().Resize.LastMoves(); moves != nil && moves.Stalled > 0 {

@@ -63,7 +63,9 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		if err := p.addUsers(); err != nil {
 			return nil, err
 		}
-		p.addPrincipals()
+		if err := p.addPrincipals(); err != nil {
+			return nil, err
+		}
 	case len(p.plan.streams) == 0:
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)
 	case source.Topic != "" && len(p.plan.topics) == 0:

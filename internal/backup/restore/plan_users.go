@@ -37,13 +37,19 @@ func (p *planner) addUsers() error {
 	return nil
 }
 
-// addPrincipals adds quotas and ACLs. For a point in time, an ACL must be in both backups.
-func (p *planner) addPrincipals() {
+// addPrincipals adds quotas and ACLs. For a point in time, an ACL that allows must be in both backups, and one that denies in either.
+func (p *planner) addPrincipals() error {
+	for then := range cmp.Or(p.earlier, p.from).Principals() {
+		denials := slices.DeleteFunc(slices.Clone(then.ACLs), func(a metadata.ACL) bool { return !a.Deny })
+		for part := range slices.Chunk(denials, metadata.ACLsPerChangeMax) {
+			p.principals = append(p.principals, metadata.PrincipalChange{Name: then.Name, Add: part})
+		}
+	}
 	for now := range p.from.Principals() {
 		then := cmp.Or(p.earlier, p.from).Principal(now.Name)
 		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a metadata.ACL) bool {
 			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
-			return !existed
+			return existed == a.Deny
 		})
 		if len(acls) == 0 {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
@@ -52,6 +58,12 @@ func (p *planner) addPrincipals() {
 			p.principals = append(p.principals, now.Change(now.Name, part))
 		}
 	}
+	for _, c := range p.principals {
+		if err := c.CheckLevel(p.target.Level()); err != nil {
+			return fmt.Errorf("the ACLs of the backup: %w", err)
+		}
+	}
+	return nil
 }
 
 // earlierUser returns a user as the earlier backup has it, or as it is if there is no such backup.

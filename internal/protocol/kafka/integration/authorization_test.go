@@ -112,7 +112,7 @@ func TestHostsAndDenialsCountOnEveryNode(t *testing.T) {
 			web.Do("GET"+crewMessages, "").Want(status)
 			web.Do("POST /streams/shop/topics/orders/partitions", `{"partitions_count":1}`).Want(status)
 		}
-		n.SignIn("near", "password").Do("POST /v1/streams/shop/topics/orders/messages?partition=0", `{"payload":"m"}`).Want(200)
+		n.SignIn("near", "password").Do("POST /v1/streams/shop/topics/orders/messages", `{"messages":[{"text":"m"}]}`).Want(200)
 	}
 	member := c.Kafka(withPassword("near", "password"), kgo.ConsumerGroup("crew"), kgo.ConsumeTopics(crewTopic))
 	c.ok(member.PollFetches(t.Context()).Err())

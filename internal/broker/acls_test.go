@@ -1,0 +1,78 @@
+package broker_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/problem"
+)
+
+// withReader returns a user of an upgraded cluster who has only an ACL to read the topic.
+func (r *rig) withReader() authn.Identity {
+	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	r.makeTopic(1)
+	r.node.AddUser(r.t, "app", "secret", true, nil)
+	r.node.AsRoot(r.t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: reading(metadata.ACLOnTopic, "s.t")})
+	who, _ := r.conn.Auth().Authenticate(r.t.Context(), authn.Credentials{Password: &authn.Password{Name: "app", Password: "secret"}})
+	return who
+}
+
+func reading(resource metadata.ACLResource, name string) []metadata.ACL {
+	return []metadata.ACL{metadata.ACLRead.On(resource, name).ACL()}
+}
+
+func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
+	r := newRig(t)
+	app, root, other := r.withReader(), r.root(), r.broker
+	r.node.Others = []backend.Node{{Name: "other", Replica: 1}}
+	r.options.RequestReport = func(_ membership.NodeID, request []byte, done func([]byte)) { done(other.Report(request)) }
+	conn := broker.New(r.options, r.node).NewRequestConn(broker.TransportHTTP, "")
+	for i := range 500 {
+		other.NewRequestConn(broker.TransportTCP, "[::ffff:192.0.2.1]:9").View().AllowsCoordinatedGroup(app.Actor, metadata.ACLRead, fmt.Sprint(i))
+	}
+	acls := broker.ACLsOf(conn.QueryNode(t.Context(), conn.Sessionless(&root, "")))
+	var problems problem.List
+	other.CheckACLs(&problems, "other")
+	all, _, err := acls.Tolerated()
+	if err != nil || len(all) != 101 || len(problems) != 1 || all[0].Action.Name != "*" || all[1].User != "app" || all[1].Host.String() != "192.0.2.1" {
+		t.Fatalf("%+v, %v, and the problems %v", all, err, problems)
+	}
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: reading(metadata.ACLOnGroup, "*")})
+	if all, _, err = acls.Tolerated(); len(all) > 0 || err != nil {
+		t.Errorf("with the ACL: %+v, %v", all, err)
+	}
+	if _, _, err = broker.ACLsOf(conn.QueryNode(t.Context(), conn.Sessionless(&app, ""))).Tolerated(); err == nil {
+		t.Error("a user without read_users gets the report")
+	}
+}
+
+func TestAMemberWithoutItsRightLosesItsSessionBelowLevel5(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		app, onGroup := r.withReader(), reading(metadata.ACLOnGroup, "g")
+		r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: onGroup})
+		r.options.HeartbeatInterval = time.Second
+		r.broker = broker.New(r.options, r.node)
+		defer r.broker.Serve()()
+		c, _ := r.connect()
+		in, _ := c.SignIn(t.Context(), galgo.ClientID{7}, &app, "test", "1")
+		c.Change(t.Context(), in.Session, broker.RequestID{Number: 1}, broker.ChangeOf(schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: stream, Topic: topic, Group: group}))
+		for _, want := range []int{1, 0} {
+			time.Sleep(2 * time.Second)
+			if got := len(slices.Collect(r.node.View().Memberships(in.Session.Client))); got != want {
+				t.Fatalf("%d memberships, want %d", got, want)
+			}
+			r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Remove: onGroup})
+		}
+	})
+}
