@@ -112,7 +112,7 @@ func TestOptionsAreChecked(t *testing.T) {
 		"no slot":        WithMaxInFlight(0),
 		"too many slots": WithMaxInFlight(InFlightMax + 1),
 		"no budget":      WithRetryBudget(0),
-		"short user":     WithPassword("ab", "secret"),
+		"no user":        WithPassword("", "secret"),
 		"no password":    WithPassword("iggy", ""),
 		"tiny frame":     WithFrameMax(255),
 		"negative pings": WithHeartbeat(-1),

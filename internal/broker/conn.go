@@ -98,7 +98,7 @@ func (b *Broker) newConn(id uint32, transport Transport, address string, link Li
 
 // Auth returns the authenticator for the request that the connection is serving.
 func (c *Conn) Auth() authn.Authenticator {
-	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate, CertifiedUntil: c.CertifiedUntil}, c.mark, c.createAtFirstLogin)
+	return c.broker.authn.NewAuthenticator(&c.waiter, authn.Client{Address: c.Address, Certificate: c.Certificate, CertifiedUntil: c.CertifiedUntil}, c.mark, firstLogin{c}.createUser)
 }
 
 // Fetcher returns the connection's reader of partitions.

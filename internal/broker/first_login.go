@@ -12,9 +12,13 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// createAtFirstLogin implements authn.UserCreator. It bypasses Change, whose audit record would show root at the client's
+// firstLogin is a login whose user does not exist yet.
+type firstLogin struct{ conn *Conn }
+
+// createUser implements authn.UserCreator. It bypasses Change, whose audit record would show root at the client's
 // address.
-func (c *Conn) createAtFirstLogin(ctx context.Context, root *authn.Identity, name string) (decided bool) {
+func (l firstLogin) createUser(ctx context.Context, root *authn.Identity, name string) (decided bool) {
+	c := l.conn
 	user := metadata.NewUser{Username: name, PasswordHash: auth.StoredPassword{}.Encode(), Active: true, FirstLogin: true}
 	reply := c.ChangeOnce(ctx, root, "", [16]byte{}, func(s *Session, r RequestID) metadata.Response {
 		reply, ok := c.propose(ctx, metadata.Request{

@@ -96,6 +96,8 @@ func (s *state) decodeUsers(r *reader) {
 		switch {
 		case u.ID >= UsersMax:
 			r.fail(ErrCorrupt, "user id %d, at most %d", u.ID, UsersMax-1)
+		case !usernameFits(s.level, u.Name):
+			r.fail(ErrCorrupt, "user %d has the name %q, which level %d does not allow", u.ID, u.Name, s.level)
 		case u.Born < 1 || u.Born > u.PasswordOp || u.PasswordOp > s.applied:
 			r.fail(ErrCorrupt, "user %d has inconsistent ops: created at op %d, password set at op %d, last applied op %d", u.ID, u.Born, u.PasswordOp, s.applied)
 		}

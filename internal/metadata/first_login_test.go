@@ -38,4 +38,7 @@ func TestAFirstLoginNeedsACLsWhenItIsApplied(t *testing.T) {
 	r.must(schema.OperationCreateUser, login)
 	r.must(schema.OperationDeleteUser, schema.UserRequest{User: name("app")}.Append(nil))
 	r.wantCode(galgo.CodeResourceNotFound, schema.OperationCreateUser, login)
+	read.Deny = true
+	r.must(schema.OperationAlterPrincipal, PrincipalChange{Name: "app", Add: []ACL{read}}.Append(nil))
+	r.wantCode(galgo.CodeResourceNotFound, schema.OperationCreateUser, login)
 }

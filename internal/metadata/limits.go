@@ -33,7 +33,7 @@ const (
 	NameMax = 255
 	// UsersMax is the number of user ids: 0 .. UsersMax-1.
 	UsersMax = 1 << 20
-	// UsernameMin and UsernameMax bound a user name in bytes.
+	// UsernameMin and UsernameMax bound the first name of root in bytes.
 	UsernameMin = 3
 	UsernameMax = 50
 	// PasswordHashMax bounds an encoded password hash in bytes.

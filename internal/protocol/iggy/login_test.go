@@ -471,7 +471,7 @@ func TestEveryLoginCostsOneHash(t *testing.T) {
 		want           int
 	}{
 		{"iggy", "wrong", 1}, {"nobody", "iggy", 1}, {"sleeper", "secret", 1},
-		{"ig", "iggy", 0}, {"iggy", "x", 0}, {strings.Repeat("n", 51), "iggy", 0}, {"iggy", strings.Repeat("p", 101), 0},
+		{"ig", "iggy", 1}, {"*", "iggy", 0}, {"iggy", "x", 0}, {strings.Repeat("n", 255), "iggy", 1}, {"iggy", strings.Repeat("p", 101), 0},
 	} {
 		before := hasher.verified + hasher.anew + hasher.nothing
 		p.ask(registerHeader(p.client), loginBody(login.user, login.password))

@@ -68,7 +68,7 @@ func TestShortAndLongUserNames(t *testing.T) {
 
 func TestAPrincipalWithACLsNeedsNoPassword(t *testing.T) {
 	t.Parallel()
-	const account = "system:serviceaccount:payments-prod:orders"
+	const account = "system:serviceaccount:payments-prod:order-processor"
 	p := newProvider(t)
 	nodes := kafkatest.StartCluster(t, p.trust, func(c *config.Config) { // Level 5 needs a secret.
 		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
