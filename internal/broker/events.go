@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/broker/audit"
 	"galgo/internal/broker/limits"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -88,6 +89,9 @@ func (c *Conn) debug(message string, attrs ...slog.Attr) {
 func (c *Conn) attrs(more []slog.Attr) []slog.Attr {
 	return append([]slog.Attr{slog.Uint64("connection", uint64(c.ID)), slog.String("address", c.Address)}, more...)
 }
+
+// AuditLog is for a request with many records, which waits for them once.
+func (b *Broker) AuditLog() *audit.Log { return b.audit }
 
 // Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change,
 // Seek and offset writes write their own audit records. If the action was done, it waits until the record is replicated.

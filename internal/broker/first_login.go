@@ -19,6 +19,10 @@ type firstLogin struct{ conn *Conn }
 // address.
 func (l firstLogin) createUser(ctx context.Context, root *authn.Identity, name string) (decided bool) {
 	c := l.conn
+	if c.View().IsFull() {
+		c.broker.limits.Refused(metadata.LimitStateBytes)
+		return true
+	}
 	user := metadata.NewUser{Username: name, PasswordHash: auth.StoredPassword{}.Encode(), Active: true, FirstLogin: true}
 	reply := c.ChangeOnce(ctx, root, "", [16]byte{}, func(s *Session, r RequestID) metadata.Response {
 		reply, ok := c.propose(ctx, metadata.Request{

@@ -37,7 +37,7 @@ func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewTo
 		return refused(op, galgo.CodeUnauthenticated), ""
 	case t.outlives(origin, view.Level(), c.broker.clock.Now()) && !isRetry(view, s, r):
 		c.Warn("access token refused: "+auth.OutlivingReason+"; "+auth.OutlivingAdvice, slog.Uint64("user", uint64(s.Actor.User)))
-		c.Audit(s.Actor, op.String(), galgo.CodeInvalidPersonalAccessTokenExpiry, slog.String("token", t.Name))
+		c.Audit(s.Actor, op.String(), galgo.CodeInvalidPersonalAccessTokenExpiry, slog.String("token_name", t.Name))
 		return refused(op, galgo.CodeInvalidPersonalAccessTokenExpiry), ""
 	}
 	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token)}

@@ -62,10 +62,19 @@ type AuditOp struct {
 
 // WithAudit returns the request as it is forwarded and logged: inside an AuditOp if it has records, or is a change with a host.
 func (r Request) WithAudit() Request {
-	if len(r.Audit) > 0 || r.Host.IsValid() && r.Operation.InSession() {
+	if len(r.Audit) > 0 || r.Host.IsValid() && (r.Operation.InSession() || r.Operation.IsResolved()) {
 		r.Operation, r.Body, r.Audit = schema.OperationAudit, AuditOp{r.Operation, r.Host, r.Audit, r.Body}.Encode(), nil
 	}
 	return r
+}
+
+// Size returns the bytes of the body and of the audit records.
+func (r *Request) Size() int {
+	n := len(r.Body)
+	for i := range r.Audit {
+		n += r.Audit[i].Size()
+	}
+	return n
 }
 
 // SplitAudit undoes WithAudit for a forwarded change. It returns any other request as it is.

@@ -99,18 +99,45 @@ func (t *auditTable) add(r *storedAudit) {
 		own.dropOldest()
 	}
 	for t.trails.Bytes+own.size() > auditBytesMax {
-		_, owner, _ := cow.At(t.byAge, 0) // One trail cannot fill the table.
-		other := t.take(owner)
-		oldest := other.records[0].stored
-		protected := own.bytes > auditBytesAssured && oldest+auditProtection > r.stored
-		if len(own.records) > 1 && (protected || own.records[0].stored < oldest) {
-			own.dropOldest()
-		} else {
-			t.dropOldestOf(other)
-		}
-		t.put(other)
+		t.dropOne(own, r.stored)
 	}
 	t.put(own)
+}
+
+// dropOne makes room for the trail own, which is not in the table. Recent records go from a trail beyond auditBytesAssured,
+// so that busy users cannot erase what a quiet one has done.
+func (t *auditTable) dropOne(own *auditTrail, now uint64) {
+	_, owner, _ := cow.At(t.byAge, 0) // One trail cannot fill the table.
+	oldest, _ := cow.Get(t.trails, owner.key())
+	recent := oldest.records[0].stored+auditProtection > now
+	switch ownMayShrink := len(own.records) > 1; {
+	case recent && ownMayShrink && own.bytes > auditBytesAssured:
+		own.dropOldest()
+	case recent && t.shrinkLargest():
+	case ownMayShrink && own.records[0].stored < oldest.records[0].stored:
+		own.dropOldest()
+	default:
+		oldest = t.take(owner)
+		t.dropOldestOf(oldest)
+		t.put(oldest)
+	}
+}
+
+// shrinkLargest reports false if no trail is beyond auditBytesAssured.
+func (t *auditTable) shrinkLargest() bool {
+	largest := &auditTrail{bytes: auditBytesAssured}
+	for a := range cow.From(t.trails, "") {
+		if a.bytes > largest.bytes && len(a.records) > 1 {
+			largest = a
+		}
+	}
+	if largest.records == nil {
+		return false
+	}
+	largest = t.take(largest.records[0].AuditOwner)
+	largest.dropOldest()
+	t.put(largest)
+	return true
 }
 
 // dropOldestOf removes the oldest record of the table, which is in a.

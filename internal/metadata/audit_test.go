@@ -142,3 +142,17 @@ func TestFullAuditTable(t *testing.T) {
 		t.Error("a replica that has loaded snapshots differs")
 	}
 }
+
+func TestBusyUsersEraseNoQuietOne(t *testing.T) {
+	r := newRig(t)
+	r.raiseToLevel5()
+	for range 2 {
+		r.floodAudit(0, AuditChange, 5)
+		for user := range uint32(6) {
+			r.floodAudit(1+user, AuditChange, 400)
+		}
+	}
+	if quiet := r.m.s.audit.take(AuditOwner{}); len(quiet.records) != 10 {
+		t.Errorf("%d of 10 records are left", len(quiet.records))
+	}
+}

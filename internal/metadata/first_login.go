@@ -4,16 +4,16 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
-	"galgo/internal/metadata/schema"
 )
 
 // AwaitsFirstLogin reports whether a client that proves this name by a certificate or an issuer's token gets a new user.
 // Kafka has no users, so its administrators admit a principal only by giving it ACLs. Deleting a user removes its ACLs, and
-// an inactive user keeps its name, so neither comes back this way.
+// an inactive user keeps its name, so neither comes back this way. An upgraded cluster admits nobody until it enforces ACLs,
+// because such a client may be acting as kafka.anonymous_user.
 func (v *View) AwaitsFirstLogin(name string) bool { return awaitsFirstLogin(&v.s, name) }
 
 func awaitsFirstLogin(s *state, name string) bool {
-	if s.level < schema.Level5 || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
+	if !s.principals.ACLsEnforced() || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
 		return false
 	}
 	return slices.ContainsFunc(s.principals.Principal(name).ACLs, func(a ACL) bool { return !a.Deny })

@@ -14,7 +14,7 @@ import (
 type Machine struct {
 	s    state
 	view *View // cached view of s until the next Apply, or nil
-	// permissionsOp is the op before the latest run of transactions and commits, or 0 if the last op was of another kind.
+	// permissionsOp is the op before the latest run of transactions, commits and audit records, or 0 if the last op was of another kind.
 	permissionsOp uint64
 }
 
@@ -121,7 +121,7 @@ func (m *Machine) Apply(in Input) Output {
 	if in.Op <= m.s.applied {
 		panic(fmt.Sprintf("metadata: bug: op %d applied after op %d", in.Op, m.s.applied))
 	}
-	if in.Operation != schema.OperationTransaction && in.Operation != schema.OperationGroupWrite {
+	if op := OperationOf(in.Operation, in.Body); op != schema.OperationTransaction && op != schema.OperationGroupWrite && op != schema.OperationAudit {
 		m.permissionsOp = 0
 	} else if m.permissionsOp == 0 {
 		m.permissionsOp = m.s.applied

@@ -49,7 +49,7 @@ func (p *planner) addPrincipals() error {
 		then := cmp.Or(p.earlier, p.from).Principal(now.Name)
 		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a metadata.ACL) bool {
 			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
-			return existed == a.Deny
+			return existed == a.Deny || !a.Deny && p.wouldRevive(now.Name)
 		})
 		if len(acls) == 0 {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
@@ -64,6 +64,16 @@ func (p *planner) addPrincipals() error {
 		}
 	}
 	return nil
+}
+
+// wouldRevive reports whether an inactive user is left out, so that its ACLs would let its first login create it again.
+func (p *planner) wouldRevive(name string) bool {
+	u, known := p.from.User(galgo.NamedID(name))
+	if !known || u.Active {
+		return false
+	}
+	_, existed := p.earlierUser(u)
+	return !existed
 }
 
 // earlierUser returns a user as the earlier backup has it, or as it is if there is no such backup.

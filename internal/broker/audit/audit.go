@@ -189,7 +189,7 @@ func (r *Record) entry(code galgo.Code, more []slog.Attr) metadata.AuditRecord {
 	switch {
 	case code != galgo.CodeOK:
 		e.Kind = metadata.AuditRefusal
-	case has("offsets"), has("partition") && (has("group") || has("consumer")):
+	case has("offsets"), has("partition") && (has("group") || has("consumer") || has("offset")): // Kafka Streams deletes records all the time.
 		e.Kind = metadata.AuditSeek
 	}
 	return e

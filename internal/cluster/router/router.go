@@ -122,7 +122,7 @@ func (r *Router) Stop() { r.stopped.Store(true) }
 // Metadata implements backend.Backend.
 func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 	fwd := &request[metadata.Response]{
-		router: r, channel: channelOf(len(req.Body)), subject: subjectMetadata,
+		router: r, channel: channelOf(req.Size()), subject: subjectMetadata,
 		encode: func(uint64) (head, body []byte) {
 			sent := req.WithAudit()
 			return appendMetadata(nil, &sent), sent.Body

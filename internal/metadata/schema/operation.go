@@ -137,6 +137,11 @@ func Logged(request Operation) Operation {
 	return request
 }
 
+// IsResolved reports whether Logged returns the operation for another one.
+func (o Operation) IsResolved() bool {
+	return o == OperationCreateTopicWithAssignments || o == OperationCreatePartitionsWithAssignments || o == OperationTruncatePartition
+}
+
 var operationNames = map[Operation]string{
 	OperationRegister: "register", OperationLogout: "logout",
 	OperationCreateStream: "create stream", OperationUpdateStream: "update stream",

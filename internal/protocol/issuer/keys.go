@@ -114,6 +114,9 @@ func (s *Set) updateKeysLocked(ctx context.Context, i *issuer) {
 			s.log.Info("the keys of a trusted issuer can be fetched again", "issuer", i.Issuer)
 		}
 		set.keys, set.expires = keys, time.Now().Add(keySetTTL)
+		if i.JWKSFile != "" { // Whoever empties or removes the file means to withdraw its keys.
+			set.expires = time.Now().Add(keySetRefresh)
+		}
 	case ctx.Err() == nil && time.Since(i.warned) >= keySetRefresh:
 		i.warned = time.Now()
 		s.log.Warn("the keys of a trusted issuer cannot be fetched: check the issuer, the network and http.jwt.trusted_issuers",

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"fmt"
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,13 +22,17 @@ func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
 		}
 		response.Topics = append(response.Topics, topic)
 	}
+	if r.outcome != galgo.CodeUnauthorized { // Refusals are collected, so that they cost few ops.
+		r.server.broker.AuditLog().Sync()
+	}
 	return response
 }
 
 func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorCode int16) {
 	l, errorCode := r.openLog(n, metadata.RuleDeleteTopic)
 	audit := func(code galgo.Code) {
-		r.audit(code, n.topic, slog.Int("partition", int(n.index)), slog.Int64("offset", below))
+		about := []slog.Attr{slog.Int("partition", int(n.index)), slog.Int64("offset", below), slog.String("topic", fmt.Sprintf("%.249s", n.topic))}
+		r.server.broker.AuditLog().Begin(r.conn.View(), r.who.Actor, r.conn.Address, kmsg.DeleteRecords.Name(), about...).Write(code)
 	}
 	if errorCode == kerr.TopicAuthorizationFailed.Code {
 		audit(galgo.CodeUnauthorized)

@@ -44,7 +44,7 @@ func (q *requestQueue) push(call queuedRequest) {
 	}
 	q.busy[call.req.Client] = struct{}{}
 	q.calls = append(q.calls, call)
-	q.bytes += len(call.req.Body)
+	q.bytes += call.req.Size()
 }
 
 // pop removes the oldest request. Its client stays busy until finish.
@@ -52,7 +52,7 @@ func (q *requestQueue) pop() queuedRequest {
 	call := q.calls[0]
 	q.calls[0] = queuedRequest{}
 	q.calls = q.calls[1:]
-	q.bytes -= len(call.req.Body)
+	q.bytes -= call.req.Size()
 	return call
 }
 
