@@ -35,12 +35,12 @@ func (a ACLs) check(rule metadata.Rule, needed permission.Name) error {
 // Enforced is metadata.View.ACLsEnforced.
 func (a ACLs) Enforced() bool { return a.q.view.ACLsEnforced() }
 
-// List is metadata.View.Bindings.
+// List is metadata.Bindings.
 func (a ACLs) List(principal string) (iter.Seq[metadata.Binding], error) {
 	if err := a.check(metadata.RuleReadUsers, permission.ReadUsers); err != nil {
 		return nil, err
 	}
-	return a.q.view.Bindings(principal), nil
+	return metadata.Bindings(a.q.view, principal), nil
 }
 
 // Changes checks bindings, and returns the changes that add or remove them. Pass each to Conn.Change, in order, and stop at
@@ -84,7 +84,7 @@ func (a ACLs) Explain(user galgo.Identifier, host netip.Addr, x metadata.Action)
 	case !slices.Contains(x.Resource.Operations(), x.Operation):
 		return none, galgo.Errorf(galgo.CodeInvalidFormat, "no request needs %v on a %v; want one of %v", x.Operation, x.Resource, x.Resource.Operations())
 	}
-	return a.q.view.Explain(u, host.Unmap().WithZone(""), x), nil
+	return metadata.Explain(a.q.view, u, host.Unmap().WithZone(""), x), nil
 }
 
 // Tolerated lists what the nodes have allowed since they started, and will refuse once ACLs are enforced.

@@ -33,7 +33,7 @@ func (r *rig) userWith(name string, p *galgo.Permissions, acls ...ACL) *User {
 func (r *rig) wantExplained(u *User, host string, x Action, allowed bool, reason string) {
 	r.t.Helper()
 	address, _ := netip.ParseAddr(host)
-	if e := r.m.View().Explain(u, address, x); e.Allowed != allowed || !strings.Contains(e.Reason, reason) {
+	if e := Explain(r.m.View(), u, address, x); e.Allowed != allowed || !strings.Contains(e.Reason, reason) {
 		r.t.Errorf("%v for %s at %q: %+v, want %v because of %q", x.ACL(), u.Name, host, e, allowed, reason)
 	}
 }

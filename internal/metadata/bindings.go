@@ -71,7 +71,7 @@ func (b Binding) Warning() string {
 
 // Bindings yields the stored bindings, and then the permissions as the closest bindings. principal selects those of one
 // principal, unless it is empty.
-func (v *View) Bindings(principal string) iter.Seq[Binding] {
+func Bindings(v *View, principal string) iter.Seq[Binding] {
 	principals, users := v.Principals(), v.Users()
 	if name := storedName(principal); principal != "" {
 		principals = slices.Values([]*Principal{v.Principal(name)})
@@ -92,7 +92,7 @@ func (v *View) Bindings(principal string) iter.Seq[Binding] {
 			}
 		}
 		for u := range users {
-			if u.ID != RootUser && ends(u.Name, v.PermissionsAsACLs(u), true) { // Like one of Kafka's super users, root needs no ACL.
+			if u.ID != RootUser && ends(u.Name, permissionsAsACLs(v, u), true) { // Like one of Kafka's super users, root needs no ACL.
 				return
 			}
 		}

@@ -87,7 +87,7 @@ type Explanation struct {
 }
 
 // Explain is May with its reason. host may be zero.
-func (v *View) Explain(u *User, host netip.Addr, x Action) (e Explanation) {
+func Explain(v *View, u *User, host netip.Addr, x Action) (e Explanation) {
 	a := v.From(RequestOrigin{Host: host, Tolerated: func(*User, Action) { e.Tolerated = true }}).authorizer
 	e.Allowed = u.ID == RootUser || a.May(u.Actor(), x)
 	e.Tolerated = e.Tolerated && e.Allowed

@@ -21,9 +21,9 @@ type ruleACL struct {
 	operation ACLOperation
 }
 
-// PermissionsAsACLs describes the permissions of a user in Kafka's terms, for tools that show who may do what. Permissions
+// permissionsAsACLs describes the permissions of a user in Kafka's terms, for tools that show who may do what. Permissions
 // on ids that are not in use have no name, and are left out.
-func (v *View) PermissionsAsACLs(u *User) (acls []ACL) {
+func permissionsAsACLs(v *View, u *User) (acls []ACL) {
 	add := func(on ACL, table []ruleACL, passes func(Rule) bool) {
 		for _, row := range table {
 			if on.Operation = row.operation; passes(row.rule) {

@@ -55,7 +55,7 @@ func (f *aclFilter) selects(b *metadata.Binding) bool {
 
 // bindings returns what the filter selects: first the stored ACLs, then the permissions. It fails if they are too many for a response.
 func (f *aclFilter) bindings(view *metadata.View, most int) (found []metadata.Binding, _ apiError) {
-	for b := range view.Bindings(textOf(f.Principal)) {
+	for b := range metadata.Bindings(view, textOf(f.Principal)) {
 		if !f.selects(&b) {
 			continue
 		}

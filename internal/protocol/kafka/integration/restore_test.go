@@ -20,11 +20,14 @@ import (
 )
 
 // backedUpCrew has a backup in which the group has committed offset 4 of partition 0.
-func backedUpCrew(t *testing.T) (_ *crew, store string) {
+func backedUpCrew(t *testing.T, prepare ...func(*crew)) (_ *crew, store string) {
 	store = "file://" + t.TempDir()
 	c := newCrew(t, kafkatest.Start(t, func(c *config.Config) { c.Store.URL, c.Backup.Interval, c.Kafka.AutoCreateTopics = store, 0, false }))
 	c.makeTopic("side")
 	c.code(c.commit(outsider, 0, 4, ""), nil)
+	for _, step := range prepare {
+		step(c)
+	}
 	for range 3 { // A restore with a low rate takes long for these.
 		_, err := c.own.SendMessages(t.Context(), crewStreamID, crewTopicID, galgo.ToPartition(1), []galgo.Message{{Payload: make([]byte, 900_000)}})
 		c.ok(err)

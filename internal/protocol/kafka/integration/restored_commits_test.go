@@ -4,13 +4,14 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestOnlyAUserOfTheGroupCanRepeatARestoredCommit(t *testing.T) {
 	t.Parallel()
-	_, store := backedUpCrew(t)
+	_, store := backedUpCrew(t, func(owner *crew) { owner.leave(owner.join("consumer", time.Minute)) })
 	c := slowCrew(t)
 	c.deleteOrders()
 	c.restoreOrders(store, "orders", "importing")

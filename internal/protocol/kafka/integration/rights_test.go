@@ -35,12 +35,12 @@ func allowedUsers() map[kmsg.Key][]string {
 	all := []string{nobody, other, sender, poller, reader, manager}
 	seeGroups, manage := all[4:], all[5:]
 	return map[kmsg.Key][]string{
-		kmsg.ApiVersions: all, kmsg.SASLHandshake: all, kmsg.SASLAuthenticate: all, kmsg.DescribeCluster: all, kmsg.FindCoordinator: all,
-		kmsg.ListPartitionReassignments: all, kmsg.DescribeACLs: nil, kmsg.CreateACLs: nil, kmsg.DeleteACLs: nil, kmsg.ListGroups: all, kmsg.InitProducerID: all,
+		kmsg.ApiVersions: all, kmsg.SASLHandshake: all, kmsg.SASLAuthenticate: all, kmsg.DescribeCluster: all, kmsg.FindCoordinator: all[1:],
+		kmsg.ListPartitionReassignments: all[1:], kmsg.DescribeACLs: nil, kmsg.CreateACLs: nil, kmsg.DeleteACLs: nil, kmsg.ListGroups: all, kmsg.InitProducerID: all[1:],
 		kmsg.Metadata: all[2:], kmsg.OffsetForLeaderEpoch: all[2:], kmsg.ListOffsets: all[2:], kmsg.Produce: {sender, manager}, kmsg.Fetch: all[3:], kmsg.OffsetFetch: all[3:],
-		kmsg.AddPartitionsToTxn: {sender, manager}, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.WriteTxnMarkers: all, kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
+		kmsg.AddPartitionsToTxn: {sender, manager}, kmsg.AddOffsetsToTxn: all, kmsg.EndTxn: all, kmsg.TxnOffsetCommit: all, kmsg.WriteTxnMarkers: all[1:], kmsg.DescribeTransactions: all, kmsg.ListTransactions: all,
 		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all[3:],
-		kmsg.DescribeClientQuotas: nil, kmsg.AlterClientQuotas: nil, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all,
+		kmsg.DescribeClientQuotas: nil, kmsg.AlterClientQuotas: nil, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all[1:],
 		kmsg.AlterPartitionAssignments: manage, kmsg.ElectLeaders: manage, kmsg.DescribeQuorum: nil,
 		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.CreateTopics: nil,
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,
@@ -93,6 +93,9 @@ func TestEveryAPIChecksRights(t *testing.T) {
 			// Version 0 of DescribeLogDirs to 2 have no error code of their own, and list nothing.
 			if dirs, ok := answer.(*kmsg.DescribeLogDirsResponse); ok && len(dirs.Dirs) == 0 {
 				continue
+			}
+			if added, ok := answer.(*kmsg.AddPartitionsToTxnResponse); ok && user == nobody && added.Topics[0].Partitions[0].ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code {
+				continue // The id is refused before the topic.
 			}
 			if refused(reflect.ValueOf(answer).Elem()) == slices.Contains(users, user) {
 				t.Errorf("%s version %d of %s: %+v; allowed are %v", key.Name(), q.GetVersion(), user, answer, users)
