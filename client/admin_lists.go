@@ -135,13 +135,15 @@ func (r jsonRequest) Append(b []byte) []byte {
 
 type pageRequest struct {
 	AuditFilter
-	Cursor   string `json:"cursor,omitempty"`
-	Limit    int    `json:"limit,omitempty"`
-	AllNodes bool   `json:"all_nodes,omitempty"`
+	Cursor    string `json:"cursor,omitempty"`
+	Limit     int    `json:"limit,omitempty"`
+	AllNodes  bool   `json:"all_nodes,omitempty"`
+	Principal string `json:"principal,omitempty"`
 }
 
-// listPage is the response to a pageRequest. Each command fills one of the first four lists.
+// listPage is the response to a pageRequest. Each command fills one of the first five lists.
 type listPage struct {
+	ACLs         []ACL           `json:"acls"`
 	Transactions []Transaction   `json:"transactions"`
 	Clients      []Connection    `json:"clients"`
 	Records      []AuditRecord   `json:"records"`
@@ -166,7 +168,7 @@ func (a Admin) pages(ctx context.Context, call string, command wire.Command, r p
 		}
 		all.Clients, all.Records, all.Groups = append(all.Clients, page.Clients...), append(all.Records, page.Records...), append(all.Groups, page.Groups...)
 		all.Transactions, all.Nodes, r.Cursor = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
-		all.AuditCoverage = page.AuditCoverage
+		all.ACLs, all.AuditCoverage = append(all.ACLs, page.ACLs...), page.AuditCoverage
 		rows := len(all.Clients) + len(all.Records) + len(all.Groups) + len(all.Transactions)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil

@@ -24,10 +24,11 @@ var commandNeeds = map[permission.Name][]wire.Command{
 		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention, wire.CommandUpgradeCluster, wire.CommandRemoveNode, wire.CommandKeepNode,
 		wire.CommandSetBalance,
 	},
-	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal},
+	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal, wire.CommandListACLs, wire.CommandCheckAccess},
 	permission.ManageUsers: {
 		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
 		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken, wire.CommandFindTarget,
+		wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandEnforceACLs, wire.CommandAlterPermissions,
 	},
 	permission.ReadStreams:   {wire.CommandGetStreams},
 	permission.ManageStreams: {wire.CommandCreateStream},

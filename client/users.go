@@ -138,7 +138,7 @@ func (c *Client) ChangePassword(ctx context.Context, user galgo.Identifier, curr
 }
 
 // UpdatePermissions replaces the permissions of a user; nil removes all. Open sessions of the user
-// get the new permissions from their next request on.
+// get the new permissions from their next request on. To change single ones, use [Admin.GrantPermissions].
 func (c *Client) UpdatePermissions(ctx context.Context, user galgo.Identifier, permissions *galgo.Permissions) error {
 	call := describe("update permissions of user", user)
 	if err := checkTarget(call, user); err != nil {

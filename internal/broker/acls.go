@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"iter"
 	"net/netip"
 	"slices"
 
@@ -34,14 +33,6 @@ func (a ACLs) check(rule metadata.Rule, needed permission.Name) error {
 
 // Enforced is metadata.View.ACLsEnforced.
 func (a ACLs) Enforced() bool { return a.q.view.ACLsEnforced() }
-
-// List is metadata.Bindings.
-func (a ACLs) List(principal string) (iter.Seq[metadata.Binding], error) {
-	if err := a.check(metadata.RuleReadUsers, permission.ReadUsers); err != nil {
-		return nil, err
-	}
-	return metadata.Bindings(a.q.view, principal), nil
-}
 
 // Changes checks bindings, and returns the changes that add or remove them. Pass each to Conn.Change, in order, and stop at
 // the first that fails. Repeating them does no harm.

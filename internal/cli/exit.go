@@ -26,8 +26,12 @@ const (
 	ExitUnreachable Exit = 5 // no connection to a server
 	ExitUnknown     Exit = 6 // the outcome of the change is unknown: check before you retry
 	ExitExists      Exit = 7 // the name is taken
+	ExitRefused     Exit = 9 // acl check: the user may not do it
 	ExitInterrupted Exit = 130
 )
+
+// errRefused is the negative result of acl check.
+var errRefused = errors.New("the user may not do that")
 
 // errUsage marks errors in the command-line arguments.
 var errUsage = errors.New("usage")
@@ -76,6 +80,8 @@ func exitOf(err error) Exit {
 	switch {
 	case errors.Is(err, errUsage):
 		return ExitUsage
+	case errors.Is(err, errRefused):
+		return ExitRefused
 	case isNodeFailure(err):
 		return ExitFailed
 	case errors.Is(err, context.Canceled):

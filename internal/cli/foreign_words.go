@@ -35,7 +35,6 @@ func aliasesOf(sub, parent *command) []string {
 
 // commandHints has galgo's words for commands that it lacks.
 var commandHints = map[string]string{
-	"acl":                  "galgo user grant",
 	"security":             "galgo user",
 	"consumer":             "galgo consume, or galgo group",
 	"send":                 "galgo produce",

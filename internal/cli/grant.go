@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/metadata"
 	"galgo/internal/permission"
 )
 
@@ -16,13 +16,14 @@ func userPermissionsCommand() *command {
 	var rights permissionFlags
 	var none, yes bool
 	return &command{
-		use: "permissions USER", aliases: []string{"p"}, short: "Show or replace a user's permissions", args: exactly(1), connects: true,
-		long: `Without flags, show a user's permissions. With flags, replace all of them; galgo user
-grant and revoke change single ones. In a script, where stdin is not a terminal, no
-flags mean --none: use galgo user get there to show the permissions.
+		use: "permissions USER", aliases: []string{"p"}, short: "Replace all permissions of a user", args: exactly(1), connects: true,
+		long: `Replace all permissions of a user with those of -g and -s, or remove them with --none.
+It prints what it has removed, and the command that undoes it. Always give one of these
+flags: in a script, no flags mean --none. To show permissions, use galgo user get; to
+change single ones, galgo user grant and revoke.
 
 ` + permissionsHelp,
-		example: "  galgo user permissions ann\n  galgo user permissions ann -g r_str,p_msg -s shop:m_str",
+		example: "  galgo user permissions ann --none\n  galgo user permissions ann -g r_str,p_msg -s shop:m_str",
 		flags: func(fs *flagSet) {
 			rights.register(fs)
 			fs.BoolVar(&none, "none", false, "revoke all permissions")
@@ -36,7 +37,7 @@ flags mean --none: use galgo user get there to show the permissions.
 			case grants != nil && none:
 				return usagef("--none excludes the flags that grant permissions")
 			case grants == nil && !none && isTerminal(e.program.Stdin):
-				defer e.say("Nothing is changed. galgo user grant and revoke change single permissions; --none revokes all.")
+				defer e.say("Nothing is changed. In a script this command means --none and removes all permissions, so use galgo user get to show them.")
 				return userGet(ctx, e, args)
 			}
 			return e.replacePermissions(ctx, args[0], grants, yes)
@@ -51,22 +52,26 @@ func (e *env) replacePermissions(ctx context.Context, arg string, grants []grant
 		if err != nil {
 			return err
 		}
-		var lost []string
-		if !yes && isTerminal(e.program.Stdin) {
-			u, err := c.User(limited, user)
-			if err != nil {
-				return err
-			}
-			lost = lostPermissions(u.Permissions, to, fetchTargetNames(limited, c, u))
+		// A refused change is sent all the same, so that the audit log records it.
+		u, readErr := c.User(limited, user)
+		if readErr != nil && !isDenied(readErr) {
+			return readErr
 		}
+		names := fetchTargetNames(limited, c, u)
+		lost := lostPermissions(u.Permissions, to, names)
 		loss := func(context.Context) (string, error) {
 			return fmt.Sprintf("these permissions of user %s: %s", argumentFor(user), strings.Join(lost, "; ")), nil
 		}
-		return e.confirmThen(ctx, limited, len(lost) == 0, loss, func(ctx context.Context) error {
+		return e.confirmThen(ctx, limited, yes || len(lost) == 0, loss, func(ctx context.Context) error {
 			if err := c.UpdatePermissions(ctx, user, to); err != nil {
 				return err
 			}
 			e.say("The permissions of user %s are replaced.", argumentFor(user))
+			if len(lost) > 0 {
+				e.say("Removed: %s.\nTo undo it:\n  %s", strings.Join(lost, "; "), restoringCommand(u, names))
+			}
+			acls, err := c.Admin().ACLs(ctx, metadata.PrincipalOf(u.Name))
+			sayRemainingACLs(ctx, e, c.Admin(), user, acls, err)
 			return nil
 		})
 	})
@@ -93,8 +98,8 @@ func userGrantCommand(to bool) *command {
 	return &command{
 		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
 		long: short + `. They apply globally, or to an
-existing stream or topic, which may be written as STREAM.TOPIC. The command reads all
-permissions and writes them back, so do not run it twice concurrently for one user.
+existing stream or topic, which may be written as STREAM.TOPIC. From feature level 5 on
+the change is atomic. Below it, the command rewrites all permissions until the change stays.
 
 ` + permissionNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
@@ -119,27 +124,37 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 	if err != nil {
 		return err
 	}
-	p, names := cmp.Or(u.Permissions, new(galgo.Permissions)), fetchTargetNames(ctx, c, u)
-	before := permission.Held(p, on)
-	if err := permission.Set(p, on, g.words, to); err != nil {
+	var given galgo.Permissions
+	if err := permission.Set(&given, on, g.words, true); err != nil {
 		return usagef("%v", err)
 	}
-	permission.Prune(p)
-	after := permission.Held(p, on)
-	if slices.Equal(before, after) {
+	change, send := permission.Change{Revoke: &given}, c.Admin().RevokePermissions
+	if to {
+		change, send = permission.Change{Grant: &given}, c.Admin().GrantPermissions
+	}
+	p, names := change.Apply(u.Permissions), fetchTargetNames(ctx, c, u)
+	if p == u.Permissions {
 		e.say("Nothing is changed.")
-	} else if err := c.UpdatePermissions(ctx, user, p); err != nil {
+	} else if err := send(ctx, user, given); err != nil {
 		return err
 	}
 	if to { // The server names only the targets on which the user has permissions.
 		u.Permissions = p
 		names = fetchTargetNames(ctx, c, u)
 	}
-	e.say("User %s has on %s: %s.", argumentFor(user), names.of(on), orElse(strings.Join(after, ", "), "no permissions"))
-	for i := range on {
-		if wider := permission.Held(p, on[:i]); !to && len(wider) > 0 {
-			e.say("It still has %s on %s.", strings.Join(wider, ", "), names.of(on[:i]))
+	e.say("User %s has on %s: %s.", argumentFor(user), names.of(on), orElse(strings.Join(permission.Held(p, on), ", "), "no permissions"))
+	if to {
+		return nil
+	}
+	for _, other := range permission.Grants(p) {
+		n := min(len(on), len(other.Target))
+		isRevoked := func(name string) bool { return slices.Contains(permission.Held(&given, on), name) }
+		wider, narrower := n < len(on) && len(other.Names) > 0, n < len(other.Target) && slices.ContainsFunc(other.Names, isRevoked)
+		if (wider || narrower) && slices.Equal(on[:n], other.Target[:n]) {
+			e.say("It still has %s on %s.", strings.Join(other.Names, ", "), names.of(other.Target))
 		}
 	}
+	acls, err := aclsAllowing(ctx, c.Admin(), u.Name, g, on, names)
+	sayRemainingACLs(ctx, e, c.Admin(), user, acls, err)
 	return nil
 }

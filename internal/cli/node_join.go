@@ -77,5 +77,12 @@ func shellWord(text string) string {
 	if plainShellWord.MatchString(text) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(escape.Text(text), "'", `'\''`) + "'"
+	if escape.Text(text) == text {
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	word := []byte("$'") // Only this form keeps characters that a terminal must not get.
+	for _, b := range []byte(text) {
+		word = fmt.Appendf(word, `\x%02x`, b)
+	}
+	return string(word) + "'"
 }

@@ -38,25 +38,34 @@ func fetchTargetNames(ctx context.Context, c *client.Client, u client.UserDetail
 	return n
 }
 
+// path returns the names of a target's stream and topic. Those that the caller may not see are empty.
+func (n targetNames) path(on permission.Target) []string {
+	path := make([]string, len(on))
+	if len(on) > 0 {
+		if path[0] = n.streams[on[0]]; path[0] == "" {
+			d, _ := n.client.Stream(n.ctx, galgo.NumericID(on[0]))
+			path[0] = d.Name
+		}
+	}
+	if len(on) > 1 {
+		if path[1] = n.topics[[2]uint32(on)]; path[1] == "" {
+			d, _ := n.client.Topic(n.ctx, galgo.NumericID(on[0]), galgo.NumericID(on[1]))
+			path[1] = d.Name
+		}
+	}
+	return path
+}
+
 // of describes a target in a sentence.
 func (n targetNames) of(on permission.Target) string {
 	if len(on) == 0 {
 		return "everything"
 	}
-	stream := n.streams[on[0]]
-	if stream == "" {
-		d, _ := n.client.Stream(n.ctx, galgo.NumericID(on[0]))
-		stream = orElse(d.Name, fmt.Sprint(idPrefix, on[0]))
+	path := n.path(on)
+	for i, name := range path {
+		path[i] = orElse(escape.Text(name), fmt.Sprint(idPrefix, on[i]))
 	}
-	if len(on) == 1 {
-		return "stream " + escape.Text(stream)
-	}
-	topic := n.topics[[2]uint32(on)]
-	if topic == "" {
-		d, _ := n.client.Topic(n.ctx, galgo.NumericID(on[0]), galgo.NumericID(on[1]))
-		topic = orElse(d.Name, fmt.Sprint(idPrefix, on[1]))
-	}
-	return "topic " + escape.Text(topic) + " of stream " + escape.Text(stream)
+	return describePath(path)
 }
 
 // permissionsView is the permissions of a user as they are printed.

@@ -189,11 +189,13 @@ func DecodeNewPassword(body []byte) (NewPassword, error) {
 // request to leave the permissions out if the caller may not change them: they can be long.
 //
 //	off  size   field
-//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics
+//	  0     1   version      1; 2, from level 3: permissions must be on existing streams and topics; 3, from level 5: grant and revoke
 //	  1     4   refusal      code that the broker has found; 0: none
 //	  5     n   user         identifier as on the wire
 //	        1   permitted    1 if permissions follow; 0 with a refusal
 //	      4+n   permissions  as on the wire, streams and topics ascending by id
+//	        1   existing     only in version 3, like the rest: 1 if the permissions must be as in version 2
+//	    1+4+n   revoked      the byte 1, and permissions as above
 type NewPermissions struct {
 	// Refusal is the result of the broker's check: no such user (galgo.CodeResourceNotFound), or no
 	// permission (galgo.CodeUnauthorized). Nil permissions without a refusal revoke all
@@ -202,22 +204,40 @@ type NewPermissions struct {
 	User         galgo.Identifier
 	Permissions  *galgo.Permissions
 	ExistingOnly bool // as in NewUser
+	// Unless Revoked is nil, the user keeps its permissions, gains Permissions, and then loses Revoked.
+	Revoked *galgo.Permissions
 }
+
+// grantVersionPartial is the version of a NewPermissions with Revoked.
+const grantVersionPartial = 3
 
 // Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
 func (n NewPermissions) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, grantVersion(n.ExistingOnly)), uint32(n.Refusal))
+	version := grantVersion(n.ExistingOnly)
+	if n.Revoked != nil {
+		version = grantVersionPartial
+	}
+	b = le.AppendUint32(append(b, version), uint32(n.Refusal))
 	b = schema.UserRequest{User: n.User}.Append(b)
-	return appendPermissions(b, sorted(n.Permissions))
+	if b = appendPermissions(b, sorted(n.Permissions)); n.Revoked != nil {
+		b = appendPermissions(appendBool(b, n.ExistingOnly), sorted(n.Revoked))
+	}
+	return b
 }
 
 // DecodeNewPermissions reads the body of UpdatePermissions in the log.
 func DecodeNewPermissions(body []byte) (NewPermissions, error) {
 	r := reader{part: "update permissions body", b: body}
-	n := NewPermissions{ExistingOnly: r.versionUpTo(grantVersionExisting) == grantVersionExisting}
+	version := r.versionUpTo(grantVersionPartial)
+	n := NewPermissions{ExistingOnly: version == grantVersionExisting}
 	n.Refusal = r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized)
 	n.User = r.identifier()
 	n.Permissions = r.permissionsUnless(n.Refusal)
+	if version == grantVersionPartial {
+		if n.ExistingOnly, n.Revoked = r.bool(), r.permissionsUnless(n.Refusal); n.Revoked == nil {
+			r.fail(ErrCorrupt, "version %d lacks the revoked permissions", version)
+		}
+	}
 	return n, r.end()
 }
 

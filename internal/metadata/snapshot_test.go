@@ -386,6 +386,7 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(NewPassword{Verified: 9, User: name("ann"), PasswordHash: "$h"}.Append(nil))
 	f.Add(NewPassword{Refusal: galgo.CodeInvalidCredentials, User: id(3)}.Append(nil))
 	f.Add(NewPermissions{User: name("ann"), Permissions: scoped()}.Append(nil))
+	f.Add(goldenGrant().Append(nil))
 	f.Add(NewPermissions{Refusal: galgo.CodeUnauthorized, User: id(3)}.Append(nil))
 	f.Add(NewToken{Name: "ci", Expiry: 5, Hash: TokenHash{0xff}}.Append(nil))
 	f.Fuzz(func(t *testing.T, body []byte) {

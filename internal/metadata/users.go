@@ -2,8 +2,10 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
 )
 
 // The handlers of operations on users. Each looks up the user, checks permissions, and then
@@ -140,6 +142,8 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 		return rejected(code)
 	case old.ID == RootUser:
 		return rejected(galgo.CodeCannotChangePermissions)
+	case req.Revoked != nil && s.level < schema.Level5:
+		return rejected(galgo.CodeFeatureUnavailable)
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
 	}
@@ -148,9 +152,20 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	}
 	u := *old
 	u.Permissions = req.Permissions
+	if req.Revoked != nil {
+		u.Permissions = permission.Change{Grant: req.Permissions, Revoke: req.Revoked}.Apply(old.Permissions)
+		if !PermissionsFit(u.Permissions) {
+			return rejected(galgo.CodeInvalidSizeBytes)
+		}
+	}
 	s.users.put(&u)
 	endLostMemberships(s, u.Name)
 	return result{}
+}
+
+// PermissionsFit reports whether a user can have so many permissions.
+func PermissionsFit(p *galgo.Permissions) bool {
+	return p == nil || codec.PermissionsSize(p) <= PermissionsMax
 }
 
 // managedUser finds a user that the caller may change.

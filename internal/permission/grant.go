@@ -14,8 +14,8 @@ type Target []uint32
 
 // Grant is the permissions that a user has on one target.
 type Grant struct {
-	Target Target
-	Names  []string
+	Target Target   `json:"target"`
+	Names  []string `json:"rights"`
 }
 
 // Grants lists the entries of p, also those without any permission: the server, and then each stream before its topics.
@@ -49,7 +49,10 @@ func Held(p *galgo.Permissions, on Target) []string {
 // Set grants or revokes permissions on a target, given by their names or abbreviations. It adds an entry for the target
 // if p has none.
 func Set(p *galgo.Permissions, on Target, words []string, granted bool) error {
-	f := entry(p, on)
+	return entry(p, on).set(words, granted)
+}
+
+func (f flags) set(words []string, granted bool) error {
 	for _, word := range words {
 		at := slices.IndexFunc(All, func(p Permission) bool { return f[p.Name] != nil && (word == string(p.Name) || word == p.Short) })
 		if at < 0 {

@@ -137,7 +137,7 @@ var table = map[string]row{
 		why: "a replica knows its state machine only through an interface"},
 	"internal/vsr":        {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},
-	"internal/metadata": {internal: own(". codec membership metadata/cow metadata/schema topicname vsr"),
+	"internal/metadata": {internal: own(". codec membership metadata/cow metadata/schema permission topicname vsr"),
 		why: "a state machine knows its operations, its state and the members of groups; snapshots are copy-on-write trees"},
 	"internal/metadata/cow": {external: []string{btree}, why: "it is a generic container"},
 	"internal/metadata/feed": {internal: own(". codec metadata metadata/schema partition"),

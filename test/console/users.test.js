@@ -41,7 +41,6 @@ test('a user is created, and gets and loses permissions by name, also by the com
   await tick(tab, 'read_stream');
   // What somebody else grants while the dialog is open stays.
   await node.galgo('user', 'grant', 'app', 'read_servers');
-  await eventually(async () => assert.match((await tab.commands())[1], /read_servers/));
   await tab.click('Save');
   await tab.sees('stream shop read_stream');
   assert.deepEqual(await grantsOf('app'), ['* * read_servers', 'shop * read_stream', 'shop orders send_messages']);
@@ -183,7 +182,7 @@ test('clients and audit records are those of all nodes, and a node that is missi
 test('the ACLs and quotas of a user are shown as text', async (t) => {
   await node.galgo('user', 'create', 'kafka-app', 'secret');
   const tab = await visit(t, '#/users');
-  // Only Kafka's protocol sets these, and it is turned off here.
+  // Only Kafka's protocol sets quotas, and it is turned off here.
   const principal = { acls: ['Read on topic prefix "<b>shop."'], producer_byte_rate: 5000 };
   const user = { ...(await node.ask('GET', '/v1/users/kafka-app')), ...principal };
   await tab.page.route('**/v1/users/kafka-app*', (route) => route.fulfill({ json: user }));

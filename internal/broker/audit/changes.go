@@ -230,6 +230,9 @@ func (n names) of(fields schema.Body) []slog.Attr {
 	case schema.DeleteUserTokenRequest:
 		return []slog.Attr{n.user(f.User), slog.String("token_name", f.Name)}
 	case metadata.NewPermissions:
+		if f.Revoked != nil {
+			return []slog.Attr{n.user(f.User), listOf("granted", n.rights(f.Permissions)), listOf("revoked", n.rights(f.Revoked))}
+		}
 		return []slog.Attr{n.user(f.User), listOf("rights", n.rights(f.Permissions))}
 	case metadata.PrincipalChange:
 		return principalChange(f)
@@ -242,7 +245,10 @@ func (n names) of(fields schema.Body) []slog.Attr {
 }
 
 func principalChange(c metadata.PrincipalChange) []slog.Attr {
-	about := []slog.Attr{slog.String("target_user", c.Name)}
+	if on, is := c.Enforcement(); is {
+		return []slog.Attr{slog.Bool("acls_enforced", on)}
+	}
+	about := []slog.Attr{slog.String("target_user", strings.TrimPrefix(metadata.PrincipalOf(c.Name), metadata.UserPrefix))}
 	addList := func(key string, acls []metadata.ACL) {
 		var texts []string
 		for _, a := range acls {

@@ -110,6 +110,13 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandListTransactions:   listTransactions,
 	wire.CommandAbortTransaction:   abortTransaction,
 	wire.CommandTransform:          transform,
+	wire.CommandListACLs:           listACLs,
+	wire.CommandAddACLs:            addACLs,
+	wire.CommandRemoveACLs:         removeACLs,
+	wire.CommandCheckAccess:        checkAccess,
+	wire.CommandGetACLReport:       getACLReport,
+	wire.CommandEnforceACLs:        enforceACLs,
+	wire.CommandAlterPermissions:   alterPermissions,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help

@@ -29,8 +29,8 @@ var bodies = map[string]string{
 	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
 	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
 	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
-	"setBalance": `{}`,
-	"seekGroup":  `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
+	"setBalance": `{}`, "addACLs": `{"acls":[]}`, "removeACLs": `{"acls":[]}`, "enforceACLs": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
+	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
 // operations are those of the document that the node serves, by pattern.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -60,6 +61,32 @@ func setGrants(r *request) error {
 	return r.userChanged(r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.SetPermissions(r.Context(), s, once, g)
 	}))
+}
+
+func alterGrants(r *request) (err error) {
+	var in struct {
+		Grant  []sentGrant `json:"grant"`
+		Revoke []sentGrant `json:"revoke"`
+	}
+	if err := r.decode(&in); err != nil {
+		return err
+	}
+	if all := slices.Concat(in.Grant, in.Revoke); len(all) == 0 || slices.ContainsFunc(all, func(g sentGrant) bool { return len(g.Rights) == 0 }) {
+		r.refuse("", "want grant, revoke or both, and rights in each of their entries")
+	}
+	c := broker.PermissionsChange{Key: r.Header.Get("Idempotency-Key")}
+	if c.User, err = r.user(); err != nil {
+		return err
+	}
+	if c.Grant, c.ExistingOnly, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grant); err != nil {
+		return err
+	}
+	if c.Revoke, _, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Revoke); err != nil {
+		return err
+	}
+	return r.administer(http.StatusNoContent, "GET /v1/users lists the users with their permissions", func(q *broker.Query) (any, error) {
+		return nil, broker.RightsOf(q, &r.Who).AlterPermissions(c)
+	})
 }
 
 // grantsMax bounds the work of one request. The permissions of a user have no room for more entries.

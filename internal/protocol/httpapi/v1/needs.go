@@ -10,10 +10,11 @@ var needs = map[permission.Name][]string{
 		"POST /v1/restore", "DELETE /v1/restore", "POST /v1/restore/resume-retention", "POST /v1/cluster/upgrade", "PUT " + removalPath, "DELETE " + removalPath,
 		"POST /v1/cluster/balance",
 	},
-	permission.ReadUsers: {"GET " + userPath},
+	permission.ReadUsers: {"GET " + userPath, "GET " + userPath + "/access", "GET /v1/acls", "GET /v1/acls/enforcement"},
 	permission.ManageUsers: {
 		"POST /v1/users", "PATCH " + userPath, "DELETE " + userPath, "PUT " + userPath + "/grants", "PUT " + userPath + "/password",
 		"GET " + userPath + "/tokens", "POST " + userPath + "/tokens", "DELETE " + userPath + "/tokens/{token}",
+		"PATCH " + userPath + "/grants", "POST /v1/acls", "POST /v1/acls/remove", "PUT /v1/acls/enforcement",
 	},
 	permission.ManageStreams: {"POST /v1/streams"},
 	permission.ReadStream:    {"GET " + streamPath},

@@ -134,6 +134,15 @@ const (
 	CommandMovePartition    Command = 9082
 	CommandOpenSide         Command = 9083 // makes a connection a side connection of a session
 	CommandBarrier          Command = 9084
+
+	// The first of these returns a page as JSON. The others have the form of CommandGetBackups.
+	CommandListACLs         Command = 9090
+	CommandAddACLs          Command = 9091
+	CommandRemoveACLs       Command = 9092
+	CommandCheckAccess      Command = 9093
+	CommandGetACLReport     Command = 9094
+	CommandEnforceACLs      Command = 9095
+	CommandAlterPermissions Command = 9096
 )
 
 // Plane says which component orders and serves a command.
@@ -269,6 +278,13 @@ var commandTable = []commandInfo{
 	{CommandMovePartition, "partition.move", OperationNonReplicated, PlaneLocal},
 	{CommandOpenSide, "session.open_side", OperationNonReplicated, PlaneLocal},
 	{CommandBarrier, "partition.barrier", OperationNonReplicated, PlaneLocal},
+	{CommandListACLs, "acl.list", OperationNonReplicated, PlaneLocal},
+	{CommandAddACLs, "acl.add", OperationNonReplicated, PlaneLocal},
+	{CommandRemoveACLs, "acl.remove", OperationNonReplicated, PlaneLocal},
+	{CommandCheckAccess, "acl.check", OperationNonReplicated, PlaneLocal},
+	{CommandGetACLReport, "acl.report", OperationNonReplicated, PlaneLocal},
+	{CommandEnforceACLs, "acl.enforce", OperationNonReplicated, PlaneLocal},
+	{CommandAlterPermissions, "user.alter_permissions", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

@@ -5,6 +5,7 @@ import { address, href, userPath } from './lib/address.js';
 import { label, sentence } from './lib/format.js';
 import { useStore } from './lib/store.js';
 import { html, render, useErrorBoundary, useLayoutEffect, useRef } from './lib/view.js';
+import { ACLsPage } from './pages/acls.js';
 import { AuditPage } from './pages/audit.js';
 import { BackupsPage } from './pages/backups.js';
 import { ClientsPage } from './pages/clients.js';
@@ -53,6 +54,7 @@ const routes = {
   '/backups': ['Backups', BackupsPage],
   '/users': ['Users', UsersPage],
   '/users/*': ['Users', UserPage],
+  '/acls': ['Users', ACLsPage],
   '/audit': ['Audit', AuditPage],
   '/settings': ['Settings', SettingsPage],
 };

@@ -59,6 +59,7 @@
 
 /** @typedef {{stream?: string, topic?: string, stream_id?: number, topic_id?: number}} Target What a permission is granted on. */
 /** @typedef {Target & {rights: string[], caller_lacks?: string[]}} Grant */
+/** @typedef {{principal: string, operation: string, resource: string, name: string, prefixed?: boolean, deny?: boolean, host?: string, warning?: string}} ACL */
 /** @typedef {{name: string, on: string[], description: string}} Right */
 /** @typedef {{name: string, expires_at?: string}} Token */
 /**

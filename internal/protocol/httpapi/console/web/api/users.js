@@ -1,6 +1,6 @@
 // @ts-check
 // The actions on users, their permissions and their tokens, in the form of actions.js.
-/** @import {Action, Grant, Target, User} from './types.js' */
+/** @import {Action, Target, User} from './types.js' */
 import { galgo } from '../lib/shell.js';
 
 /** @type {(user: User, ...below: string[]) => string[]} */
@@ -60,29 +60,26 @@ const keyOf = ({ stream, stream_id, topic, topic_id }) => JSON.stringify([stream
 /** @type {(user: User, target: Target) => string[]} */
 export const rightsOn = (user, target) => user.grants.find((grant) => keyOf(grant) === keyOf(target))?.rights ?? [];
 
-/** @type {(user: User, target: Target, rights: string[]) => string | undefined} */
-function grantCommand(user, target, rights) {
+/** @type {(user: User, target: Target, steps: [string, string[]][]) => string | undefined} */
+function grantCommand(user, target, steps) {
   const parts = [
     { name: target.stream, id: target.stream_id },
     { name: target.topic, id: target.topic_id },
   ].filter(({ name, id }) => name !== undefined || id !== undefined);
   if (parts.some(({ name }) => name === undefined)) return undefined;
-  const held = rightsOn(user, target);
-  const steps = { grant: rights.filter((right) => !held.includes(right)), revoke: held.filter((right) => !rights.includes(right)) };
-  return Object.entries(steps)
-    .filter(([, names]) => names.length > 0)
-    .map(([verb, names]) => galgo(`user ${verb}`, [user, names.join(), ...parts]))
-    .join(' &&\n  ');
+  return steps.map(([verb, names]) => galgo(`user ${verb}`, [user, names.join(), ...parts])).join(' &&\n  ');
 }
 
 /**
- * Replaces the permissions of a user on one target, and keeps the others.
+ * Grants and revokes what makes the permissions of a user on one target these.
  * @type {(user: User, target: Target, rights: string[]) => Action}
  */
 export function setRights(user, target, rights) {
-  /** @type {Grant[]} */
-  const grants = [...user.grants.filter((grant) => keyOf(grant) !== keyOf(target)), ...(rights.length > 0 ? [{ ...target, rights }] : [])];
-  return { method: 'PUT', path: pathOf(user, 'grants'), body: { grants }, command: grantCommand(user, target, rights) };
+  const held = rightsOn(user, target);
+  const changes = { grant: rights.filter((right) => !held.includes(right)), revoke: held.filter((right) => !rights.includes(right)) };
+  const steps = Object.entries(changes).filter(([, names]) => names.length > 0);
+  const body = Object.fromEntries(steps.map(([verb, names]) => [verb, [{ ...target, rights: names }]]));
+  return { method: 'PATCH', path: pathOf(user, 'grants'), body, command: grantCommand(user, target, steps) };
 }
 
 /** @type {(user: User) => Action} */

@@ -45,7 +45,7 @@ function Choices({ rights, held, onChange }) {
 
 /** @param {{user: User, grant?: Grant}} props Without a grant, the dialog asks for the target. */
 export function ChangeRights({ user: opened, grant }) {
-  // The request replaces all permissions. Only the clicks are kept here, so that it does not undo what others change meanwhile.
+  // Only the clicks are kept here, so that the request does not undo what others change meanwhile.
   /** @type {{data?: User, stale: boolean}} */
   const { data: user = opened } = useData(getUser(opened), ['metadata']);
   const [clicked, setClicked] = useState({});
@@ -64,7 +64,7 @@ export function ChangeRights({ user: opened, grant }) {
     return setRights(user, target, held);
   };
   const choose = (/** @type {string} */ name, /** @type {boolean} */ to) => setClicked({ ...clicked, [name]: to });
-  const done = () => tell(`The permissions of ${label(user.name)} are changed.`);
+  const done = () => tell(`The permissions of ${label(user.name)} are changed.${user.acls ? ' Its ACLs still apply.' : ''}`);
   const chooser = html`
     <div class="row">
       <${Field} label="On" options=${scopes} ...${bind('scope')} />

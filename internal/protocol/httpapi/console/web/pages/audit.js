@@ -37,7 +37,15 @@ const columns = [
 ];
 
 /** The parameters of the address and of the request, with their labels. */
-const filters = { user: 'By user', stream: 'Stream', topic: 'Topic', group: 'Group', target_user: 'About user', since: 'Since (UTC, or 2h)', until: 'Until (UTC, or 1h)' };
+const filters = {
+  user: 'By user',
+  stream: 'Stream',
+  topic: 'Topic',
+  group: 'Group',
+  target_user: 'About user',
+  since: 'Since (UTC, or 2h)',
+  until: 'Until (UTC, or 1h)',
+};
 
 /** @param {{chosen: Record<string, string>}} props */
 function Filters({ chosen }) {

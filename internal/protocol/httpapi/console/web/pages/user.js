@@ -42,7 +42,7 @@ function Rights({ user }) {
 }
 
 /**
- * What Kafka's tools have set for the user, or for all users.
+ * The ACLs and quotas of the user, and those of all users.
  * @param {{user: User}} props
  */
 function Principal({ user }) {
@@ -50,8 +50,11 @@ function Principal({ user }) {
     rate ? [`${verb} at most ${size(rate)} a second at each node`] : [];
   const rows = [...quota('Send', user.producer_byte_rate), ...quota('Read', user.consumer_byte_rate), ...(user.acls ?? [])];
   /** @type {Column<string>[]} */
-  const columns = [["Set with Kafka's tools", label, 'wraps']];
-  return rows.length > 0 && html`<${Card} title="ACLs and quotas"><${Table} columns=${columns} rows=${rows} /><//>`;
+  const columns = [['For this user or for all', label, 'wraps']];
+  return (
+    rows.length > 0 &&
+    html`<${Card} title="ACLs and quotas" tools=${html`<a href="#/acls">Change ACLs</a>`}><${Table} columns=${columns} rows=${rows} /><//>`
+  );
 }
 
 /** @param {{user: User}} props */

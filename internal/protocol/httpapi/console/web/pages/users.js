@@ -15,9 +15,9 @@ import { Listing, RowLink } from '../ui/table.js';
 const grantsShown = 2;
 
 /** @param {User} user */
-function rights({ root, grants }) {
+function rights({ root, grants, acls }) {
   if (root) return 'all';
-  if (grants.length === 0) return html`<span class="dim">none</span>`;
+  if (grants.length === 0) return html`<span class="dim">${acls ? 'only ACLs' : 'none'}</span>`;
   const lines = grants
     .slice(0, grantsShown)
     .map((grant) => html`<div>${grant.rights.join(', ')} <span class="dim">on ${label(targetText(grant))}</span></div>`);
@@ -42,6 +42,7 @@ const columns = [
 export function UsersPage({ can }) {
   return html`
     <${Heading} title="Users">
+      <a href="#/acls">ACLs</a>
       <${Button} class="primary" icon="plus" may=${can.manage_users} right="manage_users" onClick=${opens(NewUser)}>New user<//>
     <//>
     ${!can.read_users && html`<${MissingRight} to="see other users" right="read_users" />`}

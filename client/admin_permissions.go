@@ -1,0 +1,53 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"galgo"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// GrantPermissions adds permissions on the server or on existing streams and topics to those of a user.
+//
+// From feature level 5 on it is atomic, so concurrent grants and revocations all take effect. Below that, and with older
+// servers, all permissions are rewritten, and checked after 0.2 to 2 s. A writer that is slower still can undo the change.
+func (a Admin) GrantPermissions(ctx context.Context, user galgo.Identifier, p galgo.Permissions) error {
+	return a.alterPermissions(ctx, describe("grant permissions to user", user), user, permission.Change{Grant: &p})
+}
+
+// RevokePermissions is the inverse of [Admin.GrantPermissions]. Wider permissions and ACLs stay: see [Admin.CheckAccess].
+func (a Admin) RevokePermissions(ctx context.Context, user galgo.Identifier, p galgo.Permissions) error {
+	return a.alterPermissions(ctx, describe("revoke permissions of user", user), user, permission.Change{Revoke: &p})
+}
+
+func (a Admin) alterPermissions(ctx context.Context, call string, user galgo.Identifier, c permission.Change) error {
+	if err := checkTarget(call, user); err != nil {
+		return err
+	}
+	request := map[string]any{"user": user.Name, "user_id": user.ID, "key": rand.Text(), "grant": permission.Grants(c.Grant), "revoke": permission.Grants(c.Revoke)}
+	_, err := explained[struct{}](ctx, a.c, call, wire.CommandAlterPermissions, request, retryAlways)
+	if !refused(err, galgo.CodeInvalidCommand) {
+		return err
+	}
+	err = permission.Rewriter{
+		Read: func() (*galgo.Permissions, error) {
+			u, err := a.c.User(ctx, user)
+			return u.Permissions, err
+		},
+		Write: func(p *galgo.Permissions) error { return a.c.UpdatePermissions(ctx, user, p) },
+		Now:   time.Now,
+		Sleep: func(d time.Duration) {
+			select {
+			case <-ctx.Done():
+			case <-time.After(d):
+			}
+		},
+	}.Run(c)
+	if unconfirmed, ok := err.(*galgo.Error); ok {
+		return &Error{Call: call, Outcome: Unknown, Err: unconfirmed}
+	}
+	return err
+}
