@@ -35,6 +35,7 @@ func TestAFirstLoginNeedsACLsWhenItIsApplied(t *testing.T) {
 		t.Error("a login creates a user below level 5")
 	}
 	r.raiseToLevel5()
+	r.must(schema.OperationAlterPrincipal, EnforceACLs(true).Append(nil))
 	r.must(schema.OperationCreateUser, login)
 	r.must(schema.OperationDeleteUser, schema.UserRequest{User: name("app")}.Append(nil))
 	r.wantCode(galgo.CodeResourceNotFound, schema.OperationCreateUser, login)
