@@ -29,6 +29,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useRestoredTopic,
 	(*agedChaos).useACLs,
 	(*agedChaos).useAudit,
+	(*agedChaos).useTokens,
 }
 
 // age gives the metadata a past: reused ids, idle groups and transactional ids, a backup, and more ops than its log keeps.
@@ -150,5 +151,26 @@ func (c *agedChaos) runIggy(role string, l *ledger, r *ledgerReader) {
 			stop()
 			stop = start()
 		}
+	})
+}
+
+// useTokens deletes a token after each step. The token that it has made before the step must work until then, and no longer.
+func (c *agedChaos) useTokens() {
+	create := func(line string) string {
+		out, err := c.run("--quiet " + line)
+		if err != nil {
+			c.t.Fatalf("galgo %s: %v\n%s", line, err, out)
+		}
+		return strings.TrimSpace(out)
+	}
+	derive := func() string { return create("--token=" + create("token create maker") + " token create derived") }
+	derived := derive()
+	c.afterStep = append(c.afterStep, func() {
+		c.eventually("--token=" + derived + " me")
+		c.command("token delete maker --yes")
+		if out, err := c.run("--token=" + derived + " me"); err == nil || !strings.Contains(out, "token") {
+			c.t.Fatalf("a token outlives the one that has made it: %v\n%s", err, out)
+		}
+		derived = derive()
 	})
 }

@@ -286,7 +286,7 @@ the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 | ^username_claim^ | instead, the claim that has the name of the user, such as ^sub^ or ^client_id^ |
 | ^username_prefix^ | is put before the value of that claim, such as ^partner/^, so that the issuer has users of its own |
 | ^allowed_users^ | the values that the claim may have, without the prefix; a final ^*^ matches any rest. Empty allows all |
-| ^user_id^ | instead of a name, the user by id, which is [less safe](security.md#tokens) |
+| ^user_id^ | instead of a name, the user by id, which is [bound to its first user](security.md#trusted-issuers) |
 `
 
 func markdownAliases() string {
