@@ -2,9 +2,11 @@ package broker
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/topicname"
 )
@@ -26,7 +28,7 @@ type AuditRequest struct {
 func (f *AuditRequest) selects(r *AuditRecord) bool {
 	return (f.User == "" || f.User == r.User) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || r.Time.Before(f.Until)) &&
-		(f.Group == "" || f.Group == r.Details["group"]) &&
+		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(metadata.ACLOnGroup, func(name string) bool { return name == f.Group })) &&
 		(f.TargetUser == "" || r.concernsUser(f.TargetUser)) &&
 		(f.Stream == "" && f.Topic == "" || r.concernsTopic(f.Stream, f.Topic))
 }
@@ -58,8 +60,29 @@ func (r *AuditRecord) concernsTopic(stream, topic string) bool {
 	case t != "": // Kafka's requests have full names.
 		return isFull(t)
 	}
+	if r.hasACLOn(metadata.ACLOnTopic, isFull) || r.hasPermissionOn(stream, topic) {
+		return true
+	}
 	return slices.ContainsFunc(strings.Fields(d["offsets"]+" "+d["moves"]+" "+d["elections"]), func(partition string) bool {
 		name, _, _ := strings.Cut(partition, "/")
 		return isFull(name)
 	})
+}
+
+// hasACLOn reports whether the record adds or removes an ACL with a wanted literal name.
+func (r *AuditRecord) hasACLOn(resource metadata.ACLResource, wanted func(name string) bool) bool {
+	return slices.ContainsFunc(strings.Split(r.Details["acls_added"]+" "+r.Details["acls_removed"], " on "+resource.String()+" "), func(rest string) bool {
+		quoted, _ := strconv.QuotedPrefix(rest)
+		name, err := strconv.Unquote(quoted)
+		return err == nil && wanted(name)
+	})
+}
+
+// hasPermissionOn reports whether the record names a permission on a stream, or on a topic in it.
+func (r *AuditRecord) hasPermissionOn(stream, topic string) bool {
+	all := " " + r.Details["rights"] + " " + r.Details["granted"] + " " + r.Details["revoked"]
+	if topic != "" {
+		topic += ":"
+	}
+	return strings.Contains(all, " "+stream+":") || strings.Contains(all, " "+stream+"/"+topic)
 }

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"crypto/sha256"
 	"slices"
 
 	"galgo/internal/metadata/cow"
@@ -25,7 +24,7 @@ const (
 //	  1     1  step
 //	  2     4  user
 //	  6     8  born        op that made the user
-//	 14    16  id          of the login, or IssuerPin
+//	 14    16  id          of the login, or the pin of the issuer
 //	 30     8  expires_at  µs, of the last token of the login; 0 for an issuer
 type LoginOp struct {
 	Step      LoginStep
@@ -50,13 +49,7 @@ func DecodeLoginOp(body []byte) (LoginOp, error) {
 	return o, r.end()
 }
 
-// IssuerPin returns the id under which the user of a trusted issuer is recorded.
-func IssuerPin(issuer string, user uint32) [16]byte {
-	sum := sha256.Sum256(le.AppendUint32([]byte(issuer), user))
-	return [16]byte(sum[:])
-}
-
-// PinnedUser returns the op that made the user of an IssuerPin.
+// PinnedUser returns the op that made the user of a trusted issuer.
 func (ut *userTable) PinnedUser(pin [16]byte) (born uint64, ok bool) {
 	return cow.Get(ut.issuerPins, string(pin[:]))
 }
@@ -105,7 +98,7 @@ func (ut *userTable) loginsSize() int {
 //	   4    logouts     count; each, ascending by op:
 //	  32      id, op, expires_at
 //	   4  issuers       count; each, ascending by pin:
-//	  16    pin         see IssuerPin
+//	  16    pin         SHA-256 of the issuer and the user id as u32, cut
 //	   8    born        op that made the user
 func appendLogins(s *state, b []byte) []byte {
 	ut := &s.users

@@ -82,7 +82,7 @@ func TestNoLogoutIsForgotten(t *testing.T) {
 }
 
 func TestAnIssuerKeepsItsOldestUser(t *testing.T) {
-	r, pin := loginsRig(t), IssuerPin("idp", 1)
+	r, pin := loginsRig(t), [16]byte{1}
 	for _, born := range []uint64{5, 3, 7} {
 		r.recordLogin(LoginOp{Step: LoginPinIssuer, User: Actor{1, born}, ID: pin})
 	}

@@ -263,10 +263,15 @@ func (a Authenticator) Bearer(ctx context.Context, token string) (Identity, Refu
 	if refusal.Refused() { // Another node may just have created the token.
 		who, refusal = a.Authenticate(ctx, Credentials{Token: &token})
 	}
-	if HasExpired(who.ExpiresAt, a.service.cfg.Clock) {
+	if a.HasExpired(&who) {
 		return Identity{}, tokenExpired
 	}
 	return who, refusal
+}
+
+// HasExpired reports whether the token of a login has expired.
+func (a Authenticator) HasExpired(who *Identity) bool {
+	return HasExpired(who.ExpiresAt, a.service.cfg.Clock)
 }
 
 // HasExpired reports whether an expiry in µs, or 0 for never, has passed by the clock.

@@ -57,7 +57,7 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	} else {
 		who.ExpiresAt, valid = c.TokenExpiresAt, c.ID != "" && a.isMarked(ctx, c.tokenExemption())
 	}
-	if !valid || HasExpired(who.ExpiresAt, a.service.cfg.Clock) {
+	if !valid || a.HasExpired(&who) {
 		return Identity{}, galgo.CodeUnauthenticated
 	}
 	return who, galgo.CodeOK

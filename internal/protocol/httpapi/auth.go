@@ -13,7 +13,6 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/transport"
@@ -84,7 +83,7 @@ func (r *Request) stillSignedIn() (holds bool) {
 	switch {
 	case r.Session == nil:
 		return true
-	case authn.HasExpired(r.Who.ExpiresAt, clock.System{}):
+	case r.Conn.Auth().HasExpired(&r.Who):
 		return false
 	case op == r.checkedAt:
 		return true

@@ -2,6 +2,8 @@ package issuer
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -93,13 +95,19 @@ func (s *Set) Watch(ctx context.Context, b *broker.Broker) (stop func()) {
 	return func() { cancel(); watching.Wait() }
 }
 
+// pinOf returns the id under which the metadata has the user of an issuer.
+func pinOf(issuer string, user uint32) [16]byte {
+	sum := sha256.Sum256(binary.LittleEndian.AppendUint32([]byte(issuer), user))
+	return [16]byte(sum[:])
+}
+
 // replicate records the users that the metadata lacks. The next call repeats what fails.
 func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
 	u.mu.Lock()
 	all := slices.Clone(u.first)
 	u.mu.Unlock()
 	for _, first := range all {
-		view, pin := conn.View(), metadata.IssuerPin(first.Issuer, first.UserID)
+		view, pin := conn.View(), pinOf(first.Issuer, first.UserID)
 		if born, ok := view.PinnedUser(pin); view.Level() >= schema.Level5 && (!ok || first.Born < born) {
 			conn.Begin()
 			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: metadata.Actor{User: first.UserID, Born: first.Born}, ID: pin})
@@ -111,7 +119,7 @@ func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
 // new.
 func (u *firstUsers) isFirst(issuer string, actor metadata.Actor) bool {
 	if u.view != nil {
-		if born, ok := u.view().PinnedUser(metadata.IssuerPin(issuer, actor.User)); ok {
+		if born, ok := u.view().PinnedUser(pinOf(issuer, actor.User)); ok {
 			return born == actor.Born
 		}
 	}
