@@ -127,9 +127,13 @@ func (r *request) isLogin() bool {
 	return r.Operation == wire.OperationRegister || r.Command == wire.CommandBindSession || r.Command == wire.CommandOpenSide
 }
 
-// isShort reports whether the body needs no memory from the budget. Only one non-replicated command carries messages.
+// isShort reports whether the body needs no memory from the budget. Few non-replicated commands carry messages or lists.
 func (r *request) isShort() bool {
-	return r.Operation == wire.OperationNonReplicated && r.Command != wire.CommandTransform
+	switch r.Command {
+	case wire.CommandTransform, wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandAlterPermissions:
+		return false
+	}
+	return r.Operation == wire.OperationNonReplicated
 }
 
 // id identifies a change or a logout to the client table. In protocol 0.12 the number alone does, and only the operation
